@@ -1,4 +1,5 @@
-//! The first release: programs written for it compile and work, and its files are read.
+//! The first release: programs written for it compile and work, and its files are read. `later` has
+//! the same for the other releases.
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
@@ -10,6 +11,9 @@ use danso::vocab::{Event, Time};
 
 use crate::harness::{danso, project, results};
 
+mod later;
+#[allow(deprecated, unused_imports, reason = "these names were released")]
+mod later_names;
 #[allow(deprecated, unused_imports, reason = "these names were those of the first release")]
 mod names;
 #[allow(deprecated, reason = "these names were those of the first release")]

@@ -1,0 +1,175 @@
+//! The releases after the first. `record` made their files with their own binaries.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use danso::Test;
+use danso::vocab::Verdict;
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+use crate::harness::{danso, project, quick, results, shell, turn};
+
+/// The commits, and the numbers of their run folders.
+const RELEASES: [(&str, usize); 2] = [("61b86b71", 10), ("35cfd464", 16)];
+
+fn folder() -> PathBuf {
+    project().join("harness/cli/tests/it/released")
+}
+
+/// A copy of the files of a release and of the system that it tested.
+fn copy(release: &str) -> TempDir {
+    let dir = tempfile::tempdir().unwrap();
+    let copy = format!("cp -R '{}'/{{{release},system}}/* .", folder().display());
+    shell(dir.path(), &format!("{copy}; sed -i \"s,/tmp/example,$PWD,g\" */plan.json")).exits(0);
+    dir
+}
+
+fn read_json(path: &Path) -> Value {
+    serde_json::from_slice(&std::fs::read(path).unwrap()).unwrap()
+}
+
+/// The verdict, the names of the anomalies, and whether each fault took effect.
+fn judgement(results: &Value) -> Value {
+    let list = |value: &Value| value.as_array().unwrap().clone();
+    let anomalies = list(&results["checkers"]).into_iter().flat_map(|it| list(&it["anomalies"]));
+    let names: Vec<_> = anomalies.map(|anomaly| anomaly["name"].clone()).collect();
+    let effects = list(&results["faults"]).into_iter().map(|it| it["bit"].as_bool().unwrap());
+    json!([results["verdict"], names, effects.collect::<Vec<_>>()])
+}
+
+#[test]
+fn run_folders_keep_their_verdicts() {
+    for (release, count) in RELEASES {
+        let dir = copy(release);
+        let dir = dir.path();
+        let names = shell(dir, "dirname */results.json").out;
+        assert_eq!(names.lines().count(), count);
+        for name in names.lines() {
+            println!("{release}/{name}");
+            let stored = results(&dir.join(name));
+            let checked = danso(dir, &["check", name, "--json", "--trust"]);
+            checked.exits(i32::from(stored["verdict"] == "invalid"));
+            assert_eq!(judgement(&serde_json::from_str(&checked.out).unwrap()), judgement(&stored));
+            danso(dir, &["report", name]).exits(0);
+        }
+        for name in ["append", "rate"] {
+            danso(dir, &["verify", &format!("{name}/certificate.json"), name]).exits(0);
+        }
+    }
+}
+
+/// The phases of a run, each with its calls: during the load, only those of the first process.
+fn phases(run: &Path) -> Vec<(Value, Vec<Value>)> {
+    let mut phases = vec![(Value::Null, Vec::new())];
+    for line in std::fs::read_to_string(run.join("history.jsonl")).unwrap().lines() {
+        let event: Value = serde_json::from_str(line).unwrap();
+        if event["f"] == "phase" {
+            phases.push((event["value"].clone(), Vec::new()));
+        } else if event["type"] == "invoke" {
+            let (phase, calls) = phases.last_mut().unwrap();
+            if *phase != "load" || event["process"] == 0 {
+                calls.push(json!([event["f"], event["key"], event["value"]]));
+            }
+        }
+    }
+    phases
+}
+
+/// Replays a run, and compares its plan, phases, operations and faults with the stored ones.
+fn replay(release: &str, name: &str) {
+    println!("{release}/{name}");
+    let (_turn, dir) = (turn(), copy(release));
+    // A busy machine may perform too few operations for a verdict.
+    danso(dir.path(), &["replay", name, "-n", "1"]).exits_with_any(&[0, 2]);
+    let replayed = shell(dir.path(), "find danso-runs -name history.jsonl -printf %h").out;
+    let runs = [name, replayed.as_str()].map(|run| dir.path().join(run));
+    let [stored, new] = runs.each_ref().map(|run| read_json(&run.join("plan.json")));
+    assert_eq!(new, stored);
+
+    let [stored, new] = runs.each_ref().map(|run| phases(run));
+    assert!(new.iter().map(|phase| &phase.0).eq(stored.iter().map(|phase| &phase.0)), "{new:?}");
+    for ((phase, stored), (_, new)) in stored.iter().zip(&new) {
+        // The number of operations depends on the machine, and so do the keys of closing reads.
+        if phase == "load" {
+            let common = stored.len().min(new.len()).max(1);
+            assert_eq!(new[..common], stored[..common]);
+        } else {
+            assert!(new.iter().all(|call| stored.iter().any(|it| it[0] == call[0])), "{new:?}");
+        }
+    }
+
+    let [stored, new] = runs.each_ref().map(|run| {
+        let faults = results(run)["faults"].as_array().unwrap().clone();
+        faults.iter().map(|it| json!([it["id"], it["kind"], it["nodes"]])).collect::<Vec<_>>()
+    });
+    assert!(stored.starts_with(&new) && new.is_empty() == stored.is_empty(), "{new:?}");
+}
+
+#[test]
+fn stored_plans_keep_their_operations_and_schedules() {
+    if quick() {
+        return;
+    }
+    replay("61b86b71", "append");
+    replay("61b86b71", "read-only");
+    replay("35cfd464", "rate");
+    replay("35cfd464", "kills");
+}
+
+#[test]
+#[ignore = "nightly"]
+fn more_stored_plans_keep_their_operations_and_schedules() {
+    for (release, _) in RELEASES {
+        for name in ["append", "custom", "kills", "rate", "read-only", "stop"] {
+            replay(release, name);
+        }
+    }
+}
+
+#[test]
+fn a_hunt_continues_from_a_stored_corpus() {
+    if quick() {
+        return;
+    }
+    for (release, _) in RELEASES {
+        let (_turn, dir) = (turn(), copy(release));
+        let known = || {
+            let corpus = read_json(&dir.path().join("corpus/probe/corpus.json"));
+            corpus["behaviours"].as_object().unwrap().clone()
+        };
+        let before = known();
+        let hunt = "hunt probe --faults kill,pause --time 2s --rate 20 --budget 3s --corpus corpus";
+        shell(dir.path(), &format!("$DANSO {hunt} --seed 3")).exits_with_any(&[0, 2]);
+        let after = known();
+        assert!(!before.is_empty() && before.keys().all(|point| after.contains_key(point)));
+    }
+}
+
+/// The tests of `json` compare the output of the commands with the manual.
+#[test]
+fn json_fields_keep_their_names_and_types() {
+    for line in include_str!("35cfd464/json-fields.tsv").lines() {
+        let words: Vec<_> = line.split('\t').collect();
+        let field = (words[1].to_owned(), words[2].to_owned());
+        assert!(crate::json::table(words[0]).contains(&field), "{line}");
+    }
+}
+
+#[test]
+fn a_python_program_works() {
+    let (_turn, dir) = (turn(), copy("35cfd464"));
+    let path = format!("PYTHONPATH='{}'", project().join("harness/python").display());
+    shell(dir.path(), &format!("{path} DANSO_BIN=$DANSO python3 -B program.py")).exits(0);
+}
+
+#[test]
+fn a_rust_program_runs_a_released_test_file() {
+    let (_turn, dir) = (turn(), copy("35cfd464"));
+    let test = Test::from_file(dir.path().join("store.toml")).seed(2).time(Duration::from_secs(1));
+    let report = test.network("proxy").out(dir.path().join("out")).run().unwrap();
+    assert_eq!((report.assert_valid().verdict(), report.seed()), (Verdict::Valid, 2));
+    assert_eq!(report.reason(), report.results().reason);
+    assert!(report.anomalies().is_empty() && report.path().exists());
+    let _: (&str, &[String]) = (report.network(), report.notes());
+}
