@@ -1,6 +1,8 @@
 //! Finds the files that a node has written, to determine whether its data is on its disk. The node
 //! may run, so a file that disappears during the search is not an error.
 
+mod closed;
+
 use std::fs::{self, Metadata};
 use std::io;
 use std::ops::ControlFlow;
@@ -9,6 +11,8 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use nix::unistd::Pid;
+
+pub(crate) use self::closed::ClosedFiles;
 
 /// Folders that hold no data, according to the Filesystem Hierarchy Standard. `/tmp` is not among
 /// them, because many sample configurations keep data there.

@@ -123,7 +123,6 @@ fn what_cannot_run_is_rejected_before_anything_starts() {
     write(dir, "test.toml", TEST);
     for (key, reason) in [
         ("network_mode: host", "service `store`: `network_mode` of the Compose file"),
-        ("volumes: ['./bin:/data']", "/data: the image keeps data there"),
         ("volumes: ['./engine.sock:/engine.sock']", "cannot use sockets"),
         ("secrets: [unknown]", "undefined secret"),
         ("user: '${DANSO_UNSET:?choose a user}'", "choose a user"),

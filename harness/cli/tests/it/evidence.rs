@@ -146,3 +146,18 @@ fn a_limit_that_is_not_reached_is_only_applied() {
     write_test(dir.path(), STORE, "", fault);
     run(dir.path()).exits(0).says("all faults were applied, not observed");
 }
+
+#[test]
+fn data_in_a_closed_file_of_the_machine_is_out_of_reach() {
+    if quick() {
+        return;
+    }
+    let (_turn, dir) = (turn(), folder());
+    write_test(dir.path(), &format!("exec {STORE} {{dir}}/closed"), "", POWER_FAILURE);
+    let may_watch = "python3 -c 'import ctypes; assert ctypes.CDLL(None).fanotify_init(0, 0) >= 0'";
+    require!(
+        shell(dir.path(), may_watch).code == Some(0) && is_possible(dir.path()),
+        "root, FUSE and fanotify"
+    );
+    run(dir.path()).exits(2).says("/closed, but nothing to its disk");
+}

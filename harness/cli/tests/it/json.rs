@@ -258,12 +258,27 @@ fn the_doctor_shows_and_empties_the_cache_of_images() {
 fn the_doctor_gives_the_same_answers_as_in_text() {
     let dir = tempfile::tempdir().unwrap();
     let diagnosis = document(&danso(dir.path(), &["doctor", "--json"]), 0);
-    let features = ["networks[]", "isolation[]", "disks[]", "points[]", "faults[]"]
-        .map(|path| (path, "Features"));
+    let features = [
+        "networks[]",
+        "isolation[]",
+        "disks[]",
+        "points[]",
+        "clocks[]",
+        "containers[]",
+        "faults[]",
+    ]
+    .map(|path| (path, "Features"));
     let unseen = documented(&diagnosis, &nested("doctor", &features));
     assert_eq!(
         unseen,
-        ["networks[].about", "isolation[].about", "disks[].about", "points[].about"]
+        [
+            "networks[].about",
+            "isolation[].about",
+            "disks[].about",
+            "points[].about",
+            "clocks[].about",
+            "containers[].about"
+        ]
     );
     let text = danso(dir.path(), &["doctor"]);
     for fault in diagnosis["faults"].as_array().unwrap() {

@@ -10,7 +10,7 @@ use danso_vocab::NodeId;
 use super::Cluster;
 use crate::container::root;
 use crate::progress::lock;
-use crate::written;
+use crate::written::{self, ClosedFiles};
 
 /// See the [module](self).
 #[derive(Default)]
@@ -21,6 +21,8 @@ pub(super) struct Writes {
     affected: BTreeSet<NodeId>,
     /// The nodes that have written to their disk during the load.
     use_disk: BTreeSet<NodeId>,
+    /// What nodes without an image have written until their first restart, where that is known.
+    closed: BTreeMap<NodeId, ClosedFiles>,
     /// The files and folders of the machine that could not be copied to a disk, and why.
     pub(super) not_copied: BTreeMap<PathBuf, String>,
 }
@@ -32,6 +34,17 @@ impl Cluster {
         let now = SystemTime::now();
         let is_here = self.network.remote().is_none() && self.target.platform().is_none();
         lock(&self.writes).since = is_here.then_some(now);
+        let shared = self.target.private_tmp().unwrap_or_default();
+        for member in self.members.iter().filter(|it| is_here && self.disks.get(it.id).is_some()) {
+            if let Ok(None) = self.target.container(member)
+                && let Some(pid) = self.processes.processes(member.id).first()
+            {
+                match ClosedFiles::watch(*pid, &shared) {
+                    Ok(files) => drop(lock(&self.writes).closed.insert(member.id, files)),
+                    Err(error) => tracing::debug!(%error, "closed files are not watched"),
+                }
+            }
+        }
     }
 
     /// Whether `node` is already known to write to its disk.
@@ -101,7 +114,7 @@ impl Cluster {
     }
 
     /// The largest file of data that `node` has written outside of its disk. Without an image, only
-    /// its private `/tmp` and its open files are known to be its own.
+    /// its private `/tmp` and the files that it has opened are known to be its own.
     fn largest_outside(&self, node: NodeId, since: SystemTime) -> io::Result<Option<PathBuf>> {
         let container = self.member(node).and_then(|member| self.program(node).container(member));
         let mut found = Vec::new();
@@ -112,6 +125,9 @@ impl Cluster {
         } else {
             for pid in self.processes.processes(node) {
                 found.extend(written::by_process(pid, since));
+            }
+            if let Some(closed) = lock(&self.writes).closed.get_mut(&node) {
+                found.extend(closed.written(since));
             }
             found.retain(|(_, path)| !path.starts_with(self.run_dir.root()));
             if let Some(tmp) = &self.tmp {
