@@ -9,10 +9,8 @@ use std::time::Duration;
 
 use danso_vocab::{Params, Value};
 
+pub use crate::closing_round::Round;
 use crate::{custom, levels};
-
-/// The parameter that tells a closing generator its [`Round`]. No test file can have it.
-const ROUND: &str = "closing round";
 
 /// The models of `[workload]` that judge by the last reads.
 const LATE_MODELS: [&str; 9] = [
@@ -26,29 +24,6 @@ const LATE_MODELS: [&str; 9] = [
     "g-set",
     "or-set",
 ];
-
-/// A round of closing operations.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Round {
-    /// The first one, which may also write.
-    First,
-    /// Any other.
-    Later,
-}
-
-impl Round {
-    /// The parameters for the closing generators of this round.
-    pub fn params(self, params: &Params) -> Params {
-        let mut all = params.all().clone();
-        all.insert(ROUND.to_owned(), (self == Round::First).into());
-        Params::stored(all)
-    }
-
-    /// `None` if the closing operations run only once.
-    pub(crate) fn from_params(params: &Params) -> Option<Round> {
-        params.get(ROUND).bool().map(|is_first| if is_first { Round::First } else { Round::Later })
-    }
-}
 
 /// How the closing operations of a workload are repeated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

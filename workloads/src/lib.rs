@@ -12,6 +12,7 @@ pub mod batch;
 pub mod broadcast;
 pub mod cache;
 pub mod closing;
+mod closing_round;
 pub mod counter;
 pub mod crdt_counter;
 pub mod crdt_set;

@@ -6,7 +6,7 @@ use std::time::Duration;
 use danso_vocab::{Call, Generator, Outcome, ParamError, ParamSpec, Params, Rng, Step, WorkerInfo};
 
 use crate::closing::FinalReads;
-use crate::late::Round;
+use crate::closing_round::Round;
 
 /// How long replicas have to converge after everything has healed.
 pub(crate) const SETTLE: ParamSpec = ParamSpec {

@@ -19,7 +19,7 @@ use danso_vocab::{
 
 use crate::broadcast::UniqueAdds;
 use crate::closing::FinalRead;
-use crate::late::Round;
+use crate::closing_round::Round;
 use crate::levels::{self, Levels, RequiredLevels};
 use crate::mix;
 use crate::replicas;

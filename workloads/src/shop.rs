@@ -16,7 +16,7 @@ use danso_vocab::{
 
 use crate::broadcast::UniqueAdds;
 use crate::closing::FinalRead;
-use crate::late::Round;
+use crate::closing_round::Round;
 
 /// The workload.
 pub const WORKLOAD: Workload = Workload {

@@ -4,14 +4,12 @@
 //! Each round is a note of the history. The run and the judge both derive from these notes how the
 //! wait ended, so a run folder always gets the verdict of its run.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use danso_vocab::History;
 use serde::{Deserialize, Serialize};
 
 use crate::inspect::notes::{DamagedNote, Recorded};
-use crate::run::Generators;
 
 /// The number of complete rounds in a row that usually end a wait.
 pub const AGREEING_ROUNDS: usize = 2;
@@ -19,18 +17,11 @@ pub const AGREEING_ROUNDS: usize = 2;
 /// balancer, two rounds may both miss the replica that lost data.
 const ROUNDS_PER_RELAPSE: usize = 6;
 /// The most rounds that begin after the deadline.
-pub const MAX_OVERTIME_ROUNDS: u32 = 2;
+const MAX_OVERTIME_ROUNDS: u32 = 2;
 
-/// How a run waits for the late effects of its workload.
-pub struct LateEffects {
-    /// What workers do in each round after the first.
-    pub again: Generators,
-    /// Checks the history that has been written so far. It may block.
-    pub measure: Arc<dyn Fn() -> Result<Backlog, String> + Send + Sync>,
-    /// The shortest pause between two rounds.
-    pub pause: Duration,
-    /// The number of complete rounds in a row that end the wait.
-    pub agreeing: usize,
+/// How long a wait may take if each round takes this long. One may begin just before the deadline.
+pub fn max_wait(deadline: Duration, round: Duration) -> Duration {
+    deadline.saturating_add(round.saturating_mul(1 + MAX_OVERTIME_ROUNDS))
 }
 
 /// What the system still has to do.

@@ -26,7 +26,7 @@ use danso_vocab::{Event, Generator, NodeId, Note, Plan, WorkerInfo};
 use crate::cluster::Cluster;
 use crate::inspect::Inspection;
 use crate::inspect::assertions::Assertions;
-use crate::late::LateEffects;
+use crate::late::Backlog;
 use crate::network::{Network, Party};
 use crate::progress::{Interrupt, Monitor};
 use crate::recorder::{Observer, Recorder};
@@ -41,6 +41,18 @@ pub const CLOSING_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Creates the generator of a worker.
 pub type Generators = Box<dyn Fn(WorkerInfo) -> Box<dyn Generator> + Send + Sync>;
+
+/// How a run waits for the late effects of its workload.
+pub struct LateEffects {
+    /// What workers do in each round after the first.
+    pub again: Generators,
+    /// Checks the history that has been written so far. It may block.
+    pub measure: Arc<dyn Fn() -> Result<Backlog, String> + Send + Sync>,
+    /// The shortest pause between two rounds.
+    pub pause: Duration,
+    /// The number of complete rounds in a row that end the wait.
+    pub agreeing: usize,
+}
 
 /// What a run needs in addition to its plan.
 pub struct Setup {

@@ -18,8 +18,8 @@ use std::time::Duration;
 use danso_vocab::{Call, Generator, Outcome, ParamError, Params, Rng, Step, Value, WorkerInfo};
 
 use super::{OPS, Polls, RETRY_DELAY, keys, settle, weights};
+use crate::closing_round::Round;
 use crate::generators::weighted;
-use crate::late::Round;
 
 /// The most micro-operations in a transaction.
 const MAX_LENGTH: u64 = 4;

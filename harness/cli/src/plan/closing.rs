@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use danso_engine::late::{AGREEING_ROUNDS, MAX_OVERTIME_ROUNDS, Wait};
+use danso_engine::late::{AGREEING_ROUNDS, Wait, max_wait};
 use danso_engine::rules::Rules;
 use danso_engine::run::CLOSING_TIMEOUT;
 use danso_vocab::{Plan, Value};
@@ -58,11 +58,6 @@ pub(crate) fn agreeing_rounds(repetition: Repetition) -> usize {
 pub(crate) fn wait(plan: &Plan) -> Option<Wait> {
     let deadline = Rules::from_options(&plan.target.options)?.deadline;
     Some(Wait::new(None, deadline, agreeing_rounds(repetition(plan)?)))
-}
-
-/// How long a wait may take if each round takes this long. One may begin just before the deadline.
-pub(super) fn max_wait(deadline: Duration, round: Duration) -> Duration {
-    deadline.saturating_add(round.saturating_mul(1 + MAX_OVERTIME_ROUNDS))
 }
 
 /// The time that a run of this plan may take after healing, beyond one usual round of closing

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use danso_adapters::ConfigError;
 use danso_engine::inspect::{Inspection, InspectionRequest, LogPattern};
+use danso_engine::late::max_wait;
 use danso_engine::rules::Rules;
 use danso_engine::target::Target;
 use danso_vocab::plan::TargetPlan;
@@ -25,11 +26,7 @@ pub(crate) fn max_time(plan: &Plan) -> Duration {
     let deadline = Rules::from_options(&plan.target.options).unwrap_or_default().deadline;
     let time = |check: &Value| {
         let once = danso_adapters::check::timeout(check);
-        if danso_adapters::check::repeats(check) {
-            super::closing::max_wait(deadline, once)
-        } else {
-            once
-        }
+        if danso_adapters::check::repeats(check) { max_wait(deadline, once) } else { once }
     };
     checks.iter().map(time).fold(Duration::ZERO, Duration::saturating_add)
 }

@@ -5,12 +5,12 @@ use std::time::Duration;
 use danso_vocab::{NodeId, warning};
 use tokio::time::Instant;
 
-use super::{Controller, RunError};
+use super::{Controller, LateEffects, RunError};
 use crate::inspect::Check;
 use crate::inspect::command::Shell;
 use crate::inspect::notes::{CheckResult, Recorded};
 use crate::interpreter::Worker;
-use crate::late::{AGREEING_ROUNDS, Backlog, LateEffects, Wait};
+use crate::late::{AGREEING_ROUNDS, Backlog, Wait};
 use crate::task;
 
 /// The shortest pause between two executions of a check.
