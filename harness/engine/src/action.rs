@@ -11,6 +11,7 @@ use danso_vocab::Value;
 use crate::command::Fut;
 use crate::member::Member;
 use crate::progress::lock;
+use crate::script::CommandTemplate;
 
 /// An administrative action.
 #[derive(Clone, Debug)]
@@ -40,6 +41,11 @@ pub type Lookup<'a> = &'a (dyn Fn(&str) -> Result<Value, String> + Sync);
 
 /// A command or a request.
 pub trait Step: fmt::Debug + Send + Sync {
+    /// Its command, if it runs one.
+    fn command(&self) -> Option<&CommandTemplate> {
+        None
+    }
+
     /// Performs it for `node` within `limit`, and returns its result.
     fn perform<'a>(
         &'a self,

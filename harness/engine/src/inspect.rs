@@ -6,7 +6,7 @@
 //! | module | content |
 //! | --- | --- |
 //! | `check` | a command or query, and whether its result is a violation |
-//! | `command` | runs a command so that none of its processes remains |
+//! | `command` | runs the command of a check |
 //! | `pattern` | the lines to look for: the user's patterns, panics, reports of sanitizers |
 //! | `logs`, `log_files` | the search in the output of nodes, and in the files that they write |
 //! | `assertions` | reads what the Antithesis SDK writes |
@@ -23,8 +23,7 @@ mod pattern;
 mod request;
 
 pub use self::assertions::remote_sdk_output;
-pub use self::check::{Check, CheckAction, CommandText, Query};
-pub use self::command::run_command;
+pub use self::check::{Check, CheckAction, CommandText, ParsedCommand, Query};
 pub use self::pattern::LogPattern;
 pub use self::request::InspectionRequest;
 

@@ -22,7 +22,7 @@ const HELPERS: &[(&str, Helper)] = &[
     ("enter", crate::disk::enter),
     ("clocked", crate::clock::helper::clocked),
     ("clocks", crate::clock::remote::clocks),
-    ("check", crate::inspect::command::helper),
+    ("reaper", crate::shell::reaper::helper),
     ("trial", crate::trial::trial),
 ];
 

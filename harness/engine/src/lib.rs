@@ -15,6 +15,8 @@
 //! | `tmp` | a private `/tmp`, `/dev/shm` and `/run` for each node |
 //! | [`container`] | the root directory and user of a node that runs from an image |
 //! | [`names`] | the values of `{addr}` and other names in commands |
+//! | [`template`], [`secret`] | the syntax of placeholders, and `{env:NAME}` |
+//! | [`script`], [`shell`] | fill in and run the user's commands |
 //! | [`roles`] | which service each node is: its labels and host names |
 //! | `leaders` | asks the nodes which of them lead |
 //! | [`cluster`] | a running target: its members, processes and network |
@@ -76,12 +78,15 @@ pub mod rules;
 pub mod run;
 pub mod run_dir;
 pub mod schedule;
+pub mod script;
 mod seccomp;
+pub mod secret;
 mod shaping;
 pub mod shell;
 mod startup;
 pub mod target;
 pub mod task;
+pub mod template;
 mod tmp;
 mod trial;
 pub mod undo;

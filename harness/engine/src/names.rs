@@ -62,35 +62,3 @@ fn node_value(name: &str, me: &Member, node: NodeId, party: Party, first: u16) -
         _ => return None,
     })
 }
-
-/// A shell command with those names in braces filled in that have a `value`. All other braces
-/// belong to the command, as do those of `${name}` and of curl's `%{name}`.
-pub fn fill(command: &str, value: impl Fn(&str) -> Option<String>) -> String {
-    let mut parts = command.split('{');
-    let mut before = parts.next().unwrap_or_default();
-    let mut filled = before.to_owned();
-    for part in parts {
-        let name = part.split_once('}').filter(|_| !before.ends_with(['$', '%']));
-        match name.and_then(|(name, rest)| Some(value(name)? + rest)) {
-            Some(text) => filled += &text,
-            None => filled += &format!("{{{part}"),
-        }
-        before = part;
-    }
-    filled
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_names_with_a_value_are_filled_in() {
-        let filled = |command| fill(command, |name| (name == "ip").then(|| "{1}".to_owned()));
-        assert_eq!(filled("ping {ip}{ip} {{ip}}"), "ping {1}{1} {{1}}");
-        assert_eq!(filled(r#"{"to":"{ip}"}"#), r#"{"to":"{1}"}"#);
-        for command in ["${ip} %{ip} { ip } {ip", "awk '{print}' {a,b} {} }{", "f() { :; }", ""] {
-            assert_eq!(filled(command), command);
-        }
-    }
-}

@@ -6,8 +6,10 @@
 //! | `workers` | the load and the closing operations |
 //! | `rounds` | repeating the final reads and the checks while effects are missing |
 //! | `inspect` | the user's checks, and the logs and assertions of nodes |
+//! | `commands` | reviews the placeholders of the user's commands before anything starts |
 //! | `remote` | what a run creates and removes on other machines |
 
+mod commands;
 mod inspect;
 mod phases;
 mod remote;
@@ -32,6 +34,7 @@ use crate::progress::{Interrupt, Monitor};
 use crate::recorder::{Observer, Recorder};
 use crate::resilience::RetryPolicy;
 use crate::run_dir::RunDir;
+use crate::shell::Session;
 use crate::target::{Connect, Member, Printed, Target};
 use crate::task;
 use crate::undo::UndoLog;
@@ -116,6 +119,9 @@ pub enum RunError {
     /// The cluster did not come up.
     #[error("the cluster did not come up: {0}")]
     Start(String),
+    /// A command of the test cannot be filled in; nothing was started.
+    #[error("{0}")]
+    Command(String),
     /// The run folder cannot be written.
     #[error("{path}: {error}")]
     Folder {
@@ -156,8 +162,11 @@ pub fn run(plan: &Plan, mut setup: Setup) -> Result<RunStats, RunError> {
     let internal = |error: std::io::Error| RunError::Internal(error.to_string());
     let (target, network) = (setup.target.clone(), setup.network.clone());
     let mut cluster = Cluster::new(target, members, network, run_dir).map_err(internal)?;
-    let mut warnings =
-        cluster.prepare(&plan.schedule).map_err(|e| RunError::Start(e.to_string()))?;
+    let mut warnings = commands::review(&cluster, &plan.schedule, &setup.inspection.checks)
+        .map_err(RunError::Command)?;
+    let runtimes = [Party::Control, Party::Clients].map(|party| setup.network.runtime(party).id());
+    let _commands = Session::new(&setup.exe, runtimes);
+    warnings.extend(cluster.prepare(&plan.schedule).map_err(|e| RunError::Start(e.to_string()))?);
     warnings.extend(cluster.prepare_points(plan, &recorder).map_err(RunError::Start)?);
     if setup.inspection.assertions {
         cluster.assertions.insert(Assertions::new(recorder.clone())).follow().map_err(internal)?;

@@ -186,15 +186,16 @@ impl InjectionContext {
         if let Ok(member) = self.cluster.member(nodes.first().copied().unwrap_or(NodeId(1))) {
             nemesis::fill_commands(&mut fault, |name| {
                 self.cluster.target.placeholder(name, member)
-            });
+            })?;
         }
         let fault = &fault;
         let Some(nemesis) = nemesis::find(&fault.kind) else {
             return Err(nemesis::unknown_kind(&fault.kind));
         };
         let named: Vec<Value> = nodes.iter().map(|n| n.to_string().into()).collect();
-        let intent =
-            Value::from_entries([("nodes", Value::List(named)), ("args", fault.args.clone())]);
+        let mut intent = nemesis::undo_entries(fault, &self.cluster);
+        intent.extend([("nodes".into(), Value::List(named)), ("args".into(), fault.args.clone())]);
+        let intent = Value::Map(intent.into_iter().collect());
         if let Err(error) = self.undo.intend(id, &fault.kind, &intent) {
             return Err(format!("the undo log cannot be written: {error}"));
         }

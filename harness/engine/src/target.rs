@@ -16,6 +16,7 @@ use crate::names;
 use crate::network::Party;
 use crate::platform::Platform;
 use crate::remote::Hosts;
+use crate::script::CommandTemplate;
 pub use crate::startup::Startup;
 
 /// Runs one node with the arguments of its command line until it is asked to stop.
@@ -246,6 +247,12 @@ pub trait Target: Send + Sync {
     /// names none.
     #[doc(hidden)]
     fn versions(&self) -> Vec<Version> {
+        Vec::new()
+    }
+
+    /// The commands that its test file defines, except those of actions and later versions.
+    #[doc(hidden)]
+    fn command_templates(&self) -> Vec<CommandTemplate> {
         Vec::new()
     }
 

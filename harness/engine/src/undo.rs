@@ -48,7 +48,7 @@ pub struct Leftover {
     pub fault: FaultId,
     /// Its kind.
     pub kind: String,
-    /// The intended change: `nodes` and `args`.
+    /// The intended change: `nodes` and `args`; of a custom fault also `dir` and `external`.
     pub detail: Value,
 }
 

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use danso_engine::action::{Action, Lookup, Placeholder, Step};
+use danso_engine::script::CommandTemplate;
 use danso_engine::target::{Fut, Member};
 use danso_vocab::Value;
 use schemars::JsonSchema;
@@ -13,6 +14,7 @@ use serde::Deserialize;
 
 use crate::probe::Probe;
 use crate::setting::{Strings, Text, Timeout};
+use crate::template::Known;
 use crate::{ACTIONS, ConfigError, Settings, config, split_settings};
 
 /// The maximum number of actions, and of the steps of one.
@@ -63,6 +65,10 @@ struct ProbeStep {
 }
 
 impl Step for ProbeStep {
+    fn command(&self) -> Option<&CommandTemplate> {
+        self.probe.command()
+    }
+
     fn perform<'a>(
         &'a self,
         node: &'a Member,
@@ -72,9 +78,6 @@ impl Step for ProbeStep {
         Box::pin(self.probe.perform(node, &self.dir, lookup, limit))
     }
 }
-
-/// Checks a name of a node.
-type Known<'a> = &'a dyn Fn(&str) -> Result<(), String>;
 
 /// The actions in the settings of a target. `has_primary` is whether it has that probe.
 ///

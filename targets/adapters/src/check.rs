@@ -14,7 +14,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use self::database::DatabaseConfig;
-use self::text::{CheckText, Place};
+use self::text::{CheckCommand, CheckText, Place};
 use crate::setting::{Text, Timeout};
 use crate::{ConfigError, Settings, config, split_settings};
 
@@ -124,11 +124,8 @@ fn build_one(name: String, table: &Value, settings: &Settings) -> Result<Check, 
             return wrong("`client` is for `sql`, and a command has none: remove it", "client");
         }
         (Some(run), None) => {
-            let run = text(run, "run")?;
-            CheckAction::Command(
-                Box::new(move |target, all| run.fill(target, place.nodes(target, all)?[0])),
-                dir.clone(),
-            )
+            let command = CheckCommand { text: text(run, "run")?, place };
+            CheckAction::Command(Box::new(command), dir.clone())
         }
         (None, Some(sql)) => {
             let sql = text(sql, "sql")?;

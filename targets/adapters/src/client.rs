@@ -32,6 +32,7 @@ pub(crate) mod zookeeper;
 
 use std::sync::Arc;
 
+use danso_engine::script::CommandTemplate;
 use danso_engine::target::Client;
 use danso_vocab::{Call, Value};
 use schemars::{Schema, SchemaGenerator};
@@ -95,6 +96,11 @@ pub(crate) trait ClientProtocol: Send + Sync {
     /// Fails if this machine lacks something it needs: one line, with the fix.
     fn fits(&self) -> Result<(), String> {
         Ok(())
+    }
+
+    /// The commands that it runs.
+    fn command_templates(&self) -> Vec<CommandTemplate> {
+        Vec::new()
     }
 
     /// A client. Cheap and without I/O: a connection is opened at the first call.

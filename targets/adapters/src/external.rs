@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use danso_engine::action::Action;
+use danso_engine::script::CommandTemplate;
 use danso_engine::shell;
 use danso_engine::target::{Client, Fut, Member, NodeCommand, Target, probed_primaries};
 use danso_vocab::codec::json;
@@ -24,7 +25,6 @@ use crate::names;
 use crate::probe::Probe;
 use crate::process::READY_TIMEOUT;
 use crate::setting::{Strings, Timeout};
-use crate::template::Template;
 use crate::{ConfigError, DeclaredTarget, Settings, TargetKind, actions, split_settings};
 
 /// The registry's row.
@@ -103,8 +103,8 @@ struct External {
     ready: Option<Probe>,
     primary: Option<Probe>,
     ready_timeout: Duration,
-    setup: Vec<Template>,
-    teardown: Vec<Template>,
+    setup: Vec<CommandTemplate>,
+    teardown: Vec<CommandTemplate>,
     actions: Vec<Action>,
     protocol: Arc<dyn ClientProtocol>,
     keyspace: Keyspace,
@@ -186,8 +186,9 @@ pub(crate) fn build_with(
         let probe = text.as_ref().map(new).transpose();
         probe.map_err(|e| ConfigError::new(e).at(at))
     };
-    let commands = |list: &[String], at: &str| -> Result<Vec<Template>, ConfigError> {
-        let read = |text| Template::new(text, &known).map_err(|e| ConfigError::new(e).at(at));
+    let commands = |list: &[String], at: &str| -> Result<Vec<CommandTemplate>, ConfigError> {
+        let read =
+            |text| CommandTemplate::line(text, &known).map_err(|e| ConfigError::new(e).at(at));
         list.iter().map(|text| read(text)).collect()
     };
     let (protocol, role) = client::build(&settings)?;
@@ -257,10 +258,10 @@ impl External {
         }
     }
 
-    async fn run(&self, commands: &[Template]) -> Result<(), String> {
+    async fn run(&self, commands: &[CommandTemplate]) -> Result<(), String> {
         for command in commands {
-            let command = command.fill(None, &|name| self.value(name, NodeId(1)))?;
-            let output = shell::run(&command, &[], Some(&self.dir), COMMAND_TIMEOUT).await?;
+            let command = command.fill_line(&|name| self.value(name, NodeId(1)))?;
+            let output = shell::run(&command, &self.dir, COMMAND_TIMEOUT).await?;
             tracing::info!(command, output, "ran");
         }
         Ok(())
@@ -360,6 +361,12 @@ impl Target for External {
 
     fn is_primary<'a>(&'a self, node: &'a Member) -> Option<Fut<'a, Result<(), String>>> {
         Some(Box::pin(self.probe(self.primary.as_ref()?, node.id)))
+    }
+
+    fn command_templates(&self) -> Vec<CommandTemplate> {
+        let probes = self.ready.iter().chain(&self.primary).filter_map(Probe::command);
+        let own = self.setup.iter().chain(&self.teardown).chain(probes);
+        own.cloned().chain(self.protocol.command_templates()).collect()
     }
 
     fn placeholder(&self, name: &str, node: &Member) -> Option<String> {

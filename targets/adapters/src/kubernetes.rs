@@ -40,6 +40,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use danso_engine::platform::Platform;
+use danso_engine::script::CommandTemplate;
 use danso_engine::target::{Client, Fut, Member, NodeCommand, Target};
 use danso_vocab::{Call, NodeId, Process, Value};
 use schemars::{JsonSchema, Schema, SchemaGenerator};
@@ -287,6 +288,10 @@ impl Target for Kubernetes {
 
     fn is_primary<'a>(&'a self, node: &'a Member) -> Option<Fut<'a, Result<(), String>>> {
         self.inner.is_primary(node)
+    }
+
+    fn command_templates(&self) -> Vec<CommandTemplate> {
+        self.inner.command_templates()
     }
 
     fn placeholder(&self, name: &str, node: &Member) -> Option<String> {

@@ -9,8 +9,7 @@
 //! | [`check`] | commands and queries that run after healing: `[[check]]` |
 //! | [`actions`] | administrative actions: `[actions]` |
 //! | `config`, [`schema`] | how keys are read, and their JSON Schema |
-//! | `template` | `{ip}`, `{key|base64}`: placeholders and their values |
-//! | [`placeholder`] | the same for the values of `[settings]` |
+//! | `names`, [`placeholder`] | the values of placeholders, such as `{ip}` and those of `[settings]` |
 //! | `pipeline` | `json | at /value | int`: the meaning of a response |
 //! | `tls`, `secret` | how connections are secured, `{env:PASSWORD}`: what plans do not contain |
 //! | `transport` | HTTP over either |
@@ -43,7 +42,8 @@ pub mod schema;
 mod secret;
 mod setting;
 mod ssh;
-mod template;
+#[cfg(test)]
+mod test_helpers;
 mod tls;
 mod transport;
 
@@ -52,6 +52,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use danso_engine::target::{RunNode, Target};
+use danso_engine::template;
 use danso_vocab::Value;
 use schemars::{Schema, SchemaGenerator};
 

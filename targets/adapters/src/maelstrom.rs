@@ -35,6 +35,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use danso_engine::network::{Backend, Party};
+use danso_engine::script::CommandTemplate;
 use danso_engine::target::{Client, Fut, Member, NodeCommand, StopPolicy, Target};
 use danso_vocab::{NodeId, Process, Value};
 use schemars::{JsonSchema, Schema, SchemaGenerator};
@@ -335,6 +336,10 @@ impl Target for Maelstrom {
 
     fn is_primary<'a>(&'a self, node: &'a Member) -> Option<Fut<'a, Result<(), String>>> {
         self.inner.is_primary(node)
+    }
+
+    fn command_templates(&self) -> Vec<CommandTemplate> {
+        self.inner.command_templates()
     }
 
     fn placeholder(&self, name: &str, node: &Member) -> Option<String> {

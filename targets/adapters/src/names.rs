@@ -20,6 +20,7 @@ use std::path::{Path, PathBuf};
 use danso_engine::container::EXEC_LINK;
 use danso_engine::names::{self, other_node};
 use danso_engine::network::Party;
+use danso_engine::script::quote;
 use danso_engine::target::Member;
 use danso_vocab::{NodeId, Value};
 
@@ -219,11 +220,6 @@ pub(crate) fn exec(node: &Member) -> String {
     let link = node.data.with_file_name(EXEC_LINK);
     let [exe, link] = [&node.exe, &link].map(|path| quote(&path.to_string_lossy()));
     format!("{exe} {} exec {link}", danso_engine::internal::WORD)
-}
-
-/// A word as a shell reads it.
-pub(crate) fn quote(word: &str) -> String {
-    format!("'{}'", word.replace('\'', r"'\''"))
 }
 
 /// The value of a name for the node `me` of a system that is already running, whose nodes have

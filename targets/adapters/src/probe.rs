@@ -10,10 +10,11 @@ use std::path::Path;
 use std::time::Duration;
 
 use danso_engine::action::Lookup;
-use danso_engine::inspect::run_command;
-use danso_engine::shell;
+use danso_engine::script::{CommandTemplate, is_inert};
+use danso_engine::shell::{self, Command, Failure};
 use danso_engine::target::Member;
 use danso_vocab::Value;
+use danso_vocab::time::human;
 use percent_encoding::percent_decode_str;
 use reqwest::header::CONTENT_TYPE;
 use reqwest::{Method, Url};
@@ -34,6 +35,7 @@ const MAX_RESPONSE: usize = 1 << 20;
 #[derive(Clone, Debug)]
 pub(crate) struct Probe {
     kind: ProbeKind,
+    /// The URL, address or text. A command has none.
     argument: Template,
     /// The body of an HTTP request, or the line to send over TCP.
     body: Option<Template>,
@@ -42,12 +44,12 @@ pub(crate) struct Probe {
     tls: Option<Connector>,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug)]
 enum ProbeKind {
     Http(Method),
     Tcp,
     Log,
-    Run,
+    Run(CommandTemplate),
 }
 
 impl Probe {
@@ -74,7 +76,7 @@ impl Probe {
             "DELETE" => ProbeKind::Http(Method::DELETE),
             "tcp" => ProbeKind::Tcp,
             "log" => ProbeKind::Log,
-            "run" => ProbeKind::Run,
+            "run" => ProbeKind::Run(CommandTemplate::line(argument.trim(), known)?),
             _ => {
                 return Err(format!(
                     "`{text}` is not a probe: write GET http://{{addr}}/health, POST URL BODY, \
@@ -86,7 +88,8 @@ impl Probe {
             return Err(format!("the probe `{text}` needs an argument after `{word}`"));
         }
         let (argument, body) = match argument.trim().split_once(char::is_whitespace) {
-            Some((url, body)) if !matches!(word, "GET" | "log" | "run") => {
+            _ if word == "run" => ("", None),
+            Some((url, body)) if !matches!(word, "GET" | "log") => {
                 (url, Some(Template::new(body.trim(), known)?))
             }
             _ => (argument.trim(), None),
@@ -122,6 +125,11 @@ impl Probe {
         Ok(self)
     }
 
+    /// Its command, if it runs one.
+    pub(crate) fn command(&self) -> Option<&CommandTemplate> {
+        if let ProbeKind::Run(command) = &self.kind { Some(command) } else { None }
+    }
+
     /// Probes once. `fill` returns the names' values; `member` is the node if danso starts it.
     ///
     /// # Errors
@@ -147,10 +155,30 @@ impl Probe {
         fill: Lookup<'_>,
         limit: Duration,
     ) -> Result<Value, String> {
-        let response = match self.kind {
-            ProbeKind::Run => {
-                self.check_results(fill)?;
-                run_command(&member.exe, &self.argument.fill(None, fill)?, dir, limit).await?
+        let response = match &self.kind {
+            ProbeKind::Run(command) => {
+                Probe::check_results(command, fill)?;
+                let command = Command::line(&command.fill_line(fill)?).dir(dir).timeout(limit);
+                let output =
+                    command.max_output(MAX_RESPONSE).output_grace(Duration::ZERO).output().await;
+                let (text, errors) = (output.text(), output.stderr.trim());
+                match output.status {
+                    Ok(status) if status.success() => text,
+                    Ok(status) => {
+                        let code = status.code().map(|code| format!("exit status {code}"));
+                        return Err(format!(
+                            "{}: {errors} {text}",
+                            code.unwrap_or(status.to_string())
+                        ));
+                    }
+                    Err(Failure::TimedOut(_)) => {
+                        return Err(format!(
+                            "it did not end within {}: raise its `timeout`",
+                            human(limit)
+                        ));
+                    }
+                    Err(failure) => return Err(format!("it {failure}")),
+                }
             }
             _ => self.respond(Some(member), dir, fill, limit).await?,
         };
@@ -158,13 +186,12 @@ impl Probe {
     }
 
     /// Rejects results of earlier steps that a shell would interpret: they come from the system.
-    fn check_results(&self, fill: Lookup<'_>) -> Result<(), String> {
-        for part in &self.argument.parts {
+    fn check_results(command: &CommandTemplate, fill: Lookup<'_>) -> Result<(), String> {
+        for part in command.words().iter().flat_map(|word| &word.parts) {
             let Part::Name(name, filters) = part else { continue };
-            let is_plain = |c: char| c.is_ascii_alphanumeric() || "_-.,:/@+=%".contains(c);
             if name.starts_with("result") {
                 let text = template::apply(fill(name)?, filters);
-                if !text.chars().all(is_plain) {
+                if !is_inert(&text) {
                     return Err(format!(
                         "`{{{name}}}` is {}, which a shell would interpret: select one word of \
                          it after ` => `, or write {{{name}|base64}}",
@@ -207,7 +234,10 @@ impl Probe {
                 Some(false) => Err(format!("it has not printed `{argument}` yet")),
                 None => Err("a `log` probe needs a node that danso starts".to_owned()),
             },
-            ProbeKind::Run => shell::run(&argument, &[], Some(dir), limit).await,
+            ProbeKind::Run(command) => {
+                let line = command.fill_line(fill)?;
+                shell::run(&line, dir, limit).await
+            }
         }
     }
 

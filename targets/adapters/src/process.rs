@@ -2,6 +2,7 @@
 
 mod build;
 mod config;
+mod file;
 mod image;
 mod order;
 mod requires;
@@ -14,6 +15,7 @@ use std::time::Duration;
 use danso_engine::action::Action;
 use danso_engine::container::{Container, Job};
 use danso_engine::network::Party;
+use danso_engine::script::CommandTemplate;
 use danso_engine::shell;
 use danso_engine::target::{
     Client, Fut, Member, NodeCommand, StopPolicy, Target, Version, probed_primaries,
@@ -23,13 +25,14 @@ use schemars::JsonSchema;
 
 pub(crate) use self::build::{MAX_NODES, build_with};
 use self::config::{ProcessConfig, StartOrder};
+use self::file::FileTemplate;
 use self::image::ImageSpec;
 use self::requires::Requirement;
 use crate::client::{self, ClientProtocol};
 use crate::cluster_view::{ClusterView, Host};
 use crate::names::{self, Names};
 use crate::probe::Probe;
-use crate::template::Template;
+use crate::template::{Template, Values};
 use crate::{TargetKind, program};
 
 /// The registry's row.
@@ -54,11 +57,11 @@ struct RoleSpec {
     host_names: Vec<String>,
     /// Ports of `localhost`, and the ports of its first node to which they lead.
     published: Vec<(u16, u16)>,
-    /// Empty if the image supplies it.
-    command: Vec<Template>,
+    /// `command`, followed by the `args` of an image. Empty if the image supplies both.
+    command: CommandTemplate,
     env: Vec<(String, Template)>,
     workdir: Option<Template>,
-    files: Vec<(String, Template)>,
+    files: Vec<(String, FileTemplate)>,
     ready: Option<Probe>,
     primary: Option<Probe>,
     ports: Vec<u16>,
@@ -74,6 +77,18 @@ struct RoleSpec {
 }
 
 impl RoleSpec {
+    /// Its command, with the words that its image adds.
+    fn full_command(&self) -> Result<CommandTemplate, String> {
+        let first = self.image.as_deref().map(ImageSpec::first_words).transpose()?;
+        Ok(self.command.after(&first.unwrap_or_default()))
+    }
+
+    fn command_templates(&self) -> impl Iterator<Item = CommandTemplate> {
+        let probes = self.ready.iter().chain(&self.primary).filter_map(Probe::command);
+        let scripts = self.files.iter().filter_map(|(_, file)| file.script());
+        probes.chain(scripts).cloned().chain(self.full_command())
+    }
+
     /// The id of the user; `None` if it is the current one.
     fn uid(&self) -> Result<Option<u32>, String> {
         let Some(name) = self.user.as_ref().filter(|_| self.image.is_none()) else {
@@ -110,10 +125,10 @@ struct ProcessTarget {
     has_roles: bool,
     requires: Vec<Requirement>,
     recipes: Vec<RoleSpec>,
-    setup: Vec<Template>,
-    teardown: Vec<Template>,
+    setup: Vec<CommandTemplate>,
+    teardown: Vec<CommandTemplate>,
     /// The commands of the actions that nodes support.
-    hooks: Vec<(&'static str, Template)>,
+    hooks: Vec<(&'static str, CommandTemplate)>,
     hook_names: &'static [&'static str],
     actions: Vec<Action>,
     versions: Vec<Version>,
@@ -132,23 +147,20 @@ impl ProcessTarget {
         self.names.value(name, node, Party::Control)
     }
 
-    /// A template filled in for `node` itself to read.
-    fn fill_for_node(&self, template: &Template, node: &Member) -> Result<String, String> {
-        template.fill(None, &|name| self.names.value(name, node, Party::Node(node.id)))
+    /// The values of names for `node` itself to read.
+    fn own_values(&self, node: &Member) -> impl Fn(&str) -> Result<Value, String> {
+        move |name| self.names.value(name, node, Party::Node(node.id))
     }
 
-    /// The process of a role or a job; `fill` fills in its templates.
-    fn process(
-        &self,
-        recipe: &RoleSpec,
-        fill: &dyn Fn(&Template) -> Result<String, String>,
-    ) -> Result<NodeCommand, String> {
-        let mut words = recipe.command.iter().map(fill).collect::<Result<Vec<_>, _>>()?;
+    /// The process of a role or a job.
+    fn process(&self, recipe: &RoleSpec, value: Values<'_>) -> Result<NodeCommand, String> {
+        let fill = |text: &Template| text.fill(None, value);
+        let mut words = recipe.full_command()?.fill(value)?;
         let env = recipe.env.iter().map(|(name, text)| Ok((name.clone(), fill(text)?)));
         let env = env.collect::<Result<_, String>>()?;
         let dir = recipe.workdir.as_ref().map(fill).transpose()?;
         if let Some(image) = &recipe.image {
-            return image.process(words, env, dir, fill);
+            return image.process(words, env, dir);
         }
         Ok(NodeCommand {
             program: program::resolve(&words.remove(0), &self.names.dir),
@@ -170,11 +182,11 @@ impl ProcessTarget {
     }
 
     /// Runs commands one after another, as seen from the first node by the controller.
-    async fn run(&self, commands: &[Template], nodes: &[Member]) -> Result<(), String> {
+    async fn run(&self, commands: &[CommandTemplate], nodes: &[Member]) -> Result<(), String> {
         let Some(first) = nodes.first() else { return Ok(()) };
         for command in commands {
-            let command = command.fill(None, &|name| self.value(name, first))?;
-            let output = shell::run(&command, &[], Some(&self.names.dir), COMMAND_TIMEOUT).await?;
+            let command = command.fill_line(&|name| self.value(name, first))?;
+            let output = shell::run(&command, &self.names.dir, COMMAND_TIMEOUT).await?;
             tracing::info!(command, output, "ran");
         }
         Ok(())
@@ -199,7 +211,7 @@ impl Target for ProcessTarget {
                 "dir" => Ok(Value::Str(self.names.dir.to_string_lossy().into_owned())),
                 _ => Err(String::new()),
             };
-            if let Ok(word) = recipe.command[0].fill(None, &here) {
+            if let Ok(word) = recipe.command.words()[0].fill(None, &here) {
                 let path = recipe.env.iter().find(|(name, _)| name == "PATH");
                 let path = path.and_then(|(_, text)| text.fill(None, &here).ok());
                 program::exists(&program::resolve(&word, &self.names.dir), path.as_deref())
@@ -222,13 +234,14 @@ impl Target for ProcessTarget {
         !self.setup.is_empty()
             || self.has_images()
             || self.recipes.iter().any(|recipe| {
-                let texts = recipe.env.iter().chain(&recipe.files).map(|(_, text)| text);
-                recipe.command.iter().chain(&recipe.workdir).chain(texts).any(tells)
+                let files = recipe.files.iter().flat_map(|(_, file)| file.templates());
+                let texts = recipe.env.iter().map(|(_, text)| text).chain(files);
+                recipe.command.words().iter().chain(&recipe.workdir).chain(texts).any(tells)
             })
     }
 
     fn command(&self, node: &Member) -> Result<Option<NodeCommand>, String> {
-        self.process(self.recipe(node.id), &|text| self.fill_for_node(text, node)).map(Some)
+        self.process(self.recipe(node.id), &self.own_values(node)).map(Some)
     }
 
     fn has_images(&self) -> bool {
@@ -249,11 +262,11 @@ impl Target for ProcessTarget {
     }
 
     fn jobs(&self, stage: usize, first: &Member) -> Result<Vec<Job>, String> {
-        let fill = |text: &Template| text.fill(None, &|name| self.value(name, first));
+        let value = |name: &str| self.value(name, first);
         let mut jobs = Vec::new();
         for (name, _, job) in self.jobs.iter().filter(|(_, before, _)| *before == stage) {
             let image = job.image.as_ref().ok_or_else(|| format!("the job {name} has no image"))?;
-            let (command, container) = (self.process(job, &fill)?, image.container()?);
+            let (command, container) = (self.process(job, &value)?, image.container()?);
             jobs.push(Job { name: name.clone(), command, container });
         }
         Ok(jobs)
@@ -272,7 +285,7 @@ impl Target for ProcessTarget {
     fn files(&self, node: &Member) -> Result<Vec<(PathBuf, String)>, String> {
         let files = self.recipe(node.id).files.iter();
         files
-            .map(|(name, text)| Ok((node.conf.join(name), self.fill_for_node(text, node)?)))
+            .map(|(name, text)| Ok((node.conf.join(name), text.fill(&self.own_values(node))?)))
             .collect()
     }
 
@@ -326,6 +339,15 @@ impl Target for ProcessTarget {
         is_needed.then(|| [self.names.dir.clone()].into_iter().chain(layers).collect())
     }
 
+    fn command_templates(&self) -> Vec<CommandTemplate> {
+        let recipes = self.recipes.iter().chain(self.jobs.iter().map(|(_, _, job)| job));
+        let hooks = self.hooks.iter().map(|(_, hook)| hook);
+        let requires = self.requires.iter().map(|requirement| &requirement.template);
+        let own = self.setup.iter().chain(&self.teardown).chain(hooks).chain(requires).cloned();
+        let of_roles = recipes.flat_map(RoleSpec::command_templates);
+        own.chain(of_roles).chain(self.protocol.command_templates()).collect()
+    }
+
     fn placeholder(&self, name: &str, node: &Member) -> Option<String> {
         let lists: Vec<_> = self.names.lists.keys().cloned().collect();
         let known = |name: &str| self.names.roster.knows(name, &lists);
@@ -334,7 +356,7 @@ impl Target for ProcessTarget {
 
     fn logs(&self, node: &Member) -> Vec<String> {
         let logs = self.recipe(node.id).logs.iter();
-        logs.filter_map(|text| self.fill_for_node(text, node).ok()).collect()
+        logs.filter_map(|text| text.fill(None, &self.own_values(node)).ok()).collect()
     }
 
     fn setup<'a>(&'a self, nodes: &'a [Member]) -> Fut<'a, Result<(), String>> {
@@ -377,8 +399,8 @@ impl Target for ProcessTarget {
         Box::pin(async move {
             let command = self.hooks.iter().find(|(name, _)| *name == hook);
             let (_, command) = command.ok_or_else(|| format!("target.hooks has no `{hook}`"))?;
-            let command = command.fill(None, &|name| self.value(name, node))?;
-            shell::run(&command, &[], Some(&self.names.dir), COMMAND_TIMEOUT).await
+            let command = command.fill_line(&|name| self.value(name, node))?;
+            shell::run(&command, &self.names.dir, COMMAND_TIMEOUT).await
         })
     }
 

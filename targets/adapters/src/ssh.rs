@@ -32,6 +32,7 @@ use std::time::Duration;
 
 use danso_engine::action::Action;
 use danso_engine::remote::{Hosts, Remote};
+use danso_engine::script::CommandTemplate;
 use danso_engine::target::{
     Client, Fut, Member, NodeCommand, StopPolicy, Target, Version, probed_primaries,
 };
@@ -225,6 +226,10 @@ impl Target for Ssh {
 
     fn stop_policy(&self, node: NodeId) -> StopPolicy {
         self.inner.stop_policy(node)
+    }
+
+    fn command_templates(&self) -> Vec<CommandTemplate> {
+        self.inner.command_templates()
     }
 
     fn placeholder(&self, name: &str, node: &Member) -> Option<String> {

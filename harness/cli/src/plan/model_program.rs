@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use danso_engine::script::{self, CommandTemplate, Place};
 use danso_vocab::suggest::no_such;
 use danso_vocab::time::parse_duration;
 use danso_vocab::{Value, codec};
@@ -198,7 +199,12 @@ fn path(given: &str, dir: &Path) -> PathBuf {
 fn command(given: &Value, dir: PathBuf) -> Result<ProgramKind, String> {
     const FORMS: &str = "write a built-in model (danso list models), a Python file as in \"seat.py\", \
                          or a command as in [\"node\", \"seat.js\"]";
-    let folder = dir.to_string_lossy();
+    let value =
+        |name: &str| script::found(name, (name == "dir").then(|| dir.display().to_string()));
+    // Other braces belong to the program. The plan stores the result, so it has no secrets.
+    let fill = |words: &[String]| {
+        CommandTemplate::parse(words, Place::Stored, &|name| value(name).map(drop)).fill(&value)
+    };
     let words = match given {
         Value::Str(text) if !text.contains([' ', '/']) || path(text, &dir).is_file() => {
             let file = path(text, &dir);
@@ -211,15 +217,12 @@ fn command(given: &Value, dir: PathBuf) -> Result<ProgramKind, String> {
             };
             runner.iter().copied().chain([file]).map(str::to_owned).collect()
         }
-        Value::Str(text) => {
-            let script = text.replace("{dir}", &shell::quote([&*folder]));
-            vec!["sh".to_owned(), "-c".to_owned(), script]
-        }
+        Value::Str(text) => fill(&["sh", "-c", text].map(str::to_owned))?,
         _ => {
             let words = given.list().filter(|words| !words.is_empty()).and_then(|words| {
-                words.iter().map(|word| Some(word.str()?.replace("{dir}", &folder))).collect()
+                words.iter().map(|word| word.str().map(str::to_owned)).collect::<Option<Vec<_>>>()
             });
-            words.ok_or_else(|| format!("{given} is not a model; {FORMS}"))?
+            fill(&words.ok_or_else(|| format!("{given} is not a model; {FORMS}"))?)?
         }
     };
     Ok(ProgramKind::Command { words, dir })

@@ -185,7 +185,10 @@ fn draw_filled(spec: &Spec, own: &Overrides, seed: u64) -> anyhow::Result<Plan> 
     // Only a target that the file describes knows its folder.
     if let Some(dir) = spec.dir().filter(|_| !spec.declared) {
         let value = |name: &str| (name == "dir").then(|| dir.clone());
-        schedule.injections.iter_mut().for_each(|i| nemesis::fill_commands(&mut i.fault, value));
+        for injection in &mut schedule.injections {
+            nemesis::fill_commands(&mut injection.fault, value)
+                .map_err(|why| spec.blame(None, &why))?;
+        }
     }
     if let Some(rate) = spec.fault_ok_rate {
         schedule.injections.iter_mut().for_each(|i| nemesis::require(&mut i.fault, rate));

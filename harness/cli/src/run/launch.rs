@@ -107,6 +107,7 @@ impl Launch<'_> {
             Ok(facts) => Some(facts),
             // A truncated history is still worth checking; the exit code reports the failure.
             Err(RunError::Recording(_)) => None,
+            Err(RunError::Command(why)) => return Err(usage(why)),
             Err(error) => return Err(error).with_context(|| run_dir.root().display().to_string()),
         };
         if let Some(left) = facts.as_ref().and_then(|facts| facts.left.as_ref()) {

@@ -11,10 +11,11 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use danso_vocab::NodeId;
+use danso_vocab::{NodeId, Value};
 
 use super::command::{Finished, INTERRUPTED, SIGNALED, Shell, timed_out};
 use super::notes::{CheckResult, clipped};
+use crate::script::CommandTemplate;
 use crate::target::{Fut, Member, Target};
 
 /// The maximum numbers of lines that are recorded of the output, and of standard error.
@@ -35,13 +36,26 @@ pub struct Check {
     pub repeat: bool,
 }
 
-/// Fills in the names in a shell command, or says which has no value.
-pub type CommandText = Box<dyn Fn(&dyn Target, &[Member]) -> Result<String, String> + Send + Sync>;
+/// A command, and the values of its placeholders.
+pub type ParsedCommand<'a> = (CommandTemplate, Box<dyn Fn(&str) -> Result<Value, String> + 'a>);
+
+/// A shell command whose placeholders depend on the target.
+pub trait CommandText: Send + Sync {
+    /// Parses it for this cluster.
+    ///
+    /// # Errors
+    /// If a placeholder is misspelt.
+    fn parse<'a>(
+        &'a self,
+        target: &'a dyn Target,
+        nodes: &'a [Member],
+    ) -> Result<ParsedCommand<'a>, String>;
+}
 
 /// What a check does.
 pub enum CheckAction {
     /// It runs a shell command in this folder.
-    Command(CommandText, PathBuf),
+    Command(Box<dyn CommandText>, PathBuf),
     /// It queries a database.
     Query(Box<dyn Query>),
 }
@@ -67,10 +81,10 @@ impl Check {
     ) -> (CheckResult, Option<NodeId>) {
         let want = self.want.as_deref();
         let (result, node) = match &self.action {
-            CheckAction::Command(text, dir) => match text(target, nodes) {
-                Ok(command) => {
+            CheckAction::Command(text, dir) => match fill(&**text, target, nodes) {
+                Ok((written, command)) => {
                     let finished = shell.run(&command, dir, self.timeout).await;
-                    (of_command(&command, want, &finished), None)
+                    (of_command(&written, want, &finished), None)
                 }
                 Err(why) => (CheckResult { why, ..CheckResult::default() }, None),
             },
@@ -90,6 +104,16 @@ impl Check {
         };
         (CheckResult { check: position, name: self.name.clone(), ..result }, node)
     }
+}
+
+/// A command without and with its values. Only the first may affect how its result is read.
+fn fill(
+    text: &dyn CommandText,
+    target: &dyn Target,
+    nodes: &[Member],
+) -> Result<(String, String), String> {
+    let (command, value) = text.parse(target, nodes)?;
+    Ok((command.text(), command.fill_line(&*value)?))
 }
 
 fn of_command(command: &str, want: Option<&str>, finished: &Finished) -> CheckResult {

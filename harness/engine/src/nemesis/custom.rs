@@ -1,16 +1,20 @@
 //! `custom`: a user-defined fault, with commands that inject it, heal it and check that it is
 //! active. For systems danso does not start and faults it does not know.
 
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use danso_vocab::time::parse_duration;
 use danso_vocab::{Fault, NodeId, Nodes, Value};
 
 use super::active::{Active, Effect, Inject, inject};
 use super::choices::Choices;
 use super::{Arg, ArgKind, Nemesis};
 use crate::cluster::Cluster;
-use crate::{names, shell};
+use crate::script::{self, CommandTemplate, Place};
+use crate::shell::{Background, Command};
+use crate::{secret, template};
 
 /// How long a command may take by default.
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -75,17 +79,77 @@ fn read(args: &mut Choices<'_>) -> Result<Inject, String> {
 }
 
 /// Fills in those names in the commands of a custom fault that have a `value`.
-pub fn fill_commands(fault: &mut Fault, value: impl Fn(&str) -> Option<String>) {
+/// Secrets are filled in only when a command runs.
+///
+/// # Errors
+/// If a path cannot be escaped.
+pub fn fill_commands(
+    fault: &mut Fault,
+    value: impl Fn(&str) -> Option<String>,
+) -> Result<(), String> {
     let is_custom = fault.is_custom();
-    let Value::Map(args) = &mut fault.args else { return };
+    let Value::Map(args) = &mut fault.args else { return Ok(()) };
     for (name, command) in args {
         if let Value::Str(command) = command
             && is_custom
             && COMMANDS.contains(&name.as_str())
         {
-            *command = names::fill(command, &value);
+            let filled = script::fill_partly(command, &|name| script::found(name, value(name)));
+            *command = filled.map_err(|why| format!("the command `{command}`: {why}"))?;
         }
     }
+    Ok(())
+}
+
+/// The commands of a fault, if it is a custom one.
+pub(crate) fn custom_commands(
+    fault: &Fault,
+    value: &dyn Fn(&str) -> Option<String>,
+) -> Vec<CommandTemplate> {
+    let known = |name: &str| script::found(name, value(name)).map(drop);
+    let lines = COMMANDS.iter().filter(|_| fault.is_custom());
+    let lines = lines.filter_map(|name| fault.args.get(name)?.str());
+    lines.map(|line| CommandTemplate::parse_line(line, Place::AnyTarget, &known)).collect()
+}
+
+/// What the undo log needs besides nodes and arguments, for [`heal_leftover`].
+pub(crate) fn undo_entries(fault: &Fault, cluster: &Cluster) -> Vec<(String, Value)> {
+    let dir = std::env::current_dir().ok().and_then(|dir| Some(dir.to_str()?.into()));
+    let entries = [("dir", dir), ("external", Some((!cluster.target.starts()).into()))];
+    let entries = entries.into_iter().filter(|_| fault.is_custom());
+    entries.filter_map(|(name, value)| Some((name.to_owned(), value?))).collect()
+}
+
+/// Runs `heal` of the custom fault with this entry in an undo log, as its run would have. Returns a
+/// description.
+///
+/// # Errors
+/// If it fails.
+pub fn heal_leftover(detail: &Value) -> Result<String, String> {
+    let arg = |name: &str| detail.get("args")?.get(name)?.str();
+    let heal = arg("heal").ok_or("the log names no command that heals it")?;
+    let timeout = arg("timeout").or(arg("patience")).and_then(|text| parse_duration(text).ok());
+    let nodes = detail.get("nodes").and_then(Value::list).unwrap_or_default();
+    let nodes: Vec<_> = nodes.iter().filter_map(Value::str).collect();
+    // The logs of earlier versions have neither `external` nor `dir`.
+    let survives = detail.get("external").and_then(Value::bool).unwrap_or(true);
+    let dir = detail.get("dir").and_then(Value::str);
+    let command = prepare(heal, &nodes.join(" "), timeout.unwrap_or(DEFAULT_TIMEOUT), survives)?;
+    let output = command.dir(Path::new(dir.unwrap_or("."))).blocking_output().success(heal)?;
+    let dir = dir.unwrap_or("the current folder, because the log does not name that of the run");
+    let colon = if output.is_empty() { "" } else { ": " };
+    Ok(format!("healed by `{heal}` in {dir}{colon}{}", crate::redact::text(&output)))
+}
+
+/// The command for a line in which only secrets are not filled in yet.
+fn prepare(line: &str, nodes: &str, timeout: Duration, survives: bool) -> Result<Command, String> {
+    let names = template::braces(line).filter_map(|(_, inner)| inner.split('|').next());
+    names.filter_map(secret::variable_name).try_for_each(|it| secret::registered(it).map(drop))?;
+    let missing = |name: &str| script::found(name, None);
+    let command = CommandTemplate::parse_line(line, Place::AnyTarget, &|it| missing(it).map(drop));
+    let command = Command::line(&command.fill_line(&missing)?).env("DANSO_NODES", nodes);
+    let background = if survives { Background::Survives } else { Background::EndsWithRun };
+    Ok(command.timeout(timeout).background(background))
 }
 
 fn command(args: &mut Choices<'_>, name: &str) -> Result<Option<String>, String> {
@@ -105,8 +169,11 @@ struct Shell {
 impl Shell {
     async fn run(&self, name: &str, command: &str) -> Result<String, String> {
         let names: Vec<_> = self.nodes.iter().map(NodeId::to_string).collect();
-        let env = [("DANSO_NODES".to_owned(), names.join(" "))];
-        let work = Box::pin(shell::run(command, &env, None, self.timeout));
+        let survives = name == "heal" && !self.cluster.target.starts();
+        let work = Box::pin(async {
+            let prepared = prepare(command, &names.join(" "), self.timeout, survives)?;
+            prepared.output().await.success(command)
+        });
         let done = self.cluster.for_nodes(&self.nodes, work).await;
         done.map_err(|error| format!("{name}: {error}"))
     }

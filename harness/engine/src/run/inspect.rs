@@ -62,7 +62,7 @@ impl Controller {
         self.setup.monitor.enter("checks");
         let run_dir = &self.setup.run_dir;
         let env = [("DANSO_HISTORY", run_dir.history()), ("DANSO_RUN", run_dir.root().to_owned())];
-        let shell = Shell { exe: &self.setup.exe, env: &env, interrupt };
+        let shell = Shell { env: &env, interrupt };
         for (position, check) in checks.iter().enumerate() {
             // An error raises the interrupt.
             if self.recorder.finish().is_err() || interrupt.raised().is_some() {

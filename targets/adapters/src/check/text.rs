@@ -3,13 +3,15 @@
 use std::cell::RefCell;
 use std::path::{Path, PathBuf};
 
-use danso_engine::names::fill;
+use danso_engine::inspect::{CommandText, ParsedCommand};
+use danso_engine::script::{self, CommandTemplate, is_of_node};
+use danso_engine::secret;
 use danso_engine::target::{Member, Target};
 use danso_vocab::Value;
 
 use crate::config::no_such;
-use crate::template::Template;
-use crate::{ConfigError, Settings, names, secret};
+use crate::template::{self, Template};
+use crate::{ConfigError, Settings, names};
 
 /// A command or query. Braces that are not around a name of the target belong to it, as those of
 /// `awk '{print}'` do.
@@ -32,18 +34,41 @@ impl CheckText {
         Ok(CheckText { text: text.to_owned(), dir: dir.to_owned() })
     }
 
-    /// The text with its names filled in for `node`. It may contain secrets.
+    /// A query with its names filled in for `node`. It may contain secrets.
     ///
     /// # Errors
     /// If a name of a node has no value.
     pub(super) fn fill(&self, target: &dyn Target, node: &Member) -> Result<String, String> {
         fill_or_fail(&self.text, |name| {
-            let dir = || (name == "dir").then(|| self.dir.to_string_lossy().into_owned());
             let missing = || is_of_node(name).then(|| Err(format!("there is no `{{{name}}}`")));
-            variable(name)
-                .or_else(|| target.placeholder(name, node).or_else(dir).map(Ok))
-                .or_else(missing)
+            variable(name).or_else(|| self.value(name, target, node).map(Ok)).or_else(missing)
         })
+    }
+
+    fn value(&self, name: &str, target: &dyn Target, node: &Member) -> Option<String> {
+        let dir = || (name == "dir").then(|| self.dir.to_string_lossy().into_owned());
+        target.placeholder(name, node).or_else(dir)
+    }
+}
+
+/// The `run` of a check.
+pub(super) struct CheckCommand {
+    pub(super) text: CheckText,
+    pub(super) place: Place,
+}
+
+impl CommandText for CheckCommand {
+    fn parse<'a>(
+        &'a self,
+        target: &'a dyn Target,
+        nodes: &'a [Member],
+    ) -> Result<ParsedCommand<'a>, String> {
+        let node = self.place.nodes(target, nodes)?[0];
+        let value = move |name: &str| script::found(name, self.text.value(name, target, node));
+        let known = |name: &str| value(name).map(drop);
+        let command =
+            CommandTemplate::parse_line(&self.text.text, script::Place::AnyTarget, &known);
+        Ok((command.checked().map_err(|problem| problem.why)?, Box::new(value)))
     }
 }
 
@@ -56,18 +81,8 @@ fn fill_or_fail(
     let keep = |error| {
         failed.borrow_mut().get_or_insert(error);
     };
-    let filled = fill(text, |name| value(name)?.map_err(keep).ok());
+    let filled = template::replace(text, |name| value(name)?.map_err(keep).ok());
     failed.into_inner().map_or(Ok(filled), Err)
-}
-
-/// Whether a name has the form of `db:1.ip`.
-fn is_of_node(name: &str) -> bool {
-    let is_word = |word: &str| {
-        word.starts_with(|c: char| c.is_ascii_lowercase())
-            && word.chars().all(|c| c.is_ascii_alphanumeric() || "_-:|".contains(c))
-    };
-    let parts = name.split_once(':').and_then(|(role, rest)| Some((role, rest.split_once('.')?)));
-    parts.is_some_and(|(role, (n, of))| is_word(role) && n.parse::<u16>().is_ok() && is_word(of))
 }
 
 /// The value of `env:NAME`, with or without filters, which is a secret from now on.

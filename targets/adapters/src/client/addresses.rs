@@ -6,6 +6,7 @@
 use std::cell::Cell;
 use std::sync::{Arc, OnceLock};
 
+use danso_engine::script::CommandTemplate;
 use danso_engine::target::Client;
 use danso_vocab::Value;
 
@@ -49,13 +50,15 @@ fn fill(
     settings: &Settings,
     value: &dyn Fn(&str) -> Result<Value, String>,
 ) -> Value {
-    let known = |name: &str| match name.contains(':') && name.contains('.') {
-        true => names::known_to_client(settings, name),
-        false => Err(String::new()),
-    };
+    // `exec` has paths, which a command escapes when it fills them in.
+    let known =
+        |name: &str| match name.contains(':') && name.contains('.') && !name.ends_with(".exec") {
+            true => names::known_to_client(settings, name),
+            false => Err(String::new()),
+        };
     let each = |part: &Value| fill(part, settings, value);
     match setting {
-        Value::Str(text) => Value::Str(danso_engine::names::fill(text, |name| {
+        Value::Str(text) => Value::Str(crate::template::replace(text, |name| {
             names::placeholder(name, &known, value)
         })),
         Value::List(list) => Value::List(list.iter().map(each).collect()),
@@ -76,6 +79,10 @@ struct Deferred {
 impl ClientProtocol for Deferred {
     fn supported_ops(&self) -> Option<Vec<String>> {
         self.sample.supported_ops()
+    }
+
+    fn command_templates(&self) -> Vec<CommandTemplate> {
+        self.sample.command_templates()
     }
 
     fn fits(&self) -> Result<(), String> {

@@ -21,19 +21,19 @@ mod running;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::process::Stdio;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use danso_engine::script::{CommandTemplate, Place};
+use danso_engine::shell::Command;
 use danso_engine::target::{Client, Fut, Startup};
 use danso_engine::task;
 use danso_vocab::{Call, Outcome, Process, Value};
-use nix::sys::signal::Signal;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader};
-use tokio::process::{ChildStderr, Command};
+use tokio::process::ChildStderr;
 use tokio::time::Instant;
 
 use self::multiplexed::{MultiplexedClient, Program};
@@ -89,8 +89,7 @@ struct Commands(Arc<Shared>);
 
 /// The data that all programs of a run share.
 struct Shared {
-    program: Template,
-    args: Vec<Template>,
+    command: CommandTemplate,
     env: BTreeMap<String, Template>,
     dir: PathBuf,
     port: Option<u16>,
@@ -131,20 +130,17 @@ impl Commands {
         let template = |text: &str, at: &str| {
             Template::new(text, &known).map_err(|e| ConfigError::new(e).at(at))
         };
-        let word = |(i, word): (usize, &String)| {
-            template(word, &i.to_string()).map_err(|m| m.at("command"))
-        };
-        let words = table.command.iter().enumerate().map(word);
-        let mut words = words.collect::<Result<Vec<_>, _>>()?;
-        if words.is_empty() {
+        let command = CommandTemplate::parse(&table.command, Place::Usual, &known).checked();
+        let command = command
+            .map_err(|it| ConfigError::new(it.why).at(&it.word.to_string()).at("command"))?;
+        if table.command.is_empty() {
             return Err(ConfigError::new("the program is missing").at("command"));
         }
         let env = table.env.iter().map(|(name, text)| {
             Ok((name.clone(), template(&text.0, name).map_err(|m| m.at("env"))?))
         });
         Ok(Commands(Arc::new(Shared {
-            program: words.remove(0),
-            args: words,
+            command,
             env: env.collect::<Result<_, ConfigError>>()?,
             dir,
             port: table.port,
@@ -162,9 +158,13 @@ impl ClientProtocol for Commands {
         None
     }
 
+    fn command_templates(&self) -> Vec<CommandTemplate> {
+        vec![self.0.command.clone()]
+    }
+
     fn fits(&self) -> Result<(), String> {
         // A program that depends on the node can only be checked once the node is known.
-        let Ok(word) = self.0.fill(&self.0.program, None) else { return Ok(()) };
+        let Ok(word) = self.0.fill(&self.0.command.words()[0], None) else { return Ok(()) };
         let path = self.0.env.get("PATH").and_then(|path| self.0.fill(path, None).ok());
         program::exists(&program::resolve(&word, &self.0.dir), path.as_deref())
             .map_err(|e| format!("client.command: {e}"))
@@ -181,10 +181,14 @@ impl ClientProtocol for Commands {
 impl Shared {
     /// A word of the command or a variable, for the client with this view of the cluster.
     fn fill(&self, text: &Template, cluster: Option<&ClusterView>) -> Result<String, String> {
-        text.fill(None, &|name| match name {
+        text.fill(None, &|name| self.value(name, cluster))
+    }
+
+    fn value(&self, name: &str, cluster: Option<&ClusterView>) -> Result<Value, String> {
+        match name {
             "dir" => Ok(Value::Str(self.dir.to_string_lossy().into())),
             _ => cluster.ok_or("the node is not known yet")?.value(name),
-        })
+        }
     }
 
     fn crashes(&self) -> MutexGuard<'_, Crashes> {
@@ -226,32 +230,18 @@ impl Shared {
 
     /// Starts a program. It does not outlive the controller.
     fn start(self: &Arc<Self>, cluster: &ClusterView) -> Result<ClientProcess, String> {
-        let fill = |text| self.fill(text, Some(cluster));
-        let mut command = Command::new(program::resolve(&fill(&self.program)?, &self.dir));
-        for arg in &self.args {
-            command.arg(fill(arg)?);
-        }
+        let mut words = self.command.fill(&|name| self.value(name, Some(cluster)))?;
+        let mut command = Command::new(program::resolve(&words.remove(0), &self.dir), words);
         for (name, text) in &self.env {
-            command.env(name, fill(text)?);
+            command = command.env(name, self.fill(text, Some(cluster))?);
         }
-        command
-            .current_dir(&self.dir)
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .stderr(Stdio::piped())
-            .process_group(0)
-            .kill_on_drop(true);
-        // SAFETY: between fork and exec only prctl is called, which is async-signal-safe. The
-        // thread that forks is a worker of the clients' runtime and lives as long as it.
-        unsafe {
-            command.pre_exec(|| Ok(nix::sys::prctl::set_pdeathsig(Signal::SIGKILL)?));
-        }
-        let mut child = command.spawn().map_err(|e| e.to_string())?;
+        let (mut child, guard) =
+            command.dir(&self.dir).spawn().map_err(|why| format!("it {why}"))?;
         if let Some(errors) = child.stderr.take() {
             let process = (!self.is_multiplexed).then_some(cluster.process);
             task::spawn(log(errors, process, self.clone()));
         }
-        ClientProcess::new(child, self.announces.clone())
+        ClientProcess::new(child, guard, self.announces.clone())
             .ok_or_else(|| "it has no pipes".to_owned())
     }
 }

@@ -1,10 +1,10 @@
 //! The names that templates of operations may use, and their values.
 
+use danso_engine::secret;
 use danso_vocab::{Call, Process, Value};
 
 use crate::config::similar;
 use crate::pipeline::{self, Pipeline};
-use crate::secret;
 use crate::template::Template;
 
 /// The names with their descriptions.
@@ -47,7 +47,7 @@ pub(crate) fn pipeline(text: &str, more: &dyn Fn(&str) -> bool) -> Result<Pipeli
 }
 
 /// Fails if there is no such name.
-fn check(name: &str, more: &dyn Fn(&str) -> bool) -> Result<(), String> {
+pub(super) fn check(name: &str, more: &dyn Fn(&str) -> bool) -> Result<(), String> {
     if let Some(variable) = secret::variable(name) {
         return variable.map(drop);
     }

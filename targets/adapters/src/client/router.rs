@@ -7,6 +7,7 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use danso_engine::script::CommandTemplate;
 use danso_engine::target::{Client, Destination, Fut, Startup};
 use danso_vocab::{Call, NodeId, Outcome, Process};
 
@@ -57,6 +58,10 @@ impl ClientProtocol for Router {
         ops.sort();
         ops.dedup();
         Some(ops)
+    }
+
+    fn command_templates(&self) -> Vec<CommandTemplate> {
+        self.protocols.iter().flat_map(|protocol| protocol.command_templates()).collect()
     }
 
     fn fits(&self) -> Result<(), String> {

@@ -14,23 +14,20 @@ mod tests;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::process::Stdio;
 use std::sync::Arc;
+use std::time::Duration;
 
-use danso_engine::shell::ends_with_thread;
+use danso_engine::script::{CommandTemplate, Place, is_inert};
+use danso_engine::shell::{Command, Failure, Output};
 use danso_engine::target::{Client, Fut};
 use danso_vocab::{Call, Outcome, Value};
-use nix::sys::signal::{Signal, killpg};
-use nix::unistd::Pid;
 use schemars::JsonSchema;
 use serde::Deserialize;
-use tokio::io::{AsyncRead, AsyncReadExt};
-use tokio::process::Command;
 
 use super::{ClientKind, ClientProtocol, op};
 use crate::cluster_view::ClusterView;
 use crate::pipeline::{Pipeline, ReadError};
-use crate::template::{Part, Template};
+use crate::template::{self, Part};
 use crate::{ConfigError, Settings, config, names, program, split_settings};
 
 /// The registry's row.
@@ -43,10 +40,8 @@ pub(super) const KIND: ClientKind = ClientKind {
 
 /// The default maximum number of bytes of the output.
 const DEFAULT_MAX_RESPONSE: u64 = 1 << 26;
-/// The number of bytes of standard error that the history keeps.
-const MAX_ERROR_BYTES: u64 = 2_048;
-/// The characters besides letters and digits that mean nothing to a shell, in or outside of quotes.
-const INERT: &str = "_-.,:/@%+=";
+/// The number of characters of standard error that the history keeps.
+const MAX_ERROR_CHARS: usize = 2_048;
 
 /// `[client]` of kind `shell`.
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -89,8 +84,8 @@ enum CommandConfig {
 }
 
 struct ShellOp {
-    /// The program and its arguments, or one line for the shell.
-    words: Vec<Template>,
+    command: CommandTemplate,
+    /// Whether it was written as a line for the shell.
     is_line: bool,
     /// Whether `ok` reads the list of the lines.
     reads_lines: bool,
@@ -108,14 +103,20 @@ impl ShellOp {
             return Err(ConfigError::new("the command is missing").at("run"));
         }
         let of_node = |name: &str| names::known_to_client(settings, name).is_ok();
-        let words: Result<_, _> = words.iter().map(|word| op::template(word, &of_node)).collect();
+        let known = |name: &str| op::check(name, &of_node);
+        let command = match is_line {
+            true => CommandTemplate::parse_line(&words[0], Place::Usual, &known),
+            false => CommandTemplate::parse(&words, Place::Usual, &known),
+        };
         let ok = table.ok.as_deref().unwrap_or("text");
         let (first, rest) = ok.split_once('|').map_or((ok, None), |(f, r)| (f, Some(r)));
         let reads_lines = first.trim() == "lines";
         let steps = if reads_lines { rest } else { Some(ok) };
         let ok = steps.map(|steps| op::pipeline(steps, &|_| false)).transpose();
         Ok(ShellOp {
-            words: words.map_err(|why| ConfigError::new(why).at("run"))?,
+            command: command
+                .checked()
+                .map_err(|problem| ConfigError::new(problem.why).at("run"))?,
             is_line,
             reads_lines,
             ok: ok.map_err(|why| ConfigError::new(why).at("ok"))?.unwrap_or_default(),
@@ -159,6 +160,10 @@ impl ClientProtocol for Shell {
         Some(self.0.ops.keys().cloned().collect())
     }
 
+    fn command_templates(&self) -> Vec<CommandTemplate> {
+        self.0.ops.values().map(|op| op.command.clone()).collect()
+    }
+
     fn client(&self, cluster: ClusterView) -> Box<dyn Client> {
         Box::new(ShellClient { shared: self.0.clone(), cluster })
     }
@@ -187,49 +192,42 @@ impl ShellClient {
     /// system under test.
     fn command(&self, op: &ShellOp, call: &Call) -> Result<Command, String> {
         let value = |name: &str| self.value(name, call);
-        let is_of_call = |part: &&Part| matches!(part, Part::Name(name, _) if op::knows(name));
-        for part in op.words[0].parts.iter().filter(is_of_call).filter(|_| op.is_line) {
-            let text = Template { parts: vec![part.clone()] }.fill(None, &value)?;
-            if let Some(c) = text.chars().find(|c| !c.is_alphanumeric() && !INERT.contains(*c)) {
+        for part in op.command.words().iter().flat_map(|word| &word.parts).filter(|_| op.is_line) {
+            if let Part::Name(name, filters) = part
+                && op::knows(name)
+                && let text = template::apply(value(name)?, filters)
+                && let Some(c) = text.chars().find(|c| !is_inert(c.encode_utf8(&mut [0; 4])))
+            {
                 return Err(format!("a value contains {c:?}: write `run` as a list of words"));
             }
         }
-        let words: Result<Vec<_>, _> = op.words.iter().map(|w| w.fill(None, &value)).collect();
-        let mut words = words?;
-        if op.is_line {
-            words.splice(..0, ["/bin/sh".to_owned(), "-c".to_owned()]);
-        }
-        let mut command = Command::new(program::resolve(&words[0], &self.shared.dir));
-        command.args(&words[1..]).current_dir(&self.shared.dir);
-        command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
-        // The thread that forks is a worker of the clients' runtime and lives as long as it.
-        ends_with_thread(command.process_group(0).kill_on_drop(true));
-        Ok(command)
+        let mut words = op.command.fill_escaping(op::knows, &value)?;
+        let Shared { dir, max_response, .. } = &*self.shared;
+        let command = Command::new(program::resolve(&words.remove(0), dir), words).dir(dir);
+        // The response is complete only when all processes have closed the output.
+        Ok(command.max_output(*max_response as usize).output_grace(Duration::MAX))
     }
 
     async fn run(&self, op: &ShellOp, call: &Call) -> Result<Value, Outcome> {
         let unsent = |why: String| Outcome::Fail(format!("unsent: {why}").into());
         let info = |why: String| Outcome::Info(why.into());
-        let spawned = self.command(op, call).map_err(unsent)?.spawn();
-        let mut child = spawned.map_err(|e| unsent(format!("the command cannot start: {e}")))?;
-        let mut group = ProcessGroup(child.id().map(|id| Pid::from_raw(id.cast_signed())));
-        let limit = self.shared.max_response;
-        let (output, errors) = (child.stdout.take(), child.stderr.take());
-        let (output, errors) =
-            tokio::join!(read(output, limit.saturating_add(1)), read(errors, MAX_ERROR_BYTES));
-        let status = child.wait().await.map_err(|error| info(error.to_string()))?;
-        group.0 = None;
+        let command = self.command(op, call).map_err(unsent)?;
+        let Output { status, stdout, is_cut, stderr } = command.output().await;
+        let status = status.map_err(|failure| match failure {
+            Failure::NotStarted(why) => unsent(format!("the command cannot start: {why}")),
+            failure => info(format!("the command {failure}")),
+        })?;
         if !status.success() {
-            let errors = String::from_utf8_lossy(&errors);
-            let why = format!("{status}: {}", errors.trim().lines().last().unwrap_or("no message"));
+            let last = stderr.trim().lines().last().unwrap_or("no message");
+            let why = format!("{status}: {last:.MAX_ERROR_CHARS$}");
             let is_definite = status.code().is_some_and(|code| op.fail.contains(&code));
             return Err(if is_definite { Outcome::Fail(why.into()) } else { info(why) });
         }
-        if output.len() as u64 > limit {
+        if is_cut {
             return Err(info("response-too-long".to_owned()));
         }
         let not_text = |_| ReadError::BadResponse("the output is not UTF-8".to_owned());
-        let response = str::from_utf8(&output).map(|text| op.response(text)).map_err(not_text);
+        let response = str::from_utf8(&stdout).map(|text| op.response(text)).map_err(not_text);
         let result = response.and_then(|text| op.ok.read(text, &|name| self.value(name, call)));
         result.map_err(ReadError::outcome)
     }
@@ -244,26 +242,4 @@ impl Client for ShellClient {
             self.run(op, call).await.map_or_else(|outcome| outcome, Outcome::Ok)
         })
     }
-}
-
-/// The processes of a command, which are killed if its operation is dropped.
-struct ProcessGroup(Option<Pid>);
-
-impl Drop for ProcessGroup {
-    fn drop(&mut self) {
-        if let Some(group) = self.0 {
-            let _gone_already = killpg(group, Signal::SIGKILL);
-        }
-    }
-}
-
-/// The first bytes of a pipe, which is read to its end.
-async fn read(pipe: Option<impl AsyncRead + Unpin>, limit: u64) -> Vec<u8> {
-    let mut kept = Vec::new();
-    if let Some(mut pipe) = pipe {
-        // A pipe has no errors except its end.
-        let _ = (&mut pipe).take(limit).read_to_end(&mut kept).await;
-        let _ = tokio::io::copy(&mut pipe, &mut tokio::io::sink()).await;
-    }
-    kept
 }

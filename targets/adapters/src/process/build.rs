@@ -5,11 +5,13 @@ use std::path::{Component, Path};
 use std::sync::Arc;
 use std::time::Duration;
 
+use danso_engine::script::{CommandTemplate, Place};
 use danso_engine::target::StopPolicy;
 use danso_vocab::Value;
 use nix::sys::signal::Signal;
 
 use super::config::{ListNodes, ProcessConfig, Restart, RoleConfig, StopConfig};
+use super::file::FileTemplate;
 use super::image::ImageSpec;
 use super::{ProcessTarget, READY_TIMEOUT, RoleSpec, order, requires, versions};
 use crate::client::ClientProtocol;
@@ -90,8 +92,9 @@ fn describe(
     let names: Vec<String> = table.lists.keys().cloned().collect();
     let known = |name: &str| roster.knows(name, &names);
     let single = |name: &str| roster.knows(name, &[]);
-    let template =
-        |text: &str, at: &str| Template::new(text, &known).map_err(|e| ConfigError::new(e).at(at));
+    let template = |text: &str, at: &str| {
+        CommandTemplate::line(text, &known).map_err(|e| ConfigError::new(e).at(at))
+    };
     let mut lists = BTreeMap::new();
     for (name, list) in &table.lists {
         let each = Template::new(&list.each, &single);
@@ -170,7 +173,7 @@ fn describe(
         Ok((job.name, stage, spec.map_err(|m| m.at(&i.to_string()).at("job"))?))
     };
     let jobs = job_levels.into_iter().map(job).collect::<Result<_, ConfigError>>()?;
-    let commands = |list: &[String], at: &str| -> Result<Vec<Template>, ConfigError> {
+    let commands = |list: &[String], at: &str| -> Result<Vec<CommandTemplate>, ConfigError> {
         let read =
             |(i, text): (usize, &String)| template(text, &i.to_string()).map_err(|m| m.at(at));
         list.iter().enumerate().map(read).collect()
@@ -236,12 +239,14 @@ fn recipe(
     let template =
         |text: &str, at: &str| Template::new(text, known).map_err(|e| ConfigError::new(e).at(at));
     let or = |own: &Option<String>, all: &Option<String>| own.clone().or_else(|| all.clone());
-    let image = ImageSpec::new(role, common, &dir, known)?;
+    let image = ImageSpec::new(role, common, &dir)?;
     let command = role.command.as_ref().or(common.command.as_ref()).map_or(&[][..], Vec::as_slice);
     if command.is_empty() && image.is_none() {
         let why = "command is missing: the program to run as a node, and its arguments";
         return Err(ConfigError::new(why));
     }
+    let args = role.args.as_deref().or(common.args.as_deref()).filter(|_| image.is_some());
+    let command = command_template(command, args.unwrap_or_default(), known)?;
     let host_names: Vec<_> = role.hostname.iter().chain(&role.aliases).cloned().collect();
     if let Some(name) = host_names.iter().find(|name| !order::is_name(name)) {
         let key = if role.hostname.as_ref() == Some(name) { "hostname" } else { "aliases" };
@@ -270,7 +275,8 @@ fn recipe(
             Some(path) => std::fs::read_to_string(dir.join(path.trim()))
                 .map_err(|e| wrong(format!("{}: {e}", dir.join(path.trim()).display())))?,
         };
-        written.push((name.clone(), Template::new(&text, known).map_err(wrong)?));
+        written
+            .push((name.clone(), FileTemplate::new(name, &text, settings, known).map_err(wrong)?));
     }
     let probe = |own: &Option<String>, all: &Option<String>, at: &str| {
         probe(own.as_ref().or(all.as_ref()), settings, known).map_err(|m| m.at(at))
@@ -284,11 +290,7 @@ fn recipe(
         host_names,
         published: role.publish.iter().map(|[port, inside]| (*port, *inside)).collect(),
         restart_delay: restarts.then_some(restart_delay),
-        command: command
-            .iter()
-            .enumerate()
-            .map(|(i, word)| template(word, &i.to_string()).map_err(|m| m.at("command")))
-            .collect::<Result<_, _>>()?,
+        command,
         env: env
             .iter()
             .map(|(name, text)| {
@@ -307,6 +309,19 @@ fn recipe(
         grace: role.stop.grace.or(common.stop.grace).map(|Timeout(grace)| grace),
         user: or(&role.user, &common.user),
         logs: logs.iter().map(|text| template(text, "logs")).collect::<Result<_, _>>()?,
+    })
+}
+
+/// `command` and `args` together, because one may be a shell and the other its script.
+fn command_template(
+    command: &[String],
+    args: &[String],
+    known: &dyn Fn(&str) -> Result<(), String>,
+) -> Result<CommandTemplate, ConfigError> {
+    let parsed = CommandTemplate::parse(&[command, args].concat(), Place::Stored, known);
+    parsed.checked().map_err(|problem| match problem.word < command.len() {
+        true => ConfigError::new(problem.why).at(&problem.word.to_string()).at("command"),
+        false => ConfigError::new(problem.why).at("args"),
     })
 }
 

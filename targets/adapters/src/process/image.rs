@@ -8,7 +8,8 @@ use std::time::{Duration, Instant};
 
 use danso_engine::container::Container;
 use danso_engine::network::Party;
-use danso_engine::shell;
+use danso_engine::script::quote;
+use danso_engine::shell::Command;
 use danso_engine::target::{Member, NodeCommand};
 use danso_images::{Config, Image};
 use danso_vocab::NodeId;
@@ -17,7 +18,6 @@ use tokio::net::TcpStream;
 
 use super::config::RoleConfig;
 use super::order::is_name;
-use crate::template::Template;
 use crate::{ConfigError, names};
 
 /// How long Docker lets a container stop, by default.
@@ -39,7 +39,8 @@ pub(super) struct ImageSpec {
     source: String,
     /// The folder of the test file.
     dir: PathBuf,
-    args: Option<Vec<Template>>,
+    /// Whether the test file replaces the arguments.
+    has_args: bool,
     healthcheck: Option<Vec<String>>,
     unset_env: Vec<String>,
     /// Whether the test file replaces the entry point.
@@ -62,7 +63,6 @@ impl ImageSpec {
         role: &RoleConfig,
         common: &RoleConfig,
         dir: &Path,
-        known: &dyn Fn(&str) -> Result<(), String>,
     ) -> Result<Option<ImageSpec>, ConfigError> {
         let Some(source) = role.image.clone().or_else(|| common.image.clone()) else {
             let used = [
@@ -100,15 +100,17 @@ impl ImageSpec {
         for path in common.tmpfs.iter().chain(&role.tmpfs) {
             container.tmpfs.push(inside(path, "tmpfs")?);
         }
-        let args = role.args.as_ref().or(common.args.as_ref());
-        let args = args.map(|args| args.iter().map(|arg| Template::new(arg, known)).collect());
         Ok(Some(ImageSpec {
             source,
             dir: dir.to_owned(),
-            args: args.transpose().map_err(|why: String| ConfigError::new(why).at("args"))?,
+            has_args: role.args.is_some() || common.args.is_some(),
             healthcheck: role.healthcheck.clone().or_else(|| common.healthcheck.clone()),
             unset_env: [&common.unset_env[..], &role.unset_env[..]].concat(),
-            has_command: role.command.is_some() || common.command.is_some(),
+            has_command: role
+                .command
+                .as_ref()
+                .or(common.command.as_ref())
+                .is_some_and(|it| !it.is_empty()),
             has_signal: role.stop.signal.is_some() || common.stop.signal.is_some(),
             container,
             image: OnceLock::new(),
@@ -123,8 +125,7 @@ impl ImageSpec {
             ours.metadata().map_err(|error| format!("the mount {inside}: {shown}: {error}"))?;
         }
         let image = danso_images::inspect(&self.source, &self.dir).map_err(|e| e.to_string())?;
-        let mut words =
-            image.entrypoint.iter().chain(image.cmd.iter().filter(|_| self.args.is_none()));
+        let mut words = image.entrypoint.iter().chain(image.cmd.iter().filter(|_| !self.has_args));
         match words
             .next()
             .filter(|word| !self.has_command && INIT_PROGRAMS.contains(&word.as_str()))
@@ -152,24 +153,21 @@ impl ImageSpec {
         self.image.get().ok_or_else(|| format!("the image {} is not loaded", self.source))
     }
 
-    /// The process of the image, changed by the `command`, `env` and `workdir` of the test file.
+    /// The words of the image that precede `command` and `args` of the test file.
+    pub(super) fn first_words(&self) -> Result<Vec<String>, String> {
+        let Config { entrypoint, cmd, .. } = &self.image()?.config;
+        let words = entrypoint.iter().chain(cmd.iter().filter(|_| !self.has_args));
+        Ok(words.filter(|_| !self.has_command).cloned().collect())
+    }
+
+    /// The process of the image, with these words, and the `env` and `workdir` of the test file.
     pub(super) fn process(
         &self,
         mut words: Vec<String>,
         env: Vec<(String, String)>,
         dir: Option<String>,
-        fill: &dyn Fn(&Template) -> Result<String, String>,
     ) -> Result<NodeCommand, String> {
-        let Config { entrypoint, cmd, env: own_env, working_dir, .. } = &self.image()?.config;
-        let is_replaced = !words.is_empty();
-        if !is_replaced {
-            words.clone_from(entrypoint);
-        }
-        match &self.args {
-            Some(args) => words.extend(args.iter().map(fill).collect::<Result<Vec<_>, _>>()?),
-            None if is_replaced => {}
-            None => words.extend(cmd.iter().cloned()),
-        }
+        let Config { env: own_env, working_dir, .. } = &self.image()?.config;
         if words.is_empty() {
             return Err(format!("the image {} names no program: set `command`", self.source));
         }
@@ -221,10 +219,9 @@ impl ImageSpec {
         if check.is_empty() {
             return Ok(());
         }
-        let words: Vec<_> = check.iter().map(|word| names::quote(word)).collect();
-        let prefix = format!("exec {} ", names::exec(node));
-        let checked =
-            shell::run(&(prefix.clone() + &words.join(" ")), &[], None, CHECK_TIMEOUT).await;
+        let words = check.iter().map(|word| quote(word)).collect::<Vec<_>>().join(" ");
+        let command = Command::line(&format!("exec {} {words}", names::exec(node)));
+        let checked = command.timeout(CHECK_TIMEOUT).output().await.success(&words);
         let mut listens = false;
         for port in ports.iter().chain(&config.ports).filter(|_| checked.is_ok()) {
             let connect = TcpStream::connect(node.reached_from(Party::Control, *port));
@@ -240,7 +237,7 @@ impl ImageSpec {
                     waiting.insert(node.id, since);
                     Err("it is healthy, but does not listen yet".to_owned())
                 }
-                Err(why) => Err(format!("its health check {}", why.replace(&prefix, ""))),
+                Err(why) => Err(format!("its health check {why}")),
             }
         };
         tokio::time::sleep(CHECK_INTERVAL).await;

@@ -1,29 +1,20 @@
 //! `[[target.requires]]`: software that a test needs, and the commands that install it.
 
 use std::collections::BTreeSet;
-use std::fs::File;
-use std::io::{self, Read, Seek};
-use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
 use std::sync::{Mutex, PoisonError};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
+use danso_engine::redact;
+use danso_engine::script::{CommandTemplate, Place};
+use danso_engine::shell::{Command, Failure};
 use danso_vocab::Value;
-use nix::sys::memfd::{MFdFlags, memfd_create};
-use nix::sys::signal::{Signal, killpg};
-use nix::unistd::Pid;
 
 use super::config::RequirementConfig;
 use crate::ConfigError;
-use crate::template::Template;
 
 /// How long a check may take.
 const TIMEOUT: Duration = Duration::from_secs(120);
-/// How often its exit is polled.
-const POLL_INTERVAL: Duration = Duration::from_millis(5);
-/// The number of bytes of its standard error that are read.
-const MAX_ERROR_BYTES: u64 = 16 << 10;
 
 /// The checks that have succeeded, with their folders. A hunt builds its target for each setting.
 static SUCCEEDED: Mutex<BTreeSet<(PathBuf, String)>> = Mutex::new(BTreeSet::new());
@@ -32,6 +23,8 @@ static SUCCEEDED: Mutex<BTreeSet<(PathBuf, String)>> = Mutex::new(BTreeSet::new(
 #[derive(Clone)]
 pub(super) struct Requirement {
     what: String,
+    /// `check` before it was filled in.
+    pub(super) template: CommandTemplate,
     check: String,
     install: String,
 }
@@ -50,12 +43,15 @@ pub(super) fn build(
     };
     let dir = |_: &str| Ok(Value::Str(dir.to_string_lossy().into_owned()));
     let read = |(i, entry): (usize, &RequirementConfig)| {
-        let fill = |text: &str, key: &str| {
-            let filled = Template::new(text, &known).and_then(|text| text.fill(None, &dir));
-            filled.map_err(|why| ConfigError::new(why).at(key).at(&i.to_string()).at("requires"))
+        let fill = |text: &str, key: &str, place| {
+            let wrong = |why| ConfigError::new(why).at(key).at(&i.to_string()).at("requires");
+            let template = CommandTemplate::parse_line(text, place, &known).checked();
+            let template = template.map_err(|problem| wrong(problem.why))?;
+            template.fill_line(&dir).map(|line| (line, template)).map_err(wrong)
         };
-        let (check, install) = (fill(&entry.check, "check")?, fill(&entry.install, "install")?);
-        Ok(Requirement { what: entry.what.clone(), check, install })
+        let (check, template) = fill(&entry.check, "check", Place::Usual)?;
+        let (install, _) = fill(&entry.install, "install", Place::Stored)?;
+        Ok(Requirement { what: entry.what.clone(), template, check, install })
     };
     entries.iter().enumerate().map(read).collect()
 }
@@ -67,15 +63,17 @@ pub(super) fn build(
 pub(super) fn check(requirements: &[Requirement], dir: &Path) -> Result<(), String> {
     let (mut missing, mut commands) = (Vec::new(), Vec::new());
     let mut succeeded = SUCCEEDED.lock().unwrap_or_else(PoisonError::into_inner);
-    for Requirement { what, check, install } in requirements {
+    for Requirement { what, template, check, install } in requirements {
         let key = (dir.to_owned(), check.clone());
         if succeeded.contains(&key) {
             continue;
         }
-        match run(check, dir).map_err(|error| format!("target.requires: `{check}`: {error}"))? {
+        match run(check, dir)
+            .map_err(|why| format!("target.requires: `{}` {why}", template.label()))?
+        {
             None => drop(succeeded.insert(key)),
             Some(why) => {
-                missing.push(format!("{what} is not installed ({why})"));
+                missing.push(format!("{what} is not installed ({})", redact::text(&why)));
                 if !commands.contains(&install.as_str()) {
                     commands.push(install.as_str());
                 }
@@ -90,34 +88,13 @@ pub(super) fn check(requirements: &[Requirement], dir: &Path) -> Result<(), Stri
 
 /// Runs a check, and returns the reason if it fails. It starts no thread, because a rootless
 /// network is created later, and needs a process without threads.
-fn run(check: &str, dir: &Path) -> io::Result<Option<String>> {
-    let mut errors = File::from(memfd_create("errors", MFdFlags::MFD_CLOEXEC)?);
-    let mut shell = Command::new("/bin/sh");
-    shell.args(["-c", check]).current_dir(dir).process_group(0);
-    shell.stdin(Stdio::null()).stdout(Stdio::null()).stderr(errors.try_clone()?);
-    let mut shell = tokio::process::Command::from(shell);
-    danso_engine::shell::ends_with_thread(&mut shell);
-    let mut child = shell.as_std_mut().spawn()?;
-    let deadline = Instant::now() + TIMEOUT;
-    let status = loop {
-        if let Some(status) = child.try_wait()? {
-            break status;
-        }
-        if Instant::now() >= deadline {
-            killpg(Pid::from_raw(child.id().cast_signed()), Signal::SIGKILL)?;
-            child.wait()?;
-            return Err(io::Error::other(format!("it takes longer than {TIMEOUT:?}")));
-        }
-        std::thread::sleep(POLL_INTERVAL);
-    };
-    if status.success() {
+fn run(check: &str, dir: &Path) -> Result<Option<String>, Failure> {
+    let command = Command::line(check).dir(dir).timeout(TIMEOUT).output_grace(Duration::ZERO);
+    let output = command.blocking_output();
+    if output.status?.success() {
         return Ok(None);
     }
-    let mut said = Vec::new();
-    errors.rewind()?;
-    errors.take(MAX_ERROR_BYTES).read_to_end(&mut said)?;
-    let said = String::from_utf8_lossy(&said);
-    let last = said.lines().map(str::trim).rfind(|line| !line.is_empty());
+    let last = output.stderr.lines().map(str::trim).rfind(|line| !line.is_empty());
     Ok(Some(last.map_or_else(|| format!("`{check}` failed"), |line| format!("{line:.200}"))))
 }
 

@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use danso_engine::remote::{Remote, RemoteAction, RemoteHelper};
+use danso_engine::script::quote;
 use danso_engine::target::{Fut, NodeCommand};
 use danso_engine::task;
 use danso_vocab::{NodeId, Value};
@@ -17,7 +18,6 @@ use super::login::Login;
 use super::parallel;
 use super::script::{self, RunMarker};
 use super::session::Session;
-use crate::names::quote;
 
 /// How long the copy of one file may take.
 const COPY_TIMEOUT: Duration = Duration::from_secs(60);

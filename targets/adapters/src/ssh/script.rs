@@ -6,9 +6,8 @@
 use std::fmt::Write;
 use std::path::Path;
 
-use crate::names::quote;
-
 use danso_engine::remote::{RemoteAction, RemoteHelper};
+use danso_engine::script::quote;
 use danso_engine::target::NodeCommand;
 
 /// The environment variable with the mark.

@@ -2,10 +2,8 @@
 //! run's own undo log lists or that carry a run's mark, and only of runs whose controller is gone.
 
 use std::path::{Path, PathBuf};
-use std::process::Stdio;
 
 use danso_engine::undo::{HOSTS, Leftover, ON_PLATFORM, leftovers};
-use danso_vocab::Value;
 use serde::Serialize;
 
 use crate::commands::exit::Exit;
@@ -42,7 +40,7 @@ pub(super) fn clean(out: &Path, as_json: bool) -> anyhow::Result<Exit> {
         actions.push(Action { log, outcome, message });
     };
     for log in logs(out) {
-        revert_all(&log, as_json, |outcome, message| record(Some(&log), outcome, message))?;
+        revert_all(&log, |outcome, message| record(Some(&log), outcome, message))?;
     }
     // Processes outlive a controller only if its helpers were killed with it.
     for done in danso_engine::process::clean() {
@@ -62,11 +60,7 @@ pub(super) fn clean(out: &Path, as_json: bool) -> anyhow::Result<Exit> {
 }
 
 /// Reverts everything that an undo log lists, unless its run is in progress.
-fn revert_all(
-    log: &Path,
-    as_json: bool,
-    mut record: impl FnMut(ActionOutcome, String),
-) -> anyhow::Result<()> {
+fn revert_all(log: &Path, mut record: impl FnMut(ActionOutcome, String)) -> anyhow::Result<()> {
     let remains = match leftovers(log) {
         Ok(Some(remains)) => remains,
         Ok(None) => {
@@ -83,9 +77,7 @@ fn revert_all(
     for leftover in &remains.open {
         let (fault, kind) = (leftover.fault, &leftover.kind);
         let what = if fault == HOSTS { kind.clone() } else { format!("{fault} {kind}") };
-        // The user's commands must not print into the JSON document.
-        let output = if as_json { std::io::stderr().into() } else { Stdio::inherit() };
-        match undo(leftover, elsewhere, paused, output) {
+        match undo(leftover, elsewhere, paused) {
             Ok(how) => {
                 record(ActionOutcome::Cleaned, format!("{what}: {how}"));
                 remains.log.undone(fault).map_err(|e| usage(format!("{}: {e}", log.display())))?;
@@ -111,13 +103,8 @@ fn logs(out: &Path) -> Vec<PathBuf> {
 }
 
 /// Reverts one fault of a dead run and returns a description. `elsewhere`: a platform injected the
-/// faults of this run; `paused`: one of them paused nodes; `output`: for a command that heals it.
-fn undo(
-    leftover: &Leftover,
-    elsewhere: bool,
-    paused: bool,
-    output: Stdio,
-) -> Result<String, String> {
+/// faults of this run; `paused`: one of them paused nodes.
+fn undo(leftover: &Leftover, elsewhere: bool, paused: bool) -> Result<String, String> {
     if leftover.kind == ON_PLATFORM {
         return danso_adapters::clean_cluster(&leftover.detail, paused)
             .map_err(|error| error.to_string());
@@ -129,20 +116,5 @@ fn undo(
         let how = if elsewhere { "see `platform`" } else { "it died with its controller" };
         return Ok(how.to_owned());
     }
-    let detail = &leftover.detail;
-    let heal = detail.get("args").and_then(|a| a.get("heal")).and_then(Value::str);
-    let heal = heal.ok_or("the log names no command that heals it")?;
-    let nodes = detail.get("nodes").and_then(Value::list).unwrap_or_default();
-    let nodes: Vec<&str> = nodes.iter().filter_map(Value::str).collect();
-    let status = std::process::Command::new("/bin/sh")
-        .args(["-c", heal])
-        .env("DANSO_NODES", nodes.join(" "))
-        .stdout(output)
-        .status()
-        .map_err(|e| format!("/bin/sh cannot be started: {e}"))?;
-    if status.success() {
-        Ok(format!("healed by `{heal}`"))
-    } else {
-        Err(format!("`{heal}` failed ({status})"))
-    }
+    danso_engine::nemesis::heal_leftover(&leftover.detail)
 }

@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 
 use danso_adapters::placeholder;
-use danso_engine::names;
+use danso_engine::template;
 use danso_vocab::Value;
 use danso_vocab::suggest::no_such;
 
@@ -83,7 +83,7 @@ pub(crate) fn placeholders(value: &Value, choice: &Choice) -> Vec<String> {
 
 fn in_text(text: &str, choice: &Choice) -> Vec<String> {
     let found = RefCell::new(Vec::new());
-    names::fill(text, |placeholder| {
+    template::replace(text, |placeholder| {
         let name = setting_of(placeholder);
         if name != NODES && choice.contains_key(name) {
             found.borrow_mut().push(placeholder.to_owned());
@@ -138,7 +138,8 @@ fn whole<'c>(value: &Value, choice: &'c Choice) -> Option<&'c Value> {
 /// setting, unless `is_text`. One that is a whole entry of a list becomes an entry for each word of
 /// the setting, and none if that is empty.
 pub(crate) fn fill(value: &Value, choice: &Choice, is_text: bool) -> Value {
-    let text = |text: &str| names::fill(text, |placeholder| text_of(placeholder, choice).ok());
+    let text =
+        |text: &str| template::replace(text, |placeholder| text_of(placeholder, choice).ok());
     match (value, whole(value, choice)) {
         (_, Some(setting)) if !is_text => setting.clone(),
         (Value::Str(template), _) => Value::Str(text(template)),

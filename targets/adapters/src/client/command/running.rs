@@ -4,17 +4,15 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use danso_engine::shell::KillOnDrop;
 use danso_engine::target::Startup;
 use danso_engine::task;
 use danso_vocab::{Call, Outcome};
-use nix::sys::signal::{Signal, killpg};
-use nix::sys::wait::{Id, WaitPidFlag, WaitStatus, waitid};
-use nix::unistd::Pid;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::process::{Child, ChildStdin, ChildStdout};
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
-use tokio::time::{Instant, sleep};
+use tokio::time::{sleep, timeout};
 
 use super::protocol::{encode_request, is_ready_line, parse_response};
 use crate::cluster_view::ClusterView;
@@ -23,8 +21,6 @@ use crate::cluster_view::ClusterView;
 const MAX_RESPONSE: u64 = 1 << 20;
 /// How long a program that has closed its output may take to exit.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(1);
-/// How often its exit is polled.
-const POLL_INTERVAL: Duration = Duration::from_millis(2);
 
 /// The reason recorded if there is no response.
 pub(super) const DIED: &str = "client-died";
@@ -56,44 +52,41 @@ pub(super) struct ClientProcess {
     starting: Starting,
     /// The number of operations it has received.
     requests: i64,
-    /// Its process id and that of its group, until it is killed.
-    group: Option<Pid>,
+    /// `None` once it is killed.
+    guard: Option<KillOnDrop>,
     child: Child,
 }
 
 impl ClientProcess {
-    /// Takes over a child that leads its own process group, with pipes for input and output.
-    pub(super) fn new(mut child: Child, announces: Arc<AtomicBool>) -> Option<ClientProcess> {
-        let group = Some(Pid::from_raw(child.id()?.cast_signed()));
+    /// Takes over a child with pipes for input and output.
+    pub(super) fn new(
+        mut child: Child,
+        guard: KillOnDrop,
+        announces: Arc<AtomicBool>,
+    ) -> Option<ClientProcess> {
         let (input, output) = (child.stdin.take()?, child.stdout.take()?);
         let ((send, lines), (started, silent)) = (mpsc::channel(1), watch::channel(()));
         let reader = task::spawn(read_lines(output, send, started, announces.clone()));
         let starting = Starting { silent, announces };
-        Some(ClientProcess { input, lines, reader, starting, requests: 0, group, child })
+        Some(ClientProcess {
+            input,
+            lines,
+            reader,
+            starting,
+            requests: 0,
+            guard: Some(guard),
+            child,
+        })
     }
 
     /// Returns the program, unless it has exited after an answer. If it has exited before its
     /// first operation, that operation records how.
-    pub(super) fn usable(self) -> Option<ClientProcess> {
-        (self.requests == 0 || !self.ended()).then_some(self)
+    pub(super) fn usable(mut self) -> Option<ClientProcess> {
+        (self.requests == 0 || matches!(self.child.try_wait(), Ok(None))).then_some(self)
     }
 
     pub(super) fn starting(&self) -> Starting {
         self.starting.clone()
-    }
-
-    /// Whether it has exited. It is not reaped: its process id and that of its group stay reserved.
-    fn ended(&self) -> bool {
-        let Some(id) = self.group else { return true };
-        let flags = WaitPidFlag::WEXITED | WaitPidFlag::WNOHANG | WaitPidFlag::WNOWAIT;
-        !matches!(waitid(Id::Pid(id), flags), Ok(WaitStatus::StillAlive))
-    }
-
-    /// Kills it and everything it started.
-    fn kill(&mut self) {
-        if let Some(group) = self.group.take() {
-            let _gone_already = killpg(group, Signal::SIGKILL);
-        }
     }
 
     /// The outcome that the program reports.
@@ -152,14 +145,10 @@ impl ClientProcess {
 
     /// How it died, if it exits soon: it has closed its output.
     async fn end(&mut self) -> String {
-        let deadline = Instant::now() + EXIT_TIMEOUT;
-        while !self.ended() && Instant::now() < deadline {
-            sleep(POLL_INTERVAL).await;
-        }
-        let ended = self.ended();
-        self.kill();
-        match self.child.wait().await {
-            Ok(status) if ended => format!("{DIED}: {status}"),
+        let status = timeout(EXIT_TIMEOUT, self.child.wait()).await;
+        self.guard = None;
+        match status {
+            Ok(Ok(status)) => format!("{DIED}: {status}"),
             _ => format!("{DIED}: it has closed its standard output"),
         }
     }
@@ -168,7 +157,6 @@ impl ClientProcess {
 impl Drop for ClientProcess {
     fn drop(&mut self) {
         self.reader.abort();
-        self.kill();
     }
 }
 

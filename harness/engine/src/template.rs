@@ -7,24 +7,30 @@
 //! No template crate is used, because templates are JSON, shell and configuration files whose own
 //! braces must not need escaping.
 
+use std::ops::Range;
+
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use danso_vocab::Value;
 use danso_vocab::codec::json;
+use danso_vocab::suggest::no_such;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
-use crate::config::no_such;
+/// Checks that a name exists.
+pub type Known<'a> = &'a dyn Fn(&str) -> Result<(), String>;
+/// Returns the value of a name.
+pub type Values<'a> = &'a dyn Fn(&str) -> Result<Value, String>;
 
 /// Text with names to be filled in.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Template {
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Template {
     /// Its parts, in order.
-    pub(crate) parts: Vec<Part>,
+    pub parts: Vec<Part>,
 }
 
 /// A part of a template.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Part {
+pub enum Part {
     /// Literal text.
     Text(String),
     /// A name, and the filters for its value.
@@ -33,7 +39,7 @@ pub(crate) enum Part {
 
 /// A conversion of a value before it is filled in.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Filter {
+pub enum Filter {
     /// Base64 of the text.
     Base64,
     /// JSON: text in quotes.
@@ -52,7 +58,7 @@ const FILTERS: &[(&str, Filter)] = &[
 ];
 
 /// The name that stands for `{`.
-const OPEN_BRACE: &str = "open-brace";
+pub(crate) const OPEN_BRACE: &str = "open-brace";
 
 /// The maximum number of filters of a placeholder. Each `json` can double the length of a value.
 const MAX_FILTERS: usize = 8;
@@ -60,54 +66,50 @@ const MAX_FILTERS: usize = 8;
 /// The characters that are not encoded in a URL.
 const URL: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'~');
 
+impl Part {
+    /// Parses what is between the braces of a placeholder.
+    pub(crate) fn new(inner: &str, known: Known<'_>) -> Result<Part, String> {
+        if inner == OPEN_BRACE {
+            return Ok(Part::Text("{".to_owned()));
+        }
+        let mut words = inner.split('|');
+        let name = words.next().unwrap_or_default();
+        known(name)?;
+        let filters: Vec<_> = words.map(filter).collect::<Result<_, _>>()?;
+        if filters.len() > MAX_FILTERS {
+            return Err(format!("`{{{inner}}}` has more than {MAX_FILTERS} filters"));
+        }
+        Ok(Part::Name(name.to_owned(), filters))
+    }
+}
+
 impl Template {
     /// Parses a template; `known` returns whether a name is valid.
     ///
     /// # Errors
     /// If a name or a filter is unknown: the known ones.
-    pub(crate) fn new(
-        text: &str,
-        known: &dyn Fn(&str) -> Result<(), String>,
-    ) -> Result<Template, String> {
-        let (mut parts, mut plain) = (Vec::new(), String::new());
-        let mut rest = text;
-        while let Some(at) = rest.find('{') {
-            let (before, from) = rest.split_at(at);
-            plain += before;
-            match name(from).filter(|_| !plain.ends_with('$')) {
-                None => {
-                    plain.push('{');
-                    rest = &from[1..];
-                }
-                Some(OPEN_BRACE) => {
-                    plain.push('{');
-                    rest = &from[OPEN_BRACE.len() + 2..];
-                }
-                Some(inner) => {
-                    let mut words = inner.split('|');
-                    let name = words.next().unwrap_or_default();
-                    known(name)?;
-                    let filters: Vec<_> = words.map(filter).collect::<Result<_, _>>()?;
-                    if filters.len() > MAX_FILTERS {
-                        return Err(format!("`{{{inner}}}` has more than {MAX_FILTERS} filters"));
-                    }
-                    if !plain.is_empty() {
-                        parts.push(Part::Text(std::mem::take(&mut plain)));
-                    }
-                    parts.push(Part::Name(name.to_owned(), filters));
-                    rest = &from[inner.len() + 2..];
-                }
-            }
+    pub fn new(text: &str, known: Known<'_>) -> Result<Template, String> {
+        let (mut template, mut end) = (Template::default(), 0);
+        for (range, inner) in braces(text).filter(|(_, inner)| is_name(inner)) {
+            template.push(Part::Text(text[end..range.start].to_owned()));
+            template.push(Part::new(inner, known)?);
+            end = range.end;
         }
-        plain += rest;
-        if !plain.is_empty() {
-            parts.push(Part::Text(plain));
+        template.push(Part::Text(text[end..].to_owned()));
+        Ok(template)
+    }
+
+    /// Appends a part. Adjacent texts become one.
+    pub(crate) fn push(&mut self, part: Part) {
+        match (self.parts.last_mut(), part) {
+            (_, Part::Text(text)) if text.is_empty() => {}
+            (Some(Part::Text(last)), Part::Text(text)) => *last += &text,
+            (_, part) => self.parts.push(part),
         }
-        Ok(Template { parts })
     }
 
     /// The names in it.
-    pub(crate) fn names(&self) -> impl Iterator<Item = &str> {
+    pub fn names(&self) -> impl Iterator<Item = &str> {
         self.parts.iter().filter_map(|part| match part {
             Part::Text(_) => None,
             Part::Name(name, _) => Some(name.as_str()),
@@ -118,11 +120,7 @@ impl Template {
     ///
     /// # Errors
     /// The errors of `value`.
-    pub(crate) fn fill(
-        &self,
-        usual: Option<Filter>,
-        value: &dyn Fn(&str) -> Result<Value, String>,
-    ) -> Result<String, String> {
+    pub fn fill(&self, usual: Option<Filter>, value: Values<'_>) -> Result<String, String> {
         let mut text = String::new();
         for part in &self.parts {
             match part {
@@ -141,15 +139,40 @@ impl Template {
 }
 
 /// The content of the braces at the beginning of this text, if it is a name.
-pub(crate) fn name(text: &str) -> Option<&str> {
-    let inner = text[1..].split_once('}')?.0;
+pub fn name(text: &str) -> Option<&str> {
+    Some(text[1..].split_once('}')?.0).filter(|inner| is_name(inner))
+}
+
+/// Whether the content of braces has the form of a name, with or without filters.
+pub(crate) fn is_name(inner: &str) -> bool {
     let fits = |c: char| c.is_ascii_alphanumeric() || "_-.:|".contains(c);
-    (inner.starts_with(|c: char| c.is_ascii_lowercase()) && inner.chars().all(fits))
-        .then_some(inner)
+    inner.starts_with(|c: char| c.is_ascii_lowercase()) && inner.chars().all(fits)
+}
+
+/// The innermost pairs of braces that do not follow a `$`, each with its content.
+pub(crate) fn braces(text: &str) -> impl Iterator<Item = (Range<usize>, &str)> {
+    text.match_indices('{').filter_map(|(start, _)| {
+        let end = start + 1 + text[start + 1..].find(['{', '}'])?;
+        let is_pair = text[end..].starts_with('}') && !text[..start].ends_with('$');
+        is_pair.then(|| (start..end + 1, &text[start + 1..end]))
+    })
+}
+
+/// A text with those placeholders replaced that have a `value`. All other braces remain, as do those
+/// of `%{name}`. Nothing is escaped: commands use [`crate::script`].
+pub fn replace(text: &str, value: impl Fn(&str) -> Option<String>) -> String {
+    let (mut replaced, mut end) = (String::new(), 0);
+    for (range, inner) in braces(text).filter(|(range, _)| !text[..range.start].ends_with('%')) {
+        if let Some(value) = value(inner) {
+            replaced.extend([&text[end..range.start], &value]);
+            end = range.end;
+        }
+    }
+    replaced + &text[end..]
 }
 
 /// The template that has no names and is filled in as this text.
-pub(crate) fn escape(text: &str) -> String {
+pub fn escape(text: &str) -> String {
     let mut escaped = String::new();
     for (at, c) in text.char_indices() {
         if c == '{' && !escaped.ends_with('$') && name(&text[at..]).is_some() {
@@ -169,7 +192,7 @@ fn filter(word: &str) -> Result<Filter, String> {
 }
 
 /// The text that these filters make of a value.
-pub(crate) fn apply(value: Value, filters: &[Filter]) -> String {
+pub fn apply(value: Value, filters: &[Filter]) -> String {
     let text = filters.iter().fold(value, |value, filter| {
         Value::Str(match filter {
             Filter::Json => json::to_string(&value),
@@ -182,7 +205,7 @@ pub(crate) fn apply(value: Value, filters: &[Filter]) -> String {
 }
 
 /// A value as text: text unchanged, nil as an empty text, everything else as JSON.
-pub(crate) fn plain(value: &Value) -> String {
+pub fn plain(value: &Value) -> String {
     match value {
         Value::Nil => String::new(),
         Value::Str(text) => text.clone(),
@@ -206,6 +229,16 @@ mod tests {
                 _ => "10.0.0.1".into(),
             })
         })
+    }
+
+    #[test]
+    fn only_names_with_a_value_are_filled_in() {
+        let filled = |command| replace(command, |name| (name == "ip").then(|| "{1}".to_owned()));
+        assert_eq!(filled("ping {ip}{ip} {{ip}}"), "ping {1}{1} {{1}}");
+        assert_eq!(filled(r#"{"to":"{ip}"}"#), r#"{"to":"{1}"}"#);
+        for command in ["${ip} %{ip} { ip } {ip", "awk '{print}' {a,b} {} }{", "f() { :; }", ""] {
+            assert_eq!(filled(command), command);
+        }
     }
 
     #[test]
