@@ -2,6 +2,7 @@
 //! documented.
 
 mod checks;
+mod commands;
 mod roles;
 mod services;
 mod tmp;
