@@ -121,11 +121,11 @@ pub(crate) fn undo_entries(fault: &Fault, cluster: &Cluster) -> Vec<(String, Val
 }
 
 /// Runs `heal` of the custom fault with this entry in an undo log, as its run would have. Returns a
-/// description.
+/// description, and its output.
 ///
 /// # Errors
 /// If it fails.
-pub fn heal_leftover(detail: &Value) -> Result<String, String> {
+pub fn heal_leftover(detail: &Value) -> Result<(String, String), String> {
     let arg = |name: &str| detail.get("args")?.get(name)?.str();
     let heal = arg("heal").ok_or("the log names no command that heals it")?;
     let timeout = arg("timeout").or(arg("patience")).and_then(|text| parse_duration(text).ok());
@@ -137,8 +137,7 @@ pub fn heal_leftover(detail: &Value) -> Result<String, String> {
     let command = prepare(heal, &nodes.join(" "), timeout.unwrap_or(DEFAULT_TIMEOUT), survives)?;
     let output = command.dir(Path::new(dir.unwrap_or("."))).blocking_output().success(heal)?;
     let dir = dir.unwrap_or("the current folder, because the log does not name that of the run");
-    let colon = if output.is_empty() { "" } else { ": " };
-    Ok(format!("healed by `{heal}` in {dir}{colon}{}", crate::redact::text(&output)))
+    Ok((format!("healed by `{heal}` in {dir}"), crate::redact::text(&output).into_owned()))
 }
 
 /// The command for a line in which only secrets are not filled in yet.

@@ -116,5 +116,9 @@ fn undo(leftover: &Leftover, elsewhere: bool, paused: bool) -> Result<String, St
         let how = if elsewhere { "see `platform`" } else { "it died with its controller" };
         return Ok(how.to_owned());
     }
-    danso_engine::nemesis::heal_leftover(&leftover.detail)
+    let (how, output) = danso_engine::nemesis::heal_leftover(&leftover.detail)?;
+    for line in output.lines() {
+        say!("{line}");
+    }
+    Ok(how)
 }
