@@ -79,6 +79,8 @@ pub struct Cluster {
     pub(crate) assertions: Option<Arc<Assertions>>,
     pub(crate) leaders: Leaders,
     pub(crate) actions: ActionLog,
+    /// Held by each fault that changes the members, and exclusively by one that replaces nodes.
+    pub(crate) membership: Arc<RwLock<()>>,
     versions: Versions,
     pub(crate) run_dir: RunDir,
     /// The policies that faults apply to links.
@@ -137,6 +139,7 @@ impl Cluster {
             holds: Mutex::default(),
             starts: Mutex::default(),
             restarts: Mutex::default(),
+            membership: Arc::default(),
             writes: Mutex::default(),
             cleaner: None,
         })

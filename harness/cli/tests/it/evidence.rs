@@ -161,3 +161,21 @@ fn data_in_a_closed_file_of_the_machine_is_out_of_reach() {
     );
     run(dir.path()).exits(2).says("/closed, but nothing to its disk");
 }
+
+#[test]
+fn no_other_fault_adds_a_node_that_is_being_replaced() {
+    if quick() {
+        return;
+    }
+    let (_turn, dir) = (turn(), folder());
+    let faults = ["replace", "leave"].map(|mode| {
+        format!("kind = 'membership'\nargs = {{ mode = '{mode}', at = '500ms', for = '1s' }}")
+    });
+    let hooks =
+        "[target.hooks]\nleave = 'echo leave >>{dir}/calls'\njoin = 'echo join >>{dir}/calls'";
+    write_test(dir.path(), STORE, hooks, &faults.join("\n[[fault]]\n"));
+    // The only node loses its registers.
+    run(dir.path()).exits_with_any(&[0, 1]);
+    let calls = std::fs::read_to_string(dir.path().join("calls")).unwrap();
+    assert_eq!(calls, "leave\njoin\nleave\njoin\n");
+}

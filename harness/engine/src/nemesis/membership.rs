@@ -36,6 +36,13 @@ pub(super) static MEMBERSHIP: Nemesis = Nemesis {
 };
 
 async fn leave(cluster: Arc<Cluster>, nodes: Vec<NodeId>, empty: bool) -> Result<Active, String> {
+    // Another change could add a node again before its disk is emptied, or remove a node with which
+    // the empty one has a quorum of the former members. Correct systems lose data then.
+    let lock = cluster.membership.clone();
+    let guard: Box<dyn Send> = match empty && cluster.rules.is_some() {
+        true => Box::new(lock.write_owned().await),
+        false => Box::new(lock.read_owned().await),
+    };
     let (mut left, mut answers) = (Vec::new(), Vec::new());
     for node in nodes {
         match cluster.hook("leave", node).await {
@@ -62,6 +69,7 @@ async fn leave(cluster: Arc<Cluster>, nodes: Vec<NodeId>, empty: bool) -> Result
                 Err(error) => failed.push(error),
             }
         }
+        drop(guard);
         none_failed(&failed)?;
         Ok(Effect { observed: true, words: answers.join(", ") })
     }))
