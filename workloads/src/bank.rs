@@ -106,7 +106,7 @@ impl Generator for BankGenerator {
         if weighted(&self.weights, rng) != Some(0) {
             return Step::Invoke(Call::new("read", ()));
         }
-        let from = rng.below(self.accounts);
+        let from = rng.shared_in_burst(|rng| rng.below(self.accounts));
         let to = (from + 1 + rng.below(self.accounts - 1)) % self.accounts;
         let amount = rng.between(1, self.max_transfer);
         let transfer = [("from", from), ("to", to), ("amount", amount)];

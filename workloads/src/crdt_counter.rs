@@ -111,7 +111,7 @@ impl CrdtCounterGenerator {
 
 impl Generator for CrdtCounterGenerator {
     fn next(&mut self, rng: &mut Rng) -> Step {
-        let key = key(rng.below(self.keys));
+        let key = key(rng.shared_in_burst(|rng| rng.below(self.keys)));
         if weighted(&self.weights, rng) != Some(0) {
             return Step::Invoke(Call::new("read", ()).on(key));
         }

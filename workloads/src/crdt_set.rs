@@ -98,11 +98,11 @@ impl OrSetGenerator {
 
 impl Generator for OrSetGenerator {
     fn next(&mut self, rng: &mut Rng) -> Step {
-        let key = key(rng.below(self.keys));
+        let key = key(rng.shared_in_burst(|rng| rng.below(self.keys)));
         let op = weighted(&self.weights, rng).map_or("read", |op| OPS[op].f);
         let element = match op {
             "read" => Value::Nil,
-            _ => Value::Int(skewed(self.elements, rng) as i64),
+            _ => Value::Int(rng.shared_in_burst(|rng| skewed(self.elements, rng)) as i64),
         };
         Step::Invoke(Call::new(op, element).on(key))
     }

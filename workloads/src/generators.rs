@@ -118,7 +118,7 @@ pub fn per_key(
 impl Generator for PerKey {
     fn next(&mut self, rng: &mut Rng) -> Step {
         while !self.objects.is_empty() {
-            let object = rng.below(self.objects.len() as u64) as usize;
+            let object = rng.shared_in_burst(|rng| rng.below(self.objects.len() as u64)) as usize;
             match self.objects[object].1.next(rng) {
                 Step::Done => drop(self.objects.remove(object)),
                 Step::Invoke(call) => {

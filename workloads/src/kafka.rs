@@ -218,7 +218,8 @@ impl Generator for KafkaGenerator {
             "send" => {
                 let message = self.next;
                 self.next += self.step;
-                let key = rng.pick(&self.keys).cloned().unwrap_or_default();
+                let key =
+                    rng.shared_in_burst(|rng| rng.pick(&self.keys)).cloned().unwrap_or_default();
                 Call::new("send", message).on(key)
             }
             "commit-offsets" if !read.is_empty() => Call::new(

@@ -69,7 +69,7 @@ impl LeaderGenerator {
 
 impl Generator for LeaderGenerator {
     fn next(&mut self, rng: &mut Rng) -> Step {
-        let election = election(rng.below(self.elections));
+        let election = election(rng.shared_in_burst(|rng| rng.below(self.elections)));
         let op = weighted(&self.weights, rng).map_or("leader", |op| OPS[op].f);
         Step::Invoke(match op {
             "campaign" => Call::new("campaign", self.arg.clone()).on(election),

@@ -228,7 +228,7 @@ impl Generator for LockGenerator {
             self.held = Some(HeldLock { lock, token, plan });
         }
         let Some(HeldLock { lock, token, plan }) = self.held.take() else {
-            let lock = lock(rng.below(self.locks));
+            let lock = lock(rng.shared_in_burst(|rng| rng.below(self.locks)));
             if rng.chance(self.reads, self.reads + self.acquires) {
                 return Step::Invoke(Call::new("read", ()).on(lock));
             }

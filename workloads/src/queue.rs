@@ -200,7 +200,7 @@ impl Generator for QueueGenerator {
         if let Some(call) = self.settle(rng) {
             return Step::Invoke(call);
         }
-        let partition = partition(rng.below(self.partitions));
+        let partition = partition(rng.shared_in_burst(|rng| rng.below(self.partitions)));
         let call = if weighted(&self.weights, rng) == Some(0) {
             let value = self.next;
             self.next += self.step;

@@ -76,11 +76,11 @@ impl Rounds {
     pub(crate) fn next(&mut self, rng: &mut Rng) -> Value {
         let round = self.calls / self.share;
         self.calls += 1;
-        let of_round = match self.hot {
+        let of_round = rng.shared_in_burst(|rng| match self.hot {
             0 => rng.below(self.keys),
             hot if rng.chance(1, 2) => rng.below(hot),
             hot => hot + rng.below(self.keys - hot),
-        };
+        });
         key(round * self.keys + of_round)
     }
 }

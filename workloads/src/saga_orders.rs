@@ -129,7 +129,7 @@ impl OrderGenerator {
     fn order(&mut self, rng: &mut Rng) -> Call {
         self.orders += 1;
         let refused = rng.chance(self.refused, 100).then(|| rng.below(3));
-        let item = format!("widget-{}", rng.below(self.items));
+        let item = format!("widget-{}", rng.shared_in_burst(|rng| rng.below(self.items)));
         let (quantity, amount) = (rng.between(1, 3) as i64, rng.between(1, 50) as i64);
         let customer = format!("c{}", rng.below(self.customers));
         Call::new(

@@ -171,7 +171,8 @@ impl KeyPool {
             slot.end += slot.life;
             self.next += 1;
         }
-        weighted(&self.weights, rng).map_or(0, |slot| self.slots[slot].key)
+        rng.shared_in_burst(|rng| weighted(&self.weights, rng))
+            .map_or(0, |slot| self.slots[slot].key)
     }
 }
 

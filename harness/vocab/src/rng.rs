@@ -16,12 +16,14 @@ use rand_xoshiro::Xoshiro256PlusPlus;
 pub struct Rng {
     seed: u64,
     stream: Xoshiro256PlusPlus,
+    /// The seed of the next [`Rng::shared_in_burst`], during a burst.
+    burst: Option<u64>,
 }
 
 impl Rng {
     /// The stream of `seed`.
     pub fn new(seed: u64) -> Self {
-        Rng { seed, stream: Xoshiro256PlusPlus::seed_from_u64(seed) }
+        Rng { seed, stream: Xoshiro256PlusPlus::seed_from_u64(seed), burst: None }
     }
 
     /// The seed that reproduces this stream: `Rng::new(rng.seed())`.
@@ -37,6 +39,26 @@ impl Rng {
         let mut hasher = FnvHasher::default();
         hasher.write(label.as_bytes());
         Rng::new(mix(mix(self.seed).wrapping_add(hasher.finish())))
+    }
+
+    /// Makes a choice that the clients of a burst have in common, such as the key that they call at
+    /// the same time. Outside of a burst this is `draw(self)`. Later choices are the same either way.
+    pub fn shared_in_burst<T>(&mut self, draw: impl Fn(&mut Rng) -> T) -> T {
+        let own = draw(self);
+        let Some(seed) = self.burst else { return own };
+        self.burst = Some(mix(seed));
+        draw(&mut Rng::new(seed))
+    }
+
+    /// Begins the burst with this seed, or ends a burst.
+    pub fn set_burst(&mut self, seed: Option<u64>) {
+        self.burst = seed;
+    }
+
+    /// A stream for one call, in the same burst. How much is drawn from it does not affect this one.
+    #[must_use]
+    pub fn fork(&mut self) -> Rng {
+        Rng { burst: self.burst, ..Rng::new(self.bits()) }
     }
 
     /// The next 64 random bits.
@@ -99,6 +121,19 @@ fn mix(mut z: u64) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_burst_changes_only_shared_choices() {
+        let draw = |seed, burst| {
+            let mut rng = Rng::new(seed);
+            rng.set_burst(burst);
+            (rng.shared_in_burst(Rng::bits), rng.fork().shared_in_burst(Rng::bits), rng.bits())
+        };
+        let (one, other, alone) = (draw(1, Some(7)), draw(2, Some(7)), draw(1, None));
+        assert_eq!((one.0, one.1), (other.0, other.1));
+        assert!(one.0 != one.1 && one.2 != other.2);
+        assert_eq!((alone.0, alone.2), (Rng::new(1).bits(), one.2));
+    }
 
     #[test]
     fn stream_is_pinned() {

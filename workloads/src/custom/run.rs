@@ -95,11 +95,11 @@ impl Generator for Load {
             return Step::Done;
         }
         // How much a call draws depends on other workers, and must not change the later calls.
-        let rng = &mut Rng::new(rng.bits());
+        let rng = &mut rng.fork();
         let (Definition { ops, keys, .. }, info) = (&*self.run.definition, self.info);
         let State { objects, unique, fastest } = &mut *self.run.state();
         self.calls = keys.catch_up(self.calls, *fastest, info.workers);
-        let key = keys.draw(self.calls, info.workers, rng);
+        let key = rng.shared_in_burst(|rng| keys.draw(self.calls, info.workers, rng));
         self.calls += 1;
         *fastest = self.calls.max(*fastest);
         let unique = unique.entry(info.worker).or_insert_with(|| Unique::new(info));

@@ -54,7 +54,7 @@ impl ConsumerGenerator {
     fn send(&mut self, rng: &mut Rng) -> Value {
         let message = self.next;
         self.next += self.step;
-        let key = rng.pick(&self.keys).cloned().unwrap_or_default();
+        let key = rng.shared_in_burst(|rng| rng.pick(&self.keys)).cloned().unwrap_or_default();
         Value::List(vec!["send".into(), key.into(), message.into()])
     }
 

@@ -109,7 +109,7 @@ impl Generator for Writer {
         let untried = (self.untried..WRITER_OPS).find(|op| weights[*op] > 0);
         self.untried = untried.map_or(WRITER_OPS, |op| op + 1);
         let op = untried.or_else(|| weighted(&weights, rng)).unwrap_or(0);
-        let key = key(rng.below(self.settings.keys));
+        let key = key(rng.shared_in_burst(|rng| rng.below(self.settings.keys)));
         let call = match OPS[op].f {
             "batch" => Some(Call::new("batch", self.batch(rng))),
             "delete" => Some(Call::new("delete", ()).on(key.clone())),
