@@ -41,6 +41,7 @@ mod plot;
 mod section;
 mod staleness;
 pub mod suite;
+pub mod tested;
 mod text;
 mod timeline;
 pub mod trigger;
@@ -77,6 +78,8 @@ const NODE_EXITED: &str = "node-exited";
 /// The options of a plan's target with the values chosen from `[settings]`, and with their defaults.
 const SETTINGS: &str = "settings";
 const SETTINGS_SOURCE: &str = "settings source";
+/// The option with the version of the rules of a run, and its deadline.
+const RULES: &str = "run rules";
 
 impl Record<'_> {
     /// The names of its nodes.

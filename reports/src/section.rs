@@ -14,6 +14,7 @@ pub(crate) mod plots;
 pub(crate) mod points;
 pub(crate) mod reproduce;
 pub(crate) mod system;
+mod tested;
 
 use maud::{Markup, html};
 
@@ -34,6 +35,7 @@ pub(crate) const SECTIONS: &[Section] = &[
     Section { id: "anomalies", title: "Anomalies", render: anomalies::render },
     Section { id: "system", title: "Checks and logs", render: system::render },
     Section { id: "levels", title: "Consistency levels", render: levels::render },
+    Section { id: "tested", title: "What was tested", render: tested::render },
     Section { id: "reproduce", title: "Reproduce", render: reproduce::render },
     Section { id: "timeline", title: "Timeline", render: explorer::render },
     Section { id: "time", title: "Plots", render: plots::render },

@@ -10,7 +10,7 @@ use crate::counts::op_stats;
 use crate::section::levels::sentences;
 use crate::section::system::never_held;
 use crate::windows::nodes;
-use crate::{Record, inert};
+use crate::{Record, inert, tested};
 
 /// The maximum numbers of anomalies, explanations and operations; the page has more.
 const MAX_ANOMALIES: usize = 5;
@@ -69,6 +69,9 @@ pub fn text(record: &Record<'_>) -> String {
             );
         }
         reason = reason.replace(&finding.reason, first);
+    }
+    if let Some(line) = tested::line(record) {
+        out.field("tested", line);
     }
     out.field("verdict", results.verdict.word());
     if let Some(why) = &results.interrupted {

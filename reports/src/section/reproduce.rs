@@ -8,7 +8,7 @@ use danso_vocab::{Fault, Injection, Plan, Start, Value};
 use maud::{Markup, html};
 
 use crate::section::{pairs, scroller};
-use crate::{NodeNames, Record, SETTINGS, SETTINGS_SOURCE, inert};
+use crate::{NodeNames, RULES, Record, SETTINGS, SETTINGS_SOURCE, inert};
 
 /// The maximum number of injections; the plan's file has all.
 const MAX_FAULTS: usize = 60;
@@ -115,7 +115,7 @@ fn choices(title: &str, chosen: &BTreeMap<String, Value>) -> Markup {
 }
 
 fn is_option(name: &str) -> bool {
-    name != SETTINGS && name != SETTINGS_SOURCE
+    ![RULES, SETTINGS, SETTINGS_SOURCE].contains(&name)
 }
 
 /// A duration from the user's settings, so usually a round one.

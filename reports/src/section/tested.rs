@@ -1,0 +1,30 @@
+//! What was tested: how much the verdict means.
+
+use maud::{Markup, html};
+
+use crate::section::scroller;
+use crate::{Record, tested};
+
+pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
+    let missed = tested::not_reached(record);
+    let left_out = record.plan.is_some_and(|plan| !plan.left_out.is_empty());
+    let table = html! {
+        table { tbody {
+            @for aspect in tested::aspects(record) {
+                tr {
+                    th scope="row" { (aspect.title) }
+                    td .prose { (aspect.words.as_deref().unwrap_or(aspect.otherwise)) }
+                }
+            }
+            tr {
+                th scope="row" { "not reached" }
+                td .prose {
+                    @for line in &missed { div { (line) } }
+                    @if left_out { div { "the faults that " a href="#reproduce" { "the plan omits" } } }
+                    @else if missed.is_empty() { "nothing" }
+                }
+            }
+        } }
+    };
+    Some(scroller("What was tested", &table))
+}
