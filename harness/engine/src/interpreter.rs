@@ -3,21 +3,25 @@
 //! A worker's process is retired after an `info`, since that operation may still take effect; a
 //! new process with new clients takes its place.
 
+mod slots;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use danso_vocab::{Call, Event, Generator, NodeId, Outcome, Process, Rng, Step};
+use danso_vocab::{Call, Event, Generator, Name, NodeId, Outcome, Process, Rng, Step, Time};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
+pub(crate) use self::slots::Rate;
+use self::slots::Slots;
 use crate::cluster::Cluster;
-use crate::deadline;
 use crate::progress::Monitor;
 use crate::recorder::Recorder;
 use crate::resilience::RetryPolicy;
 use crate::startup::{Startup, expiry};
 use crate::target::{Client, Connect, Destination};
+use crate::{deadline, refusal};
 
 /// After this many quick failures in a row, a worker slows down: a terminated node must not flood
 /// the history with refusals.
@@ -27,9 +31,10 @@ const FAST_FAILURE_TIME: Duration = Duration::from_millis(5);
 /// The longest pause of a worker that slows down.
 const MAX_BACKOFF: Duration = Duration::from_millis(50);
 
-/// How far a worker with a rate may be behind and still catch up. That compensates for the jitter
-/// of timers and answers; the operations that were due during an outage are skipped.
-const MAX_BACKLOG: Duration = Duration::from_millis(100);
+/// After the load, how long a worker pauses after each call that does not succeed, once it has made
+/// [`MAX_UNPAUSED_ERRORS`] of them.
+const RECOVERY_BACKOFF: Duration = Duration::from_millis(200);
+const MAX_UNPAUSED_ERRORS: u32 = 5;
 
 /// The context that all workers share.
 #[derive(Clone)]
@@ -49,15 +54,24 @@ pub(crate) struct WorkerContext {
 /// The rate of operations, and when to stop.
 #[derive(Clone)]
 pub(crate) struct Pace {
-    /// Operations per second, all workers together.
-    pub(crate) rate: Option<u32>,
+    rate: Option<Rate>,
+    /// Time 0 of the slots of all workers.
+    began: Instant,
     /// Turns true when it is time to stop.
-    pub(crate) over: watch::Receiver<bool>,
+    over: watch::Receiver<bool>,
     /// How long an operation may still take after that; `None` for as long as its timeout.
-    pub(crate) grace: Option<Duration>,
+    grace: Option<Duration>,
 }
 
 impl Pace {
+    pub(crate) fn new(
+        rate: Option<Rate>,
+        over: watch::Receiver<bool>,
+        grace: Option<Duration>,
+    ) -> Pace {
+        Pace { rate, began: Instant::now(), over, grace }
+    }
+
     /// Completes when no operation may continue.
     async fn cut_off(mut self) {
         let Some(grace) = self.grace else { return std::future::pending().await };
@@ -65,6 +79,31 @@ impl Pace {
         let _ = self.over.wait_for(|over| *over).await;
         sleep(grace).await;
     }
+}
+
+/// The calls of a worker in one phase.
+pub(crate) struct Calls {
+    generator: Box<dyn Generator>,
+    rng: Rng,
+    /// A separate random stream: the number of a client's retries must not change its later calls.
+    retries: Rng,
+    /// A call that is drawn, and not invoked yet.
+    next: Option<Call>,
+}
+
+impl Calls {
+    pub(crate) fn new(generator: Box<dyn Generator>, rng: Rng) -> Calls {
+        Calls { generator, retries: rng.split("retries"), rng, next: None }
+    }
+}
+
+/// The operations of one kind that succeeded.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Successes {
+    /// Their number during the load.
+    pub(crate) in_load: u64,
+    /// When the last one of any phase was invoked.
+    pub(crate) last: Time,
 }
 
 /// One worker: a slot of the engine that outlives its processes.
@@ -77,6 +116,9 @@ pub(crate) struct Worker {
     /// The clients of its current process, by node.
     clients: BTreeMap<NodeId, Box<dyn Client>>,
     quick_failures: u32,
+    successes: BTreeMap<Name, Successes>,
+    /// The remaining calls of its load, once that has ended.
+    load: Option<Calls>,
 }
 
 impl Worker {
@@ -84,7 +126,16 @@ impl Worker {
         let nodes = context.cluster.homes();
         let node = nodes[index as usize % nodes.len()];
         let clients = BTreeMap::new();
-        Worker { index, context, process: Process(index), node, clients, quick_failures: 0 }
+        Worker {
+            index,
+            context,
+            process: Process(index),
+            node,
+            clients,
+            quick_failures: 0,
+            successes: BTreeMap::new(),
+            load: None,
+        }
     }
 
     /// Its slot.
@@ -113,41 +164,84 @@ impl Worker {
         &mut **self.clients.entry(node).or_insert_with(connect)
     }
 
-    /// Works until the generator is done or time is over; returns itself for the next phase.
-    pub(crate) async fn work(
-        mut self,
-        mut generator: Box<dyn Generator>,
-        mut rng: Rng,
-        mut pace: Pace,
-    ) -> Worker {
+    /// The successes of each kind of its recorded operations.
+    pub(crate) fn successes(&self) -> &BTreeMap<Name, Successes> {
+        &self.successes
+    }
+
+    /// Works until the generator is done or time is over; returns itself for the next phase. Its
+    /// first phase is the load.
+    pub(crate) async fn work(mut self, mut calls: Calls, mut pace: Pace) -> Worker {
         let mut slots = pace.rate.map(|rate| Slots::new(rate, self.context.workers, self.index));
-        // A separate random stream: the number of a client's retries must not change its later
-        // calls.
-        let mut chance = rng.split("retries");
-        while !*pace.over.borrow() {
-            match generator.next(&mut rng) {
-                Step::Done => break,
-                Step::Wait(time) => {
-                    if !sleep_until_due(&mut pace.over, Instant::now() + time).await {
-                        break;
-                    }
-                }
-                Step::Invoke(call) => {
-                    self.select_node(generator.node());
-                    if !self.await_client(&call, &mut pace.over).await {
-                        break;
-                    }
-                    if let Some(slots) = &mut slots
-                        && !sleep_until_due(&mut pace.over, slots.take(Instant::now())).await
-                    {
-                        break;
-                    }
-                    let outcome = self.invoke(&call, &mut chance, &pace).await;
-                    generator.observe(&call, &outcome);
+        while let Some(call) = self.next_call(&mut calls, &mut slots, &mut pace).await {
+            let outcome = self.invoke(&call, &mut calls.retries, &pace).await;
+            calls.generator.observe(&call, &outcome);
+        }
+        self.load.get_or_insert(calls);
+        self
+    }
+
+    /// Continues the calls of its load without recording them. `report` receives each with its
+    /// outcome, and whether that is a refusal.
+    pub(crate) async fn resume_load(
+        mut self,
+        mut pace: Pace,
+        report: impl Fn(&Call, &Outcome, bool),
+    ) -> Worker {
+        let Some(mut calls) = self.load.take() else { return self };
+        let mut errors = 0;
+        while let Some(call) = self.next_call(&mut calls, &mut None, &mut pace).await {
+            let performed = self.perform(&call, &mut calls.retries, &pace);
+            let (outcome, is_refusal) = refusal::scope(performed).await;
+            report(&call, &outcome, is_refusal);
+            let outcome = self.conclude(&call, outcome);
+            calls.generator.observe(&call, &outcome);
+            if !matches!(outcome, Outcome::Ok(_)) && !is_refusal {
+                errors += 1;
+                if errors > MAX_UNPAUSED_ERRORS {
+                    sleep_until_due(&mut pace.over, Instant::now() + RECOVERY_BACKOFF).await;
                 }
             }
+            // A client may answer without waiting for anything.
+            tokio::task::yield_now().await;
         }
         self
+    }
+
+    /// The next call, once it is due; `None` if the generator is done or time is over first.
+    async fn next_call(
+        &mut self,
+        calls: &mut Calls,
+        slots: &mut Option<Slots>,
+        pace: &mut Pace,
+    ) -> Option<Call> {
+        while !*pace.over.borrow() {
+            let Some(call) = &calls.next else {
+                let slot = slots.as_mut().map(|slots| slots.peek(pace.began.elapsed()));
+                calls.rng.set_burst(slot.and_then(|slot| slot.burst));
+                match calls.generator.next(&mut calls.rng) {
+                    Step::Invoke(call) => calls.next = Some(call),
+                    Step::Wait(time) => {
+                        if !sleep_until_due(&mut pace.over, Instant::now() + time).await {
+                            break;
+                        }
+                    }
+                    Step::Done => break,
+                }
+                continue;
+            };
+            self.select_node(calls.generator.node());
+            if !self.await_client(call, &mut pace.over).await {
+                break;
+            }
+            if let Some(slot) = slots.as_mut().map(|slots| slots.take(pace.began.elapsed()))
+                && !sleep_until_due(&mut pace.over, pace.began + slot.at).await
+            {
+                break;
+            }
+            return calls.next.take();
+        }
+        None
     }
 
     /// Waits for a client that will report when it is ready; returns false if time is over first.
@@ -165,42 +259,51 @@ impl Worker {
         }
     }
 
+    /// Performs a call, and records it.
     async fn invoke(&mut self, call: &Call, chance: &mut Rng, pace: &Pace) -> Outcome {
-        let (process, node) = (self.process, self.node);
+        let (process, may_retry) = (self.process, self.context.retry_policy.may_retry());
+        let node = recorded_node(self.client().destination(call), self.node, may_retry);
+        let start =
+            self.context.recorder.record(&Event::Invoke { process, node, call: call.clone() });
+        let outcome = self.perform(call, chance, pace).await;
+        let answered_by = self.client().answered_by(call).filter(|_| node.is_none());
+        let outcome = self.conclude(call, outcome);
+        let complete = Event::Complete { process, outcome: outcome.clone() };
+        let end = self.context.recorder.record_answered(&complete, answered_by);
+        self.context.monitor.count(&outcome);
+        if matches!(outcome, Outcome::Ok(_)) {
+            let successes = self.successes.entry(call.f.clone()).or_default();
+            successes.in_load += u64::from(self.load.is_none());
+            successes.last = start;
+        }
+        self.slow_down(&outcome, end - start).await;
+        outcome
+    }
+
+    async fn perform(&mut self, call: &Call, chance: &mut Rng, pace: &Pace) -> Outcome {
+        let (limit, retry_policy) = (self.context.timeout, self.context.retry_policy.clone());
         let ready_timeout = self.context.cluster.target.ready_timeout();
-        let expired = expiry(self.client().startup_for(call), ready_timeout, self.context.timeout);
-        let may_retry = self.context.retry_policy.may_retry();
+        let expired = expiry(self.client().startup_for(call), ready_timeout, limit);
         let destination = self.client().destination(call);
-        let node = if let Destination::Always(other) = destination { other } else { node };
-        let recorded = recorded_node(destination, node, may_retry);
-        let invoke = Event::Invoke { process, node: recorded, call: call.clone() };
-        let start = self.context.recorder.record(&invoke);
-        let retry_policy = self.context.retry_policy.clone();
-        let limit = self.context.timeout;
+        let node = if let Destination::Always(other) = destination { other } else { self.node };
         let called = retry_policy.call(self.client(), node, call, chance);
-        let outcome = tokio::select! {
+        tokio::select! {
             biased;
             outcome = deadline::scope("load.timeout", limit, called) => outcome,
             outcome = expired => outcome,
             () = pace.clone().cut_off() => Outcome::Info("load-ended".into()),
-        };
-        let answered_by = self.client().answered_by(call).filter(|_| recorded.is_none());
-        let (recorded, retire) = match outcome {
-            Outcome::Info(reason) if self.context.reads.contains(&*call.f) => {
-                (Outcome::Fail(reason), false)
-            }
-            Outcome::Info(reason) => (Outcome::Info(reason), true),
-            other => (other, false),
-        };
-        let complete = Event::Complete { process, outcome: recorded.clone() };
-        let end = self.context.recorder.record_answered(&complete, answered_by);
-        self.context.monitor.count(&recorded);
-        if retire {
-            self.process = Process(process.0 + self.context.workers);
-            self.clients.clear();
         }
-        self.slow_down(&recorded, end - start).await;
-        recorded
+    }
+
+    /// The outcome to record. Retires the process if the call may still take effect.
+    fn conclude(&mut self, call: &Call, outcome: Outcome) -> Outcome {
+        let Outcome::Info(reason) = outcome else { return outcome };
+        if self.context.reads.contains(&*call.f) {
+            return Outcome::Fail(reason);
+        }
+        self.process = Process(self.process.0 + self.context.workers);
+        self.clients.clear();
+        Outcome::Info(reason)
     }
 
     async fn slow_down(&mut self, outcome: &Outcome, took: Duration) {
@@ -226,35 +329,6 @@ fn recorded_node(destination: Destination, home: NodeId, may_retry: bool) -> Opt
     }
 }
 
-/// The times at which a worker with a rate may invoke operations: workers take turns.
-struct Slots {
-    began: Instant,
-    /// Operations per second, all workers together.
-    rate: u128,
-    workers: u128,
-    /// The number of its next slot among those of all workers.
-    next: u128,
-}
-
-impl Slots {
-    fn new(rate: u32, workers: u32, worker: u32) -> Slots {
-        let (rate, workers) = (rate.max(1).into(), workers.max(1).into());
-        Slots { began: Instant::now(), rate, workers, next: worker.into() }
-    }
-
-    /// The time of the next slot. Of those more than [`MAX_BACKLOG`] before `now`, only the last
-    /// one is used.
-    fn take(&mut self, now: Instant) -> Instant {
-        const SECOND: u128 = 1_000_000_000;
-        let elapsed = now.saturating_duration_since(self.began).saturating_sub(MAX_BACKLOG);
-        let missed = (elapsed.as_nanos() * self.rate / SECOND).saturating_sub(self.next);
-        let slot = self.next + missed / self.workers * self.workers;
-        self.next = slot + self.workers;
-        let ns = u64::try_from(slot * SECOND / self.rate).unwrap_or(u64::MAX);
-        self.began + Duration::from_nanos(ns)
-    }
-}
-
 /// Waits until `due`; returns false if time is over first.
 async fn sleep_until_due(over: &mut watch::Receiver<bool>, due: Instant) -> bool {
     tokio::select! {
@@ -275,15 +349,5 @@ mod tests {
         assert_eq!(all.map(|to| recorded_node(to, home, false)), [Some(home), Some(other), None]);
         assert_eq!(all.map(|to| recorded_node(to, home, true)), [Some(home), None, None]);
         assert_eq!(recorded_node(Destination::Always(other), home, true), Some(other));
-    }
-
-    #[test]
-    fn operations_that_were_due_during_an_outage_are_skipped() {
-        // The second of two workers, each with a slot every 100 ms.
-        let mut slots = Slots::new(20, 2, 1);
-        let began = slots.began;
-        let mut take = |now| (slots.take(began + Duration::from_millis(now)) - began).as_millis();
-        assert_eq!([0, 50, 290, 300].map(&mut take), [50, 150, 250, 350]);
-        assert_eq!([10_000; 3].map(&mut take), [9850, 9950, 10_050]);
     }
 }

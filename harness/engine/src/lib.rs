@@ -30,6 +30,7 @@
 //! | [`recorder`] | the history file, written during the run |
 //! | [`redact`] | keeps secrets out of everything that danso writes |
 //! | `interpreter` | workers that drive clients from generators |
+//! | [`recovery`], [`refusal`] | whether operations work again after the last fault |
 //! | [`deadline`] | the timeout of the current operation, for clients |
 //! | `observe` | what a run records on its own: starts and ends of nodes, leaders, clocks |
 //! | [`inspect`] | the user's checks, and the logs and assertions of nodes |
@@ -70,7 +71,9 @@ mod prepare;
 pub mod process;
 pub mod progress;
 pub mod recorder;
+pub mod recovery;
 pub mod redact;
+pub mod refusal;
 pub mod remote;
 mod resilience;
 pub mod roles;
@@ -92,4 +95,5 @@ mod trial;
 pub mod undo;
 mod written;
 
+pub use resilience::is_transient;
 pub use run::{RunError, RunStats, Setup, run};

@@ -6,6 +6,7 @@
 
 mod action;
 mod active;
+mod after_ready;
 mod aim;
 mod arg;
 mod args;
@@ -60,6 +61,7 @@ use crate::platform::{ActiveFault, Platform, PlatformFault};
 
 pub use self::action::check_actions;
 pub use self::active::{Active, Effect};
+pub use self::after_ready::{after_ready, set_after_ready};
 pub use self::aim::aim;
 pub use self::arg::{Arg, ArgDefault, ArgKind};
 pub use self::arrange::{arrange, without_leader};
@@ -444,6 +446,7 @@ pub fn draw(
     let rate = Args(&request.args).share(timing::OK_RATE).map_err(invalid)?;
     let required = RequiredEffect::from_args(&request.args).map_err(invalid)?;
     let failover = Args(&request.args).flag(required::FAILOVER).map_err(invalid)?;
+    let serves = Args(&request.args).duration(after_ready::AFTER_READY).map_err(invalid)?;
     let instead = request.args.get(arrange::WITHOUT_LEADER);
     let pool = select::Pool::new(context.nodes, &context.capabilities.roles);
     let instead = instead.map(|name| pool.single(name)).transpose();
@@ -459,6 +462,7 @@ pub fn draw(
         if let (true, Value::Map(args)) = (failover, &mut fault.args) {
             args.insert(required::FAILOVER.to_owned(), true.into());
         }
+        set_after_ready(&mut fault, serves);
         if let (Some(node), Value::Map(args)) = (&instead, &mut fault.args) {
             args.insert(arrange::WITHOUT_LEADER.to_owned(), node.to_string().into());
         }

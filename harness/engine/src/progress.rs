@@ -29,7 +29,8 @@ impl Monitor {
         }
     }
 
-    /// The current phase: `starting`, `load`, `heal`, `closing`, `end`, `checks` or `stopping`.
+    /// The current phase: `starting`, `load`, `heal`, `closing`, `end`, `checks`, `recovery` or
+    /// `stopping`.
     pub fn phase(&self) -> String {
         lock(&self.phase).clone()
     }

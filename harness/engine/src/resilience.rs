@@ -32,7 +32,7 @@ const TRANSIENT_ERRORS: [&str; 10] = [
 ];
 
 /// Whether another attempt may succeed. A client may add why it has no connection.
-fn is_transient(reason: &str) -> bool {
+pub fn is_transient(reason: &str) -> bool {
     TRANSIENT_ERRORS.contains(&reason) || reason.starts_with("no-connection: ")
 }
 

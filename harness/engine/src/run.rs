@@ -7,11 +7,13 @@
 //! | `rounds` | repeating the final reads and the checks while effects are missing |
 //! | `inspect` | the user's checks, and the logs and assertions of nodes |
 //! | `commands` | reviews the placeholders of the user's commands before anything starts |
+//! | `recovery` | tests that operations work again after the last fault |
 //! | `remote` | what a run creates and removes on other machines |
 
 mod commands;
 mod inspect;
 mod phases;
+mod recovery;
 mod remote;
 mod rounds;
 mod workers;
@@ -34,6 +36,7 @@ use crate::progress::{Interrupt, Monitor};
 use crate::recorder::{Observer, Recorder};
 use crate::resilience::RetryPolicy;
 use crate::run_dir::RunDir;
+use crate::schedule::LastFault;
 use crate::shell::Session;
 use crate::target::{Connect, Member, Printed, Target};
 use crate::task;
@@ -177,8 +180,9 @@ pub fn run(plan: &Plan, mut setup: Setup) -> Result<RunStats, RunError> {
         Arc::new(RetryPolicy::new(plan.load.resilience.clone(), plan.target.nodes()));
     let undo = Arc::new(undo);
     let plan = plan.clone();
-    let set_up = AtomicBool::new(false);
-    let controller = Controller { plan, setup, cluster, recorder, undo, retry_policy, set_up };
+    let (set_up, last_fault) = (AtomicBool::new(false), LastFault::default());
+    let controller =
+        Controller { plan, setup, cluster, recorder, undo, retry_policy, set_up, last_fault };
     // The controller's sockets belong to the control party, so it runs on that party's runtime.
     let (notify, notifications) = mpsc::channel();
     control.spawn(task::boxed(async move {
@@ -221,6 +225,7 @@ struct Controller {
     retry_policy: Arc<RetryPolicy>,
     /// Whether the target's setup was started.
     set_up: AtomicBool,
+    last_fault: LastFault,
 }
 
 impl Controller {

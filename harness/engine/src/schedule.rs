@@ -2,26 +2,36 @@
 //! window, or at once when the load ends.
 
 mod point;
+mod readiness;
 mod resolve;
 mod sequence;
+mod timetable;
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 
 use danso_vocab::event::note;
-use danso_vocab::{Event, Fault, Injection, NodeId, Nodes, Note, Schedule, Start, Value};
+use danso_vocab::{
+    Event, Fault, FaultId, Injection, NodeId, Nodes, Note, Schedule, Start, Time, Value,
+};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until};
 
+pub use self::readiness::NODE_READY;
 use self::resolve::{Source, resolve_nodes};
 pub(crate) use self::sequence::Sequences;
+pub(crate) use self::timetable::Timetable;
+pub use self::timetable::{FAULTS_SKIPPED, awaits_nodes};
 use crate::cluster::Cluster;
 use crate::nemesis::{self, Active, When};
 use crate::platform::Platform;
 use crate::points::Hit;
-use crate::progress::Monitor;
+use crate::progress::{Monitor, lock};
 use crate::recorder::Recorder;
 use crate::undo::UndoLog;
+
+/// The fault that ended last, and when.
+pub(crate) type LastFault = Arc<Mutex<Option<(FaultId, Time)>>>;
 
 /// The context of all injections.
 #[derive(Clone)]
@@ -31,6 +41,8 @@ pub(crate) struct InjectionContext {
     pub(crate) undo: Arc<UndoLog>,
     pub(crate) monitor: Arc<Monitor>,
     pub(crate) sequences: Arc<Sequences>,
+    pub(crate) timetable: Arc<Timetable>,
+    pub(crate) last_fault: LastFault,
     /// The start of the load, time 0 of the schedule.
     pub(crate) start: Instant,
     /// Turns true when the load ends: heal now, start no more injections.
@@ -43,6 +55,7 @@ pub(crate) async fn execute(schedule: Schedule, context: InjectionContext) {
     for (index, injection) in schedule.injections.into_iter().enumerate() {
         injections.spawn(execute_one(index, injection, context.clone()));
     }
+    context.timetable.run(&context).await;
     while let Some(ended) = injections.join_next().await {
         if let Err(error) = ended {
             tracing::error!(%error, "an injection panicked");
@@ -81,6 +94,7 @@ async fn carry_out<'a>(
     step.error.clone().map_or(Ok(()), Err)?;
     let waiting = async {
         let log_source = begin(injection, context).await;
+        context.timetable.turn(index).await;
         sequences.turn(step, cluster).await.then_some(log_source)
     };
     let Some(Some(log_source)) = until(over(), waiting).await else { return Ok(()) };
@@ -122,6 +136,7 @@ async fn carry_out<'a>(
         false => until(over(), sequences.end_of_fault(step, injection.lasts, cluster)).await,
     };
     context.heal(injection, active).await;
+    *lock(&context.last_fault) = Some((injection.id, context.recorder.now()));
     step.reach(When::Healed);
     Ok(())
 }

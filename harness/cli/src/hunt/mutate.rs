@@ -123,12 +123,13 @@ fn shift(schedule: &mut Vec<Injection>, input: &MutationInput<'_>, rng: &mut Rng
     move_to(&mut schedule[i], Duration::from_millis(rng.between(0, load_ms)));
 }
 
-/// Shortly after the start or the end of another fault.
+/// Shortly after the start or the end of another fault, even if nodes are starting then.
 fn align(schedule: &mut Vec<Injection>, _: &MutationInput<'_>, rng: &mut Rng) {
     let (i, other) = (any(schedule, rng), any(schedule, rng));
     let lasts = if rng.chance(1, 2) { schedule[other].lasts } else { Duration::ZERO };
     let at = begin(&schedule[other]) + lasts + short_gap(rng);
     move_to(&mut schedule[i], at);
+    nemesis::set_after_ready(&mut schedule[i].fault, None);
 }
 
 /// Half or twice as long.

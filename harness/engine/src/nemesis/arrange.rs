@@ -192,7 +192,7 @@ fn is_timed(injection: &Injection) -> bool {
     matches!(injection.start, Start::At(_)) && Trigger::from_fault(&injection.fault).is_timed()
 }
 
-fn impairs(injection: &Injection) -> Impairs {
+pub(super) fn impairs(injection: &Injection) -> Impairs {
     find(&injection.fault.kind).map_or(Impairs::Nodes, |n| n.impairs(&injection.fault))
 }
 

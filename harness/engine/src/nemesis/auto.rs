@@ -25,12 +25,12 @@ use danso_vocab::{Fault, FaultId, Injection, NodeId, Nodes, Rng, Schedule, Start
 use self::sequence::Sequence;
 use self::times::{Range, Times, between};
 use super::action::ACTION;
-use super::arrange::{Conflict, MIN_DRAWN_GAP, WITHOUT_LEADER, find_conflict, in_storm};
+use super::arrange::{Conflict, MIN_DRAWN_GAP, WITHOUT_LEADER, find_conflict, impairs, in_storm};
 use super::select::{SPARE, list};
 use super::spare::spared_by;
 use super::style::Style;
 use super::upgrade::UPGRADE;
-use super::{DrawContext, DrawError, Impairs, Nemesis, quorum};
+use super::{DrawContext, DrawError, Impairs, Nemesis, quorum, set_after_ready};
 use crate::need::Need;
 
 /// A shorter load has no time for faults.
@@ -93,12 +93,15 @@ fn draw_schedule(
     if upgrades {
         drawing.upgrades(&mut rng.split("upgrades"), &mut placed)?;
     }
+    // Where each scenario begins in `placed`, and where the last one ends.
+    let mut bounds: Vec<usize> = (0..=placed.len()).collect();
     if sequences && most > 1 && style.phases.is_none() {
         let last = drawing.ending(&mut rng.split("ending"))?;
         let begin = length(&last).and_then(|length| context.load.checked_sub(length));
         // In a short load it would leave no time for anything else.
         if let Some(begin) = begin.filter(|begin| *begin > context.load / 2) {
             drawing.place(last, begin, &mut placed);
+            bounds.push(placed.len());
         }
     }
     let series = |lane: u64| {
@@ -122,14 +125,38 @@ fn draw_schedule(
             Some(end) => {
                 next.at = end + between(&mut next.rng, drawing.times.gap);
                 next.misses = 0;
+                bounds.push(placed.len());
             }
             None => next.misses += 1,
         }
     }
+    await_nodes(&mut placed, &bounds, drawing.times.gap.0);
     if actions {
         drawing.actions(&rng.split("actions"), &mut placed)?;
     }
     Ok(Schedule::new(placed))
+}
+
+/// Lets each scenario that keeps nodes from serving wait until they have been ready for `time`. One
+/// that begins between two faults of another scenario does not wait, since that would separate them.
+fn await_nodes(placed: &mut [Injection], bounds: &[usize], time: Duration) {
+    let mut scenarios: Vec<_> = bounds
+        .windows(2)
+        .filter_map(|pair| {
+            let steps = &placed[pair[0]..pair[1]];
+            let (start, first) = steps.iter().map(begin).zip(pair[0]..).min()?;
+            let is_mild = steps.iter().all(|step| impairs(step) == Impairs::Nothing);
+            Some((start, first, steps.iter().map(begin).max()?, is_mild))
+        })
+        .collect();
+    scenarios.sort_unstable();
+    let mut last_start = None;
+    for (start, first, last, is_mild) in scenarios {
+        if !is_mild && last_start.is_none_or(|last| last < start) {
+            set_after_ready(&mut placed[first].fault, Some(time));
+        }
+        last_start = last_start.max(Some(last));
+    }
 }
 
 /// Draws one fault or sequence after another.

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use danso_vocab::{Rng, Start, Time, Value};
 
+use super::after_ready::AFTER_READY;
 use super::arg::{Arg, ArgKind};
 use super::args::duration;
 use super::arrange::WITHOUT_LEADER;
@@ -36,6 +37,12 @@ pub const ARGS: &[Arg] = &[
         .example(r#""50ms""#),
     Arg::new("stagger", ArgKind::Duration, "the longest random delay that is added to each start")
         .default(r#""0s""#)
+        .example(r#""1s""#),
+    Arg::new(
+        AFTER_READY,
+        ArgKind::Duration,
+        "without on, point or after: postpone it until restarted nodes have been ready for this long",
+    )
         .example(r#""1s""#),
     Arg::new(
         "on",

@@ -99,7 +99,7 @@ impl Controller {
             self.heal().await;
         }
         if interrupt.raised().is_none() {
-            self.closing(workers).await?;
+            workers = self.closing(workers).await?;
         }
         drop(samples);
         let interrupted = interrupt.raised().or(stop_load);
@@ -107,7 +107,14 @@ impl Controller {
             self.note(Note::new(note::INTERRUPTED, reason.as_str()));
         }
         self.phase("end");
-        let interrupted = interrupted.or(self.run_checks().await);
+        let mut interrupted = interrupted.or(self.run_checks().await);
+        if interrupted.is_none() {
+            self.test_recovery(workers).await?;
+            interrupted = interrupt.raised();
+            if let Some(reason) = &interrupted {
+                self.note(Note::new(note::INTERRUPTED, reason.as_str()));
+            }
+        }
         let isolation = match self.cluster.processes.isolation() {
             _ if self.setup.network.remote().is_some() => "a mark, on their machines".to_owned(),
             _ if self.setup.target.platform().is_some() => "the platform that runs them".to_owned(),

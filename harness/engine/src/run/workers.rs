@@ -10,14 +10,14 @@ use tokio::sync::watch;
 use tokio::task::{JoinHandle, JoinSet};
 
 use super::{Controller, Generators, RunError};
-use crate::interpreter::{Pace, Worker, WorkerContext};
+use crate::interpreter::{Calls, Pace, Rate, Worker, WorkerContext};
 use crate::network::Party;
-use crate::schedule::{self, InjectionContext, Sequences};
+use crate::schedule::{self, InjectionContext, Sequences, Timetable};
 use crate::target::Startup;
 use crate::task;
 
 /// How long operations may still run after the end of the load, even if their timeout is longer.
-const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
+pub(super) const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long the closing operations of a run with points retry if a node did not start again. Hunts
 /// and their replays make many such runs.
 const FUTILE_CLOSING: Duration = Duration::from_secs(3);
@@ -42,8 +42,9 @@ impl Controller {
     pub(super) async fn load(&self, workers: Vec<Worker>) -> Result<Vec<Worker>, RunError> {
         let (workers, startups) = self.start_clients(workers).await?;
         let (end, over) = watch::channel(false);
-        let pace =
-            Pace { rate: self.plan.load.rate, over: over.clone(), grace: Some(DRAIN_TIMEOUT) };
+        let seed = self.cluster.rules.map(|_| Rng::new(self.plan.seed).split("starts").seed());
+        let rate = self.plan.load.rate.map(|per_second| Rate { per_second, seed });
+        let pace = Pace::new(rate, over.clone(), Some(DRAIN_TIMEOUT));
         let timer = async {
             // A client that does not announce that it is ready shows it by its first answer, so
             // workers run already. The time of the load and of its faults begins after that.
@@ -95,13 +96,26 @@ impl Controller {
             undo: self.undo.clone(),
             monitor: self.setup.monitor.clone(),
             sequences,
+            timetable: Arc::new(Timetable::new(&self.plan.schedule, self.plan.load.time)),
+            last_fault: self.last_fault.clone(),
             start: tokio::time::Instant::now(),
             over,
         };
         task::spawn(schedule::execute(self.plan.schedule.clone(), context))
     }
 
-    /// Runs all workers on the clients' runtime, each with its own generator and random stream.
+    /// The calls of a worker in the phase with this label.
+    fn calls(&self, worker: &Worker, generators: &Generators, label: &str) -> Calls {
+        let generator = generators(WorkerInfo {
+            worker: worker.index(),
+            workers: self.plan.load.workers(),
+            nodes: self.cluster.homes().len() as u16,
+        });
+        let seed = self.plan.load.streams[worker.index() as usize];
+        Calls::new(generator, Rng::new(seed).split(label))
+    }
+
+    /// Runs all workers, each with its own generator and random stream.
     async fn run_workers(
         &self,
         workers: Vec<Worker>,
@@ -109,17 +123,22 @@ impl Controller {
         label: &str,
         pace: Pace,
     ) -> Result<Vec<Worker>, RunError> {
+        let work = workers.into_iter().map(|worker| {
+            let calls = self.calls(&worker, generators, label);
+            worker.work(calls, pace.clone())
+        });
+        self.join_workers(work).await
+    }
+
+    /// Runs the work of all workers on the clients' runtime.
+    pub(super) async fn join_workers(
+        &self,
+        work: impl Iterator<Item = impl Future<Output = Worker> + Send + 'static>,
+    ) -> Result<Vec<Worker>, RunError> {
         let clients = self.setup.network.runtime(Party::Clients);
-        let count = self.plan.load.workers();
         let mut working = JoinSet::new();
-        for (index, worker) in workers.into_iter().enumerate() {
-            let generator = generators(WorkerInfo {
-                worker: index as u32,
-                workers: count,
-                nodes: self.cluster.homes().len() as u16,
-            });
-            let rng = Rng::new(self.plan.load.streams[index]).split(label);
-            working.spawn_on(worker.work(generator, rng, pace.clone()), &clients);
+        for work in work {
+            working.spawn_on(work, &clients);
         }
         let mut done = Vec::new();
         while let Some(worker) = working.join_next().await {
@@ -145,7 +164,7 @@ impl Controller {
         generators: &Generators,
     ) -> Result<(Vec<Worker>, bool), RunError> {
         let (end, over) = watch::channel(false);
-        let pace = Pace { rate: None, over, grace: None };
+        let pace = Pace::new(None, over, None);
         let is_futile = self.cluster.points.are_recorded() && self.cluster.is_broken();
         let timeout = if is_futile { FUTILE_CLOSING } else { self.setup.closing_timeout };
         let working = self.run_workers(workers, generators, "closing", pace);

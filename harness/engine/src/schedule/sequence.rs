@@ -16,7 +16,7 @@ use crate::nemesis::{Trigger, When};
 /// How long a sequence waits for nodes to serve. Without a quorum they never do.
 const READY_TIMEOUT: Duration = Duration::from_secs(20);
 /// By how much sequences that have begun may extend the load.
-const MAX_EXTENSION: Duration = Duration::from_secs(60);
+pub(super) const MAX_EXTENSION: Duration = Duration::from_secs(60);
 /// How long the load continues after the injection that ends it.
 const LAST_LOAD: Duration = Duration::from_secs(1);
 /// How long a node may be down between the end of a fault and its start.
@@ -72,7 +72,7 @@ impl Step {
     }
 
     /// Waits until it has reached `stage` or never will. Returns whether it has.
-    async fn reached(&self, stage: When) -> bool {
+    pub(super) async fn reached(&self, stage: When) -> bool {
         let has = |p: &Progress| p.stage >= Some(stage) || stage == When::Finished && p.finished;
         let is_decided = |p: &Progress| has(p) || stage != When::Finished && p.over;
         self.progress.subscribe().wait_for(is_decided).await.is_ok_and(|progress| has(&progress))
@@ -248,7 +248,7 @@ async fn serve(cluster: &Cluster, nodes: &[NodeId]) {
 }
 
 /// Whether any node has crashed.
-async fn has_crashed(cluster: &Cluster) -> bool {
+pub(super) async fn has_crashed(cluster: &Cluster) -> bool {
     let Some(node) = cluster.nodes().into_iter().find(|node| cluster.has_crashed(*node)) else {
         return false;
     };

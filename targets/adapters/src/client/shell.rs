@@ -221,6 +221,9 @@ impl ShellClient {
             let last = stderr.trim().lines().last().unwrap_or("no message");
             let why = format!("{status}: {last:.MAX_ERROR_CHARS$}");
             let is_definite = status.code().is_some_and(|code| op.fail.contains(&code));
+            if is_definite {
+                danso_engine::refusal::declare();
+            }
             return Err(if is_definite { Outcome::Fail(why.into()) } else { info(why) });
         }
         if is_cut {

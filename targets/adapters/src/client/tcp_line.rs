@@ -151,7 +151,10 @@ impl Op {
             Some((rest, _, Some(pipeline))) => {
                 pipeline.read(rest.into(), values).map_or_else(ReadError::outcome, Outcome::Ok)
             }
-            Some((_, prefix, None)) => Outcome::Fail(prefix.trim().to_owned().into()),
+            Some((_, prefix, None)) => {
+                danso_engine::refusal::declare();
+                Outcome::Fail(prefix.trim().to_owned().into())
+            }
             None => {
                 let shown: String = line.chars().take(60).collect();
                 Outcome::Info(format!("unlisted: {shown}").into())

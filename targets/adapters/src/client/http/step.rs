@@ -215,6 +215,9 @@ impl HttpStep {
         let Some(pipeline) = self.ok.get(&status) else {
             let word = format!("http-{status}").into();
             let failed = self.fail.contains(&status);
+            if failed && is_refusal(status) {
+                danso_engine::refusal::declare();
+            }
             return Err(if failed { Outcome::Fail(word) } else { Outcome::Info(word) });
         };
         let headers = response.headers().clone();
@@ -232,6 +235,13 @@ impl HttpStep {
         self.save.store_with(&body, saved, &values)?;
         Ok(result)
     }
+}
+
+/// Whether a status declines this request, as opposed to showing that the server or the session does
+/// not work: Unauthorized, Proxy Authentication Required, Request Timeout, Misdirected Request, Locked,
+/// Too Many Requests, redirections and server errors.
+fn is_refusal(status: u16) -> bool {
+    matches!(status, 200..300 | 400..500) && ![401, 407, 408, 421, 423, 429].contains(&status)
 }
 
 /// Whether the steps that read a response can use this name, besides the usual ones.
