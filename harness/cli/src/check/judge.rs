@@ -16,10 +16,15 @@ pub(crate) mod expectation;
 mod faults;
 mod late;
 mod outcomes;
+mod overlap;
 mod points;
+mod postponed;
+mod recovery;
 mod restarts;
 mod roles;
+mod serving;
 pub(crate) mod system;
+mod tested;
 
 /// Combines findings and the run's own evidence. `interrupted` comes from outside the history,
 /// which may not have been able to record it.
@@ -31,6 +36,7 @@ pub(crate) fn judge(
     interrupted: Option<String>,
 ) -> Results {
     let mut faults = plan.map(|p| faults::reports(history, p)).unwrap_or_default();
+    postponed::mark(history, &mut faults);
     let interrupted = interrupted.or_else(|| interruption(history, plan.is_some()));
     if let Some(plan) = plan {
         late::judge(history, plan, &mut findings);
@@ -42,7 +48,8 @@ pub(crate) fn judge(
     findings.extend(crashes::judge(history, plan, &faults));
     findings.extend(restarts::judge(history, plan));
     findings.extend(plan.and_then(|plan| availability::judge(history, plan)));
-    findings.push(coverage::coverage(history, plan, ops, &faults, interrupted.as_deref()));
+    let coverage = coverage::coverage(history, plan, ops, &faults, interrupted.as_deref());
+    findings.push(tested::measure(coverage, history, plan, ops, &faults));
     roles::name(history, plan, &mut findings, &mut faults);
     let verdict = findings.iter().map(|f| f.verdict).max().unwrap_or_default();
     let decisive = findings.iter().filter(|f| f.verdict == verdict);

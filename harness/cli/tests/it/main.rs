@@ -57,6 +57,7 @@ mod ssh;
 mod suite;
 mod suite_folder;
 mod systems;
+mod tested;
 mod transactions;
 mod tutorial;
 mod usage;

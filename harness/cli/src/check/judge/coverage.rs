@@ -11,7 +11,7 @@ use danso_workloads::{custom, saga};
 
 use super::errors::quoted;
 use super::faults::in_force;
-use super::{asked_for, effects, system};
+use super::{asked_for, effects, postponed, recovery, system};
 
 /// The name of the finding.
 pub(super) const NAME: &str = "coverage";
@@ -42,9 +42,11 @@ pub(super) fn coverage(
         missing.extend(too_few(history, plan));
         if interrupted.is_none() {
             missing.extend(after_healing(history, plan));
+            missing.extend(recovery::missing(history, plan, faults));
             missing.extend(during_faults(history, plan, faults));
         }
         missing.extend(effects::missing(plan, faults));
+        missing.extend(postponed::missing(history, plan, faults));
         missing.extend(lost(history));
     }
     if missing.is_empty() && !history.ops().any(Op::is_ok) {
@@ -63,7 +65,9 @@ pub(super) fn coverage(
             format!("every kind of operation succeeded and {}", effects::summary(plan, faults))
         }
     }];
+    reasons.extend(postponed::remark(history));
     reasons.extend(rarely_succeeded(history));
+    reasons.extend(recovery::remarks(history));
     Finding::valid(NAME, reasons.join("; "))
 }
 
@@ -124,7 +128,7 @@ fn lost(history: &History) -> impl Iterator<Item = String> + '_ {
 }
 
 /// When a phase of the run began.
-fn phase(history: &History, name: &str) -> Option<Time> {
+pub(super) fn phase(history: &History, name: &str) -> Option<Time> {
     let is = |n: &Note| n.f == note::PHASE && n.value.str() == Some(name);
     history.notes().find_map(|(_, time, n)| is(n).then_some(time))
 }

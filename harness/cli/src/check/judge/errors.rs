@@ -12,18 +12,23 @@ const MAX_ERROR_CHARS: usize = 200;
 /// The errors of these operations with their counts, in parentheses, to append to a sentence: `
 /// (errors: 180 × connection refused, 4 × timeout)`. Empty if there are none.
 pub(super) fn quoted<'h>(ops: impl Iterator<Item = Op<'h>>) -> String {
-    let mut counts = BTreeMap::<&str, (&str, u32)>::new();
-    for reason in ops.filter_map(Op::reason).filter(|reason| !reason.is_empty()) {
+    quoted_counts(ops.filter_map(Op::reason).map(|reason| (reason, 1)))
+}
+
+/// Like [`quoted`], for errors with their counts.
+pub(super) fn quoted_counts<'e>(errors: impl Iterator<Item = (&'e str, u64)>) -> String {
+    let mut counts = BTreeMap::<&str, (&str, u64)>::new();
+    for (reason, count) in errors.filter(|(reason, _)| !reason.is_empty()) {
         // Mismatches differ in their values; the first one is the example.
         let class = if reason.starts_with("mismatch: ") { "mismatch: " } else { reason };
-        counts.entry(class).or_insert((reason, 0)).1 += 1;
+        counts.entry(class).or_insert((reason, 0)).1 += count;
     }
     let mut errors: Vec<_> = counts.into_values().collect();
     errors.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
     if errors.is_empty() {
         return String::new();
     }
-    let others: u32 = errors.iter().skip(MAX_QUOTED).map(|(_, count)| count).sum();
+    let others: u64 = errors.iter().skip(MAX_QUOTED).map(|(_, count)| count).sum();
     let mut words: Vec<_> = errors.iter().take(MAX_QUOTED).map(|(e, n)| one(e, *n)).collect();
     if others > 0 {
         words.push(format!("{others} others"));
@@ -32,7 +37,7 @@ pub(super) fn quoted<'h>(ops: impl Iterator<Item = Op<'h>>) -> String {
 }
 
 /// One error with its count, in one line.
-fn one(error: &str, count: u32) -> String {
+fn one(error: &str, count: u64) -> String {
     let mut text = error.split_whitespace().collect::<Vec<_>>().join(" ");
     if let Some((end, _)) = text.char_indices().nth(MAX_ERROR_CHARS) {
         text.truncate(end);

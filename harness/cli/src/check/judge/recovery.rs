@@ -1,0 +1,52 @@
+//! Whether each kind of operation worked again after the last fault.
+
+use danso_engine::recovery::{Attempts, Recovery};
+use danso_engine::rules::Rules;
+use danso_vocab::results::FaultReport;
+use danso_vocab::{History, Plan};
+
+use super::errors::quoted_counts;
+
+/// The kinds that ended in errors until the deadline.
+pub(super) fn missing(history: &History, plan: &Plan, faults: &[FaultReport]) -> Vec<String> {
+    let Some(Rules { deadline }) = Rules::from_options(&plan.target.options) else {
+        return Vec::new();
+    };
+    let Some(recovery) = Recovery::from_history(history) else {
+        let why = "the run ended before it had tried all operations again after the last fault";
+        return Vec::from_iter(faults.iter().any(|it| it.stop.is_some()).then(|| why.to_owned()));
+    };
+    let failed = recovery.kinds.iter().filter(|(_, attempts)| attempts.has_only_errors());
+    let words = failed.map(|(f, attempts)| {
+        format!(
+            "no {f} has succeeded since {}, nor within expect.deadline = {deadline:?} after the final \
+             reads{}",
+            since(&recovery),
+            errors(attempts)
+        )
+    });
+    words.collect()
+}
+
+/// The kinds of a valid run that did not succeed again.
+pub(super) fn remarks(history: &History) -> Vec<String> {
+    let recovery = Recovery::from_history(history).unwrap_or_default();
+    let since = since(&recovery);
+    let without_success = recovery.kinds.iter().filter(|(_, attempts)| attempts.ok == 0);
+    let words = without_success.map(|(f, attempts)| match attempts.refused {
+        0 => format!("{f} was not tested after {since}: the workload no longer called it"),
+        n => format!(
+            "after {since}, {f} was refused {n} times and never succeeded{}",
+            errors(attempts)
+        ),
+    });
+    words.collect()
+}
+
+fn since(recovery: &Recovery) -> String {
+    recovery.after.map_or_else(|| "the last restart of a node".to_owned(), |id| id.to_string())
+}
+
+fn errors(attempts: &Attempts) -> String {
+    quoted_counts(attempts.errors.iter().map(|(error, count)| (error.as_str(), *count)))
+}
