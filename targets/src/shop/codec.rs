@@ -1,5 +1,5 @@
 //! Converts calls to requests for `shop`, and responses to outcomes. Passes the token of the client's
-//! last order to every query; the client repeats a query while the read model is behind.
+//! last order or list to every query; the client repeats a query while the read model is behind.
 
 use danso_vocab::{Call, Name, Outcome, Value};
 
@@ -30,13 +30,10 @@ impl RequestCodec for ShopCodec {
     }
 
     fn result(&mut self, call: &Call, status: u16, body: &Value) -> Option<Outcome> {
-        match (status, call.f.as_ref()) {
-            (200, "add") => {
-                self.token = body.get("token")?.int()?;
-                Some(Outcome::Ok(Value::Nil))
-            }
-            (200, _) => Some(Outcome::Ok(body.get("orders")?.clone())),
-            _ => None,
+        if status != 200 {
+            return None;
         }
+        self.token = self.token.max(body.get("token")?.int()?);
+        Some(Outcome::Ok(if call.f == "add" { Value::Nil } else { body.get("orders")?.clone() }))
     }
 }

@@ -2,7 +2,8 @@
 //!
 //! The read model applies every event of the log once, in order, but only some time after it was
 //! written. Each order has a token, its position in the log: a client that passes the token of its
-//! last order gets an answer only once the read model includes that order.
+//! last order gets an answer only once the read model includes that order. A list has a token too,
+//! since the read model of a new leader may be behind that of the former one.
 //!
 //! From time to time the read model is rebuilt: a second one applies the log from the beginning, while
 //! the first one continues to serve. When both have applied the same events, the second one takes over.
@@ -64,8 +65,8 @@ pub(crate) struct List {
 pub(crate) enum Reply {
     /// The order was written, and has this token.
     Placed(u64),
-    /// The orders in the read model.
-    Orders(Vec<i64>),
+    /// The orders in the read model, and the token of the last one.
+    Orders(Vec<i64>, u64),
     /// The read model does not include the order with the given token yet.
     Behind,
 }
@@ -129,6 +130,6 @@ impl Machine for Shop {
         if (position as u64) < *token && *bug != Some(Bug::IgnoreToken) {
             return Reply::Behind;
         }
-        Reply::Orders(orders)
+        Reply::Orders(orders, position as u64)
     }
 }

@@ -3,7 +3,7 @@
 //! | request | response |
 //! | --- | --- |
 //! | `POST /orders` with `{"order":n}` | 200 `{"token":t}` |
-//! | `GET /orders?token=t` | 200 `{"orders":[…]}`, or 503 `behind` while the read model lacks that order |
+//! | `GET /orders?token=t` | 200 `{"orders":[…],"token":t}`, or 503 `behind` while the read model lacks that order |
 //!
 //! In addition, it returns the errors of [`crate::raft::answer`].
 
@@ -49,9 +49,13 @@ impl Service for Shop {
                 let token = i64::try_from(token).unwrap_or(i64::MAX);
                 Response::ok(Value::from_entries([("token", token.into())]))
             }
-            Reply::Orders(orders) => {
+            Reply::Orders(orders, token) => {
+                let token = i64::try_from(token).unwrap_or(i64::MAX);
                 let orders = orders.into_iter().map(Value::Int).collect();
-                Response::ok(Value::from_entries([("orders", Value::List(orders))]))
+                Response::ok(Value::from_entries([
+                    ("orders", Value::List(orders)),
+                    ("token", token.into()),
+                ]))
             }
             Reply::Behind => Response::error(503, "behind", true),
         }

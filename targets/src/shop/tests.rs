@@ -1,11 +1,13 @@
 //! Tests of the state machine and its interface, without a network.
 
-use danso_vocab::Value;
+use danso_vocab::{Call, Value};
 
+use super::codec::ShopCodec;
 use super::orders::{List, Place, Reply, Shop};
 use super::settings::Bug;
 use crate::kit::Request;
 use crate::kit::http::Method;
+use crate::raft::client::RequestCodec;
 use crate::raft::{ClientRequest, LogTime, Machine, Service};
 
 const MS: u64 = 1_000_000;
@@ -25,7 +27,7 @@ fn shop(bug: Option<Bug>, orders: u64) -> Shop {
 
 fn orders(shop: &Shop, bug: Option<Bug>, time: u64, token: u64) -> Option<Vec<i64>> {
     match shop.query(&bug, time, &List { token }) {
-        Reply::Orders(orders) => Some(orders),
+        Reply::Orders(orders, _) => Some(orders),
         _ => None,
     }
 }
@@ -48,6 +50,17 @@ fn clients_wait_for_their_own_orders_unless_it_has_the_bug() {
     assert_eq!(orders(&shop, None, now + 10 * MS, 11).map(|orders| orders.len()), Some(11));
     let early = orders(&shop, Some(Bug::IgnoreToken), now, 11);
     assert_eq!(early.map(|orders| orders.len()), Some(10));
+}
+
+#[test]
+fn a_client_waits_for_what_it_has_listed_if_a_new_leader_is_behind() {
+    let shop = shop(None, 20);
+    assert!(matches!(shop.query(&None, 250 * MS, &List { token: 0 }), Reply::Orders(_, 15)));
+    let (mut codec, read) = (ShopCodec::default(), Call::new("read", ()));
+    let body = Value::from_entries([("orders", Value::List(Vec::new())), ("token", 15.into())]);
+    codec.result(&read, 200, &body).unwrap();
+    assert_eq!(codec.encode(&read).unwrap().path, "/orders?token=15");
+    assert_eq!(orders(&shop, None, 200 * MS, 15), None);
 }
 
 #[test]
