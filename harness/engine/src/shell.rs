@@ -21,6 +21,7 @@ use std::process::{ExitStatus, Stdio};
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
+use nix::unistd::Pid;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 pub use self::message::{Background, Failure};
@@ -59,6 +60,8 @@ pub struct Output {
 
 /// Kills a program and all its descendants when it is dropped.
 pub struct KillOnDrop {
+    /// The process id of the program.
+    pub pid: Pid,
     _socket: UnixStream,
 }
 
@@ -165,13 +168,28 @@ impl Command {
     ///
     /// # Errors
     /// If it cannot be started.
-    pub fn spawn(mut self) -> Result<(tokio::process::Child, KillOnDrop), Failure> {
+    pub fn spawn(self) -> Result<(tokio::process::Child, KillOnDrop), Failure> {
+        self.spawn_with(|reaper| tokio::process::Command::from(reaper).spawn())
+    }
+
+    /// Like [`Command::spawn`], without a runtime. The caller waits for the child.
+    ///
+    /// # Errors
+    /// If it cannot be started.
+    pub fn blocking_spawn(self) -> Result<(std::process::Child, KillOnDrop), Failure> {
+        self.spawn_with(|mut reaper| reaper.spawn())
+    }
+
+    fn spawn_with<C>(
+        mut self,
+        spawn: fn(std::process::Command) -> io::Result<C>,
+    ) -> Result<(C, KillOnDrop), Failure> {
         self.0.is_interactive = true;
         let (mut reaper, socket) = pool::reaper().map_err(not_started)?;
         reaper.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
-        let child = tokio::process::Command::from(reaper).spawn().map_err(not_started)?;
-        self.exchange(&socket).map_err(not_started)?.0.status?;
-        Ok((child, KillOnDrop { _socket: socket }))
+        let child = spawn(reaper).map_err(not_started)?;
+        let pid = Pid::from_raw(self.exchange(&socket).map_err(not_started)?.0.status?);
+        Ok((child, KillOnDrop { pid, _socket: socket }))
     }
 
     fn exchange(&self, mut socket: &UnixStream) -> io::Result<(Reply, Vec<u8>)> {

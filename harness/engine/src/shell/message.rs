@@ -38,7 +38,7 @@ pub enum Background {
 /// How a command ended. Its standard output follows in the same frame.
 #[derive(Serialize, Deserialize)]
 pub(super) struct Reply {
-    /// As `waitpid` returns it.
+    /// As `waitpid` returns it. For an interactive command, its process id.
     pub(super) status: Result<i32, Failure>,
     pub(super) is_cut: bool,
     pub(super) stderr: String,

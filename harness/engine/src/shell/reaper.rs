@@ -142,7 +142,7 @@ impl Reaper {
         // The controller must notice when the program closes its pipes.
         let null = File::options().read(true).write(true).open("/dev/null")?;
         dup2_stdin(&null).and(dup2_stdout(&null)).and(dup2_stderr(&null))?;
-        self.reply(Ok(0))?;
+        self.reply(Ok(self.job.leader.expect("nothing is reaped before the first wait").as_raw()))?;
         self.wait(Duration::MAX, |job| job.status.is_some())?;
         Ok(ExitStatus::from_raw(self.job.status.unwrap_or(libc::SIGKILL)))
     }

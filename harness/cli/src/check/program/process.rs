@@ -1,21 +1,16 @@
 //! [`Process`]: the program of a model, and the lines exchanged with it.
-//!
-//! The program runs in a process group of its own. The leader of that group is a shell that waits
-//! for the end of a pipe from danso and then kills the group, so that neither the program nor its
-//! children outlive danso, however that ends.
 
 use std::fs::File;
 use std::io::{self, ErrorKind, Read, Write};
 use std::os::fd::{AsFd, OwnedFd};
 use std::os::unix::net::UnixStream;
-use std::os::unix::process::CommandExt;
-use std::process::{Child, Command, Stdio};
+use std::process::Child;
 use std::time::{Duration, Instant};
 
+use danso_engine::shell::{Command, Failure, KillOnDrop};
 use nix::fcntl::{FcntlArg, OFlag, fcntl};
 use nix::poll::{PollFd, PollFlags, poll};
-use nix::sys::signal::{Signal, kill, killpg};
-use nix::unistd::Pid;
+use nix::sys::signal::{Signal, kill};
 
 use super::output::Output;
 use crate::plan::model_program::ProgramKind;
@@ -62,8 +57,9 @@ pub(super) struct Process {
 
 /// The processes that danso started for a model. They are killed when this is dropped.
 struct Group {
-    leader: Child,
-    program: Option<Child>,
+    /// The parent of the program, which ends as that does.
+    reaper: Child,
+    program: Option<KillOnDrop>,
     output: Option<Output>,
 }
 
@@ -73,7 +69,7 @@ impl Process {
     /// # Errors
     /// Why that is impossible, and what to do.
     pub(super) fn start(kind: &ProgramKind) -> Result<Process, String> {
-        let (mut command, fix) = match kind {
+        let (program, command, fix) = match kind {
             ProgramKind::Socket(path) => {
                 let connect = || {
                     let socket = UnixStream::connect(path)?;
@@ -83,39 +79,36 @@ impl Process {
             }
             ProgramKind::Class { file, name } => {
                 let python = std::env::var_os("DANSO_PYTHON").filter(|python| !python.is_empty());
-                let mut command = Command::new(python.unwrap_or_else(|| "python3".into()));
-                command.args(["-B", "-c", BOOTSTRAP]).arg(file).arg(name);
+                let python = python.unwrap_or_else(|| "python3".into());
+                let args =
+                    ["-B", "-c", BOOTSTRAP, &file.to_string_lossy(), name].map(str::to_owned);
                 // The order of a set must be the same in every check.
-                command.env("DANSO_DRIVER", DRIVER).env("PYTHONHASHSEED", "0");
+                let mut command = Command::new(&python, args.into())
+                    .env("DANSO_DRIVER", DRIVER)
+                    .env("PYTHONHASHSEED", "0");
                 if let Some(dir) = file.parent().filter(|dir| dir.is_dir()) {
-                    command.current_dir(dir);
+                    command = command.dir(dir);
                 }
-                (command, "install Python 3.8 or later, or name it in DANSO_PYTHON".to_owned())
+                let fix = "install Python 3.8 or later, or name it in DANSO_PYTHON".to_owned();
+                (python.display().to_string(), command, fix)
             }
             ProgramKind::Command { words, dir } => {
-                let mut command = Command::new(&words[0]);
-                command.args(&words[1..]).current_dir(dir);
-                (command, format!("the command must work in the folder {}", dir.display()))
+                let fix = format!("the command must work in the folder {}", dir.display());
+                (words[0].clone(), Command::new(&words[0], words[1..].to_vec()).dir(dir), fix)
             }
         };
-        let program = command.get_program().display().to_string();
-        Process::spawn(&mut command).map_err(|e| format!("{program}: {e}; {fix}"))
+        Process::spawn(command).map_err(|e| format!("{program}: {e}; {fix}"))
     }
 
-    fn spawn(command: &mut Command) -> io::Result<Process> {
-        let leader = Command::new("/bin/sh")
-            .args(["-c", "trap '' HUP INT TERM; read -r line; kill -s KILL 0"])
-            .stdin(Stdio::piped())
-            .stdout(Stdio::null())
-            .stderr(Stdio::null())
-            .process_group(0)
-            .spawn()?;
-        let mut group = Group { leader, program: None, output: None };
-        command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
-        let id = group.id();
-        let program = group.program.insert(command.process_group(id.as_raw()).spawn()?);
+    fn spawn(command: Command) -> io::Result<Process> {
+        let (reaper, program) = command.blocking_spawn().map_err(|failure| match failure {
+            Failure::NotStarted(why) => io::Error::other(why),
+            failure => io::Error::other(failure),
+        })?;
+        let mut group = Group { reaper, program: Some(program), output: None };
+        let reaper = &mut group.reaper;
         let (Some(questions), Some(answers), Some(errors)) =
-            (program.stdin.take(), program.stdout.take(), program.stderr.take())
+            (reaper.stdin.take(), reaper.stdout.take(), reaper.stderr.take())
         else {
             unreachable!("all three are pipes")
         };
@@ -182,24 +175,23 @@ impl Process {
 
     /// Interrupts the program. Returns the line that it then sends, if it does so soon.
     pub(super) fn interrupt(&mut self) -> Option<&[u8]> {
-        kill(pid(self.group.as_ref()?.program.as_ref()?), Signal::SIGINT).ok()?;
+        kill(self.group.as_ref()?.program.as_ref()?.pid, Signal::SIGINT).ok()?;
         let began = Instant::now();
         self.receive(&mut |_| began.elapsed() > GRACE).ok()
     }
 
     /// How a program that has closed its end ended, as the end of a sentence.
     pub(super) fn ending(&mut self) -> String {
-        let Some(Group { program: Some(program), output: Some(output), .. }) = &mut self.group
-        else {
+        let Some(Group { reaper, output: Some(output), .. }) = &mut self.group else {
             return "closed the connection".to_owned();
         };
         let began = Instant::now();
-        while (matches!(program.try_wait(), Ok(None)) || !output.has_ended())
+        while (matches!(reaper.try_wait(), Ok(None)) || !output.has_ended())
             && began.elapsed() < GRACE
         {
             std::thread::sleep(Duration::from_millis(2));
         }
-        match program.try_wait() {
+        match reaper.try_wait() {
             Ok(Some(status)) => format!("ended ({status})"),
             Ok(None) | Err(_) => "closed its standard output".to_owned(),
         }
@@ -214,7 +206,7 @@ impl Process {
     /// The resident memory of the program and its descendants, in bytes.
     pub(super) fn memory(&self) -> u64 {
         let program = self.group.as_ref().and_then(|group| group.program.as_ref());
-        let mut pending: Vec<String> = program.map(|it| it.id().to_string()).into_iter().collect();
+        let mut pending: Vec<String> = program.map(|it| it.pid.to_string()).into_iter().collect();
         let mut bytes = 0;
         while let Some(process) = pending.pop() {
             bytes += resident_bytes(&process);
@@ -228,25 +220,12 @@ impl Process {
     }
 }
 
-impl Group {
-    fn id(&self) -> Pid {
-        pid(&self.leader)
-    }
-}
-
 impl Drop for Group {
     fn drop(&mut self) {
-        // These fail only if the processes have already ended.
-        let _ = killpg(self.id(), Signal::SIGKILL);
-        for child in self.program.iter_mut().chain([&mut self.leader]) {
-            let _ = child.kill();
-            let _ = child.wait();
-        }
+        self.program = None;
+        // This fails only if it has been waited for.
+        let _ = self.reaper.wait();
     }
-}
-
-fn pid(child: &Child) -> Pid {
-    Pid::from_raw(child.id().cast_signed())
 }
 
 fn is_transient(error: &io::Error) -> bool {

@@ -205,7 +205,7 @@ class Broken:
         del self.items[key]
 
     def hang(self):
-        child = subprocess.Popen(["sleep", "600"])
+        child = subprocess.Popen(["sleep", "600"], start_new_session=True)
         with open("pids.tmp", "w") as file:
             print(os.getpid(), child.pid, file=file)
         os.rename("pids.tmp", "pids")
