@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use danso_vocab::NodeId;
@@ -11,6 +11,9 @@ use super::Cluster;
 use crate::container::root;
 use crate::progress::lock;
 use crate::written::{self, ClosedFiles};
+
+/// The entries of a node's folder that danso creates, without numbers and extensions.
+const PROVIDED: [&str; 7] = ["assertions", "clock", "conf", "data", "disk", "stderr", "stdout"];
 
 /// See the [module](self).
 #[derive(Default)]
@@ -113,6 +116,14 @@ impl Cluster {
         Ok(wrote)
     }
 
+    /// Whether this is on the disk of `node`, or a file that danso provides for it. The rest of the run
+    /// folder can have data, as in `{data}/../../shared.db`.
+    fn is_provided(&self, node: NodeId, path: &Path) -> bool {
+        let within = path.strip_prefix(self.run_dir.node(node)).ok().and_then(Path::to_str);
+        let name = within.and_then(|path| path.split(['/', '.', '-']).next());
+        name.is_some_and(|name| PROVIDED.contains(&name))
+    }
+
     /// The largest file of data that `node` has written outside of its disk. Without an image, only
     /// its private `/tmp` and the files that it has opened are known to be its own.
     fn largest_outside(&self, node: NodeId, since: SystemTime) -> io::Result<Option<PathBuf>> {
@@ -129,7 +140,7 @@ impl Cluster {
             if let Some(closed) = lock(&self.writes).closed.get_mut(&node) {
                 found.extend(closed.written(since));
             }
-            found.retain(|(_, path)| !path.starts_with(self.run_dir.root()));
+            found.retain(|(_, path)| !self.is_provided(node, path));
             if let Some(tmp) = &self.tmp {
                 found.extend(tmp.written(node, since)?);
             }

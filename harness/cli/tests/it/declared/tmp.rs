@@ -98,7 +98,16 @@ fn isolated(more: &str, wrapper: &str, command: &str) -> Ran {
     std::fs::write(at.join("machine.sh"), MACHINE.replace("ID-", &format!("{id}-"))).unwrap();
     let said = shell(at, &format!("export RUN='{command}'; {wrapper} bash -e machine.sh"));
     let run = latest(at);
-    assert_eq!(warnings(&run), [""; 0], "{}{}", said.out, said.err);
+    // The restarted node writes to `/tmp`, which a fault of its disk does not reach.
+    let is_expected: Vec<_> =
+        warnings(&run).iter().map(|it| it.contains("n2 wrote /tmp/")).collect();
+    assert_eq!(
+        is_expected,
+        vec![true; usize::from(more == DISK_AND_CLOCK)],
+        "{}{}",
+        said.out,
+        said.err
+    );
     assert_eq!(folder.read("setup"), "n1\nn2\n", "{}{}", said.out, said.err);
     for node in ["n1", "n2"] {
         assert_eq!(folder.read(&format!("seen-{node}")), "old\nmachine\n");
