@@ -487,6 +487,11 @@ pub fn ok_rate(fault: &Fault) -> Option<f64> {
     Args(fault.args.map()?).share(timing::OK_RATE).ok()?
 }
 
+/// Whether this fault asks nodes to stop. It is recorded when they have, but in force from the request.
+pub fn is_shutdown(fault: &Fault) -> bool {
+    fault.kind == kill::STOP.kind
+}
+
 /// The error message for an unknown kind, with the list of known kinds.
 pub fn unknown_kind(kind: &str) -> String {
     unknown_kind_error(kind).to_string()

@@ -101,9 +101,11 @@ fn a_power_failure_must_reach_the_data() {
     let (_turn, dir) = (turn(), folder());
     let second = "[[target.role]]\nname = 'idle'\nnodes = 1";
     let private = format!("/tmp/log{}", dir.path().file_name().unwrap().display());
-    for (log, target, file) in
-        [(&*private, second, &*private), ("{dir}/open 3>>{dir}/open", "", "/open")]
-    {
+    for (log, target, file) in [
+        (&*private, second, &*private),
+        ("{dir}/open 3>>{dir}/open", "", "/open"),
+        ("{data}/../../shared 3>>{data}/../../shared", "", "/shared"),
+    ] {
         write_test(dir.path(), &format!("exec {STORE} {log}"), target, POWER_FAILURE);
         require!(is_possible(dir.path()), "FUSE: load the kernel module `fuse`");
         run(dir.path()).exits(2).says(&format!("{file}, but nothing to its disk"));
@@ -134,6 +136,12 @@ fn stop_waits_for_the_grace_period_of_the_node() {
     write_test(dir.path(), &script, "stop = { grace = '1m' }", fault);
     run(dir.path()).exits(0);
     assert!(effect(dir.path()).ends_with(" 7"), "{}", effect(dir.path()));
+    let fault = &results(&latest(dir.path()))["faults"][0];
+    let lasted = fault["stop_ns"].as_u64().unwrap() - fault["start_ns"].as_u64().unwrap();
+    assert!(lasted >= 5_500_000_000, "the fault includes the shutdown: {fault}");
+    shell(dir.path(), "$DANSO run test.toml --set fault.0.args.grace=200ms")
+        .exits(0)
+        .says("after its grace period of 200ms");
 }
 
 #[test]

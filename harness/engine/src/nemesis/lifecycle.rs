@@ -1,11 +1,13 @@
 //! What nemeses that end processes share: keeping nodes down, restarting them, and work that
 //! continues as long as a fault lasts.
 
+use std::os::unix::process::ExitStatusExt;
 use std::sync::Arc;
 use std::time::Duration;
 
 use danso_vocab::{NodeId, Value};
 use futures_util::future::join_all;
+use nix::sys::signal::Signal;
 use tokio::sync::watch;
 
 use super::active::{Active, Effect, Inject, inject};
@@ -48,17 +50,23 @@ pub(super) async fn end(
     // Waits for a start in progress: a node that does not run yet cannot be ended.
     let starts = cluster.starts(node);
     let _none = starts.read().await;
+    let mut killed_after = None;
     let ended = match termination {
         Termination::Kill => cluster.processes.kill(node).await,
         Termination::Stop(grace) => {
             let signal = cluster.target.stop_policy(node).signal;
             let own = cluster.rules.and(cluster.target.grace_period(node));
-            cluster.processes.stop(node, signal, grace.or(own).unwrap_or(GRACE)).await
+            let grace = grace.or(own).unwrap_or(GRACE);
+            killed_after = (signal != Signal::SIGKILL).then_some(grace);
+            cluster.processes.stop(node, signal, grace).await
         }
     };
     match ended {
         Ok(Some((pid, status))) => {
-            Some(format!("{node} (pid {pid}) terminated: {}", process::words(status)))
+            let mut words = format!("{node} (pid {pid}) terminated: {}", process::words(status));
+            let grace = killed_after.filter(|_| status.signal() == Some(libc::SIGKILL));
+            words.extend(grace.map(|grace| format!(" after its grace period of {grace:?}")));
+            Some(words)
         }
         Ok(None) => {
             cluster.awaits_restart(node).then(|| format!("{node} had exited and was kept down"))

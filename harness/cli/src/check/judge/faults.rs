@@ -64,7 +64,9 @@ fn report(
             report.effect = points::missed(note, &trigger, table);
         } else {
             at_point = points::began(note);
-            report.start = Some(*time);
+            let requested =
+                time_before(*time, note).filter(|_| nemesis::is_shutdown(&injection.fault));
+            report.start = requested.or(Some(*time));
             report.nodes.clone_from(&note.nodes);
             "never healed".clone_into(&mut report.effect);
         }
