@@ -185,19 +185,31 @@ fn of_query(want: Option<&str>, rows: &[String]) -> CheckResult {
     }
 }
 
-/// The difference of two integers, or else the number of lines that only one side has.
+/// The sum of the differences of their integers if nothing else differs, as in `pending: 3` and
+/// `pending: 0`. Otherwise the number of lines that only one side has.
 fn distance(got: &[&str], want: &[&str]) -> u64 {
-    let number = |lines: &[&str]| match lines {
-        [line] => line.trim().parse::<i64>().ok(),
-        _ => None,
-    };
     let surplus = |these: &[&str], those: &[&str]| {
         these.iter().filter(|line| !those.contains(line)).count() as u64
     };
-    match number(got).zip(number(want)) {
-        Some((got, want)) => got.abs_diff(want),
-        None => surplus(got, want) + surplus(want, got),
+    let [(got_text, got_numbers), (want_text, want_numbers)] = [got, want].map(split_integers);
+    if got_text != want_text {
+        return surplus(got, want) + surplus(want, got);
     }
+    let pairs = got_numbers.into_iter().zip(want_numbers);
+    pairs.map(|(got, want)| got.abs_diff(want)).fold(0, u64::saturating_add)
+}
+
+/// The text around the integers of these lines, without white space, and the integers.
+fn split_integers(lines: &[&str]) -> (Vec<u8>, Vec<i64>) {
+    let (mut text, mut numbers) = (Vec::new(), Vec::new());
+    let continues =
+        |one: &u8, next: &u8| (one.is_ascii_digit() || *one == b'-') && next.is_ascii_digit();
+    for token in lines.iter().flat_map(|line| line.as_bytes().chunk_by(continues)) {
+        let number = str::from_utf8(token).ok().and_then(|token| token.parse::<i64>().ok());
+        text.extend(if number.is_some() { b"0" } else { token.trim_ascii() });
+        numbers.extend(number);
+    }
+    (text, numbers)
 }
 
 /// Why an exit status of 0 or 1 says nothing about the system, if standard error shows that.
@@ -277,6 +289,13 @@ mod tests {
     fn ended(command: &str, want: Option<&str>, status: i32, out: &str, err: &str) -> CheckResult {
         let (stdout, stderr) = (out.to_owned(), err.to_owned());
         of_command(command, want, &Finished { status: Ok(status), stdout, is_cut: false, stderr })
+    }
+
+    #[test]
+    fn numbers_show_progress_also_beside_text() {
+        assert_eq!(distance(&[" -3"], &["4"]), 7);
+        assert_eq!(distance(&["pending: 30", "{\"done\":8}"], &["pending: 0", "{\"done\":9}"]), 31);
+        assert_eq!(distance(&["job 17", "job 18"], &[]), 2);
     }
 
     #[test]

@@ -45,13 +45,15 @@ pub(super) fn review(
         Ok(target.placeholder(name, node).unwrap_or_else(|| "0".to_owned()).into())
     };
     commands.iter().try_for_each(|command| review(command, &sample))?;
+    let mut mistakes = Vec::new();
     for check in checks {
-        // A check with a mistake says so in its result.
-        if let CheckAction::Command(text, _) = &check.action
-            && let Ok((command, value)) = text.parse(target, &cluster.members)
-        {
-            review(&command, &*value)?;
+        let CheckAction::Command(text, _) = &check.action else { continue };
+        match text.parse(target, &cluster.members) {
+            Ok((command, value)) => review(&command, &*value)?,
+            // Its result says so too, but the reason of an invalid run does not.
+            Err(why) => mistakes.push(format!("the check `{}` cannot run: {why}", check.name)),
         }
     }
+    warnings.extend(mistakes);
     Ok(warnings.iter().map(|text| warning::note(text)).collect())
 }

@@ -7,7 +7,6 @@ use danso_checkers::late::{MISSING, PERMANENT, stat};
 use danso_engine::late::{Ending, Wait};
 use danso_engine::rules::Rules;
 use danso_vocab::event::note;
-use danso_vocab::time::human;
 use danso_vocab::{Anomaly, Finding, History, Note, Plan, Verdict};
 use danso_workloads::{late, standard_name};
 
@@ -96,7 +95,7 @@ fn has_recent_reads(anomaly: &Anomaly, history: &History, wait: &Wait) -> bool {
 
 /// How the wait for `subject` ended, in words.
 pub(super) fn described(wait: &Wait, subject: &str) -> String {
-    let setting = format!("expect.deadline = {}", human(wait.deadline));
+    let setting = format!("expect.deadline = {:?}", wait.deadline);
     let first = wait.first_lacking().map(|round| round.backlog.clone()).unwrap_or_default();
     let last = wait.rounds.last().cloned().unwrap_or_default();
     let effects = |count: u64| format!("{count} effect{}", if count == 1 { "" } else { "s" });

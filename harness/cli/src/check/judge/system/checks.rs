@@ -49,7 +49,12 @@ pub(super) fn judge(
                 let errors = errors.iter().map(|line| format!("stderr: {line}"));
                 let explain = source.into_iter().chain(output).chain(errors).collect();
                 let mut because = format!("the check `{name}` is violated{on}: {why}");
-                because.extend(waited.map(|_| format!("; {}", late::described(&wait, "it"))));
+                because.extend(waited.map(|_| {
+                    format!(
+                        "; it showed no progress at the end of expect.deadline = {deadline:?} (raise \
+                         that if the system needs longer)"
+                    )
+                }));
                 anomalies.push(anomaly(CHECK_VIOLATED, because, explain));
             }
         }
