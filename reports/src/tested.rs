@@ -65,7 +65,7 @@ pub(crate) fn aspects(record: &Record<'_>) -> Vec<Aspect> {
             .map(|n| format!("{} succeeded after the last fault", counted(n, "operation")));
         aspects.extend([
             aspect("service", served, "the load did not begin"),
-            aspect("leaders", changes, "no node reported that it leads"),
+            aspect("leaders", changes, "no leader is known"),
             aspect("after healing", healed, "no fault was healed"),
         ]);
     }

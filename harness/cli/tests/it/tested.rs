@@ -54,9 +54,10 @@ fn a_service_that_does_not_write_after_a_crash_is_unknown() {
         return;
     }
     let dir = tempfile::tempdir().unwrap();
+    let kills = r#"fault=[{kind="kill", args={at=["1s", "1800ms"], for="200ms"}}]"#;
     for (mode, error) in [("read-only", "http-500"), ("unavailable", "http-503")] {
         let ran =
-            run(dir.path(), &[KILL, "expect.deadline=1s", &format!("target.env.MODE={mode}")]);
+            run(dir.path(), &[kills, "expect.deadline=1s", &format!("target.env.MODE={mode}")]);
         ran.exits(2).says("no take has succeeded since F0").says(error);
         ran.says("expect.deadline = 1s").says("not reached: take (no success after healing)");
     }
@@ -101,7 +102,7 @@ fn generated_kills_wait_until_the_node_has_served() {
     }
     let dir = tempfile::tempdir().unwrap();
     let ran = run(dir.path(), &["faults=kill", "load.time=4s", "target.env.START=2.5"]);
-    ran.exits(0).says("skipped because nodes were starting").says("(never injected)");
+    ran.exits(0).says("skipped because nodes were restarting").says("(never injected)");
     let events = events(dir.path());
     let turns: Vec<_> =
         events.iter().filter(|it| it["f"] == "kill" || it["f"] == "node-ready").collect();

@@ -91,7 +91,7 @@ impl Overlap {
     }
 
     /// What the verdict says if almost nothing overlapped.
-    pub(super) fn remark(self, plan: &Plan) -> Option<String> {
+    pub(super) fn remark(self, plan: &Plan, invoked: u64) -> Option<String> {
         let Overlap { overlapping, succeeded } = self;
         let clients_own_keys = plan.workload.name == danso_workloads::lease::WORKLOAD.name
             || plan.workload.params.get("write-once") == Some(&Value::Bool(true));
@@ -100,6 +100,7 @@ impl Overlap {
         }
         let advice = match (plan.load.workers(), plan.load.rate) {
             (1, _) => "raise load.processes",
+            _ if succeeded * 2 < invoked => "most operations did not succeed",
             (_, Some(_)) => "raise load.rate, or use fewer keys",
             (_, None) => "raise load.processes, or use fewer keys",
         };

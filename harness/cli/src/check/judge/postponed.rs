@@ -9,7 +9,7 @@ use danso_vocab::{FaultId, History, Plan};
 
 use super::points::SKIPPED;
 
-const ADVICE: &str = "raise load.time, and schedule.gap to the time that a node needs to start";
+const ADVICE: &str = "raise load.time, and schedule.gap to the time that a node needs to restart";
 
 fn skipped(history: &History) -> BTreeSet<FaultId> {
     let notes = history.notes().filter(|(_, _, note)| note.f == FAULTS_SKIPPED);
@@ -21,7 +21,8 @@ fn skipped(history: &History) -> BTreeSet<FaultId> {
 pub(super) fn mark(history: &History, faults: &mut [FaultReport]) {
     let skipped = skipped(history);
     for fault in faults.iter_mut().filter(|fault| skipped.contains(&fault.id)) {
-        fault.effect = format!("{SKIPPED}: the load ended while faults waited for nodes to start");
+        fault.effect =
+            format!("{SKIPPED}: the load ended while faults waited for nodes to restart");
     }
 }
 
@@ -41,7 +42,7 @@ pub(super) fn missing(history: &History, plan: &Plan, faults: &[FaultReport]) ->
             }
         });
     let kinds: BTreeSet<_> = required.map(|(_, fault)| &fault.kind).collect();
-    let words = |kind| format!("{kind} was skipped because nodes were starting ({ADVICE})");
+    let words = |kind| format!("{kind} was skipped because nodes were restarting ({ADVICE})");
     kinds.into_iter().map(words).collect()
 }
 
@@ -49,5 +50,5 @@ pub(super) fn missing(history: &History, plan: &Plan, faults: &[FaultReport]) ->
 pub(super) fn remark(history: &History) -> Option<String> {
     let count = skipped(history).len();
     let verb = if count == 1 { "was" } else { "were" };
-    (count > 0).then(|| format!("{count} {verb} skipped because nodes were starting ({ADVICE})"))
+    (count > 0).then(|| format!("{count} {verb} skipped because nodes were restarting ({ADVICE})"))
 }

@@ -3,7 +3,7 @@
 use danso_engine::recovery::{Attempts, Recovery};
 use danso_engine::rules::Rules;
 use danso_vocab::results::FaultReport;
-use danso_vocab::{History, Plan};
+use danso_vocab::{FaultId, History, Op, Plan};
 
 use super::errors::quoted_counts;
 
@@ -18,10 +18,13 @@ pub(super) fn missing(history: &History, plan: &Plan, faults: &[FaultReport]) ->
     };
     let failed = recovery.kinds.iter().filter(|(_, attempts)| attempts.has_only_errors());
     let words = failed.map(|(f, attempts)| {
+        let last_ok = history.ops().filter(|op| op.is_ok() && op.f() == f).map(Op::inv_time).max();
+        let later = faults.iter().filter(|fault| fault.stop > last_ok);
+        let first = later.min_by_key(|fault| fault.start).map(|fault| fault.id);
         format!(
             "no {f} has succeeded since {}, nor within expect.deadline = {deadline:?} after the final \
              reads{}",
-            since(&recovery),
+            since(first),
             errors(attempts)
         )
     });
@@ -31,7 +34,7 @@ pub(super) fn missing(history: &History, plan: &Plan, faults: &[FaultReport]) ->
 /// The kinds of a valid run that did not succeed again.
 pub(super) fn remarks(history: &History) -> Vec<String> {
     let recovery = Recovery::from_history(history).unwrap_or_default();
-    let since = since(&recovery);
+    let since = since(recovery.after);
     let without_success = recovery.kinds.iter().filter(|(_, attempts)| attempts.ok == 0);
     let words = without_success.map(|(f, attempts)| match attempts.refused {
         0 => format!("{f} was not tested after {since}: the workload no longer called it"),
@@ -43,8 +46,8 @@ pub(super) fn remarks(history: &History) -> Vec<String> {
     words.collect()
 }
 
-fn since(recovery: &Recovery) -> String {
-    recovery.after.map_or_else(|| "the last restart of a node".to_owned(), |id| id.to_string())
+fn since(fault: Option<FaultId>) -> String {
+    fault.map_or_else(|| "the last restart of a node".to_owned(), |id| id.to_string())
 }
 
 fn errors(attempts: &Attempts) -> String {

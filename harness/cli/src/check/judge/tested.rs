@@ -22,7 +22,9 @@ pub(super) fn measure(
     let name = if ops.is_empty() { stat::OVERLAPPED } else { stat::OVERLAPPED_WRITE };
     finding = finding.stat(name, overlap.overlapping).stat(stat::SUCCEEDED, overlap.succeeded);
     let Some(plan) = plan else { return finding };
-    if let Some(remark) = overlap.remark(plan).filter(|_| finding.verdict == Verdict::Valid) {
+    if let Some(remark) =
+        overlap.remark(plan, history.len() as u64).filter(|_| finding.verdict == Verdict::Valid)
+    {
         finding.reason += &format!("; {remark}");
     }
     if let Some(start) = phase(history, "load") {
