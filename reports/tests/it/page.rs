@@ -27,6 +27,7 @@ fn a_failing_run_is_described_from_verdict_to_environment() {
         headings(&page),
         [
             "anomalies",
+            "tested",
             "reproduce",
             "timeline",
             "time",

@@ -330,7 +330,9 @@ fn a_valid_run_mentions_operations_that_rarely_succeeded() {
     events.splice(1..1, operations("write", (1..=20).map(mismatch)));
     let results = judged(events, &plan(vec![]));
     assert_eq!(results.verdict, Verdict::Valid);
-    let said = "only 1 of 21 write operations succeeded (errors: 20 × mismatch: expected 0, got 1)";
+    let said = "only 1 of 21 write operations succeeded (errors: 20 × mismatch: expected 0, got 1); \
+                races were hardly tested: 0 of 3 operations overlapped a write of their key (raise \
+                load.processes)";
     assert!(results.reason.ends_with(said), "{}", results.reason);
 }
 
