@@ -1,6 +1,6 @@
 //! Replaces secrets in text by the names of the environment variables that they came from.
 //!
-//! Text may have been cut before it gets here, by a server or by danso, so every [`WINDOW`]
+//! Text may have been cut before it gets here, by a server or by danso, so every `WINDOW`
 //! consecutive bytes of a secret are replaced on their own.
 
 use std::borrow::Cow;

@@ -3,7 +3,7 @@
 //! The parent must have only one thread, or do all of this on one thread whose children no other
 //! thread waits for: it forks, calls [`Launch::in_child`] in the child just before `execve`, and
 //! [`Launch::in_parent`] in itself. From then on it polls the listener and calls
-//! [`ExecFollower::handle`](super::exec::Follower::handle) whenever it is readable.
+//! [`ExecFollower::handle`](super::exec::ExecFollower::handle) whenever it is readable.
 //!
 //! A child that cannot install the filter requests tracing instead: its first `execve` is
 //! intercepted, later ones are not.
