@@ -72,7 +72,7 @@ use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, ParamSpec};
 use index_vec::{Idx, IndexVec};
 
 pub use definition::{AmountFields, Definition, SagaStep, StepKind};
-pub use effects::{RecordedEffects, Span};
+pub use effects::{Attempt, RecordedEffects, Span};
 use evidence::{Evidence, SagaIdx};
 use judge::Judge;
 pub use picture::{JournalEvent, Picture};

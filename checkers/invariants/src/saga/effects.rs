@@ -15,10 +15,12 @@ mod case;
 mod clock;
 mod explain;
 mod files;
+mod illustration;
 mod judge;
 mod log;
 mod order;
 mod quantities;
+mod recorded;
 mod rows;
 mod run;
 mod spans;
@@ -38,7 +40,8 @@ use self::run::Run;
 use super::table::{SagaOutcome, SagaTable};
 use super::tally;
 
-pub use self::files::RecordedEffects;
+pub use self::log::Attempt;
+pub use self::recorded::RecordedEffects;
 pub use self::spans::Span;
 
 const NAME: &str = "saga";

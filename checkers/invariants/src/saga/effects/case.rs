@@ -2,7 +2,7 @@
 
 use danso_vocab::{OpId, Value};
 
-use super::log::{Claim, Effect, EffectIdx, Log, Place, Saga, SagaIdx};
+use super::log::{Attempt, Claim, Effect, EffectIdx, Log, Place, Saga, SagaIdx};
 use super::verdict::Remarks;
 use crate::saga::table::{Action, SagaOutcome, SagaTable, StepKind, members};
 
@@ -89,10 +89,14 @@ impl<'a> Case<'a> {
     ) -> Case<'a> {
         let (mut proven, mut attempted, mut firsts) = ([0; 2], [0; 2], Vec::<&Effect>::new());
         for effect in effects.iter().map(|at| &log.effects[*at]) {
-            let masks = if effect.is_proven { &mut proven } else { &mut attempted };
+            let masks = match effect.attempt {
+                Attempt::Done => &mut proven,
+                Attempt::Failed => &mut attempted,
+                Attempt::Refused => continue,
+            };
             masks[usize::from(effect.action.is_undo)] |= effect.action.mask();
             match firsts.iter_mut().find(|first| first.action == effect.action) {
-                _ if !effect.is_proven => {}
+                _ if !effect.is_proven() => {}
                 Some(first) if effect.time < first.time => *first = effect,
                 Some(_) => {}
                 None => firsts.push(effect),

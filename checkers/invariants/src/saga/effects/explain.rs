@@ -76,7 +76,7 @@ impl Case<'_> {
 
     fn words(&self, effect: &Effect) -> String {
         let remark = match effect.action {
-            _ if !effect.is_proven => " (failed)",
+            _ if !effect.is_proven() => " (failed)",
             action if self.applied & action.mask() == 0 => " (nothing to compensate)",
             _ => "",
         };

@@ -207,7 +207,7 @@ impl Judge<'_> {
                 continue;
             }
             let is_again =
-                |it: &&Effect| it.is_proven && it.action == action && !std::ptr::eq(*it, first);
+                |it: &&Effect| it.is_proven() && it.action == action && !std::ptr::eq(*it, first);
             let Some(again) = case.all().find(is_again) else { continue };
             let times = match case.all().filter(is_again).count() {
                 1 => "twice".to_owned(),

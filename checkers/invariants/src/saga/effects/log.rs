@@ -46,16 +46,34 @@ impl Place {
     }
 }
 
+/// What a row or a span proves about its step or compensation.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Attempt {
+    /// It took effect.
+    #[default]
+    Done,
+    /// It may or may not have taken effect, as after a timeout or an exception.
+    Failed,
+    /// The service refused it, so it had no effect.
+    Refused,
+}
+
 /// A row of a step or of a compensation.
 pub(super) struct Effect {
     pub(super) saga: SagaIdx,
     pub(super) action: Action,
-    /// Otherwise it is an attempt that failed, and may or may not have had an effect.
-    pub(super) is_proven: bool,
+    pub(super) attempt: Attempt,
     pub(super) time: Option<Interval>,
     pub(super) place: Place,
     /// What it moves of each conserved quantity; empty if its step moves none.
     pub(super) moves: Box<[Movement]>,
+}
+
+impl Effect {
+    pub(super) fn is_proven(&self) -> bool {
+        self.attempt == Attempt::Done
+    }
 }
 
 /// The amount that an effect moves, in billionths. What its row lacks is `None`.
@@ -177,7 +195,7 @@ impl Log {
 
     /// Adds an effect, unless one with this id is known.
     pub(super) fn add(&mut self, effect: Effect, id: Option<Box<str>>) {
-        let id = id.filter(|_| effect.is_proven);
+        let id = id.filter(|_| effect.is_proven());
         if id.is_none_or(|id| self.effect_ids.insert((effect.saga, effect.action, id))) {
             self.seen[usize::from(effect.action.is_undo)] |= effect.action.mask();
             self.effects.push(effect);
@@ -222,7 +240,8 @@ pub(super) fn effect(
         },
         object: quantity.object.as_ref().map_or(Some("".into()), |it| it.text(row).map(Into::into)),
     });
-    Effect { saga, action, is_proven, time, place, moves: moves.collect() }
+    let attempt = if is_proven { Attempt::Done } else { Attempt::Failed };
+    Effect { saga, action, attempt, time, place, moves: moves.collect() }
 }
 
 pub(super) fn effect_id(table: &SagaTable, row: &Value) -> Option<Box<str>> {

@@ -61,7 +61,7 @@ impl<'a> Audit<'a> {
             for effect in case.all().filter(|it| quantity.steps() & it.action.mask() != 0) {
                 let (action, Ok(net)) = (effect.action, &mut self.net[q]) else { break };
                 let first = case.first(action);
-                if !effect.is_proven && first.is_none() {
+                if !effect.is_proven() && first.is_none() {
                     self.net[q] =
                         Err(format!("a failed {} may have taken effect", self.table.name(action)));
                     continue;
@@ -69,7 +69,9 @@ impl<'a> Audit<'a> {
                 let is_repeat = self.table.steps[action.step()].idempotent
                     && first.is_some_and(|first| !std::ptr::eq(first, effect));
                 let step = case.first(Action::forward(action.step()));
-                let Some(step) = step.filter(|_| effect.is_proven && !is_repeat) else { continue };
+                let Some(step) = step.filter(|_| effect.is_proven() && !is_repeat) else {
+                    continue;
+                };
                 // A compensation need not repeat the fields of its step.
                 let [own, step] = [effect, step].map(|it| &it.moves[q]);
                 match (own.amount.or(step.amount), own.object.as_ref().or(step.object.as_ref())) {

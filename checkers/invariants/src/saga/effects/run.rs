@@ -134,7 +134,7 @@ impl<'h> Run<'h> {
                 .map_err(|why| format!("cannot read {} in {}: {why}", service.effects, op.id()))?;
         }
         service.is_stable = previous.effects.len() == self.log.effects.len() - before;
-        for effect in previous.effects.iter().filter(|effect| effect.is_proven) {
+        for effect in previous.effects.iter().filter(|effect| effect.is_proven()) {
             let saga = self.log.find(&previous.sagas[effect.saga].id);
             self.seen_before.extend(saga.map(|saga| (saga, effect.action)));
         }
@@ -225,7 +225,7 @@ impl<'h> Run<'h> {
                 if log.add_read(self.table, service.steps, &rows, Place::default()).is_err() {
                     continue;
                 }
-                for effect in log.effects.iter().filter(|effect| effect.is_proven) {
+                for effect in log.effects.iter().filter(|effect| effect.is_proven()) {
                     let Some(at) = self.log.find(&log.sagas[effect.saga].id) else { continue };
                     if seen.insert((at, effect.action)) && nth > 0 {
                         arrivals.push((at, op.inv_time()));

@@ -9,7 +9,7 @@ use danso_vocab::Value;
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::clock::Interval;
-use super::log::{self, Claim, Effect, Log, Place, SagaIdx};
+use super::log::{self, Attempt, Claim, Effect, Log, Place, SagaIdx};
 use super::verdict::{Remarks, counted};
 use crate::saga::table::{Action, SagaOutcome, SagaTable};
 
@@ -112,7 +112,10 @@ impl Spans {
         let effect = action.map(|action| {
             let effect = log::effect(table, row, SagaIdx::default(), action, time, place);
             (
-                Effect { is_proven: effect.is_proven && !span.failed, ..effect },
+                Effect {
+                    attempt: if span.failed { Attempt::Failed } else { effect.attempt },
+                    ..effect
+                },
                 log::effect_id(table, row),
             )
         });
@@ -162,7 +165,8 @@ impl Spans {
         let sagas_are_traces = named.iter().collect::<FxHashSet<_>>().len() == named.len();
         let mut outer = FxHashSet::default();
         for span in &pending {
-            if let Some((effect, _)) = span.effect.as_ref().filter(|(effect, _)| effect.is_proven) {
+            if let Some((effect, _)) = span.effect.as_ref().filter(|(effect, _)| effect.is_proven())
+            {
                 let ancestors = self.lineage(&span.key).filter(|(key, _)| **key != span.key);
                 outer.extend(
                     ancestors.filter(|(_, it)| it.action == Some(effect.action)).map(|it| it.0),

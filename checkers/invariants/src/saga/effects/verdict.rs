@@ -98,7 +98,7 @@ impl Totals {
             finding
         } else if !doubts.is_empty() {
             Finding::unknown(name, doubts.join("; "))
-        } else if !log.effects.iter().any(|effect| effect.is_proven) {
+        } else if !log.effects.iter().any(|effect| effect.is_proven()) {
             Finding::unknown(name, "no row shows an effect of a step, so nothing could be judged")
         } else if self.committed + self.aborted == 0 {
             Finding::unknown(name, "no saga is known to have ended, so nothing could be judged")

@@ -1,0 +1,54 @@
+//! The rows of files as a history, which reports can draw.
+
+use danso_vocab::history::{HistoryBuilder, IllFormed};
+use danso_vocab::{History, Outcome, Process, Time, Value};
+
+use super::clock::Interval;
+use super::log::{Claim, Log};
+use crate::saga::table::SagaTable;
+
+/// A history for reports: each effect and outcome is an operation of the process of its service. Gives
+/// the places of the log their operations.
+pub(super) fn illustrate(
+    table: &SagaTable,
+    log: &mut Log,
+    extent: Option<Interval>,
+) -> Result<History, IllFormed> {
+    let services = table.services();
+    let process = |service: Option<&str>| services.iter().position(|it| *it == service);
+    let ids: Vec<_> = log.sagas.iter().map(|saga| saga.id.clone()).collect();
+    let mut events = Vec::new();
+    for effect in &mut log.effects {
+        let process = process(table.steps[effect.action.step()].service.as_deref());
+        let call = (table.name(effect.action), effect.saga, effect.is_proven().then_some(""));
+        events.push((effect.time, process.unwrap_or_default(), call, &mut effect.place));
+    }
+    for (at, saga) in log.sagas.iter_mut_enumerated() {
+        for claim in [&mut saga.open, &mut saga.committed, &mut saga.aborted].into_iter().flatten()
+        {
+            let Claim { word, place, time } = &mut **claim;
+            let time = time.or(extent.map(|all| Interval { start: all.end, ..all }));
+            events.push((time, services.len(), ("outcome", at, Some(&**word)), place));
+        }
+    }
+    events.sort_by_key(|(time, _, _, place)| (time.map(|it| it.start), place.file, place.line));
+    let mut builder = HistoryBuilder::new();
+    let origin = extent.filter(|_| log.clock.has_unit()).map(|all| all.start);
+    if origin.is_none() {
+        builder.untimed();
+    }
+    for (time, process, (f, saga, result), place) in events {
+        let since = time.zip(origin).map_or(0, |(time, origin)| time.start - origin);
+        // Half the range leaves room for the arithmetic of reports.
+        let time = Time(since.clamp(0, i128::from(i64::MAX)) as u64);
+        let (process, key) = (Process(process as u32), Value::from(&*ids[saga.index()]));
+        place.op = builder.invoke(time, process, None, f, Some(key), Value::Nil)?.0;
+        let outcome = match result {
+            Some("") => Outcome::Ok(Value::Nil),
+            Some(word) => Outcome::Ok(word.into()),
+            None => Outcome::Fail("no proven effect".into()),
+        };
+        builder.complete(time, process, None, outcome)?;
+    }
+    Ok(builder.finish())
+}

@@ -1,0 +1,226 @@
+//! [`RecordedEffects`]: collects the rows and spans of files.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use danso_checkers_common::brief::{brief, joined};
+use danso_vocab::history::IllFormed;
+use danso_vocab::{History, Value};
+
+use super::clock::Interval;
+use super::files::{Files, Sources};
+use super::illustration::illustrate;
+use super::log::{self, Claim, Log, Place, SagaIdx};
+use super::spans::{Span, Spans};
+use super::verdict::{Remarks, counted};
+use crate::saga::table::{Action, SagaOutcome, SagaTable};
+
+/// The number of unknown outcomes that are listed.
+const MAX_WORDS: usize = 3;
+
+/// The order of the rows of a file.
+#[derive(Default)]
+struct File {
+    name: String,
+    /// Whether a row is earlier than the one before it, and the time of the last one.
+    is_unsorted: bool,
+    last_time: Option<i128>,
+    /// The steps of the service of the last row, and of all rows.
+    last_service: u32,
+    services: u32,
+    /// Whether the rows of a service are interrupted by those of another.
+    is_interleaved: bool,
+    has_spans: bool,
+    /// Why its first row without a step is not used, the number of those, and that of all rows.
+    first_unused: Option<(u32, String)>,
+    unused: u64,
+    rows: u64,
+}
+
+/// Collects the rows and spans of files.
+pub struct RecordedEffects {
+    table: SagaTable,
+    /// For each step, all steps of its service.
+    service: Vec<u32>,
+    log: Log,
+    spans: Spans,
+    outcomes: Vec<(SagaIdx, SagaOutcome, Claim)>,
+    unknown_words: BTreeSet<String>,
+    file: File,
+    names: Vec<String>,
+    /// The steps whose last rows may be missing, and those of which any row may be.
+    may_end_early: u32,
+    incomplete: u32,
+    /// The steps with one batch of spans. Others may follow if the traces are incomplete.
+    in_one_batch: u32,
+    remarks: Remarks,
+}
+
+impl RecordedEffects {
+    /// No effects yet.
+    pub fn new(table: SagaTable) -> RecordedEffects {
+        RecordedEffects {
+            service: table.steps.iter().map(|it| table.steps_of(it.service.as_deref())).collect(),
+            spans: Spans::new(&table),
+            table,
+            log: Log::default(),
+            outcomes: Vec::new(),
+            unknown_words: BTreeSet::new(),
+            file: File::default(),
+            names: Vec::new(),
+            may_end_early: 0,
+            incomplete: 0,
+            in_one_batch: 0,
+            remarks: Remarks::default(),
+        }
+    }
+
+    /// Begins a file.
+    pub fn begin_file(&mut self, name: &str) {
+        self.names.push(name.to_owned());
+        self.file = File { name: name.to_owned(), ..File::default() };
+    }
+
+    /// The names of the columns with the step, the outcome, the saga and the timestamp.
+    pub fn columns(&self) -> [String; 4] {
+        let fields = &self.table.effect;
+        [&fields.step, &fields.outcome, &fields.saga, &fields.at].map(|field| field.name())
+    }
+
+    fn place(&self, line: usize) -> Place {
+        let file = self.names.len().saturating_sub(1) as u32;
+        Place { file, line: u32::try_from(line).unwrap_or(u32::MAX), ..Place::default() }
+    }
+
+    /// Adds a row, which begins in this line.
+    ///
+    /// # Errors
+    /// If it has a step or an outcome, but no saga.
+    pub fn row(&mut self, row: &Value, line: usize) -> Result<(), String> {
+        let (table, fields, place) = (&self.table, &self.table.effect, self.place(line));
+        let (name, named) = (fields.step.text(row), fields.outcome.text(row));
+        let action = name.as_deref().and_then(|name| table.action(name));
+        let mut words = named.iter().chain(name.iter().filter(|_| action.is_none()));
+        let outcome = words.find_map(|word| Some((*table.outcomes.get(&**word)?, word)));
+        self.file.rows += 1;
+        if outcome.is_none() && self.unknown_words.len() < MAX_WORDS {
+            self.unknown_words.extend(named.as_ref().map(|word| format!("`{}`", brief(word))));
+        }
+        if action.is_none() && outcome.is_none() {
+            match &name {
+                Some(name) => self.log.ignore(name),
+                None => {
+                    self.file.unused += 1;
+                    let why = || (place.line, log::lacks(row, "step", &fields.step));
+                    self.file.first_unused.get_or_insert_with(why);
+                }
+            }
+            return Ok(());
+        }
+        let id = fields.saga.text(row).ok_or_else(|| log::lacks(row, "saga", &fields.saga))?;
+        let (saga, time) = (self.log.saga(&id), self.log.time(table, row, action));
+        if let Some((outcome, word)) = outcome {
+            // In the row of a step, the timestamp is not that of the outcome.
+            let time = time.filter(|_| action.is_none());
+            self.outcomes.push((saga, outcome, Claim { word: (&**word).into(), place, time }));
+        }
+        if let Some(action) = action {
+            self.log.add(
+                log::effect(table, row, saga, action, time, place),
+                log::effect_id(table, row),
+            );
+            self.observe(action, time);
+        }
+        Ok(())
+    }
+
+    /// Adds a span of the document that begins in this line.
+    pub fn span(&mut self, span: Span, line: usize) {
+        self.file.has_spans = true;
+        if let Some((action, time)) = self.spans.add(span, self.place(line), &mut self.log) {
+            self.observe(action, time);
+        }
+    }
+
+    fn observe(&mut self, action: Action, time: Option<Interval>) {
+        let (file, service, time) =
+            (&mut self.file, self.service[action.step()], time.map(|it| it.end));
+        file.is_unsorted |= time.is_none() || time < file.last_time;
+        file.is_interleaved |= service != file.last_service && file.services & service != 0;
+        (file.last_time, file.last_service) = (time, service);
+        file.services |= service;
+    }
+
+    /// Ends a file. `is_document` says that its syntax shows it to be complete, `torn` is its last
+    /// line if that is incomplete.
+    ///
+    /// # Errors
+    /// If no row has a step: the line of the first, and what to do.
+    pub fn end_file(
+        &mut self,
+        is_document: bool,
+        torn: Option<usize>,
+    ) -> Result<(), (usize, String)> {
+        let file = std::mem::take(&mut self.file);
+        if let Some((line, why)) = file.first_unused {
+            if file.unused == file.rows {
+                return Err((line as usize, why));
+            }
+            let rows = counted(file.unused, "row");
+            self.remarks.note(format!("ignored {rows} of {} without a step", file.name));
+        }
+        if let Some(line) = torn {
+            self.remarks.doubts.push(format!("{} ends early, within line {line}", file.name));
+        }
+        if torn.is_some()
+            && (file.is_unsorted
+                || self.names.len() > 1
+                || file.services != self.table.mask(|_| true))
+        {
+            self.incomplete = u32::MAX;
+        } else if is_document || !file.is_unsorted || file.last_time.is_none() {
+            return Ok(());
+        } else if !file.is_interleaved && file.services != file.last_service {
+            self.may_end_early |= file.last_service;
+            self.in_one_batch |= if file.has_spans { file.services } else { 0 };
+        } else if file.is_interleaved && file.has_spans {
+            // Each service exports its spans in batches.
+            self.may_end_early |= file.services;
+        }
+        Ok(())
+    }
+
+    pub(super) fn into_parts(self) -> Result<(SagaTable, History, Files), IllFormed> {
+        let RecordedEffects { table, mut log, mut remarks, mut outcomes, .. } = self;
+        let doubts = remarks.doubts.len();
+        let span_ids = self.spans.ids();
+        let batches = if self.spans.lack_parents() { self.in_one_batch } else { 0 };
+        outcomes.extend(self.spans.finish(&mut log, &mut remarks));
+        // A span without a saga may be any effect that is missing.
+        let incomplete = if remarks.doubts.len() > doubts { u32::MAX } else { self.incomplete };
+        log.clock.finish(table.max_skew.unwrap_or(Duration::ZERO));
+        let has_outcomes = outcomes.iter().any(|(_, outcome, _)| *outcome != SagaOutcome::Open);
+        let times = log.effects.iter().map(|it| it.time).chain(outcomes.iter().map(|it| it.2.time));
+        let extent = times
+            .flatten()
+            .reduce(|a, b| Interval { start: a.start.min(b.start), end: a.end.max(b.end) });
+        for (saga, outcome, claim) in outcomes {
+            let saga = &mut log.sagas[saga];
+            match outcome {
+                SagaOutcome::Committed => _ = saga.committed.get_or_insert_with(|| claim.into()),
+                SagaOutcome::Aborted => _ = saga.aborted.get_or_insert_with(|| claim.into()),
+                // Rows that only mark beginnings do not show that a saga has not ended.
+                SagaOutcome::Open => saga.open = has_outcomes.then(|| claim.into()),
+            }
+        }
+        if !self.unknown_words.is_empty() {
+            let (words, field) = (joined(&self.unknown_words, "and"), &table.effect.outcome);
+            remarks.note(format!("ignored {words} in `{field}`, which `outcomes` does not define"));
+        }
+        let history = illustrate(&table, &mut log, extent)?;
+        let may_end_early = self.may_end_early | batches;
+        let sources = Sources { names: self.names, span_ids, may_end_early, incomplete, remarks };
+        let files = Files::new(&table, log, extent, sources);
+        Ok((table, history, files))
+    }
+}
