@@ -106,6 +106,9 @@ impl Files {
     }
 
     fn is_overdue(&self, case: &Case<'_>) -> Proof {
+        if case.saga.is_whole || case.saga.ended.is_some() {
+            return Proof::Yes;
+        }
         match self.exceeds_recovery(Self::last(case), self.extent.map(|all| all.end)) {
             false => Proof::TooEarly,
             true if case.table.recovery.is_some() => Proof::Yes,

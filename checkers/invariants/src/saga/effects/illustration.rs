@@ -24,8 +24,8 @@ pub(super) fn illustrate(
         events.push((effect.time, process.unwrap_or_default(), call, &mut effect.place));
     }
     for (at, saga) in log.sagas.iter_mut_enumerated() {
-        for claim in [&mut saga.open, &mut saga.committed, &mut saga.aborted].into_iter().flatten()
-        {
+        let claims = [&mut saga.open, &mut saga.committed, &mut saga.aborted, &mut saga.ended];
+        for claim in claims.into_iter().flatten() {
             let Claim { word, place, time } = &mut **claim;
             let time = time.or(extent.map(|all| Interval { start: all.end, ..all }));
             events.push((time, services.len(), ("outcome", at, Some(&**word)), place));

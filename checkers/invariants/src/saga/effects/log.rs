@@ -103,6 +103,10 @@ pub(super) struct Saga {
     pub(super) aborted: Option<Box<Claim>>,
     /// The last report that it has not ended, or that an accepted saga is unknown.
     pub(super) open: Option<Box<Claim>>,
+    /// The report that it has ended, which does not say how. No effect follows it.
+    pub(super) ended: Option<Box<Claim>>,
+    /// Whether the evidence has all of it, from its beginning to its end.
+    pub(super) is_whole: bool,
 }
 
 /// The effects and outcomes of all sagas.
