@@ -24,6 +24,7 @@ mod recorded;
 mod rows;
 mod run;
 mod spans;
+mod status;
 #[cfg(test)]
 mod tests;
 mod verdict;
