@@ -30,10 +30,6 @@ EXACT = {
 }
 # The last version of `marshal` whose output depends only on values, not on which objects are identical.
 BY_VALUE = 2
-# The functions and methods that a read may call, and the instructions that it must not have. The arguments 13 to 25 of
-# `BINARY_OP` are `+=` and its relatives.
-HARMLESS = "get keys values items count index copy len sum min max sorted any all list set tuple dict str int".split()
-CHANGING = ("STORE_ATTR", "STORE_SUBSCR", "STORE_SLICE", "STORE_GLOBAL", "DELETE_", "INPLACE_")
 STANDARD_WRAPPERS = ("/dataclasses.py", "/reprlib.py")
 MAX_OUTCOMES = 10_000
 MAX_COMPARED = 500
@@ -472,29 +468,6 @@ def operations(model: type) -> list[str]:
     return [name for name in names if isinstance(unwrap(getattr(model, name, None)), FunctionType)]
 
 
-def reads(state: object) -> list[str]:
-    """The methods that evidently change nothing. There are none if a method may have several outcomes."""
-    from opcode import opname
-
-    def is_harmless(code: CodeType) -> bool:
-        steps = [(opname[code.co_code[at]], code.co_code[at + 1]) for at in range(0, len(code.co_code), 2)]
-        return (
-            all(name in attributes or name in HARMLESS for name in code.co_names)
-            and not any(name.startswith(CHANGING) or name == "BINARY_OP" and 13 <= kind <= 25 for name, kind in steps)
-            and all(is_harmless(inner) for inner in code.co_consts if isinstance(inner, CodeType))
-        )  # fmt: skip
-
-    attributes = getattr(state, "__dict__", {})
-    methods = {name: getattr(type(state), name) for name in operations(type(state))}
-    codes = {name: getattr(method, "__code__", None) for name, method in methods.items()}
-    # 0x20 marks a generator. Other types than these may change when they are read, as `defaultdict` does.
-    if any(not code or code.co_flags & 0x20 or "choose" in code.co_varnames for code in codes.values()):
-        return []
-    if any(type(value) not in (*SCALARS, *CONTAINERS, tuple) for value in attributes.values()):
-        return []
-    return [name for name, code in codes.items() if code and not code.co_freevars and is_harmless(code)]
-
-
 class Choices:
     """The parameter `choose`. The method runs once for each sequence of choices, in the order of an odometer."""
 
@@ -673,7 +646,6 @@ def serve(model: type, questions: BinaryIO, answers: BinaryIO) -> None:
         answers.flush()
         return
     greeting = {"model": model.__name__, "operations": operations(model), "describes": True}
-    greeting["reads"] = reads(driver.states.restore(0))
     answers.write(json.dumps(greeting).encode() + b"\n")
     answers.flush()
     decode, uses = json.JSONDecoder().raw_decode, driver.uses
