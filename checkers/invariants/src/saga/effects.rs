@@ -11,8 +11,10 @@
 //!
 //! **Cost.** O(n·s) for n rows of sagas with s steps, and 150 bytes for each row.
 
+mod balance;
 mod case;
 mod clock;
+mod diagram;
 mod explain;
 mod files;
 mod illustration;
@@ -22,12 +24,14 @@ mod order;
 mod quantities;
 mod recorded;
 mod rows;
+mod rules;
 mod run;
 mod spans;
 mod status;
 #[cfg(test)]
 mod tests;
 mod verdict;
+mod violation;
 
 use std::collections::{BTreeMap, BTreeSet};
 

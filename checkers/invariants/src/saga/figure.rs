@@ -6,7 +6,7 @@ use petgraph::graph::{EdgeIndex, NodeIndex};
 use petgraph::visit::{EdgeRef, IntoEdgeReferences};
 
 use super::picture::{JournalEvent, Picture};
-use super::precedence::Event;
+use super::precedence::{Edge, Event};
 
 /// The violation to highlight in a picture.
 pub(super) enum Highlight {
@@ -18,6 +18,8 @@ pub(super) enum Highlight {
     Reversed(Event, Event),
     /// The first event came before the second, which the rules forbid.
     Forbidden(Event, Event),
+    /// The first event rules out the second.
+    Excluded(Event, Event),
     /// A repetition of an event, which must not occur after the second.
     Again(JournalEvent, Event),
     /// A required event did not happen.
@@ -41,8 +43,17 @@ pub(super) struct Missing {
 impl Picture {
     /// The graph to draw; `None` if it is empty.
     pub(super) fn figure(&self, highlight: &Highlight) -> Option<Figure> {
+        self.to_graph(highlight, &Edge::words).map(Figure::Graph)
+    }
+
+    /// The graph to draw, with these words for its edges; `None` if it is empty.
+    pub(super) fn to_graph(
+        &self,
+        highlight: &Highlight,
+        words: &dyn Fn(Edge) -> &'static str,
+    ) -> Option<Graph> {
         let highlighted = match highlight {
-            Highlight::None | Highlight::Missing(_) => Vec::new(),
+            Highlight::None | Highlight::Missing(_) | Highlight::Excluded(..) => Vec::new(),
             Highlight::Cycle => self.cycle_edges(),
             Highlight::Reversed(first, second) => {
                 let demanded = self.edge(*first, *second, false);
@@ -54,14 +65,14 @@ impl Picture {
         };
         let vertices = self.graph.node_weights().map(|event| Vertex {
             words: event.words.clone(),
-            place: Some(event.journal.clone()),
+            place: Some(event.journal.clone()).filter(|it| !it.is_empty()),
             op: Some(event.read),
         });
         let edges = self.graph.edge_references().map(|edge| FigureEdge {
             from: edge.source().index() as u32,
             to: edge.target().index() as u32,
             kind: if edge.weight().is_observed() { "observed" } else { "required" }.into(),
-            words: edge.weight().to_string(),
+            words: words(*edge.weight()).to_owned(),
             guilty: highlighted.contains(&edge.id()),
         });
         let mut graph = Graph { vertices: vertices.collect(), edges: edges.collect() };
@@ -71,13 +82,20 @@ impl Picture {
         if let Highlight::Missing(missing) = highlight {
             self.add(missing, &mut graph);
         }
-        Some(Figure::Graph(graph))
+        if let Highlight::Excluded(cause, event) = *highlight
+            && let Some((from, to)) = self.node(cause).zip(self.node(event))
+        {
+            let (from, to) = (from.index() as u32, to.index() as u32);
+            let (kind, words) = ("required".into(), "forbids".to_owned());
+            graph.edges.push(FigureEdge { from, to, kind, words, guilty: true });
+        }
+        Some(graph)
     }
 
     /// Adds the missing event, and the edge that should lead to it or from it.
     fn add(&self, missing: &Missing, graph: &mut Graph) {
         let there = |events: &[Event]| events.iter().find_map(|event| self.node(*event));
-        let place = Some(missing.place.clone());
+        let place = Some(missing.place.clone()).filter(|it| !it.is_empty());
         let words = format!("{}: never", missing.words);
         let at = graph.vertices.len() as u32;
         graph.vertices.push(Vertex { words, place, op: None });

@@ -2,8 +2,10 @@
 
 use danso_vocab::{OpId, Value};
 
+use super::clock::Interval;
 use super::log::{Attempt, Claim, Effect, EffectIdx, Log, Place, Saga, SagaIdx};
 use super::verdict::Remarks;
+use crate::saga::precedence::{Edge, Event};
 use crate::saga::table::{Action, SagaOutcome, SagaTable, StepKind, members};
 
 /// By when an effect must have happened.
@@ -65,7 +67,26 @@ pub(super) trait Coverage {
     fn caveat(&self, case: &Case<'_>, gap: Option<Gap>) -> Option<String>;
 }
 
+/// What journals prove about one saga beyond its effects.
+pub(super) trait Journal {
+    /// The service that records the decisions.
+    fn decider(&self) -> &str;
+
+    /// The first of each kind of decision, and of the compensations that found nothing to compensate.
+    fn events(&self) -> &[(Event, Place)];
+
+    /// The evidence that one entry came before another, if there is any.
+    fn observed(&self, a: Place, b: Place) -> Option<Edge>;
+
+    /// Whether only timestamps can show that one entry came before another.
+    fn needs_timestamps(&self, a: Place, b: Place) -> bool;
+
+    /// The idempotency key of an entry.
+    fn key(&self, entry: Place) -> Option<&str>;
+}
+
 /// One saga.
+#[derive(Clone)]
 pub(super) struct Case<'a> {
     pub(super) table: &'a SagaTable,
     pub(super) log: &'a Log,
@@ -76,8 +97,12 @@ pub(super) struct Case<'a> {
     pub(super) compensations: u32,
     /// The steps with a failed attempt, and those with one of their compensation.
     attempted: [u32; 2],
-    /// The earliest proven effect of each action, in order of time.
+    /// The earliest proven effect of each action, in order of time; then the attempts that a reading
+    /// takes for effects.
     pub(super) firsts: Vec<&'a Effect>,
+    /// In a reading, the earliest failed attempt of each action whose later rows may be repetitions.
+    retried: Vec<&'a Effect>,
+    pub(super) journal: Option<&'a dyn Journal>,
 }
 
 impl<'a> Case<'a> {
@@ -113,7 +138,66 @@ impl<'a> Case<'a> {
             compensations,
             attempted,
             firsts,
+            retried: Vec::new(),
+            journal: None,
         }
+    }
+
+    fn first_failure(&self, action: Action) -> Option<&'a Effect> {
+        let failed = self.all().filter(|it| it.action == action && it.attempt == Attempt::Failed);
+        failed.min_by_key(|effect| effect.time)
+    }
+
+    /// This saga, if failed attempts may have taken effect before a retry that was recognized.
+    pub(super) fn reading(&self) -> Case<'a> {
+        let table = self.table;
+        let actions = self.firsts.iter().map(|effect| effect.action);
+        let actions =
+            actions.filter(|it| table.steps[it.step()].idempotent || table.effect.id.is_some());
+        Case { retried: actions.filter_map(|it| self.first_failure(it)).collect(), ..self.clone() }
+    }
+
+    /// Takes a failed attempt for the effect of this action, if it has no other.
+    pub(super) fn assume(&mut self, action: Action) {
+        if self.first(action).is_none()
+            && let Some(failed) = self.first_failure(action)
+        {
+            *if action.is_undo { &mut self.compensations } else { &mut self.applied } |=
+                action.mask();
+            self.firsts.push(failed);
+        }
+    }
+
+    /// Whether timestamps prove that `a` took effect before `b`. A failed attempt may take effect at
+    /// any later time.
+    pub(super) fn precedes(&self, a: &Effect, b: &Effect) -> bool {
+        a.is_proven() && self.follows(b, (a.action, a.time))
+    }
+
+    fn follows(&self, effect: &Effect, moment: (Action, Option<Interval>)) -> bool {
+        let failed = self.retried.iter().copied().filter(|it| it.action == effect.action);
+        failed.chain([effect]).all(|it| self.log.clock.precedes(moment, (it.action, it.time)))
+    }
+
+    /// Whether timestamps prove that an effect came before an outcome, and whether after it.
+    pub(super) fn order_with(&self, effect: &Effect, claim: &Claim) -> [bool; 2] {
+        // The clock of outcomes may be coarser than that of the step: whole seconds, ms or µs.
+        let latest = claim.time.map(|time| {
+            let unit = [1_000_000_000, 1_000_000, 1_000].into_iter().find(|it| time.end % it == 0);
+            let is_finer = |unit: &i128| effect.time.is_some_and(|own| own.start % unit != 0);
+            Interval { end: time.end + unit.filter(is_finer).unwrap_or(0), ..time }
+        });
+        let action = effect.action;
+        let is_before = self.log.clock.precedes((action, effect.time), (action, claim.time));
+        [is_before, self.follows(effect, (action, latest))]
+    }
+
+    /// Whether the step `j` must be compensated before the step `i`. It need not if the saga may have
+    /// continued with `j` after it compensated an optional `i`.
+    pub(super) fn is_compensated_first(&self, j: usize, i: usize) -> bool {
+        let both = || self.first(Action::forward(j)).zip(self.first(Action::undo(i)));
+        self.table.steps[j].needs & 1 << i != 0
+            && (!self.table.steps[i].optional || both().is_some_and(|(a, b)| self.precedes(a, b)))
     }
 
     pub(super) fn all(&self) -> impl Iterator<Item = &'a Effect> + use<'a> {
@@ -125,28 +209,46 @@ impl<'a> Case<'a> {
         self.firsts.iter().copied().find(|effect| effect.action == action)
     }
 
-    /// The steps that were applied and compensated.
+    /// The steps that were applied and compensated. A journal says itself which compensations had no effect.
     pub(super) fn compensated(&self) -> u32 {
-        self.applied & self.compensations
+        if self.journal.is_some() { self.compensations } else { self.applied & self.compensations }
     }
 
     pub(super) fn was_attempted(&self, action: Action) -> bool {
         self.attempted[usize::from(action.is_undo)] & action.mask() != 0
     }
 
-    /// The steps that only have failed attempts, and no compensation although they could.
-    pub(super) fn unproven(&self) -> u32 {
-        let reversible = self.table.mask(|step| step.undo.is_some());
-        self.attempted[0] & reversible & !self.applied & !self.compensations
+    /// The failed steps, and the failed compensations, that a finished saga must not have had.
+    pub(super) fn unproven(&self) -> [u32; 2] {
+        if self.is_complete() {
+            return [0, self.attempted[1] & self.mandatory()];
+        }
+        let lasting = self.table.mask(|step| step.undo.is_some()) | self.irrevocable();
+        [self.attempted[0] & lasting & !self.applied & !self.compensations, 0]
     }
 
+    /// The steps after which a saga must complete: pivots, and retriable steps without a compensation,
+    /// unless a step that may still fail needs them.
+    fn irrevocable(&self) -> u32 {
+        let fallible = self.table.steps.iter().filter(|step| step.kind != StepKind::Retriable);
+        let early = fallible.fold(0, |mask, step| mask | step.needs);
+        self.table.mask(|step| step.kind == StepKind::Pivot)
+            | self.table.mask(|step| step.kind == StepKind::Retriable && step.undo.is_none())
+                & !early
+    }
+
+    /// The applied steps after which it must complete.
     pub(super) fn pivots(&self) -> u32 {
-        self.applied & self.table.mask(|step| step.kind == StepKind::Pivot)
+        self.applied & self.irrevocable()
+    }
+
+    fn mandatory(&self) -> u32 {
+        self.table.mask(|step| !step.optional)
     }
 
     /// The steps that a commit needs and that were not applied.
     fn lacking(&self) -> u32 {
-        self.table.mask(|step| !step.optional) & !self.applied
+        self.mandatory() & !self.applied
     }
 
     /// The steps that an abort must compensate and that are not compensated.
@@ -156,7 +258,8 @@ impl<'a> Case<'a> {
 
     /// Whether its effects are those of a committed saga.
     pub(super) fn is_complete(&self) -> bool {
-        self.applied != 0 && self.lacking() == 0 && self.compensated() == 0
+        let kept = self.applied & !self.compensations;
+        kept != 0 && self.mandatory() & !kept == 0
     }
 
     /// The effects that it lacks, given its outcome.
@@ -180,11 +283,16 @@ impl<'a> Case<'a> {
         }
         let is_aborted = outcome == Some(SagaOutcome::Aborted);
         // An optional step that fails may be compensated while the saga continues.
-        let is_aborting = self.compensated() != 0
-            || self.compensations & self.table.mask(|step| !step.optional) != 0;
+        let is_refused_undo = |it: &Effect| {
+            it.action.is_undo && it.attempt == Attempt::Refused && !steps[it.action.step()].optional
+        };
+        let is_aborting = self.compensations & self.mandatory() != 0
+            || self.lacking() & !self.attempted[0] != 0 && self.all().any(is_refused_undo);
         if self.pivots() == 0 && (is_aborted || is_aborting) {
             for j in members(self.in_force()) {
-                let due = match members(steps[j].needs & self.compensated()).last() {
+                let later =
+                    members(self.compensated()).filter(|i| self.is_compensated_first(j, *i));
+                let due = match later.last() {
                     Some(i) => Due::Before(Action::undo(i)),
                     None if is_aborted => Due::WithOutcome,
                     None => Due::AfterRecovery,
@@ -205,6 +313,13 @@ impl<'a> Case<'a> {
         let gaps = self.gaps(outcome);
         let is_decided = gaps.iter().any(|gap| matches!(gap.due, Due::Before(_)));
         outcome == Some(SagaOutcome::Open) || !gaps.is_empty() && !is_decided
+    }
+
+    /// The report that it has not ended, unless it has. In a journal, the end follows the decision.
+    pub(super) fn open(&self) -> Option<&'a Claim> {
+        let has_ended =
+            self.saga.ended.is_some() || self.claim().is_some() && self.journal.is_none();
+        self.saga.open.as_deref().filter(|_| !has_ended)
     }
 
     /// The outcome that was reported; a commit if there are both.

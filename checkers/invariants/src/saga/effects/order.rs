@@ -1,83 +1,128 @@
-//! The order of a saga's effects: the pairs whose timestamps contradict the required order.
+//! The order of one saga's events: the order that the rules require, and the one that is proven.
 //!
-//! Required, for a step i that j needs: T_i before T_j, T_j before C_i, and C_j before C_i; and T_i
-//! before C_i. Timestamps give an interval order, so a cycle of both orders can be shortened to one
-//! pair of the transitive closure of the required order. O(e²) for e effects.
+//! Required, if both events exist, for a step i that j needs: T_i before T_j; T_i before C_i; T_j
+//! before C_i; C_j before C_i; the beginning before every T; every T before the decision to commit;
+//! the decision to abort before every C. A saga may compensate an optional step i and continue, so
+//! T_j may follow that C_i, and then C_j does too. Timestamps and journals prove an order. A legal
+//! total order exists exactly if the two together have no cycle. O(e²) for e events.
+
+use petgraph::algo::is_cyclic_directed;
 
 use super::case::Case;
-use super::log::Effect;
-use crate::saga::precedence::Edge;
-use crate::saga::table::{Action, members};
+use super::log::{Effect, Place};
+use crate::saga::bit_graph::BitGraph;
+use crate::saga::precedence::{Edge, Event};
+use crate::saga::table::{Action, StepKind};
 
-/// Two effects in the wrong order.
+/// An event, and where the evidence shows it.
+#[derive(Clone, Copy)]
+pub(super) struct Node<'a> {
+    pub(super) event: Event,
+    pub(super) place: Place,
+    pub(super) effect: Option<&'a Effect>,
+}
+
+/// Two events in the wrong order.
 pub(super) struct Reversal<'a> {
-    /// The effect that must come first, and came second.
-    pub(super) first: &'a Effect,
-    pub(super) second: &'a Effect,
+    /// The event that must come first, and came second.
+    pub(super) first: Node<'a>,
+    pub(super) second: Node<'a>,
     pub(super) rule: Edge,
 }
 
-/// What timestamps say about one saga.
+/// What the evidence proves about the order of one saga.
 #[derive(Default)]
 pub(super) struct Order<'a> {
     pub(super) reversals: Vec<Reversal<'a>>,
+    /// Whether no legal order exists, although no two events are reversed.
+    pub(super) is_cyclic: bool,
     /// Whether the order of some steps is unknown, and that of some compensations.
     pub(super) unknown: [bool; 2],
 }
 
+/// The name of the anomaly if this rule, that `first` comes first, is violated.
+pub(super) fn anomaly(rule: Edge, first: Event) -> &'static str {
+    match (rule, first) {
+        (Edge::ProgramOrder, _) => "wrong-step-order",
+        (Edge::ReverseOrder, _) => "wrong-compensation-order",
+        (Edge::Compensates | Edge::NoLateStep, _) | (Edge::Decision, Event::Begin) => "orphan-step",
+        _ => "early-decision",
+    }
+}
+
 impl<'a> Case<'a> {
-    /// The rule that requires `a` before `b`. A compensation without its step has no effect, and may
-    /// come at any time.
-    pub(super) fn required(&self, a: Action, b: Action) -> Option<Edge> {
-        let needs = |j: Action, i: Action| self.table.steps[j.step()].needs & i.mask() != 0;
-        match (a.is_undo, b.is_undo) {
-            _ if self.applied & a.mask() == 0 || self.applied & b.mask() == 0 => None,
-            (false, false) => needs(b, a).then_some(Edge::ProgramOrder),
-            (false, true) if a.step == b.step => Some(Edge::Compensates),
-            (false, true) => needs(a, b).then_some(Edge::NoLateStep),
-            (true, true) => needs(a, b).then_some(Edge::ReverseOrder),
-            (true, false) => None,
+    pub(super) fn event(&self, action: Action) -> Event {
+        match action.is_undo {
+            false => Event::Apply(action.step),
+            true if self.compensated() & action.mask() != 0 => Event::Compensate(action.step),
+            true => Event::Null(action.step),
         }
     }
 
-    /// Whether the step `a` must precede the compensation `b` because of a step between them.
-    fn is_implied(&self, a: Action, b: Action) -> bool {
-        let both = a.mask() | b.mask();
-        let is_between = |k: usize| (self.table.steps[k].needs | 1 << k) & both == both;
-        !a.is_undo
-            && b.is_undo
-            && self.applied & b.mask() != 0
-            && members(self.applied).any(is_between)
+    /// Its events, each once; at most 64.
+    pub(super) fn nodes(&self) -> Vec<Node<'a>> {
+        let effects = self.firsts.iter().map(|&effect| Node {
+            event: self.event(effect.action),
+            place: effect.place,
+            effect: Some(effect),
+        });
+        let others = self.journal.map(|journal| journal.events()).unwrap_or_default().iter();
+        effects.chain(others.map(|&(event, place)| Node { event, place, effect: None })).collect()
     }
 
-    pub(super) fn precedes(&self, a: &Effect, b: &Effect) -> bool {
-        self.log.clock.precedes((a.action, a.time), (b.action, b.time))
+    /// The rule that requires `a` before `b`. A compensation without its step has no effect, and may
+    /// come at any time.
+    pub(super) fn required(&self, a: Event, b: Event) -> Option<Edge> {
+        use Event::{Abort, Apply, Begin, Commit, Compensate, Null};
+        let step = |i: u8| &self.table.steps[usize::from(i)];
+        let needs = |j: u8, i: u8| step(j).needs & 1 << i != 0;
+        match (a, b) {
+            (Apply(i), Apply(j)) => needs(j, i).then_some(Edge::ProgramOrder),
+            (Apply(i), Compensate(j) | Null(j)) if i == j => Some(Edge::Compensates),
+            (Apply(j), Compensate(i)) => {
+                (needs(j, i) && !step(i).optional).then_some(Edge::NoLateStep)
+            }
+            (Compensate(j), Compensate(i)) => {
+                self.is_compensated_first(j.into(), i.into()).then_some(Edge::ReverseOrder)
+            }
+            (Apply(i), Commit) => (step(i).kind != StepKind::Retriable).then_some(Edge::Decision),
+            (Begin, Apply(_)) | (Abort, Compensate(_)) => Some(Edge::Decision),
+            _ => None,
+        }
+    }
+
+    /// The evidence that `a` came before `b`, if there is any.
+    pub(super) fn observed(&self, a: &Node<'_>, b: &Node<'_>) -> Option<Edge> {
+        match self.journal {
+            Some(journal) => journal.observed(a.place, b.place),
+            None => self.precedes(a.effect?, b.effect?).then_some(Edge::HappensBefore),
+        }
     }
 
     pub(super) fn order(&self) -> Order<'a> {
-        let (mut order, mut implied) = (Order::default(), None);
-        for &first in &self.firsts {
-            for &second in &self.firsts {
-                let is_reversed = self.precedes(second, first);
-                match self.required(first.action, second.action) {
-                    Some(rule) if is_reversed => {
-                        order.reversals.push(Reversal { first, second, rule })
-                    }
-                    Some(_) if self.precedes(first, second) => {}
-                    Some(rule) => order.unknown[usize::from(rule != Edge::ProgramOrder)] = true,
-                    None if is_reversed && self.is_implied(first.action, second.action) => {
-                        implied = Some(Reversal { first, second, rule: Edge::NoLateStep });
-                    }
-                    None => {}
+        let (nodes, mut order) = (self.nodes(), Order::default());
+        let later = |a: &Node<'_>| {
+            let later = nodes.iter().enumerate().filter(|(_, b)| self.observed(a, b).is_some());
+            later.fold(0_u64, |mask, (j, _)| mask | 1 << j)
+        };
+        let observed: Vec<u64> = nodes.iter().map(later).collect();
+        let mut graph = BitGraph(observed.clone());
+        for (i, &first) in nodes.iter().enumerate() {
+            for (j, &second) in nodes.iter().enumerate() {
+                let Some(rule) = self.required(first.event, second.event) else { continue };
+                graph.0[i] |= 1 << j;
+                if observed[j] & 1 << i != 0 {
+                    order.reversals.push(Reversal { first, second, rule });
+                } else if observed[i] & 1 << j == 0 && rule != Edge::Decision {
+                    order.unknown[usize::from(rule != Edge::ProgramOrder)] = true;
                 }
             }
         }
         // One pair for each rule explains the mistake.
-        order.reversals.sort_by_key(|reversal| reversal.rule);
-        order.reversals.dedup_by_key(|reversal| reversal.rule);
-        if order.reversals.is_empty() {
-            order.reversals.extend(implied);
-        }
+        let rule = |it: &Reversal<'_>| (it.rule, anomaly(it.rule, it.first.event));
+        order.reversals.sort_by_key(rule);
+        order.reversals.dedup_by_key(|it| rule(it));
+        order.is_cyclic = order.reversals.is_empty() && is_cyclic_directed(&graph);
         order
     }
 }

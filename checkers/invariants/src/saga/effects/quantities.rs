@@ -1,39 +1,23 @@
 //! Conserved quantities: compares the amounts in rows with each other, and with the states.
 //!
 //! In each saga, a compensation returns what its step moved, and a complete saga gives what it takes.
-//! The *net amount* is what all steps took, less what they gave and what was compensated. In the
-//! states, added over the services: free + net = initial, held − returned = net, and no free amount is
-//! negative. A field that is missing is named, never taken as 0.
+//! The *net amount* is what all steps took, less what they gave and what was compensated; failed
+//! attempts make it a range. `balance.rs` compares it with the states.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-use danso_checkers_common::brief::brief;
-use danso_vocab::{Anomaly, OpId, Value};
+use danso_vocab::{OpId, Value};
 
+use super::balance::{Balance, Bounds, NAME, differ, of};
 use super::case::{Case, Coverage};
 use super::clock::number;
-use super::explain::Mark;
-use super::log::Movement;
-use super::verdict::Totals;
-use crate::saga::table::{
-    Action, Field, Initial, Quantity, SagaTable, decimal, members, unwrapped,
-};
+use super::log::{Attempt, Effect, Movement};
+use super::verdict::{Remarks, Totals};
+use super::violation::{Mark, Violation};
+use crate::saga::table::{Action, Field, Quantity, SagaTable, decimal, members, unwrapped};
 
-const NAME: &str = "conservation-violated";
-/// Amounts that differ by less, in billionths, are equal: services add up floating-point numbers.
-const TOLERANCE: i128 = 1_000;
-
-/// Amounts in billionths, by object. A quantity without objects has only the empty name.
-type Amounts = BTreeMap<Box<str>, i128>;
-
-fn differ(a: i128, b: i128) -> bool {
-    (a - b).abs() >= TOLERANCE
-}
-
-/// ` of widget-1`, or nothing.
-fn of(object: &str) -> String {
-    if object.is_empty() { String::new() } else { format!(" of {}", brief(object)) }
-}
+/// Net amounts by object. A quantity without objects has only the empty name.
+type Amounts = BTreeMap<Box<str>, Bounds>;
 
 pub(super) struct Audit<'a> {
     table: &'a SagaTable,
@@ -46,41 +30,14 @@ impl<'a> Audit<'a> {
         Audit { table, net: vec![Ok(Amounts::new()); table.conserved.len()] }
     }
 
-    /// Checks the amounts of a saga, unless the run did not start it, and adds them up.
-    pub(super) fn saga(
-        &mut self,
-        case: &Case<'_>,
-        evidence: &dyn Coverage,
-        is_foreign: bool,
-        totals: &mut Totals,
-    ) {
+    /// Adds up the amounts of a saga.
+    pub(super) fn add(&mut self, case: &Case<'_>) {
         for (q, quantity) in self.table.conserved.iter().enumerate() {
-            if !is_foreign {
-                compare(case, q, evidence, totals);
-            }
-            for effect in case.all().filter(|it| quantity.steps() & it.action.mask() != 0) {
-                let (action, Ok(net)) = (effect.action, &mut self.net[q]) else { break };
-                let first = case.first(action);
-                if !effect.is_proven() && first.is_none() {
-                    self.net[q] =
-                        Err(format!("a failed {} may have taken effect", self.table.name(action)));
-                    continue;
-                }
-                let is_repeat = self.table.steps[action.step()].idempotent
-                    && first.is_some_and(|first| !std::ptr::eq(first, effect));
-                let step = case.first(Action::forward(action.step()));
-                let Some(step) = step.filter(|_| effect.is_proven() && !is_repeat) else {
-                    continue;
-                };
-                // A compensation need not repeat the fields of its step.
-                let [own, step] = [effect, step].map(|it| &it.moves[q]);
-                match (own.amount.or(step.amount), own.object.as_ref().or(step.object.as_ref())) {
-                    (Some(amount), Some(object)) => {
-                        let takes = (quantity.take & action.mask() != 0) != action.is_undo;
-                        *net.entry(object.clone()).or_default() +=
-                            if takes { amount } else { -amount };
-                    }
-                    _ => self.net[q] = Err(lacks(self.table, quantity, action, own)),
+            for step in members(quantity.steps()) {
+                if let Ok(net) = &mut self.net[q]
+                    && let Err(why) = add_step(case, q, step, net)
+                {
+                    self.net[q] = Err(why);
                 }
             }
         }
@@ -100,68 +57,111 @@ impl<'a> Audit<'a> {
     }
 }
 
+/// Adds what one step of a saga and its compensation moved of the quantity `q`.
+fn add_step(case: &Case<'_>, q: usize, step: usize, net: &mut Amounts) -> Result<(), String> {
+    let (table, quantity) = (case.table, &case.table.conserved[q]);
+    let [first, undo] = [Action::forward(step), Action::undo(step)].map(|it| case.first(it));
+    // Whether or not the step took effect, its compensation has left nothing of it.
+    if first.is_none() && undo.is_some() {
+        return Ok(());
+    }
+    let mut failed: Vec<&Effect> = Vec::new();
+    for effect in case.all().filter(|it| it.action.step() == step) {
+        let action = effect.action;
+        let proven = if action.is_undo { undo } else { first };
+        let is_same = |it: &&Effect| it.action == action && it.moves[q] == effect.moves[q];
+        match effect.attempt {
+            _ if action.is_undo && first.is_none() => continue,
+            Attempt::Done if !table.steps[step].idempotent => {}
+            Attempt::Done if proven.is_some_and(|it| std::ptr::eq(it, effect)) => {}
+            // In a legal saga, at most one attempt of an action takes effect.
+            Attempt::Failed if proven.is_none() && !failed.iter().any(is_same) => {
+                failed.push(effect)
+            }
+            _ => continue,
+        }
+        // A compensation need not repeat the fields of its step.
+        let [own, step] = [effect, first.unwrap_or(effect)].map(|it| &it.moves[q]);
+        let moved = own.amount.or(step.amount).zip(own.object.as_ref().or(step.object.as_ref()));
+        let (amount, object) = moved.ok_or_else(|| lacks(table, quantity, action, own))?;
+        let takes = (quantity.take & action.mask() != 0) != action.is_undo;
+        let net = net.entry(object.clone()).or_default();
+        net.add(if takes { amount } else { -amount }, effect.is_proven());
+    }
+    Ok(())
+}
+
 fn lacks(table: &SagaTable, quantity: &Quantity, action: Action, moved: &Movement) -> String {
     let field = if moved.amount.is_none() { &quantity.amount } else { &quantity.object };
     let field = field.as_ref().map(Field::to_string).unwrap_or_default();
     format!("rows of {} lack `{field}`", table.name(action))
 }
 
-/// Compares the amounts within one saga.
-fn compare(case: &Case<'_>, q: usize, evidence: &dyn Coverage, totals: &mut Totals) {
-    let (table, quantity) = (case.table, &case.table.conserved[q]);
-    let (id, name) = (&case.saga.id, &quantity.name);
-    let mut moved = |action: Action| {
-        let moved = &case.first(action)?.moves[q];
-        if moved.amount.is_none() || moved.object.is_none() {
-            let why = lacks(table, quantity, action, moved);
-            totals.remarks.note(format!("some amounts of {name} were not compared: {why}"));
+/// Names the fields that the rows of a saga lack.
+pub(super) fn note_missing(case: &Case<'_>, remarks: &mut Remarks) {
+    for (q, quantity) in case.table.conserved.iter().enumerate() {
+        let steps = quantity.steps() & case.applied;
+        for effect in case.firsts.iter().filter(|it| steps & it.action.mask() != 0) {
+            let moved = &effect.moves[q];
+            if moved.amount.is_none() || moved.object.is_none() {
+                let why = lacks(case.table, quantity, effect.action, moved);
+                remarks.note(format!("some amounts of {} were not compared: {why}", quantity.name));
+            }
         }
-        Some(moved)
-    };
-    let words = |it: &Movement| {
-        let amount = it.amount.map_or("some".to_owned(), number);
-        format!("{amount}{}", of(it.object.as_deref().unwrap_or_default()))
-    };
-    let (mut wrong, mut sums) = (Vec::new(), [Some(0); 2]);
-    for i in members(quantity.steps() & case.applied) {
-        let Some(step) = moved(Action::forward(i)) else { continue };
-        let sum = &mut sums[usize::from(quantity.give & 1 << i != 0)];
-        *sum = sum.zip(step.amount).map(|(sum, amount)| sum + amount);
-        let Some(undo) = moved(Action::undo(i)) else { continue };
-        if step.amount.zip(undo.amount).is_some_and(|(a, b)| differ(a, b))
-            || step.object.as_ref().zip(undo.object.as_ref()).is_some_and(|(a, b)| a != b)
-        {
-            let [a, b] = [Action::forward(i), Action::undo(i)].map(|it| table.name(it));
-            wrong.push(format!("{a} moved {}, but {b} returned {}", words(step), words(undo)));
-        }
-    }
-    // An optional step may still follow while the saga has no outcome.
-    let is_final = case.saga.committed.is_some() || quantity.steps() & !case.applied == 0;
-    let is_proven =
-        members(quantity.steps() & !case.applied).all(|i| !case.was_attempted(Action::forward(i)));
-    if let [Some(taken), Some(given)] = sums
-        && quantity.give != 0
-        && case.is_complete()
-        && is_final
-        && is_proven
-        && differ(taken, given)
-    {
-        wrong.push(format!("its steps took {}, but gave {}", number(taken), number(given)));
-    }
-    for what in wrong {
-        let because = format!("saga {} does not conserve {name}: {what}", brief(id));
-        totals.tally.add(NAME, || case.anomaly(evidence, because, &Mark::None));
     }
 }
 
-/// The entries of a field of a state: a number, or a map from objects to numbers.
-fn entries(state: &Value, field: &Field) -> Option<Vec<(Box<str>, i128)>> {
-    let amount = |value: &Value| decimal(value).map(|(amount, _)| amount);
-    match field.get(&unwrapped(state))? {
-        Value::Map(map) => {
-            map.iter().map(|(name, it)| Some((name.as_str().into(), amount(it)?))).collect()
+/// `5 of widget-1`
+pub(super) fn words(moved: &Movement) -> String {
+    let amount = moved.amount.map_or("some".to_owned(), number);
+    format!("{amount}{}", of(moved.object.as_deref().unwrap_or_default()))
+}
+
+/// Compares the amounts within one saga.
+pub(super) fn compare(case: &Case<'_>, violations: &mut Vec<Violation>) {
+    for (q, quantity) in case.table.conserved.iter().enumerate() {
+        let mut report = |what: String, places| {
+            let because = format!(" does not conserve {}: {what}", quantity.name);
+            violations.push(Violation::new(
+                case,
+                NAME,
+                &because,
+                Mark::Rows(places, "amounts differ"),
+            ));
+        };
+        let steps = |mask: u32| members(mask).filter_map(|i| case.first(Action::forward(i)));
+        for step in steps(quantity.steps() & case.compensations) {
+            let Some(undo) = case.first(Action::undo(step.action.step())) else { continue };
+            let [moved, back] = [step, undo].map(|it| &it.moves[q]);
+            if moved.amount.zip(back.amount).is_some_and(|(a, b)| differ(a, b))
+                || moved.object.as_ref().zip(back.object.as_ref()).is_some_and(|(a, b)| a != b)
+            {
+                let [a, b] = [step, undo].map(|it| case.table.name(it.action));
+                let what = format!("{a} moved {}, but {b} returned {}", words(moved), words(back));
+                report(what, vec![step.place, undo.place]);
+            }
         }
-        plain => Some(vec![("".into(), amount(plain)?)]),
+        if quantity.give == 0 || !case.is_complete() {
+            continue;
+        }
+        let (kept, is_committed) =
+            (quantity.steps() & !case.compensations, case.saga.committed.is_some());
+        // An optional step may still follow while the saga has no outcome.
+        let is_final = is_committed || quantity.steps() & !(kept & case.applied) == 0;
+        let is_proven = members(kept).all(|i| match case.applied & 1 << i {
+            0 => !case.was_attempted(Action::forward(i)),
+            _ if is_committed && !case.table.steps[i].optional => true,
+            _ => !case.was_attempted(Action::undo(i)),
+        });
+        let sum = |mask: u32| steps(mask & kept).map(|it| it.moves[q].amount).sum::<Option<i128>>();
+        if let Some((taken, given)) = sum(quantity.take).zip(sum(quantity.give))
+            && is_final
+            && is_proven
+            && differ(taken, given)
+        {
+            let what = format!("its steps took {}, but gave {}", number(taken), number(given));
+            report(what, steps(kept).map(|it| it.place).collect());
+        }
     }
 }
 
@@ -174,88 +174,27 @@ fn check_states(
 ) -> Result<(), String> {
     let services = table.services_of(quantity.steps());
     let steps = services.iter().filter_map(|service| members(table.steps_of(*service)).next());
-    let states: Vec<(&Value, OpId)> =
-        steps.map(|step| evidence.state(step)).collect::<Result<_, _>>()?;
-    let mut report = |object: &str, what: String| {
-        totals.tally.add(NAME, || Anomaly {
-            name: NAME.into(),
-            key: (!object.is_empty()).then(|| object.into()),
-            ops: states.iter().map(|(_, op)| *op).collect(),
-            because: format!("{}{} is not conserved: {what}", quantity.name, of(object)),
-            explain: Vec::new(),
-            figure: None,
-        });
-    };
-    let read = |field: &Field| -> Result<Vec<(Box<str>, i128)>, String> {
-        let mut all = Vec::new();
-        for (state, op) in &states {
-            let has_form = |entries: &Vec<(Box<str>, i128)>| {
-                quantity.object.is_none() || entries.iter().all(|(object, _)| !object.is_empty())
-            };
-            let form = if quantity.object.is_some() { "map of amounts" } else { "amount" };
-            let lacks = || format!("the state that {op} read has no {form} in `{field}`");
-            all.extend(entries(state, field).filter(has_form).ok_or_else(lacks)?);
-        }
-        Ok(all)
-    };
-    let sum = |added: &[Field], subtracted: &[Field]| -> Result<Amounts, String> {
-        let mut sums = Amounts::new();
-        for (field, sign) in
-            added.iter().map(|it| (it, 1)).chain(subtracted.iter().map(|it| (it, -1)))
-        {
-            for (object, amount) in read(field)? {
-                let object = if quantity.object.is_some() { object } else { "".into() };
-                *sums.entry(object).or_default() += sign * amount;
-            }
-        }
-        Ok(sums)
-    };
-    if let Some(free) = &quantity.free {
-        for (object, amount) in read(free)?.iter().filter(|(_, amount)| *amount <= -TOLERANCE) {
-            report(
-                object,
-                format!("more was taken than there was, and `{free}` is {}", number(*amount)),
-            );
+    let read = |step| evidence.state(step).map(|(state, op)| (unwrapped(state), op));
+    let states: Vec<_> = steps.map(read).collect::<Result<_, _>>()?;
+    let states: Vec<(&Value, OpId)> = states.iter().map(|(state, op)| (&**state, *op)).collect();
+    let mut balance = Balance::new(quantity, &states, |value| Some(decimal(value)?.0));
+    balance.check_sum(&mut totals.tally);
+    if let Ok(net) = &net {
+        let amounts = net.iter().map(|(object, bounds)| (&**object, *bounds)).collect();
+        balance.check_net(&amounts, "the effects took", &mut totals.tally);
+        if net.values().any(|bounds| bounds.min != bounds.max) {
+            let why = "within the range that failed attempts leave";
+            totals.remarks.note(format!("the conservation of {} was checked {why}", quantity.name));
         }
     }
-    let net = net?;
-    let get = |amounts: &Amounts, object: &str| amounts.get(object).copied().unwrap_or(0);
-    if let Some((field, initial)) = quantity.free.as_ref().zip(quantity.initial.as_ref()) {
-        let free = sum(std::slice::from_ref(field), &[])?;
-        let initial = match initial {
-            Initial::Field(field) => sum(std::slice::from_ref(field), &[])?,
-            Initial::Amount(amount) => {
-                free.keys().chain(net.keys()).map(|it| (it.clone(), *amount)).collect()
-            }
-        };
-        for object in free.keys().chain(net.keys()).chain(initial.keys()).collect::<BTreeSet<_>>() {
-            let [free, net, initial] = [&free, &net, &initial].map(|amounts| get(amounts, object));
-            if differ(free + net, initial) {
-                let [free, left, net, initial] = [free, initial - net, net, initial].map(number);
-                report(
-                    object,
-                    format!(
-                        "there was {initial} and the effects took {net}, but `{field}` is {free}, not {left}"
-                    ),
-                );
-            }
+    let form = if quantity.object.is_some() { "map of amounts" } else { "amount" };
+    let mut result = net.map(drop);
+    for (field, op, is_present) in balance.unread {
+        let why = format!("the state that {op} read has no {form} in `{field}`");
+        match is_present {
+            true => totals.remarks.doubts.push(format!("{why}, but another value")),
+            false => result = result.and(Err(why)),
         }
     }
-    if !quantity.held.is_empty() {
-        let held = sum(&quantity.held, &quantity.returned)?;
-        for object in held.keys().chain(net.keys()).collect::<BTreeSet<_>>() {
-            let [held, net] = [&held, &net].map(|amounts| get(amounts, object));
-            if differ(held, net) {
-                report(
-                    object,
-                    format!(
-                        "the effects took {}, but the state holds {}",
-                        number(net),
-                        number(held)
-                    ),
-                );
-            }
-        }
-    }
-    Ok(())
+    result
 }

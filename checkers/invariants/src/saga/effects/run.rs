@@ -46,7 +46,7 @@ struct Service<'h> {
 pub(super) struct Run<'h> {
     history: &'h History,
     table: &'h SagaTable,
-    log: Log,
+    pub(super) log: Log,
     services: Vec<Service<'h>>,
     /// The effects that the previous reads show.
     seen_before: FxHashSet<(SagaIdx, Action)>,

@@ -1,5 +1,6 @@
 //! Hand-written runs and files, and random tables with random effects compared with an oracle.
 
+mod attempts;
 mod files;
 mod oracle;
 mod random;

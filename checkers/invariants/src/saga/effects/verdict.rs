@@ -74,8 +74,8 @@ pub(super) struct Totals {
     pub(super) open: Sagas,
     /// Sagas that the run did not start.
     pub(super) foreign: Sagas,
-    /// Sagas with a failed step that was not compensated.
-    pub(super) unproven: Sagas,
+    /// Sagas with a failed step that was not compensated, and complete ones with a failed compensation.
+    pub(super) unproven: [Sagas; 2],
     /// Sagas in which the order of some steps is unknown, and that of some compensations.
     pub(super) unordered: [u64; 2],
     /// The sagas that could not be judged, by the reason.
@@ -150,10 +150,11 @@ impl Totals {
             (&self.without_outcome, "no outcome is known for ", ", judged by effects alone"),
             (&self.without_effect, "there is neither an outcome nor an effect of ", ""),
             (
-                &self.unproven,
+                &self.unproven[0],
                 "a failed step of ",
                 " was not compensated, and may have taken effect",
             ),
+            (&self.unproven[1], "a failed compensation of ", " may have reverted a committed step"),
             (&self.foreign, "ignored ", " that this run did not start"),
         ] {
             if sagas.count > 0 {

@@ -3,24 +3,30 @@
 
 use danso_vocab::{Rng, Value, Verdict};
 
-use super::oracle::{Event, PlainStep, has, is_legal, needs};
+use super::attempts::check_attempts;
+use super::oracle::{Event, PlainStep, has, is_irrevocable, is_legal, may_be_legal, needs};
 use super::{Recorder, check_file, row, table};
-use crate::saga::SagaTable;
+use crate::saga::{Attempt, SagaTable};
 
 fn random_steps(rng: &mut Rng) -> Vec<PlainStep> {
     let has_services = rng.chance(3, 4);
-    let mut steps = Vec::new();
+    let mut steps: Vec<PlainStep> = Vec::new();
     for i in 0..=rng.below(5) as usize {
         let after =
             (0..i).filter(|before| rng.chance(if before + 1 == i { 2 } else { 1 }, 3)).collect();
         let is_pivot = rng.chance(1, 8);
+        let is_retriable = !is_pivot && rng.chance(1, 8);
         steps.push(PlainStep {
             after,
-            has_undo: !is_pivot && rng.chance(5, 6),
+            has_undo: !is_pivot && rng.chance(if is_retriable { 1 } else { 5 }, 6),
             is_pivot,
+            is_retriable,
+            idempotent: rng.chance(1, 6),
             optional: rng.chance(1, 8),
             service: has_services.then(|| rng.below(3)),
         });
+        let follows_pivot = (0..i).any(|before| steps[before].is_pivot && needs(&steps, i, before));
+        steps[i].is_retriable |= follows_pivot && !is_pivot;
     }
     steps
 }
@@ -35,6 +41,8 @@ fn to_table(steps: &[PlainStep], skew: i64) -> SagaTable {
         );
         text.extend(step.has_undo.then(|| format!("undo = \"c{i}\"\n")));
         text.extend(step.is_pivot.then_some("kind = \"pivot\"\n"));
+        text.extend(step.is_retriable.then_some("kind = \"retriable\"\n"));
+        text.extend(step.idempotent.then_some("idempotent = true\n"));
         text.extend(step.service.map(|service| format!("service = \"service{service}\"\n")));
     }
     table(&text)
@@ -49,13 +57,16 @@ fn execute(rng: &mut Rng, steps: &[PlainStep], skew: i64) -> (Vec<Event>, bool) 
         let is_ready =
             |i: &usize| !passed.contains(i) && steps[*i].after.iter().all(|it| passed.contains(it));
         let Some(&next) = rng.pick(&all().filter(is_ready).collect::<Vec<_>>()) else { break };
-        if !events.iter().any(|event| steps[event.0].is_pivot) && rng.chance(1, 4) {
+        if !events.iter().any(|event| is_irrevocable(steps, event.0)) && rng.chance(1, 4) {
             commits = false;
             events.extend((steps[next].has_undo && rng.chance(1, 2)).then_some((next, true, 0)));
             break;
         }
         passed.push(next);
         events.extend((!steps[next].optional || rng.chance(1, 2)).then_some((next, false, 0)));
+        // The step times out, and the saga continues without it.
+        let is_dropped = steps[next].optional && steps[next].has_undo && rng.chance(1, 2);
+        events.extend(is_dropped.then_some((next, true, 0)));
     }
     loop {
         let is_in_force =
@@ -121,7 +132,7 @@ fn compare_with_the_oracle(cases: u32) {
 
         // Complete sagas long before and long after it show that the file covers all its time.
         let other = |id, time| (0..steps.len()).map(move |i| row(id, &format!("t{i}"), time));
-        rows.extend(committed.map(|committed| row("s", word(committed), 20)));
+        rows.extend(committed.map(|committed| row("s", word(committed), 50)));
         let rows: Vec<Value> = other("a", -5_000).chain(rows).chain(other("z", 5_000)).collect();
         let file = check_file(table, &rows, false);
 
@@ -133,6 +144,51 @@ fn compare_with_the_oracle(cases: u32) {
         }
     }
     assert!((cases / 5..cases * 3 / 5).contains(&illegal), "{illegal} of {cases} are illegal");
+}
+
+/// Turns effects into failed and refused attempts, and adds others.
+fn compare_attempts_with_the_oracle(cases: u32) {
+    let mut verdicts = std::collections::BTreeMap::new();
+    for case in 0..cases {
+        let rng = &mut Rng::new(43).split(&case.to_string());
+        let (steps, skew) = (random_steps(rng), rng.below(3) as i64);
+        let (mut done, commits) = execute(rng, &steps, skew);
+        let mut committed = rng.chance(2, 3).then_some(commits);
+        for _ in 0..rng.below(3) {
+            mutate(rng, &steps, &mut done, &mut committed);
+        }
+        let (mut failed, mut refused) = (Vec::new(), Vec::new());
+        for _ in 0..=rng.below(4) {
+            let step = rng.below(steps.len() as u64) as usize;
+            let event = match done.is_empty() || rng.chance(1, 2) {
+                true => (step, steps[step].has_undo && rng.chance(1, 2), rng.below(12) as i64),
+                false => done.remove(rng.below(done.len() as u64) as usize),
+            };
+            if rng.chance(1, 5) { &mut refused } else { &mut failed }.push(event);
+        }
+        let expected = match may_be_legal(&steps, [&done, &failed], committed, skew) {
+            false => Verdict::Invalid,
+            true if is_legal(&steps, &done, committed, skew) => Verdict::Valid,
+            true => Verdict::Unknown,
+        };
+        let mut rows = Vec::new();
+        for (events, attempt) in
+            [(&done, Attempt::Done), (&failed, Attempt::Failed), (&refused, Attempt::Refused)]
+        {
+            rows.extend(to_rows(events).into_iter().map(|row| (row, attempt)));
+        }
+        rows.extend((0..steps.len()).map(|i| (row("a", &format!("t{i}"), 0), Attempt::Done)));
+        rng.shuffle(&mut rows);
+        let finding =
+            check_attempts(&to_table(&steps, skew), committed.map_or("info", word), &rows, None);
+        assert_eq!(
+            finding.verdict, expected,
+            "case {case}: {steps:?} {done:?} {failed:?} {refused:?} {committed:?} {skew} {}",
+            finding.reason
+        );
+        *verdicts.entry(expected.word()).or_insert(0) += 1;
+    }
+    assert_eq!(verdicts.values().filter(|count| **count > cases / 10).count(), 3, "{verdicts:?}");
 }
 
 /// Reads a correct saga while it runs: each operation sees some more of its effects.
@@ -171,6 +227,11 @@ fn runs_and_files_are_judged_as_the_oracle_judges_them() {
 }
 
 #[test]
+fn a_saga_is_invalid_only_if_every_reading_of_its_attempts_is_illegal() {
+    compare_attempts_with_the_oracle(2_000);
+}
+
+#[test]
 fn a_correct_saga_is_never_invalid_whenever_it_is_read() {
     read_while_it_runs(1_000);
 }
@@ -179,5 +240,6 @@ fn a_correct_saga_is_never_invalid_whenever_it_is_read() {
 #[ignore = "nightly"]
 fn many_more_sagas_agree_with_the_oracle() {
     compare_with_the_oracle(40_000);
+    compare_attempts_with_the_oracle(100_000);
     read_while_it_runs(20_000);
 }
