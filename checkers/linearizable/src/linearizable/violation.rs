@@ -19,6 +19,7 @@ mod containers;
 pub(super) mod counterexample;
 mod counters;
 mod cycle;
+pub(super) mod difference;
 mod elements;
 mod expected;
 mod kinds;

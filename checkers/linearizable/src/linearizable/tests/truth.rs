@@ -118,6 +118,7 @@ const KINDS: &[Kind] = &[
     ),
     // The tests of `violation/counterexample.rs` compare these with brute force.
     ("{}, but the model expects {}", |s, p| s.op(p[0]).is_ok()),
+    ("{}, in the result of {}: {}", |s, p| s.op(p[1]).is_ok()),
     ("{}, which the model does not allow{}", |s, p| s.op(p[0]).is_ok()),
     ("no order with {} explains {}", |_, _| true),
     ("no order of {} explains {}: by then the state could only be {}", |s, p| s.is_settled(p[1])),

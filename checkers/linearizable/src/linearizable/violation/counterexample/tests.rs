@@ -203,3 +203,24 @@ fn a_race_after_many_operations_is_as_short() {
     let [found, shrunk] = sizes(1, Service { ops: 101_000, correct_ops: 100_000, unknown: 0 });
     assert_eq!((found.range(..=6).count(), shrunk.range(..=6).count()), (1, 1));
 }
+
+#[test]
+fn the_sentence_begins_with_the_difference_from_the_closest_result() {
+    let behaviour = |all: &mut Vec<i64>, call: &danso_vocab::Call| {
+        all.extend(call.arg.int());
+        let list = || Value::List(all.iter().copied().map(Value::Int).collect());
+        Some(if call.arg.is_nil() { list() } else { Value::Nil })
+    };
+    let because = |len: i64| {
+        let listed = (0..=len).map(|n| Value::Int(if n == len - 1 { -1 } else { n }));
+        let last = [("add", len.into(), None), done("list", (), Value::List(listed.collect()))];
+        let history = in_turn((0..len).map(|n| done("add", n, ())).chain(last));
+        anomaly(Plain { behaviour, ..QUEUE }, &history).because
+    };
+    for (len, beginning) in [
+        (2, "/1 is -1, expected 1: p3's list (#6) returned [0 -1 2], but the model expects [0 1"),
+        (200, "/199 is -1, expected 199, in the result of p201's list (#402), compared with the"),
+    ] {
+        assert!(because(len).starts_with(beginning), "{}", because(len));
+    }
+}

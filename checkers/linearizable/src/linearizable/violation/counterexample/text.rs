@@ -6,6 +6,7 @@ use rustc_hash::FxHashSet;
 
 use super::super::super::object::Item;
 use super::super::super::object::stepper::StateIdx;
+use super::super::difference::{difference, is_short};
 use super::super::expected::{Expected, alternatives};
 use super::super::orders::Orders;
 use super::super::words::{answered, who, whose};
@@ -13,6 +14,9 @@ use super::{Example, Finder, PROOF_WORK};
 
 /// The number of other states whose results are named.
 const MAX_OTHER_STATES: usize = 4;
+
+/// The number of states on the path, and of others, among whose results the closest is looked for.
+const MAX_COMPARED_STATES: usize = 256;
 
 /// The number of operations of unknown outcome that are tried as explanations, and that are named.
 const MAX_TRIED_UNKNOWN: usize = 16;
@@ -64,7 +68,20 @@ impl Finder<'_, '_> {
             Some(expected) => format!("{did}, but the model expects {expected}"),
             None => format!("{did}, which the model does not allow"),
         };
-        let others = self.other_results();
+        let (wrong, others) = match self.difference() {
+            None => (wrong, self.other_results()),
+            Some((found, all)) if all.iter().chain(&object.class(x).ret).all(is_short) => {
+                (format!("{found}: {wrong}"), self.other_results())
+            }
+            // Both would be cut off, perhaps before they differ.
+            Some((found, all)) => {
+                let closest = match all.len() {
+                    1 => String::new(),
+                    n => format!(", compared with the closest of {n} expected results"),
+                };
+                (format!("{found}, in the result of {}{closest}", who(object, x)), String::new())
+            }
+        };
         let Some((item, _)) = changed else {
             return format!("{wrong}: the state is {state}{others}");
         };
@@ -84,6 +101,21 @@ impl Finder<'_, '_> {
             }
         };
         format!("{wrong}: {why} the state {state}{others}")
+    }
+
+    /// How the result of *x* differs from the closest of those that it could have had, and all of
+    /// these. The effects of concurrent operations are then no part of the difference.
+    fn difference(&self) -> Option<(String, Vec<Value>)> {
+        let has_parts = |it: &&Value| it.list().is_some() || it.map().is_some() || !is_short(it);
+        let seen = self.object.class(&self.x).ret.as_ref().filter(has_parts)?;
+        let before = self.path.items.iter().rposition(|item| item.res < self.x.inv);
+        let during = &self.path.states[before.map_or(0, |at| at + 1)..];
+        let states = [during, &self.last_states].map(|it| it.iter().take(MAX_COMPARED_STATES));
+        let allowed = |state: &StateIdx| self.effort.machine.allowed_results(*state, self.x.class);
+        let (mut all, mut known) = (self.expected.results.clone(), FxHashSet::default());
+        all.extend(states.into_iter().flatten().filter_map(allowed).flatten());
+        all.retain(|result| known.insert(result.clone()));
+        Some((difference(seen, &all)?, all))
     }
 
     /// The results that are expected at the end of other orders, as the end of a sentence.
