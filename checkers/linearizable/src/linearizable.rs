@@ -47,6 +47,7 @@ mod object_checker;
 mod overwritten;
 pub mod polynomial;
 mod search;
+mod share;
 mod standalone;
 mod unwritten;
 mod violation;
@@ -57,9 +58,8 @@ mod tests;
 
 use std::collections::BTreeMap;
 use std::marker::PhantomData;
-use std::sync::Mutex;
-use std::sync::atomic::{AtomicUsize, Ordering};
 
+use danso_checkers_common::brief::{brief, joined};
 use danso_checkers_common::index::Row;
 use danso_checkers_common::objects::objects;
 use danso_vocab::certificate::Certifier;
@@ -72,13 +72,19 @@ use object_checker::{ObjectChecker, ObjectResult, ObjectVerdict};
 pub use overwritten::{CellAccess, Cells};
 use polynomial::Polynomial;
 use search::reduce::Reductions;
+use share::{Attempt, in_rounds};
 use violation::Violation;
+#[doc(hidden)]
+pub use violation::difference::{ANY_VALUE, difference};
 
 /// The name of this checker in findings.
 const NAME: &str = "linearizable";
 
 /// The number of anomalies shown; the finding gives the number of the others.
 const MAX_SHOWN_ANOMALIES: usize = 10;
+
+/// The number of further undecided keys that are named.
+const MAX_NAMED_KEYS: usize = 20;
 
 /// The anomalies of registers; other kinds of objects also have [`OTHER_ANOMALIES`].
 pub const ANOMALIES: &[&str] = &[
@@ -140,9 +146,21 @@ pub trait Linearizability: Checker {
         let _ = (history, anomaly, limits);
         None
     }
+
+    /// As [`Checker::check`], with the rows of the order that was found for each valid object.
+    #[doc(hidden)]
+    fn check_with_orders(&self, history: &History, limits: &Limits) -> (Finding, Vec<Vec<u32>>) {
+        (self.check(history, limits), Vec::new())
+    }
 }
 
 impl<M: Model> Linearizability for Linearizable<M> {
+    fn check_with_orders(&self, history: &History, limits: &Limits) -> (Finding, Vec<Vec<u32>>) {
+        let mut orders = Vec::new();
+        let mut keep = |order: &[Row]| orders.push(order.iter().map(|row| row.raw()).collect());
+        (self.decider.check(history, limits, &mut keep), orders)
+    }
+
     fn decide_by(&mut self, algorithm: Algorithm) {
         self.decider.algorithm = algorithm;
     }
@@ -280,6 +298,7 @@ impl Decider {
             limits,
             threads: limits.threads.clamp(1, objects.max(1)) as u64,
             spare: limits.threads >= 2 * objects,
+            share: None,
         }
     }
 
@@ -291,31 +310,14 @@ impl Decider {
     ) -> Vec<ObjectResult> {
         let checker = self.object_checker(limits, objects.len(), false);
         limits.progress.objects(objects.len() as u64);
-        let object = |rows: &Vec<Row>| {
-            let result = checker.object(history, rows);
-            limits.progress.decided();
-            result
-        };
-
-        let threads = checker.threads;
-        if threads == 1 {
-            return objects.iter().map(object).collect();
-        }
-        // The largest first, so that no thread is left with a large one at the end.
-        let mut order: Vec<usize> = (0..objects.len()).collect();
-        order.sort_by_key(|i| std::cmp::Reverse(objects[*i].len()));
-        let (next, done) = (AtomicUsize::new(0), Mutex::new(BTreeMap::new()));
-        std::thread::scope(|scope| {
-            for _ in 0..threads {
-                scope.spawn(|| {
-                    while let Some(&i) = order.get(next.fetch_add(1, Ordering::Relaxed)) {
-                        let result = object(&objects[i]);
-                        done.lock().expect("no thread panics holding this").insert(i, result);
-                    }
-                });
+        let sizes: Vec<usize> = objects.iter().map(Vec::len).collect();
+        in_rounds(&sizes, checker.threads as usize, &limits.stop, &|at, share| {
+            let result = ObjectChecker { share, ..checker }.object(history, &objects[at]);
+            if !result.is_interrupted() {
+                limits.progress.decided();
             }
-        });
-        done.into_inner().expect("the scope has ended without a panic").into_values().collect()
+            result
+        })
     }
 }
 
@@ -338,7 +340,7 @@ impl<M: Model> Checker for Linearizable<M> {
     }
 
     fn check(&self, history: &History, limits: &Limits) -> Finding {
-        self.decider.check(history, limits)
+        self.decider.check(history, limits, &mut |_| {})
     }
 
     /// A linearization begins with a linearization of the history so far, in which each open
@@ -353,7 +355,13 @@ impl<M: Model> Checker for Linearizable<M> {
 }
 
 impl Decider {
-    fn check(&self, history: &History, limits: &Limits) -> Finding {
+    /// Passes each linearization to `ordered`.
+    fn check(
+        &self,
+        history: &History,
+        limits: &Limits,
+        ordered: &mut dyn FnMut(&[Row]),
+    ) -> Finding {
         let name = NAME;
         let objects = match split(history, &*self.model) {
             Ok(objects) => objects,
@@ -364,19 +372,31 @@ impl Decider {
             return Finding::unknown(name, format!("{reason}{}", left_out(history, &*self.model)));
         }
         let result = self.check_objects(history, &objects, limits);
-        let mut finding = self.finding(history, result);
+        for object in &result {
+            if let ObjectVerdict::Linearizable(Some(order)) = &object.verdict {
+                ordered(order);
+            }
+        }
+        let mut finding = self.finding(history, &objects, result);
         finding.stats.insert("keys".into(), objects.len() as u64);
         finding.reason += &left_out(history, &*self.model);
         finding
     }
 
-    fn finding(&self, history: &History, result: Vec<ObjectResult>) -> Finding {
+    fn finding(
+        &self,
+        history: &History,
+        objects: &[Vec<Row>],
+        result: Vec<ObjectResult>,
+    ) -> Finding {
         let (name, keys) = (NAME, result.len());
         let mut stats = [("ops", 0), ("states", 0), ("concurrency", 0), ("bytes", 0)];
         let mut violated: Vec<Violation> = Vec::new();
         let mut undecided = Vec::new();
         let mut by = BTreeMap::<&'static str, u64>::new();
-        for object in result {
+        for (object, rows) in result.into_iter().zip(objects) {
+            // A cause that more time would not remove comes first, then the key that took longest.
+            let rank = object.is_interrupted().then(|| std::cmp::Reverse(object.work()));
             *by.entry(object.by).or_default() += 1;
             stats[0].1 += object.ops;
             stats[1].1 += object.visited;
@@ -385,7 +405,7 @@ impl Decider {
             match object.verdict {
                 ObjectVerdict::Linearizable(_) => {}
                 ObjectVerdict::Violated(violation) => violated.push(violation),
-                ObjectVerdict::Undecided(reason) => undecided.push(reason),
+                ObjectVerdict::Undecided(reason) => undecided.push((rank, rows[0], reason)),
             }
         }
         // The violation detected first comes first; ranks are unique, so the order is fixed.
@@ -399,13 +419,10 @@ impl Decider {
                 .map(|violation| violation.anomaly)
                 .collect();
             Finding::invalid(name, shown)
-        } else if let Some(first) = undecided.first() {
-            let more = if unknown > 1 {
-                format!(" (and {} more keys)", unknown - 1)
-            } else {
-                String::new()
-            };
-            Finding::unknown(name, format!("{first}{more}"))
+        } else if let Some((_, first, reason)) = undecided.iter().min_by_key(|(rank, ..)| rank) {
+            let others = undecided.iter().filter(|(_, row, _)| row != first);
+            let keys = others.filter_map(|(_, row, _)| row.op(history).key()).map(brief);
+            Finding::unknown(name, format!("{reason}{}", also_undecided(keys.collect())))
         } else {
             let ok = history.ops().filter(|op| op.is_ok()).count();
             let on = if keys > 1 { format!(" on {keys} keys") } else { String::new() };
@@ -432,6 +449,19 @@ impl Decider {
         finding.stats.insert("keys-violated".into(), invalid as u64);
         finding.stats.insert("keys-undecided".into(), unknown as u64);
         finding
+    }
+}
+
+/// The names of further undecided keys, as the end of a sentence.
+fn also_undecided(mut keys: Vec<String>) -> String {
+    if keys.len() > MAX_NAMED_KEYS {
+        let more = keys.split_off(MAX_NAMED_KEYS).len();
+        keys.push(format!("{more} more"));
+    }
+    match &keys[..] {
+        [] => String::new(),
+        [key] => format!("; key {key} is also undecided"),
+        _ => format!("; keys {} are also undecided", joined(keys, "and")),
     }
 }
 

@@ -4,13 +4,16 @@
 //! and those that they require, as few as possible. This code need not be trusted: the proof is
 //! verified before it is returned.
 
+use std::sync::OnceLock;
+
 use danso_checkers_common::index::Row;
 use danso_checkers_common::minimize::{count, minimize};
 use danso_vocab::certificate::{Certifier, Claim, Core, Proof, Rejected};
 use danso_vocab::{Anomaly, History, Limits, Model, Op};
 
 use super::object::{Item, Object};
-use super::object_checker::ObjectVerdict;
+use super::object_checker::{ObjectChecker, ObjectVerdict};
+use super::share::in_rounds;
 use super::violation::{RecordedObject, minimal, prober::Prober};
 use super::{Decider, Linearizable, split};
 use crate::verify::{Remainder, RemovalRules, refute, verify};
@@ -42,30 +45,43 @@ impl Certifier for Decider {
         if objects.is_empty() {
             return Err("there is no operation, so there is nothing to prove".to_owned());
         }
-        let checker = self.object_checker(limits, 1, true);
-        let (mut orders, mut undecided) = (Vec::new(), None);
-        for rows in objects {
-            let mut verdict = checker.object(history, &rows).verdict;
-            if let ObjectVerdict::Linearizable(None) = verdict {
+        // One refutation suffices, so it ends the other searches.
+        let (refutation, rest) =
+            (OnceLock::new(), Limits { stop: limits.stop.child(), ..limits.clone() });
+        let sizes: Vec<usize> = objects.iter().map(Vec::len).collect();
+        let results = in_rounds(&sizes, 1, &rest.stop, &|at, share| {
+            let checker = ObjectChecker { share, ..self.object_checker(&rest, 1, true) };
+            let mut result = checker.object(history, &objects[at]);
+            if let ObjectVerdict::Linearizable(None) = result.verdict {
                 // Some procedures prove that there is a linearization without constructing it.
-                verdict = checker.by_search(history, &rows).verdict;
+                result = checker.by_search(history, &objects[at]);
             }
-            match verdict {
+            if let (ObjectVerdict::Violated(violation), None) = (&result.verdict, refutation.get())
+            {
+                match self.refuted(history, &objects[at], &violation.anomaly, limits) {
+                    Ok(proof) => {
+                        refutation.get_or_init(|| proof);
+                        rest.stop.trip();
+                    }
+                    Err(why) => result.verdict = ObjectVerdict::Undecided(why),
+                }
+            }
+            result
+        });
+        if let Some(proof) = refutation.into_inner() {
+            return Ok(proof);
+        }
+        let (mut orders, mut undecided) = (Vec::new(), None);
+        for result in results {
+            match result.verdict {
                 ObjectVerdict::Linearizable(Some(order)) if order.is_empty() => {}
                 ObjectVerdict::Linearizable(Some(order)) => {
                     orders.push(order.iter().map(|row| row.op(history).id()).collect());
                 }
-                ObjectVerdict::Linearizable(None) => {
+                ObjectVerdict::Linearizable(None) | ObjectVerdict::Violated(_) => {
                     undecided.get_or_insert("no linearization could be constructed".to_owned());
                 }
-                // Another object may be refuted.
                 ObjectVerdict::Undecided(why) => _ = undecided.get_or_insert(why),
-                ObjectVerdict::Violated(violation) => {
-                    match self.refuted(history, &rows, &violation.anomaly, limits) {
-                        Ok(proof) => return Ok(proof),
-                        Err(why) => _ = undecided.get_or_insert(why),
-                    }
-                }
             }
         }
         match undecided {

@@ -16,6 +16,7 @@ use super::search::portfolio::{attempt, decide, head_start, is_open, take_turns}
 use super::search::reduce::{Reductions, reduce};
 use super::search::timeline::{EventIdx, Timeline, TimelineEvent};
 use super::search::{Budget, Problem, SearchOutcome, SearchResult};
+use super::share::{Attempt, Share, in_rounds};
 use super::violation::prober::Prober;
 use super::violation::{
     RecordedObject, Violation, explain, explain_another, explain_known, explain_overwritten,
@@ -38,6 +39,7 @@ const MAX_BLAMED_OPS: usize = 3;
 const MAX_EXPLAINED_OPS: usize = 64;
 
 /// Decides single objects.
+#[derive(Clone, Copy)]
 pub(super) struct ObjectChecker<'a> {
     pub(super) model: &'a ErasedModel,
     pub(super) procedures: &'a [Box<dyn Polynomial>],
@@ -53,6 +55,8 @@ pub(super) struct ObjectChecker<'a> {
     pub(super) threads: u64,
     /// Whether there is a spare thread for each object.
     pub(super) spare: bool,
+    /// The limit of the work of each search, while other objects wait.
+    pub(super) share: Option<u64>,
 }
 
 /// The result for one object.
@@ -68,6 +72,18 @@ pub(super) struct ObjectResult {
     pub(super) concurrency: u64,
     /// Bytes held by the search.
     pub(super) bytes: u64,
+    work: u64,
+    is_interrupted: bool,
+}
+
+impl Attempt for ObjectResult {
+    fn is_interrupted(&self) -> bool {
+        self.is_interrupted
+    }
+
+    fn work(&self) -> u64 {
+        self.work
+    }
 }
 
 /// The verdict on one object.
@@ -236,6 +252,9 @@ impl ObjectChecker<'_> {
             ObjectVerdict::Undecided(_) => "unknown",
         };
         match (word(&fast), word(&search)) {
+            (_, "unknown") if search.is_interrupted => {
+                ObjectResult { is_interrupted: true, ..fast }
+            }
             (a, b) if a == b || a == "unknown" => search,
             (_, "unknown") => fast,
             (a, b) => ObjectResult::undecided(format!(
@@ -263,19 +282,22 @@ impl ObjectChecker<'_> {
                 return ObjectResult::new("search", ops.sum(), ObjectVerdict::Violated(violation));
             }
         }
-        let mut result = objects.iter().zip(&parts).map(|(object, rows)| match object {
-            Ok(object) => self.part(object, rows),
+        let part = |at: usize, share| match &objects[at] {
+            Ok(object) => self.part(object, &parts[at], share),
             Err(op) => self.unknown(*op),
-        });
-        if parts.len() == 1
-            && let Some(result) = result.next()
-        {
-            return result;
-        }
+        };
+        let sizes: Vec<usize> = parts.iter().map(Vec::len).collect();
+        let result = match self.share {
+            share if parts.len() == 1 => return part(0, share),
+            None => in_rounds(&sizes, 1, &self.limits.stop, &part),
+            share => (0..parts.len()).map(|at| part(at, share)).collect(),
+        };
         let mut whole = ObjectResult::new("search", 0, ObjectVerdict::Linearizable(None));
         let mut orders = Vec::with_capacity(parts.len());
         for result in result {
             whole.ops += result.ops;
+            whole.work += result.work;
+            whole.is_interrupted |= result.is_interrupted;
             whole.visited += result.visited;
             whole.concurrency = whole.concurrency.max(result.concurrency);
             whole.bytes = whole.bytes.max(result.bytes);
@@ -291,6 +313,8 @@ impl ObjectChecker<'_> {
                 (_, verdict) => whole.verdict = verdict,
             }
         }
+        // Another round could only find an earlier violation, and the time may end before this one.
+        whole.is_interrupted &= matches!(whole.verdict, ObjectVerdict::Undecided(_));
         if orders.len() == parts.len() {
             whole.verdict = ObjectVerdict::Linearizable(Some(parts::merge(history, &orders)));
         }
@@ -312,21 +336,16 @@ impl ObjectChecker<'_> {
     }
 
     pub(super) fn budget(&self) -> Budget {
-        Budget {
-            states: self.limits.states,
-            excess: u64::MAX,
-            memory: self.limits.memory / self.threads,
-            stop: self.limits.stop.clone(),
-            progress: self.limits.progress.clone(),
-        }
+        Budget { memory: self.limits.memory / self.threads, ..Budget::new(self.limits) }
     }
 
     /// Decides by search a part that cannot be split, or the whole object.
-    fn part(&self, object: &Object<'_>, rows: &[Row]) -> ObjectResult {
+    fn part(&self, object: &Object<'_>, rows: &[Row], share: Option<u64>) -> ObjectResult {
         let mut machine = StateMachine::new(self.model, &object.classes);
         let items = reduce(object, &object.items, self.reductions);
         let line = Timeline::new(object, &items, self.reductions.pools);
-        let budget = self.budget();
+        let (share, stop) = Share::new(share, &self.limits.stop);
+        let budget = Budget { share, stop, ..self.budget() };
         let alone = self.spare.then(|| head_start(&line));
         let (model, problem) =
             (self.model, Problem { object, line: &line, reductions: self.reductions });
@@ -357,7 +376,7 @@ impl ObjectChecker<'_> {
                 };
                 let whole = RecordedObject { model, history: object.history, rows, chosen: false };
                 let mut prober =
-                    Prober::new(whole, object, budget).after(machine, searched.visited);
+                    Prober::new(whole, object, self.budget()).after(machine, searched.visited);
                 ObjectVerdict::refuted(&whole, explain(&mut prober, guess))
             }
             SearchOutcome::Undecided(limit) => {
@@ -366,6 +385,9 @@ impl ObjectChecker<'_> {
         };
         let (visited, concurrency, bytes) = (searched.visited, line.slots as u64, searched.bytes);
         ObjectResult {
+            work: budget.share.spent(),
+            is_interrupted: budget.stop.is_tripped()
+                && matches!(searched.outcome, SearchOutcome::Undecided(_)),
             verdict,
             by: "search",
             ops: object.items.len() as u64,
@@ -439,7 +461,17 @@ impl ObjectChecker<'_> {
 
 impl ObjectResult {
     fn new(by: &'static str, ops: u64, verdict: ObjectVerdict) -> ObjectResult {
-        ObjectResult { verdict, by, ops, visited: 0, concurrency: 0, bytes: 0 }
+        let (work, is_interrupted) = (0, false);
+        ObjectResult {
+            verdict,
+            by,
+            ops,
+            visited: 0,
+            concurrency: 0,
+            bytes: 0,
+            work,
+            is_interrupted,
+        }
     }
 
     fn undecided(reason: String) -> ObjectResult {

@@ -39,11 +39,12 @@ mod used;
 use std::cell::Cell;
 
 use danso_checkers_common::limits::{LimitExceeded, check_time};
-use danso_vocab::{Progress, Stop};
+use danso_vocab::{Limits, Progress, Stop};
 use index_vec::{IndexVec, index_vec};
 
 use super::object::stepper::StateIdx;
 use super::object::{Object, ValueIdx};
+use super::share::Share;
 use dead::DeadSet;
 use demand::ValueDemand;
 use depth_first::Frame;
@@ -80,9 +81,16 @@ pub(super) struct Budget {
     pub(super) memory: u64,
     pub(super) stop: Stop,
     pub(super) progress: Progress,
+    pub(super) share: Share,
 }
 
 impl Budget {
+    /// All that these limits allow.
+    pub(super) fn new(limits: &Limits) -> Budget {
+        let Limits { states, memory, stop, progress, .. } = limits.clone();
+        Budget { states, excess: u64::MAX, memory, stop, progress, share: Share::default() }
+    }
+
     /// The error of a search that needs more states than it may visit.
     pub(super) const OUT_OF_STATES: LimitExceeded = LimitExceeded::States("operations");
 
@@ -212,6 +220,8 @@ struct Search<'s, 'a, M> {
     visited: u64,
     /// The moves that were tried.
     steps: u64,
+    /// Those of them that the share of the budget has counted.
+    charged: u64,
     /// The order of candidates in new configurations.
     preference: MoveOrder,
     /// Whether so many operations have an unknown outcome that it is worth the time to look for
@@ -251,6 +261,7 @@ impl<'s, 'a, M: Mask> Search<'s, 'a, M> {
             reached: EventIdx::FIRST,
             visited: 0,
             steps: 0,
+            charged: 0,
             preference: MoveOrder::Open,
             // More than one in a hundred; the others have two events each.
             many_unknown: 200 * unknown > line.len(),
@@ -388,6 +399,7 @@ impl<'s, 'a, M: Mask> Search<'s, 'a, M> {
             return Ok(());
         }
         budget.progress.visited(if steps == 1 { 0 } else { MEMORY_CHECK_INTERVAL });
+        budget.share.spend(self.steps - std::mem::replace(&mut self.charged, self.steps));
         if self.bytes() > budget.memory { Err(Budget::OUT_OF_MEMORY) } else { Ok(()) }
     }
 

@@ -17,6 +17,7 @@ mod objects;
 pub(super) mod oracle;
 mod refused;
 mod regressions;
+mod shares;
 mod shrunk;
 pub(super) mod simulate;
 pub(super) mod truth;

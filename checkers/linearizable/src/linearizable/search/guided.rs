@@ -12,15 +12,14 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 use std::hash::BuildHasher;
 
-use danso_vocab::Stop;
 use rustc_hash::{FxBuildHasher, FxHashSet};
 
 use super::super::beam::{Beam, Layers, Path};
 use super::super::object::erased::{ErasedModel, State};
 use super::super::object::{ClassIdx, Item};
-use super::Problem;
 use super::hints::Hints;
 use super::timeline::{Cursor, EventIdx, ItemIdx, OpenOp, Timeline, TimelineEvent};
+use super::{Budget, Problem};
 
 /// A set of slots, or of the moves at one response.
 type Bits = u128;
@@ -83,7 +82,7 @@ pub(crate) struct Guided<'g> {
     unknown: Vec<(EventIdx, ItemIdx)>,
     /// The last response that no configuration passed.
     failed_at: EventIdx,
-    stop: Stop,
+    budget: &'g Budget,
 }
 
 /// `None` if too many operations are open at once.
@@ -91,7 +90,7 @@ pub(crate) fn beam<'g>(
     model: &'g ErasedModel,
     Problem { object, line, .. }: Problem<'g>,
     items: &'g [Item],
-    stop: &Stop,
+    budget: &'g Budget,
 ) -> Option<Beam<Guided<'g>>> {
     if line.slots > Bits::BITS as usize {
         return None;
@@ -100,9 +99,9 @@ pub(crate) fn beam<'g>(
     let responses = events.filter(|at| matches!(line.event(*at), TimelineEvent::Response(_)));
     let mut unknown: Vec<_> = line.pools.iter().flat_map(|pool| pool.invocations()).collect();
     unknown.sort_unstable();
-    let (hints, cursor, stop) = (Hints::new(model, object, items), Cursor::new(line), stop.clone());
+    let (hints, cursor) = (Hints::new(model, object, items), Cursor::new(line));
     let (responses, failed_at) = (responses.collect(), EventIdx::NEVER);
-    let guided = Guided { items, line, hints, cursor, responses, unknown, failed_at, stop };
+    let guided = Guided { items, line, hints, cursor, responses, unknown, failed_at, budget };
     let (used, order) = (Path::default(), Path::default());
     Some(Beam::new(guided, Node { state: model.init(), linearized: 0, used, order, cost: 0 }))
 }
@@ -261,7 +260,8 @@ impl Guided<'_> {
         let usual = MOVES_PER_WIDTH * width;
         let again = if self.failed_at == self.cursor.at { PERSISTENCE.1 * usual } else { 0 };
         let most = (PERSISTENCE.0 * (usual + moves.len()) + again).min(MAX_MOVES);
-        while tried < if passed.is_empty() { most } else { usual } && !self.stop.is_tripped() {
+        while tried < if passed.is_empty() { most } else { usual } && !self.budget.stop.is_tripped()
+        {
             for (parent, node) in nodes.iter().enumerate().skip(expanded) {
                 let distinct = members(node.0).filter(|at| moves[*at].twins & node.0 == 0);
                 queue.extend(distinct.map(|at| Reverse((cost(node, &moves[at]), parent, at))));
@@ -285,6 +285,7 @@ impl Guided<'_> {
                 None => {}
             }
         }
+        self.budget.share.spend(tried as u64);
         tried
     }
 }

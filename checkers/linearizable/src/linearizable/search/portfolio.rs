@@ -52,7 +52,7 @@ pub(crate) fn take_turns(
     machine: &mut StateMachine<'_>,
     budget: &Budget,
 ) -> SearchResult {
-    let Some(mut beam) = guided::beam(model, problem, items, &budget.stop) else { return last };
+    let Some(mut beam) = guided::beam(model, problem, items, budget) else { return last };
     for &states in &TURNS[1..] {
         let (before, left) = (beam.visited, budget.states.saturating_sub(last.visited));
         let found = beam.run(4 * states, before.saturating_add(left), &budget.stop);

@@ -35,7 +35,8 @@ fn breadth_first<M: Model + Clone + 'static>(
         let items = reduce(&object, &object.items, reductions);
         let line = Timeline::new(&object, &items, reductions.pools);
         let Limits { states, memory, stop, progress, .. } = limits.clone();
-        let budget = Budget { states, excess: u64::MAX, memory, stop, progress };
+        let budget =
+            Budget { states, excess: u64::MAX, share: Default::default(), memory, stop, progress };
         let searched = Problem { object: &object, line: &line, reductions }.search(
             Engine::BreadthFirst,
             &mut machine,
@@ -141,6 +142,7 @@ fn portfolio() {
         let budget = Budget {
             states: u64::MAX,
             excess: u64::MAX,
+            share: Default::default(),
             memory: 1 << 30,
             stop: Stop::new(),
             progress,
@@ -187,7 +189,14 @@ fn depth_first<M: Model + Clone + 'static>(
     let mut machine = StateMachine::new(&model, &object.classes);
     let line = Timeline::new(&object, &object.items, true);
     let progress = danso_vocab::Progress::default();
-    let budget = Budget { states: u64::MAX, excess: u64::MAX, memory, stop: Stop::new(), progress };
+    let budget = Budget {
+        states: u64::MAX,
+        excess: u64::MAX,
+        share: Default::default(),
+        memory,
+        stop: Stop::new(),
+        progress,
+    };
     Problem { object: &object, line: &line, reductions: Reductions::ALL }.search(
         Engine::DepthFirst,
         &mut machine,

@@ -2,7 +2,7 @@
 //! overwritten values.
 
 use danso_checkers_common::index::{Row, indices};
-use danso_vocab::{Call, History, Model, Rng, Stop, Value};
+use danso_vocab::{Call, History, Limits, Model, Rng, Value};
 
 use super::fuzz::{env, shape, show};
 use super::simulate::{self, Behaviour, Shape};
@@ -11,19 +11,19 @@ use crate::linearizable::object::Object;
 use crate::linearizable::object::erased::BoxedModel;
 use crate::linearizable::overwritten::{self, Cells};
 use crate::linearizable::search::timeline::Timeline;
-use crate::linearizable::search::{Problem, guided};
+use crate::linearizable::search::{Budget, Problem, guided};
 use crate::linearizable::witness::replays;
 use crate::models::{Kv, MultiRegister};
 
 /// Whether the guided engine finds an order. That must be a linearization.
 pub(super) fn finds_order<M: Model + Clone + 'static>(model: &M, history: &History) -> bool {
-    let (model, stop) = (&BoxedModel(model.clone()), Stop::new());
+    let (model, budget) = (&BoxedModel(model.clone()), Budget::new(&Limits::default()));
     let rows: Vec<Row> = indices(history.len()).collect();
     let object = Object::new(history, &rows, model).unwrap();
     let line = Timeline::new(&object, &object.items, true);
     let problem = Problem { object: &object, line: &line, reductions: Reductions::ALL };
-    let mut beam = guided::beam(model, problem, &object.items, &stop).unwrap();
-    let Some(end) = beam.run(3_000, u64::MAX, &stop).unwrap() else { return false };
+    let mut beam = guided::beam(model, problem, &object.items, &budget).unwrap();
+    let Some(end) = beam.run(3_000, u64::MAX, &budget.stop).unwrap() else { return false };
     let order: Vec<Row> =
         end.order.to_vec().iter().map(|at| object.items[at.index()].row).collect();
     assert!(replays(history, &rows, &order, model), "{order:?}\n{}", show(history));
