@@ -48,7 +48,7 @@ pub use transactions::{MicroOp, MicroOpKind, MicroOps, ReadList};
 use values::Values;
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::time::Duration;
 
@@ -131,6 +131,10 @@ pub struct History {
     answered_by: std::collections::BTreeMap<u32, NodeId>,
     /// Whether arguments were taken from completions.
     completed: bool,
+    /// Whether arguments must stay as they were recorded.
+    pub(crate) is_verbatim: bool,
+    /// See [`History::large_integers`].
+    pub(crate) large_integers: BTreeSet<String>,
     /// See [`History::has_real_time`].
     clockless: bool,
     /// See [`History::initial`].
@@ -224,6 +228,13 @@ impl History {
     /// The value of every key before the first operation, if the format of the history defines one.
     pub fn initial(&self) -> Option<&Value> {
         self.initial.as_ref()
+    }
+
+    /// The integers beyond 64 bits that its file has only as numbers, and never as strings. Values
+    /// have both as text. Empty unless it comes directly from a reader with
+    /// [`verbatim`](crate::codec::history::ReadOptions::verbatim).
+    pub fn large_integers(&self) -> &BTreeSet<String> {
+        &self.large_integers
     }
 
     /// The operation names, by id.

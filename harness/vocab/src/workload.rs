@@ -139,6 +139,42 @@ impl Params {
         got.ok_or_else(|| self.bad(name, "a duration as in 500ms, or a number of ns"))
     }
 
+    /// A duration: text with its unit, as in `2s`, or a number of `unit`. `range` counts that unit.
+    ///
+    /// # Errors
+    /// [`ParamError::Bad`] if it is neither, or is outside the range.
+    pub fn duration_in(
+        &self,
+        name: &str,
+        unit: Duration,
+        range: std::ops::RangeInclusive<u32>,
+    ) -> Result<Duration, ParamError> {
+        let got = match self.get(name) {
+            Value::Int(count) => u32::try_from(*count).ok().map(|count| unit * count),
+            _ => self.duration(name).ok(),
+        };
+        let (start, end) = range.into_inner();
+        let (least, most) = (unit * start, unit * end);
+        got.filter(|got| (least..=most).contains(got)).ok_or_else(|| {
+            let want = format!(
+                "an integer from {start} to {end}, or a duration from {least:?} to {most:?}"
+            );
+            self.bad(name, &want)
+        })
+    }
+
+    /// As [`Params::duration_in`], with numbers as ms.
+    ///
+    /// # Errors
+    /// [`ParamError::Bad`] if it is not such a duration.
+    pub fn millis(
+        &self,
+        name: &str,
+        range: std::ops::RangeInclusive<u32>,
+    ) -> Result<Duration, ParamError> {
+        self.duration_in(name, Duration::from_millis(1), range)
+    }
+
     /// The error for an invalid value; `want` describes the valid ones.
     pub fn bad(&self, name: &str, want: &str) -> ParamError {
         ParamError::Bad {
@@ -197,6 +233,9 @@ mod tests {
         let params = Params::stored(given.map(|(k, v): (&str, Value)| (k.to_owned(), v)).into());
         assert_eq!(params.duration("n"), Ok(Duration::from_nanos(5)));
         assert_eq!(params.duration("for"), Ok(Duration::from_secs(90)));
+        assert_eq!(params.millis("n", 0..=9), Ok(Duration::from_millis(5)));
+        assert_eq!(params.millis("for", 0..=90_000), Ok(Duration::from_secs(90)));
+        assert!(params.millis("for", 0..=89_999).is_err());
         assert_eq!(params.flag("on"), Ok(true));
         assert_eq!(params.word("for", &[("x", 1), ("1m 30s", 2)]), Ok(2));
         let error = |error: ParamError| error.to_string();

@@ -18,9 +18,11 @@
 
 mod assemble;
 mod comment;
+mod decoded;
 mod edn;
 mod fields;
 mod format;
+mod framing;
 mod independent;
 mod intake;
 mod json;
@@ -38,12 +40,17 @@ mod source;
 mod text;
 mod time;
 mod unused;
+mod written_time;
 
+pub use decoded::{CsvRow, Decoded, RowSink, RowsEnd, split_row};
 pub use fields::FieldRole;
+#[doc(hidden)]
+pub use fields::words;
 pub use format::{FileFormat, Format, sniff};
 pub use options::{Order, ReadOptions, TimeUnit};
 pub use order::Disorder;
-pub use records::{CsvRow, Decoded, MergeError, read_merged};
+pub use records::{MergeError, read_merged};
+pub use written_time::{Decimal, WrittenTime};
 
 use std::io::Read;
 
@@ -150,14 +157,15 @@ pub fn read(input: impl Read, options: &Options) -> Result<Loaded, ReadError> {
 /// As [`read`].
 pub fn read_with(input: impl Read, options: &ReadOptions) -> Result<Loaded, ReadError> {
     let mut source = Source::open(input)?;
+    source.integers = options.verbatim.then(Default::default);
     let mut loaded = match detect(&mut source, options)? {
         FileFormat::Events(format) => {
             let mut fields = Fields::new(&options.fields)?;
             let (mut loaded, native) = read_events(&mut source, format, options, &mut fields)?;
             fields.finish()?;
-            complete(&mut loaded.history, &mut loaded.notices, options.independent, native);
+            complete(&mut loaded.history, &mut loaded.notices, options, native);
             let least = loaded.history.ops().map(|op| op.inv_time().0).min().unwrap_or(0);
-            if time::since_1970(least) == Some(TimeUnit::Nanos) {
+            if TimeUnit::from_unix_time(least) == Some(TimeUnit::Nanos) {
                 loaded.history.retime(|time| time.saturating_sub(least));
             }
             loaded
@@ -170,6 +178,9 @@ pub fn read_with(input: impl Read, options: &ReadOptions) -> Result<Loaded, Read
     };
     if options.process_order && loaded.history.has_real_time() {
         loaded.history = loaded.history.without_real_time();
+    }
+    if let Some(integers) = source.take_integers() {
+        loaded.history.large_integers = integers.finish(&mut loaded.notices);
     }
     Ok(loaded)
 }
@@ -248,14 +259,10 @@ fn read_events(
 }
 
 /// Finds the objects of a history, and the values that only completions name.
-fn complete(
-    history: &mut History,
-    notices: &mut Vec<String>,
-    independent: Option<bool>,
-    native: bool,
-) {
+fn complete(history: &mut History, notices: &mut Vec<String>, options: &ReadOptions, native: bool) {
+    history.is_verbatim = options.verbatim;
     let (mut taken, mut unknown) = if native { (0, 0) } else { history.adopt() };
-    if independent.is_none() {
+    if options.independent.is_none() {
         match independent::shape(history) {
             Shape::Plain => {}
             Shape::Keyed => {

@@ -71,7 +71,7 @@ impl History {
     /// has one. Returns how many values were taken and how many are unknown.
     pub(crate) fn adopt(&mut self) -> (usize, usize) {
         let updates: Vec<bool> = self.fs().map(|f| UPDATES.contains(&f)).collect();
-        if !updates.contains(&true) {
+        if self.is_verbatim || !updates.contains(&true) {
             return (0, 0);
         }
         let (mut chosen, mut named) = (vec![false; updates.len()], vec![false; updates.len()]);

@@ -207,6 +207,7 @@ impl History {
             }
         }
         let mut history = builder.finish();
+        history.is_verbatim = self.is_verbatim;
         if regrouped {
             history.adopt_again();
         }

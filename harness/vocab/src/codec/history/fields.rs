@@ -11,7 +11,7 @@ mod names;
 mod reason;
 mod role;
 mod survey;
-pub(super) mod words;
+pub mod words;
 
 use std::borrow::Cow;
 
@@ -80,6 +80,11 @@ impl Fields {
     /// If the options contradict each other.
     pub(super) fn new(rules: &[FieldRole]) -> Result<Fields, ReadError> {
         for (at, rule) in rules.iter().enumerate() {
+            if rule.role == Role::Effect {
+                return Err(ReadError::whole(format!(
+                    "--field {rule} describes the rows of a saga: add --saga, or name another role"
+                )));
+            }
             if let Some(other) = rules[..at].iter().find(|other| other.contradicts(rule)) {
                 return Err(ReadError::whole(format!(
                     "--field {other} contradicts --field {rule}: remove one"

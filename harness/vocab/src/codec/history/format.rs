@@ -67,7 +67,7 @@ pub enum FileFormat {
     /// JSON objects that are whole operations, with start and end: of applications, Porcupine or
     /// etcd's tests. One per line, in an array, or one after the other.
     Records,
-    /// One row for each operation, separated by commas, semicolons or tabs.
+    /// One row for each operation, separated by commas, semicolons, tabs or `|`.
     Csv,
     /// The text format of Plume, PolySI and AWDIT: one line for each read or write of a transaction.
     Plume,

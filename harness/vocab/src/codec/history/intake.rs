@@ -365,6 +365,7 @@ impl<'f> EventLoader<'f> {
             text => row.get(Field::Error).is_some_and(|error| error.str() != text),
         });
         if !self.native
+            && !self.options.verbatim
             && stored.is_some()
             && let Ok((_, value)) = whole()
         {

@@ -81,6 +81,10 @@ impl Chunks for Lines {
 /// Reads objects in an array, or one after the other.
 #[derive(Default)]
 pub(super) struct Objects {
+    /// Whether a list of cells may take the place of an object.
+    pub(super) has_lists: bool,
+    /// The number of arrays that have begun.
+    pub(super) arrays: usize,
     array: bool,
     /// What must come next.
     next: Next,
@@ -130,8 +134,14 @@ impl Objects {
                 }
                 return Ok(Ahead::Rest(at));
             };
-            match (byte, self.next) {
-                (b'[', Next::Start) if !self.array => self.array = true,
+            let is_list = self.has_lists
+                && *byte == b'['
+                && (self.array
+                    || !matches!(bytes[at + 1..].trim_ascii_start(), [b'{' | b'[' | b']', ..]));
+            match (if is_list { b'{' } else { *byte }, self.next) {
+                (b'[', Next::Start) if !self.array => {
+                    (self.array, self.arrays) = (true, self.arrays + 1)
+                }
                 // A comma after the last object, or after each line, is harmless.
                 (b']', _) if self.array => (self.array, self.next) = (false, Next::Start),
                 (b',', Next::Start) if !self.array => {}
@@ -147,6 +157,10 @@ impl Objects {
                     return Ok(Ahead::Object(at..at + len));
                 }
                 (_, Next::Comma) => return Err(ParseError::at(at, "`,` or `]` was expected here")),
+                _ if self.has_lists => {
+                    let fix = "expected a row as a JSON object: remove the lines that are not JSON";
+                    return Err(ParseError::at(at, fix));
+                }
                 _ => {
                     let message =
                         "an operation was expected here: {\"process\":0,\"type\":\"ok\",…}";

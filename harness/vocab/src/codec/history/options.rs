@@ -29,6 +29,9 @@ pub struct ReadOptions {
     pub stop: crate::Stop,
     /// What fields or columns mean whose names danso does not know, or takes for something else.
     pub fields: Vec<FieldRole>,
+    /// Keep values as they were recorded, for a model of the user: no update takes its argument from
+    /// its completion, and [`History::large_integers`](crate::History::large_integers) is filled.
+    pub verbatim: bool,
 }
 
 impl From<Options> for ReadOptions {

@@ -12,7 +12,6 @@
 mod cell;
 mod collect;
 mod column;
-mod decoded;
 mod detect;
 mod etcd;
 mod flag;
@@ -25,7 +24,6 @@ mod outcome;
 mod peek;
 mod record;
 mod row;
-mod rows;
 mod shape;
 mod span;
 mod stamp;
@@ -46,7 +44,6 @@ use crate::codec::ReadError;
 use collect::{Collected, Collector};
 use row::LateError;
 
-pub use decoded::{CsvRow, Decoded};
 pub(super) use detect::{detect, is_record, is_table};
 
 /// Reads the records of one file.
@@ -102,36 +99,42 @@ pub fn read_merged<R: Read>(
 ) -> Result<Loaded, MergeError> {
     let mut collector = Collector::new(options).map_err(|error| MergeError { input: 0, error })?;
     let mut formats = Vec::new();
+    let mut integers = options.verbatim.then(Default::default);
     for (input, bytes) in inputs.into_iter().enumerate() {
-        let format = one(bytes, &mut collector, options);
-        formats.push(format.map_err(|error| MergeError { input, error })?);
+        let failed = |error| MergeError { input, error };
+        let mut source = Source::open(bytes).map_err(failed)?;
+        source.integers = integers;
+        formats.push(one(&mut source, &mut collector, options).map_err(failed)?);
+        integers = source.take_integers();
     }
     let fault = |fault: LateError| MergeError { input: fault.source, error: fault.error() };
     let native = collector.native;
     let collected = collector.finish().map_err(fault)?;
     let same = formats.iter().all(|format| *format == formats[0]);
     let format = formats.first().copied().filter(|_| same).unwrap_or(FileFormat::Records);
-    Ok(loaded(collected, format, options, native))
+    let mut loaded = loaded(collected, format, options, native);
+    if let Some(integers) = integers {
+        loaded.history.large_integers = integers.finish(&mut loaded.notices);
+    }
+    Ok(loaded)
 }
 
 /// Adds a file of any format.
 fn one(
-    input: impl Read,
+    source: &mut Source<'_>,
     collector: &mut Collector<'_>,
     options: &ReadOptions,
 ) -> Result<FileFormat, ReadError> {
-    let mut source = Source::open(input)?;
-    let format = super::detect(&mut source, options)?;
+    let format = super::detect(source, options)?;
     if format == FileFormat::Plume {
         let message = "files of Plume cannot be merged: put their lines into one file";
         return Err(ReadError::whole(message.to_owned()));
     }
     let FileFormat::Events(events) = format else {
-        file(&mut source, format, collector, options)?;
+        file(source, format, collector, options)?;
         return Ok(format);
     };
-    let (mut loaded, native) =
-        super::read_events(&mut source, events, options, &mut collector.fields)?;
+    let (mut loaded, native) = super::read_events(source, events, options, &mut collector.fields)?;
     loaded.history.intern_pairs();
     collector.native &= native;
     let by_time = "events are taken in the order of their timestamps, not of their lines";
@@ -152,7 +155,7 @@ fn loaded(
     if options.independent == Some(true) && history.ops().all(|op| op.key_id().is_none()) {
         history.split_keys();
     }
-    super::complete(&mut history, &mut notices, options.independent, native);
+    super::complete(&mut history, &mut notices, options, native);
     let format = if begins_with_zero { Format::Kv } else { format.nearest() };
     Loaded { history, format, notices, torn_bytes: 0, disorder: None }
 }

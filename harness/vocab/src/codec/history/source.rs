@@ -2,6 +2,7 @@
 
 mod encoding;
 mod gzip;
+mod integers;
 mod next;
 mod numbered;
 mod returns;
@@ -12,6 +13,7 @@ use std::io::{self, BufReader, Cursor, Read};
 use crate::Stop;
 use crate::codec::ReadError;
 use gzip::Gzip;
+pub(super) use integers::LargeIntegers;
 use next::Next;
 use zstd::Zstd;
 
@@ -36,6 +38,8 @@ pub(super) struct Source<'r> {
     column: usize,
     /// Tripped when reading must give up.
     pub(super) stop: Stop,
+    /// Scans the bytes that are consumed.
+    pub(super) integers: Option<LargeIntegers>,
 }
 
 /// Whole lines whose number is known.
@@ -47,7 +51,19 @@ pub(super) struct Counted {
 
 impl<'r> Source<'r> {
     /// Opens the input and reads its first block. gzip and zstd are detected by their first bytes.
-    pub(super) fn open(mut input: impl Read + 'r) -> Result<Self, ReadError> {
+    pub(super) fn open(input: impl Read + 'r) -> Result<Self, ReadError> {
+        Self::open_with(input, numbered::sniff)
+    }
+
+    /// Opens an input that may be a table without a header, whose first column may have numbers.
+    pub(super) fn open_table(input: impl Read + 'r) -> Result<Self, ReadError> {
+        Self::open_with(input, numbered::sniff_table)
+    }
+
+    fn open_with(
+        mut input: impl Read + 'r,
+        is_numbered: fn(&[u8]) -> bool,
+    ) -> Result<Self, ReadError> {
         let mut magic = Vec::new();
         let failed = |e: io::Error| ReadError::whole(format!("the input cannot be read: {e}"));
         input.by_ref().take(4).read_to_end(&mut magic).map_err(failed)?;
@@ -72,6 +88,7 @@ impl<'r> Source<'r> {
             line: 0,
             column: 0,
             stop: Stop::new(),
+            integers: None,
         };
         source.fill_to(4)?;
         if let Some(order) = encoding::Utf16::sniff(source.rest()) {
@@ -86,7 +103,7 @@ impl<'r> Source<'r> {
             source.through(|input| Box::new(returns::LineFeeds(input)));
         }
         if source.peek()?.first().is_some_and(|b| b.is_ascii_digit() || b.is_ascii_whitespace())
-            && numbered::sniff(source.peek()?)
+            && is_numbered(source.peek()?)
         {
             source.through(|input| Box::new(numbered::Lines::new(BufReader::new(input))));
         }
@@ -135,14 +152,29 @@ impl<'r> Source<'r> {
 
     pub(super) fn consume(&mut self, bytes: usize) {
         (self.line, self.column) = self.place(bytes);
+        self.advance(bytes);
+    }
+
+    fn advance(&mut self, bytes: usize) {
+        if let Some(integers) = &mut self.integers {
+            integers.scan(&self.buffer[self.start..self.start + bytes]);
+        }
         self.start += bytes;
+    }
+
+    /// Ends the search for large integers. Readers need not consume their last block.
+    pub(super) fn take_integers(&mut self) -> Option<LargeIntegers> {
+        let mut integers = self.integers.take()?;
+        integers.scan(self.rest());
+        integers.scan(b"\n");
+        Some(integers)
     }
 
     /// Consumes lines without counting them again, which would take a tenth of the time for reading.
     pub(super) fn consume_counted(&mut self, Counted { bytes, lines }: Counted) {
         if lines > 0 {
             (self.line, self.column) = (self.line + lines, 0);
-            self.start += bytes;
+            self.advance(bytes);
         }
     }
 

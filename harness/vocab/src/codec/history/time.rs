@@ -11,33 +11,7 @@
 //! let factor = clock.finish(least, greatest);
 //! ```
 
-use super::TimeUnit;
-use crate::Timestamp;
-use crate::time::has_ambiguous_comma;
-
-impl TimeUnit {
-    /// Nanoseconds in one.
-    pub(super) fn nanos(self) -> u64 {
-        match self {
-            TimeUnit::Seconds => 1_000_000_000,
-            TimeUnit::Millis => 1_000_000,
-            TimeUnit::Micros => 1_000,
-            TimeUnit::Nanos => 1,
-        }
-    }
-}
-
-/// Seconds since 1970 of the years in which histories are recorded: 2014 to 2042. No test lasts
-/// that long, so a number in this range is not a time since the start.
-const PLAUSIBLE_UNIX_SECONDS: std::ops::Range<u64> = 1_400_000_000..2_300_000_000;
-
-/// The unit of a timestamp that counts from 1970.
-pub(super) fn since_1970(count: u64) -> Option<TimeUnit> {
-    let units = [TimeUnit::Seconds, TimeUnit::Millis, TimeUnit::Micros, TimeUnit::Nanos];
-    units
-        .into_iter()
-        .find(|unit| PLAUSIBLE_UNIX_SECONDS.contains(&(count / (1_000_000_000 / unit.nanos()))))
-}
+use super::{TimeUnit, WrittenTime};
 
 /// Reads the timestamps of one history.
 #[derive(Debug, Default)]
@@ -67,28 +41,30 @@ impl Clock {
         if let Ok(count) = text.parse() {
             return self.int(count);
         }
-        if let Some(number) = Decimal::read(text) {
-            if self.scale.is_none() && number.fraction == 0 {
+        self.written(WrittenTime::parse(text)?)
+    }
+
+    /// Converts a timestamp that is not a plain integer.
+    pub(super) fn written(&mut self, time: WrittenTime) -> Option<u64> {
+        let time = match time {
+            WrittenTime::Number(number, None) if self.scale.is_none() && number.fraction == 0 => {
                 self.pointed = true;
                 return Some(number.whole);
             }
-            let scale = self.scale.unwrap_or_else(|| {
-                let unit = since_1970(number.whole).unwrap_or(TimeUnit::Seconds).nanos();
-                self.rescale = Some(unit);
-                unit
-            });
-            self.scale = Some(scale);
-            return number.times(scale);
-        }
-        // Both determine the unit, so there is nothing left to detect.
-        let units = text.find(char::is_alphabetic).map(|at| text.split_at(at));
-        let with_unit = units.and_then(|(number, unit)| {
-            let unit: TimeUnit = unit.parse().ok()?;
-            Decimal::read(number.trim_end())
-                .filter(|_| !has_ambiguous_comma(number))?
-                .times(unit.nanos())
-        });
-        let time = with_unit.or_else(|| date(text))?;
+            WrittenTime::Number(number, None) => {
+                let scale = *self.scale.get_or_insert_with(|| {
+                    let unit =
+                        TimeUnit::from_unix_time(number.whole).unwrap_or(TimeUnit::Seconds).nanos();
+                    self.rescale = Some(unit);
+                    unit
+                });
+                return number.times(scale);
+            }
+            // Both determine the unit, so there is nothing left to detect.
+            WrittenTime::Number(number, Some(unit)) => number.times(unit.nanos())?,
+            WrittenTime::Date { nanos, .. } => nanos,
+            WrittenTime::Unset => return None,
+        };
         self.scale.get_or_insert(1);
         Some(time)
     }
@@ -101,7 +77,8 @@ impl Clock {
 
     /// The factor for everything read, given the least and the greatest value.
     pub(super) fn finish(&self, least: u64, greatest: u64) -> u64 {
-        let unit = since_1970(least).filter(|unit| Some(*unit) == since_1970(greatest));
+        let unit = TimeUnit::from_unix_time(least)
+            .filter(|unit| Some(*unit) == TimeUnit::from_unix_time(greatest));
         match unit {
             _ if self.scale.is_some() => 1,
             // As nanoseconds these would be some seconds or minutes after the start, which is what
@@ -114,41 +91,6 @@ impl Clock {
             None => 1,
         }
     }
-}
-
-/// A number with a fraction.
-struct Decimal {
-    whole: u64,
-    /// Billionths.
-    fraction: u64,
-}
-
-impl Decimal {
-    fn read(text: &str) -> Option<Decimal> {
-        if text.contains(['e', 'E']) {
-            // Printed in full, it has no exponent.
-            let number: f64 = text.parse().ok()?;
-            return Decimal::read(&number.to_string()).filter(|_| number.is_finite());
-        }
-        let (whole, fraction) = text.split_once(['.', ',']).unwrap_or((text, ""));
-        let digits = |text: &str| text.bytes().all(|b| b.is_ascii_digit());
-        if !digits(whole) || !digits(fraction) || whole.len() + fraction.len() == 0 {
-            return None;
-        }
-        let whole = if whole.is_empty() { 0 } else { whole.parse().ok()? };
-        Some(Decimal { whole, fraction: format!("{fraction:0<9.9}").parse().ok()? })
-    }
-
-    fn times(&self, unit: u64) -> Option<u64> {
-        let fraction = self.fraction * unit / 1_000_000_000;
-        self.whole.checked_mul(unit)?.checked_add(fraction)
-    }
-}
-
-/// Nanoseconds since 1970 of `2026-11-21T21:54:11.123Z`.
-fn date(text: &str) -> Option<u64> {
-    let time: Timestamp = text.parse().ok()?;
-    u64::try_from(time.since_1970().as_nanos()).ok()
 }
 
 #[cfg(test)]
@@ -168,7 +110,7 @@ mod tests {
         }
         let least = *times.iter().min().unwrap();
         let factor = clock.finish(least, *times.iter().max().unwrap());
-        let dated = since_1970(least * factor) == Some(TimeUnit::Nanos);
+        let dated = TimeUnit::from_unix_time(least * factor) == Some(TimeUnit::Nanos);
         times.into_iter().map(|time| (time - if dated { least } else { 0 }) * factor).collect()
     }
 

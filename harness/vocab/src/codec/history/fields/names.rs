@@ -99,7 +99,7 @@ const SUCCESS_WORDS: [&str; 12] = [
 ];
 
 /// A name in lower case and without separators: `Client ID` and `client_id` are the same.
-pub(in super::super) fn plain(name: &str) -> String {
+pub fn plain(name: &str) -> String {
     name.chars().filter(|c| c.is_alphanumeric()).flat_map(char::to_lowercase).collect()
 }
 
@@ -109,7 +109,7 @@ pub(super) fn brief(name: &str) -> String {
 }
 
 /// The words of text in lower case: `requestID` and `request_id` have two.
-pub(super) fn split(text: &str) -> Vec<String> {
+pub fn split(text: &str) -> Vec<String> {
     let mut words: Vec<String> = Vec::new();
     let mut before = ' ';
     for c in text.chars() {

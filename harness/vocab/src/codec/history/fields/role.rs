@@ -38,6 +38,8 @@ pub(in super::super) enum Role {
     Ignore,
     /// Some of its values stand for an outcome; see [`Mark`].
     Marks,
+    /// A role that only the rows of sagas have.
+    Effect,
 }
 
 /// The outcome that a value of a field stands for. If a record has several, the greatest counts.
@@ -83,6 +85,10 @@ const MARKS: [(Mark, &[&str]); 4] = [
     (Mark::Missing, &["missing"]),
 ];
 
+/// The words for [`Role::Effect`].
+const EFFECT_ROLES: [&str; 8] =
+    ["saga", "step", "at", "id", "amount", "done", "undo", "compensated"];
+
 fn find<T: Copy>(table: &[(T, &[&str])], word: &str) -> Option<T> {
     table.iter().find(|(_, words)| words.contains(&word)).map(|(meaning, _)| *meaning)
 }
@@ -116,6 +122,12 @@ pub struct FieldRole {
 }
 
 impl FieldRole {
+    /// What is before the `=`, and the word after it.
+    pub fn sides(&self) -> (&str, &str) {
+        let (field, role) = self.text.rsplit_once('=').unwrap_or_default();
+        (field.trim(), role.trim())
+    }
+
     /// Whether it is about the field with this path: all of it, or its end.
     pub(super) fn names(&self, path: &str) -> bool {
         let same = |given: &str, part: &str| {
@@ -181,6 +193,9 @@ impl FromStr for FieldRole {
         if let Some(role) = find(&ROLES, &word) {
             return new(name, role, None, None);
         }
+        if EFFECT_ROLES.contains(&word.as_str()) {
+            return new(name, Role::Effect, None, None);
+        }
         if let Some((role, unit)) = word.rsplit_once(['_', '-'])
             && let Some(role @ (Role::Start | Role::End | Role::Latency)) = find(&ROLES, role)
         {
@@ -188,7 +203,8 @@ impl FromStr for FieldRole {
         }
         let mut known: Vec<&str> = ROLES.iter().map(|(_, words)| words[0]).collect();
         known.extend(MARKS[1..].iter().map(|(_, words)| words[0]));
-        let all = known.join(", ");
+        let all = format!("{}; with --saga, {}", known.join(", "), EFFECT_ROLES.join(", "));
+        known.extend(EFFECT_ROLES);
         Err(match similar(&word, &known) {
             Some(role) => format!("unknown role `{word}`; did you mean `{role}`? Expected {all}"),
             None => format!("unknown role `{word}`: expected {all}"),

@@ -1,6 +1,6 @@
 //! The usual words for operations, outcomes and truth values.
 
-use super::names::{plain, split};
+pub use super::names::{plain, split};
 use crate::Status;
 
 /// Whether the only value of an operation is its result.
@@ -32,7 +32,7 @@ pub(in super::super) fn steps(f: &str) -> bool {
 }
 
 /// The truth value that text stands for.
-pub(in super::super) fn truth(text: &str) -> Option<bool> {
+pub fn truth(text: &str) -> Option<bool> {
     let is = |words: [&str; 6]| words.iter().any(|word| word.eq_ignore_ascii_case(text));
     if is(["true", "1", "yes", "t", "y", "1.0"]) {
         return Some(true);
@@ -41,7 +41,7 @@ pub(in super::super) fn truth(text: &str) -> Option<bool> {
 }
 
 /// Whether text is the value that the user wrote. `true` and `false` include their other spellings.
-pub(super) fn same(given: &str, text: &str) -> bool {
+pub fn same(given: &str, text: &str) -> bool {
     given.eq_ignore_ascii_case(text) || given.parse().is_ok_and(|given| truth(text) == Some(given))
 }
 
@@ -73,7 +73,7 @@ pub(in super::super) fn is_not_found(text: &str) -> bool {
 }
 
 /// The HTTP status in `404`, `404.0`, `404 Not Found` or `HTTP 404`.
-pub(in super::super) fn http_status(text: &str) -> Option<u16> {
+pub fn http_status(text: &str) -> Option<u16> {
     let text = text.strip_prefix("HTTP ").unwrap_or(text);
     let (code, rest) = text.split_at_checked(3)?;
     let whole = rest.is_empty() || rest == ".0" || rest.starts_with(' ');
@@ -86,7 +86,7 @@ pub(in super::super) fn confirms(text: &str) -> bool {
 }
 
 /// Whether text reports success.
-pub(super) fn is_success(text: &str) -> bool {
+pub fn is_success(text: &str) -> bool {
     let more = ["ack", "acked", "applied", "commit", "committed", "accepted", "none", "good"];
     outcome(text) == Some(Status::Ok)
         || more.iter().any(|word| word.eq_ignore_ascii_case(text))
@@ -94,7 +94,7 @@ pub(super) fn is_success(text: &str) -> bool {
 }
 
 /// Whether a sentence reports that a request failed or got no response.
-pub(super) fn reports_failure(text: &str) -> bool {
+pub fn reports_failure(text: &str) -> bool {
     let text = text.chars().take(200).collect::<String>().to_ascii_lowercase();
     ["timed out", "deadline exceeded", "failed", "refused", "connection reset", "no response"]
         .iter()
@@ -103,7 +103,7 @@ pub(super) fn reports_failure(text: &str) -> bool {
 }
 
 /// Whether text contains a word for a failure or an unknown outcome.
-pub(super) fn mentions_failure(text: &str) -> bool {
+pub fn mentions_failure(text: &str) -> bool {
     const WORDS: &str = "timeout timedout deadline expired fail failed failure error err exception \
         refused rejected aborted abort denied conflict mismatch unavailable unreachable unknown \
         indeterminate ambiguous maybe cancelled canceled lost dropped nack broken reset eof \
@@ -113,7 +113,52 @@ pub(super) fn mentions_failure(text: &str) -> bool {
 }
 
 /// Whether text is the level of a log entry.
-pub(super) fn is_level(text: &str) -> bool {
+pub fn is_level(text: &str) -> bool {
     let levels = ["trace", "debug", "info", "notice", "warn", "warning", "error", "fatal"];
     levels.iter().any(|level| level.eq_ignore_ascii_case(text))
+}
+
+/// How languages, databases and spreadsheets write that there is no value.
+const NO_VALUE: [&str; 14] = [
+    "NULL",
+    "Null",
+    "nil",
+    "<nil>",
+    "None",
+    "\\N",
+    "NaN",
+    "nan",
+    "NaT",
+    "NA",
+    "N/A",
+    "n/a",
+    "#N/A",
+    "undefined",
+];
+
+/// The word for no value that a cell of a table consists of.
+pub fn no_value(text: &str) -> Option<&'static str> {
+    NO_VALUE.into_iter().find(|word| *word == text.trim())
+}
+
+/// Whether text looks like a number that a spreadsheet has shortened: `1.76E+18`.
+pub(in super::super) fn is_rounded(text: &str) -> bool {
+    let Some((mantissa, exponent)) = text.split_once("E+") else { return false };
+    let digits = |text: &str| !text.is_empty() && text.bytes().all(|b| b.is_ascii_digit());
+    digits(exponent) && digits(&mantissa.replacen(['.', ','], "", 1).replacen('-', "", 1))
+}
+
+/// Whether a number has an exponent in place of the last digits of its whole part.
+pub fn lacks_digits(text: &str) -> bool {
+    let (mantissa, exponent) = text.split_once(['e', 'E']).unwrap_or((text, "0"));
+    let digits = mantissa.bytes().filter(u8::is_ascii_digit).count();
+    let before = mantissa.find(['.', ',']).unwrap_or(digits);
+    let exponent: i64 = exponent.parse().unwrap_or(0);
+    is_rounded(text) || (before as i64).saturating_add(exponent) > digits as i64
+}
+
+/// Whether the content of a field for errors means that there was none.
+pub fn is_no_error(text: &str) -> bool {
+    let words = ["", "none", "nil", "null", "<nil>", "no", "false", "0", "-", "ok"];
+    words.iter().any(|word| word.eq_ignore_ascii_case(text))
 }

@@ -2,31 +2,9 @@
 
 use std::borrow::Cow;
 
+use crate::codec::history::fields::words::is_rounded;
 use crate::codec::json;
 use crate::history::token::{Datum, Token, Tokens};
-
-/// How languages, databases and spreadsheets write that there is no value.
-const NO_VALUE: [&str; 14] = [
-    "NULL",
-    "Null",
-    "nil",
-    "<nil>",
-    "None",
-    "\\N",
-    "NaN",
-    "nan",
-    "NaT",
-    "NA",
-    "N/A",
-    "n/a",
-    "#N/A",
-    "undefined",
-];
-
-/// The word for no value that a cell of a table consists of.
-pub(super) fn no_value(text: &str) -> Option<&'static str> {
-    NO_VALUE.into_iter().find(|word| *word == text.trim())
-}
 
 /// The content of a field, not yet parsed.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
@@ -160,13 +138,6 @@ fn simple(raw: &str) -> Option<Token<'_>> {
         }
         _ => None,
     }
-}
-
-/// Whether text looks like a number that a spreadsheet has shortened: `1.76E+18`.
-pub(super) fn is_rounded(text: &str) -> bool {
-    let Some((mantissa, exponent)) = text.split_once("E+") else { return false };
-    let digits = |text: &str| !text.is_empty() && text.bytes().all(|b| b.is_ascii_digit());
-    digits(exponent) && digits(&mantissa.replacen(['.', ','], "", 1).replacen('-', "", 1))
 }
 
 /// The beginning of text that may be long.

@@ -211,7 +211,12 @@ impl Name {
             Role::Error => Column::Error,
             Role::Node => Column::Node,
             Role::Type => Column::Type,
-            Role::Time | Role::Index | Role::Operations | Role::Ignore | Role::Marks => {
+            Role::Time
+            | Role::Index
+            | Role::Operations
+            | Role::Ignore
+            | Role::Marks
+            | Role::Effect => {
                 return None;
             }
         };

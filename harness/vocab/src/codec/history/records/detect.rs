@@ -1,8 +1,9 @@
 //! Whether a file contains records, by its first bytes and the roles that the user gave fields.
 
-use super::peek::{Shape, preamble};
-use super::table::Layout;
+use super::peek::Shape;
+use super::table::layout;
 use super::wrapper;
+use crate::codec::history::framing::preamble;
 use crate::codec::history::{FileFormat, Format, ReadOptions, format};
 
 /// The format of records that these bytes begin with, unless the user asked for another one.
@@ -29,7 +30,7 @@ pub(in super::super) fn detect(bytes: &[u8], options: &ReadOptions) -> Option<Fi
         }
         Some(_) => false,
     };
-    (open && Layout::detect(bytes, options).is_some()).then_some(FileFormat::Csv)
+    (open && layout(bytes, options).is_some()).then_some(FileFormat::Csv)
 }
 
 /// Whether bytes begin with a JSON object that is a record, not an event.
@@ -40,5 +41,5 @@ pub(in super::super) fn is_record(bytes: &[u8]) -> bool {
 
 /// Whether bytes begin with a table of records.
 pub(in super::super) fn is_table(bytes: &[u8]) -> bool {
-    Layout::detect(bytes, &ReadOptions::default()).is_some()
+    layout(bytes, &ReadOptions::default()).is_some()
 }

@@ -4,15 +4,15 @@ use super::cell::Cell;
 use super::collect::Collector;
 use super::gather::{Meaning, Scope};
 use super::object::fields;
-use super::peek::{comment, preamble};
 use super::record::{Record, RecordError};
 use super::stamp::Commas;
 use super::wrapper;
 use crate::codec::ReadError;
+use crate::codec::history::ReadOptions;
 use crate::codec::history::fields::{FieldId, MAX_FIELDS};
-use crate::codec::history::json::{Ahead, Objects};
+use crate::codec::history::framing::{FrameError, objects, preamble};
+use crate::codec::history::json::Objects;
 use crate::codec::history::source::Source;
-use crate::codec::history::{ParseError, ReadOptions};
 
 /// Reads all records of a file.
 pub(super) fn read(
@@ -30,64 +30,18 @@ pub(super) fn read(
         };
         return wrapper::read(source, collector, options, &mut each);
     }
-    loop {
-        let (bytes, last) = (source.rest(), source.ended());
-        match records.chunk(bytes, last, source.line(0), collector) {
-            Ok(_) if last => return Ok(()),
-            Ok(done) => {
-                source.consume(done);
-                // A long record is parsed again only when twice as much of it is available.
-                let rest = source.rest().len();
-                source.fill_to((rest + 1).max(if done == 0 { 2 * rest } else { 0 }))?;
-            }
-            Err(parse_error) => return Err(source.error(parse_error.at, parse_error.message)),
-        }
-    }
+    let mut each = |bytes: &[u8], line| records.object(bytes, line, collector);
+    objects::read(source, &mut Objects::default(), &mut each).map_err(FrameError::into_inner)
 }
 
 /// Reads records.
 #[derive(Default)]
 struct Records {
-    objects: Objects,
     /// The names of the fields of the last record, and their meanings: most records have the same.
     habit: Vec<(String, (FieldId, Meaning))>,
 }
 
 impl Records {
-    /// Reads the complete records of `bytes`; `line` is the number of their first line. Returns how
-    /// many bytes were read.
-    fn chunk(
-        &mut self,
-        bytes: &[u8],
-        last: bool,
-        line: usize,
-        collector: &mut Collector<'_>,
-    ) -> Result<usize, ParseError> {
-        let (mut at, mut counted, mut line) = (0, 0, line);
-        loop {
-            let object = match self.objects.next(bytes, at, last) {
-                Ok(Ahead::Object(object)) => object,
-                Ok(Ahead::Rest(done)) => return Ok(done),
-                Err(parse_error) => {
-                    let rest = &bytes[parse_error.at..];
-                    match memchr::memchr(b'\n', rest) {
-                        None if !last && (comment(rest) || rest == b"/") => {
-                            return Ok(parse_error.at);
-                        }
-                        _ if !comment(rest) => return Err(parse_error),
-                        end => at = parse_error.at + end.unwrap_or(rest.len()),
-                    }
-                    continue;
-                }
-            };
-            line += memchr::memchr_iter(b'\n', &bytes[counted..object.start]).count();
-            counted = object.start;
-            at = object.end;
-            self.object(&bytes[object.clone()], line, collector)
-                .map_err(|(within, message)| ParseError::at(object.start + within, message))?;
-        }
-    }
-
     /// Reads one object. An error contains the position in it.
     fn object(
         &mut self,
@@ -158,11 +112,6 @@ fn offset(object: &str, cell: Cell<'_>) -> usize {
 fn malformed(object: &str) -> (usize, String) {
     match serde_json::from_str::<serde::de::IgnoredAny>(object) {
         Ok(_) => (0, "this is not a JSON object".to_owned()),
-        Err(error) => {
-            let error = ReadError::json(&error);
-            let before: usize =
-                object.split_inclusive('\n').take(error.line - 1).map(str::len).sum();
-            ((before + error.column - 1).min(object.len()), error.message)
-        }
+        Err(error) => objects::located(object.as_bytes(), &error),
     }
 }

@@ -32,12 +32,6 @@ fn http(code: u16, f: &str) -> Mark {
     }
 }
 
-/// Whether the content of a field for errors means that there was none.
-fn is_success(text: &str) -> bool {
-    let words = ["", "none", "nil", "null", "<nil>", "no", "false", "0", "-", "ok"];
-    words.iter().any(|word| word.eq_ignore_ascii_case(text))
-}
-
 fn mark(status: Status) -> Mark {
     match status {
         Status::Ok => Mark::Ok,
@@ -72,7 +66,7 @@ pub(super) fn stated(
     f: &str,
     fields: &Fields,
 ) -> Result<StatedOutcome, RecordError> {
-    let error = record.get(Column::Error).text().filter(|text| !is_success(text));
+    let error = record.get(Column::Error).text().filter(|text| !words::is_no_error(text));
     let unknown = |column: Column, text: &str, what: &str| {
         let marked = format!("{}:{}", fields.path(record.entry(column).id), brief(text));
         RecordError::at(

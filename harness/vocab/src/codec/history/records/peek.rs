@@ -1,4 +1,4 @@
-//! What the first bytes of a file show: comments, columns, and the shape of an object.
+//! What the first bytes of a file show: columns, and the shape of an object.
 
 use super::cell::Cell;
 use super::column::{Column, Name};
@@ -6,19 +6,6 @@ use super::object::fields;
 use crate::codec::history::ReadOptions;
 use crate::codec::history::fields::{Role, words};
 use crate::codec::history::json::extent;
-
-/// Whether bytes begin with a comment.
-pub(super) fn comment(bytes: &[u8]) -> bool {
-    bytes.starts_with(b"#") || bytes.starts_with(b"//")
-}
-
-/// The length of the comment lines at the beginning.
-pub(super) fn preamble(bytes: &[u8]) -> usize {
-    let skipped = |line: &&[u8]| {
-        line.ends_with(b"\n") && (line.trim_ascii().is_empty() || comment(line.trim_ascii_start()))
-    };
-    bytes.split_inclusive(|byte| *byte == b'\n').take_while(skipped).map(<[u8]>::len).sum()
-}
 
 /// The role that the user gave the field with this path.
 pub(super) fn role(path: &str, options: &ReadOptions) -> Option<Role> {

@@ -1,10 +1,11 @@
 //! Times of records. [`Clock`] reads them like those of events; this module handles the notations
 //! of spreadsheets and Go, and rejects what would have to be guessed.
 
-use super::cell::{brief, is_rounded};
+use super::cell::brief;
 use super::row::OPEN;
-use crate::codec::history::TimeUnit;
-use crate::codec::history::time::{Clock, since_1970};
+use crate::codec::history::fields::words::lacks_digits;
+use crate::codec::history::time::Clock;
+use crate::codec::history::{TimeUnit, WrittenTime};
 
 /// What a comma in a number is.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -66,31 +67,25 @@ impl Stamps {
             unit.filter(|_| !self.named && !text.contains(':') && !text.ends_with('s'))
         {
             self.column = Some(unit);
-            let unit = match unit {
-                TimeUnit::Seconds => "s",
-                TimeUnit::Millis => "ms",
-                TimeUnit::Micros => "us",
-                TimeUnit::Nanos => "ns",
-            };
+            let unit = unit.symbol();
             self.number(text)?;
             self.clock.text(&format!("{}{unit}", text.replace(',', ".")))
         } else if whole {
             self.whole = true;
             self.clock.text(text)
         } else if text.contains(':') {
-            if text.starts_with("0001-01-01") {
-                return Ok(OPEN);
+            match WrittenTime::parse(text) {
+                Some(WrittenTime::Unset) => return Ok(OPEN),
+                // Without seconds, all operations of a minute would be concurrent.
+                Some(date @ WrittenTime::Date { resolution, has_zone, .. })
+                    if resolution <= TimeUnit::Seconds.nanos() =>
+                {
+                    self.local |= !has_zone;
+                    self.spelled = true;
+                    self.clock.written(date)
+                }
+                _ => None,
             }
-            // In other notations days and months are in any order, and without seconds all
-            // operations of a minute would be concurrent.
-            let date = text.replacen('/', "-", 2);
-            if date.as_bytes().get(4) != Some(&b'-') || date.as_bytes().get(16) != Some(&b':') {
-                return wrong(EXPECTED);
-            }
-            let time = date.get(19..).unwrap_or_default();
-            self.local |= !time.contains(['Z', 'z', '+', '-']);
-            self.spelled = true;
-            self.clock.text(&date)
         } else {
             self.number(text)?;
             self.spelled |= text.ends_with('s');
@@ -105,11 +100,8 @@ impl Stamps {
 
     /// Rejects numbers that are rounded, or have separators between thousands.
     pub(super) fn number(&mut self, text: &str) -> Result<(), String> {
-        let (mantissa, exponent) = text.split_once(['e', 'E']).unwrap_or((text, "0"));
-        let digits = mantissa.bytes().filter(u8::is_ascii_digit).count();
-        let before = mantissa.find(['.', ',']).unwrap_or(digits);
-        let exponent: i64 = exponent.parse().unwrap_or(0);
-        if is_rounded(text) || (before as i64).saturating_add(exponent) > digits as i64 {
+        let mantissa = text.split(['e', 'E']).next().unwrap_or_default();
+        if lacks_digits(text) {
             return Err(format!(
                 "`{}` is a rounded time: format the column as a number without exponent, and export the file again",
                 brief(text)
@@ -183,7 +175,7 @@ pub(super) fn unit_name(nanos: u64) -> &'static str {
 
 /// Whether a time in ns counts from 1970.
 pub(super) fn is_date(ns: u64) -> bool {
-    since_1970(ns) == Some(TimeUnit::Nanos)
+    TimeUnit::from_unix_time(ns) == Some(TimeUnit::Nanos)
 }
 
 #[cfg(test)]

@@ -2,76 +2,49 @@
 
 use std::collections::BTreeSet;
 
-use super::cell::{Cell, brief, no_value};
+use super::cell::{Cell, brief};
 use super::collect::Collector;
 use super::column::Column;
 use super::gather::{Meaning, Scope};
-use super::peek::{column, comment};
+use super::peek::column;
 use super::record::{Record, RecordError};
-use super::rows::{Progress, Rows};
 use super::stamp::Commas;
 use crate::codec::ReadError;
 use crate::codec::history::ReadOptions;
 use crate::codec::history::fields::{FieldId, words};
+use crate::codec::history::framing::rows::Rows;
+use crate::codec::history::framing::table::{self, Layout, Table, error};
 use crate::codec::history::source::Source;
 
-/// Rows above the header, such as titles.
-const MAX_TITLE_ROWS: usize = 30;
-
-/// The notation of a table.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Layout {
-    delimiter: u8,
-    /// The number of rows above the header.
-    above: usize,
-}
-
-impl Layout {
-    /// Finds the header in the beginning of a file: the row that names most columns, or else a row
-    /// of names above one that looks like an operation.
-    pub(super) fn detect(bytes: &[u8], options: &ReadOptions) -> Option<Layout> {
-        let named = bytes.strip_prefix(b"sep=").and_then(|rest| rest.first());
-        let (mut best, mut likely): (Option<(usize, Layout)>, _) = (None, None);
-        for delimiter in named.into_iter().copied().chain(*b",;\t") {
-            let (mut rows, mut rest) = (Rows::new(delimiter), bytes);
-            // The number of cells of the row before, if they are all names.
-            let mut names = None;
-            for above in 0..MAX_TITLE_ROWS {
-                if !rows.next_of(&mut rest) {
-                    break;
-                }
-                let cells =
-                    rows.cells().map(|cell| std::str::from_utf8(cell).unwrap_or_default().trim());
-                let known = cells.clone().filter_map(|cell| column(cell, options));
-                let known = known.map(|column| column as usize).collect::<BTreeSet<usize>>().len();
-                if known > best.map_or(2, |(count, _)| count) {
-                    best = Some((known, Layout { delimiter, above }));
-                }
-                let numbers = cells
-                    .clone()
-                    .filter(|cell| cell.starts_with(|c: char| c.is_ascii_digit()))
-                    .count();
-                let operation = |cell: &str| words::answers(cell) || words::stores(cell);
-                if names == Some(cells.len())
-                    && numbers >= 2
-                    && cells.clone().any(|cell| operation(&cell.to_lowercase()))
-                {
-                    likely.get_or_insert(Layout { delimiter, above: above - 1 });
-                }
-                names = (numbers == 0).then_some(cells.len());
-            }
+/// Finds the header in the beginning of a file: the row that names most columns, or else a row of
+/// names above one that looks like an operation.
+pub(super) fn layout(bytes: &[u8], options: &ReadOptions) -> Option<Layout> {
+    let (mut best, mut likely): (Option<(usize, Layout)>, _) = (None, None);
+    // The row before and the number of its cells, if they are all names.
+    let mut names: Option<(Layout, usize)> = None;
+    table::candidates(bytes, &mut |layout, cells| {
+        let known = cells.iter().filter_map(|cell| column(cell, options));
+        let known = known.map(|column| column as usize).collect::<BTreeSet<usize>>().len();
+        if known > best.map_or(2, |(count, _)| count) {
+            best = Some((known, layout));
         }
-        best.map(|(_, layout)| layout).or(likely)
-    }
-}
-
-fn error(line: usize, message: impl Into<String>) -> ReadError {
-    ReadError { line: line.max(1), column: 1, message: message.into() }
+        let numbers =
+            cells.iter().filter(|cell| cell.starts_with(|c: char| c.is_ascii_digit())).count();
+        let operation = |cell: &str| words::answers(cell) || words::stores(cell);
+        if let Some((before, count)) = names
+            && (before.delimiter, count) == (layout.delimiter, cells.len())
+            && numbers >= 2
+            && cells.iter().any(|cell| operation(&cell.to_lowercase()))
+        {
+            likely.get_or_insert(before);
+        }
+        names = (numbers == 0).then_some((layout, cells.len()));
+    });
+    best.map(|(_, layout)| layout).or(likely)
 }
 
 /// A column of the table.
 struct Heading {
-    text: Vec<u8>,
     id: FieldId,
     meaning: Meaning,
     /// Whether the header leaves its name empty.
@@ -84,7 +57,7 @@ pub(super) fn read(
     collector: &mut Collector<'_>,
     options: &ReadOptions,
 ) -> Result<(), ReadError> {
-    let layout = Layout::detect(source.peek()?, options).ok_or_else(|| {
+    let layout = layout(source.peek()?, options).ok_or_else(|| {
         error(
             1,
             "there is no row that names the columns: process, f, key, value, result, start, end; --field NAME=ROLE says what other names mean",
@@ -95,57 +68,18 @@ pub(super) fn read(
         b';' => Commas::Decimal,
         _ => Commas::Detected,
     });
-    let mut rows = Rows::new(layout.delimiter);
+    let mut table = Table::new(layout);
     let mut header: Vec<Heading> = Vec::new();
-    let mut number = 0;
-    while let Some(line) = next(source, &mut rows)? {
-        number += 1;
-        let mut filled = rows.cells().filter(|cell| !cell.trim_ascii().is_empty());
-        let blank = filled.next().is_none_or(|first| comment(first) && filled.next().is_none());
-        let repeated = || rows.cells().eq(header.iter().map(|heading| heading.text.as_slice()));
-        if number <= layout.above || blank || repeated() {
-            continue;
-        }
+    while let Some(line) = table.next(source)? {
         if header.is_empty() {
-            header = headings(&rows, collector).map_err(|problem| error(line, problem.message))?;
+            table.set_header();
+            header =
+                headings(&table.rows, collector).map_err(|problem| error(line, problem.message))?;
         } else {
-            one(&rows, &header, line, collector)?;
+            one(&table.rows, &header, line, collector)?;
         }
     }
     Ok(())
-}
-
-/// Reads the next row. Returns the line in which it begins.
-pub(super) fn next(source: &mut Source<'_>, rows: &mut Rows) -> Result<Option<usize>, ReadError> {
-    loop {
-        source.fill_to(1)?;
-        match source.rest().iter().take_while(|byte| matches!(byte, b'\r' | b'\n')).count() {
-            0 => break,
-            empty => source.consume(empty),
-        }
-    }
-    let line = source.line(0);
-    loop {
-        source.fill_to(1)?;
-        let ended = source.rest().is_empty();
-        // A line break ends the last row, unless it is inside quotes.
-        let input = if ended { b"\n" } else { source.rest() };
-        let (progress, read) = rows.parse(input).map_err(|message| error(line, message))?;
-        if !ended {
-            source.consume(read);
-        }
-        match progress {
-            Progress::Row => return Ok(Some(line)),
-            Progress::Partial if !ended || read == 0 => {}
-            _ if rows.parse(&[]) == Ok((Progress::End, 0)) => return Ok(None),
-            _ => {
-                return Err(error(
-                    line,
-                    "a quote is opened in this row and never closed: close it, or write \"\" for a quote within a cell",
-                ));
-            }
-        }
-    }
 }
 
 fn headings(rows: &Rows, collector: &mut Collector<'_>) -> Result<Vec<Heading>, RecordError> {
@@ -160,7 +94,7 @@ fn headings(rows: &Rows, collector: &mut Collector<'_>) -> Result<Vec<Heading>, 
             RecordError::whole("there are too many columns: remove those that do not matter")
         })?;
         let meaning = collector.gatherer().meaning(id, &name)?;
-        header.push(Heading { text: cell.to_vec(), id, meaning, ambiguous_completion });
+        header.push(Heading { id, meaning, ambiguous_completion });
     }
     Ok(header)
 }
@@ -176,7 +110,7 @@ fn content<'a>(
         column,
         Some(Arg | Old | New | Column::Result | Input | Output | End | Latency | Found | Succeeded)
     );
-    if let Some(word) = no_value(text).filter(|_| may_lack || column.is_none()) {
+    if let Some(word) = words::no_value(text).filter(|_| may_lack || column.is_none()) {
         collector.missing.extend(may_lack.then_some(word));
         return Ok(Cell::Empty);
     }
@@ -211,22 +145,11 @@ fn one(
     // Some programs leave out the empty cells at the end of a row.
     let lacking = std::iter::repeat_n(&b""[..], header.len().saturating_sub(rows.cells().len()));
     for (at, cell) in rows.cells().chain(lacking).enumerate() {
-        let Ok(text) = std::str::from_utf8(cell) else {
-            return Err(error(line, "this is not UTF-8: export the table as CSV in UTF-8"));
-        };
+        let text = table::text(cell, line)?;
         let heading = match header.get(at) {
             Some(heading) if !heading.ambiguous_completion || !text.trim().is_empty() => heading,
             _ if text.trim().is_empty() => continue,
-            _ => {
-                return Err(error(
-                    line,
-                    format!(
-                        "this row has {} cells, but the header has {}: put cells that contain separators in quotes",
-                        rows.cells().len(),
-                        header.len()
-                    ),
-                ));
-            }
+            _ => return Err(table::wrong_length(line, rows.cells().len(), header.len())),
         };
         let cell = content(text, heading.meaning.name.column(), collector).map_err(|message| {
             error(line, format!("{}: {message}", brief(collector.fields.path(heading.id))))
@@ -257,7 +180,7 @@ mod tests {
     #[test]
     fn the_header_is_found_under_titles() {
         let found = |text: &str| {
-            Layout::detect(text.as_bytes(), &ReadOptions::default())
+            layout(text.as_bytes(), &ReadOptions::default())
                 .map(|l| (char::from(l.delimiter), l.above))
         };
         assert_eq!(found("process,f,value,start,end\n0,read,1,2,3\n"), Some((',', 0)));
@@ -267,6 +190,7 @@ mod tests {
         assert_eq!(found("\"client\",\"op\",\"start\",\"end\"\r\n"), Some((',', 0)));
         assert_eq!(found("who,verb,t0,t1\n1,write,5,6\n"), Some((',', 0)));
         assert_eq!(found("hello, world, this is, text"), None);
+        assert_eq!(found("+--+\n| client | op | start | end |\n"), Some(('|', 1)));
         assert_eq!(found(""), None);
     }
 }

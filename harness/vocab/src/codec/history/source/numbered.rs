@@ -34,6 +34,17 @@ pub(super) fn sniff(bytes: &[u8]) -> bool {
     any
 }
 
+/// Whether lines have their numbers in front, and those cannot be the first column of a table.
+pub(super) fn sniff_table(bytes: &[u8]) -> bool {
+    let is_whole_row = |(_, rest): (u64, &[u8])| {
+        matches!(
+            rest.iter().find(|byte| b"{[,;\t| \n".contains(byte)),
+            Some(b'{' | b'[' | b',' | b';')
+        )
+    };
+    split(bytes).is_some_and(is_whole_row) && sniff(bytes)
+}
+
 /// Removes the numbers.
 pub(super) struct Lines<R> {
     input: R,

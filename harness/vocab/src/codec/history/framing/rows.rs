@@ -9,7 +9,7 @@ use crate::codec::history::fields::MAX_FIELDS;
 const MAX_ROW_BYTES: usize = 256 << 20;
 
 /// A parser and its current row.
-pub(super) struct Rows {
+pub(in super::super) struct Rows {
     reader: Reader,
     bytes: Vec<u8>,
     ends: Vec<usize>,
@@ -21,7 +21,7 @@ pub(super) struct Rows {
 
 /// What parsing some input has achieved.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Progress {
+pub(in super::super) enum Progress {
     /// The row continues.
     Partial,
     /// A row is complete.
@@ -31,7 +31,7 @@ pub(super) enum Progress {
 }
 
 impl Rows {
-    pub(super) fn new(delimiter: u8) -> Rows {
+    pub(in super::super) fn new(delimiter: u8) -> Rows {
         let reader = ReaderBuilder::new().delimiter(delimiter).build();
         Rows {
             reader,
@@ -47,7 +47,7 @@ impl Rows {
     ///
     /// # Errors
     /// If the row is too large.
-    pub(super) fn parse(&mut self, input: &[u8]) -> Result<(Progress, usize), String> {
+    pub(in super::super) fn parse(&mut self, input: &[u8]) -> Result<(Progress, usize), String> {
         if std::mem::take(&mut self.complete) {
             (self.length, self.count) = (0, 0);
         }
@@ -78,7 +78,7 @@ impl Rows {
     }
 
     /// Parses the next row of a whole text, and removes it from that. False if there is none.
-    pub(super) fn next_of(&mut self, text: &mut &[u8]) -> bool {
+    pub(in super::super) fn next_of(&mut self, text: &mut &[u8]) -> bool {
         while let Ok((progress, read)) = self.parse(text) {
             *text = &text[read..];
             if progress != Progress::Partial {
@@ -89,7 +89,7 @@ impl Rows {
     }
 
     /// The cells of the current row.
-    pub(super) fn cells(&self) -> impl ExactSizeIterator<Item = &[u8]> + Clone {
+    pub(in super::super) fn cells(&self) -> impl ExactSizeIterator<Item = &[u8]> + Clone {
         (0..self.count).map(|at| {
             let start = at.checked_sub(1).map_or(0, |before| self.ends[before]);
             &self.bytes[start..self.ends[at]]
