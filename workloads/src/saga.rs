@@ -66,6 +66,7 @@ pub const PARAMS: &[ParamSpec] = &[
     key("conserved", "the quantities that the steps move"),
     key("recovery", "how long a saga may stay open after all faults have healed"),
     key("max-skew", "how far the clocks of the services may differ"),
+    key("export", "whether files have whole sagas, or a window of time"),
     key(ASK_OUTCOME, "whether the client has the operation outcome"),
 ];
 

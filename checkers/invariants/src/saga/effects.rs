@@ -14,6 +14,7 @@
 mod balance;
 mod case;
 mod clock;
+mod conventions;
 mod diagram;
 mod explain;
 mod files;
@@ -23,6 +24,7 @@ mod log;
 mod order;
 mod quantities;
 mod recorded;
+mod resolution;
 mod rows;
 mod rules;
 mod run;
@@ -32,6 +34,7 @@ mod status;
 mod tests;
 mod verdict;
 mod violation;
+mod window;
 
 use std::collections::{BTreeMap, BTreeSet};
 

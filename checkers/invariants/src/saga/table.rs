@@ -39,6 +39,15 @@ pub enum SagaOutcome {
     Open,
 }
 
+/// What files contain.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Export {
+    /// Every row of sagas that have ended.
+    Complete,
+    /// The rows between two instants.
+    Window,
+}
+
 /// Why a table is invalid.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub struct TableError {
@@ -72,6 +81,7 @@ pub struct SagaTable {
     /// `expect.deadline` of the run.
     deadline: Option<Duration>,
     pub(super) max_skew: Option<Duration>,
+    pub(super) export: Option<Export>,
     /// Whether all timestamps of a run come from one clock.
     pub(super) shared_clock: bool,
     /// Whether the services also have effects that the run did not cause.

@@ -4,6 +4,7 @@ use danso_vocab::{OpId, Value};
 
 use super::clock::Interval;
 use super::log::{Attempt, Claim, Effect, EffectIdx, Log, Place, Saga, SagaIdx};
+use super::resolution::OUTCOMES;
 use super::verdict::Remarks;
 use crate::saga::precedence::{Edge, Event};
 use crate::saga::table::{Action, SagaOutcome, SagaTable, StepKind, members};
@@ -34,6 +35,8 @@ pub(super) enum Proof {
     Yes,
     /// The evidence ends while the saga is in progress.
     TooEarly,
+    /// The saga may have rows outside an export that is declared to be a window.
+    Cut,
     /// It is undecided, for this reason.
     No(String),
 }
@@ -47,6 +50,16 @@ pub(super) trait Coverage {
 
     /// Whether a saga that was reported as open has exceeded its time.
     fn proves_stuck(&self, case: &Case<'_>, open: &Claim) -> Proof;
+
+    /// Whether a complete saga does not have this optional effect, which the evidence lacks.
+    fn proves_absent(&self, _: &Case<'_>, _: Action) -> Proof {
+        Proof::Yes
+    }
+
+    /// The steps whose first rows may repeat rows outside the evidence, and what follows if that matters.
+    fn may_repeat(&self, _: &Case<'_>) -> Option<(u32, Proof)> {
+        None
+    }
 
     /// When the time for recovery ends, as the end of a sentence.
     fn deadline(&self) -> String;
@@ -102,6 +115,10 @@ pub(super) struct Case<'a> {
     pub(super) firsts: Vec<&'a Effect>,
     /// In a reading, the earliest failed attempt of each action whose later rows may be repetitions.
     retried: Vec<&'a Effect>,
+    /// The steps that may have taken effect before their first rows.
+    pub(super) may_repeat: u32,
+    /// Whether the clocks may have their suspected resolutions.
+    pub(super) may_be_rounded: bool,
     pub(super) journal: Option<&'a dyn Journal>,
 }
 
@@ -139,6 +156,8 @@ impl<'a> Case<'a> {
             attempted,
             firsts,
             retried: Vec::new(),
+            may_repeat: 0,
+            may_be_rounded: false,
             journal: None,
         }
     }
@@ -171,25 +190,26 @@ impl<'a> Case<'a> {
     /// Whether timestamps prove that `a` took effect before `b`. A failed attempt may take effect at
     /// any later time.
     pub(super) fn precedes(&self, a: &Effect, b: &Effect) -> bool {
-        a.is_proven() && self.follows(b, (a.action, a.time))
+        a.is_proven() && self.follows(b, (a.action.step(), a.time))
     }
 
-    fn follows(&self, effect: &Effect, moment: (Action, Option<Interval>)) -> bool {
+    fn follows(&self, effect: &Effect, moment: (usize, Option<Interval>)) -> bool {
         let failed = self.retried.iter().copied().filter(|it| it.action == effect.action);
-        failed.chain([effect]).all(|it| self.log.clock.precedes(moment, (it.action, it.time)))
+        let is_later = |it: &Effect| {
+            self.log.clock.precedes(moment, (it.action.step(), it.time), self.may_be_rounded)
+        };
+        self.may_repeat & effect.action.mask() == 0 && failed.chain([effect]).all(is_later)
     }
 
     /// Whether timestamps prove that an effect came before an outcome, and whether after it.
     pub(super) fn order_with(&self, effect: &Effect, claim: &Claim) -> [bool; 2] {
-        // The clock of outcomes may be coarser than that of the step: whole seconds, ms or µs.
-        let latest = claim.time.map(|time| {
-            let unit = [1_000_000_000, 1_000_000, 1_000].into_iter().find(|it| time.end % it == 0);
-            let is_finer = |unit: &i128| effect.time.is_some_and(|own| own.start % unit != 0);
-            Interval { end: time.end + unit.filter(is_finer).unwrap_or(0), ..time }
-        });
-        let action = effect.action;
-        let is_before = self.log.clock.precedes((action, effect.time), (action, claim.time));
-        [is_before, self.follows(effect, (action, latest))]
+        let (own, outcome) = ((effect.action.step(), effect.time), (OUTCOMES, claim.time));
+        [self.log.clock.precedes(own, outcome, self.may_be_rounded), self.follows(effect, outcome)]
+    }
+
+    /// Its timestamps, with their sources.
+    pub(super) fn moments(&self) -> impl Iterator<Item = (usize, Interval)> + use<'a> {
+        self.all().filter_map(Effect::moment).chain(self.saga.moments())
     }
 
     /// Whether the step `j` must be compensated before the step `i`. It need not if the saga may have

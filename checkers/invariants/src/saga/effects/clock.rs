@@ -1,7 +1,6 @@
 //! [`Clock`]: whether timestamps prove that one effect came before another.
 //!
-//! They do if they differ by more than the skew of the clocks, and by at least the resolution of the
-//! coarser one: a service that writes whole seconds may have rounded them either way.
+//! They do if they differ by the skew of the clocks plus their resolution (`resolution.rs`).
 
 use std::time::Duration;
 
@@ -9,7 +8,8 @@ use danso_checkers_common::brief::brief;
 use danso_vocab::time::human;
 use danso_vocab::{Timestamp, Value};
 
-use crate::saga::table::{Action, SagaTable, decimal};
+use super::resolution::{Resolutions, SOURCES, Values};
+use crate::saga::table::{Export, SagaTable, decimal, members};
 use crate::saga::timestamps::unix_ticks_per_second;
 
 const SECOND: i128 = 1_000_000_000;
@@ -38,6 +38,12 @@ struct StepClock {
 #[derive(Clone, Default)]
 pub(super) struct Clock {
     steps: [StepClock; SagaTable::MAX_STEPS],
+    outcomes: StepClock,
+    /// The resolutions that the timestamps show, and the coarser ones that they may have.
+    known: Resolutions,
+    suspected: Resolutions,
+    /// Whether equal suspected resolutions may really differ.
+    is_cautious: bool,
     has_dates: bool,
     has_counters: bool,
     has_fractions: bool,
@@ -54,8 +60,7 @@ impl Clock {
         step: Option<usize>,
         unit: Option<i128>,
     ) -> Option<Interval> {
-        let mut ignored = StepClock::default();
-        let step = step.map_or(&mut ignored, |step| &mut self.steps[step]);
+        let step = step.map_or(&mut self.outcomes, |step| &mut self.steps[step]);
         // Programs leave out zeros at the end of a fraction.
         let resolution = |unit: i128, decimals: usize| match decimals {
             0 => unit,
@@ -127,15 +132,66 @@ impl Clock {
         self.skew
     }
 
-    /// Whether the first effect certainly came before the second.
+    /// Derives the resolutions from all timestamps, after [`Clock::finish`].
+    pub(super) fn measure(
+        &mut self,
+        table: &SagaTable,
+        values: &[Values; SOURCES],
+        has_ties: bool,
+    ) {
+        if !self.has_unit() {
+            return;
+        }
+        let written = |source| self.steps.get(source).unwrap_or(&self.outcomes).resolution;
+        let written = Resolutions(std::array::from_fn(|source| written(source).unwrap_or(0)));
+        self.is_cautious = table.export == Some(Export::Window);
+        self.known = written.shared(values, has_ties);
+        self.suspected = match self.is_cautious {
+            true => self.known.possible(values),
+            false => self.known.suspected(values),
+        };
+        // A step without rows has the clock of its service, which may have none between two ticks.
+        let unseen = if self.is_cautious { 60 * SECOND } else { 0 };
+        let Resolutions(measured) = self.suspected;
+        for (i, step) in table.steps.iter().enumerate().filter(|(i, _)| measured[*i] == 0) {
+            let others = members(table.steps_of(step.service.as_deref())).map(|it| measured[it]);
+            self.suspected.0[i] = others.filter(|it| *it > 0).max().unwrap_or(unseen);
+        }
+        if self.is_cautious {
+            self.known = self.suspected;
+        }
+    }
+
+    /// Whether the first row certainly came before the second; each is a source and a timestamp. With
+    /// `may_be_rounded`, also if the clocks have their suspected resolutions.
     pub(super) fn precedes(
         &self,
-        a: (Action, Option<Interval>),
-        b: (Action, Option<Interval>),
+        a: (usize, Option<Interval>),
+        b: (usize, Option<Interval>),
+        may_be_rounded: bool,
     ) -> bool {
-        let resolution = [a.0, b.0].map(|it| self.steps[it.step()].resolution.unwrap_or(1));
+        let resolutions = if may_be_rounded { &self.suspected } else { &self.known };
         let gap = a.1.zip(b.1).filter(|_| self.defect.is_none()).map(|(a, b)| b.start - a.end);
-        gap.is_some_and(|gap| gap > self.skew && resolution.iter().all(|it| gap >= *it))
+        gap.is_some_and(|gap| gap >= resolutions.gap(a.0, b.0, self.skew))
+    }
+
+    /// The most by which a timestamp of one source may exceed that of a later event of another.
+    pub(super) fn overlap(&self, earlier: usize, later: usize) -> i128 {
+        match self.is_cautious {
+            true => self.error(),
+            false => self.suspected.overlap(earlier, later, self.skew),
+        }
+    }
+
+    /// The most by which the difference of two timestamps may be wrong.
+    pub(super) fn error(&self) -> i128 {
+        self.skew + (self.suspected.coarsest() - 1).max(0) * 3 / 2
+    }
+
+    /// The coarsest resolution that a clock is only suspected to have.
+    pub(super) fn suspected_resolution(&self) -> Option<i128> {
+        let both = self.suspected.0.into_iter().zip(self.known.0);
+        both.filter(|(suspected, known)| *known > 0 && suspected > known).map(|(it, _)| it).max()
     }
 
     /// Why some effects have no known order.
@@ -145,7 +201,7 @@ impl Clock {
             Some(why) => format!("timestamps were not used, since {why}"),
             None if self.skew > 0 => {
                 format!(
-                    "their timestamps do not differ by more than max-skew = {}",
+                    "their timestamps differ by less than max-skew = {} plus their resolution",
                     length(self.skew)
                 )
             }

@@ -1,13 +1,13 @@
 //! [`Files`]: what the rows and spans of files prove.
 //!
-//! Files are taken to show all effects up to their last timestamp. There are exceptions, in which a
+//! Files are taken to show all effects between their timestamps. There are exceptions, in which a
 //! missing effect is not an anomaly:
 //!
 //! - A service has no rows at all: its file may not have been given.
 //! - A file is not in order of time, and may have lost its end: its last line is incomplete, or it has
 //!   one service after another and the last one ends before the saga does. Each service exports its
 //!   spans in batches, so with spans this holds for any service.
-//! - A saga lacks its first steps, and may have begun before the files do.
+//! - The effect may lie before the beginning of the files, or after their end (`window.rs`).
 
 use std::time::Duration;
 
@@ -18,7 +18,8 @@ use super::case::{Case, Coverage, Due, Gap, Proof};
 use super::clock::{Interval, duration};
 use super::log::{Claim, Log, Place};
 use super::verdict::Remarks;
-use crate::saga::table::{SagaTable, members};
+use super::window::Window;
+use crate::saga::table::{Action, Export, SagaTable, StepKind, members};
 
 /// What was learnt about the files while they were read.
 pub(super) struct Sources {
@@ -44,15 +45,14 @@ pub(super) struct Files {
     with_rows: u32,
     may_end_early: u32,
     incomplete: u32,
-    /// Whether some saga has an effect after its outcome.
-    reports_early: bool,
+    window: Window,
     remarks: Remarks,
 }
 
 impl Files {
     pub(super) fn new(
         table: &SagaTable,
-        log: Log,
+        mut log: Log,
         extent: Option<Interval>,
         sources: Sources,
     ) -> Files {
@@ -60,20 +60,17 @@ impl Files {
         let service: Vec<u32> =
             table.steps.iter().map(|it| table.steps_of(it.service.as_deref())).collect();
         let mut ends = vec![None; table.steps.len()];
-        let mut reports_early = false;
         for effect in &log.effects {
             let end = &mut ends[effect.action.step()];
             *end = effect.time.map(|time| time.end).max(*end);
-            let saga = &log.sagas[effect.saga];
-            let reported = saga.committed.as_ref().or(saga.aborted.as_ref()).and_then(|it| it.time);
-            reports_early |=
-                effect.time.zip(reported).is_some_and(|(time, it)| time.start > it.end);
         }
         let ends = service.iter().map(|steps| members(*steps).filter_map(|i| ends[i]).max());
         let ends = ends.collect();
         let seen = log.seen[0] | log.seen[1];
         let with_rows = members(seen).fold(0, |mask, step| mask | service[step]);
+        log.measure_clock(table);
         Files {
+            window: Window::new(table, &log),
             recovery: table.recovery(),
             extent: extent.filter(|_| log.clock.is_usable()),
             log,
@@ -83,60 +80,13 @@ impl Files {
             with_rows,
             may_end_early,
             incomplete,
-            reports_early,
             remarks,
-        }
-    }
-
-    /// The timestamps of a saga.
-    fn times<'a>(case: &Case<'a>) -> impl Iterator<Item = Interval> + use<'a> {
-        let saga = case.saga;
-        let claims = [&saga.open, &saga.committed, &saga.aborted].into_iter().flatten();
-        case.all().map(|effect| effect.time).chain(claims.map(|claim| claim.time)).flatten()
-    }
-
-    fn last(case: &Case<'_>) -> Option<i128> {
-        Self::times(case).map(|time| time.end).max()
-    }
-
-    /// Whether more than the time for recovery passes between two timestamps.
-    fn exceeds_recovery(&self, from: Option<i128>, to: Option<i128>) -> bool {
-        let limit = self.recovery.as_nanos() as i128 + self.log.clock.skew();
-        self.log.clock.has_unit() && from.zip(to).is_some_and(|(from, to)| to - from > limit)
-    }
-
-    fn is_overdue(&self, case: &Case<'_>) -> Proof {
-        if case.saga.is_whole || case.saga.ended.is_some() {
-            return Proof::Yes;
-        }
-        match self.exceeds_recovery(Self::last(case), self.extent.map(|all| all.end)) {
-            false => Proof::TooEarly,
-            true if case.table.recovery.is_some() => Proof::Yes,
-            true => Proof::No(format!(
-                "it is unfinished {}; set `recovery` to the longest pause that a saga may make",
-                self.deadline()
-            )),
         }
     }
 
     /// Whether the service of a step has no row after those of the saga.
     fn ends_before(&self, case: &Case<'_>, step: usize) -> bool {
-        self.ends[step] <= Self::last(case)
-    }
-
-    fn may_begin_earlier(&self, case: &Case<'_>) -> bool {
-        let roots = case.table.mask(|step| step.needs == 0);
-        let first = Self::times(case).map(|time| time.start).min();
-        let start = self.extent.map(|all| all.start);
-        // The files would have to show an earlier moment of the saga to rule that out.
-        start.is_some()
-            && case.saga.open.is_none()
-            && !case.all().any(|effect| !effect.action.is_undo && effect.action.mask() & roots != 0)
-            && if self.log.clock.has_unit() {
-                !self.exceeds_recovery(start, first)
-            } else {
-                first <= start
-            }
+        self.ends[step] <= case.moments().map(|(_, time)| time.end).max()
     }
 }
 
@@ -147,21 +97,18 @@ impl Coverage for Files {
 
     fn proves(&self, case: &Case<'_>, gap: Gap) -> Proof {
         let (step, name) = (gap.action.step(), case.table.name(gap.action));
-        let proof = match gap.due {
-            Due::Before(_) | Due::BeforeOutcome => Proof::Yes,
-            Due::WithOutcome if !self.reports_early => Proof::Yes,
-            Due::WithOutcome | Due::AfterRecovery => self.is_overdue(case),
-        };
+        let proof = self.window.proves(case, gap);
+        let is_complete = case.table.export == Some(Export::Complete);
         let service = case.table.steps[step].service.as_deref().unwrap_or("its service");
         let why = match gap.action.mask() {
-            mask if self.with_rows & mask == 0 => format!("there is no row of {service} at all"),
+            mask if self.with_rows & mask == 0 && !is_complete => {
+                format!("there is no row of {service} at all")
+            }
             _ if !matches!(proof, Proof::Yes) => return proof,
             mask if self.incomplete & mask != 0 => "the files are incomplete".to_owned(),
+            _ if is_complete => return proof,
             mask if self.may_end_early & mask != 0 && self.ends_before(case, step) => {
                 format!("the rows of {service} may end early")
-            }
-            _ if !gap.action.is_undo && self.may_begin_earlier(case) => {
-                "the saga may have begun before the first row".to_owned()
             }
             _ => return proof,
         };
@@ -169,10 +116,20 @@ impl Coverage for Files {
     }
 
     fn proves_stuck(&self, case: &Case<'_>, _: &Claim) -> Proof {
-        match self.is_overdue(case) {
+        match self.window.proves_stuck(case) {
             Proof::Yes if self.incomplete != 0 => Proof::TooEarly,
             proof => proof,
         }
+    }
+
+    fn proves_absent(&self, case: &Case<'_>, action: Action) -> Proof {
+        let may_follow = case.table.steps[action.step()].kind == StepKind::Retriable;
+        let due = if may_follow { Due::WithOutcome } else { Due::BeforeOutcome };
+        self.proves(case, Gap { anomaly: "conservation-violated", action, due })
+    }
+
+    fn may_repeat(&self, case: &Case<'_>) -> Option<(u32, Proof)> {
+        self.window.may_repeat(case)
     }
 
     fn deadline(&self) -> String {
@@ -203,6 +160,8 @@ impl Coverage for Files {
         match gap {
             None if case.table.max_skew.is_some() => None,
             None => Some("this assumes one clock; if the clocks of the services differ, declare max-skew".into()),
+            Some(_) if self.window.is_whole(case) => None,
+            Some(gap) if let Some(assumption) = self.window.assumption(case, gap) => Some(assumption),
             Some(gap) => (self.extent.is_some() && self.ends_before(case, gap.action.step())).then(|| {
                 let name = case.table.name(gap.action);
                 format!("this assumes that the files are complete; the service of {name} has no later row")

@@ -8,7 +8,8 @@
 use danso_vocab::{Finding, Limits};
 use index_vec::Idx;
 
-use super::case::{Case, Coverage};
+use super::case::{Case, Coverage, Proof};
+use super::clock::length;
 use super::log::Attempt;
 use super::quantities::{self, Audit};
 use super::rules::{self, Misnamed, Ruling};
@@ -31,6 +32,7 @@ pub(super) fn decide(
     let misnamed: Vec<_> = (0..table.steps.len()).map(misnamed).collect();
     let mut totals = Totals { remarks: evidence.remarks(), ..Totals::default() };
     let mut audit = Audit::new(table);
+    let rounding = log.clock.suspected_resolution();
     for saga in log.sagas.indices() {
         if Idx::index(saga) % POLL_INTERVAL == 0 && limits.stop.is_tripped() {
             let (done, all) = (saga.raw(), log.sagas.len());
@@ -40,7 +42,12 @@ pub(super) fn decide(
         if evidence.has_starts() && case.saga.start.is_none() {
             foreign(case, evidence, &mut totals);
         } else {
-            let ruling = judge(case, evidence, &misnamed, Vec::new(), &mut totals);
+            let (weaker, doubt) = with_doubtful_order(case, evidence, &misnamed, rounding).unzip();
+            let judged = weaker.as_ref().unwrap_or(case);
+            let mut ruling = judge(judged, evidence, &misnamed, Vec::new(), &mut totals);
+            if let Some(doubt) = doubt {
+                ruling.lacks(doubt);
+            }
             count(case, ruling, &mut totals);
             quantities::note_missing(case, &mut totals.remarks);
         }
@@ -48,6 +55,35 @@ pub(super) fn decide(
     }
     audit.states(evidence, &mut totals);
     totals.finding(name, table, log)
+}
+
+/// The saga without the order that repeated rows or the resolution `rounding` may explain, if that
+/// removes a violation; and why that violation is not proven.
+fn with_doubtful_order<'a>(
+    case: &Case<'a>,
+    evidence: &dyn Coverage,
+    misnamed: &Misnamed,
+    rounding: Option<i128>,
+) -> Option<(Case<'a>, Proof)> {
+    let (steps, repeated) = evidence.may_repeat(case).unzip();
+    if steps.is_none() && rounding.is_none() {
+        return None;
+    }
+    let violations =
+        |case: &Case<'_>| rules::apply(case, evidence, misnamed, Vec::new()).violations.len();
+    let all = Some(violations(case)).filter(|count| *count > 0)?;
+    let mut weaker = case.clone();
+    weaker.may_be_rounded = true;
+    let rounded = rounding.filter(|_| violations(&weaker) < all).map(|resolution| {
+        Proof::No(format!(
+            "its timestamps are in the wrong order, but those of some step are all multiples of {}; \
+             if they are rounded, add that to max-skew",
+            length(resolution)
+        ))
+    });
+    weaker.may_repeat = steps.unwrap_or(0);
+    let doubt = rounded.or(repeated.filter(|_| violations(&weaker) < all))?;
+    Some((weaker, doubt))
 }
 
 /// Judges one saga, and adds its anomalies to the totals. `known` has the violations that only this
@@ -82,7 +118,7 @@ pub(super) fn judge(
             ruling.violations.retain(is_certain);
         }
     }
-    quantities::compare(case, &mut ruling.violations);
+    quantities::compare(case, evidence, &mut ruling);
     for violation in ruling.violations.drain(..) {
         totals.tally.add(violation.name, || case.anomaly(evidence, violation));
     }
@@ -136,6 +172,7 @@ fn count(case: &Case<'_>, ruling: Ruling, totals: &mut Totals) {
     totals.null_compensations += u64::from((case.compensations & !case.applied).count_ones());
     match ruling.doubt {
         Some(why) => totals.undecided.entry(why).or_default().add(id),
+        None if ruling.is_cut => return totals.cut.add(id),
         None if ruling.is_open => totals.open.add(id),
         None => {}
     }

@@ -12,6 +12,7 @@ use index_vec::IndexVec;
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::clock::{Clock, Interval};
+use super::resolution::{OUTCOMES, SOURCES, Values};
 use super::rows;
 use crate::saga::table::{Action, SagaTable, decimal};
 
@@ -71,6 +72,11 @@ pub(super) struct Effect {
 }
 
 impl Effect {
+    /// The source of its timestamp, and that timestamp.
+    pub(super) fn moment(&self) -> Option<(usize, Interval)> {
+        Some((self.action.step(), self.time?))
+    }
+
     pub(super) fn is_proven(&self) -> bool {
         self.attempt == Attempt::Done
     }
@@ -109,6 +115,15 @@ pub(super) struct Saga {
     pub(super) is_whole: bool,
 }
 
+impl Saga {
+    /// The timestamps of its outcomes, with their source.
+    pub(super) fn moments(&self) -> impl Iterator<Item = (usize, Interval)> {
+        let claims =
+            [&self.open, &self.committed, &self.aborted, &self.ended].into_iter().flatten();
+        claims.filter_map(|claim| Some((OUTCOMES, claim.time?)))
+    }
+}
+
 /// The effects and outcomes of all sagas.
 #[derive(Default)]
 pub(super) struct Log {
@@ -139,6 +154,25 @@ impl Log {
             self.ids.insert(id, saga);
             saga
         })
+    }
+
+    /// All timestamps, with their sources.
+    pub(super) fn moments(&self) -> impl Iterator<Item = (usize, Interval)> {
+        let effects = self.effects.iter().filter_map(Effect::moment);
+        effects.chain(self.sagas.iter().flat_map(Saga::moments))
+    }
+
+    /// Gives the clock its resolutions, once all rows have been read.
+    pub(super) fn measure_clock(&mut self, table: &SagaTable) {
+        let mut values = [Values::default(); SOURCES];
+        for (source, time) in self.moments() {
+            // A span has its uncertainty in its interval.
+            values[source].add(if time.start == time.end { time.start } else { 1 });
+        }
+        let mut times: Vec<_> =
+            self.effects.iter().filter_map(|it| Some((it.saga, it.time?.start))).collect();
+        times.sort_unstable();
+        self.clock.measure(table, &values, times.windows(2).any(|pair| pair[0] == pair[1]));
     }
 
     /// The effects of each saga.

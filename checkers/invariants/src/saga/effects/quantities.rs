@@ -9,9 +9,10 @@ use std::collections::BTreeMap;
 use danso_vocab::{OpId, Value};
 
 use super::balance::{Balance, Bounds, NAME, differ, of};
-use super::case::{Case, Coverage};
+use super::case::{Case, Coverage, Proof};
 use super::clock::number;
 use super::log::{Attempt, Effect, Movement};
+use super::rules::Ruling;
 use super::verdict::{Remarks, Totals};
 use super::violation::{Mark, Violation};
 use crate::saga::table::{Action, Field, Quantity, SagaTable, decimal, members, unwrapped};
@@ -118,11 +119,11 @@ pub(super) fn words(moved: &Movement) -> String {
 }
 
 /// Compares the amounts within one saga.
-pub(super) fn compare(case: &Case<'_>, violations: &mut Vec<Violation>) {
+pub(super) fn compare(case: &Case<'_>, evidence: &dyn Coverage, ruling: &mut Ruling) {
     for (q, quantity) in case.table.conserved.iter().enumerate() {
         let mut report = |what: String, places| {
             let because = format!(" does not conserve {}: {what}", quantity.name);
-            violations.push(Violation::new(
+            ruling.violations.push(Violation::new(
                 case,
                 NAME,
                 &because,
@@ -160,7 +161,16 @@ pub(super) fn compare(case: &Case<'_>, violations: &mut Vec<Violation>) {
             && differ(taken, given)
         {
             let what = format!("its steps took {}, but gave {}", number(taken), number(given));
-            report(what, steps(kept).map(|it| it.place).collect());
+            let optional = members(kept & case.table.mask(|step| step.optional));
+            let absent = optional.filter_map(|i| match case.applied & 1 << i {
+                0 => Some(Action::forward(i)),
+                _ => case.table.steps[i].undo.as_ref().map(|_| Action::undo(i)),
+            });
+            let mut proofs = absent.map(|action| evidence.proves_absent(case, action));
+            match proofs.find(|proof| !matches!(proof, Proof::Yes)) {
+                Some(doubt) => _ = ruling.lacks(doubt),
+                None => report(what, steps(kept).map(|it| it.place).collect()),
+            }
         }
     }
 }

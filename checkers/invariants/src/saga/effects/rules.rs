@@ -21,10 +21,26 @@ pub(super) struct Ruling {
     pub(super) is_unfinished: bool,
     /// Whether the evidence ends before something that it lacks was due.
     pub(super) is_open: bool,
+    /// Whether it is left out, since it may have rows outside the export.
+    pub(super) is_cut: bool,
     /// Why it is undecided.
     pub(super) doubt: Option<String>,
     /// Whether the order of some steps is unknown, and that of some compensations.
     pub(super) unordered: [bool; 2],
+}
+
+impl Ruling {
+    /// Records that the saga lacks something, and returns whether that is proven.
+    pub(super) fn lacks(&mut self, proof: Proof) -> bool {
+        self.is_unfinished = true;
+        match proof {
+            Proof::Yes => return true,
+            Proof::TooEarly => self.is_open = true,
+            Proof::Cut => self.is_cut = true,
+            Proof::No(why) => _ = self.doubt.get_or_insert(why),
+        }
+        false
+    }
 }
 
 /// Applies the rules. `known` has the violations that only this kind of evidence can show.
@@ -67,27 +83,16 @@ impl Rules<'_> {
         }
     }
 
-    /// Records that the saga lacks something, and returns whether that is proven.
-    fn lacks(&mut self, proof: Proof) -> bool {
-        self.ruling.is_unfinished = true;
-        match proof {
-            Proof::Yes => return true,
-            Proof::TooEarly => self.ruling.is_open = true,
-            Proof::No(why) => _ = self.ruling.doubt.get_or_insert(why),
-        }
-        false
-    }
-
     /// Reports effects that are missing, or else a missing end.
     fn unfinished(&mut self) {
         let (case, known) = (self.case, self.ruling.violations.len());
         for gap in case.gaps(case.claim().map(|(outcome, _)| outcome)) {
-            if self.lacks(self.proof(gap)) {
+            if self.ruling.lacks(self.proof(gap)) {
                 self.missing(gap);
             }
         }
         if let Some(open) = case.open().filter(|_| self.ruling.violations.len() == known)
-            && self.lacks(self.evidence.proves_stuck(case, open))
+            && self.ruling.lacks(self.evidence.proves_stuck(case, open))
         {
             let (place, deadline) = (self.evidence.show(open.place), self.evidence.deadline());
             let because = format!(
@@ -102,7 +107,7 @@ impl Rules<'_> {
             );
         }
         if self.ruling.violations.len() > known {
-            (self.ruling.doubt, self.ruling.is_open) = (None, false);
+            (self.ruling.doubt, self.ruling.is_open, self.ruling.is_cut) = (None, false, false);
         }
     }
 

@@ -106,6 +106,7 @@ impl<'h> Run<'h> {
             run.log.clock.distrust(|| format!("{why}; declare max-skew"));
         }
         run.log.clock.finish(table.max_skew.filter(|_| !is_exact).unwrap_or(Duration::ZERO));
+        run.log.measure_clock(table);
         Ok(run)
     }
 

@@ -6,6 +6,7 @@ mod oracle;
 mod random;
 mod runs;
 mod tables;
+mod windows;
 
 use std::collections::BTreeSet;
 

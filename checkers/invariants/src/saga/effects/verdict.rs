@@ -72,6 +72,8 @@ pub(super) struct Totals {
     /// Sagas with neither an outcome nor an effect.
     pub(super) without_effect: Sagas,
     pub(super) open: Sagas,
+    /// Sagas that may have rows outside a window.
+    pub(super) cut: Sagas,
     /// Sagas that the run did not start.
     pub(super) foreign: Sagas,
     /// Sagas with a failed step that was not compensated, and complete ones with a failed compensation.
@@ -147,6 +149,7 @@ impl Totals {
         }
         for (sagas, before, after) in [
             (&self.open, "the evidence ends early for ", ", still open and not judged"),
+            (&self.cut, "left out ", " that the window may have cut"),
             (&self.without_outcome, "no outcome is known for ", ", judged by effects alone"),
             (&self.without_effect, "there is neither an outcome nor an effect of ", ""),
             (

@@ -9,11 +9,12 @@ use danso_vocab::time::parse_duration;
 
 use super::field::{Field, decimal, scalar};
 use super::{
-    EffectFields, Initial, Quantity, SagaOutcome, SagaTable, StepKind, TableError, TableStep,
+    EffectFields, Export, Initial, Quantity, SagaOutcome, SagaTable, StepKind, TableError,
+    TableStep,
 };
 
 const KEYS: &[&str] =
-    &["steps", "start", "outcomes", "effect", "conserved", "recovery", "max-skew"];
+    &["steps", "start", "outcomes", "effect", "conserved", "recovery", "max-skew", "export"];
 /// What the plan of a run adds to the table.
 const PLAN_KEYS: &[&str] = &["ask-outcome", "shared-clock", "shared-data", "run deadline"];
 const OUTCOMES: [(&str, SagaOutcome); 3] = [
@@ -26,6 +27,7 @@ const KINDS: [(&str, StepKind); 3] = [
     ("pivot", StepKind::Pivot),
     ("retriable", StepKind::Retriable),
 ];
+const EXPORTS: [(&str, Export); 2] = [("complete", Export::Complete), ("window", Export::Window)];
 const UNITS: [(&str, i128); 4] =
     [("s", 1_000_000_000), ("ms", 1_000_000), ("us", 1_000), ("ns", 1)];
 
@@ -153,6 +155,7 @@ impl SagaTable {
             steps,
             recovery: root.key("recovery").optional(Place::duration)?,
             deadline: root.key("run deadline").optional(Place::duration)?,
+            export: root.key("export").optional(|it| it.word(&EXPORTS))?,
             max_skew: root.key("max-skew").optional(Place::duration)?,
             shared_clock: root.key("shared-clock").flag()?,
             shared_data: root.key("shared-data").flag()?,

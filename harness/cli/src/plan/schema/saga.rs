@@ -40,6 +40,10 @@ pub(super) struct Saga {
     /// different services only if all nodes are local and the run has no clock faults.
     #[schemars(example = &"50ms")]
     max_skew: Option<String>,
+    /// What the files of `danso check --saga` contain: every row of sagas that have ended, or the rows
+    /// between two instants. Without it, a saga that may be cut makes the verdict `unknown`.
+    #[schemars(example = &"window")]
+    export: Option<SagaExport>,
     /// The quantities that steps move and compensations return.
     #[schemars(example = json!([{ "name": "seats", "take": ["book"], "initial": 100 }]))]
     conserved: Option<Vec<SagaQuantity>>,
@@ -51,6 +55,13 @@ enum SagaOutcome {
     Committed,
     Aborted,
     Open,
+}
+
+#[derive(JsonSchema)]
+#[schemars(inline, rename_all = "kebab-case")]
+enum SagaExport {
+    Complete,
+    Window,
 }
 
 /// A step and its compensation.

@@ -23,9 +23,13 @@ fn effects_alone_show_mistakes() {
         "has cancel_flight",
     );
     expect(&check("book_flight book_flight"), "double-effect", "steps.csv:5 and steps.csv:6");
-    expect(&check("book_hotel book_car"), "wrong-step-order", "without book_flight");
+    expect(&check("book_hotel book_car"), "unknown", "set `recovery`");
+    let declared = between(trip("recovery = \"1m\""), "book_hotel book_car", 110);
+    expect(&declared, "wrong-step-order", "without book_flight");
+    expect(&check("book_flight cancelled"), "unknown", "may continue after the last row");
+    expect(&check("book_flight book_hotel cancel_hotel cancelled"), "missing-compensation", "");
     expect(
-        &check("book_flight cancelled"),
+        &between(trip(""), "book_flight cancelled", 140),
         "missing-compensation",
         "ended as cancelled (steps.csv:6)",
     );

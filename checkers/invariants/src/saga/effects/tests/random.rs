@@ -8,7 +8,7 @@ use super::oracle::{Event, PlainStep, has, is_irrevocable, is_legal, may_be_lega
 use super::{Recorder, check_file, row, table};
 use crate::saga::{Attempt, SagaTable};
 
-fn random_steps(rng: &mut Rng) -> Vec<PlainStep> {
+pub(super) fn random_steps(rng: &mut Rng) -> Vec<PlainStep> {
     let has_services = rng.chance(3, 4);
     let mut steps: Vec<PlainStep> = Vec::new();
     for i in 0..=rng.below(5) as usize {
@@ -31,7 +31,7 @@ fn random_steps(rng: &mut Rng) -> Vec<PlainStep> {
     steps
 }
 
-fn to_table(steps: &[PlainStep], skew: i64) -> SagaTable {
+pub(super) fn to_table(steps: &[PlainStep], skew: i64) -> SagaTable {
     let mut text = format!("recovery = \"1000s\"\nmax-skew = \"{skew}s\"\n");
     for (i, step) in steps.iter().enumerate() {
         let after: Vec<String> = step.after.iter().map(|before| format!("t{before}")).collect();
@@ -50,7 +50,7 @@ fn to_table(steps: &[PlainStep], skew: i64) -> SagaTable {
 
 /// A correct saga, in the order in which it happens, and whether it commits. Its timestamps are wrong
 /// by up to `skew`.
-fn execute(rng: &mut Rng, steps: &[PlainStep], skew: i64) -> (Vec<Event>, bool) {
+pub(super) fn execute(rng: &mut Rng, steps: &[PlainStep], skew: i64) -> (Vec<Event>, bool) {
     let (mut events, mut passed, mut commits) = (Vec::<Event>::new(), Vec::new(), true);
     let all = || 0..steps.len();
     loop {
@@ -85,7 +85,7 @@ fn execute(rng: &mut Rng, steps: &[PlainStep], skew: i64) -> (Vec<Event>, bool) 
     (events, commits)
 }
 
-fn mutate(
+pub(super) fn mutate(
     rng: &mut Rng,
     steps: &[PlainStep],
     events: &mut Vec<Event>,
@@ -107,7 +107,7 @@ fn to_rows(events: &[Event]) -> Vec<Value> {
     events.iter().map(|(step, is_undo, time)| row("s", &name(*step, *is_undo), *time)).collect()
 }
 
-fn word(committed: bool) -> &'static str {
+pub(super) fn word(committed: bool) -> &'static str {
     if committed { "committed" } else { "aborted" }
 }
 

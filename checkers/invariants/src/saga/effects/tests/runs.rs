@@ -161,8 +161,13 @@ fn timestamps_need_one_clock_or_a_skew() {
         "valid",
         "the order of compensations in 1 saga and of steps in 1 saga was not",
     );
-    expect(&forward("max-skew = \"1s\""), "valid", "more than max-skew = 1 s");
-    expect(&forward("max-skew = \"999ms\""), "wrong-compensation-order", "");
+    expect(&forward("max-skew = \"1s\""), "valid", "less than max-skew = 1 s");
+    // Whole seconds that differ by one may be a moment apart.
+    expect(&forward("max-skew = \"1ms\""), "valid", "plus their resolution");
+    let slow = [rows("s", 0, "book_flight book_hotel cancel_flight"), rows("s", 4, "cancel_hotel")];
+    let slow = |keys: &str| run(trip(keys), "cancelled", slow.concat());
+    expect(&slow("max-skew = \"1s\""), "wrong-compensation-order", "");
+    expect(&slow("max-skew = \"1001ms\""), "valid", "was not checked");
     expect(&forward("max-skew = \"1h\"\nshared-clock = true"), "wrong-compensation-order", "");
     let mut faulty = Recorder::new(trip("shared-clock = true"));
     faulty.start("s", "cancelled").note("clock-bump", "").closing().effects(rows("s", 0, FORWARD));
