@@ -38,6 +38,7 @@ pub mod log_lines;
 mod node_names;
 mod page;
 mod plot;
+mod saga;
 mod section;
 mod staleness;
 pub mod suite;
@@ -71,6 +72,9 @@ pub struct Record<'a> {
     /// The output of the nodes, in the order to show it.
     pub logs: &'a [NodeLog],
 }
+
+/// The key in a run's environment for the wall-clock time of its time 0.
+pub const TIME_ZERO: &str = "time 0";
 
 /// The note of a node that exited on its own and is restarted, as the engine writes it.
 const NODE_EXITED: &str = "node-exited";

@@ -4,10 +4,11 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use danso_vocab::codec::saga_row::SagaRow;
 use danso_vocab::event::note;
 use danso_vocab::{Anomaly, History, Results, Time};
 
-use crate::Stamped;
+use crate::{Stamped, saga};
 
 /// The time before and after each event.
 const CONTEXT_TIME: Duration = Duration::from_millis(500);
@@ -31,8 +32,9 @@ pub fn select(lines: &[(Time, &str)], history: &History, results: &Results) -> V
     let anomalies = results.findings.iter().flat_map(|finding| &finding.anomalies);
     let (firsts, others): (Vec<_>, Vec<_>) = anomalies.partition(|a| names.insert(&a.name));
     let anomalies = firsts.into_iter().chain(others).take(MAX_ANOMALIES);
-    let mut kept: BTreeSet<usize> =
-        anomalies.flat_map(|a| times.nearest(&periods(history, a), ANOMALY_LINES)).collect();
+    let mut kept: BTreeSet<usize> = anomalies
+        .flat_map(|a| times.nearest(&periods(history, results, a), ANOMALY_LINES))
+        .collect();
 
     let crashes = history.notes().filter(|(_, _, what)| what.f == note::NODE_CRASHED);
     let faults = results.faults.iter().flat_map(|fault| [fault.start, fault.stop]).flatten();
@@ -46,8 +48,19 @@ pub fn select(lines: &[(Time, &str)], history: &History, results: &Results) -> V
     kept.into_iter().map(|position| stamped(lines[position])).collect()
 }
 
-/// The periods of the first operations of an anomaly.
-pub(crate) fn periods(history: &History, anomaly: &Anomaly) -> Vec<Period> {
+/// The periods of the first operations of an anomaly. The rows of a saga are read much later, so
+/// their own times count: those of the anomaly itself, then the last ones.
+pub(crate) fn periods(history: &History, results: &Results, anomaly: &Anomaly) -> Vec<Period> {
+    let mut rows = SagaRow::from_anomaly(anomaly);
+    rows.sort_by_key(|row| !row.problem.is_empty());
+    let times = rows
+        .iter()
+        .filter(|row| row.op.is_none())
+        .filter_map(|row| saga::time(history, results, row));
+    let periods: Vec<Period> = times.rev().take(MAX_OPS).map(|time| (time, time)).collect();
+    if !periods.is_empty() {
+        return periods;
+    }
     let ops = anomaly.ops.iter().filter_map(|id| history.op(*id)).take(MAX_OPS);
     ops.map(|op| (op.inv_time(), op.res_time().unwrap_or(op.inv_time()))).collect()
 }

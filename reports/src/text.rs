@@ -2,11 +2,13 @@
 
 use std::fmt::Write as _;
 
+use danso_vocab::codec::saga_row::SagaRow;
 use danso_vocab::time::human;
 use danso_vocab::{Time, warning};
 
 use crate::anomaly_count::AnomalyCount;
 use crate::counts::op_stats;
+use crate::saga::{self, SagaView};
 use crate::section::levels::sentences;
 use crate::section::system::never_held;
 use crate::windows::nodes;
@@ -108,6 +110,20 @@ fn anomalies(record: &Record<'_>, out: &mut Lines) {
             None => out.field("anomaly", name),
         }
         out.continuation(inert::clip(&anomaly.because, 600));
+        if let Some(view) = SagaView::new(record, anomaly) {
+            let first_row =
+                anomaly.explain.iter().position(|line| SagaRow::from_line(line).is_some());
+            let others = saga::other_lines(anomaly);
+            let (before, after) = others.split_at(first_row.unwrap_or(0));
+            let after = if after.len() > saga::MAX_REMARKS { &[] } else { after };
+            let rows = view.lines();
+            for line in
+                before.iter().copied().take(MAX_LINES).chain(&rows).chain(after.iter().copied())
+            {
+                out.continuation(format!("  {}", inert::clip(line, 400)));
+            }
+            continue;
+        }
         let ops = anomaly.ops.iter().filter_map(|id| record.history.op(*id));
         for op in ops.take(MAX_OPS) {
             out.continuation(format!("  {}", inert::clip(op, 200)));

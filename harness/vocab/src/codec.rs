@@ -13,6 +13,7 @@ pub mod plan;
 mod prefix;
 mod quota;
 pub mod results;
+pub mod saga_row;
 pub mod traffic;
 
 /// The version of every format in this module.

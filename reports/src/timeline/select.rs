@@ -45,7 +45,7 @@ pub(super) struct Selection<'h> {
     pub(super) gaps: Vec<(usize, usize)>,
     /// The number of operations left out between those shown.
     pub(super) left_out: usize,
-    /// The number of operations on the key.
+    /// The number of operations on the key, or without one in the history.
     pub(super) total: usize,
     pub(super) key: Option<Cow<'h, Value>>,
 }
@@ -92,12 +92,13 @@ pub(super) fn around<'h>(
         }
     }
     let same_key = keys.iter().all(|key| *key == keys[0]);
+    let key = near[*at.first()?].key().filter(|_| same_key);
     Some(Selection {
         ops: shown.iter().map(|p| (near[*p], part(*p))).collect(),
         left_out: gaps.iter().map(|(_, n)| n).sum(),
         gaps,
-        total: near.len(),
-        key: near[*at.first()?].key().filter(|_| same_key),
+        total: if key.is_some() { near.len() } else { history.len() },
+        key,
     })
 }
 

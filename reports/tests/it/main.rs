@@ -13,6 +13,7 @@ mod layout;
 mod markup;
 mod page;
 mod palette;
+mod saga;
 mod sample;
 mod sections;
 mod text;

@@ -220,6 +220,8 @@ fn check_one(
     let mut results = results?;
     results.reproduce = shell::danso(&command_line());
     results.environment = record::machine();
+    let zero = loaded.results.as_ref().and_then(|run| run.environment.get(load::TIME_ZERO));
+    results.environment.extend(zero.map(|zero| (load::TIME_ZERO.to_owned(), zero.clone())));
     if is_open && loaded.plan.is_none() {
         loaded.notices.extend(began_with(&loaded.history, &results));
     }

@@ -6,6 +6,7 @@ use maud::{Markup, html};
 
 use super::{NumberedAnomaly, logs, on};
 use crate::label::Roles;
+use crate::saga::{self, SagaView};
 use crate::section::scroller;
 use crate::{Record, figure, inert, label, link, timeline};
 
@@ -19,6 +20,7 @@ pub(super) fn render(record: &Record<'_>, found: &NumberedAnomaly<'_>) -> Markup
     let ops: Vec<Op<'_>> = anomaly.ops.iter().filter_map(|id| record.history.op(*id)).collect();
     let missing = anomaly.ops.len() - ops.len();
     let roles = Roles::new(checker);
+    let (saga, lines) = (SagaView::new(record, anomaly), saga::other_lines(anomaly));
     html! {
         article .card id={ "anomaly-" (number) } aria-labelledby={ "anomaly-" (number) "-title" } {
             h3 id={ "anomaly-" (number) "-title" } {
@@ -28,13 +30,18 @@ pub(super) fn render(record: &Record<'_>, found: &NumberedAnomaly<'_>) -> Markup
             }
             p .because { (link::prose(record, &inert::clip(&anomaly.because, 1200))) }
             @if let Some(span) = in_timeline(&ops) { (span) }
+            @if let Some(saga) = &saga { (saga.render(record, number)) }
             // A graph explains more than the overlaps in the timeline; orders are easier to read
             // after it.
             @let drawn = figure::render(record, anomaly, number);
             @let first = matches!(anomaly.figure, Some(Figure::Graph(_)));
             @if let Some(drawn) = drawn.as_ref().filter(|_| first) { (drawn) }
-            @if let Some(picture) = timeline::render(record, anomaly, number, roles) { (picture) }
-            @if !ops.is_empty() { (table(record, &ops, number, anomaly)) }
+            @if saga.is_none() {
+                @if let Some(picture) = timeline::render(record, anomaly, number, roles) { (picture) }
+                @if !ops.is_empty() { (table(record, &ops, number, anomaly)) }
+            } @else if !ops.is_empty() {
+                details { summary { "The operations that show these rows" } (table(record, &ops, number, anomaly)) }
+            }
             @if ops.len() > MAX_OPS {
                 p .none { (ops.len() - MAX_OPS) " more operations of this anomaly are listed in results.json." }
             }
@@ -42,8 +49,8 @@ pub(super) fn render(record: &Record<'_>, found: &NumberedAnomaly<'_>) -> Markup
                 p .warning { "Operations of this anomaly that are missing from this history: " (missing) }
             }
             @if let Some(drawn) = drawn.as_ref().filter(|_| !first) { (drawn) }
-            @if !anomaly.explain.is_empty() {
-                (explanation(record, &anomaly.explain, anomaly.figure.is_some()))
+            @if !lines.is_empty() {
+                (explanation(record, &lines, anomaly.figure.is_some() && (saga.is_none() || lines.len() > saga::MAX_REMARKS)))
             }
             @if let Some(lines) = logs::render(record, anomaly) { (lines) }
         }
@@ -118,7 +125,7 @@ fn raw(op: Op<'_>) -> String {
     }
 }
 
-fn explanation(record: &Record<'_>, lines: &[String], drawn: bool) -> Markup {
+fn explanation(record: &Record<'_>, lines: &[&String], drawn: bool) -> Markup {
     html! {
         details open[lines.len() <= 12 && !drawn] {
             summary { "Explanation" }

@@ -16,7 +16,7 @@ pub(super) fn render(record: &Record<'_>, anomaly: &Anomaly) -> Option<Markup> {
     let mut lines: Vec<(_, &Stamped)> = lines.collect();
     lines.sort_by_key(|(_, line)| line.time);
     let times = Times::new(lines.iter().map(|(_, line)| line.time));
-    let near = times.nearest(&periods(record.history, anomaly), MAX_LINES);
+    let near = times.nearest(&periods(record.history, record.results, anomaly), MAX_LINES);
     let names = record.names();
     (!near.is_empty()).then(|| {
         html! {

@@ -7,6 +7,7 @@ use std::path::Path;
 
 use danso_engine::process::{LOG_CAP, line_times};
 use danso_engine::run_dir::RunDir;
+pub(crate) use danso_reports::TIME_ZERO;
 use danso_reports::{NodeLog, log_lines};
 use danso_vocab::{History, NodeId, Plan, Results, Time, Timestamp};
 use nix::fcntl::OFlag;
@@ -17,8 +18,6 @@ use super::log_time;
 const TAIL_BYTES: usize = 16 << 10;
 /// The number of bytes at the end of a log that are read: more than danso keeps of an output.
 const MAX_READ_BYTES: u64 = 2 * LOG_CAP;
-/// The key in a run's environment for the wall-clock time of its time 0.
-pub(crate) const TIME_ZERO: &str = "time 0";
 
 /// The parts of the nodes' output that a report contains.
 pub(crate) fn logs(

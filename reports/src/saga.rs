@@ -1,0 +1,237 @@
+//! The rows of a saga's anomaly on the clock of the run, with the faults between them.
+
+mod diagram;
+mod table;
+
+use std::time::Duration;
+
+use danso_vocab::codec::saga_row::{RowResult, SagaRow};
+use danso_vocab::time::human;
+use danso_vocab::{Anomaly, History, Results, Time, Timestamp};
+use maud::{Markup, html};
+
+use crate::windows::{self, Window};
+use crate::{Record, TIME_ZERO, inert};
+
+/// How long before the first row and after the last one a fault is still shown.
+const MARGIN: Duration = Duration::from_millis(500);
+/// The maximum numbers of faults and of rows.
+const MAX_FAULTS: usize = 6;
+const MAX_ROWS: usize = 120;
+/// The number of entries on a terminal, apart from those of the anomaly itself.
+const MAX_TEXT_ENTRIES: usize = 24;
+/// More lines than these after the rows describe the graph, and are not shown at first.
+pub(crate) const MAX_REMARKS: usize = 3;
+
+enum Event {
+    Row(SagaRow),
+    /// The fault with this position in [`SagaView::faults`] begins, or heals.
+    Begins(usize),
+    Heals(usize),
+}
+
+struct Entry {
+    /// On the clock of the run.
+    time: Option<Time>,
+    event: Event,
+}
+
+impl Entry {
+    fn row(&self) -> Option<&SagaRow> {
+        match &self.event {
+            Event::Row(row) => Some(row),
+            Event::Begins(_) | Event::Heals(_) => None,
+        }
+    }
+
+    fn is_marked(&self) -> bool {
+        self.row().is_some_and(|row| !row.problem.is_empty())
+    }
+
+    /// Its time in the run, or else its own timestamp.
+    fn when(&self) -> String {
+        let own = || self.row().map(|row| inert::clip(&row.time, 40)).unwrap_or_default();
+        self.time.map_or_else(own, |time| time.to_string())
+    }
+}
+
+/// The rows in the checker's order; requests, responses and faults are inserted by their times.
+pub(crate) struct SagaView {
+    entries: Vec<Entry>,
+    /// The nearest to the anomaly first.
+    faults: Vec<Window>,
+    /// Whether the services' rows have times in the run. Otherwise the faults follow all rows.
+    is_timed: bool,
+}
+
+/// The time of a row on the clock of the run, if it is within the run.
+pub(crate) fn time(history: &History, results: &Results, row: &SagaRow) -> Option<Time> {
+    if let Some(op) = row.op.and_then(|op| history.op(op)) {
+        return if row.result == RowResult::Requested {
+            Some(op.inv_time())
+        } else {
+            op.res_time()
+        };
+    }
+    let since_1970 = |text: &str| Some(text.parse::<Timestamp>().ok()?.since_1970());
+    let zero = since_1970(results.environment.get(TIME_ZERO)?)?;
+    Some(since_1970(&row.time)?.checked_sub(zero)?.into()).filter(|time| *time <= history.end())
+}
+
+/// The lines of an explanation that are not rows.
+pub(crate) fn other_lines(anomaly: &Anomaly) -> Vec<&String> {
+    anomaly.explain.iter().filter(|line| SagaRow::from_line(line).is_none()).collect()
+}
+
+/// How long before or after a period a fault was active.
+fn distance(fault: &Window, from: Time, to: Time) -> Duration {
+    (fault.start - to).max(from - fault.stop)
+}
+
+impl SagaView {
+    /// `None` if the anomaly has no rows.
+    pub(crate) fn new(record: &Record<'_>, anomaly: &Anomaly) -> Option<SagaView> {
+        let entry = |row| Entry {
+            time: time(record.history, record.results, &row),
+            event: Event::Row(row),
+        };
+        let entries: Vec<Entry> =
+            SagaRow::from_anomaly(anomaly).into_iter().take(MAX_ROWS).map(entry).collect();
+        if entries.is_empty() {
+            return None;
+        }
+        let is_client = |entry: &Entry| entry.row().is_some_and(|row| row.op.is_some());
+        let is_timed = entries.iter().any(|entry| entry.time.is_some() && !is_client(entry));
+        let mut view = SagaView { entries, faults: Vec::new(), is_timed };
+        view.faults = view.near(record);
+        let mut inserted: Vec<Entry> =
+            view.entries.extract_if(.., |it| is_timed && is_client(it)).collect();
+        for (at, fault) in view.faults.iter().enumerate() {
+            inserted.push(Entry { time: Some(fault.start), event: Event::Begins(at) });
+            inserted.extend(
+                fault.healed.then_some(Entry { time: Some(fault.stop), event: Event::Heals(at) }),
+            );
+        }
+        inserted.sort_by_key(|entry| entry.time);
+        let is_start =
+            |entry: &&Entry| entry.row().is_some_and(|row| row.result == RowResult::Requested);
+        // No row precedes the start, even if it has no time.
+        let start = inserted.iter().find(is_start).and_then(|entry| entry.time);
+        let mut inserted = inserted.into_iter().peekable();
+        for row in std::mem::take(&mut view.entries) {
+            while let Some(earlier) =
+                inserted.next_if(|it| is_timed && it.time <= row.time.max(start))
+            {
+                view.entries.push(earlier);
+            }
+            view.entries.push(row);
+        }
+        view.entries.extend(inserted);
+        Some(view)
+    }
+
+    /// The rows with a time in the run, except outcomes: a client may ask for those much later.
+    fn timed(&self) -> impl Iterator<Item = (Time, &SagaRow)> {
+        let rows = self.entries.iter().filter_map(|entry| entry.time.zip(entry.row()));
+        rows.filter(|(_, row)| row.result != RowResult::Reported)
+    }
+
+    /// The first and the last row of the anomaly itself; the last row if those have no times.
+    fn focus(&self) -> Option<[(Time, &SagaRow); 2]> {
+        let marked = || self.timed().filter(|(_, row)| !row.problem.is_empty());
+        let last = marked().last().or(self.timed().last())?;
+        Some([marked().next().unwrap_or(last), last])
+    }
+
+    fn near(&self, record: &Record<'_>) -> Vec<Window> {
+        let answer = |row: &SagaRow| record.history.op(row.op?)?.res_time();
+        let times = || self.timed().flat_map(|(time, row)| [Some(time), answer(row)]).flatten();
+        let (Some(from), Some(to), Some([first, last])) =
+            (times().min(), times().max(), self.focus())
+        else {
+            return Vec::new();
+        };
+        let mut faults = windows::all(record);
+        faults.retain(|fault| distance(fault, from, to) <= MARGIN);
+        faults.sort_by_key(|fault| {
+            (distance(fault, first.0, last.0), fault.start.0.abs_diff(first.0.0))
+        });
+        faults.truncate(MAX_FAULTS);
+        faults
+    }
+
+    /// `F2 kill hotel/n2 began 6 ms after book_hotel`
+    fn nearest(&self) -> Option<String> {
+        let (fault, [(time, row), _]) = (self.faults.first()?, self.focus()?);
+        let when = match time {
+            _ if time < fault.start => format!("began {} after", human(fault.start - time)),
+            _ if time > fault.stop => format!("healed {} before", human(time - fault.stop)),
+            _ => "was active during".to_owned(),
+        };
+        Some(format!("{} {when} {}", fault.label(), inert::clip(&row.step, 60)))
+    }
+
+    /// The table and the diagram of the anomaly with this number.
+    pub(crate) fn render(&self, record: &Record<'_>, number: usize) -> Markup {
+        html! {
+            h4 { "Rows of the saga" }
+            @if let Some(nearest) = self.nearest() { p .nearest { "Nearest fault: " (nearest) "." } }
+            (table::render(record, self, number))
+            (diagram::render(self, number))
+        }
+    }
+
+    /// The entries as lines for a terminal.
+    pub(crate) fn lines(&self) -> Vec<String> {
+        let line = |entry: &Entry| {
+            let part = |before: &str, text: &str, after: &str| match text {
+                "" => String::new(),
+                text => format!("{before}{}{after}", inert::clip(text, 160)),
+            };
+            let at = part(" at ", &entry.when(), "");
+            let row = match &entry.event {
+                Event::Begins(fault) => {
+                    return format!("-- {} began{at}", self.faults[*fault].label());
+                }
+                Event::Heals(fault) => {
+                    return format!("-- {} healed{at}", self.faults[*fault].label());
+                }
+                Event::Row(row) => row,
+            };
+            let result = match row.result {
+                RowResult::Done
+                | RowResult::Missing
+                | RowResult::Requested
+                | RowResult::Reported => "",
+                result => result.word(),
+            };
+            [
+                inert::clip(&row.step, 80),
+                part(" (", result, ")"),
+                at,
+                part(" (", &row.place, ")"),
+                part(", ", &row.amounts, ""),
+                part("  <- ", &row.problem, ""),
+            ]
+            .concat()
+        };
+        let entries = self.entries.iter().enumerate();
+        let shown = entries.filter(|(at, entry)| *at < MAX_TEXT_ENTRIES || entry.is_marked());
+        let mut lines: Vec<String> =
+            shown.take(2 * MAX_TEXT_ENTRIES).map(|(_, entry)| line(entry)).collect();
+        let omitted = self.entries.len() - lines.len();
+        lines.extend((omitted > 0).then(|| format!("… and {omitted} more in the report")));
+        lines.extend(self.nearest().map(|nearest| format!("nearest fault: {nearest}")));
+        lines
+    }
+}
+
+/// The class with the colour of a result: that of the outcome with the same meaning.
+fn class(result: RowResult) -> Option<&'static str> {
+    match result {
+        RowResult::Done => Some("ok"),
+        RowResult::Failed => Some("info"),
+        RowResult::Refused | RowResult::NoEffect => Some("fail"),
+        _ => None,
+    }
+}

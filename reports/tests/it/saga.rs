@@ -1,0 +1,69 @@
+//! The rows of a saga, and the faults beside them.
+
+use danso_vocab::codec::results;
+use danso_vocab::codec::saga_row::{RowResult, SagaRow};
+
+use crate::markup;
+use crate::sample::{self, Sample};
+
+/// A stored run with a partition from 5 s to 9.5 s, and a step that takes effect at these seconds.
+fn repeated(step: &str, seconds: [&str; 2]) -> Sample {
+    let mut sample = sample::invalid();
+    let rows = seconds.map(|second| {
+        let mut row = SagaRow::new("hotel", step, RowResult::Done);
+        (row.time, row.problem) = (format!("2026-03-02T09:00:{second}Z"), "repeated".into());
+        row.to_string()
+    });
+    sample.results.findings[0].anomalies[0].explain = rows.into();
+    sample.results.environment.insert("time 0".into(), "2026-03-02T09:00:00Z".into());
+    sample.results = results::read(&results::write(&sample.results)).unwrap();
+    sample
+}
+
+#[test]
+fn a_fault_is_shown_between_the_rows() {
+    let sample = repeated("book", ["04.994", "09.600"]);
+    let (text, page) = (sample.text(), markup::read(&sample.html()).text);
+    let lines: Vec<&str> =
+        text.lines().map(str::trim).skip_while(|it| !it.starts_with("book")).collect();
+    let expected = [
+        "book at 4.994 s  <- repeated",
+        "-- F0 partition n1 began at 5.000 s",
+        "-- F0 partition n1 healed at 9.500 s",
+        "book at 9.600 s  <- repeated",
+        "nearest fault: F0 partition n1 began 6.0 ms after book",
+    ];
+    assert_eq!(lines[..5], expected);
+    let mut rest = &*page;
+    for part in [
+        "Rows of the saga",
+        "4.994 s",
+        "hotel",
+        "F0 partition n1",
+        "healed",
+        "9.600 s",
+        "order of the table",
+    ] {
+        rest = rest.split_once(part).unwrap_or_else(|| panic!("no {part} in {rest}")).1;
+    }
+}
+
+#[test]
+fn only_faults_near_known_times_are_named() {
+    assert!(repeated("book", ["06", "07"]).text().contains("n1 was active during book"));
+    assert!(!repeated("book", ["01", "02"]).text().contains("nearest fault"));
+    let after_the_run = repeated("book", ["58", "59"]).text();
+    assert!(
+        after_the_run.contains("book at 2026-03-02T09:00:58Z")
+            && !after_the_run.contains("nearest fault")
+    );
+}
+
+#[test]
+fn a_row_stays_text() {
+    let sample = repeated("<blink>\u{1b}[2J | result: missing", ["06", "07"]);
+    let page = markup::read(&sample.html());
+    assert_eq!(page.tag("blink").count(), 0);
+    assert!(!page.text.contains('\u{1b}') && !sample.text().contains('\u{1b}'));
+    assert!(sample.text().contains("| result: missing at 6.000 s"));
+}
