@@ -9,9 +9,9 @@
 //! from being applied. Savepoints are not supported: a step that is applied again after its
 //! compensation is an anomaly.
 //!
-//! **Two kinds of evidence.** A [`SagaTable`] defines a saga. Applications show rows of effects,
-//! which `effects.rs` checks. The bundled system also shows the journals of its services and of its
-//! coordinator, which prove more; the rest of this page is about those.
+//! **One judge, three kinds of evidence.** A [`SagaTable`] defines a saga, and `effects.rs` judges it.
+//! Applications show rows of effects, in a run or in files. The bundled system shows the journals of
+//! its services and of its coordinator, which prove more; the rest of this page is about those.
 //!
 //! **Journals.** Three kinds of operations, all of them reads except the first:
 //!
@@ -38,16 +38,21 @@
 //! **Cost.** O(n log n) for n operations and entries, the logarithm for pages only; below 100 bytes
 //! an entry in addition to the history.
 
+#[cfg(test)]
 mod amounts;
 mod bit_graph;
 mod case;
+#[cfg(test)]
 mod conservation;
 mod definition;
 mod effects;
 mod entry;
 mod evidence;
 mod figure;
+#[cfg(test)]
+mod former;
 mod isolation;
+#[cfg(test)]
 mod judge;
 mod keys;
 
@@ -64,29 +69,20 @@ mod windows;
 mod tests;
 
 use danso_checkers_common::finding::anomaly;
-use danso_checkers_common::index::{Row, indices};
+use danso_checkers_common::index::Row;
 use danso_checkers_common::known::{Fit, KnownOps};
-use danso_checkers_common::rows::Rows;
 use danso_checkers_common::spec::{Spec, whole};
 use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, ParamSpec};
-use index_vec::{Idx, IndexVec};
 
 pub use definition::{AmountFields, Definition, SagaStep, StepKind};
+use effects::Journals;
 pub use effects::{Attempt, RecordedEffects, Span};
-use evidence::{Evidence, SagaIdx};
-use judge::Judge;
+use evidence::Evidence;
 pub use picture::{JournalEvent, Picture};
 pub use precedence::{Edge, Event};
 pub use table::{SagaOutcome, SagaTable, TableError};
-use tally::AnomalyTally;
-use timestamps::Timestamps;
-use unchecked::Unchecked;
-use windows::Windows;
 #[allow(deprecated, reason = "programs written for the first release name them")]
 pub use {definition::Ledger, definition::Step, picture::Happening};
-
-/// Sagas judged between two checks of the stop flag.
-const POLL_INTERVAL: usize = 4_096;
 
 /// The checker `saga-orders`.
 pub const SAGA_ORDERS: Spec<dyn Checker> = Spec {
@@ -143,37 +139,22 @@ impl Checker for Sagas {
 impl Sagas {
     fn decide(&self, history: &History, evidence: &Evidence<'_>, limits: &Limits) -> Finding {
         let (name, sagas) = (self.name(), evidence.sagas.len());
-        let (effects, records) =
-            (by_saga(sagas, &evidence.effects.saga), by_saga(sagas, &evidence.decisions.saga));
-        let windows = Windows::new(evidence, &effects, &records);
-        let mut tally = AnomalyTally::default();
+        let mut stats = match Journals::new(history, &self.definition, evidence).judge(limits) {
+            Ok(stats) => stats,
+            Err(why) => return Finding::unknown(name, why),
+        };
+        let (mut tally, unchecked) = (std::mem::take(&mut stats.tally), &stats.unchecked);
         for rewritten in &evidence.rewritten {
             tally.add("journal-rewritten", || journal_rewritten(history, rewritten));
         }
-        let timestamps = Timestamps::new(history, evidence, &windows);
-        let definition = &self.definition;
-        let mut judge =
-            Judge::new(history, definition, evidence, &effects, &records, &windows, &timestamps);
-        for saga in 0..sagas {
-            if saga % POLL_INTERVAL == 0 && limits.stop.is_tripped() {
-                let reason = format!("stopped after {saga} of {sagas} sagas");
-                return Finding::unknown(name, reason);
-            }
-            judge.judge(SagaIdx::new(saga), &mut tally);
-        }
-        let stats = judge.stats;
         keys::reused_keys(history, evidence, &mut tally);
         let dirty = isolation::dirty_reads(history, &self.definition, evidence, &mut tally);
-        let mut unchecked = Unchecked::default();
-        unchecked.orders(&stats, &timestamps);
-        conservation::check(history, definition, evidence, &records, &mut tally, &mut unchecked);
 
         let mut missing = evidence.missing.clone();
         if !evidence.decisions.asked {
             // Without that journal the decisions are unknown; the answers to clients must suffice.
             missing.retain(|m| !m.ends_with(&*self.definition.decider));
         }
-        let settled = stats.committed + stats.aborted - stats.unsettled.min(sagas as u64);
         let counts: Vec<(&str, u64)> = tally.counts().collect();
         let found: u64 = counts.iter().map(|(_, n)| n).sum();
         let shown = tally.shown();
@@ -184,7 +165,7 @@ impl Sagas {
             finding
         } else if !missing.is_empty() {
             Finding::unknown(name, missing.join("; "))
-        } else if stats.committed + stats.aborted == 0 || settled == 0 {
+        } else if stats.settled == 0 {
             Finding::unknown(name, "no saga is known to have ended, so nothing could be judged")
         } else {
             let none =
@@ -206,8 +187,8 @@ impl Sagas {
             ("entries", (evidence.effects.saga.len() + evidence.decisions.saga.len()) as u64),
             ("compensations", stats.compensations),
             ("null-compensations", stats.null_compensations),
-            ("unordered-steps", stats.unordered_steps),
-            ("unordered-compensations", stats.unordered_compensations),
+            ("unordered-steps", stats.unordered[0]),
+            ("unordered-compensations", stats.unordered[1]),
             ("dirty-reads", dirty),
             ("states", evidence.states.len() as u64),
         ] {
@@ -218,11 +199,6 @@ impl Sagas {
         }
         finding
     }
-}
-
-/// The entries of each saga, given the saga of each entry.
-fn by_saga<I: Idx + Default>(sagas: usize, saga: &IndexVec<I, SagaIdx>) -> Rows<I, SagaIdx> {
-    Rows::new(sagas, saga.iter().copied().zip(indices(saga.len())))
 }
 
 fn journal_rewritten(history: &History, found: &(String, usize, Row, Row)) -> Anomaly {

@@ -5,7 +5,7 @@ use std::time::Duration;
 use danso_vocab::Name;
 
 pub use super::table::StepKind;
-use super::table::{Field, Initial, Quantity, SagaTable};
+use super::table::{Field, Initial, Quantity, SagaTable, TableStep};
 
 /// One step: a forward action T of one service, and its compensation C by the same service.
 #[derive(Clone, Debug)]
@@ -80,6 +80,32 @@ impl Definition {
         }
     }
 
+    /// The same saga as a table. Each step with amounts has a quantity of its own.
+    pub(super) fn table(&self) -> SagaTable {
+        let mut table = SagaTable::orders();
+        let conserved = self.steps.iter().enumerate().filter_map(|(i, step)| {
+            let known = table
+                .action(&step.name)
+                .and_then(|action| table.conserved.iter().find(|it| it.take == action.mask()));
+            let name =
+                known.map_or(format!("the amount in {}", step.service), |it| it.name.clone());
+            Some(quantity(name, i, step.ledger.as_ref()?))
+        });
+        table.conserved = conserved.collect();
+        let steps = self.steps.iter().zip(self.predecessors()).map(|(step, needs)| TableStep {
+            name: step.name.to_string(),
+            undo: Some(step.undo.to_string()),
+            service: Some(step.service.to_string()),
+            after: step.after.clone(),
+            needs,
+            kind: step.kind,
+            optional: false,
+            idempotent: false,
+        });
+        table.steps = steps.collect();
+        table
+    }
+
     /// Why the definition is invalid; `None` if it is valid.
     pub(super) fn defect(&self) -> Option<String> {
         if self.steps.is_empty() || self.steps.len() > Self::MAX_STEPS {
@@ -121,6 +147,24 @@ impl Definition {
             }
         }
         services
+    }
+}
+
+fn quantity(name: String, step: usize, fields: &AmountFields) -> Quantity {
+    let field = |name: &Name| Field::new(name);
+    let held = |is_returned: bool| {
+        fields.held.iter().filter(|it| it.1 == is_returned).map(|it| field(&it.0)).collect()
+    };
+    Quantity {
+        name,
+        take: 1 << step,
+        give: 0,
+        amount: fields.measure.as_ref().map(field),
+        object: fields.object.as_ref().map(field),
+        initial: fields.free.as_ref().map(|[initial, _]| Initial::Field(field(initial))),
+        free: fields.free.as_ref().map(|[_, free]| field(free)),
+        held: held(false),
+        returned: held(true),
     }
 }
 

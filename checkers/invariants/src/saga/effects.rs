@@ -2,7 +2,8 @@
 //!
 //! **The evidence** is a run (`run.rs`) or files (`files.rs`). Both give a [`Log`]: a set of effects
 //! for each saga, and the outcomes that were reported. The order of rows means nothing, since a
-//! query need not sort them; only timestamps order effects (`clock.rs`).
+//! query need not sort them; only timestamps order effects (`clock.rs`). Journals (`journals.rs`) are
+//! a third kind, which also proves orders without timestamps.
 //!
 //! **What is decided.** An effect that is repeated, forbidden or misplaced is an anomaly at once. One
 //! that is missing is an anomaly only if the evidence would show it (`case.rs`, `Coverage`); otherwise
@@ -19,6 +20,7 @@ mod diagram;
 mod explain;
 mod files;
 mod illustration;
+mod journals;
 mod judge;
 mod log;
 mod order;
@@ -48,6 +50,7 @@ use self::run::Run;
 use super::table::{SagaOutcome, SagaTable};
 use super::tally;
 
+pub(super) use self::journals::Journals;
 pub use self::log::Attempt;
 pub use self::recorded::RecordedEffects;
 pub use self::spans::Span;

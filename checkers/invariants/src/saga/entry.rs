@@ -10,7 +10,8 @@ pub(super) enum EntryKind {
     Apply,
     Compensate,
     Null,
-    Idle,
+    /// No effect: a refusal if the flag is set, otherwise a repetition.
+    Idle(bool),
     Begin,
     /// A decision: to commit if the flag is set, otherwise to abort.
     Decide(bool),
@@ -60,7 +61,8 @@ impl<'h> Entry<'h> {
             ("apply", ..) => EntryKind::Apply,
             ("compensate", ..) => EntryKind::Compensate,
             ("null-compensation", ..) => EntryKind::Null,
-            ("refuse" | "blocked" | "repeated", ..) => EntryKind::Idle,
+            ("refuse" | "blocked", ..) => EntryKind::Idle(true),
+            ("repeated", ..) => EntryKind::Idle(false),
             ("begin", ..) => EntryKind::Begin,
             ("decide", Some("commit"), _) => EntryKind::Decide(true),
             ("decide", Some("abort"), _) => EntryKind::Decide(false),

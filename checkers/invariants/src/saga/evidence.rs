@@ -1,6 +1,6 @@
 //! The sagas of a history, in columns: orders, effects, decisions, final states.
 //!
-//! An effect takes 50 bytes and an entry in the table of idempotency keys, a decider's record 14.
+//! An effect takes 51 bytes and an entry in the table of idempotency keys, a decider's record 14.
 
 use danso_checkers_common::brief::malformed;
 use danso_checkers_common::index::{OptionIdx, Row};
@@ -51,6 +51,7 @@ pub(super) struct Effects<'h> {
     pub(super) saga: IndexVec<EffectIdx, SagaIdx>,
     pub(super) step: IndexVec<EffectIdx, u8>,
     pub(super) act: IndexVec<EffectIdx, EffectKind>,
+    pub(super) is_refusal: IndexVec<EffectIdx, bool>,
     /// How many of the decider's records had been written when this effect was requested.
     pub(super) after: IndexVec<EffectIdx, u32>,
     pub(super) at: IndexVec<EffectIdx, Option<&'h Value>>,
@@ -226,6 +227,7 @@ impl<'h> Evidence<'h> {
             + e.row.raw.capacity() * 4
             + e.step.raw.capacity()
             + e.act.raw.capacity()
+            + e.is_refusal.raw.capacity()
             + (e.measure.raw.capacity() + e.at.raw.capacity()) * 8
             + e.key.raw.capacity() * 16;
         let d = &self.decisions;
@@ -315,7 +317,7 @@ impl<'h> Evidence<'h> {
                 EntryKind::Apply => EffectKind::Apply,
                 EntryKind::Compensate => EffectKind::Compensate,
                 EntryKind::Null => EffectKind::Null,
-                EntryKind::Idle => EffectKind::Idle,
+                EntryKind::Idle(_) => EffectKind::Idle,
                 kind => return Err(place(format!("only the decider writes {kind:?}"))),
             };
             let step = definition.steps.iter().position(|s| Some(&*s.name) == entry.step);
@@ -334,6 +336,7 @@ impl<'h> Evidence<'h> {
             effects.saga.push(saga);
             effects.step.push(step as u8);
             effects.act.push(act);
+            effects.is_refusal.push(entry.kind == EntryKind::Idle(true));
             effects.after.push(entry.after);
             effects.object.push(object);
             effects.measure.push(measure.unwrap_or(NO_AMOUNT));
@@ -372,7 +375,7 @@ impl<'h> Evidence<'h> {
                         step.ok_or_else(|| place("its step is none of the saga's".into()))?;
                     Record::Done(step as u8, compensated)
                 }
-                EntryKind::Idle => Record::Idle,
+                EntryKind::Idle(_) => Record::Idle,
                 kind => return Err(place(format!("a decider writes no {kind:?}"))),
             };
             let saga = self.saga(entry.saga);

@@ -2,6 +2,7 @@
 //! with planted bugs.
 
 mod anomalies;
+mod compare;
 mod figures;
 mod limits;
 mod missing;

@@ -5,7 +5,6 @@ use std::fmt;
 
 use danso_checkers_common::brief::joined;
 
-use super::judge::Statistics;
 use super::timestamps::Timestamps;
 
 /// Prints as the end of a sentence.
@@ -20,9 +19,9 @@ pub(super) struct Unchecked {
 
 impl Unchecked {
     /// Adds the sagas whose events have no known order.
-    pub(super) fn orders(&mut self, stats: &Statistics, timestamps: &Timestamps) {
+    pub(super) fn orders(&mut self, [steps, compensations]: [u64; 2], timestamps: &Timestamps) {
         let sagas = |count: u64| format!("{count} saga{}", if count == 1 { "" } else { "s" });
-        let what = match (stats.unordered_compensations, stats.unordered_steps) {
+        let what = match (compensations, steps) {
             (0, 0) => return,
             (0, steps) => format!("steps was not checked in {}", sagas(steps)),
             (count, 0) => format!("compensations was not checked in {}", sagas(count)),

@@ -1,5 +1,6 @@
 //! [`Case`]: the effects of one saga as sets of steps, and the effects that it still lacks.
 
+use danso_vocab::codec::saga_row::SagaRow;
 use danso_vocab::{OpId, Value};
 
 use super::clock::Interval;
@@ -96,6 +97,9 @@ pub(super) trait Journal {
 
     /// The idempotency key of an entry.
     fn key(&self, entry: Place) -> Option<&str>;
+
+    /// All entries of the saga, for reports.
+    fn rows(&self) -> Vec<(Place, SagaRow)>;
 }
 
 /// One saga.

@@ -1,15 +1,34 @@
-//! An anomaly of one saga: its rows as lines, and their order as a graph.
+//! An anomaly of one saga: its rows, with those of the violation marked, and its graph.
 
 use danso_checkers_common::brief::joined;
+use danso_vocab::codec::saga_row::{RowResult, SagaRow};
+use danso_vocab::figure::Graph;
 use danso_vocab::{Anomaly, Figure, OpId};
 
-use super::case::{Case, Coverage};
-use super::log::{Attempt, Claim, Effect};
+use super::case::{Case, Coverage, Due};
+use super::clock::Interval;
+use super::diagram::OUTCOME;
+use super::log::{Attempt, Effect, Movement, Place};
+use super::quantities;
+use super::verdict::counted;
 use super::violation::{Mark, Violation};
-use crate::saga::table::members;
+use crate::saga::picture::Picture;
+use crate::saga::precedence::Event;
+use crate::saga::table::{Action, SagaTable, members};
 
-/// The number of rows of a saga that are listed.
+/// The number of rows of a saga that are listed, apart from those of the violation.
 const MAX_ROWS: usize = 80;
+/// The service of requests and responses.
+pub(super) const CLIENT: &str = "client";
+
+/// What a row of this step moves: `stock: 2 of widget-1`.
+pub(super) fn amounts(table: &SagaTable, step: usize, moves: &[Movement]) -> String {
+    let moves = table.conserved.iter().zip(moves);
+    let known =
+        moves.filter(|(quantity, it)| quantity.steps() & 1 << step != 0 && it.amount.is_some());
+    let words = known.map(|(quantity, it)| format!("{}: {}", quantity.name, quantities::words(it)));
+    words.collect::<Vec<_>>().join(", ")
+}
 
 impl Case<'_> {
     /// `book_flight and book_hotel applied, book_flight compensated`
@@ -21,50 +40,171 @@ impl Case<'_> {
         format!("{} applied, {} compensated", list(self.applied), list(self.compensated()))
     }
 
-    pub(super) fn anomaly(
-        &self,
-        evidence: &dyn Coverage,
-        Violation { name, because, mark }: Violation,
-    ) -> Anomaly {
-        let mut rows: Vec<&Effect> = self.all().collect();
-        rows.sort_by_key(|effect| effect.time);
-        rows.truncate(MAX_ROWS);
-        let saga = self.saga;
-        let open = self.open();
-        let claims: Vec<&Claim> = [saga.committed.as_deref(), saga.aborted.as_deref(), open]
-            .into_iter()
-            .flatten()
-            .collect();
-        let places = rows.iter().map(|it| it.place).chain(claims.iter().map(|it| it.place));
-        let mut ops: Vec<OpId> = places.map(|place| place.op()).chain(saga.start).collect();
-        ops.sort_unstable();
+    pub(super) fn anomaly(&self, evidence: &dyn Coverage, violation: Violation) -> Anomaly {
+        let Violation { name, because, mark } = violation;
+        let (picture, graph) = self.diagram(&mark);
+        let mut rows = self.journal.map_or_else(|| self.rows(evidence), |journal| journal.rows());
+        for (place, problem) in self.problems(&mark, &picture) {
+            // A response has the place of its request.
+            if let Some((_, row)) = rows.iter_mut().rfind(|(own, _)| *own == place) {
+                row.problem = problem;
+            }
+        }
+        let (all, mut position) = (rows.len(), 0);
+        rows.retain(|(_, row)| {
+            position += 1;
+            position <= MAX_ROWS || !row.problem.is_empty() || row.result == RowResult::Reported
+        });
+        let omitted = (all > rows.len())
+            .then(|| format!("{} omitted", counted((all - rows.len()) as u64, "row")));
+        let drawn = picture.graph.node_weights().map(|event| event.read);
+        let mut ops: Vec<OpId> = rows.iter().map(|(place, _)| place.op()).chain(drawn).collect();
+        ops.sort_unstable_by_key(|op| (Some(*op) != self.saga.start, *op));
         ops.dedup();
-        let line = |effect: &&Effect| {
-            let at = effect.time.map(|time| format!(" at {}", self.log.clock.show(time.start)));
-            let (at, place) = (at.unwrap_or_default(), evidence.show(effect.place));
-            format!("{}{at} ({place})", self.attempt(effect))
-        };
-        let caveat = match mark {
+        rows.iter_mut().for_each(|(place, row)| row.place = evidence.show(*place));
+        self.insert_missing(&mark, &mut rows);
+        let mut explain: Vec<String> =
+            rows.iter().map(|(_, row)| row.to_string()).chain(omitted).collect();
+        if self.all().any(|effect| effect.attempt == Attempt::Failed) {
+            explain
+                .push("the saga is illegal whether or not its failed attempts took effect".into());
+        }
+        explain.extend(match mark {
             Mark::Reversed(..) | Mark::Cycle => evidence.caveat(self, None),
             Mark::Missing(gap) => evidence.caveat(self, Some(gap)),
             _ => None,
-        };
-        let (_, graph) = self.diagram(&mark);
-        Anomaly {
-            name: name.into(),
-            key: Some((*saga.id).into()),
-            ops,
-            because,
-            explain: rows.iter().map(line).chain(caveat).collect(),
-            figure: graph.map(Figure::Graph),
-        }
+        });
+        // The rows do not show which order the journals prove.
+        explain.extend(
+            self.journal.and(graph.as_ref()).into_iter().flat_map(|it| graph_lines(&picture, it)),
+        );
+        let (key, figure) = (Some((*self.saga.id).into()), graph.map(Figure::Graph));
+        Anomaly { name: name.into(), key, ops, because, explain, figure }
     }
 
-    fn attempt(&self, effect: &Effect) -> String {
-        match effect.attempt {
-            Attempt::Done => self.words(self.event(effect.action)),
-            Attempt::Failed => format!("{} (failed)", self.table.name(effect.action)),
-            Attempt::Refused => format!("{} (refused)", self.table.name(effect.action)),
+    /// Its start, its effects and its outcomes, in order of time.
+    fn rows(&self, evidence: &dyn Coverage) -> Vec<(Place, SagaRow)> {
+        let (saga, is_run) = (self.saga, evidence.has_starts());
+        let mut rows: Vec<(Option<Interval>, Place, SagaRow)> =
+            self.all().map(|effect| (effect.time, effect.place, self.row(effect))).collect();
+        let claims = [&saga.committed, &saga.aborted, &saga.ended].map(Option::as_deref);
+        for claim in [self.open()].into_iter().chain(claims).flatten() {
+            let word = if claim.word.is_empty() {
+                "start failed"
+            } else {
+                claim.word.trim_end_matches(',')
+            };
+            let mut row =
+                SagaRow::new(if is_run { CLIENT } else { OUTCOME }, word, RowResult::Reported);
+            row.op = is_run.then(|| claim.place.op());
+            // A span reports its outcome when it ends.
+            rows.push((claim.time.map(|it| Interval { start: it.end, ..it }), claim.place, row));
         }
+        rows.sort_by_key(|(time, ..)| (time.is_none(), *time));
+        let start = saga.start.map(|op| {
+            let mut row = SagaRow::new(CLIENT, "start", RowResult::Requested);
+            row.op = Some(op);
+            (Place { op: op.0, ..Place::default() }, row)
+        });
+        let rows = rows.into_iter().map(|(time, place, mut row)| {
+            row.time = time.map(|time| self.log.clock.show(time.start)).unwrap_or_default();
+            (place, row)
+        });
+        start.into_iter().chain(rows).collect()
     }
+
+    fn row(&self, effect: &Effect) -> SagaRow {
+        let (action, step) = (effect.action, effect.action.step());
+        let result = match effect.attempt {
+            Attempt::Done
+                if self.applied & action.mask() == 0
+                    && !self.was_attempted(Action::forward(step)) =>
+            {
+                RowResult::NoEffect
+            }
+            Attempt::Done => RowResult::Done,
+            Attempt::Failed => RowResult::Failed,
+            Attempt::Refused => RowResult::Refused,
+        };
+        let mut row = SagaRow::new(&self.service(step), self.table.name(action), result);
+        row.amounts = amounts(self.table, step, &effect.moves);
+        row
+    }
+
+    /// The rows of a violation, and what is wrong with each.
+    fn problems(&self, mark: &Mark, picture: &Picture) -> Vec<(Place, String)> {
+        let nodes = self.nodes();
+        let at = |event: Event, problem: String| {
+            nodes.iter().find(|node| node.event == event).map(|node| (node.place, problem))
+        };
+        let problems = match *mark {
+            Mark::None => Vec::new(),
+            Mark::Rows(ref places, problem) => {
+                places.iter().map(|it| Some((*it, problem.into()))).collect()
+            }
+            Mark::Reversed(first, second) => vec![
+                at(first, format!("must precede {}", self.words(second))),
+                at(second, "too early".into()),
+            ],
+            Mark::Cycle => {
+                picture.cycle().iter().map(|(a, ..)| at(a.event, "in the cycle".into())).collect()
+            }
+            Mark::Late(first, second) => vec![at(second, format!("follows {}", self.words(first)))],
+            Mark::Repeated(_, action, place) => {
+                let again = self
+                    .all()
+                    .filter(|it| it.action == action && it.is_proven())
+                    .take(MAX_ROWS / 4);
+                let again =
+                    again.map(|it| it.place).chain([place]).map(|it| Some((it, "repeated".into())));
+                again.chain([at(self.event(action), "first effect".into())]).collect()
+            }
+            Mark::Forbidden(Event::Commit, event) => vec![at(event, "in a committed saga".into())],
+            Mark::Forbidden(Event::Abort, event) => vec![at(event, "in an aborted saga".into())],
+            Mark::Forbidden(cause, event) => {
+                vec![at(event, format!("ruled out by {}", self.words(cause)))]
+            }
+            Mark::Missing(gap) if gap.action.is_undo => {
+                vec![at(Event::Apply(gap.action.step), "not compensated".into())]
+            }
+            Mark::Missing(_) => Vec::new(),
+        };
+        problems.into_iter().flatten().collect()
+    }
+
+    /// Adds a missing effect where it was due.
+    fn insert_missing(&self, mark: &Mark, rows: &mut Vec<(Place, SagaRow)>) {
+        let Mark::Missing(gap) = *mark else { return };
+        let step = gap.action.step();
+        let needs_it = |it: &&Effect| {
+            !gap.action.is_undo && self.table.steps[it.action.step()].needs & 1 << step != 0
+        };
+        let next = match gap.due {
+            Due::Before(next) => self.first(next),
+            _ => self.firsts.iter().copied().find(needs_it),
+        };
+        let before_next =
+            next.and_then(|next| rows.iter().position(|(place, _)| *place == next.place));
+        let abort =
+            self.nodes().into_iter().find(|node| node.event == Event::Abort).map(|node| node.place);
+        let last = rows
+            .iter()
+            .rposition(|(place, row)| row.result != RowResult::Reported || Some(*place) == abort);
+        let mut row =
+            SagaRow::new(&self.service(step), self.table.name(gap.action), RowResult::Missing);
+        row.problem = "never happened".to_owned();
+        rows.insert(
+            before_next.unwrap_or(last.map_or(0, |last| last + 1)),
+            (Place::default(), row),
+        );
+    }
+}
+
+/// The lines of a picture, and those of the edges that its violation adds.
+fn graph_lines(picture: &Picture, graph: &Graph) -> Vec<String> {
+    let added = graph.edges.iter().skip(picture.graph.edge_count()).map(|edge| {
+        let [a, b] = [edge.from, edge.to].map(|at| &graph.vertices[at as usize].words);
+        format!("edge {a}({0}) -> {b}({0}): {1} ({2})", picture.saga, edge.words, edge.kind)
+    });
+    picture.lines().into_iter().chain(added).collect()
 }

@@ -18,7 +18,7 @@ use super::violation::{Mark, Violation};
 use crate::saga::table::{Action, SagaOutcome, SagaTable};
 
 /// Sagas judged between two checks of the stop flag.
-const POLL_INTERVAL: usize = 4_096;
+pub(super) const POLL_INTERVAL: usize = 4_096;
 
 pub(super) fn decide(
     name: &'static str,

@@ -66,7 +66,10 @@ fn wrong_compensation_order_by_the_decider() {
     let finding = story.finding();
     shows(story, &["wrong-compensation-order"]);
     let anomaly = shown(&finding, "wrong-compensation-order");
-    assert_eq!(anomaly.because, "saga s1: release came before refund");
+    assert_eq!(
+        anomaly.because,
+        "saga s1: release came before refund, but compensations run in reverse order"
+    );
     let edge = |line: &str| anomaly.explain.iter().any(|l| l == line);
     assert!(edge("edge reserve(s1) -> charge(s1): program order (required)"), "{anomaly:#?}");
     assert!(edge("edge refund(s1) -> release(s1): reverse order of compensations (required)"));
@@ -114,8 +117,8 @@ fn double_effect() {
     let because = &shown(&finding, "double-effect").because;
     assert_eq!(
         because,
-        "charge was compensated twice in saga s2: positions 2 and 4 of the journal of payment, both \
-         with the idempotency key s2/charge/undo"
+        "saga s2: refund took effect twice (position 2 of the journal of payment and position 4 of \
+         the journal of payment), both with the idempotency key s2/charge/undo"
     );
 }
 
@@ -311,7 +314,10 @@ fn conservation() {
     let earlier = business().state("inventory", stock(10, 6, 4, 3));
     for (story, says) in [
         (business().state("inventory", stock(10, 7, 4, 4)), "which is 11"),
-        (business().state("inventory", stock(3, -1, 4, 4)), "gave away more of widget-1"),
+        (
+            business().state("inventory", stock(3, -1, 4, 4)),
+            "widget-1 is not conserved: more was taken",
+        ),
         (business().state("inventory", stock(10, 8, 2, 4)), "add up to 4"),
         (earlier, "the first 3 entries of its journal add up to 2"),
         (

@@ -1,5 +1,6 @@
 //! The figure of a saga matches its explanation, and the violation in it is highlighted.
 
+use danso_vocab::codec::saga_row::SagaRow;
 use danso_vocab::figure::{Figure, Graph};
 use danso_vocab::{Anomaly, Value};
 
@@ -89,11 +90,13 @@ fn each_repetition_is_reported_with_its_own_place() {
     let reported: Vec<_> = reported.map(|a| a.because.as_str()).collect();
     assert_eq!(reported.len(), 2, "{finding:#?}");
     assert!(
-        reported[0].contains("applied twice") && reported[0].contains("positions 0 and 1"),
+        reported[0].contains("charge took effect twice (position 0 ")
+            && reported[0].contains("and position 1 "),
         "{reported:?}"
     );
     assert!(
-        reported[1].contains("compensated twice") && reported[1].contains("positions 2 and 3"),
+        reported[1].contains("refund took effect twice (position 2 ")
+            && reported[1].contains("and position 3 "),
         "{reported:?}"
     );
 }
@@ -109,6 +112,27 @@ fn what_never_happened_is_drawn_where_it_is_missing() {
     let mut story = Story::default().committed("s1").committed("s2");
     story.journals[2].retain(|e| e.get("saga").and_then(Value::str) != Some("s1"));
     assert_eq!(guilty(&story, "lost-step"), ["arrange: never -> decide commit (required)"]);
+}
+
+#[test]
+fn the_rows_of_all_journals_are_listed_in_order() {
+    let finding = Story::default().undone("s1", 1, 0..0).effect(1, "s1", "blocked").finding();
+    let rows = SagaRow::from_anomaly(shown(&finding, "missing-compensation"));
+    let line = |it: &SagaRow| {
+        [&it.service, &it.step, it.result.word(), &it.amounts, &it.problem].join(",")
+    };
+    let expected = [
+        "client,order,requested,,",
+        "coordinator,begin,reported,,",
+        "inventory,reserve,done,stock: 2 of widget-1,not compensated",
+        "coordinator,reserve,confirmed,,",
+        "coordinator,decide abort,reported,,",
+        "coordinator,end aborted,reported,,",
+        "payment,charge,refused,money: 40 of c1,",
+        "inventory,release,missing,,never happened",
+        "client,aborted,reported,,",
+    ];
+    assert_eq!(rows.iter().map(line).collect::<Vec<_>>(), expected);
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! Failed and refused attempts, optional steps, and retriable steps without a pivot.
 
+use danso_vocab::codec::saga_row::SagaRow;
 use danso_vocab::{Finding, Limits, Value};
 
 use super::{Recorder, check_file, expect, rows, table, trip, value, well_formed};
@@ -61,6 +62,36 @@ fn only_a_refusal_rules_out_an_effect() {
     }
     let refused = check("cancelled", "book_flight book_hotel! cancel_flight");
     assert!(!refused.reason.contains("may have"), "{}", refused.reason);
+}
+
+#[test]
+fn an_anomaly_lists_every_attempt_and_marks_its_own() {
+    let listed = |steps: &str| {
+        let finding =
+            check_attempts(&trip("shared-clock = true"), "cancelled", &attempts(steps), None);
+        let line = |it: &SagaRow| [&it.step, it.result.word(), &it.problem].join(",");
+        SagaRow::from_anomaly(&finding.anomalies[0]).iter().map(line).collect::<Vec<_>>()
+    };
+    let expected = [
+        "start,requested,",
+        "book_flight,done,",
+        "book_hotel,failed,",
+        "book_hotel,done,not compensated",
+        "book_car,refused,",
+        "cancel_car,no effect,",
+        "cancel_hotel,missing,never happened",
+        "cancel_flight,done,",
+        "cancelled,reported,",
+    ];
+    assert_eq!(
+        listed("book_flight book_hotel? book_hotel book_car! cancel_car cancel_flight"),
+        expected
+    );
+    let long = listed(&format!("{}book_flight book_flight", "book_flight! ".repeat(200)));
+    assert_eq!(
+        long[80..],
+        ["book_flight,done,first effect", "book_flight,done,repeated", "cancelled,reported,"]
+    );
 }
 
 #[test]
