@@ -56,6 +56,7 @@ mod isolation;
 mod judge;
 mod keys;
 
+mod moment;
 mod pages;
 mod picture;
 mod precedence;

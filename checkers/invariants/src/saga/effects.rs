@@ -12,8 +12,10 @@
 //!
 //! **Cost.** O(n·s) for n rows of sagas with s steps, and 150 bytes for each row.
 
+mod attempt;
 mod balance;
 mod case;
+mod cells;
 mod clock;
 mod conventions;
 mod diagram;
@@ -23,15 +25,18 @@ mod illustration;
 mod journals;
 mod judge;
 mod log;
+mod meaning;
 mod order;
 mod quantities;
 mod recorded;
 mod resolution;
+mod review;
 mod rows;
 mod rules;
 mod run;
 mod spans;
 mod status;
+mod survey;
 #[cfg(test)]
 mod tests;
 mod verdict;

@@ -1,5 +1,6 @@
 //! [`SagaTable`]: a saga as the table `[saga]` of a test file defines it.
 
+pub(super) mod condition;
 mod field;
 mod parse;
 
@@ -9,6 +10,7 @@ use std::time::Duration;
 
 use danso_vocab::Value;
 
+use self::condition::Condition;
 pub(super) use self::field::{Field, decimal, scalar, unwrapped};
 
 /// How long a saga may stay open if the table does not say.
@@ -46,6 +48,17 @@ pub(super) enum Export {
     Complete,
     /// The rows between two instants.
     Window,
+}
+
+impl SagaOutcome {
+    /// Its word in `outcomes`.
+    pub(super) fn word(self) -> &'static str {
+        match self {
+            SagaOutcome::Committed => "committed",
+            SagaOutcome::Aborted => "aborted",
+            SagaOutcome::Open => "open",
+        }
+    }
 }
 
 /// Why a table is invalid.
@@ -141,7 +154,40 @@ pub(super) struct EffectFields {
     /// The unit of timestamps that are numbers, in ns.
     pub(super) unit: Option<i128>,
     /// The values that a row must have to prove an effect.
-    pub(super) done: Vec<(Field, Vec<String>)>,
+    pub(super) done: Condition,
+    /// Those that rule an effect out.
+    pub(super) refused: Condition,
+    /// Those that make the row of a step that of its compensation.
+    pub(super) undo: Condition,
+    /// Those with which one row stands for both.
+    pub(super) compensated: Condition,
+    /// The fields that mean nothing.
+    pub(super) ignore: Vec<Field>,
+}
+
+impl EffectFields {
+    /// The fields of all conditions.
+    pub(super) fn condition_fields(&self) -> impl Iterator<Item = &Field> {
+        [&self.done, &self.refused, &self.undo, &self.compensated]
+            .into_iter()
+            .flatten()
+            .map(|it| &it.0)
+    }
+
+    pub(super) fn condition_fields_mut(&mut self) -> impl Iterator<Item = &mut Field> {
+        let all = [&mut self.done, &mut self.refused, &mut self.undo, &mut self.compensated];
+        all.into_iter().flatten().map(|it| &mut it.0)
+    }
+
+    pub(super) fn ignores(&self, field: &Field) -> bool {
+        self.ignore.iter().any(|ignored| ignored.is(field))
+    }
+
+    /// The action of a row that has the name of this one.
+    pub(super) fn action(&self, row: &Value, named: Action) -> Action {
+        let is_marked = [&self.undo, &self.compensated].iter().any(|it| condition::meets(row, it));
+        Action { is_undo: named.is_undo || is_marked, ..named }
+    }
 }
 
 /// An entry of `conserved`.
@@ -227,6 +273,12 @@ impl SagaTable {
             }
         }
         services
+    }
+
+    /// The fields of rows with ids, names and amounts.
+    pub(super) fn value_fields(&self) -> impl Iterator<Item = &Field> {
+        let amounts = self.conserved.iter().flat_map(|it| [&it.amount, &it.object]).flatten();
+        [&self.effect.saga, &self.effect.step].into_iter().chain(&self.effect.id).chain(amounts)
     }
 
     /// The steps with this property.

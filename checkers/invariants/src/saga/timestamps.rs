@@ -4,10 +4,11 @@
 //! nanoseconds since 1970 may be mixed with each other and with dates; other numbers are taken to have
 //! one unit and one origin. Timestamps are used only if nothing suggests that clocks disagree.
 
-use danso_vocab::{History, Timestamp, Value};
+use danso_vocab::{History, Value};
 use index_vec::IndexVec;
 
 use super::evidence::{EffectIdx, Evidence};
+use super::moment::Moment;
 use super::windows::Windows;
 
 const BILLION: i128 = 1_000_000_000;
@@ -21,36 +22,9 @@ struct ClockReading {
 
 impl ClockReading {
     fn parse(value: &Value) -> Option<ClockReading> {
-        let (whole, billionths) = match value {
-            Value::Int(number) => (i128::from(*number), 0),
-            Value::Str(text) => match Timestamp::read(text) {
-                Some((date, "")) => {
-                    let time = i128::try_from(date.since_1970().as_nanos()).ok()?;
-                    return Some(ClockReading { time, is_absolute: true });
-                }
-                _ => decimal(text)?,
-            },
-            _ => return None,
-        };
-        let time = whole * BILLION + billionths;
-        Some(match unix_ticks_per_second(whole) {
-            Some(per_second) => ClockReading { time: time / per_second, is_absolute: true },
-            None => ClockReading { time, is_absolute: false },
-        })
+        let Moment { time, unit, .. } = Moment::read(value, None)?;
+        Some(ClockReading { time, is_absolute: unit.is_some() })
     }
-}
-
-/// The unit in which a number is a Unix time in the years from 2001 to 2286, if there is one.
-pub(super) fn unix_ticks_per_second(number: i128) -> Option<i128> {
-    let is_date = |per_second: &i128| (1..10).contains(&(number / per_second / BILLION));
-    [1, 1_000, 1_000_000, BILLION].into_iter().find(is_date)
-}
-
-/// The whole part of a decimal number, and its fraction in billionths.
-fn decimal(text: &str) -> Option<(i128, i128)> {
-    let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
-    let fraction = Some(fraction).filter(|digits| digits.bytes().all(|it| it.is_ascii_digit()))?;
-    Some((whole.parse::<u64>().ok()?.into(), format!("{fraction:0<9.9}").parse().ok()?))
 }
 
 /// The timestamps of all effects, in a common unit: the coarsest resolution of any service.

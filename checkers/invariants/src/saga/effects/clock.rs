@@ -4,13 +4,13 @@
 
 use std::time::Duration;
 
-use danso_checkers_common::brief::brief;
+use danso_vocab::codec::history::TimeUnit;
 use danso_vocab::time::human;
 use danso_vocab::{Timestamp, Value};
 
 use super::resolution::{Resolutions, SOURCES, Values};
-use crate::saga::table::{Export, SagaTable, decimal, members};
-use crate::saga::timestamps::unix_ticks_per_second;
+use crate::saga::moment::Moment;
+use crate::saga::table::{Export, SagaTable, members};
 
 const SECOND: i128 = 1_000_000_000;
 const MILLISECOND: i128 = 1_000_000;
@@ -44,6 +44,12 @@ pub(super) struct Clock {
     suspected: Resolutions,
     /// Whether equal suspected resolutions may really differ.
     is_cautious: bool,
+    /// The same for timestamps that are not dates of this century, and whether any is one.
+    undated: [StepClock; SagaTable::MAX_STEPS],
+    undated_outcomes: StepClock,
+    has_calendar: bool,
+    /// Whether one of them cannot count days.
+    excludes_days: bool,
     has_dates: bool,
     has_counters: bool,
     has_fractions: bool,
@@ -54,37 +60,56 @@ pub(super) struct Clock {
 
 impl Clock {
     /// Reads a timestamp of this step. `unit` is that of numbers, in ns, if it was declared.
+    /// Also returns whether it is a date.
     pub(super) fn read(
         &mut self,
         value: &Value,
         step: Option<usize>,
         unit: Option<i128>,
-    ) -> Option<Interval> {
-        let step = step.map_or(&mut self.outcomes, |step| &mut self.steps[step]);
-        // Programs leave out zeros at the end of a fraction.
-        let resolution = |unit: i128, decimals: usize| match decimals {
-            0 => unit,
-            _ => (unit / 10_i128.pow(decimals.clamp(3, 9) as u32)).max(1),
+    ) -> Option<(Interval, bool)> {
+        let moment = Moment::read(value, unit)?;
+        let (Moment { time, resolution, unit, has_fraction }, is_date) = (moment, moment.is_date());
+        self.has_fractions |= has_fraction;
+        self.has_dates |= unit.is_some();
+        self.has_counters |= unit.is_none();
+        self.has_calendar |= is_date;
+        self.excludes_days |= !moment.may_count_days();
+        let step = match step {
+            None if is_date => &mut self.outcomes,
+            None => &mut self.undated_outcomes,
+            Some(step) if is_date => &mut self.steps[step],
+            Some(step) => &mut self.undated[step],
         };
-        let (time, resolution) = if let Some((number, decimals)) = decimal(value) {
-            self.has_fractions |= decimals > 0;
-            let unix = unix_ticks_per_second(number / SECOND).map(|ticks| SECOND / ticks);
-            step.whole_seconds += u32::from(value.int().is_some() && unit.or(unix) == Some(SECOND));
-            self.has_dates |= unit.or(unix).is_some();
-            self.has_counters |= unit.or(unix).is_none();
-            match unit.or(unix) {
-                Some(unit) => (number / (SECOND / unit), resolution(unit, decimals)),
-                None => (number, 1),
-            }
-        } else if let Some((time, decimals)) = value.str().and_then(date) {
-            self.has_dates = true;
-            (time, resolution(SECOND, decimals))
-        } else {
-            self.distrust(|| format!("{} is neither a number nor a date", brief(value)));
-            return None;
-        };
+        step.whole_seconds += u32::from(value.int().is_some() && unit == Some(SECOND));
         step.resolution = Some(step.resolution.map_or(resolution, |it| it.min(resolution)));
-        Some(Interval { start: time, end: time })
+        Some((Interval { start: time, end: time }, is_date))
+    }
+
+    /// Whether timestamps that are not dates cannot be compared with the rest. If so, they no longer
+    /// count.
+    pub(super) fn keep_only_dates(&mut self) -> bool {
+        let is_dated = self.has_calendar || self.has_dates && self.has_counters;
+        self.has_counters &= !is_dated;
+        for (step, undated) in self
+            .steps
+            .iter_mut()
+            .zip(self.undated)
+            .chain([(&mut self.outcomes, self.undated_outcomes)])
+        {
+            if !is_dated && undated.resolution.is_some() {
+                *step = undated;
+            }
+        }
+        is_dated
+    }
+
+    /// Whether the timestamps are numbers whose unit is not known.
+    pub(super) fn has_counters(&self) -> bool {
+        self.has_counters
+    }
+
+    pub(super) fn may_count_days(&self) -> bool {
+        self.has_fractions && !self.excludes_days
     }
 
     /// The time of a span. One that begins when another ends comes after it.
@@ -103,9 +128,7 @@ impl Clock {
     /// Ends reading. Clocks may differ by `skew`.
     pub(super) fn finish(&mut self, skew: Duration) {
         self.skew = skew.as_nanos() as i128;
-        if self.has_dates && self.has_counters {
-            self.distrust(|| "only some of them are dates or Unix times; set effect.unit".into());
-        } else if self.has_counters && self.skew > 0 && !self.has_unit() {
+        if self.has_counters && self.skew > 0 && !self.has_unit() {
             self.distrust(|| "max-skew needs their unit; set effect.unit".into());
         }
         for step in &mut self.steps {
@@ -212,7 +235,7 @@ impl Clock {
     /// A timestamp for people.
     pub(super) fn show(&self, time: i128) -> String {
         match u64::try_from(time) {
-            Ok(ns) if unix_ticks_per_second(time) == Some(SECOND) && self.has_dates => {
+            Ok(ns) if TimeUnit::from_unix_time(ns) == Some(TimeUnit::Nanos) && self.has_dates => {
                 format!("{:.6}", Timestamp::from(std::time::UNIX_EPOCH + Duration::from_nanos(ns)))
             }
             _ => number(time),
@@ -235,20 +258,4 @@ pub(super) fn number(billionths: i128) -> String {
     let (sign, size) = (if billionths < 0 { "-" } else { "" }, billionths.abs());
     let text = format!("{sign}{}.{:09}", size / SECOND, size % SECOND);
     text.trim_end_matches('0').trim_end_matches('.').to_owned()
-}
-
-/// A date in ns since 1970, and the number of its decimals.
-fn date(text: &str) -> Option<(i128, usize)> {
-    let text = text.trim();
-    let (mut time, mut rest) = Timestamp::read(text)?;
-    let read = &text[..text.len() - rest.len()];
-    // Go and SQL Server write a space before the offset; Go adds the name of the zone.
-    if rest.starts_with(" +") || rest.starts_with(" -") {
-        let joined = format!("{read}{}", rest.split_whitespace().next()?);
-        (time, rest) = (joined.parse().ok()?, "");
-    }
-    let fraction = read.split_once(['.', ',']).map_or("", |(_, fraction)| fraction);
-    let decimals = fraction.bytes().take_while(u8::is_ascii_digit).count();
-    let is_whole = matches!(rest, "" | " UTC" | " GMT" | " Z") || rest.starts_with('[');
-    is_whole.then_some((time.since_1970().as_nanos() as i128, decimals))
 }

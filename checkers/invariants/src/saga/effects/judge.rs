@@ -39,8 +39,13 @@ pub(super) fn decide(
             return Finding::unknown(name, format!("stopped after {done} of {all} sagas"));
         }
         let case = &Case::new(table, log, saga, effects.of(saga));
-        if evidence.has_starts() && case.saga.start.is_none() {
+        if evidence.has_starts()
+            && case.saga.start.is_none()
+            && (table.shared_data || !log.unjudged.contains_key(&saga))
+        {
             foreign(case, evidence, &mut totals);
+        } else if let Some(why) = log.unjudged.get(&saga) {
+            totals.undecided.entry(why.to_string()).or_default().add(&case.saga.id);
         } else {
             let (weaker, doubt) = with_doubtful_order(case, evidence, &misnamed, rounding).unzip();
             let judged = weaker.as_ref().unwrap_or(case);
@@ -53,7 +58,11 @@ pub(super) fn decide(
         }
         audit.add(case);
     }
-    audit.states(evidence, &mut totals);
+    match log.unjudged.values().min().filter(|_| !table.state_services().is_empty()) {
+        None => audit.states(evidence, &mut totals),
+        Some(why) if totals.undecided.contains_key(&**why) => {}
+        Some(why) => totals.remarks.doubts.push(format!("the states were not checked: {why}")),
+    }
     totals.finding(name, table, log)
 }
 
@@ -104,15 +113,19 @@ pub(super) fn judge(
             .any(|aborts| has_legal_reading(case, evidence, misnamed, aborts))
         {
             let required = ruling.violations.drain(..).find_map(|it| attempted(case, &it));
-            let name = case.table.name(required.unwrap_or(failed.action));
+            let action = required.unwrap_or(failed.action);
+            let (name, advice) =
+                (case.table.name(action), case.log.refusal_advice(case.table, action));
             ruling.is_unfinished = true;
             ruling.doubt = Some(match required {
                 Some(_) => {
                     format!(
-                        "{name} is required, but has only failed attempts, which prove no effect"
+                        "{name} is required, but has only failed attempts, which prove no effect{advice}"
                     )
                 }
-                None => format!("it is legal only if a failed attempt took effect, such as {name}"),
+                None => format!(
+                    "it is legal only if a failed attempt took effect, such as {name}{advice}"
+                ),
             });
         } else if ruling.violations.iter().any(is_certain) {
             ruling.violations.retain(is_certain);

@@ -7,14 +7,19 @@ use danso_checkers_common::brief::{brief, joined};
 use danso_checkers_common::index::indices;
 use danso_checkers_common::index_types;
 use danso_checkers_common::rows::Rows;
+use danso_vocab::codec::history::words::plain;
 use danso_vocab::{OpId, Value};
 use index_vec::IndexVec;
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::clock::{Clock, Interval};
 use super::resolution::{OUTCOMES, SOURCES, Values};
-use super::rows;
-use crate::saga::table::{Action, SagaTable, decimal};
+use super::survey::Survey;
+use super::{attempt, cells, rows};
+use crate::saga::table::condition::{is_blank, setting};
+use crate::saga::table::{Action, Field, SagaTable, decimal};
+
+pub use super::attempt::Attempt;
 
 /// The number of different unknown names that are kept.
 const MAX_NAMES: usize = 1_000;
@@ -47,19 +52,6 @@ impl Place {
     }
 }
 
-/// What a row or a span proves about its step or compensation.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum Attempt {
-    /// It took effect.
-    #[default]
-    Done,
-    /// It may or may not have taken effect, as after a timeout or an exception.
-    Failed,
-    /// The service refused it, so it had no effect.
-    Refused,
-}
-
 /// A row of a step or of a compensation.
 pub(super) struct Effect {
     pub(super) saga: SagaIdx,
@@ -69,6 +61,17 @@ pub(super) struct Effect {
     pub(super) place: Place,
     /// What it moves of each conserved quantity; empty if its step moves none.
     pub(super) moves: Box<[Movement]>,
+    /// [`Log::add`] takes these.
+    pub(super) details: Option<Box<Details>>,
+}
+
+/// What only few rows show.
+#[derive(Default)]
+pub(super) struct Details {
+    /// It is the row of a step, which its compensation has updated.
+    implies_step: bool,
+    failure: Option<(Field, String)>,
+    bad_amount: Option<String>,
 }
 
 impl Effect {
@@ -124,12 +127,68 @@ impl Saga {
     }
 }
 
+/// What is wrong with a cell.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Defect {
+    Time,
+    /// A time such as 0 or 1970-01-01 among dates.
+    OddTime,
+    Amount,
+    /// Another spelling of this step.
+    Step(String),
+    /// This word, which `outcomes` does not define.
+    Outcome(String),
+}
+
+/// The first cell with a defect, and the ids of the sagas of all.
+pub(super) struct Defective {
+    pub(super) text: String,
+    pub(super) place: Place,
+    pub(super) sagas: Vec<Box<str>>,
+}
+
+/// A row that may be an effect.
+pub(super) struct Row {
+    pub(super) saga: SagaIdx,
+    pub(super) action: Action,
+    pub(super) place: Place,
+}
+
+/// What is known about rows apart from their effects, until they are reviewed.
+#[derive(Default)]
+pub(super) struct Reading {
+    pub(super) rows: Vec<Row>,
+    pub(super) survey: Survey,
+    pub(super) defects: BTreeMap<Defect, Defective>,
+    pub(super) has_times: bool,
+    pub(super) has_ids: bool,
+    pub(super) has_outcome_field: bool,
+    /// The times that are not dates of this century, and the cell of the first.
+    undated: Vec<(SagaIdx, i128)>,
+    first_undated: Option<(String, Place)>,
+    /// The compensations that imply their steps; then both, once those were added.
+    updated: Vec<EffectIdx>,
+    unordered: Vec<EffectIdx>,
+}
+
+impl Reading {
+    pub(super) fn defect(&mut self, defect: Defect, saga: &str, text: &str, place: Place) {
+        let first = || Defective { text: text.to_owned(), place, sagas: Vec::new() };
+        self.defects.entry(defect).or_insert_with(first).sagas.push(saga.into());
+    }
+}
+
 /// The effects and outcomes of all sagas.
 #[derive(Default)]
 pub(super) struct Log {
     pub(super) sagas: IndexVec<SagaIdx, Saga>,
     pub(super) effects: IndexVec<EffectIdx, Effect>,
     pub(super) clock: Clock,
+    pub(super) reading: Reading,
+    /// The sagas whose rows may have been misread, and why.
+    pub(super) unjudged: FxHashMap<SagaIdx, Arc<str>>,
+    /// For each action, a field and its values in failed attempts.
+    failures: BTreeMap<Action, (Field, Vec<String>)>,
     /// The names that are neither a step nor a compensation, with their numbers of rows.
     pub(super) ignored: BTreeMap<String, u64>,
     /// The steps that have any row, and those whose compensation has one.
@@ -143,7 +202,7 @@ pub(super) struct Log {
 
 impl Log {
     pub(super) fn find(&self, id: &str) -> Option<SagaIdx> {
-        self.ids.get(id).copied()
+        self.ids.get(&*cells::canonical_id(id)).copied()
     }
 
     /// The saga with this id, which is added if it is new.
@@ -151,7 +210,8 @@ impl Log {
         self.find(id).unwrap_or_else(|| {
             let id: Arc<str> = id.into();
             let saga = self.sagas.push(Saga { id: id.clone(), ..Saga::default() });
-            self.ids.insert(id, saga);
+            let canonical = cells::canonical_id(&id);
+            self.ids.insert(if *canonical == *id { id.clone() } else { canonical.into() }, saga);
             saga
         })
     }
@@ -199,45 +259,147 @@ impl Log {
         place: Place,
     ) -> Result<(), String> {
         let fields = &table.effect;
-        rows::for_each(result, &mut |row, line| {
+        rows::for_each(result, fields, &mut |row, line| {
+            let place = Place { line, ..place };
             let name = fields.step.text(row).ok_or_else(|| lacks(row, "step", &fields.step))?;
-            match table.action(&name) {
-                None => self.ignore(&name),
+            match table.action(&name).map(|named| fields.action(row, named)) {
+                None => self.ignore_row(table, row, &name, place),
                 Some(action) if action.mask() & steps == 0 => {
                     self.elsewhere[usize::from(action.is_undo)] |= action.mask();
                 }
-                Some(action) => {
-                    let id =
-                        fields.saga.text(row).ok_or_else(|| lacks(row, "saga", &fields.saga))?;
-                    let saga = self.saga(&id);
-                    let time = self.time(table, row, Some(action));
-                    self.add(
-                        effect(table, row, saga, action, time, Place { line, ..place }),
-                        effect_id(table, row),
-                    );
-                }
+                action => _ = self.add_row(table, row, action, place)?,
             }
             Ok(())
-        })
+        })?;
+        self.add_implied_steps();
+        Ok(())
     }
 
-    /// The timestamp of a row.
-    pub(super) fn time(
+    /// Adds the row of an effect, or of an outcome. Returns its saga and its time.
+    pub(super) fn add_row(
         &mut self,
         table: &SagaTable,
         row: &Value,
         action: Option<Action>,
-    ) -> Option<Interval> {
-        self.clock.read(table.effect.at.get(row)?, action.map(Action::step), table.effect.unit)
+        place: Place,
+    ) -> Result<(SagaIdx, Option<Interval>), String> {
+        let fields = &table.effect;
+        let id = fields.saga.text(row).ok_or_else(|| lacks(row, "saga", &fields.saga))?;
+        let effect_id = effect_id(table, row);
+        effect_id.as_deref().into_iter().chain([&*id]).try_for_each(cells::check_id)?;
+        let (saga, cell) = (self.saga(&id), time_cell(table, row));
+        let read =
+            cell.and_then(|cell| self.clock.read(cell, action.map(Action::step), fields.unit));
+        match (cell, read) {
+            (Some(cell), None) => self.reading.defect(Defect::Time, &id, &text(cell), place),
+            (Some(cell), Some((time, false))) => {
+                self.reading.first_undated.get_or_insert_with(|| (text(cell), place));
+                self.reading.undated.push((saga, time.start));
+            }
+            _ => {}
+        }
+        let (time, reading) = (read.map(|(time, _)| time), &mut self.reading);
+        // If the third cell only has words, it is not a timestamp.
+        let is_named = fields.at.is_declared() || row.list().is_none();
+        let has_time = time.is_some()
+            || cell.is_some_and(|it| is_named || text(it).contains(|c: char| c.is_ascii_digit()));
+        reading.has_times |= has_time;
+        reading.has_ids |= effect_id.is_some();
+        if let Some(action) = action {
+            let effect = effect(table, row, saga, action, time, place);
+            if effect.attempt != Attempt::Refused {
+                reading.survey.add(table, row, reading.rows.len() as u32, has_time);
+                reading.rows.push(Row { saga, action, place });
+            }
+            self.add(effect, effect_id);
+        }
+        Ok((saga, time))
+    }
+
+    /// Counts a row whose step is not in the table, and notes if that is misspelled.
+    pub(super) fn ignore_row(&mut self, table: &SagaTable, row: &Value, name: &str, place: Place) {
+        self.ignore(name);
+        let (found, id) = (plain(name), table.effect.saga.text(row).unwrap_or_default());
+        let mut names = table.steps.iter().flat_map(|step| step.undo.iter().chain([&step.name]));
+        if let Some(known) = names.find(|known| plain(known) == found) {
+            self.reading.defect(Defect::Step(known.clone()), &id, name, place);
+        }
     }
 
     /// Adds an effect, unless one with this id is known.
-    pub(super) fn add(&mut self, effect: Effect, id: Option<Box<str>>) {
+    pub(super) fn add(&mut self, mut effect: Effect, id: Option<Box<str>>) {
+        let Details { implies_step, failure, bad_amount } =
+            effect.details.take().map(|it| *it).unwrap_or_default();
+        if let Some(text) = bad_amount {
+            self.reading.defect(Defect::Amount, &self.sagas[effect.saga].id, &text, effect.place);
+        }
+        if let Some((field, value)) = failure.filter(|_| effect.attempt == Attempt::Failed) {
+            let (first, values) =
+                self.failures.entry(effect.action).or_insert_with(|| (field.clone(), Vec::new()));
+            if values.len() < MAX_FIELDS && !values.contains(&value) && first.is(&field) {
+                values.push(value);
+            }
+        }
         let id = id.filter(|_| effect.is_proven());
         if id.is_none_or(|id| self.effect_ids.insert((effect.saga, effect.action, id))) {
             self.seen[usize::from(effect.action.is_undo)] |= effect.action.mask();
-            self.effects.push(effect);
+            let at = self.effects.push(effect);
+            self.reading.updated.extend(implies_step.then_some(at));
         }
+    }
+
+    /// Adds the steps of the rows that were updated in place, unless they have rows of their own.
+    fn add_implied_steps(&mut self) {
+        let updated = std::mem::take(&mut self.reading.updated);
+        if updated.is_empty() {
+            return;
+        }
+        let proven = self.effects.iter().filter(|effect| effect.is_proven());
+        let mut known: FxHashSet<_> = proven.map(|effect| (effect.saga, effect.action)).collect();
+        for at in updated {
+            let Effect { saga, action, time, place, ref moves, .. } = self.effects[at];
+            let (action, attempt, moves) =
+                (Action::forward(action.step()), Attempt::Done, moves.clone());
+            if known.insert((saga, action)) {
+                self.reading.unordered.extend([at, self.effects.next_idx()]);
+                self.add(Effect { saga, action, attempt, time, place, moves, details: None }, None);
+            }
+        }
+    }
+
+    /// Ends reading, and corrects the times that order nothing. `others` are those of outcomes.
+    pub(super) fn settle<'t>(&mut self, others: impl Iterator<Item = &'t mut Option<Interval>>) {
+        self.add_implied_steps();
+        if self.clock.keep_only_dates()
+            && let Some((text, place)) = self.reading.first_undated.take()
+        {
+            let mut odd = FxHashSet::default();
+            for (saga, time) in std::mem::take(&mut self.reading.undated) {
+                self.reading.defect(Defect::OddTime, &self.sagas[saga].id, &text, place);
+                odd.insert(time);
+            }
+            let clear =
+                |time: &mut Option<Interval>| _ = time.take_if(|it| odd.contains(&it.start));
+            self.effects.iter_mut().map(|effect| &mut effect.time).for_each(clear);
+            others.for_each(clear);
+        }
+        // The time of a row that was updated may be that of the step or of the compensation.
+        let mut extents = FxHashMap::<SagaIdx, Interval>::default();
+        for effect in self.effects.iter().filter(|_| !self.reading.unordered.is_empty()) {
+            let Some(time) = effect.time else { continue };
+            let all = extents.entry(effect.saga).or_insert(time);
+            *all = Interval { start: all.start.min(time.start), end: all.end.max(time.end) };
+        }
+        for &at in &self.reading.unordered {
+            self.effects[at].time = extents.get(&self.effects[at].saga).copied();
+        }
+    }
+
+    /// The setting that makes the failed attempts of an action refusals, as the end of a sentence.
+    pub(super) fn refusal_advice(&self, table: &SagaTable, action: Action) -> String {
+        let Some(failure) = self.failures.get(&action) else { return String::new() };
+        let setting = setting("refused", &table.effect.refused, &vec![failure.clone()]);
+        format!("; if such attempts never take effect, set `{setting}` in `effect`")
     }
 
     /// A mistake in the table that would explain why no row at all has this action.
@@ -266,24 +428,54 @@ pub(super) fn effect(
     time: Option<Interval>,
     place: Place,
 ) -> Effect {
-    let is_proven = table.effect.done.iter().all(|(field, values)| {
-        field.text(row).is_some_and(|text| values.iter().any(|value| *value == text))
-    });
+    let fields = &table.effect;
+    let (action, attempt) = (fields.action(row, action), Attempt::from_row(fields, row));
+    let mut bad_amount = None;
     let is_moved = table.conserved.iter().any(|quantity| quantity.steps() & action.mask() != 0);
     let moves = table.conserved.iter().filter(|_| is_moved).map(|quantity| Movement {
         amount: match &quantity.amount {
             // A ledger may write what it takes as a negative amount.
-            Some(field) => field.get(row).and_then(decimal).map(|(amount, _)| amount.abs()),
+            Some(field) => field.get(row).and_then(|cell| {
+                let amount = cells::amount(cell);
+                if amount.is_none()
+                    && attempt == Attempt::Done
+                    && !(action.is_undo && is_blank(cell))
+                {
+                    bad_amount = Some(text(cell));
+                }
+                amount
+            }),
             None => decimal(&Value::Int(1)).map(|(one, _)| one),
         },
         object: quantity.object.as_ref().map_or(Some("".into()), |it| it.text(row).map(Into::into)),
     });
-    let attempt = if is_proven { Attempt::Done } else { Attempt::Failed };
-    Effect { saga, action, attempt, time, place, moves: moves.collect() }
+    let moves = moves.collect();
+    let implies_step =
+        !fields.compensated.is_empty() && fields.action(row, Action::forward(0)).is_undo;
+    let failure = if attempt == Attempt::Failed { attempt::failure(fields, row) } else { None };
+    let details = (implies_step || failure.is_some() || bad_amount.is_some())
+        .then(|| Box::new(Details { implies_step, failure, bad_amount }));
+    Effect { saga, action, attempt, time, place, moves, details }
+}
+
+fn text(cell: &Value) -> String {
+    cell.str().map_or_else(|| brief(cell), str::to_owned)
+}
+
+/// The cell with the timestamp. The third cell of a row without names may have something else.
+fn time_cell<'r>(table: &SagaTable, row: &'r Value) -> Option<&'r Value> {
+    let fields = &table.effect;
+    let cell = fields.at.get(row).filter(|_| !fields.ignores(&fields.at))?;
+    if fields.at.is_declared() || row.list().is_none() {
+        return Some(cell);
+    }
+    let mut others = table.value_fields().chain(fields.condition_fields()).chain(&fields.ignore);
+    let is_taken = others.any(|field| field.get(row).is_some_and(|it| std::ptr::eq(it, cell)));
+    (!is_taken).then_some(cell)
 }
 
 pub(super) fn effect_id(table: &SagaTable, row: &Value) -> Option<Box<str>> {
-    table.effect.id.as_ref()?.text(row).map(Into::into)
+    table.effect.id.as_ref()?.text(row).map(|id| cells::canonical_id(&id).into())
 }
 
 /// The message for a row without the field that `effect.KEY` names.
@@ -300,11 +492,18 @@ pub(super) fn lacks(row: &Value, key: &str, field: &dyn std::fmt::Display) -> St
 
 /// Whether a name in rows may be another spelling of a name in the table.
 fn resembles(found: &str, declared: &str) -> bool {
-    let letters = |name: &str| name.to_lowercase().replace(|c: char| !c.is_alphanumeric(), "");
-    let (found, declared) = (letters(found), letters(declared));
-    let prefix = found.bytes().zip(declared.bytes()).take_while(|(a, b)| a == b).count();
-    let ends = found.bytes().rev().zip(declared.bytes().rev());
-    let common = prefix + ends.take_while(|(a, b)| a == b).count();
-    declared.len() > 3
-        && (found.contains(&declared) || common + 2 >= found.len().max(declared.len()))
+    let (found, declared) = (plain(found), plain(declared));
+    declared.len() > 3 && (found.contains(&declared) || difference(&found, &declared) <= 2)
+}
+
+/// Whether the letters and digits of a word are those of `declared`, except perhaps for one.
+pub(super) fn is_near(letters: &str, declared: &str) -> bool {
+    difference(letters, &plain(declared)) <= usize::from(declared.len() > 6)
+}
+
+/// The length of the longer name, without the beginning and the end that both have.
+fn difference(a: &str, b: &str) -> usize {
+    let prefix = a.bytes().zip(b.bytes()).take_while(|(a, b)| a == b).count();
+    let suffix = a.bytes().rev().zip(b.bytes().rev()).take_while(|(a, b)| a == b).count();
+    a.len().max(b.len()).saturating_sub(prefix + suffix)
 }

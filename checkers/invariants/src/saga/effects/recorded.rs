@@ -4,19 +4,25 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use danso_checkers_common::brief::{brief, joined};
+use danso_vocab::codec::history::RowSink;
+use danso_vocab::codec::history::words::plain;
 use danso_vocab::history::IllFormed;
 use danso_vocab::{History, Value};
 
 use super::clock::Interval;
 use super::files::{Files, Sources};
 use super::illustration::illustrate;
-use super::log::{self, Claim, Log, Place, SagaIdx};
+use super::log::{self, Claim, Defect, Log, Place, SagaIdx};
+use super::review::{Origin, review};
+use super::rows;
 use super::spans::{Span, Spans};
 use super::verdict::{Remarks, counted};
 use crate::saga::table::{Action, SagaOutcome, SagaTable};
 
 /// The number of unknown outcomes that are listed.
 const MAX_WORDS: usize = 3;
+/// The number of different defects from which no more unknown outcomes are questioned.
+const MAX_DEFECTS: usize = 16;
 
 /// The order of the rows of a file.
 #[derive(Default)]
@@ -97,18 +103,46 @@ impl RecordedEffects {
     /// # Errors
     /// If it has a step or an outcome, but no saga.
     pub fn row(&mut self, row: &Value, line: usize) -> Result<(), String> {
+        match rows::with_enclosed(row, &self.table.effect) {
+            Some(rows) => rows.iter().try_for_each(|row| self.single_row(row, line)),
+            None => self.single_row(row, line),
+        }
+    }
+
+    fn single_row(&mut self, row: &Value, line: usize) -> Result<(), String> {
         let (table, fields, place) = (&self.table, &self.table.effect, self.place(line));
         let (name, named) = (fields.step.text(row), fields.outcome.text(row));
-        let action = name.as_deref().and_then(|name| table.action(name));
+        self.log.reading.has_outcome_field |= named.is_some();
+        let named = named.filter(|_| !fields.ignores(&fields.outcome));
+        let action =
+            name.as_deref().and_then(|name| table.action(name)).map(|it| fields.action(row, it));
         let mut words = named.iter().chain(name.iter().filter(|_| action.is_none()));
         let outcome = words.find_map(|word| Some((*table.outcomes.get(&**word)?, word)));
         self.file.rows += 1;
-        if outcome.is_none() && self.unknown_words.len() < MAX_WORDS {
+        for word in named
+            .iter()
+            .chain(name.iter().filter(|_| action.is_none()))
+            .filter(|_| outcome.is_none())
+        {
+            let (letters, reading) = (plain(word), &mut self.log.reading);
+            if table.outcomes.keys().any(|known| log::is_near(&letters, known))
+                || name.is_none() && reading.defects.len() < MAX_DEFECTS
+            {
+                let id = fields.saga.text(row).unwrap_or_default();
+                reading.defect(Defect::Outcome(word.to_string()), &id, word, place);
+            }
+        }
+        let is_status = || fields.condition_fields().any(|field| field.is(&fields.outcome));
+        if outcome.is_none()
+            && named.is_some()
+            && self.unknown_words.len() < MAX_WORDS
+            && !is_status()
+        {
             self.unknown_words.extend(named.as_ref().map(|word| format!("`{}`", brief(word))));
         }
         if action.is_none() && outcome.is_none() {
             match &name {
-                Some(name) => self.log.ignore(name),
+                Some(name) => self.log.ignore_row(table, row, name, place),
                 None => {
                     self.file.unused += 1;
                     let why = || (place.line, log::lacks(row, "step", &fields.step));
@@ -117,18 +151,13 @@ impl RecordedEffects {
             }
             return Ok(());
         }
-        let id = fields.saga.text(row).ok_or_else(|| log::lacks(row, "saga", &fields.saga))?;
-        let (saga, time) = (self.log.saga(&id), self.log.time(table, row, action));
+        let (saga, time) = self.log.add_row(table, row, action, place)?;
         if let Some((outcome, word)) = outcome {
             // In the row of a step, the timestamp is not that of the outcome.
             let time = time.filter(|_| action.is_none());
             self.outcomes.push((saga, outcome, Claim { word: (&**word).into(), place, time }));
         }
         if let Some(action) = action {
-            self.log.add(
-                log::effect(table, row, saga, action, time, place),
-                log::effect_id(table, row),
-            );
             self.observe(action, time);
         }
         Ok(())
@@ -198,6 +227,7 @@ impl RecordedEffects {
         outcomes.extend(self.spans.finish(&mut log, &mut remarks));
         // A span without a saga may be any effect that is missing.
         let incomplete = if remarks.doubts.len() > doubts { u32::MAX } else { self.incomplete };
+        log.settle(outcomes.iter_mut().map(|(.., claim)| &mut claim.time));
         log.clock.finish(table.max_skew.unwrap_or(Duration::ZERO));
         let has_outcomes = outcomes.iter().any(|(_, outcome, _)| *outcome != SagaOutcome::Open);
         let times = log.effects.iter().map(|it| it.time).chain(outcomes.iter().map(|it| it.2.time));
@@ -217,10 +247,36 @@ impl RecordedEffects {
             let (words, field) = (joined(&self.unknown_words, "and"), &table.effect.outcome);
             remarks.note(format!("ignored {words} in `{field}`, which `outcomes` does not define"));
         }
+        let name = |place: Place| self.names.get(place.file as usize).map_or("", String::as_str);
+        let show = |place: Place| format!("{}:{}", name(place), place.line);
+        review(&table, &mut log, Origin::Files, &show, &mut remarks);
         let history = illustrate(&table, &mut log, extent)?;
         let may_end_early = self.may_end_early | batches;
         let sources = Sources { names: self.names, span_ids, may_end_early, incomplete, remarks };
         let files = Files::new(&table, log, extent, sources);
         Ok((table, history, files))
+    }
+}
+
+impl RowSink for RecordedEffects {
+    fn uses_names(&self) -> bool {
+        !self.table.effect.step.is_position()
+    }
+
+    fn is_heading(&self, cell: &str) -> bool {
+        let fields = &self.table.effect;
+        self.uses_names() && (fields.step.is_in_column(cell) || fields.outcome.is_in_column(cell))
+    }
+
+    fn is_known_value(&self, cell: &str) -> bool {
+        self.table.action(cell).is_some() || self.table.outcomes.contains_key(cell)
+    }
+
+    fn is_row(&self, object: &Value) -> bool {
+        self.table.effect.saga.get(object).is_some()
+    }
+
+    fn add_row(&mut self, row: &Value, line: usize) -> Result<(), String> {
+        self.row(row, line)
     }
 }

@@ -1,30 +1,41 @@
-//! The rows in a result of `effects`: JSON objects, rows of a query, or lines of a command.
+//! The rows in a value: JSON objects, rows of a query, lines of a command, or an object around them.
 
 use std::borrow::Cow;
 
 use danso_vocab::Value;
+use danso_vocab::codec::history::split_row;
 use danso_vocab::codec::json;
 
-/// Calls `each` with the rows of a result and their numbers, from 1.
+use crate::saga::table::EffectFields;
+
+/// Calls `each` with the rows of a result of `effects` and their numbers, from 1.
 pub(super) fn for_each(
     result: &Value,
+    fields: &EffectFields,
     each: &mut dyn FnMut(&Value, u32) -> Result<(), String>,
 ) -> Result<(), String> {
     match result {
         Value::Nil => Ok(()),
-        Value::List(rows) => (1..)
-            .zip(rows)
-            .filter_map(|(n, row)| Some((n, parsed(row)?)))
-            .try_for_each(|(n, row)| each(&row, n)),
+        Value::List(rows) => {
+            let mut rows = (1..).zip(rows).filter_map(|(n, row)| Some((n, parsed(row)?)));
+            rows.try_for_each(|(n, row)| match enclosed(&row, fields) {
+                Some(inner) => inner.iter().try_for_each(|row| each(row, n)),
+                None => each(&row, n),
+            })
+        }
         Value::Str(text) => match json::from_str(text) {
             Ok(Value::List(rows))
                 if rows.iter().all(|row| row.str().is_none() && row.int().is_none()) =>
             {
-                for_each(&Value::List(rows), each)
+                for_each(&Value::List(rows), fields, each)
             }
-            _ => for_each(&text.lines().collect::<Vec<_>>().into(), each),
+            Ok(object @ Value::Map(_)) => for_each(&object, fields, each),
+            _ => for_each(&text.lines().collect::<Vec<_>>().into(), fields, each),
         },
-        row => each(row, 1),
+        row => match enclosed(row, fields) {
+            Some(inner) => (1..).zip(&inner).try_for_each(|(n, row)| each(row, n)),
+            None => each(row, 1),
+        },
     }
 }
 
@@ -34,23 +45,54 @@ fn parsed(row: &Value) -> Option<Cow<'_, Value>> {
     if line.starts_with(['{', '[']) {
         return Some(json::from_str(line).map_or(Cow::Borrowed(row), Cow::Owned));
     }
-    // The separators of `mysql -B`, of `psql -At` and `sqlite3`, and of CSV.
-    let cells: Vec<&str> = match ['\t', '|', ','].into_iter().find(|it| line.contains(*it)) {
-        Some(separator) => line.split(separator).map(|it| it.trim().trim_matches('"')).collect(),
-        None => words(line),
-    };
-    (!cells.is_empty()).then(|| Cow::Owned(cells.into()))
+    (!line.is_empty()).then(|| Cow::Owned(split_row(line).into()))
 }
 
-/// The words of a line. A date and the time of day after it are one.
-fn words(mut line: &str) -> Vec<&str> {
-    let mut words = Vec::new();
-    while !line.is_empty() {
-        let date = danso_vocab::Timestamp::read(line).map(|(_, rest)| line.len() - rest.len());
-        let skipped = date.unwrap_or(0);
-        let end = line[skipped..].find(char::is_whitespace).map_or(line.len(), |at| skipped + at);
-        words.push(&line[..end]);
-        line = line[end..].trim_start();
+/// The rows in the arrays of an object that has no step itself; `None` if it has no such array.
+/// They inherit its saga, and rows without names get those of its `columns`.
+pub(super) fn enclosed(object: &Value, fields: &EffectFields) -> Option<Vec<Value>> {
+    let entries = object.map().filter(|_| fields.step.get(object).is_none())?;
+    let columns = object.get("columns").and_then(Value::list).and_then(|columns| {
+        let names = columns.iter().map(|it| it.get("name").unwrap_or(it).str().map(str::to_owned));
+        names.collect::<Option<Vec<String>>>().filter(|_| !fields.step.is_position())
+    });
+    // `{"rows": [], "error": "…"}` does not show that there are no rows.
+    let may_be_empty = entries.values().all(|it| it.str().is_none());
+    let mut found: Option<Vec<Value>> = None;
+    for (_, value) in entries.iter().filter(|(name, _)| *name != "columns") {
+        let rows = match value.list() {
+            Some([]) => may_be_empty.then(Vec::new),
+            Some(items @ [Value::Map(_) | Value::List(_), ..]) => {
+                let rows = items.iter().flat_map(|item| match (item.list(), &columns) {
+                    (Some(cells), Some(names)) => {
+                        vec![Value::Map(names.iter().cloned().zip(cells.iter().cloned()).collect())]
+                    }
+                    _ => with_enclosed(item, fields).unwrap_or_else(|| vec![item.clone()]),
+                });
+                Some(rows.collect())
+            }
+            _ => with_enclosed(value, fields).filter(|rows| may_be_empty || !rows.is_empty()),
+        };
+        if let Some(rows) = rows {
+            found.get_or_insert_default().extend(rows);
+        }
     }
-    words
+    if let Some(saga) = fields.saga.get(object) {
+        // Otherwise it is a row whose step has another name.
+        let rows =
+            found.as_mut().filter(|it| it.iter().any(|row| fields.step.get(row).is_some()))?;
+        for row in rows.iter_mut().filter(|row| fields.saga.get(row).is_none()) {
+            if let Value::Map(entries) = row {
+                entries.insert(fields.saga.name(), saga.clone());
+            }
+        }
+    }
+    found
+}
+
+/// The rows that an object encloses, and the object itself if it has the outcome of a saga.
+pub(super) fn with_enclosed(object: &Value, fields: &EffectFields) -> Option<Vec<Value>> {
+    let mut rows = enclosed(object, fields)?;
+    rows.extend(fields.outcome.get(object).and(fields.saga.get(object)).map(|_| object.clone()));
+    Some(rows)
 }

@@ -21,6 +21,7 @@ use rustc_hash::FxHashSet;
 use super::case::{Case, Coverage, Due, Gap, Proof};
 use super::clock::duration;
 use super::log::{Claim, Log, Place, SagaIdx};
+use super::review::{Origin, review};
 use super::verdict::{Remarks, counted};
 use crate::saga::table::{Action, SagaOutcome, SagaTable, members, scalar, unwrapped};
 use crate::saga::timestamps::has_clock_faults;
@@ -95,6 +96,7 @@ impl<'h> Run<'h> {
                 brief(&first.id)
             ));
         }
+        run.log.settle(std::iter::empty());
         let has_faults = has_clock_faults(history);
         let is_exact = table.shared_clock && !has_faults;
         if !is_exact && table.max_skew.is_none() && !run.log.clock.is_empty() {
@@ -107,6 +109,7 @@ impl<'h> Run<'h> {
         }
         run.log.clock.finish(table.max_skew.filter(|_| !is_exact).unwrap_or(Duration::ZERO));
         run.log.measure_clock(table);
+        review(table, &mut run.log, Origin::Run, &show, &mut run.remarks);
         Ok(run)
     }
 
@@ -271,6 +274,13 @@ impl<'h> Run<'h> {
     }
 }
 
+fn show(place: Place) -> String {
+    match place.line {
+        0 => place.op().to_string(),
+        line => format!("row {line} of {}", place.op()),
+    }
+}
+
 fn claim(word: &str, op: OpId) -> Box<Claim> {
     Box::new(Claim { word: word.into(), place: Place { op: op.0, ..Place::default() }, time: None })
 }
@@ -327,10 +337,7 @@ impl Coverage for Run<'_> {
     }
 
     fn show(&self, place: Place) -> String {
-        match place.line {
-            0 => place.op().to_string(),
-            line => format!("row {line} of {}", place.op()),
-        }
+        show(place)
     }
 
     fn state(&self, step: usize) -> Result<(&Value, OpId), String> {

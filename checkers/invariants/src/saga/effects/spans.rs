@@ -73,8 +73,9 @@ impl Spans {
     pub(super) fn new(table: &SagaTable) -> Spans {
         let mut table = table.clone();
         let effect = &mut table.effect;
+        effect.condition_fields_mut().for_each(|field| *field = field.as_attribute());
         let fields = [&mut effect.saga, &mut effect.step, &mut effect.outcome].into_iter();
-        let fields = fields.chain(&mut effect.id).chain(effect.done.iter_mut().map(|it| &mut it.0));
+        let fields = fields.chain(&mut effect.id);
         let amounts = table.conserved.iter_mut().flat_map(|it| [&mut it.amount, &mut it.object]);
         fields.chain(amounts.flatten()).for_each(|field| *field = field.as_attribute());
         let (trace_ids, nodes) = Default::default();
@@ -107,7 +108,7 @@ impl Spans {
         trace.saga = trace.saga.or(saga);
         let step = fields.step.text(row);
         let names = || step.as_deref().into_iter().chain([span.name.trim()]);
-        let action = names().find_map(|name| table.action(name));
+        let action = names().find_map(|name| table.action(name)).map(|it| fields.action(row, it));
         let time = log.clock.span(span.start, span.end);
         let effect = action.map(|action| {
             let effect = log::effect(table, row, SagaIdx::default(), action, time, place);

@@ -1,6 +1,6 @@
 //! What the status of a response proves about the effect of its request.
 
-use super::log::Attempt;
+use super::attempt::Attempt;
 
 /// The names of the gRPC status codes, from 0, without underscores.
 const GRPC_NAMES: [&str; 17] = [

@@ -13,6 +13,8 @@ pub(in crate::saga) struct Field {
     path: Vec<String>,
     /// Its position in a row that is a list, if it is a name.
     position: Option<usize>,
+    /// Whether the user named it.
+    is_declared: bool,
 }
 
 impl Field {
@@ -23,7 +25,31 @@ impl Field {
             Some(pointer) => pointer.split('/').map(unescaped).collect(),
             None => vec![text.to_owned()],
         };
-        Field { text: text.to_owned(), path, position: None }
+        Field { text: text.to_owned(), path, position: None, is_declared: true }
+    }
+
+    /// The field of a key that is not given.
+    pub(super) fn default_for(key: &str) -> Field {
+        Field { is_declared: false, ..Field::new(&format!("/{key}")) }
+    }
+
+    pub(in crate::saga) fn is_declared(&self) -> bool {
+        self.is_declared
+    }
+
+    /// Whether it is a position, such as `/1`.
+    pub(in crate::saga) fn is_position(&self) -> bool {
+        self.path.first().is_some_and(|part| part.parse::<usize>().is_ok())
+    }
+
+    /// Whether both are spellings of one field.
+    pub(in crate::saga) fn is(&self, other: &Field) -> bool {
+        self.path.join(".").eq_ignore_ascii_case(&other.path.join("."))
+    }
+
+    /// Whether the column with this heading has it.
+    pub(in crate::saga) fn is_in_column(&self, heading: &str) -> bool {
+        !self.is_position() && self.path.first().is_some_and(|it| it.eq_ignore_ascii_case(heading))
     }
 
     /// This field, which rows without names have at this position.
@@ -39,7 +65,7 @@ impl Field {
                 Value::List(cells) => {
                     cells.get(part.parse().ok().or(self.position.filter(|_| depth == 0))?)?
                 }
-                _ => value.get(part)?,
+                _ => entry(value, part)?,
             };
         }
         Some(value).filter(|value| !value.is_nil() && value.str() != Some(""))
@@ -60,6 +86,16 @@ impl Field {
     pub(in crate::saga) fn name(&self) -> String {
         self.path.join("/")
     }
+}
+
+/// The entry with this name; or else with it in another letter case, or at a path such as `data.step`.
+fn entry<'v>(value: &'v Value, name: &str) -> Option<&'v Value> {
+    let map = value.map()?;
+    let in_any_case = || Some(map.iter().find(|(key, _)| key.eq_ignore_ascii_case(name))?.1);
+    map.get(name).or_else(in_any_case).or_else(|| {
+        let (outer, inner) = name.split_once('.')?;
+        entry(entry(value, outer)?, inner)
+    })
 }
 
 impl fmt::Display for Field {

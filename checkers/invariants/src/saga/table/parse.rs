@@ -7,6 +7,7 @@ use danso_vocab::Value;
 use danso_vocab::suggest::no_such;
 use danso_vocab::time::parse_duration;
 
+use super::condition::Condition;
 use super::field::{Field, decimal, scalar};
 use super::{
     EffectFields, Export, Initial, Quantity, SagaOutcome, SagaTable, StepKind, TableError,
@@ -15,6 +16,19 @@ use super::{
 
 const KEYS: &[&str] =
     &["steps", "start", "outcomes", "effect", "conserved", "recovery", "max-skew", "export"];
+const EFFECT_KEYS: &[&str] = &[
+    "saga",
+    "step",
+    "at",
+    "unit",
+    "id",
+    "outcome",
+    "done",
+    "refused",
+    "undo",
+    "compensated",
+    "ignore",
+];
 /// What the plan of a run adds to the table.
 const PLAN_KEYS: &[&str] = &["ask-outcome", "shared-clock", "shared-data", "run deadline"];
 const OUTCOMES: [(&str, SagaOutcome); 3] = [
@@ -28,8 +42,8 @@ const KINDS: [(&str, StepKind); 3] = [
     ("retriable", StepKind::Retriable),
 ];
 const EXPORTS: [(&str, Export); 2] = [("complete", Export::Complete), ("window", Export::Window)];
-const UNITS: [(&str, i128); 4] =
-    [("s", 1_000_000_000), ("ms", 1_000_000), ("us", 1_000), ("ns", 1)];
+const UNITS: [(&str, i128); 5] =
+    [("d", 86_400_000_000_000), ("s", 1_000_000_000), ("ms", 1_000_000), ("us", 1_000), ("ns", 1)];
 
 type Parsed<T> = Result<T, TableError>;
 
@@ -121,6 +135,17 @@ impl<'v> Place<'v> {
         self.items().iter().map(Place::field).collect()
     }
 
+    fn condition(&self) -> Parsed<Condition> {
+        let text = |item: &Place<'_>| {
+            let text = scalar(item.value).map(Into::into);
+            text.ok_or_else(|| item.expected("text, a number, true or false"))
+        };
+        let entry = |(name, values): (&str, Place<'_>)| {
+            Ok((Field::new(name), values.items().iter().map(text).collect::<Parsed<_>>()?))
+        };
+        self.entries()?.into_iter().map(entry).collect()
+    }
+
     /// The positions of the steps that a list names; `what` describes the candidates.
     fn steps(&self, steps: &[TableStep], what: &str) -> Parsed<Vec<usize>> {
         let names: Vec<&str> = steps.iter().map(|step| step.name.as_str()).collect();
@@ -142,7 +167,15 @@ impl SagaTable {
     pub fn parse(table: &BTreeMap<String, Value>) -> Result<SagaTable, TableError> {
         let root = Place { value: &Value::Map(table.clone()), path: Vec::new() };
         root.only_keys(KEYS, PLAN_KEYS)?;
-        let steps = steps(&root.key("steps"))?;
+        let (mut steps, effect) = (steps(&root.key("steps"))?, effect(&root.key("effect"))?);
+        // Compensations that a field marks need no names.
+        if effect.undo.len() + effect.compensated.len() > 0
+            && steps.iter().all(|it| it.undo.is_none())
+        {
+            for step in steps.iter_mut().filter(|step| step.kind == StepKind::Compensatable) {
+                step.undo = Some(format!("undo_{}", step.name));
+            }
+        }
         let mut outcomes: BTreeMap<_, _> = OUTCOMES.map(|(word, it)| (word.to_owned(), it)).into();
         for (word, meaning) in root.key("outcomes").entries()? {
             outcomes.insert(word.to_owned(), meaning.word(&OUTCOMES)?);
@@ -150,7 +183,7 @@ impl SagaTable {
         let conserved = root.key("conserved").items();
         Ok(SagaTable {
             outcomes,
-            effect: effect(&root.key("effect"))?,
+            effect,
             conserved: conserved.iter().map(|it| quantity(it, &steps)).collect::<Parsed<_>>()?,
             steps,
             recovery: root.key("recovery").optional(Place::duration)?,
@@ -191,7 +224,10 @@ fn step(item: &Place<'_>, earlier: &[TableStep]) -> Parsed<TableStep> {
         _ => None,
     };
     if let Some((key, name)) = repeated {
-        let why = format!("`{name}` is used twice; each step and compensation needs its own name");
+        let why = format!(
+            "`{name}` is used twice; each step and compensation needs its own name, also if \
+             `effect.undo` marks the rows of compensations"
+        );
         return Err(item.key(key).error(why));
     }
     let after = item.key("after").optional(|it| it.steps(earlier, "earlier step"))?;
@@ -232,18 +268,10 @@ impl TableStep {
 }
 
 fn effect(table: &Place<'_>) -> Parsed<EffectFields> {
-    table.only_keys(&["saga", "step", "at", "unit", "id", "outcome", "done"], &[])?;
+    table.only_keys(EFFECT_KEYS, &[])?;
     let field = |key: &str| -> Parsed<Field> {
-        Ok(table.key(key).optional(Place::field)?.unwrap_or_else(|| Field::new(&format!("/{key}"))))
+        Ok(table.key(key).optional(Place::field)?.unwrap_or_else(|| Field::default_for(key)))
     };
-    let mut done = Vec::new();
-    for (name, values) in table.key("done").entries()? {
-        let text = |item: &Place<'_>| {
-            let text = scalar(item.value).map(Into::into);
-            text.ok_or_else(|| item.expected("text, a number, true or false"))
-        };
-        done.push((Field::new(name), values.items().iter().map(text).collect::<Parsed<_>>()?));
-    }
     Ok(EffectFields {
         saga: field("saga")?.or_at(0),
         step: field("step")?.or_at(1),
@@ -251,7 +279,11 @@ fn effect(table: &Place<'_>) -> Parsed<EffectFields> {
         outcome: field("outcome")?,
         id: table.key("id").optional(Place::field)?,
         unit: table.key("unit").optional(|it| it.word(&UNITS))?,
-        done,
+        done: table.key("done").condition()?,
+        refused: table.key("refused").condition()?,
+        undo: table.key("undo").condition()?,
+        compensated: table.key("compensated").condition()?,
+        ignore: table.key("ignore").fields()?,
     })
 }
 

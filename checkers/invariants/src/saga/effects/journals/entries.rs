@@ -167,7 +167,15 @@ fn copy_effects(
             }
         }
         let (saga, attempt) = (log.sagas.next_idx(), Attempt::Done);
-        log.effects.push(Effect { saga, action, attempt, time: None, place, moves: all.moves(at) });
+        log.effects.push(Effect {
+            saga,
+            action,
+            attempt,
+            time: None,
+            place,
+            moves: all.moves(at),
+            details: None,
+        });
     }
     steps.is_partial =
         (1..all.table.steps.len()).contains(&((applied & !compensated).count_ones() as usize));

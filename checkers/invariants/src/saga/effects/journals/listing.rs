@@ -62,7 +62,7 @@ impl Entries<'_> {
         };
         let (mut row, mut clock) = (SagaRow::new(&step.service, name, result), Clock::default());
         let time = effects.at[at].and_then(|time| clock.read(time, None, None));
-        row.time = time.map(|time| clock.show(time.start)).unwrap_or_default();
+        row.time = time.map(|(time, _)| clock.show(time.start)).unwrap_or_default();
         row.amounts = amounts(&all.table, number, &all.moves(at));
         (place, row)
     }

@@ -147,7 +147,16 @@ fn missing_evidence_is_not_an_anomaly() {
     unread.read("effects", Some("flight"), rows("s", 0, "book_flight"));
     unread.read("effects", Some("car"), rows("s", 2, "book_car"));
     expect(&unread.finding(), "unknown", "the effects of hotel could not be read");
-    expect(&local("cancelled", "book_flight CancelFlight"), "unknown", "some have `CancelFlight`");
+    expect(
+        &local("cancelled", "book_flight CancelFlight"),
+        "unknown",
+        "resembles the step `cancel_flight`",
+    );
+    expect(
+        &local("cancelled", "book_flight cancel_flights"),
+        "unknown",
+        "some have `cancel_flights`",
+    );
     let wrong = run(trip("effect.step = \"/name\""), "booked", rows("s", 0, BOOKED));
     expect(&wrong, "unknown", r#"set effect.step to "/at", "/saga" or "/step""#);
     expect(&local("cancelled", ""), "unknown", "no row shows an effect");
@@ -190,11 +199,14 @@ fn rows_and_timestamps_have_many_forms() {
     for (a, b, why) in [
         ("2023-11-14T22:13:20.75Z", "2023-11-14 22:13:20", "too coarse"),
         ("2023-11-14 22:13:21", "2023-11-14T22:13:20.75Z", "too coarse"),
-        ("1700000000", "5", "set effect.unit"),
-        ("soon", "5", "neither a number nor a date"),
+        ("red", "blue", "ignored the field `/2`"),
         ("", "", "no timestamps in `/at`"),
     ] {
         expect(&run(two(), "committed", format!("s,a,{a}\ns,b,{b}")), "valid", why);
+    }
+    for (a, why) in [("1700000000", "does not fit the dates"), ("soon", "cannot be read as a time")]
+    {
+        expect(&run(two(), "committed", format!("s,a,{a}\ns,b,5")), "unknown", why);
     }
 }
 
@@ -260,7 +272,7 @@ fn quantities_are_conserved() {
         "debit moved 5 of ann, but refund returned 4",
     );
     let bare = "s,debit,1\ns,credit,2";
-    expect(&check("committed", bare, &after("90"), bare), "valid", "rows of debit lack `3`");
+    expect(&check("committed", bare, &after("90"), bare), "unknown", "rows of debit lack `3`");
 
     let seats = r#"
         steps = [{ do = "book", undo = "cancel" }]

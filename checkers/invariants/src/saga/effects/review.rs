@@ -1,0 +1,193 @@
+//! What keeps rows from being judged, once all have been read: cells that cannot be read, fields that
+//! no row has, ids in several spellings, and [`unused`] fields that may have outcomes.
+//!
+//! Each doubt keeps the verdict from being valid. It affects only the sagas that it is about, so an
+//! anomaly of another saga is still reported.
+
+mod doubts;
+mod unused;
+
+use danso_checkers_common::brief::brief;
+use danso_vocab::codec::history::words::plain;
+use rustc_hash::FxHashMap;
+
+use self::doubts::Review;
+use super::cells;
+use super::log::{Defect, Log, Place, SagaIdx};
+use super::verdict::Remarks;
+use crate::saga::table::SagaTable;
+use crate::saga::table::condition::{key, quoted};
+
+pub(super) use self::doubts::Origin;
+
+/// Finds the sagas that cannot be judged, and adds what the verdict must say about the rows.
+pub(super) fn review(
+    table: &SagaTable,
+    log: &mut Log,
+    origin: Origin,
+    show: &dyn Fn(Place) -> String,
+    remarks: &mut Remarks,
+) {
+    let (effects, unjudged) = (log.by_saga(), FxHashMap::default());
+    let mut review = Review { table, log, effects, origin, show, remarks, unjudged };
+    missing_fields(&mut review);
+    unused::review(&mut review);
+    defects(&mut review);
+    spellings(&mut review);
+    units(&mut review);
+    log.unjudged = review.unjudged;
+    log.reading = Default::default();
+}
+
+fn missing_fields(review: &mut Review<'_>) {
+    let (table, log) = (review.table, review.log);
+    let (fields, reading) = (&table.effect, &log.reading);
+    if reading.rows.is_empty() {
+        return;
+    }
+    let dates = reading.survey.columns.values().find(|column| column.has_dates);
+    let fix = dates.map(|it| format!("set `at = {}` in `effect`", quoted(&it.field.to_string())));
+    if !reading.has_times && !fields.ignores(&fields.at) {
+        if fields.at.is_declared() {
+            let fix = fix.unwrap_or_else(|| "correct or remove `effect.at`".to_owned());
+            review.remarks.doubts.push(format!("no row has a timestamp in `{}`; {fix}", fields.at));
+        } else if let Some(fix) = fix {
+            review.remarks.note(format!("to use timestamps, {fix}"));
+        }
+    }
+    let lacks = |field: &dyn std::fmt::Display, key: &str| {
+        format!("no row has the field `{field}`; correct or remove `{key}`")
+    };
+    if let Some(id) = fields.id.as_ref().filter(|_| !reading.has_ids) {
+        review.doubt_if(log.sagas.indices(), lacks(id, "effect.id"), |case| case.has_repeats());
+    }
+    for (field, _) in fields.done.iter().filter(|_| !log.effects.iter().any(|it| it.is_proven())) {
+        review.remarks.note(format!("no row has a value of `effect.done` in `{field}`"));
+    }
+    let mut outcomes = log.sagas.iter().map(|it| it.committed.is_some() || it.aborted.is_some());
+    if review.origin == Origin::Files
+        && fields.outcome.is_declared()
+        && !reading.has_outcome_field
+        && !outcomes.any(|is_known| is_known)
+    {
+        review.remarks.doubts.push(lacks(&fields.outcome, "effect.outcome"));
+    }
+    for (q, quantity) in table.conserved.iter().enumerate() {
+        let moving = log.effects.iter().filter(|it| {
+            it.is_proven() && !it.action.is_undo && quantity.steps() & it.action.mask() != 0
+        });
+        let has = moving.map(|it| [it.moves[q].amount.is_some(), it.moves[q].object.is_some()]);
+        let Some([amount, object]) = has.reduce(|a, b| [a[0] || b[0], a[1] || b[1]]) else {
+            continue;
+        };
+        let amount = amount || reading.defects.contains_key(&Defect::Amount);
+        let missing = [(&quantity.amount, amount, "amount"), (&quantity.object, object, "object")];
+        for (field, _, key) in missing.iter().filter(|(_, is_found, _)| !is_found) {
+            review
+                .remarks
+                .doubts
+                .extend(field.iter().map(|it| lacks(it, &format!("conserved.{key}"))));
+        }
+    }
+}
+
+fn defects(review: &mut Review<'_>) {
+    let (table, log) = (review.table, review.log);
+    for (defect, found) in &log.reading.defects {
+        let what = format!("`{}` ({})", brief(&found.text), (review.show)(found.place));
+        let sagas = found.sagas.iter().filter_map(|id| log.find(id));
+        let ignore = unused::ignoring(table, [&table.effect.at]);
+        let why = match defect {
+            Defect::Time if !log.reading.has_times => continue,
+            Defect::Time => format!(
+                "{what} cannot be read as a time; write a Unix time with all its digits or a date such as \
+                 2026-03-02 09:00:01.250, empty the cell, or set {ignore}"
+            ),
+            Defect::OddTime => format!(
+                "the time {what} does not fit the dates of other rows; correct or empty the cell, or set {ignore}"
+            ),
+            Defect::Amount => format!("{what} cannot be read as an amount; write it as in 1200.50"),
+            Defect::Step(name) => format!("{what} resembles the step `{name}`; correct the name"),
+            Defect::Outcome(word) => {
+                let known = table
+                    .outcomes
+                    .iter()
+                    .find(|(known, _)| super::log::is_near(&plain(word), known));
+                match known {
+                    Some((known, meaning)) => format!(
+                        "{what} resembles the outcome `{known}`; add `{} = \"{}\"` to `outcomes`",
+                        key(word),
+                        meaning.word()
+                    ),
+                    None => {
+                        let is_open = |saga: &SagaIdx| review.case(*saga).claim().is_none();
+                        let sagas: Vec<_> = sagas.filter(is_open).collect();
+                        let why = format!(
+                            "the outcome {what} is not defined; add `{} = \"{}\"` to `outcomes`, or its true meaning",
+                            key(word),
+                            unused::likely_outcome(table, word).word()
+                        );
+                        review.doubt_if(sagas, why, |_| false);
+                        continue;
+                    }
+                }
+            }
+        };
+        match defect {
+            // Without all its times, a saga may seem to have been idle.
+            Defect::Time | Defect::OddTime => review.doubt_if(sagas, why, |case| case.is_pending()),
+            _ if sagas.clone().next().is_none() => review.remarks.doubts.push(why),
+            _ => review.doubt(sagas, why),
+        }
+    }
+}
+
+/// Questions sagas that may be parts of one, and those that may be several.
+fn spellings(review: &mut Review<'_>) {
+    let log = review.log;
+    let mut firsts = FxHashMap::default();
+    let mut pairs = Vec::new();
+    for (at, saga) in log.sagas.iter_enumerated() {
+        let first = *firsts.entry(cells::loose_id(&saga.id)).or_insert(at);
+        // Two sagas would begin with the same step.
+        let both = || review.case(first).applied & review.case(at).applied;
+        let is_started = saga.start.is_some() && log.sagas[first].start.is_some();
+        if first != at && !is_started && both() & review.table.mask(|step| step.needs == 0) == 0 {
+            pairs.push([first, at]);
+        }
+    }
+    if let Some([a, b]) = pairs.first().map(|pair| pair.map(|at| brief(&log.sagas[at].id))) {
+        review.doubt(
+            pairs.concat(),
+            format!("`{a}` and `{b}` may be one id; write each id in one way"),
+        );
+    }
+    if log.sagas.iter().all(|saga| cells::may_be_rounded(&saga.id)) {
+        let merged: Vec<_> =
+            log.sagas.indices().filter(|at| review.case(*at).has_repeats()).collect();
+        review.doubt(
+            merged,
+            "the ids seem to be rounded to 15 digits; export them as text".to_owned(),
+        );
+    }
+}
+
+/// Names the unit that was assumed, and asks for it where the verdict depends on it.
+fn units(review: &mut Review<'_>) {
+    let (log, clock) = (review.log, &review.log.clock);
+    let has_open = || log.sagas.indices().any(|at| review.case(at).is_pending());
+    let is_needed = || clock.skew() > 0 || review.origin == Origin::Files && has_open();
+    if clock.may_count_days() && is_needed() {
+        let why = "the timestamps may count days, as those of spreadsheets do; set `unit = \"d\"` \
+                   or `unit = \"s\"` in `effect`";
+        review.remarks.doubts.push(why.to_owned());
+    } else if clock.has_counters() && clock.has_unit() {
+        review
+            .remarks
+            .note("timestamps were read as seconds; `effect.unit` changes that".to_owned());
+    } else if clock.has_counters() && clock.skew() > 0 {
+        let why =
+            "max-skew needs the unit of the timestamps; set it in `effect`, as in `unit = \"ms\"`";
+        review.remarks.doubts.push(why.to_owned());
+    }
+}

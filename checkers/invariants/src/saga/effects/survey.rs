@@ -1,0 +1,162 @@
+//! [`Survey`]: the values of the fields that the table does not use.
+
+use std::collections::BTreeMap;
+
+use danso_vocab::Value;
+use danso_vocab::codec::history::TimeUnit;
+use danso_vocab::codec::history::{WrittenTime, words};
+
+use super::attempt::Attempt;
+use super::meaning::{Meaning, Topic};
+use crate::saga::table::condition::{ANY, is_blank};
+use crate::saga::table::{Field, SagaTable, scalar};
+
+/// The number of fields from which only those are added whose names suggest an outcome; there are
+/// at most twice as many.
+const MANY_FIELDS: usize = 512;
+const MAX_DEPTH: usize = 4;
+/// The number of different values of a field that are kept.
+pub(super) const MAX_VALUES: usize = 32;
+/// The number of characters of a value that are considered.
+const MAX_CHARS: usize = 200;
+
+/// The rows that have one value in a field.
+pub(super) struct Group {
+    pub(super) meaning: Meaning,
+    /// Their numbers, in order; none if the value suggests nothing.
+    pub(super) rows: Vec<u32>,
+}
+
+/// A field of some rows.
+pub(super) struct Column {
+    pub(super) field: Field,
+    /// The words of its name, and of those of the objects around it.
+    pub(super) words: Vec<String>,
+    pub(super) topic: Topic,
+    /// Whether the table reads it, or says to ignore it.
+    pub(super) is_used: bool,
+    pub(super) has_dates: bool,
+    /// The number of rows that have it, and of those in which it is not empty.
+    pub(super) present: usize,
+    pub(super) filled: usize,
+    /// [`ANY`] stands for those that are too many.
+    pub(super) values: BTreeMap<String, Group>,
+}
+
+/// The fields of rows, by their JSON pointers.
+#[derive(Default)]
+pub(super) struct Survey {
+    pub(super) columns: BTreeMap<String, Column>,
+}
+
+impl Survey {
+    /// Adds the row with this number. `has_time` says that `effect.at` was read as a timestamp.
+    pub(super) fn add(&mut self, table: &SagaTable, row: &Value, number: u32, has_time: bool) {
+        let time = table.effect.at.get(row).filter(|_| has_time);
+        let mut walk = Walk { survey: self, table, row, time, number, path: String::new() };
+        match row {
+            Value::List(cells) => {
+                cells.iter().enumerate().for_each(|(at, it)| walk.field(&at.to_string(), it, 0));
+            }
+            _ => row.map().into_iter().flatten().for_each(|(name, it)| walk.field(name, it, 0)),
+        }
+    }
+}
+
+struct Walk<'w> {
+    survey: &'w mut Survey,
+    table: &'w SagaTable,
+    row: &'w Value,
+    time: Option<&'w Value>,
+    number: u32,
+    path: String,
+}
+
+impl Walk<'_> {
+    fn field(&mut self, name: &str, value: &Value, depth: usize) {
+        if self.time.is_some_and(|time| std::ptr::eq(time, value)) {
+            return;
+        }
+        let (length, number) = (self.path.len(), self.number);
+        self.path.push('/');
+        match name.contains(['~', '/']) {
+            true => self.path += &name.replace('~', "~0").replace('/', "~1"),
+            false => self.path += name,
+        }
+        if !self.survey.columns.contains_key(&self.path) {
+            self.discover(name, value, depth);
+        }
+        match (self.survey.columns.get_mut(&self.path), value) {
+            (Some(column), _) if column.is_used => {}
+            (Some(column), Value::Map(entries))
+                if column.topic != Topic::Error && depth < MAX_DEPTH =>
+            {
+                entries.iter().for_each(|(name, it)| self.field(name, it, depth + 1));
+            }
+            (Some(column), _) => column.add(value, number),
+            (None, _) => {}
+        }
+        self.path.truncate(length);
+    }
+
+    fn discover(&mut self, name: &str, value: &Value, depth: usize) {
+        let topic = Topic::new(&words::split(name));
+        if self.survey.columns.len() >= MANY_FIELDS * if topic <= Topic::Undo { 2 } else { 1 } {
+            return;
+        }
+        let is_plain = depth == 0 && topic != Topic::Position && !name.starts_with('/');
+        let field = Field::new(if is_plain { name } else { &self.path });
+        let effect = &self.table.effect;
+        let is_it = |it: &Field| {
+            it.is(&field) || it.get(self.row).is_some_and(|it| std::ptr::eq(it, value))
+        };
+        let is_used = self.table.value_fields().chain(&effect.ignore).any(is_it);
+        let words = words::split(&self.path);
+        let values = BTreeMap::new();
+        let column = Column {
+            field,
+            words,
+            topic,
+            is_used,
+            has_dates: false,
+            present: 0,
+            filled: 0,
+            values,
+        };
+        self.survey.columns.insert(self.path.clone(), column);
+    }
+}
+
+fn is_date(text: &str) -> bool {
+    match WrittenTime::parse(text) {
+        Some(WrittenTime::Number(number, None)) => TimeUnit::from_unix_time(number.whole).is_some(),
+        time => matches!(time, Some(WrittenTime::Date { .. })),
+    }
+}
+
+impl Column {
+    fn add(&mut self, value: &Value, row: u32) {
+        let text = if is_blank(value) { "".into() } else { scalar(value).unwrap_or(ANY.into()) };
+        let mut text = &text[..text.char_indices().nth(MAX_CHARS).map_or(text.len(), |it| it.0)];
+        self.has_dates |= self.filled == 0 && is_date(text);
+        self.present += 1;
+        self.filled += usize::from(!text.is_empty());
+        if self.topic.is_switch() && is_date(text) {
+            text = ANY;
+        }
+        if !self.values.contains_key(text) {
+            let mut meaning = self.topic.meaning(text);
+            let is_harmless = matches!(meaning, Meaning::None | Meaning::Attempt(Attempt::Done));
+            if is_harmless && self.values.len() >= MAX_VALUES && !text.is_empty() {
+                return;
+            }
+            if self.values.len() >= 2 * MAX_VALUES && !text.is_empty() {
+                (text, meaning) = (ANY, Meaning::Attempt(Attempt::Failed));
+            }
+            self.values.entry(text.to_owned()).or_insert(Group { meaning, rows: Vec::new() });
+        }
+        if let Some(group) = self.values.get_mut(text).filter(|it| it.meaning != Meaning::None) {
+            group.rows.push(row);
+        }
+    }
+}
