@@ -13,8 +13,9 @@ import traceback
 from types import TracebackType
 from typing import BinaryIO, cast
 
-from . import _driver
+from ._driver import server
 
+DRIVER = os.path.dirname(server.__file__) + os.sep
 SOCKET = "model.sock"
 # The path of a Unix socket has at most 107 bytes; the temporary folder and the socket's name take 30 of them.
 MAX_TMPDIR = 70
@@ -58,7 +59,7 @@ class ModelServer:
         # danso closes the connection when it has a verdict or gives up, and reports the latter.
         with contextlib.suppress(ConnectionError, SystemExit), connection:
             with connection.makefile("rb") as questions, connection.makefile("wb") as answers:
-                _driver.serve(self._model, cast(BinaryIO, questions), cast(BinaryIO, answers))
+                server.serve(self._model, cast(BinaryIO, questions), cast(BinaryIO, answers))
 
     def stack(self) -> str:
         """Where the model is now, if one of its methods is still running."""
@@ -66,7 +67,7 @@ class ModelServer:
         for thread, _ in self._served:
             if thread.is_alive() and thread.ident in frames:
                 stack = traceback.extract_stack(frames[thread.ident])
-                driver = [at for at, frame in enumerate(stack) if frame.filename == _driver.__file__]
+                driver = [at for at, frame in enumerate(stack) if frame.filename.startswith(DRIVER)]
                 if driver and stack[driver[-1]].name != "serve":
                     return "".join(traceback.format_list(stack[driver[-1] + 1 :])).rstrip()
         return ""

@@ -2,19 +2,26 @@
 //!
 //! | module | content |
 //! | --- | --- |
-//! | `process.rs`, `driver.py` | the process, and the program in it that serves a Python class |
+//! | `process.rs`, `driver/` | the process, and the program in it that serves a Python class |
 //! | `protocol.rs` | its answers |
 //! | `session.rs` | its questions, their memo, and the test for purity |
 //! | `steps.rs` | the program as a `Model` |
 //! | `guesses.rs` | results that the server chose and no client received |
 //! | `decide.rs` | the passes over a history |
+//! | `ids.rs`, `solver.rs` | such results for a Python class, by symbolic execution |
+//! | `replay.rs` | confirms a verdict on a Python object that is never copied |
+//! | `reads.rs` | a wrong `reads = true` |
 
 mod decide;
 mod guesses;
+mod ids;
 mod output;
 mod process;
 mod protocol;
+mod reads;
+mod replay;
 mod session;
+mod solver;
 mod steps;
 
 use std::collections::BTreeSet;
@@ -27,7 +34,7 @@ use danso_vocab::{
 };
 
 use self::decide::{Decision, NAME};
-use self::session::{Answer, Failure, Given, Question, Session};
+use self::session::{Answer, Failure, Given, Question, Session, is_method_of};
 use self::steps::{Notes, Shared, lock};
 use crate::common::error::usage;
 use crate::common::shell;
@@ -36,7 +43,8 @@ use crate::plan::model_program::ModelProgram;
 /// The statistic of a finding that is `unknown` because the model is broken.
 const MODEL_ERRORS: &str = "model-errors";
 
-/// Before a verdict other than `invalid`, one in this many steps is asked again; otherwise all are.
+/// Before a verdict other than `invalid`, one in this many steps is asked again; otherwise all
+/// are, or a few thousand for a Python class.
 const AUDITED_SHARE: usize = 32;
 
 /// The number of generated operations in which [`rehearse`] looks for one of each kind.
@@ -71,12 +79,19 @@ struct Connection {
     /// Locked for a whole check.
     running: Mutex<Option<Arc<Mutex<Shared>>>>,
     name: OnceLock<&'static str>,
+    /// The operations that the test file declares to be reads.
+    reads: OnceLock<Vec<&'static str>>,
 }
 
 impl ProgramChecker {
     /// A checker that has started nothing yet.
     pub(crate) fn new(program: ModelProgram, trust: Trust) -> ProgramChecker {
-        let connection = Connection { program, running: Mutex::default(), name: OnceLock::new() };
+        let connection = Connection {
+            program,
+            running: Mutex::default(),
+            name: OnceLock::new(),
+            reads: OnceLock::new(),
+        };
         ProgramChecker { connection: Arc::new(connection), trust, algorithm: Algorithm::Auto }
     }
 
@@ -95,7 +110,9 @@ impl ProgramChecker {
         }
         let program = ModelProgram::from_stored(params.get("model"));
         let program = program.map_err(|why| usage(format!("the model of the plan: {why}")))?;
-        Ok(program.map(|program| ProgramChecker::new(program, trust)))
+        let checker = program.map(|program| ProgramChecker::new(program, trust));
+        let reads = || workload.ops.iter().filter(|op| op.reads).map(|op| op.f).collect();
+        Ok(checker.inspect(|checker| _ = checker.connection.reads.get_or_init(reads)))
     }
 
     /// Its program.
@@ -121,7 +138,7 @@ impl ProgramChecker {
 
     fn with_session<T>(
         &self,
-        work: impl FnOnce(&Arc<Mutex<Shared>>) -> Result<T, Failure>,
+        work: impl Fn(&Arc<Mutex<Shared>>) -> Result<T, Failure>,
     ) -> Result<T, Failure> {
         assert_eq!(self.trust, Trust::Granted, "an untrusted program is never started");
         let mut running = lock(&self.connection.running);
@@ -132,7 +149,11 @@ impl ProgramChecker {
                 Arc::new(Mutex::new(Shared { session, notes: Notes::default() }))
             }
         };
-        let result = work(&shared);
+        let mut result = work(&shared);
+        while lock(&shared).session.restart() {
+            lock(&shared).notes = Notes::default();
+            result = work(&shared);
+        }
         // A session that ran out of memory is ended, so the next check has all of it.
         let is_full = lock(&shared).session.is_full();
         *running = Some(shared).filter(|_| !is_full);
@@ -159,7 +180,9 @@ impl ProgramChecker {
             // `Model::name` is static. This happens once for each program.
             *self.connection.name.get_or_init(|| session.name().leak())
         };
-        let decided = Decision { shared, name, algorithm: self.algorithm, limits }.history(history);
+        let decision = Decision { shared, name, algorithm: self.algorithm, limits };
+        let decided = ids::decide(&decision, history)
+            .and_then(|finding| self.unless_reads_explain(&decision, history, finding));
         let session = &mut lock(shared).session;
         let (steps, states) = session.size();
         let mut finding = match decided {
@@ -168,6 +191,15 @@ impl ProgramChecker {
         };
         if session.failure().is_none() {
             session.audit(if finding.verdict == Verdict::Invalid { 1 } else { AUDITED_SHARE })?;
+            if session.driver().is_some() {
+                finding
+                    .anomalies
+                    .iter()
+                    .try_for_each(|it| replay::refusal(session, history, it))?;
+            }
+        }
+        if finding.verdict == Verdict::Invalid {
+            finding.reason.extend(spread_lists(session, history));
         }
         // A command greets with its first answer, after `name` was set.
         finding.reason =
@@ -191,6 +223,42 @@ impl ProgramChecker {
         }
         Ok(finding.stat("model-steps", steps as u64).stat("model-states", states as u64))
     }
+
+    /// The finding, unless each of its anomalies may be caused by a wrong `reads = true`.
+    fn unless_reads_explain(
+        &self,
+        decision: &Decision<'_>,
+        history: &History,
+        mut finding: Finding,
+    ) -> Result<Finding, Failure> {
+        let declared = self.connection.reads.get().filter(|_| !finding.anomalies.is_empty());
+        let changes = |f: &&str| lock(decision.shared).session.has_changed_state(f);
+        let wrong: Vec<&str> = declared.into_iter().flatten().copied().filter(changes).collect();
+        let Some(first) = wrong.first() else { return Ok(finding) };
+        let mut confirmed = Vec::new();
+        for anomaly in std::mem::take(&mut finding.anomalies) {
+            match reads::as_unknown(history, &anomaly, &wrong) {
+                Some(key) if ids::decide(decision, &key)?.verdict != Verdict::Invalid => {}
+                _ => confirmed.push(anomaly),
+            }
+        }
+        let (stats, violated) = (finding.stats, confirmed.len() as u64);
+        let finding = match confirmed.is_empty() {
+            true => Finding::unknown(NAME, reads::reason(first)),
+            false => Finding::invalid(NAME, confirmed),
+        };
+        Ok(Finding { stats, ..finding }.stat("keys-violated", violated))
+    }
+}
+
+/// A note about a list that became several arguments, although the first parameter could take it.
+fn spread_lists(session: &Session, history: &History) -> Option<String> {
+    let gets_list =
+        |name| history.ops().any(|op| is_method_of(name, op.f()) && op.arg().list().is_some());
+    let (name, first) = session.driver()?.ambiguous.iter().find(|(name, _)| gets_list(name))?;
+    Some(format!(
+        "; a list that fits the parameters of `{name}` is spread over them: write `{first}: list` to receive it whole"
+    ))
 }
 
 fn error(failure: Failure) -> anyhow::Error {
@@ -201,6 +269,7 @@ fn message(failure: Failure) -> String {
     match failure {
         Failure::Broken(message) => message,
         Failure::Memory => "the model needs more memory than the limit; raise --memory".to_owned(),
+        Failure::Restart => unreachable!("`with_session` begins again"),
     }
 }
 
@@ -269,7 +338,7 @@ impl Linearizability for ProgramChecker {
         let (name, algorithm) = (*self.connection.name.get()?, self.algorithm);
         let rows = self.with_session(|shared| {
             lock(shared).session.limit(&limits.stop, limits.memory);
-            Ok(Decision { shared, name, algorithm, limits }.standalone(history, anomaly))
+            Ok(ids::standalone(&Decision { shared, name, algorithm, limits }, history, anomaly))
         });
         rows.ok().flatten()
     }
@@ -298,24 +367,25 @@ pub(crate) fn checkers(
 /// kind in the initial state.
 ///
 /// # Errors
-/// If it does not, or is not pure.
+/// If it does not, is not pure, or contradicts a `reads = true`.
 pub(crate) fn rehearse(workload: &Workload, params: &Params) -> anyhow::Result<()> {
     let checker = ProgramChecker::from_workload(workload, params, Trust::Granted)?;
     let Some(checker) = checker else { return Ok(()) };
     let info = WorkerInfo { worker: 0, workers: 1, nodes: 1 };
     let (mut generator, mut rng) =
         ((workload.generator)(params, info).map_err(usage)?, Rng::new(0));
-    let mut tried = BTreeSet::new();
     let calls = (0..REHEARSED_CALLS).filter_map(|_| match generator.next(&mut rng) {
-        Step::Invoke(call) if tried.insert(call.f.clone()) => Some(call),
+        Step::Invoke(call) => Some(call),
         _ => None,
     });
+    let calls: Vec<_> = calls.collect();
     let rehearsal = |shared: &Arc<Mutex<Shared>>| {
         let session = &mut lock(shared).session;
         let lacking = |session: &Session| workload.ops.iter().find_map(|op| session.lacks(op.f));
         session.limit(&Stop::new(), Limits::default().memory);
         session.load()?;
-        for call in calls {
+        let mut tried = BTreeSet::new();
+        for call in calls.iter().filter(|call| tried.insert(&call.f)) {
             let call = session.call(&call.f, &call.arg);
             let question = Question { state: 0, call, result: Given::Nothing };
             if matches!(*session.ask(question)?, Answer::Error(_)) && lacking(session).is_none() {
@@ -323,7 +393,11 @@ pub(crate) fn rehearse(workload: &Workload, params: &Params) -> anyhow::Result<(
                 return Err(Failure::Broken(session.with_output(&message)));
             }
         }
-        lacking(session).map_or_else(|| session.audit(1), |why| Err(Failure::Broken(why)))
+        lacking(session).map_or_else(|| session.audit(1), |why| Err(Failure::Broken(why)))?;
+        let read = |f: &str| workload.ops.iter().find(|op| op.reads && op.f == f).map(|op| op.f);
+        let calls: Vec<_> =
+            calls.iter().map(|it| (session.call(&it.f, &it.arg), read(&it.f))).collect();
+        reads::rehearse(session, &calls)
     };
     checker.with_session(rehearsal).map_err(error)
 }

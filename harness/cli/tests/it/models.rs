@@ -1,6 +1,7 @@
 //! Models that are programs: Python classes and commands.
 
 mod broken;
+mod python;
 mod random;
 mod runs;
 
@@ -126,9 +127,7 @@ fn a_later_read_or_argument_binds_a_placeholder() {
     check("Coin", &["flip -> ?", "count -> 2"]).exits(1);
     let first = r#"create "b" -> 5"#;
     check("AscendingIds", &[first, lost, "ids -> [5, 7]"]).exits(0);
-    check("AscendingIds", &[first, lost, "ids -> [5, 3]"])
-        .exits(2)
-        .says("the verdict depends on a result that the server chose and no client received");
+    check("AscendingIds", &[first, lost, "ids -> [5, 3]"]).exits(1);
 }
 
 #[test]

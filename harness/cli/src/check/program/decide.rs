@@ -2,7 +2,8 @@
 //!
 //! Most histories need one pass. If it had doubtful steps (see `steps.rs`), a second one with the
 //! other bias follows. Keys on which a result must be guessed (see `guesses.rs`) are decided one by
-//! one: first with the likely guesses, which suffice to find an order, then with all of them.
+//! one: first with the likely guesses, which suffice to find an order, then with all of them. For
+//! a Python class, `ids.rs` decides these keys instead.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
@@ -12,12 +13,16 @@ use danso_checkers::linearizable::{Algorithm, Linearizability};
 use danso_checkers::shrink::{Restricted, restrict};
 use danso_vocab::{Anomaly, Finding, History, Limits, Op, Status, Value, Verdict};
 
-use super::guesses;
 use super::session::Failure;
 use super::steps::{Bias, Doubt, Guesses, Notes, Shared, Steps, lock};
+use super::{guesses, replay};
 
 /// The name of the checker.
 pub(super) const NAME: &str = "linearizable";
+
+/// The reason for a history that cannot be split.
+pub(super) const INSEPARABLE: &str =
+    "the keys cannot be checked separately; record more precise timestamps";
 
 /// How often a key is decided again because its placeholders were compared with further values.
 const MAX_ROUNDS: usize = 4;
@@ -76,8 +81,7 @@ impl Decision<'_> {
             .map(|rows| restrict(history, rows, History::NEVER))
             .collect();
         let Some(parts) = parts else {
-            let why = "the keys cannot be checked separately; record more precise timestamps";
-            return Ok(Some(Finding::unknown(NAME, why)));
+            return Ok(Some(Finding::unknown(NAME, INSEPARABLE)));
         };
         let (guessed, plain) = parts.split_at(guessed.len());
         let mut findings = Vec::new();
@@ -110,6 +114,20 @@ impl Decision<'_> {
             }
         }
         Ok(Some(self.merge(history, findings)))
+    }
+
+    /// The finding about one key, if there is an order in which the server chose some of these results.
+    pub(super) fn find_order(
+        &self,
+        history: &History,
+        results: BTreeSet<Value>,
+    ) -> Result<Option<Finding>, Failure> {
+        let Passed { finding, notes } =
+            self.pass(history, Bias::Strict, &Guesses::These(results))?;
+        match notes.thrown {
+            Some(_) if finding.verdict == Verdict::Valid => Err(self.thrown(&notes)),
+            _ => Ok(Some(finding).filter(|finding| finding.verdict == Verdict::Valid)),
+        }
     }
 
     fn with_all_guesses(
@@ -211,10 +229,20 @@ impl Decision<'_> {
 
     fn pass(&self, history: &History, bias: Bias, guesses: &Guesses) -> Result<Passed, Failure> {
         let (checker, limits) = self.checker(bias, guesses);
-        let finding = checker.check(history, &limits);
+        let (finding, orders) = checker.check_with_orders(history, &limits);
         let Shared { session, notes } = &mut *lock(self.shared);
         let notes = std::mem::take(notes);
-        session.failure().cloned().map_or(Ok(Passed { finding, notes }), Err)
+        session.failure().cloned().map_or(Ok(()), Err)?;
+        let is_exact = notes.doubt.is_none() && notes.thrown.is_none();
+        let is_valid = finding.verdict == Verdict::Valid && (is_exact || bias == Bias::Strict);
+        if is_valid && !notes.must_restart && session.driver().is_some() {
+            let guesses = match guesses {
+                Guesses::These(values) => values.iter().cloned().collect(),
+                Guesses::Unprepared(_) => Vec::new(),
+            };
+            replay::orders(session, history, &orders, &guesses)?;
+        }
+        Ok(Passed { finding, notes })
     }
 
     fn thrown(&self, notes: &Notes) -> Failure {
@@ -224,7 +252,7 @@ impl Decision<'_> {
     }
 
     /// The finding about a history whose verdict depends on a doubtful step.
-    fn undecided(&self, history: &History, doubt: &Doubt) -> Finding {
+    pub(super) fn undecided(&self, history: &History, doubt: &Doubt) -> Finding {
         const DEPENDS: &str =
             "the verdict depends on a result that the server chose and no client received";
         let session = &mut lock(self.shared).session;
@@ -265,7 +293,7 @@ impl Decision<'_> {
     }
 
     /// The finding about a whole history from those about its keys.
-    fn merge(&self, history: &History, findings: Vec<Finding>) -> Finding {
+    pub(super) fn merge(&self, history: &History, findings: Vec<Finding>) -> Finding {
         let mut stats = BTreeMap::new();
         for (name, value) in findings.iter().flat_map(|finding| &finding.stats) {
             let all: &mut u64 = stats.entry(name.clone()).or_default();
@@ -291,7 +319,7 @@ impl Decision<'_> {
     }
 }
 
-fn needs_guess(op: Op<'_>, chosen: &BTreeSet<String>) -> bool {
+pub(super) fn needs_guess(op: Op<'_>, chosen: &BTreeSet<String>) -> bool {
     op.status() == Status::Info && chosen.contains(op.f())
 }
 
@@ -313,7 +341,7 @@ fn split(history: &History, chosen: &BTreeSet<String>) -> (Vec<u32>, Vec<Vec<u32
 }
 
 /// A finding about a part, with the ids that its operations have in the whole history.
-fn original(part: &Restricted, finding: Finding) -> Finding {
+pub(super) fn original(part: &Restricted, finding: Finding) -> Finding {
     let anomalies = finding.anomalies.iter().map(|anomaly| part.original(anomaly)).collect();
     Finding { anomalies, ..finding }
 }

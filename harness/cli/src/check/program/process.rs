@@ -15,8 +15,19 @@ use nix::sys::signal::{Signal, kill};
 use super::output::Output;
 use crate::plan::model_program::ProgramKind;
 
-/// The program that serves a Python class.
-const DRIVER: &str = include_str!("driver.py");
+/// The paths and the contents of files in `driver/`.
+macro_rules! files {
+    ($($path:literal)*) => { &[$(($path, include_str!(concat!("driver/", $path, ".py")))),*] };
+}
+
+/// The package that serves a Python class.
+const DRIVER: &[(&str, &str)] = files! {
+    "__init__" "aggregates" "batches" "choices" "constants" "dict_order" "errors" "graphs"
+    "ids/__init__" "ids/facts" "ids/heap" "ids/history" "ids/hooks" "ids/machine" "ids/matching"
+    "ids/patterns" "ids/repair" "ids/searches" "ids/solver" "ids/symbols" "ids/syntax"
+    "ids/tables" "ids/terms" "ids/views" "ids/world" "methods" "results" "rewrite" "server"
+    "states" "steps"
+};
 
 /// Runs the driver, which arrives in the environment so that lists of processes stay readable. Files
 /// in the working directory must not replace the modules that it imports.
@@ -84,8 +95,12 @@ impl Process {
                     ["-B", "-c", BOOTSTRAP, &file.to_string_lossy(), name].map(str::to_owned);
                 // The order of a set must be the same in every check.
                 let mut command = Command::new(&python, args.into())
-                    .env("DANSO_DRIVER", DRIVER)
+                    .env("DANSO_DRIVER", include_str!("bootstrap.py"))
                     .env("PYTHONHASHSEED", "0");
+                for (path, source) in DRIVER {
+                    let name = format!("DANSO_DRIVER_{}", path.replace('/', "_"));
+                    command = command.env(name.as_str(), *source);
+                }
                 if let Some(dir) = file.parent().filter(|dir| dir.is_dir()) {
                     command = command.dir(dir);
                 }

@@ -8,6 +8,9 @@ use danso_vocab::{Value, codec};
 /// numbers as text, but a program must get back the state that it sent.
 const NUMBER: &str = "\0number";
 
+/// The key of the map that stands for a `Decimal` of Python.
+const DECIMAL: &str = "\0decimal";
+
 /// A line from the program.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Line {
@@ -21,6 +24,21 @@ pub(super) enum Line {
     /// A state as text.
     Shown(String),
     Error(String),
+    /// From danso's Python driver only: the numbers and the new results that answer a batch.
+    Batch(Vec<u32>, Vec<Expected>),
+    /// From the driver only: the progress on a key with unknown results.
+    Solver(Value),
+    /// From the driver only: it has discarded its states.
+    Restart,
+}
+
+/// What danso's Python driver says about the methods of a class.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(super) struct Driver {
+    /// Those with a parameter `result`.
+    pub(super) chosen: Vec<String>,
+    /// Those that spread a list although their first parameter could take it, with that parameter.
+    pub(super) ambiguous: Vec<(String, String)>,
 }
 
 /// What a program may say about itself in its first line.
@@ -32,6 +50,7 @@ pub(super) struct Greeting {
     pub(super) reads: Vec<String>,
     /// Whether it answers a question that has only a state with that state as text.
     pub(super) describes: bool,
+    pub(super) driver: Option<Driver>,
 }
 
 /// One way in which a step may end.
@@ -48,6 +67,8 @@ pub(super) struct Outcome {
 pub(super) enum Expected {
     /// Exactly this scalar.
     Exactly(Value),
+    /// The number that this text means, as a number or as any text.
+    Decimal(String),
     Any,
     /// The model says nothing about the result.
     Void,
@@ -68,6 +89,7 @@ impl Expected {
             Value::Map(entries) if entries.len() != 1 => map(entries),
             Value::Map(mut entries) => match entries.pop_first().unwrap_or_default() {
                 (key, text @ Value::Str(_)) if key == NUMBER => Expected::Exactly(text),
+                (key, Value::Str(text)) if key == DECIMAL => Expected::Decimal(text),
                 (key, Value::Bool(true)) if key == "$any" => Expected::Any,
                 (key, Value::Bool(true)) if key == "$void" => Expected::Void,
                 (key, Value::List(items)) if key == "$unordered" => Expected::Unordered(all(items)),
@@ -83,6 +105,13 @@ impl Expected {
         match (self, seen) {
             (Expected::Any, _) | (Expected::Void, Value::Nil) => true,
             (Expected::Exactly(value), _) => value == seen,
+            (Expected::Decimal(text), Value::Int(_)) => {
+                codec::json::number(text).as_ref() == Some(seen)
+            }
+            (Expected::Decimal(text), Value::Str(seen)) => {
+                let number = codec::json::number(text);
+                text == seen || number.is_some() && number == codec::json::number(seen)
+            }
             (Expected::List(items), Value::List(seen)) => {
                 items.len() == seen.len() && items.iter().zip(seen).all(|(a, b)| a.allows(b))
             }
@@ -101,6 +130,9 @@ impl Expected {
     pub(super) fn example(&self, any: &Value) -> Value {
         match self {
             Expected::Exactly(value) => value.clone(),
+            Expected::Decimal(text) => {
+                text.parse().map_or_else(|_| text.as_str().into(), Value::Int)
+            }
             Expected::Any => any.clone(),
             Expected::Void => Value::Nil,
             Expected::List(items) | Expected::Unordered(items) => {
@@ -116,7 +148,7 @@ impl Expected {
     fn is_exact(&self) -> bool {
         match self {
             Expected::Exactly(_) | Expected::Void => true,
-            Expected::Any | Expected::Unordered(_) => false,
+            Expected::Any | Expected::Decimal(_) | Expected::Unordered(_) => false,
             Expected::List(items) => items.iter().all(Expected::is_exact),
             Expected::Map(entries) => entries.values().all(Expected::is_exact),
         }
@@ -163,6 +195,9 @@ fn is_permutation(items: &[Expected], seen: &[Value]) -> bool {
 /// # Errors
 /// What is wrong with it.
 pub(super) fn parse(line: &[u8]) -> Result<Line, String> {
+    if let Some(batch) = line.strip_prefix(b"\0").and_then(batch) {
+        return Ok(batch);
+    }
     let number = |text| Value::from_entries([(NUMBER, Value::Str(text))]);
     let value = codec::json::from_slice_with(line, number)
         .map_err(|_| "it is not JSON; write other output to standard error")?;
@@ -186,12 +221,42 @@ pub(super) fn parse(line: &[u8]) -> Result<Line, String> {
         let operations = operations.map(|names| names.into_iter().map(text).collect());
         let reads = take("reads").and_then(list).into_iter().flatten().map(text).collect();
         let describes = take("describes") == Some(true.into());
-        return Ok(Line::Greeting(Greeting { name: text(name), operations, reads, describes }));
+        let driver = take("danso-driver").as_ref().and_then(driver);
+        return Ok(Line::Greeting(Greeting {
+            name: text(name),
+            operations,
+            reads,
+            describes,
+            driver,
+        }));
+    }
+    if let Some(answer) = take("danso-solver") {
+        return Ok(Line::Solver(Expected::new(answer).example(&Value::Nil)));
+    }
+    if take("danso-restart").is_some() {
+        return Ok(Line::Restart);
     }
     match take("shown") {
         Some(shown) if fields.is_empty() => Ok(Line::Shown(text(shown))),
         _ => Err(r#"write a list of outcomes, as in [{"result": "held", "state": 1}]"#.to_owned()),
     }
+}
+
+fn driver(fields: &Value) -> Option<Driver> {
+    let ambiguous = fields.get("ambiguous")?.map()?.clone().into_iter();
+    Some(Driver {
+        chosen: fields.get("chosen")?.list()?.iter().cloned().map(text).collect(),
+        ambiguous: ambiguous.map(|(method, first)| (method, text(first))).collect(),
+    })
+}
+
+fn batch(line: &[u8]) -> Option<Line> {
+    let (numbers, results) = std::str::from_utf8(line).ok()?.split_once('\0')?;
+    let numbers: Option<_> = numbers.split(' ').map(|number| number.parse().ok()).collect();
+    let (numbers, Line::Outcomes(results, _)) = (numbers?, parse(results.as_bytes()).ok()?) else {
+        return None;
+    };
+    Some(Line::Batch(numbers, results.into_iter().map(|outcome| outcome.result).collect()))
 }
 
 fn outcomes(listed: Vec<Value>, compared: Vec<Value>) -> Result<Line, String> {

@@ -3,8 +3,11 @@
 //! States, operations and values are numbered, and each question is sent once. [`Session::audit`]
 //! repeats some, since a memo is correct only for a pure model.
 
+mod audit;
+mod batch;
+mod paths;
+
 use std::collections::BTreeSet;
-use std::fmt::Write as _;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -13,7 +16,7 @@ use danso_vocab::{Stop, Value, codec};
 use fnv::FnvHashMap;
 
 use super::process::{Process, Silence, resident_bytes};
-use super::protocol::{self, Expected, Greeting, Line};
+use super::protocol::{self, Driver, Expected, Greeting, Line};
 use crate::plan::model_program::{ModelProgram, ProgramKind};
 
 /// The time for the first line, in multiples of the time for a step: the program may be compiled first.
@@ -22,11 +25,8 @@ const STARTUP_FACTOR: u32 = 6;
 /// How long danso still waits for an answer once the time of the check is up.
 const OVERTIME: Duration = Duration::from_secs(2);
 
-/// The number of questions between two measurements of the memory.
-const MEMORY_INTERVAL: usize = 256;
-
-/// The first questions of a session are repeated until this many have been, however few they are.
-const MIN_REPEATED: usize = 200;
+/// The time between two measurements of the memory.
+const MEMORY_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The characters of a value or a line that a message shows.
 const MAX_SHOWN: usize = 200;
@@ -68,6 +68,20 @@ pub(super) enum Answer {
     Error(String),
 }
 
+impl Answer {
+    /// Its results, each with the next state.
+    pub(super) fn outcomes(&self) -> &[(Expected, StateId)] {
+        if let Answer::Outcomes(outcomes, _) = self { outcomes } else { &[] }
+    }
+}
+
+/// A question, and the position of one of its outcomes.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Edge {
+    pub(super) question: Question,
+    pub(super) outcome: u32,
+}
+
 /// Why a question has no answer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Failure {
@@ -75,6 +89,9 @@ pub(super) enum Failure {
     Broken(String),
     /// The states need more memory than the limit.
     Memory,
+    /// The model has used the order of a dict, which its states did not include. The check must begin
+    /// again, after [`Session::restart`].
+    Restart,
 }
 
 /// Texts of JSON, numbered.
@@ -119,6 +136,9 @@ pub(super) struct Session {
     /// The questions since the last audit.
     unaudited: Vec<Question>,
     repeated: usize,
+    batches: batch::Batches,
+    paths: paths::Paths,
+    measured: Instant,
     stop: Stop,
     /// The limit of the program's memory plus danso's, in bytes.
     memory: u64,
@@ -150,11 +170,42 @@ impl Session {
             memo: FnvHashMap::default(),
             unaudited: Vec::new(),
             repeated: 0,
+            batches: batch::Batches::default(),
+            paths: paths::Paths::default(),
+            measured: Instant::now(),
             stop: Stop::new(),
             memory: u64::MAX,
             is_full: false,
             baseline: 0,
         })
+    }
+
+    /// Discards all states and answers after a [`Failure::Restart`]. False if there was none.
+    pub(super) fn restart(&mut self) -> bool {
+        if self.failure.take_if(|failure| *failure == Failure::Restart).is_none() {
+            return false;
+        }
+        (self.states, self.shown, self.memo, self.unaudited) = Default::default();
+        (self.batches, self.paths) = Default::default();
+        self.states.id("0");
+        true
+    }
+
+    /// What the program has said about a class, if it is danso's Python driver.
+    pub(super) fn driver(&self) -> Option<&Driver> {
+        self.greeting.as_ref()?.driver.as_ref()
+    }
+
+    /// Whether this is an operation of a Python class whose result the server chooses.
+    pub(super) fn chooses(&self, f: &str) -> bool {
+        self.driver().is_some_and(|it| it.chosen.iter().any(|name| is_method_of(name, f)))
+    }
+
+    /// Whether any step of this operation has changed a state.
+    pub(super) fn has_changed_state(&self, f: &str) -> bool {
+        let f = self.names.ids.get(f);
+        let mut asked = self.memo.iter().filter(|(question, _)| Some(&question.call.f) == f);
+        asked.any(|(question, answer)| answer.outcomes().iter().any(|it| it.1 != question.state))
     }
 
     /// Sets the limits of the following questions.
@@ -188,10 +239,8 @@ impl Session {
     pub(super) fn lacks(&self, f: &str) -> Option<String> {
         let listed = self.greeting.as_ref()?.operations.as_ref()?;
         let method = f.replace(|c: char| !c.is_alphanumeric(), "_");
-        let is_known =
-            |name: &String| name == f || name.strip_suffix('_').unwrap_or(name) == method;
         let known: Vec<&str> = listed.iter().map(String::as_str).collect();
-        (!listed.iter().any(is_known)).then(|| {
+        (!listed.iter().any(|name| is_method_of(name, f))).then(|| {
             let unknown = no_such("operation", &clip(f), &known);
             format!("the model {} needs a method `{}`: {unknown}", self.name(), clip(&method))
         })
@@ -238,31 +287,66 @@ impl Session {
         if let Some(answer) = self.memo.get(&question) {
             return Ok(answer.clone());
         }
-        if (self.memo.len() + 1).is_multiple_of(MEMORY_INTERVAL) && !self.is_full {
-            self.is_full = is_over(&self.process, self.memory);
-        }
-        if self.is_full {
-            return Err(Failure::Memory);
-        }
+        self.check_memory()?;
         let answer = Arc::new(self.send(question)?);
-        self.memo.insert(question, answer.clone());
-        self.unaudited.push(question);
+        self.remember(question, answer.clone());
         Ok(answer)
+    }
+
+    /// The answer to a question, if it has been asked.
+    pub(super) fn known(&self, question: Question) -> Option<&Answer> {
+        self.memo.get(&question).map(|answer| &**answer)
+    }
+
+    fn remember(&mut self, question: Question, answer: Arc<Answer>) {
+        self.paths.add(question, &answer);
+        self.memo.insert(question, answer);
+        self.unaudited.push(question);
+    }
+
+    /// Fails once the memory limit is reached.
+    pub(super) fn check_memory(&mut self) -> Result<(), Failure> {
+        if !self.is_full && self.measured.elapsed() > MEMORY_INTERVAL {
+            (self.is_full, self.measured) = (is_over(&self.process, self.memory), Instant::now());
+        }
+        if self.is_full { Err(Failure::Memory) } else { Ok(()) }
+    }
+
+    /// A value as the program receives it.
+    pub(super) fn json(&self, value: &Value) -> String {
+        protocol::argument(value)
+    }
+
+    /// A question as JSON, without the braces.
+    pub(super) fn fields(&self, Question { state, call, result }: Question) -> String {
+        let f = codec::json::to_string(&self.names.text(call.f).into());
+        let (state, value) = (self.states.text(state), &self.values[call.value as usize]);
+        let result = match result {
+            Given::Nothing => String::new(),
+            Given::Value(id) => format!(r#","result":{}"#, self.values[id as usize]),
+            Given::Placeholder(n) => format!(r#","result":"<unknown {n}>","placeholder":true"#),
+        };
+        format!(r#""state":{state},"f":{f},"value":{value}{result}"#)
+    }
+
+    /// Sends a line that only danso's Python driver understands. An error ends the exchange.
+    pub(super) fn request(&mut self, line: &str, doing: &str) -> Result<Line, Failure> {
+        match self.exchange(line, &|_| doing.to_owned())? {
+            Line::Error(error) => Err(self.fail(&self.thrown(&format!("failed {doing}"), &error))),
+            line => Ok(line),
+        }
+    }
+
+    /// The failure for a wrong answer to such a line.
+    pub(super) fn misunderstood(&mut self) -> Failure {
+        self.fail(
+            "danso's Python code gave a wrong answer; use the module and the binary of one version",
+        )
     }
 
     fn send(&mut self, question: Question) -> Result<Answer, Failure> {
         let Question { state, call, result } = question;
-        let f = codec::json::to_string(&self.names.text(call.f).into());
-        let (state_text, value) = (self.states.text(state), &self.values[call.value as usize]);
-        let mut line = format!(r#"{{"state":{state_text},"f":{f},"value":{value}"#);
-        // Writing to a string cannot fail.
-        let _ = match result {
-            Given::Nothing => writeln!(line, "}}"),
-            Given::Value(id) => writeln!(line, r#","result":{}}}"#, self.values[id as usize]),
-            Given::Placeholder(n) => {
-                writeln!(line, r#","result":"<unknown {n}>","placeholder":true}}"#)
-            }
-        };
+        let line = format!("{{{}}}\n", self.fields(question));
         let doing = |session: &Session| format!("at {}", session.step(question));
         let mut answer = self.exchange(&line, &doing)?;
         if let (Line::Greeting(greeting), None) = (&mut answer, &self.greeting) {
@@ -313,6 +397,9 @@ impl Session {
             protocol::parse(line).map_err(|why| (clip(&String::from_utf8_lossy(line)), why))
         });
         let (what, fix) = match line {
+            Ok(Ok(Line::Restart)) if self.driver().is_some() => {
+                return Err(self.failure.insert(Failure::Restart).clone());
+            }
             Ok(Ok(line)) => {
                 self.has_answered = true;
                 return Ok(line);
@@ -417,54 +504,12 @@ impl Session {
             None => self.states.text(state).to_owned(),
         }
     }
+}
 
-    /// Repeats one in `share` of the new questions, the last first, and fails if an answer differs.
-    pub(super) fn audit(&mut self, share: usize) -> Result<(), Failure> {
-        let asked = std::mem::take(&mut self.unaudited);
-        let wanted = (asked.len() / share).max(MIN_REPEATED.saturating_sub(self.repeated));
-        let stride = (asked.len() / wanted.max(1)).max(1);
-        for (count, &question) in
-            asked.iter().rev().step_by(stride).cycle().take(wanted).enumerate()
-        {
-            if count >= MIN_REPEATED && self.stop.is_tripped() {
-                break;
-            }
-            self.repeated += 1;
-            let (first, again) = (self.memo[&question].clone(), self.send(question)?);
-            if *first != again && !matches!((&*first, &again), (Answer::Error(_), Answer::Error(_)))
-            {
-                let state = clip(&self.describe(question.state));
-                let (first, again) = (self.summary(&first), self.summary(&again));
-                let (name, step) = (self.name(), self.step(question));
-                return Err(self.fail(&format!(
-                    "the model {name} is not pure: {step} in the state ({state}) gave first {first}, \
-                     then {again}; a step must depend only on the state and the operation, not on \
-                     time, chance or variables outside of the state"
-                )));
-            }
-        }
-        Ok(())
-    }
-
-    fn summary(&mut self, answer: &Answer) -> String {
-        match answer {
-            Answer::Outcomes(outcomes, _) if outcomes.is_empty() => "no outcome".to_owned(),
-            Answer::Outcomes(outcomes, _) => {
-                let each = outcomes.iter().take(3).map(|(result, next)| {
-                    format!(
-                        "{} with the next state ({})",
-                        result.example(&"any".into()),
-                        self.describe(*next)
-                    )
-                });
-                clip(&each.collect::<Vec<_>>().join(" or "))
-            }
-            Answer::NeedsResult => "a request for the result".to_owned(),
-            Answer::Error(error) => {
-                format!("the error {}", clip(error.lines().last().unwrap_or_default()))
-            }
-        }
-    }
+/// Whether the method with this name performs the operation `f`.
+pub(super) fn is_method_of(name: &str, f: &str) -> bool {
+    let method = f.chars().map(|c| if c.is_alphanumeric() { c } else { '_' });
+    name == f || method.eq(name.strip_suffix('_').unwrap_or(name).chars())
 }
 
 /// Whether the program and danso together have more memory than this.

@@ -103,6 +103,43 @@ class AscendingIds(Ids):
         return result
 
 
+class Parity(Ids):
+    def ids(self):
+        return [key % 2 for key in self.items]
+
+
+class Signatures:
+    n = 0
+
+    def acquire(self, owner, ttl=30):
+        return owner, ttl
+
+    def push(self, items: list, front=False):
+        return items
+
+    def pay(self, from_, amount):
+        return from_, Decimal(str(amount))
+
+    def get(self):
+        return self.n
+
+    def set(self, n):
+        self.n = n
+
+    def reset(self):
+        self.set(0)
+
+
+class Forgetful(Signatures):
+    """A copy lacks an attribute."""
+
+    def __init__(self):
+        self.account = Account()
+
+    def __getstate__(self):
+        return {"account": self.account}
+
+
 class Coin:
     """Its state depends on a result that need not occur in the history."""
 

@@ -211,21 +211,16 @@ fn classes_agree_with_the_built_in_models() {
 #[test]
 fn placeholders_and_choices_agree_with_brute_force() {
     let count = if nightly() { 5_000 } else { 200 };
-    for (object, name, max_unknown) in [(IDS, "Ids", 0), (ASCENDING_IDS, "AscendingIds", count / 5)]
-    {
+    for (object, name) in [(IDS, "Ids"), (ASCENDING_IDS, "AscendingIds")] {
         let dir = tempfile::tempdir().unwrap();
         let (all, files) = histories(&object, count, dir.path());
-        let (mut unknown, mut guessed) = (0, BTreeMap::<_, usize>::new());
+        let mut guessed = BTreeMap::<_, usize>::new();
         for (ops, verdict) in all.iter().zip(verdicts(dir.path(), &files, &class(name))) {
             let has_guess = ops.iter().any(|op| op.f == "create" && op.result.is_none());
-            if verdict == "unknown" && has_guess && unknown < max_unknown {
-                unknown += 1;
-                continue;
-            }
             assert_eq!(verdict, word(&object, ops), "{name}\n{}", lines(ops));
             *guessed.entry(verdict).or_default() += usize::from(has_guess);
         }
-        println!("{name}: with unknown ids {guessed:?}, and {unknown} of {count} are unknown");
+        println!("{name}: with unknown ids {guessed:?}");
         assert!(guessed["valid"] > count / 20 && guessed["invalid"] > 0, "{name}: {guessed:?}");
     }
 }

@@ -1,0 +1,264 @@
+//! Decides a history against a Python class whose results the server chooses.
+//!
+//! A key with such a result that no client received gets a [`Solver`]. The ordinary search, which is
+//! faster with many clients, takes turns with it. All keys take turns of growing length.
+
+mod explain;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::mpsc::{RecvTimeoutError, channel};
+use std::time::{Duration, Instant};
+
+use danso_checkers::shrink::{Restricted, restrict};
+use danso_vocab::{Anomaly, Finding, History, Limits, Op, Status, Verdict};
+
+use super::decide::{Decision, INSEPARABLE, NAME, needs_guess, original};
+use super::guesses;
+use super::session::Failure;
+use super::solver::{self, Closest, Solved, Solver};
+use super::steps::{Doubt, lock};
+
+const FIRST_TURN: Duration = Duration::from_millis(500);
+
+/// The time for the ordinary search to explain what a solver has refuted.
+const EXPLANATION_TIME: Duration = Duration::from_secs(5);
+
+/// A key with so many operations of unknown outcome gets a solver even if all its ids are known.
+const MANY_UNKNOWN: usize = 6;
+
+/// One key with a solver, or all other keys.
+struct Part<'h> {
+    ops: &'h Restricted,
+    solver: Option<Solver<'h>>,
+    /// The number of results that the server chose and no client received.
+    unknown: usize,
+    /// Whether the solver and the search may still decide it.
+    is_solving: bool,
+    is_searching: bool,
+    /// The last finding of the search, or the final one.
+    finding: Option<Finding>,
+}
+
+impl Part<'_> {
+    fn is_open(&self) -> bool {
+        self.is_solving || self.is_searching
+    }
+
+    fn conclude(&mut self, finding: Finding) {
+        (self.is_solving, self.is_searching, self.finding) = (false, false, Some(finding));
+    }
+}
+
+/// The operations of a history whose results the server chooses, if the model is a Python class.
+fn chosen(decision: &Decision<'_>, history: &History) -> BTreeSet<String> {
+    let session = &lock(decision.shared).session;
+    history.fs().filter(|f| session.chooses(f)).map(str::to_owned).collect()
+}
+
+/// The rows of each key that gets a solver, and those of all others.
+fn split(history: &History, chosen: &BTreeSet<String>) -> (Vec<Vec<u32>>, Vec<u32>) {
+    let mut keys = BTreeMap::<_, Vec<Op<'_>>>::new();
+    for op in history.ops().filter(|_| !chosen.is_empty()) {
+        keys.entry(op.key_id()).or_default().push(op);
+    }
+    let (mut solved, mut others) = (Vec::new(), Vec::new());
+    // The search rejects a history in which only some operations have a key.
+    let is_mixed = keys.len() > 1 && keys.contains_key(&None);
+    for ops in keys.values().filter(|_| !is_mixed) {
+        let rows = ops.iter().map(|op| op.row() as u32);
+        let unknown = ops.iter().filter(|op| op.status() == Status::Info).count();
+        match unknown >= MANY_UNKNOWN || ops.iter().any(|op| needs_guess(*op, chosen)) {
+            true => solved.push(rows.collect()),
+            false => others.extend(rows),
+        }
+    }
+    (solved, others)
+}
+
+/// The finding about a history.
+///
+/// # Errors
+/// If the model is broken.
+pub(super) fn decide(decision: &Decision<'_>, history: &History) -> Result<Finding, Failure> {
+    let chosen = chosen(decision, history);
+    let (solved, others) = split(history, &chosen);
+    if solved.is_empty() {
+        return decision.history(history);
+    }
+    let rows = solved.iter().chain([&others]).filter(|rows| !rows.is_empty());
+    let histories: Option<Vec<_>> = rows.map(|it| restrict(history, it, History::NEVER)).collect();
+    let Some(histories) = histories else { return Ok(Finding::unknown(NAME, INSEPARABLE)) };
+    let samples = solver::samples(history, &chosen);
+    let parts = histories.iter().enumerate().map(|(number, ops)| Part {
+        ops,
+        solver: (number < solved.len()).then(|| Solver::new(number, &ops.history, &samples)),
+        unknown: ops.history.ops().filter(|op| needs_guess(*op, &chosen)).count(),
+        is_solving: number < solved.len(),
+        is_searching: true,
+        finding: None,
+    });
+    let mut parts: Vec<Part<'_>> = parts.collect();
+    let limit = match take_turns(decision, &mut parts, &chosen) {
+        Ok(()) => "time was up",
+        Err(Failure::Memory) => "the memory limit was reached",
+        Err(failure) => return Err(failure),
+    };
+    let (mut findings, mut undecided) = (Vec::new(), Vec::new());
+    for part in parts {
+        let limit = part.is_open().then_some(limit);
+        match part.finding {
+            Some(finding) => findings.push(original(part.ops, finding)),
+            None => undecided.push(explain::Undecided {
+                history: &part.ops.history,
+                unknown: part.unknown,
+                cause: part.solver.map(|solver| solver.cause).unwrap_or_default(),
+                limit,
+            }),
+        }
+    }
+    findings.splice(..0, explain::undecided(&undecided));
+    Ok(decision.merge(history, findings))
+}
+
+fn take_turns(
+    decision: &Decision<'_>,
+    parts: &mut [Part<'_>],
+    chosen: &BTreeSet<String>,
+) -> Result<(), Failure> {
+    let (mut turn, mut open) = (FIRST_TURN, parts.len());
+    while open > 0 {
+        for part in parts.iter_mut().filter(|part| part.is_open()) {
+            let began = Instant::now();
+            while part.is_solving && began.elapsed() < turn && !decision.limits.stop.is_tripped() {
+                solve(decision, part)?;
+            }
+            if part.is_searching {
+                let time = match part.is_solving {
+                    true if part.unknown > 0 => turn / 4,
+                    false if open == 1 => Duration::MAX,
+                    _ => turn,
+                };
+                search(decision, part, chosen, time)?;
+            }
+            let is_refuted = part.finding.as_ref().is_some_and(|it| it.verdict == Verdict::Invalid);
+            if is_refuted || decision.limits.stop.is_tripped() {
+                return Ok(());
+            }
+            if let Some(solver) = part.solver.as_ref().filter(|_| !part.is_open()) {
+                solver.end(&mut lock(decision.shared).session)?;
+            }
+            open -= usize::from(!part.is_open());
+        }
+        turn = turn.saturating_mul(2);
+    }
+    Ok(())
+}
+
+fn solve(decision: &Decision<'_>, part: &mut Part<'_>) -> Result<(), Failure> {
+    let (Some(solver), history) = (&mut part.solver, &part.ops.history) else { return Ok(()) };
+    let solved = solver.advance(&mut lock(decision.shared).session)?;
+    let finding = match solved {
+        None => return Ok(()),
+        Some(Solved::Undecided) => {
+            part.is_solving = false;
+            return Ok(());
+        }
+        Some(Solved::Valid) => Finding::valid(NAME, ""),
+        Some(Solved::Void(step, seen)) => decision.undecided(history, &Doubt::Void(step, seen)),
+        Some(Solved::Refuted(op, closest)) => {
+            let mut anomaly = anomaly(decision, history, op, closest.as_ref())?;
+            anomaly.explain.push(explain::unknown_outcomes(history, op, part.unknown));
+            Finding::invalid(NAME, vec![anomaly])
+        }
+    };
+    part.conclude(explain::with_stats(finding, history));
+    Ok(())
+}
+
+fn search(
+    decision: &Decision<'_>,
+    part: &mut Part<'_>,
+    chosen: &BTreeSet<String>,
+    time: Duration,
+) -> Result<(), Failure> {
+    let history = &part.ops.history;
+    let (finding, is_cut) = within(decision, time, |decision| match part.unknown {
+        0 => decision.history(history).map(Some),
+        _ => decision.find_order(history, guesses::likely(history, chosen)),
+    });
+    part.is_searching = is_cut;
+    match finding? {
+        Some(finding) if finding.verdict == Verdict::Unknown => part.finding = Some(finding),
+        // The explanation may be incomplete.
+        Some(finding) if finding.verdict == Verdict::Invalid && is_cut => {
+            let again = decision.history(history)?;
+            part.conclude(if again.verdict == Verdict::Invalid { again } else { finding });
+        }
+        Some(finding) => part.conclude(finding),
+        None => {}
+    }
+    Ok(())
+}
+
+/// The result of a decision that is stopped after this time, and whether it was stopped.
+fn within<T>(
+    decision: &Decision<'_>,
+    time: Duration,
+    work: impl FnOnce(&Decision<'_>) -> T,
+) -> (T, bool) {
+    let limits = Limits { stop: decision.limits.stop.child(), ..decision.limits.clone() };
+    std::thread::scope(|scope| {
+        let ((_working, ended), stop) = (channel::<()>(), &limits.stop);
+        scope.spawn(move || {
+            if ended.recv_timeout(time) == Err(RecvTimeoutError::Timeout) {
+                stop.trip();
+            }
+        });
+        (work(&Decision { limits: &limits, ..*decision }), stop.is_tripped())
+    })
+}
+
+/// The rows of the operations that succeeded on the key of this one, and their history.
+fn successes(history: &History, on: Op<'_>) -> Option<(Vec<u32>, Restricted)> {
+    let ops = history.ops().filter(|op| op.is_ok() && op.key_id() == on.key_id());
+    let rows: Vec<u32> = ops.map(|op| op.row() as u32).collect();
+    restrict(history, &rows, History::NEVER).map(|part| (rows, part))
+}
+
+/// If operations of unknown outcome explain no part of a result, the ordinary explanation applies.
+fn anomaly(
+    decision: &Decision<'_>,
+    history: &History,
+    op: Op<'_>,
+    closest: Option<&Closest<'_>>,
+) -> Result<Anomaly, Failure> {
+    if closest.is_none_or(|closest| closest.before.iter().all(|op| op.is_ok()))
+        && let Some((_, part)) = successes(history, op)
+    {
+        let finding = within(decision, EXPLANATION_TIME, |it| it.history(&part.history)).0?;
+        let mut anomalies = original(&part, finding).anomalies.into_iter();
+        if let Some(anomaly) = anomalies.find(|it| it.ops.first() == Some(&op.id())) {
+            return Ok(anomaly);
+        }
+    }
+    Ok(explain::anomaly(op, closest))
+}
+
+/// As [`Decision::standalone`]. A key with a solver is reduced to the operations that succeeded, if
+/// the same operation is the first that they do not explain.
+pub(super) fn standalone(
+    decision: &Decision<'_>,
+    history: &History,
+    anomaly: &Anomaly,
+) -> Option<Vec<u32>> {
+    let blamed = history.op(*anomaly.ops.first()?)?;
+    let (solved, _) = split(history, &chosen(decision, history));
+    if !solved.iter().any(|rows| rows.contains(&(blamed.row() as u32))) {
+        return decision.standalone(history, anomaly);
+    }
+    let (rows, part) = successes(history, blamed)?;
+    let finding = decision.history(&part.history).ok()?;
+    let is_same = |it: &&Anomaly| part.original(it).ops.first() == anomaly.ops.first();
+    let kept = decision.standalone(&part.history, finding.anomalies.iter().find(is_same)?)?;
+    Some(kept.into_iter().map(|row| rows[row as usize]).collect())
+}

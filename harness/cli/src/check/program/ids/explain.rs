@@ -1,0 +1,157 @@
+//! The findings about keys that a solver has refuted, or could not decide.
+
+use std::collections::BTreeSet;
+use std::fmt::Display;
+
+use danso_checkers::linearizable::difference;
+use danso_vocab::{Anomaly, Finding, History, Op, Status, Value, Verdict};
+
+use super::super::decide::NAME;
+use super::super::guesses::add_parts;
+use super::super::solver::Closest;
+
+/// The number of operations or keys that a sentence names.
+const MAX_NAMED: usize = 6;
+
+fn brief(text: impl Display) -> String {
+    danso_reports::inert_line(&text.to_string(), 400)
+}
+
+fn listed(items: &[String], separator: &str) -> String {
+    let named = items[..items.len().min(MAX_NAMED)].join(separator);
+    match items.len().saturating_sub(MAX_NAMED) {
+        0 => named,
+        more => format!("{named} and {more} more"),
+    }
+}
+
+fn named(op: Op<'_>) -> String {
+    let arg = if op.arg().is_nil() { String::new() } else { format!(" {}", brief(op.arg())) };
+    format!("{}'s {}{arg} ({})", op.process(), brief(op.f()), op.id())
+}
+
+fn parts<'v>(values: impl IntoIterator<Item = &'v Value>) -> BTreeSet<Value> {
+    let mut parts = BTreeSet::new();
+    values.into_iter().for_each(|value| add_parts(value, &mut parts));
+    parts
+}
+
+/// The anomaly of an operation that no order explains.
+pub(super) fn anomaly(op: Op<'_>, closest: Option<&Closest<'_>>) -> Anomaly {
+    let seen = op.ret().unwrap_or_default();
+    let on = op.key().map_or_else(String::new, |key| format!(" on key {}", brief(key)));
+    let did = format!("{}{on} returned {}", named(op), brief(&seen));
+    let mut anomaly = Anomaly {
+        name: "non-linearizable".into(),
+        key: op.key().map(|key| key.into_owned()),
+        ops: vec![op.id()],
+        because: format!("{did}, which the model does not allow"),
+        explain: Vec::new(),
+        figure: None,
+    };
+    let Some(Closest { before, expected, state }) = closest else { return anomaly };
+    if let Some(difference) = difference(&seen, expected) {
+        anomaly.because =
+            format!("{difference}: no order explains the result of {}{on}", named(op));
+        anomaly.explain.push(did);
+    } else if !expected.is_empty() {
+        let expected = listed(&Vec::from_iter(expected.iter().map(brief)), " or ");
+        anomaly.because = format!("{did}, but the model expects {expected}");
+    }
+    // The operations that introduced the values that the result lacks.
+    let mut missing = &parts(expected) - &parts([&*seen]);
+    for earlier in before {
+        let result = earlier.ret();
+        let own = parts([&*earlier.arg()].into_iter().chain(result.as_deref()));
+        if let Some(result) = result.filter(|_| !missing.is_disjoint(&own))
+            && anomaly.ops.len() <= MAX_NAMED
+        {
+            missing = &missing - &own;
+            anomaly.ops.push(earlier.id());
+            anomaly.explain.push(format!("{} returned {}", named(*earlier), brief(result)));
+        }
+    }
+    anomaly.explain.push(format!("the closest order leaves the state {}", brief(state)));
+    let assumed: Vec<String> =
+        before.iter().filter(|it| !it.is_ok()).map(|it| named(*it)).collect();
+    if !assumed.is_empty() {
+        anomaly.explain.push(format!("it assumes that {} took effect", listed(&assumed, ", ")));
+    }
+    anomaly
+}
+
+/// The last line of an explanation. `ids` is the number of results that no client received.
+pub(super) fn unknown_outcomes(history: &History, blamed: Op<'_>, ids: usize) -> String {
+    let has_begun = |op: &Op<'_>| op.status() == Status::Info && op.inv_rank() < blamed.res_rank();
+    let which = match history.ops().filter(has_begun).count() {
+        0 => return "no operation of unknown outcome had begun by then".to_owned(),
+        1 => "the operation of unknown outcome does not explain it".to_owned(),
+        n => format!("no combination of the {n} operations of unknown outcome explains it"),
+    };
+    match ids {
+        0 => which,
+        _ => which + ", whichever results of the recorded types the server chose",
+    }
+}
+
+/// A solver's finding about one key, with the statistics that a search has.
+pub(super) fn with_stats(finding: Finding, history: &History) -> Finding {
+    let ok = history.ops().filter(|op| op.is_ok());
+    let events: BTreeSet<_> = ok.flat_map(|op| [(op.inv_rank(), 1), (op.res_rank(), -1)]).collect();
+    let open = events.iter().scan(0_u64, |open, (_, change)| {
+        *open = open.saturating_add_signed(*change);
+        Some(*open)
+    });
+    let stats = [
+        ("keys", 1),
+        ("by-search", 1),
+        ("keys-violated", (finding.verdict == Verdict::Invalid).into()),
+        ("keys-undecided", (finding.verdict == Verdict::Unknown).into()),
+        ("ops", history.ops().filter(|op| op.status() != Status::Fail).count() as u64),
+        ("concurrency", open.max().unwrap_or(0)),
+        // These count the configurations of the ordinary search.
+        ("states", 0),
+        ("bytes", 0),
+    ];
+    stats.into_iter().fold(finding, |finding, (name, value)| finding.stat(name, value))
+}
+
+/// Operations without a verdict.
+pub(super) struct Undecided<'h> {
+    pub(super) history: &'h History,
+    /// The number of results that the server chose and no client received.
+    pub(super) unknown: usize,
+    /// It continues "the model …".
+    pub(super) cause: String,
+    /// The limit that ended the check, as a clause.
+    pub(super) limit: Option<&'static str>,
+}
+
+/// One finding for all of them, with the cause for the first.
+pub(super) fn undecided(all: &[Undecided<'_>]) -> Option<Finding> {
+    let Undecided { unknown, cause, limit, .. } = all.first()?;
+    let keys =
+        |it: &Undecided<'_>| BTreeSet::from_iter(it.history.ops().filter_map(Op::key).map(brief));
+    let keys: Vec<String> = all.iter().flat_map(keys).collect();
+    let mut clauses = Vec::new();
+    if *unknown > 0 {
+        let results =
+            if *unknown == 1 { "a result".to_owned() } else { format!("{unknown} results") };
+        clauses.push(format!(
+            "the verdict depends on {results} that the server chose and no client received"
+        ));
+    }
+    clauses.extend((!cause.is_empty()).then(|| format!("the model {cause}")));
+    clauses.extend(limit.map(str::to_owned));
+    let fix = match cause.is_empty() {
+        true => "use more keys with fewer operations each, or raise the limit",
+        false => "`danso help models` lists what a model may do with such results",
+    };
+    let key = keys.first().map_or_else(String::new, |key| format!("key {key}: "));
+    let others = keys.get(1..).filter(|others| !others.is_empty());
+    let others =
+        others.map_or_else(String::new, |it| format!(" (also undecided: {})", listed(it, ", ")));
+    let count = keys.len().max(1) as u64;
+    let finding = Finding::unknown(NAME, format!("{key}{}; {fix}{others}", clauses.join(", and ")));
+    Some(finding.stat("keys", count).stat("keys-undecided", count))
+}

@@ -1,1 +1,0 @@
-../../cli/src/check/program/driver.py
