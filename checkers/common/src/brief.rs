@@ -33,6 +33,12 @@ pub fn joined(items: impl IntoIterator<Item: Display>, word: &str) -> String {
     }
 }
 
+/// A number, and the words that agree with it: `1 watch was`, `2 watches were`.
+pub fn counted(count: impl Display, singular: &str, plural: &str) -> String {
+    let count = count.to_string();
+    format!("{count} {}", if count == "1" { singular } else { plural })
+}
+
 struct Truncated {
     text: String,
     remaining: usize,

@@ -122,6 +122,7 @@ pub fn describe(op: Op<'_>) -> String {
 pub fn unanswered_note(count: u64) -> String {
     match count {
         0 => String::new(),
+        1 => "; not checked: the replica of 1 final read that did not succeed".to_owned(),
         _ => format!("; not checked: the replicas of {count} final reads that did not succeed"),
     }
 }

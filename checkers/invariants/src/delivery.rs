@@ -241,6 +241,14 @@ impl Delivery {
             }
         };
         let what = match self.guarantee {
+            guarantee if accounts.acknowledged == 1 => {
+                let how = match guarantee {
+                    Guarantee::AtMostOnce => "at most",
+                    Guarantee::AtLeastOnce => "at least",
+                    Guarantee::ExactlyOnce => "exactly",
+                };
+                format!("the only acknowledged message was delivered {how} once")
+            }
             Guarantee::AtMostOnce => format!("none of {sent} was delivered twice"),
             Guarantee::AtLeastOnce => format!("all {sent} were delivered"),
             Guarantee::ExactlyOnce => format!("all {sent} were delivered exactly once"),

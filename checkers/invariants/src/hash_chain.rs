@@ -15,6 +15,7 @@ mod tests;
 
 use std::borrow::Cow;
 
+use danso_checkers_common::brief::counted;
 use danso_checkers_common::finding::{FindingBuilder, anomaly};
 use danso_checkers_common::known::{Fit, KnownOps};
 use danso_checkers_common::limits::{CheckError, poll_stop};
@@ -64,10 +65,13 @@ impl Checker for HashChain {
             );
             builder.finish(self.name(), |builder| {
                 format!(
-                    "{} reads agree on {} blocks, which have all {} acknowledged spends",
-                    builder.stat("reads"),
-                    builder.stat("blocks"),
-                    builder.stat("spends")
+                    "{} on {} {}",
+                    counted(builder.stat("reads"), "read agrees", "reads agree"),
+                    counted(builder.stat("blocks"), "block, which has", "blocks, which have"),
+                    match builder.stat("spends") {
+                        1 => "the only acknowledged spend".to_owned(),
+                        spends => format!("all {spends} acknowledged spends"),
+                    }
                 )
             })
         })

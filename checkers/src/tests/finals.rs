@@ -114,7 +114,7 @@ fn the_verdict_names_final_reads_that_did_not_succeed() {
         let finding = check(model, &[], &history);
         assert_eq!(finding.verdict, Verdict::Valid, "{model}: {}", finding.reason);
         assert!(
-            finding.reason.ends_with("1 final reads that did not succeed"),
+            finding.reason.ends_with("1 final read that did not succeed"),
             "{}",
             finding.reason
         );

@@ -167,12 +167,13 @@ pub const BANKS: &[Claim] = &[
         holds: |s| total(&s.op("read")) == s.int("sum") && s.int("sum") != s.int("total"),
     },
     Claim {
-        words: "{p}'s read{of} ({read}){at} shows balances that add up to {sum}, but {count} of {all} snapshots show {total}",
+        words: "{p}'s read{of} ({read}){at} shows balances that add up to {sum}, but the most common total is {total}",
         holds: |s| {
             let all = snapshots(s);
-            let same = all.iter().filter(|read| total(read) == s.int("total")).count();
+            let count = |sum: i64| all.iter().filter(|read| total(read) == sum).count();
             total(&s.op("read")) == s.int("sum")
-                && (same as i64, all.len() as i64) == (s.int("count"), s.int("all"))
+                && s.int("sum") != s.int("total")
+                && all.iter().all(|read| count(total(read)) <= count(s.int("total")))
         },
     },
     Claim {

@@ -117,6 +117,15 @@ pub const LOGS: &[Claim] = &[
         },
     },
     Claim {
+        words: "log {k} has lost its end: {by} shows offset {o}, but the final poll from offset {f} on shows nothing ({poll})",
+        holds: |s| {
+            entries(&s.op("by"), s.text("k")).iter().any(|(o, _)| *o == s.int("o"))
+                && precedes(&s.op("by"), &s.op("poll"))
+                && entries(&s.op("poll"), s.text("k")).is_empty()
+                && s.int("f") <= s.int("o")
+        },
+    },
+    Claim {
         words: "offset {l} of log {k} is listed as committed ({list}), but {most}: a client that starts there misses the message at offset {o} ({by})",
         holds: |s| {
             let list = s.op("list");

@@ -3,6 +3,7 @@
 use danso_vocab::{Op, Value};
 
 use super::{Claim, Said, elements, lives, precedes};
+use crate::brief::counted;
 
 /// The state that a read shows.
 fn state(read: &Op<'_>) -> Value {
@@ -50,8 +51,8 @@ fn sums(s: &Said<'_>) -> [i64; 3] {
 fn is_off(s: &Said<'_>) -> bool {
     let [acknowledged, low, high] = sums(s);
     let (state, off) = (state(&s.op("read")).int().unwrap(), s.text("off"));
-    let missing = format!("{high}: {} are missing", low - state);
-    let many = format!("{high}: {} are too many", state - high);
+    let missing = format!("{high}: {} missing", counted(low - state, "is", "are"));
+    let many = format!("{high}: {} too many", counted(state - high, "is", "are"));
     state == s.int("v")
         && acknowledged == s.int("sum")
         && (off == missing && state < low
@@ -154,8 +155,8 @@ pub const REPLICAS: &[Claim] = &[
         holds: |s| {
             let [acknowledged, low, high] = sums(s);
             let state = state(&s.op("read")).int().unwrap();
-            let missing = format!("{} are missing", low - state);
-            let many = format!("{} are too many", state - high);
+            let missing = format!("{} missing", counted(low - state, "is", "are"));
+            let many = format!("{} too many", counted(state - high, "is", "are"));
             acknowledged == s.int("sum")
                 && low == high
                 && state == s.int("v")
@@ -203,7 +204,7 @@ pub const REPLICAS: &[Claim] = &[
         },
     },
     Claim {
-        words: "{name} ended with {v} ({read}), but each of its {n} additions was removed by an acknowledged removal, the last of which is {last}",
+        words: "{name} ended with {v} ({read}), but acknowledged removals had observed its {n} addition{s}; the last removal is {last}",
         holds: |s| {
             let added = updates(s, s.text("v")).into_iter().filter(lives).count() as i64;
             let last = s.op("last");

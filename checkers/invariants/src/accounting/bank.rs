@@ -15,6 +15,7 @@ mod tests;
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
+use danso_checkers_common::brief::counted;
 use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::known::{self, Fit, KnownOps};
 use danso_checkers_common::limits::{CheckError, poll_stop};
@@ -122,13 +123,14 @@ impl Bank {
         let builder =
             judge_each(history, &["read", "transfer"], "there is no transfer and no read", judge);
         builder.finish(self.name(), |builder| {
-            let (snapshots, transfers) = (builder.stat("snapshots"), builder.stat("transfers"));
+            let snapshots = counted(builder.stat("snapshots"), "snapshot has", "snapshots have");
+let transfers = counted(builder.stat("transfers"), "transfer", "transfers");
             match self.total.is_some() {
                 true => format!(
-                    "{snapshots} snapshots have the total of the initial balances after {transfers} transfers"
+                    "{snapshots} the total of the initial balances after {transfers}"
                 ),
                 false => format!(
-                    "{snapshots} snapshots have the same total after {transfers} transfers; pass the first balances as --initial to check the first snapshot as well"
+                    "{snapshots} the same total after {transfers}; pass the first balances as --initial to check the first snapshot as well"
                 ),
             }
         })
@@ -224,7 +226,7 @@ impl Bank {
         let most_common = totals
             .into_iter()
             .max_by_key(|(_, (count, first))| (*count, std::cmp::Reverse(*first)))
-            .map(|(total, (count, _))| (total, count))?;
+            .map(|(total, _)| total)?;
         let majority = occurrences.iter().filter(|(_, count)| **count > snapshots / 2);
         let accounts = match &self.accounts {
             Some(accounts) => accounts.clone(),
@@ -232,11 +234,13 @@ impl Bank {
         };
         // A transfer may create an account that it names.
         let known = if self.accounts.is_some() { BTreeSet::new() } else { named };
-        let (total, shown) = match opening_total(object.history).or(self.total) {
-            Some(total) => (total, None),
-            None => (most_common.0, Some((most_common.1, snapshots))),
-        };
-        Some(Expected { total, shown, accounts, known })
+        let given = opening_total(object.history).or(self.total);
+        Some(Expected {
+            total: given.unwrap_or(most_common),
+            is_inferred: given.is_none(),
+            accounts,
+            known,
+        })
     }
 }
 
@@ -254,8 +258,8 @@ fn name(value: &Value) -> String {
 /// The expected contents of every snapshot.
 struct Expected {
     total: i128,
-    /// How many snapshots show that total, and how many there are, if it was taken from them.
-    shown: Option<(u32, u32)>,
+    /// Whether that total was taken from the snapshots.
+    is_inferred: bool,
     accounts: BTreeSet<String>,
     /// Accounts that may exist in addition.
     known: BTreeSet<String>,
@@ -277,11 +281,9 @@ impl Expected {
         let sum = total(balances);
         if sum != self.total {
             report("wrong-total", &|| {
-                let expected = match self.shown {
-                    None => format!("the accounts held {} at the beginning", self.total),
-                    Some((count, all)) => {
-                        format!("{count} of {all} snapshots show {}", self.total)
-                    }
+                let expected = match self.is_inferred {
+                    false => format!("the accounts held {} at the beginning", self.total),
+                    true => format!("the most common total is {}", self.total),
                 };
                 let at = time_phrase(object.history, "at", read.inv_time());
                 format!("{}{at} shows balances that add up to {sum}, but {expected}", who())
@@ -303,9 +305,9 @@ impl Expected {
         }
         if let Some(account) = unexpected {
             report("unexpected-account", &|| {
-                let why = match self.shown {
-                    None => "which is not one of the initial accounts",
-                    Some(_) => "which most snapshots do not show and no transfer names",
+                let why = match self.is_inferred {
+                    false => "which is not one of the initial accounts",
+                    true => "which most snapshots do not show and no transfer names",
                 };
                 format!("{} shows account {account}, {why}", who())
             });

@@ -1,5 +1,6 @@
 //! [`Echo`]: every result equals its argument.
 
+use danso_checkers_common::brief::counted;
 use danso_checkers_common::finding::{FindingBuilder, anomaly};
 use danso_checkers_common::known::{Fit, KnownOps};
 use danso_checkers_common::limits::{CheckError, poll_stop};
@@ -51,7 +52,9 @@ impl Echo {
         }
         match builder.stat("answers") {
             0 => Err(CheckError::Input("no request was answered".to_owned())),
-            n => Ok(builder.finish(self.name(), |_| format!("{n} answers repeat their requests"))),
+            n => Ok(builder.finish(self.name(), |_| {
+                counted(n, "answer repeats its request", "answers repeat their requests")
+            })),
         }
     }
 }

@@ -16,6 +16,7 @@ mod tests;
 
 use std::borrow::Cow;
 
+use danso_checkers_common::brief::counted;
 use danso_checkers_common::finding::{FindingBuilder, anomaly};
 use danso_checkers_common::index::Row;
 use danso_checkers_common::known::{Fit, KnownOps};
@@ -82,7 +83,10 @@ impl LongFork {
         builder.finish(name, |builder| {
             let [reads, groups, writes] = ["reads", "groups", "writes"].map(|it| builder.stat(it));
             format!(
-                "{reads} reads of {groups} groups of keys see {writes} writes in one order each"
+                "{} of {} of keys saw {} in one order each",
+                counted(reads, "read", "reads"),
+                counted(groups, "group", "groups"),
+                counted(writes, "write", "writes")
             )
         })
     }

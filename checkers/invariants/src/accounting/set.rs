@@ -144,7 +144,15 @@ pub(super) fn check<'h>(
         let on = if keys > 1 { format!(" of {keys} sets") } else { String::new() };
         let [reads, elements] = ["final-reads", "acknowledged"].map(|name| builder.stat(name));
         let rest = unanswered_note(builder.stat("unanswered-final-reads"));
-        format!("each of {reads} final reads{on} has all {elements} acknowledged elements{rest}")
+        let reads = if reads == 1 {
+            "the final read".to_owned()
+        } else {
+            format!("each of {reads} final reads")
+        };
+        match elements {
+            1 => format!("{reads}{on} has the only acknowledged element{rest}"),
+            _ => format!("{reads}{on} has all {elements} acknowledged elements{rest}"),
+        }
     });
     KNOWN.check(history, fit, || finding)
 }

@@ -1,5 +1,6 @@
 //! Messages that were acknowledged and never delivered.
 
+use danso_checkers_common::brief::counted;
 use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::index::Row;
 use danso_checkers_common::late::MISSING;
@@ -115,28 +116,31 @@ fn judge(
     if missing.late > 0 {
         let (late, drained_by) = (missing.late, partition.drained_by);
         builder.count("undecided", late as u64);
+        let (messages, were, they_are) =
+            if late == 1 { ("message", "was", "it is") } else { ("messages", "were", "they are") };
         builder.undecided(|| match (drained_by, accounts.removal) {
             (Some(row), _) => format!(
-                "{late} messages{} were acknowledged after the last drain began, and never came",
+                "{late} {messages}{} {were} acknowledged after the last drain began, and never came",
                 name(row)
             ),
             (None, Removal::OnDelivery) => format!(
-                "{late} acknowledged messages never came, but the queue was never drained to the end, so it is unknown whether they are lost"
+                "{late} acknowledged {messages} never came, but the queue was never drained to the end, so it is unknown whether {they_are} lost"
             ),
             (None, Removal::OnAck) => format!(
-                "{late} messages were sent and never consumed, but no drain ended before the dead letters were listed, so it is unknown whether they are lost"
+                "{late} {messages} {were} sent and never consumed, but no drain ended before the dead letters were listed, so it is unknown whether {they_are} lost"
             ),
         });
     }
     let lost: usize = missing.lost.iter().map(|(_, count)| count).sum();
     let Some(drained_by) = partition.drained_by.filter(|_| lost > 0) else { return };
+    let (messages, them) = if lost == 1 { ("message", "it") } else { ("messages", "them") };
     let during = |row: &&Row| accounts.op(**row).inv_rank() < accounts.op(drained_by).res_rank();
     if let Some(unknown_removal) = partition.unknown_removal.filter(|row| during(&row)) {
         builder.count(MISSING, lost as u64);
         builder.count("possibly-lost", lost as u64);
         builder.undecided(|| {
             format!(
-                "{lost} acknowledged messages{} never came, but {} may have taken them",
+                "{lost} acknowledged {messages}{} never came, but {} may have taken {them}",
                 name(drained_by),
                 at(accounts.op(unknown_removal)),
             )
@@ -152,8 +156,9 @@ fn judge(
         builder.count(MISSING, lost as u64);
         builder.count("possibly-lost", lost as u64);
         builder.undecided(|| format!(
-            "{lost} acknowledged messages{} never came, but {crashed} dequeues of unknown outcome may have taken them",
+            "{lost} acknowledged {messages}{} never came, but {} of unknown outcome may have taken {them}",
             name(drained_by),
+            counted(crashed, "dequeue", "dequeues"),
         ));
         return;
     }
@@ -203,7 +208,8 @@ fn lost_message(
     because += &format!(": the drain {} ended without it", at(accounts.op(drained_by)));
     if crashed > 0 {
         because += &format!(
-            "; {lost} messages are missing, and only {crashed} dequeues of unknown outcome may have taken one each"
+            "; {lost} messages are missing, and only {} of unknown outcome may have taken one each",
+            counted(crashed, "dequeue", "dequeues")
         );
     }
     rows.extend(got);

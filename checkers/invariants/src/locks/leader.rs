@@ -6,6 +6,7 @@
 //! terms that one client observes never decrease; if reads are promised to be linearizable, this
 //! also holds for consecutive observations of different clients.
 
+use danso_checkers_common::brief::counted;
 use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::known::{Fit, KnownOps};
 use danso_checkers_common::limits::{CheckError, poll_stop};
@@ -62,7 +63,11 @@ impl Checker for Leader {
         });
         let finding = builder.finish(self.name(), |builder| {
             let [seen, terms] = ["observations", "terms"].map(|name| builder.stat(name));
-            format!("{seen} observations of {terms} terms name one leader each")
+            format!(
+                "{} of {} named one leader each",
+                counted(seen, "observation", "observations"),
+                counted(terms, "term", "terms")
+            )
         });
         KNOWN.check(history, fit, || finding)
     }

@@ -17,6 +17,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
+use danso_checkers_common::brief::counted;
 use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::known::{Fit, KnownOps};
 use danso_checkers_common::limits::{CheckError, poll_stop};
@@ -75,16 +76,20 @@ impl Checker for LeaseLock {
         let finding = builder.finish(self.name(), |builder| {
             let on = if locks > 1 { format!(" of {locks} locks") } else { String::new() };
             let [acquired, accepted] = ["acquired", "accepted"].map(|name| builder.stat(name));
-            let mut reason = format!("{acquired} acquisitions{on} never had two holders");
+            let mut reason = format!("{}{on} never had two holders", counted(acquired, "acquisition", "acquisitions"));
             if accepted > 0 {
                 reason += &format!(
-                    ", and the {accepted} accepted writes never had a smaller token than one before"
+                    ", and the {} never had a smaller token than one before",
+                    counted(accepted, "accepted write", "accepted writes")
                 );
             }
             match builder.stat("without-token") {
                 0 => {}
                 n if n == acquired => reason += "; fencing tokens were not checked, since no acquire returned one",
-                n => reason += &format!("; fencing tokens were not checked for {n} acquisitions that returned none"),
+                n => {
+                    let some = counted(n, "acquisition", "acquisitions");
+                    reason += &format!("; fencing tokens were not checked for {some} that returned none");
+                }
             }
             if accepted == 0 {
                 reason += "; the guarded resource was not checked, since it accepted no write with a token";

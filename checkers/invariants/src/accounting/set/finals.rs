@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use danso_checkers_common::brief::joined;
+use danso_checkers_common::brief::{counted, joined};
 use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::late::MISSING;
 use danso_checkers_common::limits::{CheckError, poll_stop};
@@ -253,10 +253,14 @@ impl<'h> FinalReads<'h> {
             .collect();
         if !unread.is_empty() {
             builder.undecided(|| {
-                let (of, id, count) = (object.of_key(), last.read.id(), unread.len());
+                let (of, id, count) = (
+                    object.of_key(),
+                    last.read.id(),
+                    counted(unread.len(), "element was", "elements were"),
+                );
                 format!(
-                    "the last read{of} ({id}) began before {count} elements were acknowledged, \
-                     and no read shows them: {}",
+                    "the last read{of} ({id}) began before {count} acknowledged \
+                     that no read shows: {}",
                     format_elements(elements, &unread)
                 )
             });

@@ -175,7 +175,7 @@ fn what_was_acknowledged_is_there() {
     script.op(0, 1, read(), Status::Ok, list(&[1, 2])).op(2, 2, read(), Status::Ok, list(&[2, 1]));
     let finding = check(&script.history());
     assert_eq!(finding.verdict, Verdict::Valid, "{}", finding.reason);
-    assert_eq!(finding.reason, "each of 2 final reads has all 1 acknowledged elements");
+    assert_eq!(finding.reason, "each of 2 final reads has the only acknowledged element");
     assert_eq!((finding.stats["recovered"], finding.stats["attempted"]), (1, 2));
 }
 
@@ -286,7 +286,7 @@ fn nothing_read_nothing_acknowledged_or_nothing_read_late_is_unknown() {
     let mut script = Script::default();
     script.op(0, 0, add(1), Status::Ok, ()).op(0, 0, read(), Status::Ok, list(&[1]));
     script.op(0, 0, add(2), Status::Ok, ());
-    verdict(&mut script, "no read shows them: 2");
+    verdict(&mut script, "1 element was acknowledged that no read shows: 2");
     let mut script = Script::default();
     script.op(0, 1, add(1), Status::Ok, ()).op(0, 1, read(), Status::Ok, list(&[1]));
     script.op(1, 2, read(), Status::Fail, ());
