@@ -5,8 +5,8 @@
 //! latter is what makes shrinking of histories difficult: a read whose write was removed is
 //! invalid, too, but that proves nothing about the system.
 //!
-//! Checkers other than linearizability have no such rules. There a part is a witness if the checker
-//! finds the same anomaly about the same operation ([`shrink_any`]).
+//! Checkers other than linearizability have no such rules. [`shrink_any`] compares what they
+//! report for a part with what they report for the whole.
 //!
 //! **Method.** The operations that a checker lists in its anomaly are refuted on their own; together
 //! with the operations they require they are the start. If that does not show the same anomaly, the
@@ -21,13 +21,16 @@
 //! **The result.** At the end every operation is removed once more, alone. Either the rest is valid
 //! then, or it is not a witness: [`Shrunk::each`] has the result for each operation.
 
+mod any;
 mod restrict;
+mod sources;
 
 use danso_checkers_common::index::Row;
 use danso_checkers_common::minimize::{count, minimize};
 use danso_vocab::{Anomaly, Checker, Finding, History, Limits, OpId, Progress, Verdict};
 
 use crate::linearizable::{Linearizability, RemovalRules};
+pub use any::{shrink_any, shrink_to_part};
 pub use restrict::{Restricted, restrict};
 
 /// A small witness.
@@ -42,7 +45,7 @@ pub struct Shrunk {
     pub anomaly: Anomaly,
     /// The number of operations of the object.
     pub of: usize,
-    /// The result without each of the operations; empty if time ran out before that.
+    /// The result without each of the operations; empty if a limit was reached before that.
     pub each: Vec<(OpId, Without)>,
     /// The number of parts that were checked.
     pub tried: u64,
@@ -86,7 +89,7 @@ pub fn shrink(
     let parts = finding.anomalies.iter().filter_map(|it| standalone(history, checker, limits, it));
     match parts.min_by_key(|shrunk| shrunk.rows.len()) {
         Some(shrunk) => Ok(shrunk),
-        None => smallest(history, checker, limits, &finding, Rules { of: &rules, sound: true }),
+        None => smallest(history, checker, limits, &finding, &rules),
     }
 }
 
@@ -133,28 +136,8 @@ fn standalone(
     Some(Shrunk { rows, upto, anomaly: same, of, each, tried })
 }
 
-/// The smallest witness found for any of the reported anomalies, for a checker without removal rules.
-///
-/// # Errors
-/// If the history is not refuted, or no part of it can be left out.
-pub fn shrink_any(
-    history: &History,
-    checker: &dyn Checker,
-    limits: &Limits,
-) -> Result<Shrunk, Refusal> {
-    let rules = |_: &Anomaly, _| RemovalRules::none(history);
-    let finding = refuted(history, checker, limits)?;
-    smallest(history, checker, limits, &finding, Rules { of: &rules, sound: false })
-}
-
-/// The rules for shrinking.
-#[derive(Clone, Copy)]
-struct Rules<'a> {
-    /// Those for an anomaly; without later events if that is possible and asked for.
-    of: &'a dyn Fn(&Anomaly, bool) -> RemovalRules,
-    /// Whether a refutation of what they leave refutes the whole history.
-    sound: bool,
-}
+/// The rules for an anomaly; without later events if that is possible and asked for.
+type Rules<'a> = &'a dyn Fn(&Anomaly, bool) -> RemovalRules;
 
 /// The finding for a history that is not valid.
 fn refuted(history: &History, checker: &dyn Checker, limits: &Limits) -> Result<Finding, Refusal> {
@@ -175,12 +158,9 @@ fn smallest(
 ) -> Result<Shrunk, Refusal> {
     let shrunk = finding.anomalies.iter().filter_map(|anomaly| {
         // Later events may be part of the anomaly: a value that was read before it was written.
-        let cuts: &[bool] = if rules.sound { &[true, false] } else { &[false] };
-        cuts.iter().find_map(|cut| {
-            let removal_rules = &(rules.of)(anomaly, *cut);
-            let (sound, tried) = (rules.sound, 0);
-            let mut search =
-                Search { history, checker, limits, anomaly, removal_rules, sound, tried };
+        [true, false].into_iter().find_map(|cut| {
+            let removal_rules = &rules(anomaly, cut);
+            let mut search = Search { history, checker, limits, anomaly, removal_rules, tried: 0 };
             let start = search.core()?;
             Some(search.minimize(start))
         })
@@ -189,9 +169,8 @@ fn smallest(
         return Ok(best);
     }
     let first = &finding.anomalies[0];
-    let (removal_rules, sound) = (&(rules.of)(first, false), rules.sound);
-    let mut search =
-        Search { history, checker, limits, anomaly: first, removal_rules, sound, tried: 0 };
+    let removal_rules = &rules(first, false);
+    let mut search = Search { history, checker, limits, anomaly: first, removal_rules, tried: 0 };
     let why = || {
         let name = &first.name;
         format!("the operations of its object alone do not show the same {name}")
@@ -213,7 +192,6 @@ struct Search<'a> {
     limits: &'a Limits,
     anomaly: &'a Anomaly,
     removal_rules: &'a RemovalRules,
-    sound: bool,
     tried: u64,
 }
 
@@ -229,12 +207,10 @@ impl Search<'_> {
         Some((part, finding))
     }
 
-    /// The anomaly of a part that matches the original one in name and key; without sound rules, also
-    /// in its first operation.
+    /// The anomaly of a part that matches the original one in name and key.
     fn same(&self, part: &Restricted, finding: &Finding) -> Option<Anomaly> {
-        let of_part = finding.anomalies.iter().map(|anomaly| part.original(anomaly));
-        let mut same = of_part.filter(|a| a.name == self.anomaly.name && a.key == self.anomaly.key);
-        same.find(|a| self.sound || a.ops.first() == self.anomaly.ops.first())
+        let mut of_part = finding.anomalies.iter().map(|anomaly| part.original(anomaly));
+        of_part.find(|a| a.name == self.anomaly.name && a.key == self.anomaly.key)
     }
 
     /// Whether a part is a witness.

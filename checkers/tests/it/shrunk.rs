@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use danso_checkers::find;
-use danso_checkers::shrink::{restrict, shrink_any};
+use danso_checkers::shrink::{restrict, shrink_any, shrink_to_part};
 use danso_vocab::codec::history::{Options, read};
 use danso_vocab::{Call, Event, History, Limits, Outcome, Process, Time, Value, Verdict};
 
@@ -17,6 +17,9 @@ fn shrunk(history: &History, model: &str) -> usize {
     let part = restrict(history, &small.rows, small.upto).unwrap();
     let again = checker.check(&part.history, &Limits::default());
     assert!(again.anomalies.iter().any(|a| a.name == small.anomaly.name), "{model}: {again:#?}");
+    for anomaly in &again.anomalies {
+        assert!(found.anomalies.iter().any(|it| it.because == anomaly.because), "{anomaly:#?}");
+    }
     assert_eq!(small.each.len(), small.rows.len());
     small.rows.len()
 }
@@ -35,15 +38,46 @@ fn examples_shrink() {
     }
 }
 
-/// One of a hundred acknowledged elements is missing in the end.
+/// One of a hundred acknowledged elements is missing in the end. Without their additions, the other
+/// elements would be unexpected.
 #[test]
 fn a_lost_element_is_left_with_the_read_that_lacks_it() {
     let process = Process(0);
     let call = |call| Event::Invoke { process, node: None, call };
     let done = |ret| Event::Complete { process, outcome: Outcome::Ok(ret) };
-    let adds = (0..100).flat_map(|i: i64| [call(Call::new("add", i)), done(Value::Nil)]);
+    let adds = (0..100).flat_map(|i: i64| {
+        [
+            call(Call::new("add", i)),
+            done(Value::Nil),
+            call(Call::new("read", ())),
+            done(Vec::from_iter(0..=i).into()),
+        ]
+    });
     let seen: Vec<i64> = (0..100).filter(|i| *i != 57).collect();
     let events = adds.chain([call(Call::new("read", ())), done(seen.into())]);
     let history = History::from_events((1..).map(Time).zip(events)).unwrap();
-    assert_eq!(shrunk(&history, "set"), 2);
+    assert_eq!(shrunk(&history, "set"), 101);
+}
+
+/// Each transaction reads what the one before it appended, and the last one misses an append.
+#[test]
+fn transactions_that_are_kept_for_their_writes_need_no_further_ones() {
+    let line = |kind: &str, steps: &str| {
+        format!("{{:process 0, :type :{kind}, :f :txn, :value [{steps}]}}\n")
+    };
+    let txn = |key: i64| {
+        let (next, shown) = (key + 1, if key % 50 == 0 { "[]" } else { "[100]" });
+        let steps = |shown: &str| format!("[:r {key} {shown}] [:append {next} 100]");
+        line("invoke", &steps("nil")) + &line("ok", &steps(shown))
+    };
+    let text: String = (0..=50).map(txn).collect();
+    let history = read(text.as_bytes(), &Options::default()).unwrap().history;
+    let checker = find("list-append").unwrap().starting(Value::Nil).ok().unwrap();
+    let (small, part) = shrink_to_part(&history, &*checker, &Limits::default()).unwrap();
+    assert_eq!(small.rows, [48, 49, 50]);
+    let [whole, part] = [&history, &part.history].map(|it| checker.check(it, &Limits::default()));
+    assert_eq!(
+        (part.anomalies.len(), &part.anomalies[0].because),
+        (1, &whole.anomalies[0].because)
+    );
 }

@@ -2,7 +2,10 @@
 
 use std::borrow::Cow;
 
-use danso_vocab::{Anomaly, Call, Event, History, HistoryBuilder, Op, OpId, Outcome, Status, Time};
+use danso_vocab::event::note;
+use danso_vocab::{
+    Anomaly, Call, Event, History, HistoryBuilder, Op, OpId, Outcome, Status, Time, Value,
+};
 
 /// Some operations of a history.
 #[derive(Clone, Debug)]
@@ -21,6 +24,11 @@ impl Restricted {
         let name = |id: &OpId| self.history.op(*id).map_or(*id, |op| self.ids[op.row()]);
         Anomaly { ops: anomaly.ops.iter().map(name).collect(), ..anomaly.clone() }
     }
+
+    /// Whether its operations have other ids than in the whole history.
+    pub(super) fn is_renumbered(&self) -> bool {
+        self.history.ops().any(|op| op.id() != self.ids[op.row()])
+    }
 }
 
 /// The operations in `rows` as a history with the same real-time order. An operation keeps its
@@ -28,17 +36,36 @@ impl Restricted {
 /// is impossible: if the history exceeds 32-bit indices, or if these operations have a single
 /// timestamp and were concurrent, because in a history with one timestamp only the order counts.
 pub fn restrict(history: &History, rows: &[u32], upto: u32) -> Option<Restricted> {
+    restrict_results(history, rows, upto, &|_| true)
+}
+
+/// Whether an acknowledged operation keeps its result. The others return nil.
+type HasResult<'f> = &'f dyn Fn(Op<'_>) -> bool;
+
+/// Like [`restrict`], with the results of only some operations.
+pub(super) fn restrict_results(
+    history: &History,
+    rows: &[u32],
+    upto: u32,
+    has_result: HasResult<'_>,
+) -> Option<Restricted> {
     let timed = history.end() != Time::ZERO;
-    let part = build(history, rows, upto, timed)?;
+    let part = build(history, rows, upto, timed, has_result)?;
     // Without timestamps the order of lines counts; with equal ones it does not.
     if same_order(history, rows, upto, &part.history) {
         return Some(part);
     }
-    let part = build(history, rows, upto, !timed)?;
+    let part = build(history, rows, upto, !timed, has_result)?;
     same_order(history, rows, upto, &part.history).then_some(part)
 }
 
-fn build(history: &History, rows: &[u32], upto: u32, timed: bool) -> Option<Restricted> {
+fn build(
+    history: &History,
+    rows: &[u32],
+    upto: u32,
+    timed: bool,
+    has_result: HasResult<'_>,
+) -> Option<Restricted> {
     let mut rows = rows.to_vec();
     rows.sort_unstable();
     let mut events = Vec::with_capacity(2 * rows.len());
@@ -61,7 +88,8 @@ fn build(history: &History, rows: &[u32], upto: u32, timed: bool) -> Option<Rest
         };
         let reason = || Cow::Owned(op.reason().unwrap_or_default().to_owned());
         let outcome = match op.status() {
-            Status::Ok => Outcome::Ok(op.ret()?.into_owned()),
+            Status::Ok if has_result(op) => Outcome::Ok(op.ret()?.into_owned()),
+            Status::Ok => Outcome::Ok(Value::Nil),
             Status::Fail => Outcome::Fail(reason()),
             Status::Info => Outcome::Info(reason()),
         };
@@ -71,6 +99,13 @@ fn build(history: &History, rows: &[u32], upto: u32, timed: bool) -> Option<Rest
             rank => (rank, 0),
         };
         events.push((place, time, Event::Complete { process: op.process(), outcome }));
+    }
+    // Checkers read the state before the load, and when the final reads begin.
+    let last = events.iter().map(|((index, _), ..)| *index).max().filter(|_| numbered);
+    for (index, time, it) in history.notes().take_while(|(index, ..)| Some(*index) < last) {
+        if it.f == note::OPENING || it.f == note::PHASE && it.value.str() == Some("closing") {
+            events.push(((index, 0), time, Event::Note(it.clone())));
+        }
     }
     events.sort_by_key(|(at, _, _)| *at);
     let mut builder = HistoryBuilder::new();

@@ -186,23 +186,6 @@ impl RemovalRules {
         RemovalRules { acts, kind, upto, initial, sources: false, unwritten, lists }
     }
 
-    /// Rules for checkers that have none of their own: any operation can be omitted.
-    pub(crate) fn none(history: &History) -> RemovalRules {
-        let act = |op: Op<'_>| {
-            let (row, inv, res) = (Row::from(op), op.inv_rank(), op.res_rank());
-            RuleOp { row, inv, res, effect: Effect::Nothing }
-        };
-        RemovalRules {
-            acts: history.ops().map(act).collect(),
-            kind: ObjectKind::Other,
-            upto: History::NEVER,
-            initial: None,
-            sources: false,
-            unwritten: Vec::new(),
-            lists: Vec::new(),
-        }
-    }
-
     /// These rules, and in addition that one writer of each needed value stays.
     pub(crate) fn with_sources(self) -> RemovalRules {
         RemovalRules { sources: true, ..self }

@@ -1,13 +1,18 @@
 //! The operations that prove a violation, as a separate history.
 
 use danso_checkers::AnyChecker;
-use danso_checkers::shrink::{Refusal, Restricted, Shrunk, Without, restrict, shrink, shrink_any};
+use danso_checkers::shrink::{
+    Refusal, Restricted, Shrunk, Without, restrict, shrink, shrink_to_part,
+};
 use danso_vocab::codec::jsonl::{self, Tail, Writer};
 use danso_vocab::{Anomaly, Event, Finding, History, Op, Time, Verdict};
 
 use crate::check::budget::Budget;
 use crate::check::checkers::within;
 use crate::common::error::usage;
+
+/// Of a witness with more operations, only those of its anomaly are listed.
+const MAX_LISTED: usize = 30;
 
 /// A witness and its file.
 pub(crate) struct ShrunkHistory {
@@ -33,14 +38,15 @@ pub(crate) fn small(
     budget: &Budget,
 ) -> anyhow::Result<Result<ShrunkHistory, Refusal>> {
     let shrunk = within(budget, |limits| match checker.object() {
-        Some(object) => shrink(history, object, limits),
-        None => shrink_any(history, &**checker, limits),
+        Some(object) => {
+            shrink(history, object, limits).map(|it| (restrict(history, &it.rows, it.upto), it))
+        }
+        None => shrink_to_part(history, &**checker, limits).map(|(it, part)| (Some(part), it)),
     });
-    let shrunk = match shrunk {
+    let (part, shrunk) = match shrunk {
         Ok(shrunk) => shrunk,
         Err(refusal) => return Ok(Err(refusal)),
     };
-    let part = restrict(history, &shrunk.rows, shrunk.upto);
     let part =
         part.ok_or_else(|| anyhow::anyhow!("what is left is not a history: please report"))?;
     // The time of an invocation that was not recorded is that of another event.
@@ -66,7 +72,9 @@ impl ShrunkHistory {
         let wanted = &self.shrunk.anomaly;
         let same = |a: &&Anomaly| a.name == wanted.name && a.key == wanted.key;
         let invalid = self.finding.verdict == Verdict::Invalid;
-        self.finding.anomalies.iter().find(same).filter(|_| invalid)
+        let first = wanted.ops.first().map(|id| id.0 + self.shift);
+        let all = self.finding.anomalies.iter().filter(same);
+        all.min_by_key(|it| it.ops.first().map(|id| id.0) != first).filter(|_| invalid)
     }
 
     /// Its operations, one per line, with their start and duration, where these are known.
@@ -81,14 +89,23 @@ impl ShrunkHistory {
             let when = if self.timed { format!("  {}{took}{node}", op.inv_time()) } else { node };
             format!("{op}{when}")
         };
-        self.history.ops().map(line).collect()
+        let named = self.anomaly().filter(|_| self.history.len() > MAX_LISTED);
+        let listed =
+            self.history.ops().filter(|op| named.is_none_or(|it| it.ops.contains(&op.id())));
+        let mut lines: Vec<String> = listed.map(line).collect();
+        if let more @ 1.. = self.history.len() - lines.len() {
+            lines.push(format!(
+                "and {more} more in the file, such as the writes of what these read"
+            ));
+        }
+        lines
     }
 
     /// Whether anything more could be removed, as a sentence.
     pub(crate) fn claim(&self) -> String {
         let each = &self.shrunk.each;
         if each.is_empty() {
-            return "time ran out: it may not be the smallest there is".to_owned();
+            return "the search reached its limit: it may not be the smallest there is".to_owned();
         }
         let named = |which: &dyn Fn(&Without) -> bool| {
             let ids = each.iter().filter(|(_, without)| which(without));
