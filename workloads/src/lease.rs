@@ -4,6 +4,9 @@
 //! faults. The others renew it a few times. Then they revoke it, let it expire, or move the key to
 //! a new lease and revoke the old one. Each key is used once, and no value is attached twice.
 //!
+//! **The end of a lease.** A lease that is left to expire gets a second key, which must be gone with
+//! the first. After a revocation, a renewal and an attach through any node must be refused.
+//!
 //! **Nodes.** A holder renews through its home until that does not answer, then through the next
 //! node, and now and then returns home. It reads through any node, and likewise moves on. So the
 //! renewals stay with a node that acknowledges them, whether or not it can serve reads. A call that
@@ -112,6 +115,12 @@ enum Stage {
     /// Reads between two renewals.
     Read,
     Revoke,
+    /// Uses the lease that it has revoked.
+    RenewRevoked,
+    AttachRevoked,
+    /// Attaches a second key before the lease expires, and reads that when the first is gone.
+    AttachSecond,
+    ReadSecond,
     /// Reads until the key is gone, at most this many times.
     AwaitExpiry(u32),
     /// Renews a lease whose key is gone. That must not succeed; if it does, the lease is revoked.
@@ -190,8 +199,21 @@ impl Holder {
         self.ttl / RENEWALS_PER_TTL
     }
 
-    fn is_reading(&self) -> bool {
-        matches!(self.stage, Stage::Read | Stage::AwaitExpiry(_) | Stage::LastRead)
+    fn uses_read_node(&self) -> bool {
+        matches!(
+            self.stage,
+            Stage::Read
+                | Stage::AwaitExpiry(_)
+                | Stage::ReadSecond
+                | Stage::LastRead
+                | Stage::RenewRevoked
+                | Stage::AttachRevoked
+        )
+    }
+
+    fn await_expiry(&self) -> Stage {
+        let reads = (self.ttl + MAX_EXPIRY_DELAY).div_duration_f64(self.interval());
+        Stage::AwaitExpiry(reads as u32 + 2)
     }
 
     /// The stage after a renewal and the read that follows it.
@@ -202,10 +224,7 @@ impl Holder {
         }
         match self.ending {
             Ending::Revoke => Stage::Revoke,
-            Ending::Expire => {
-                let reads = (self.ttl + MAX_EXPIRY_DELAY).div_duration_f64(self.interval());
-                Stage::AwaitExpiry(reads as u32 + 2)
-            }
+            Ending::Expire => Stage::AttachSecond,
             Ending::Move => {
                 self.old_lease = Some(self.lease.clone());
                 Stage::Grant
@@ -227,10 +246,16 @@ impl Holder {
                 self.renewals_left = self.renewals_left.saturating_sub(1);
                 Stage::Read
             }
-            Stage::Read | Stage::AwaitExpiry(_) if result.is_nil() => Stage::RenewExpired,
+            Stage::AttachSecond => self.await_expiry(),
+            Stage::AwaitExpiry(_) if result.is_nil() => Stage::ReadSecond,
+            Stage::ReadSecond => Stage::RenewExpired,
+            Stage::Read if result.is_nil() => Stage::RenewExpired,
             Stage::Read => self.after_round(),
             Stage::RenewExpired if is_renewed(result) != Some(false) => Stage::Revoke,
-            Stage::Revoke => Stage::LastRead,
+            // Every call of the closing phase is meant to succeed.
+            Stage::Revoke if self.remaining.is_none() => Stage::RenewRevoked,
+            Stage::RenewRevoked => Stage::AttachRevoked,
+            Stage::Revoke | Stage::AttachRevoked => Stage::LastRead,
             Stage::AwaitExpiry(left) if left > 0 => {
                 self.pause = Some(self.interval());
                 Stage::AwaitExpiry(left - 1)
@@ -248,7 +273,10 @@ impl Holder {
             Stage::Read if self.renewals_left > 0 => Stage::Renew,
             Stage::RevokeOld => Stage::Renew,
             // The lease may have ended, and then every repetition would fail.
-            Stage::Attach | Stage::Revoke => Stage::LastRead,
+            Stage::Attach | Stage::Revoke | Stage::RenewRevoked | Stage::AttachRevoked => {
+                Stage::LastRead
+            }
+            Stage::AttachSecond => self.await_expiry(),
             Stage::RenewExpired => Stage::Begin,
             stage => {
                 self.pause = Some(RETRY_DELAY.min(self.interval()) / 2);
@@ -282,7 +310,7 @@ impl Generator for Holder {
                 let [ms, seconds] = [ms, ms.div_ceil(1_000)].map(|ttl| Value::Int(ttl as i64));
                 Call::new("grant", Value::from_entries([("ttl-ms", ms), ("ttl", seconds)]))
             }
-            Stage::Attach => {
+            Stage::Attach | Stage::AttachRevoked | Stage::AttachSecond => {
                 self.value += 1;
                 let arg = [("lease", self.lease.clone()), ("value", self.value.into())];
                 Call::new("attach", Value::from_entries(arg))
@@ -291,17 +319,21 @@ impl Generator for Holder {
                 self.plan(rng);
                 on_lease("revoke", self.old_lease.take().unwrap_or_default())
             }
-            Stage::Renew | Stage::RenewExpired => {
+            Stage::Renew | Stage::RenewExpired | Stage::RenewRevoked => {
                 if rng.chance(1, RETURN_EVERY) {
                     (self.node, self.read_node) = (self.info.home(), nodes::random(self.info, rng));
                 }
                 on_lease("renew", self.lease.clone())
             }
             Stage::Revoke => on_lease("revoke", self.lease.clone()),
-            Stage::Read | Stage::AwaitExpiry(_) | Stage::LastRead => Call::new("read", ()),
+            Stage::Read | Stage::AwaitExpiry(_) | Stage::ReadSecond | Stage::LastRead => {
+                Call::new("read", ())
+            }
         };
         let prefix = if is_closing { "final" } else { "l" };
-        Step::Invoke(call.on(format!("{prefix}{}-{}", self.info.worker, self.key)))
+        let suffix =
+            if matches!(self.stage, Stage::AttachSecond | Stage::ReadSecond) { "b" } else { "" };
+        Step::Invoke(call.on(format!("{prefix}{}-{}{suffix}", self.info.worker, self.key)))
     }
 
     fn observe(&mut self, _: &Call, outcome: &Outcome) {
@@ -309,13 +341,13 @@ impl Generator for Holder {
             self.stage = self.after_success(result);
             return;
         }
-        let node = if self.is_reading() { &mut self.read_node } else { &mut self.node };
+        let node = if self.uses_read_node() { &mut self.read_node } else { &mut self.node };
         *node = nodes::next(*node, self.info);
         self.stage = self.after_failure();
     }
 
     fn node(&self) -> Option<NodeId> {
-        Some(if self.is_reading() { self.read_node } else { self.node })
+        Some(if self.uses_read_node() { self.read_node } else { self.node })
     }
 }
 

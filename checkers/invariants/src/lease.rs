@@ -13,16 +13,22 @@
 //! **Expiry** may be delayed for any time, and etcd restarts all TTLs when its leader changes. A
 //! key that is still there at its last read, long after its TTL, makes the verdict unknown.
 //!
-//! O(n log n): the attaches that may be the last one are found by a sweep with a Fenwick tree.
+//! **The end** of a lease is one instant: all its keys are deleted, and it accepts nothing afterwards.
+//! If the rules of `lives` and `key` find nothing, `order` looks for instants that explain all reads.
+//!
+//! The rules take O(n log n): the attaches that may be the last one are found by a sweep with a
+//! Fenwick tree.
 
 mod key;
 mod lives;
+mod order;
 mod parse;
 #[cfg(test)]
 mod tests;
 
 use std::time::Duration;
 
+use danso_checkers_common::brief::counted;
 use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::known::KnownOps;
 use danso_checkers_common::limits::CheckError;
@@ -30,9 +36,11 @@ use danso_checkers_common::objects::objects;
 use danso_checkers_common::spec::{Spec, whole};
 use danso_vocab::{Checker, Finding, History, Limits, ParamSpec, Time};
 
+use self::key::Key;
 use self::lives::Leases;
 use self::parse::fit;
 pub use self::parse::is_renewed;
+use crate::backtrack::complete;
 
 /// The checker `lease`.
 pub const LEASE: Spec<dyn Checker> = Spec {
@@ -56,8 +64,16 @@ const KNOWN: KnownOps = KnownOps {
     before: ANOMALIES,
 };
 
-const ANOMALIES: &[&str] =
-    &["early-expiry", "renewal-refused", "key-outlived-lease", "stale-read", "unexpected-value"];
+const ANOMALIES: &[&str] = &[
+    "early-expiry",
+    "renewal-refused",
+    "key-outlived-lease",
+    "stale-read",
+    "unexpected-value",
+    "ended-lease-accepted",
+    "duplicate-id",
+    "non-linearizable",
+];
 
 /// `grant {ttl-ms} -> id`, `attach {lease, value}`, `renew {lease} -> whether it exists`, `revoke
 /// {lease}` and `read -> value`. `attach` and `read` have a key; a lease can have several keys.
@@ -77,13 +93,20 @@ impl Lease {
         history: &History,
         limits: &Limits,
         builder: &mut FindingBuilder,
-    ) -> Result<(), CheckError> {
-        let leases = Leases::collect(history, self.tolerance, limits, builder)?;
-        for object in objects(history, &|f| matches!(f, "attach" | "read"))? {
-            key::judge(&object, &leases, limits, builder)?;
+    ) -> Result<Finding, CheckError> {
+        let mut leases = Leases::collect(history, self.tolerance, limits, builder)?;
+        let objects = objects(history, &|f| matches!(f, "attach" | "read"))?;
+        let keys = objects.iter().map(|object| Key::new(object, &leases, limits));
+        let keys = keys.collect::<Result<Vec<_>, _>>()?;
+        keys.iter().for_each(|key| key.judge_lifetimes(&mut leases, builder));
+        leases.judge_endings(builder);
+        keys.iter().try_for_each(|key| key.judge_values(&leases, builder))?;
+        leases.judge_uses(builder);
+        if builder.stat("promised") == 0 && !builder.is_undecided() {
+            builder.undecided(|| "no key was read while its lease had to be alive".to_owned());
         }
-        leases.judge_refusals(builder);
-        Ok(())
+        let finding = std::mem::take(builder).finish(self.name(), summary);
+        Ok(complete(finding, || order::search(history, &keys, &leases, limits)))
     }
 }
 
@@ -110,13 +133,11 @@ impl Checker for Lease {
             return Finding::unknown(self.name(), why);
         }
         let mut builder = FindingBuilder::default();
-        if let Err(error) = self.judge(history, limits, &mut builder) {
+        let finding = self.judge(history, limits, &mut builder).unwrap_or_else(|error| {
             builder.undecided(|| error.into());
-        }
-        if builder.stat("promised") == 0 && !builder.is_undecided() {
-            builder.undecided(|| "no key was read while its lease had to be alive".to_owned());
-        }
-        KNOWN.check(history, fit, || builder.finish(self.name(), summary))
+            builder.finish(self.name(), summary)
+        });
+        KNOWN.check(history, fit, || finding)
     }
 }
 
@@ -124,12 +145,22 @@ impl Checker for Lease {
 fn summary(builder: &FindingBuilder) -> String {
     let [leases, renewals, promised, expired] =
         ["leases", "renewals", "promised", "expired"].map(|name| builder.stat(name));
-    let reason = format!(
-        "{promised} reads found their keys while {leases} leases with {renewals} renewals had to \
-         be alive"
+    let mut reason = format!(
+        "{} while {} with {} had to be alive",
+        counted(promised, "read found its key", "reads found their keys"),
+        counted(leases, "lease", "leases"),
+        counted(renewals, "renewal", "renewals")
     );
-    match expired {
-        0 => reason + "; expiry was not checked, since no key was seen to expire",
-        _ => format!("{reason}, and {expired} keys expired after their TTL"),
+    reason += &match expired {
+        0 => "; expiry was not checked, since no key was seen to expire".to_owned(),
+        _ => format!(
+            ", and {} TTL",
+            counted(expired, "key expired after its", "keys expired after their")
+        ),
+    };
+    if let ambiguous @ 1.. = builder.stat("ambiguous") {
+        let ops = counted(ambiguous, "operation", "operations");
+        reason += &format!("; not checked: {ops} whose id may mean several leases");
     }
+    reason
 }

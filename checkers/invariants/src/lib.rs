@@ -2,6 +2,7 @@
 //! what was acknowledged is compared with what is read, without an order of all operations.
 
 pub mod accounting;
+mod backtrack;
 pub mod delivery;
 pub mod eventual;
 pub mod hash_chain;

@@ -11,14 +11,22 @@
 //! time; so a change is missing only if the watch has delivered a later one. A resumed watch is a
 //! new one from the next revision. `streams` checks this.
 //!
-//! O(n log n) for n operations and events, and for each read one step for each key.
+//! **The state.** If these rules find nothing, `outcomes` looks for one sequence of writes that agrees
+//! with every result: reads, previous values, and whether deletions found their keys.
+//!
+//! Apart from that search, O(n log n) for n operations and events, and for each read one step for
+//! each key.
 
 mod changes;
+mod facts;
+mod outcomes;
 mod parse;
+mod revisions;
 mod streams;
 #[cfg(test)]
 mod tests;
 
+use danso_checkers_common::brief::counted;
 use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::known::{Fit, KnownOps};
 use danso_checkers_common::limits::{CheckError, check_memory, poll_stop};
@@ -28,6 +36,7 @@ use danso_vocab::{Checker, Finding, History, Limits, Op};
 use self::changes::Changes;
 use self::parse::Parsed;
 pub use self::parse::{Change, Response, WatchEvent, opened, responses};
+use crate::backtrack::complete;
 
 /// The checker `watch`.
 pub const WATCH: Spec<dyn Checker> = Spec {
@@ -58,6 +67,7 @@ const KNOWN: KnownOps = KnownOps {
         "invented-event",
         "wrong-read",
         "wrong-previous-value",
+        "wrong-deletion",
     ],
 };
 
@@ -88,6 +98,7 @@ impl Checker for Watch {
             "revision-decreased",
             "wrong-read",
             "wrong-previous-value",
+            "wrong-deletion",
         ]
     }
 
@@ -100,15 +111,11 @@ impl Checker for Watch {
             Ok(ops) => ops,
             Err(error) => return Finding::unknown(self.name(), error),
         };
-        let mut builder = FindingBuilder::default();
-        if let Err(error) = judge(&ops, limits, &mut builder) {
-            builder.undecided(|| error.into());
-        }
         let fit = |op: Op<'_>| match ops[op.row()].1 {
             Parsed::Unreadable(fit) => fit,
             _ => Fit::Known,
         };
-        KNOWN.check(history, fit, || builder.finish(self.name(), summary))
+        KNOWN.check(history, fit, || judge(&ops, limits))
     }
 }
 
@@ -126,18 +133,23 @@ fn parse_all<'h>(
     Ok(ops)
 }
 
-fn judge(
-    ops: &[(Op<'_>, Parsed)],
-    limits: &Limits,
-    builder: &mut FindingBuilder,
-) -> Result<(), CheckError> {
-    let mut implied = Vec::new();
-    let changes = Changes::collect(ops, &mut implied, limits, builder)?;
-    streams::judge(ops, &changes, limits, builder)?;
+fn judge(ops: &[(Op<'_>, Parsed)], limits: &Limits) -> Finding {
+    let (mut implied, mut builder) = (Vec::new(), FindingBuilder::default());
+    let judged = Changes::collect(ops, &mut implied, limits, &mut builder)
+        .and_then(|changes| Ok((streams::judge(ops, &changes, limits, &mut builder)?, changes)));
+    let (passed, changes) = match judged {
+        Ok(judged) => judged,
+        Err(error) => {
+            builder.undecided(|| error.into());
+            return builder.finish(WATCH.name, summary);
+        }
+    };
     if builder.stat("events") == 0 {
         builder.undecided(|| "no watch delivered an event".to_owned());
     }
-    Ok(())
+    complete(builder.finish(WATCH.name, summary), || {
+        outcomes::search(ops, &changes, passed, limits)
+    })
 }
 
 /// The reason of the verdict `valid`.
@@ -145,14 +157,18 @@ fn summary(builder: &FindingBuilder) -> String {
     let [watches, events, changes, refused, unwatched] =
         ["watches", "events", "changes", "compacted", "unwatched"].map(|name| builder.stat(name));
     let mut reason = format!(
-        "{watches} watches delivered {events} events of {changes} changes in order, once and \
-         without gaps, and no revision decreased"
+        "{} delivered {} of {} in order, once and without gaps, and no revision decreased",
+        counted(watches, "watch", "watches"),
+        counted(events, "event", "events"),
+        counted(changes, "change", "changes")
     );
     if refused > 0 {
-        reason += &format!("; {refused} watches were refused as compacted");
+        reason +=
+            &format!("; {} refused as compacted", counted(refused, "watch was", "watches were"));
     }
     if unwatched > 0 {
-        reason += &format!("; not checked: {unwatched} changes that no watch reached");
+        let changes = counted(unwatched, "change", "changes");
+        reason += &format!("; not checked: {changes} that no watch reached");
     }
     reason
 }

@@ -134,6 +134,7 @@ def end(lease: int) -> None:
 def revoke(_: str, request: dict[str, Any]) -> None:
     if BUG != "revoke":
         end(request["lease"])
+    db.execute("DELETE FROM lease WHERE id = ?", [request["lease"]])
 
 
 OPERATIONS: list[Any] = [put, batch, delete, read, compact, watch, poll, grant, attach, renew, revoke]

@@ -77,3 +77,19 @@ fn leases_that_never_expire_are_not_valid() {
     assert_eq!(finding.verdict, Verdict::Unknown, "{}", finding.reason);
     assert!(finding.reason.contains("may never expire"), "{}", finding.reason);
 }
+
+#[test]
+fn leases_are_used_after_their_end() {
+    let (history, _) = run(false, 1);
+    let lease = |op: danso_vocab::Op<'_>| op.arg().get("lease").cloned();
+    for f in ["renew", "attach"] {
+        let mut revokes = history.ops().filter(|op| op.f() == "revoke" && op.is_ok());
+        let is_used_elsewhere = revokes.any(|revoke| {
+            let mut later = history.ops().skip(revoke.row());
+            later.any(|op| op.f() == f && lease(op) == lease(revoke) && op.node() != revoke.node())
+        });
+        assert!(is_used_elsewhere, "{f}");
+    }
+    let mut reads = history.ops().filter(|op| op.f() == "read" && op.is_ok());
+    assert!(reads.any(|op| op.key().unwrap().to_string().ends_with('b')), "a second key is read");
+}

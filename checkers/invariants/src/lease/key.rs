@@ -11,43 +11,17 @@ use danso_vocab::{Anomaly, History, Limits, Op, Status, Value};
 use rustc_hash::FxHashMap;
 
 use super::MAX_EXPIRY_DELAY;
-use super::lives::{Leases, Life, Promise};
-
-/// Checks the attaches and reads of one key.
-///
-/// # Errors
-/// If time is up, or values are recorded in two forms.
-pub(super) fn judge<'h>(
-    object: &Object<'h>,
-    leases: &Leases<'h>,
-    limits: &Limits,
-    builder: &mut FindingBuilder,
-) -> Result<(), CheckError> {
-    let mut key = Key { object, attaches: Vec::new(), reads: Vec::new() };
-    for op in object.ops() {
-        poll_stop(op.row(), limits)?;
-        if op.f() == "read" {
-            key.reads.extend(op.is_ok().then_some(op));
-        } else if op.status() != Status::Fail {
-            let value = op.arg().get("value").cloned().unwrap_or_default();
-            key.attaches.push(Attach { op, witness: op, lease: leases.of_attach(op), value });
-        }
-    }
-    key.find_witnesses();
-    key.judge_lifetimes(builder);
-    key.judge_values(builder)
-}
+use super::lives::{Leases, Promise, had_ended};
 
 /// An attach that may have happened.
-struct Attach<'b, 'h> {
-    op: Op<'h>,
+pub(super) struct Attach<'h> {
+    pub(super) op: Op<'h>,
     /// The first read to end that shows its effect, if that ends before it; otherwise `op`.
     witness: Op<'h>,
-    lease: Option<&'b Life<'h>>,
-    value: Value,
+    pub(super) lease: Option<usize>,
 }
 
-impl<'h> Attach<'_, 'h> {
+impl<'h> Attach<'h> {
     fn span(&self) -> Span<'h> {
         Span { op: self.op, witness: self.witness }
     }
@@ -73,28 +47,49 @@ impl<'h> Span<'h> {
 }
 
 /// The attaches and the successful reads of a key, by invocation.
-struct Key<'b, 'h> {
+pub(super) struct Key<'b, 'h> {
     object: &'b Object<'h>,
-    attaches: Vec<Attach<'b, 'h>>,
-    reads: Vec<Op<'h>>,
+    pub(super) attaches: Vec<Attach<'h>>,
+    pub(super) reads: Vec<Op<'h>>,
+    by_value: FxHashMap<Value, Vec<usize>>,
 }
 
 impl<'b, 'h> Key<'b, 'h> {
-    /// A read is a witness of an attach if no other one that has begun has the same value.
-    fn find_witnesses(&mut self) {
-        let mut by_value = FxHashMap::<Value, Vec<usize>>::default();
-        for (i, attach) in self.attaches.iter().enumerate() {
-            by_value.entry(attach.value.clone()).or_default().push(i);
-        }
-        for read in self.reads.iter().copied().filter(|read| !is_absent(*read)) {
-            let value = read.ret().unwrap_or_default();
-            let Some(all) = by_value.get(&*value) else { continue };
-            let begun = all.partition_point(|i| self.attaches[*i].op.inv_rank() < read.res_rank());
-            let attach = &mut self.attaches[all[0]];
-            if begun == 1 && read.res_rank() < attach.witness.res_rank() {
-                attach.witness = read;
+    /// # Errors
+    /// If time is up.
+    pub(super) fn new(
+        object: &'b Object<'h>,
+        leases: &Leases<'h>,
+        limits: &Limits,
+    ) -> Result<Key<'b, 'h>, CheckError> {
+        let mut key =
+            Key { object, attaches: Vec::new(), reads: Vec::new(), by_value: FxHashMap::default() };
+        for op in object.ops() {
+            poll_stop(op.row(), limits)?;
+            if op.f() == "read" {
+                key.reads.extend(op.is_ok().then_some(op));
+            } else if op.status() != Status::Fail {
+                if let Some(value) = op.arg().get("value").filter(|value| !value.is_nil()) {
+                    key.by_value.entry(value.clone()).or_default().push(key.attaches.len());
+                }
+                key.attaches.push(Attach { op, witness: op, lease: leases.of_attach(op) });
             }
         }
+        for read in &key.reads {
+            if let &[only] = key.sources(*read)
+                && read.res_rank() < key.attaches[only].witness.res_rank()
+            {
+                key.attaches[only].witness = *read;
+            }
+        }
+        Ok(key)
+    }
+
+    /// The attaches of the value of a read that began before it ended.
+    pub(super) fn sources(&self, read: Op<'_>) -> &[usize] {
+        let all =
+            self.by_value.get(&*read.ret().unwrap_or_default()).map_or(&[][..], Vec::as_slice);
+        &all[..all.partition_point(|it| self.attaches[*it].op.inv_rank() < read.res_rank())]
     }
 
     /// The attaches that are known to have taken effect.
@@ -102,13 +97,13 @@ impl<'b, 'h> Key<'b, 'h> {
         self.attaches.iter().map(|it| it.span()).filter(|it| it.witness.is_ok()).collect()
     }
 
-    /// Reports a key that was gone too early.
-    fn judge_lifetimes(&self, builder: &mut FindingBuilder) {
+    /// Reports a key that was gone too early. If it was gone later, its lease has ended.
+    pub(super) fn judge_lifetimes(&self, leases: &mut Leases<'h>, builder: &mut FindingBuilder) {
         let replacements = FirstToEnd::new(self.effective());
         let first = replacements.after(None);
         // An attach may be the last one for a read if it began before the read ended, and was not
         // certainly replaced before the read began. The sweep goes backwards in time.
-        let replaced = |attach: &Attach<'b, 'h>| {
+        let replaced = |attach: &Attach<'h>| {
             replacements.after(Some(attach.span())).map_or(History::NEVER, Span::end)
         };
         let mut waiting: Vec<_> = self.attaches.iter().map(replaced).zip(0_usize..).collect();
@@ -117,31 +112,46 @@ impl<'b, 'h> Key<'b, 'h> {
         let (mut early, mut has_expired) = (Vec::new(), false);
         for read in self.reads.iter().rev().copied() {
             while let Some((_, i)) = waiting.pop_if(|(replaced, _)| *replaced >= read.inv_rank()) {
-                promises.lower(i, self.attaches[i].lease.map_or(Promise::NONE, Life::promise));
+                let lease = self.attaches[i].lease;
+                promises.lower(
+                    i,
+                    (lease.map_or(Promise::NONE, |it| leases.lives[it].promise()), lease),
+                );
             }
             if first.is_none_or(|first| first.end() >= read.inv_rank()) {
                 continue;
             }
             let begun = self.attaches.partition_point(|it| it.op.inv_rank() < read.res_rank());
-            let promise = promises.of_first(begun);
+            let Some((promise, lease)) = promises.of_first(begun) else { continue };
             match (promise.covers(read), is_absent(read)) {
                 (true, true) => early.push(read),
                 (true, false) => builder.count("promised", 1),
-                (false, true) => has_expired |= read.res_rank() < promise.rank,
+                (false, true) => {
+                    has_expired |= read.res_rank() < promise.rank;
+                    if let Some(lease) = lease {
+                        leases.lives[lease].end_by(read);
+                    }
+                }
                 (false, false) => {}
             }
         }
         builder.count("expired", has_expired.into());
         // Later reads of the key show the same loss again.
         if let Some(read) = early.pop() {
-            builder.anomaly("early-expiry", || self.early_expiry(read, &replaced));
+            builder.anomaly("early-expiry", || self.early_expiry(read, leases, &replaced));
         }
     }
 
-    fn early_expiry(&self, read: Op<'h>, replaced: &dyn Fn(&Attach<'b, 'h>) -> u32) -> Anomaly {
+    fn early_expiry(
+        &self,
+        read: Op<'h>,
+        leases: &Leases<'h>,
+        replaced: &dyn Fn(&Attach<'h>) -> u32,
+    ) -> Anomaly {
         let begun = self.attaches.iter().filter(|it| it.op.inv_rank() < read.res_rank());
         let possible = begun.filter(|it| replaced(it) >= read.inv_rank());
-        let mut possible: Vec<_> = possible.filter_map(|it| Some((it.span(), it.lease?))).collect();
+        let mut possible: Vec<_> =
+            possible.filter_map(|it| Some((it.span(), &leases.lives[it.lease?]))).collect();
         possible.sort_by_key(|(_, life)| life.promise().time);
         let others = possible
             .iter()
@@ -150,20 +160,26 @@ impl<'b, 'h> Key<'b, 'h> {
     }
 
     /// Reports reads that show a value that the key cannot have.
-    fn judge_values(&self, builder: &mut FindingBuilder) -> Result<(), CheckError> {
-        let mut by_value = FxHashMap::<&Value, Vec<&Attach<'b, 'h>>>::default();
-        self.attaches.iter().for_each(|it| by_value.entry(&it.value).or_default().push(it));
+    ///
+    /// # Errors
+    /// If values are recorded in two forms.
+    pub(super) fn judge_values(
+        &self,
+        leases: &Leases<'h>,
+        builder: &mut FindingBuilder,
+    ) -> Result<(), CheckError> {
         let absent = self.reads.iter().copied().filter(|read| is_absent(*read));
         let absent = absent.map(|op| Span { op, witness: op });
         let endings = FirstToEnd::new(self.effective().into_iter().chain(absent).collect());
         for read in self.reads.iter().copied().filter(|read| !is_absent(*read)) {
             let value = read.ret().unwrap_or_default();
-            let all = by_value.get(&*value).map_or(&[][..], Vec::as_slice);
             let shows = || format!("{} shows {}", self.object.describe(read), brief(&value));
-            let attach = match all[..all.partition_point(|it| it.op.inv_rank() < read.res_rank())] {
-                [attach] => attach,
+            let attach = match self.sources(read) {
+                [only] => &self.attaches[*only],
                 [] => {
-                    if let Some(written) = retyped(&value).filter(|it| by_value.contains_key(it)) {
+                    if let Some(written) =
+                        retyped(&value).filter(|it| self.by_value.contains_key(it))
+                    {
                         return Err(CheckError::Input(type_mismatch(read, &value, &written)));
                     }
                     builder.anomaly("unexpected-value", || {
@@ -179,18 +195,18 @@ impl<'b, 'h> Key<'b, 'h> {
                     continue;
                 }
             };
-            let life = attach.lease;
+            let life = attach.lease.map(|it| &leases.lives[it]);
             let precedes = |op: &Op<'h>| op.res_rank() < read.inv_rank();
-            if let Some((life, revoke)) = life.zip(life.and_then(|it| it.revoked).filter(precedes))
+            let ending = endings.after(Some(attach.span())).filter(|it| precedes(&it.witness));
+            let ended = life.and_then(|it| it.ended).filter(precedes);
+            if let Some((life, by)) =
+                life.zip(ended.filter(|by| by.f() != "read" || ending.is_none()))
             {
                 builder.anomaly("key-outlived-lease", || {
-                    let (shows, by) = (shows(), describe(revoke));
-                    let because = format!("{shows}, but {by} had ended its lease before it began");
-                    self.object.anomaly([read, revoke, attach.op, life.grant], because)
+                    let because = format!("{}, but {}", shows(), had_ended(by));
+                    self.object.anomaly([read, by, attach.op, life.grant], because)
                 });
-            } else if let Some(ending) =
-                endings.after(Some(attach.span())).filter(|it| precedes(&it.witness))
-            {
+            } else if let Some(ending) = ending {
                 builder.anomaly("stale-read", || {
                     let did = if ending.op.f() == "read" { "found no key" } else { "replaced it" };
                     let (shows, by) = (shows(), describe(ending.op));
@@ -219,32 +235,36 @@ impl<'b, 'h> Key<'b, 'h> {
     }
 }
 
-fn is_absent(read: Op<'_>) -> bool {
+/// Whether a read found no key.
+pub(super) fn is_absent(read: Op<'_>) -> bool {
     read.ret().is_some_and(|value| value.is_nil())
 }
 
+/// The weakest promise of some attaches, and their lease if all have the same one.
+type Weakest = (Promise, Option<usize>);
+
+fn weaker(one: Weakest, other: Weakest) -> Weakest {
+    (one.0.min(other.0), one.1.filter(|_| one.1 == other.1))
+}
+
 /// A Fenwick tree of the weakest promise in each prefix.
-struct PrefixMin(Vec<Promise>);
+struct PrefixMin(Vec<Option<Weakest>>);
 
 impl PrefixMin {
     fn new(len: usize) -> PrefixMin {
-        PrefixMin(vec![Promise::UNLIMITED; len])
+        PrefixMin(vec![None; len])
     }
 
-    fn lower(&mut self, mut position: usize, promise: Promise) {
+    fn lower(&mut self, mut position: usize, new: Weakest) {
         while let Some(node) = self.0.get_mut(position) {
-            *node = node.min(promise);
+            *node = Some(node.map_or(new, |old| weaker(old, new)));
             position |= position + 1;
         }
     }
 
-    fn of_first(&self, mut count: usize) -> Promise {
-        let mut weakest = Promise::UNLIMITED;
-        while count > 0 {
-            weakest = weakest.min(self.0[count - 1]);
-            count &= count - 1;
-        }
-        weakest
+    fn of_first(&self, count: usize) -> Option<Weakest> {
+        let counts = std::iter::successors(Some(count), |it| Some(it & it.checked_sub(1)?));
+        counts.filter_map(|count| self.0[count.checked_sub(1)?]).reduce(weaker)
     }
 }
 

@@ -1,6 +1,8 @@
 //! [`Leases`]: what grants, renewals and revocations show of the life of each lease.
 
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::ops::Range;
 use std::time::Duration;
 
 use danso_checkers_common::brief::brief;
@@ -29,11 +31,50 @@ pub(super) struct Life<'h> {
     pub(super) last_attempt: Op<'h>,
     /// The rank of the invocation of the first revocation that may have happened.
     revoking: u32,
-    /// The acknowledged revocation that ended first.
-    pub(super) revoked: Option<Op<'h>>,
+    /// The acknowledged renewals and attaches, by invocation.
+    pub(super) uses: Vec<Op<'h>>,
+    /// Of the operations that show that it has ended, the one that completed first: a revocation, a
+    /// refused renewal, a read that found no key, or another grant of its id.
+    pub(super) ended: Option<Op<'h>>,
+}
+
+/// The end of a sentence about an operation that began after `by` had shown the end of its lease.
+pub(super) fn had_ended(by: Op<'_>) -> String {
+    let did = match by.f() {
+        "revoke" => "ended its lease".to_owned(),
+        "renew" => "found that its lease had ended".to_owned(),
+        "grant" => "given the id of its lease to a new one".to_owned(),
+        _ => format!(
+            "found that key {} of the same lease was gone",
+            brief(by.key().unwrap_or_default())
+        ),
+    };
+    format!("{} had {did} before it began", describe(by))
+}
+
+fn on(op: Op<'_>) -> String {
+    op.node().map_or_else(String::new, |node| format!(" on {node}"))
 }
 
 impl<'h> Life<'h> {
+    fn new(grant: Op<'h>, ttl: Duration, tolerance: Duration) -> Life<'h> {
+        Life {
+            grant,
+            ttl,
+            certain: (ttl - ttl / DRIFT_DIVISOR).saturating_sub(tolerance),
+            renewals: Vec::new(),
+            last_attempt: grant,
+            revoking: History::NEVER,
+            uses: Vec::new(),
+            ended: None,
+        }
+    }
+
+    /// Records that it had ended when `op` completed.
+    pub(super) fn end_by(&mut self, op: Op<'h>) {
+        self.ended = self.ended.filter(|first| first.res_rank() < op.res_rank()).or(Some(op));
+    }
+
     /// How long it certainly lives.
     pub(super) fn promise(&self) -> Promise {
         let last = self.renewals.last().unwrap_or(&self.grant);
@@ -54,7 +95,6 @@ impl<'h> Life<'h> {
     /// The anomaly of `op`, which shows that the lease had ended. `more` belong to it as well.
     pub(super) fn ended_early(&self, op: Op<'h>, what: &str, more: Vec<Op<'h>>) -> Anomaly {
         let (renewed, key) = (self.renewal_for(op), op.key().map(|key| key.into_owned()));
-        let on = |op: Op<'_>| op.node().map_or_else(String::new, |node| format!(" on {node}"));
         let because = format!(
             "{}{} {what} at {}, but the lease{} had to live until {}: its TTL is {}, and {}{} \
              began at {} and succeeded",
@@ -85,11 +125,13 @@ impl<'h> Life<'h> {
 /// All leases that were granted.
 #[derive(Default)]
 pub(super) struct Leases<'h> {
-    lives: Vec<Life<'h>>,
+    pub(super) lives: Vec<Life<'h>>,
     /// The lease of each attach, by its row.
     attached: FxHashMap<usize, usize>,
     /// The renewals that did not find their lease.
     refusals: Vec<(Op<'h>, usize)>,
+    /// The leases with each id, by the invocations of their grants.
+    by_id: BTreeMap<Value, Vec<usize>>,
 }
 
 impl<'h> Leases<'h> {
@@ -104,74 +146,130 @@ impl<'h> Leases<'h> {
         builder: &mut FindingBuilder,
     ) -> Result<Leases<'h>, CheckError> {
         let mut leases = Leases::default();
-        let mut by_id = FxHashMap::<Value, usize>::default();
-        for op in history.ops() {
-            poll_stop(op.row(), limits)?;
-            if op.status() == Status::Fail || op.f() == "read" || fit(op) != Fit::Known {
-                continue;
-            }
+        let known =
+            || history.ops().filter(|op| op.status() != Status::Fail && fit(*op) == Fit::Known);
+        for op in known().filter(|op| op.f() == "grant") {
+            let Some((id, ttl)) = op.ret().zip(ttl(&op.arg())) else { continue };
+            leases.by_id.entry(id.into_owned()).or_default().push(leases.lives.len());
+            leases.lives.push(Life::new(op, ttl, tolerance));
+        }
+        let (eras, mut refusals) = (leases.eras(), Vec::new());
+        for (nth, op) in known().filter(|op| !matches!(op.f(), "grant" | "read")).enumerate() {
+            poll_stop(nth, limits)?;
             let arg = op.arg();
-            if op.f() == "grant" {
-                let Some((id, ttl)) = op.ret().zip(ttl(&arg)) else { continue };
-                by_id.insert(id.into_owned(), leases.lives.len());
-                leases.lives.push(Life {
-                    grant: op,
-                    ttl,
-                    certain: (ttl - ttl / DRIFT_DIVISOR).saturating_sub(tolerance),
-                    renewals: Vec::new(),
-                    last_attempt: op,
-                    revoking: History::NEVER,
-                    revoked: None,
-                });
-                continue;
-            }
             let id = arg.get("lease").unwrap_or(&Value::Nil);
-            let Some(&lease) = by_id.get(id) else {
-                builder.undecided(|| {
-                    format!(
-                        "{} names the lease {}, which no grant returned",
-                        describe(op),
-                        brief(id)
-                    )
-                });
+            let all = leases.by_id.get(id).map_or(&[][..], Vec::as_slice);
+            let begun = &all[..all.partition_point(|it| eras[*it].start < op.res_rank())];
+            let meant = &begun[begun.partition_point(|it| eras[*it].end < op.inv_rank())..];
+            for lease in meant.iter().filter(|_| op.f() == "revoke") {
+                let life = &mut leases.lives[*lease];
+                life.revoking = life.revoking.min(op.inv_rank());
+            }
+            let &[lease] = meant else {
+                if meant.is_empty() {
+                    let (who, id) = (describe(op), brief(id));
+                    builder.undecided(|| {
+                        format!("{who} names the lease {id}, which no grant returned")
+                    });
+                } else {
+                    builder.count("ambiguous", 1);
+                }
                 continue;
             };
             let life = &mut leases.lives[lease];
+            // Timestamps that are equal leave open whether the lease existed yet.
+            let follows_grant = life.grant.res_rank() < op.inv_rank();
             match (op.f(), op.ret().and_then(|ret| is_renewed(&ret))) {
                 ("renew", Some(true)) => {
                     builder.count("renewals", 1);
                     life.renewals.push(op);
+                    life.uses.push(op);
                     life.last_attempt = op;
                 }
-                ("renew", Some(false)) => leases.refusals.push((op, lease)),
+                ("renew", Some(false)) => refusals.extend(follows_grant.then_some((op, lease))),
                 ("renew", None) => life.last_attempt = op,
-                ("revoke", _) => {
-                    life.revoking = life.revoking.min(op.inv_rank());
-                    let acknowledged = life.revoked.into_iter().chain(op.is_ok().then_some(op));
-                    life.revoked = acknowledged.min_by_key(|op| op.res_rank());
+                ("revoke", _) if op.is_ok() => life.end_by(op),
+                ("revoke", _) => {}
+                _ => {
+                    life.uses.extend(op.is_ok().then_some(op));
+                    leases.attached.insert(op.row(), lease);
                 }
-                _ => drop(leases.attached.insert(op.row(), lease)),
             }
         }
         builder.count("leases", leases.lives.len() as u64);
-        Ok(leases)
+        Ok(Leases { refusals, ..leases })
     }
 
-    /// Reports renewals that did not find a lease that had to be alive.
-    pub(super) fn judge_refusals(&self, builder: &mut FindingBuilder) {
+    /// For each lease, the ranks between which its id may mean it: until a later grant has returned
+    /// that id. Both bounds ascend among the leases of an id.
+    fn eras(&self) -> Vec<Range<u32>> {
+        let mut eras = vec![0..0; self.lives.len()];
+        let grant = |lease: &usize| self.lives[*lease].grant;
+        for all in self.by_id.values() {
+            let mut end = 0;
+            for lease in all {
+                let next = all.partition_point(|it| grant(it).inv_rank() < grant(lease).res_rank());
+                end = end.max(all.get(next).map_or(History::NEVER, |it| grant(it).res_rank()));
+                eras[*lease] = grant(lease).inv_rank()..end;
+            }
+        }
+        eras
+    }
+
+    /// Reports grants and renewals that did not find a lease that had to be alive. The others show
+    /// that it has ended.
+    pub(super) fn judge_endings(&mut self, builder: &mut FindingBuilder) {
         for &(renew, lease) in &self.refusals {
-            let life = &self.lives[lease];
-            if life.grant.res_rank() < renew.inv_rank() && life.promise().covers(renew) {
+            let life = &mut self.lives[lease];
+            if life.promise().covers(renew) {
                 builder.anomaly("renewal-refused", || {
                     life.ended_early(renew, "found no lease", Vec::new())
+                });
+            } else {
+                life.end_by(renew);
+            }
+        }
+        for (id, all) in &self.by_id {
+            for pair in all.windows(2) {
+                let (old, new) = (&self.lives[pair[0]], &self.lives[pair[1]]);
+                let grant = new.grant;
+                if grant.inv_rank() < old.grant.res_rank() && !new.promise().covers(old.grant) {
+                    builder.count("ambiguous", 1);
+                } else if old.promise().covers(grant) {
+                    builder.anomaly("duplicate-id", || {
+                        let because = format!(
+                            "{} returned the id {}, but the lease of {} has that id and had to be alive",
+                            describe(grant),
+                            brief(id),
+                            describe(old.grant)
+                        );
+                        let renewal = Some(old.renewal_for(grant)).filter(|op| op.f() == "renew");
+                        anomaly(None, [grant, old.grant].into_iter().chain(renewal), because)
+                    });
+                } else {
+                    self.lives[pair[0]].end_by(grant);
+                }
+            }
+        }
+    }
+
+    /// Reports renewals and attaches that succeeded after their lease had ended.
+    pub(super) fn judge_uses(&self, builder: &mut FindingBuilder) {
+        for life in &self.lives {
+            let Some(by) = life.ended else { continue };
+            if let Some(&op) = life.uses.iter().find(|op| by.res_rank() < op.inv_rank()) {
+                builder.anomaly("ended-lease-accepted", || {
+                    let because =
+                        format!("{}{} succeeded, but {}", describe(op), on(op), had_ended(by));
+                    anomaly(op.key().map(|key| key.into_owned()), [op, by, life.grant], because)
                 });
             }
         }
     }
 
-    /// The lease that an attach names, if its grant is in the history.
-    pub(super) fn of_attach(&self, attach: Op<'_>) -> Option<&Life<'h>> {
-        self.attached.get(&attach.row()).map(|lease| &self.lives[*lease])
+    /// The lease that an attach names, if that is known.
+    pub(super) fn of_attach(&self, attach: Op<'_>) -> Option<usize> {
+        self.attached.get(&attach.row()).copied()
     }
 }
 
@@ -184,7 +282,6 @@ pub(super) struct Promise {
 
 impl Promise {
     pub(super) const NONE: Promise = Promise { time: Time::ZERO, rank: 0 };
-    pub(super) const UNLIMITED: Promise = Promise { time: Time(u64::MAX), rank: History::NEVER };
 
     /// What both promise.
     pub(super) fn min(self, other: Promise) -> Promise {

@@ -1,5 +1,6 @@
 //! Tests of the checker `lease`: each anomaly by hand, and random histories in `random`.
 
+mod oracle;
 mod random;
 
 use std::time::Duration;
@@ -120,6 +121,17 @@ fn each_anomaly_has_its_name() {
         (vec![ok(100, 110, "revoke", 1, ()), read(200, 210, 1)], "key-outlived-lease"),
         (vec![read(2_000, 2_010, ()), read(2_100, 2_110, 1)], "stale-read"),
         (vec![read(100, 110, 7)], "unexpected-value"),
+        (
+            vec![ok(100, 110, "revoke", 1, ()), ok(120, 130, "renew", 1, true)],
+            "ended-lease-accepted",
+        ),
+        (
+            vec![ok(100, 110, "revoke", 1, ()), ok(120, 130, "attach", 1, ())],
+            "ended-lease-accepted",
+        ),
+        (vec![read(2_000, 2_010, ()), ok(2_100, 2_110, "attach", 1, ())], "ended-lease-accepted"),
+        (vec![ok(2_000, 2_010, "renew", 1, false), read(2_100, 2_110, 1)], "key-outlived-lease"),
+        (vec![ok(100, 110, "grant", 0, 1)], "duplicate-id"),
     ] {
         assert_eq!(names(ops), [name]);
     }
@@ -139,4 +151,29 @@ fn what_cannot_be_decided_is_unknown() {
     assert!(names(vec![read(12_000, 12_010, 1), read(13_000, 13_010, ())]).is_empty());
     let unread = check_with(Lease::new(Duration::from_millis(990)), Vec::new());
     assert_eq!(unread.reason, "no key was read while its lease had to be alive");
+}
+
+#[test]
+fn the_keys_of_a_lease_end_together() {
+    let other = |(begin, end, call, outcome): Timed| (begin, end, call.on("other"), outcome);
+    let with = |read_at| {
+        let attach = other(ok(100, 110, "attach", 1, ()));
+        names(vec![attach, read(2_000, 2_010, ()), other(read(read_at, 2_500, 1))])
+    };
+    assert_eq!(with(2_020), ["key-outlived-lease"]);
+    assert!(with(2_005).is_empty());
+}
+
+#[test]
+fn the_id_of_a_lease_that_has_ended_may_be_used_again() {
+    let again = vec![
+        ok(100, 110, "revoke", 1, ()),
+        ok(120, 130, "grant", 0, 1),
+        ok(140, 150, "renew", 1, true),
+    ];
+    let reason = check_with(Lease::default(), again).reason;
+    assert!(
+        reason.starts_with("1 read found its key while 2 leases with 1 renewal had"),
+        "{reason}"
+    );
 }

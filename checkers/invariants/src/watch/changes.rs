@@ -17,7 +17,7 @@ use danso_checkers_common::objects::{describe, retyped, type_mismatch};
 use danso_vocab::{Limits, Op, Value};
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::parse::{Change, Parsed, Response};
+use super::parse::{Change, Ops, Parsed, Response};
 use crate::running_max::RunningMax;
 
 /// A change, and the operation that made it or else the first one that observed it.
@@ -35,7 +35,7 @@ impl<'a> Known<'a> {
     }
 
     /// The name of the anomaly if no write can have made this change.
-    fn invention(&self) -> &'static str {
+    pub(super) fn invention(&self) -> &'static str {
         if self.op.f() == "read" { "wrong-read" } else { "invented-event" }
     }
 
@@ -72,8 +72,6 @@ pub(super) struct Changes<'a> {
     /// The writes of unknown outcome of each key and value, by invocation.
     attempts: FxHashMap<(&'a str, &'a Value), Vec<Op<'a>>>,
 }
-
-type Ops<'a> = &'a [(Op<'a>, Parsed)];
 
 impl<'a> Changes<'a> {
     /// Collects the changes, and reports the anomalies that do not concern the order of a watch.
@@ -142,8 +140,23 @@ impl<'a> Changes<'a> {
     }
 
     /// All changes, by revision.
-    pub(super) fn all(&self) -> impl Iterator<Item = &'a Change> {
-        self.by_revision.values().map(|known| known.change)
+    pub(super) fn all(&self) -> impl Iterator<Item = Known<'a>> {
+        self.by_revision.values().copied()
+    }
+
+    /// The changes of a revision.
+    pub(super) fn at(&self, revision: i64) -> impl Iterator<Item = &'a Change> {
+        self.by_revision.range((revision, "")..(revision + 1, "")).map(|(_, known)| known.change)
+    }
+
+    /// The change of a key at a revision.
+    pub(super) fn get(&self, key: &str, revision: i64) -> Option<Known<'a>> {
+        self.by_key.get(key)?.get(&revision).copied()
+    }
+
+    /// Whether an acknowledged write has this revision.
+    pub(super) fn is_acknowledged(&self, revision: i64) -> bool {
+        self.writes.contains_key(&revision)
     }
 
     fn insert(&mut self, known: Known<'a>) {
@@ -159,7 +172,7 @@ impl<'a> Changes<'a> {
                     self.attempts.entry((key, value)).or_default().push(op);
                 }
             }
-            Parsed::Write { revision, changes } if !changes.is_empty() => {
+            Parsed::Write { revision, changes, .. } if !changes.is_empty() => {
                 let first = Known::new(&changes[0], op);
                 let owner = *self.writes.entry(*revision).or_insert(first);
                 if owner.op.id() != op.id() {
@@ -416,7 +429,7 @@ fn decreases(ops: Ops<'_>, builder: &mut FindingBuilder) {
     let mut greatest = RunningMax::new(shown.collect());
     for (op, parsed) in ops {
         let (revision, is_new) = match parsed {
-            Parsed::Write { revision, changes } => (*revision, !changes.is_empty()),
+            Parsed::Write { revision, changes, .. } => (*revision, !changes.is_empty()),
             Parsed::Read { revision, .. } => (*revision, false),
             _ => continue,
         };

@@ -76,10 +76,13 @@ impl Response {
 /// An operation with its argument and its result.
 pub(super) enum Parsed {
     /// An acknowledged write. If it changed nothing, its revision is the current one.
-    Write { revision: i64, changes: Vec<Change> },
+    /// `not_found` has the keys that it was to delete and that did not exist.
+    Write { revision: i64, changes: Vec<Change>, not_found: Vec<String> },
+    /// A deletion of a key that did not exist.
+    NotFound(String),
     /// A write of unknown outcome: its keys and values.
     Attempt(Vec<(String, Value)>),
-    /// The last change of each key that exists at a revision.
+    /// The last change of each key that exists at a revision, by key.
     Read { revision: i64, values: Vec<Change> },
     /// A compaction that may have happened.
     Compact(i64),
@@ -92,6 +95,9 @@ pub(super) enum Parsed {
     /// An operation of another name or form.
     Unreadable(Fit),
 }
+
+/// All operations, by invocation.
+pub(super) type Ops<'a> = &'a [(Op<'a>, Parsed)];
 
 /// What a watch asks for.
 pub(super) struct Request {
@@ -149,6 +155,22 @@ impl Parsed {
         events.map(|event| &event.change).chain(values)
     }
 
+    /// Its keys and values, if it is a write of unknown outcome.
+    pub(super) fn attempted(&self) -> &[(String, Value)] {
+        if let Parsed::Attempt(entries) = self { entries } else { &[] }
+    }
+
+    /// The greatest revision that the store can have had when it began.
+    pub(super) fn found(&self) -> Option<i64> {
+        match self {
+            Parsed::Write { revision, changes, .. } => {
+                Some(revision - i64::from(!changes.is_empty()))
+            }
+            Parsed::Read { revision, .. } => Some(*revision),
+            _ => None,
+        }
+    }
+
     /// The greatest revision that it shows to exist.
     pub(super) fn latest(&self) -> Option<i64> {
         let own = match self {
@@ -183,11 +205,11 @@ fn single(op: Op<'_>) -> Option<Parsed> {
     }
     let Some(ret) = op.ret() else { return Some(Parsed::Attempt(vec![(key, value)])) };
     if deletes && ret.is_nil() {
-        return Some(Parsed::Nothing);
+        return Some(Parsed::NotFound(key));
     }
     let revision = revision(&ret)?;
     let changes = vec![Change { revision, key, value }];
-    Some(Parsed::Write { revision, changes })
+    Some(Parsed::Write { revision, changes, not_found: Vec::new() })
 }
 
 fn batch(op: Op<'_>) -> Option<Parsed> {
@@ -200,9 +222,14 @@ fn batch(op: Op<'_>) -> Option<Parsed> {
     let revision = revision(ret.get("revision")?)?;
     let deleted: FxHashSet<_> =
         ret.get("deleted")?.list()?.iter().map(key).collect::<Option<_>>()?;
-    let applied = entries.into_iter().filter(|(key, new)| !new.is_nil() || deleted.contains(key));
-    let changes = applied.map(|(key, value)| Change { revision, key, value }).collect();
-    Some(Parsed::Write { revision, changes })
+    let (applied, others): (Vec<_>, Vec<_>) =
+        entries.into_iter().partition(|(key, new)| !new.is_nil() || deleted.contains(key));
+    let changes = applied.into_iter().map(|(key, value)| Change { revision, key, value }).collect();
+    Some(Parsed::Write {
+        revision,
+        changes,
+        not_found: others.into_iter().map(|(key, _)| key).collect(),
+    })
 }
 
 fn read(op: Op<'_>) -> Option<Parsed> {

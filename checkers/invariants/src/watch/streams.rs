@@ -16,8 +16,10 @@ use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::changes::{Changes, Known};
 use super::parse::{Change, Parsed, Request, Response};
+use super::revisions::Passed;
+use crate::running_max::RunningMax;
 
-/// Checks all watches.
+/// Checks all watches, and returns the revisions that they have passed.
 ///
 /// # Errors
 /// If time is up.
@@ -26,8 +28,8 @@ pub(super) fn judge<'a>(
     changes: &Changes<'a>,
     limits: &Limits,
     builder: &mut FindingBuilder,
-) -> Result<(), CheckError> {
-    let streams = streams(ops, builder);
+) -> Result<Passed<'a>, CheckError> {
+    let (streams, mut passed) = (streams(ops, builder), Passed::default());
     let compactions = compactions(ops);
     let mut watched = FxHashSet::<(i64, &str)>::default();
     for (i, stream) in streams.iter().enumerate() {
@@ -40,13 +42,22 @@ pub(super) fn judge<'a>(
         if let Some(omission) = omission {
             stream.report_omission(&omission, &compactions, builder);
         }
+        if stream.request.from == Some(0) {
+            stream.judge_zero(changes, &is_delivered, builder);
+        }
+        for Advance { range, at, .. } in stream.advances(true) {
+            passed.add(stream.request.key.as_deref(), range, stream.received[at].op);
+        }
         watched.extend(delivered.into_keys());
     }
-    let unwatched = changes.all().filter(|it| !watched.contains(&(it.revision, it.key.as_str())));
+    let unwatched = changes
+        .all()
+        .map(|known| known.change)
+        .filter(|it| !watched.contains(&(it.revision, it.key.as_str())));
     builder.count("unwatched", unwatched.count() as u64);
     builder.count("watches", streams.len() as u64);
     awaited(ops, &streams, builder);
-    Ok(())
+    Ok(passed)
 }
 
 /// The watches that were opened, with their responses.
@@ -55,6 +66,12 @@ fn streams<'a>(ops: &'a [(Op<'a>, Parsed)], builder: &mut FindingBuilder) -> Vec
     let mut open = FxHashMap::<(Process, &Value), usize>::default();
     // Processes with a watch or a poll of another form: their later polls cannot be assigned.
     let mut unreadable = FxHashSet::<Process>::default();
+    let mut shown = BTreeMap::<_, Vec<_>>::new();
+    for (op, parsed) in ops {
+        shown.entry(op.node()).or_default().extend(parsed.latest().map(|latest| (*op, latest)));
+    }
+    let mut shown: BTreeMap<_, _> =
+        shown.into_iter().map(|(node, all)| (node, RunningMax::new(all))).collect();
     for (op, parsed) in ops {
         match parsed {
             Parsed::Unreadable(_) if op.status() != Status::Fail => {
@@ -65,7 +82,8 @@ fn streams<'a>(ops: &'a [(Op<'a>, Parsed)], builder: &mut FindingBuilder) -> Vec
             }
             Parsed::Watch { request, opened: Some(current), responses } => {
                 open.insert((op.process(), &request.id), streams.len());
-                let mut stream = Stream::new(*op, request, *current);
+                let had = shown.get_mut(&op.node()).and_then(|shown| shown.before(*op));
+                let mut stream = Stream::new(*op, request, *current, had);
                 stream.add(*op, None, responses);
                 streams.push(stream);
             }
@@ -143,26 +161,72 @@ struct Stream<'a> {
     request: &'a Request,
     /// The first revision that it must deliver.
     first: i64,
+    /// The first revision that it may deliver, and for a watch from now the operation that shows that
+    /// its node had the one before. etcd reads the revision of its answer after it has begun to
+    /// watch, so that revision alone is no bound.
+    least: i64,
+    had: Option<Op<'a>>,
     received: Vec<Received<'a>>,
     /// The offset of its next response, and whether earlier ones may be missing.
     offset: i64,
     has_gap: bool,
 }
 
-/// A change that a watch did not deliver.
-struct Omission<'a> {
-    missing: Known<'a>,
-    /// The positions of the responses between which it belongs.
+/// Revisions of which a watch must have delivered every change.
+#[derive(Clone, Copy)]
+struct Advance {
+    range: (i64, i64),
+    /// The positions of the responses between which these belong.
     since: usize,
     at: usize,
-    /// The revision that the watch reached without it.
-    reached: i64,
 }
 
+/// A change that a watch did not deliver.
+type Omission<'a> = (Known<'a>, Advance);
+
 impl<'a> Stream<'a> {
-    fn new(watch: Op<'a>, request: &'a Request, current: i64) -> Stream<'a> {
-        let first = request.from.unwrap_or(current + 1);
-        Stream { watch, request, first, received: Vec::new(), offset: 0, has_gap: false }
+    fn new(
+        watch: Op<'a>,
+        request: &'a Request,
+        current: i64,
+        had: Option<(Op<'a>, i64)>,
+    ) -> Stream<'a> {
+        let first = request.from.filter(|from| *from > 0).unwrap_or(current + 1);
+        let least = request.from.or(had.map(|(_, had)| had.min(current) + 1)).unwrap_or(0);
+        let had = had.filter(|_| request.from.is_none()).map(|(op, _)| op);
+        Stream {
+            watch,
+            request,
+            first,
+            least,
+            had,
+            received: Vec::new(),
+            offset: 0,
+            has_gap: false,
+        }
+    }
+
+    /// Revision 0 is the beginning in some stores, and means "from now" in etcd.
+    fn judge_zero(
+        &self,
+        changes: &Changes<'a>,
+        delivered: &dyn Fn(&Change) -> bool,
+        builder: &mut FindingBuilder,
+    ) {
+        let contiguous = self.received.iter().take_while(|it| !it.follows_gap);
+        let Some(reached) = contiguous.filter_map(|it| it.response.reached()).max() else { return };
+        if let Some(missing) =
+            changes.first_missing(self.request.key.as_deref(), (0, reached), delivered)
+        {
+            builder.undecided(|| {
+                format!(
+                    "{} from revision 0 did not deliver {}: if 0 means \"from now\", as in etcd, \
+                     record `\"from\": null`; if it means the beginning, record `\"from\": 1`",
+                    describe(self.watch),
+                    missing.change
+                )
+            });
+        }
     }
 
     fn add(&mut self, op: Op<'a>, offset: Option<i64>, responses: &'a [Response]) {
@@ -178,7 +242,8 @@ impl<'a> Stream<'a> {
     fn anomaly(&self, key: Option<&str>, ops: &[Op<'a>], what: &str) -> Anomaly {
         let watch = self.watch;
         let of = self.request.key.as_ref().map_or_else(|| "all keys".to_owned(), brief);
-        let (process, id, on, first) = (watch.process(), watch.id(), on_node(watch), self.first);
+        let (process, id, on) = (watch.process(), watch.id(), on_node(watch));
+        let first = self.request.from.unwrap_or(self.first);
         let because = format!("{process}'s watch of {of} from revision {first}{on} ({id}) {what}");
         let mut seen = FxHashSet::default();
         let ops = ops.iter().copied().chain([watch]).filter(|op| seen.insert(op.id()));
@@ -203,10 +268,10 @@ impl<'a> Stream<'a> {
                 let revision = change.revision;
                 let earlier = |(_, at): (i64, usize)| Some(self.received[at].op);
                 let twice = delivered.insert((revision, change.key.as_str()), op);
-                let is_requested = self.request.from.is_none_or(|from| from <= revision)
+                let is_requested = self.least <= revision
                     && self.request.key.as_ref().is_none_or(|key| *key == change.key);
                 let wrong = match (last, progress) {
-                    _ if !is_requested => Some(("unrequested-event", None, String::new())),
+                    _ if !is_requested => Some(("unrequested-event", self.had, String::new())),
                     _ if twice.is_some() => Some(("duplicate-event", twice, " twice".to_owned())),
                     (Some(last), _) if revision < last.0 => {
                         let how = format!(" after revision {}", last.0);
@@ -246,8 +311,8 @@ impl<'a> Stream<'a> {
             Some((reached, at)) => {
                 (self.received[at].op, format!("after it had reached revision {reached}"))
             }
-            None if self.request.from.is_some_and(|from| revision + 1 < from) => {
-                (op, "so a client that resumes there repeats events".to_owned())
+            None if revision + 1 < self.least => {
+                (self.had.unwrap_or(op), "so a client that resumes there repeats events".to_owned())
             }
             None => return,
         };
@@ -264,33 +329,39 @@ impl<'a> Stream<'a> {
         delivered: &dyn Fn(&Change) -> bool,
         by_progress: bool,
     ) -> Option<Omission<'a>> {
+        let key = self.request.key.as_deref();
+        let mut advances = self.advances(by_progress).into_iter();
+        advances.find_map(|it| Some((changes.first_missing(key, it.range, delivered)?, it)))
+    }
+
+    /// How its events advance the watch, and with `by_progress` its progress notifications.
+    fn advances(&self, by_progress: bool) -> Vec<Advance> {
         // The next revision that is due, and the response from which on it is.
-        let mut due = Some((self.first, 0));
+        let (mut due, mut advances) = (Some((self.first, 0)), Vec::new());
+        // A watch from now may begin earlier than it must.
+        let mut has_begun = self.least == self.first;
         for (at, received) in self.received.iter().enumerate() {
             due = due.filter(|_| !received.follows_gap);
-            let events = received.response.events().iter().map(|event| event.change.revision);
+            // The first revision of which each tells everything, and the revision that it reaches.
+            let events = received.response.events().iter().map(|it| [it.change.revision; 2]);
             let progress = match received.response {
-                Response::Progress(revision) if by_progress => Some(*revision),
+                Response::Progress(revision) if by_progress => Some([revision + 1, *revision]),
                 _ => None,
             };
-            for reached in events.chain(progress) {
-                match due {
-                    Some((from, _)) if reached < from => continue,
-                    None if reached < self.first => continue,
-                    Some((from, since)) => {
-                        let key = self.request.key.as_deref();
-                        if let Some(missing) =
-                            changes.first_missing(key, (from, reached), delivered)
-                        {
-                            return Some(Omission { missing, since, at, reached });
-                        }
-                    }
-                    None => {}
-                }
-                due = Some((reached + 1, at));
+            for [start, reached] in events.chain(progress).filter(|[start, _]| *start >= self.least)
+            {
+                let (from, since) =
+                    due.filter(|(from, _)| has_begun || *from <= start).unwrap_or((start, at));
+                has_begun = true;
+                advances.extend((from <= reached).then_some(Advance {
+                    range: (from, reached),
+                    since,
+                    at,
+                }));
+                due = Some(if from <= reached { (reached + 1, at) } else { (from, since) });
             }
         }
-        None
+        advances
     }
 
     fn report_omission(
@@ -299,7 +370,7 @@ impl<'a> Stream<'a> {
         compactions: &BTreeMap<i64, Op<'a>>,
         builder: &mut FindingBuilder,
     ) {
-        let &Omission { missing, since, at, reached } = omission;
+        let &(missing, Advance { range: (_, reached), since, at }) = omission;
         let Received { op, response, .. } = self.received[at];
         let (name, verb) = match response {
             Response::Progress(_) => ("early-progress", "reported progress to"),

@@ -194,3 +194,50 @@ fn what_tests_nothing_is_unknown() {
         assert!(finding.reason.contains(reason), "{}", finding.reason);
     }
 }
+
+#[test]
+fn a_deletion_finds_its_key_if_and_only_if_that_exists() {
+    for (more, expected) in [
+        ("delete a null -> null", &["wrong-deletion"][..]),
+        ("delete c null -> 6", &["wrong-deletion"]),
+        ("delete a null -> 6\ndelete a null -> 9000000", &["wrong-deletion"]),
+        ("batch - [['a',null]] -> {'revision':5,'deleted':[]}", &["wrong-deletion"]),
+        ("delete a null -> info\ndelete a null -> null", &[]),
+        ("delete a null -> info\ndelete a null -> null\nput c 1 -> 6", &["wrong-deletion"]),
+        ("put c 1 -> info\ndelete c null -> 7000", &[]),
+        ("put c 1 -> info\ndelete c null -> 7000\ndelete c null -> 9000", &["wrong-deletion"]),
+    ] {
+        assert_eq!(names(&check(&format!("{WRITES}{more}"))), expected, "{more}");
+    }
+}
+
+#[test]
+fn a_write_of_unknown_outcome_that_has_happened_is_delivered() {
+    let finding = check(&format!(
+        "{WRITES}delete b null -> info
+         read - null -> {{'revision':6,'values':{{'a':[11,5]}}}}
+         watch - {{'id':1,'from':6}} -> 6
+         poll - {{'id':1}} -> [{{'progress':6}}]"
+    ));
+    assert_eq!(names(&finding), ["missing-event"]);
+    assert!(finding.reason.contains("p4's delete (#6) explains this, but p0's poll (#12) passed"));
+}
+
+#[test]
+fn a_watch_from_now_delivers_nothing_that_its_node_had_before() {
+    let with = |outcome: &str| {
+        let watch = "watch - {'id':1} -> 2\npoll - {'id':1} -> [{'events':[[2,'a',10]]}]";
+        check(&format!("put a 10 -> {outcome}\n{watch}"))
+    };
+    assert_eq!(names(&with("2")), ["unrequested-event"]);
+    assert!(with("info").reason.starts_with("1 watch delivered 1 event of 1 change in order"));
+}
+
+#[test]
+fn revision_zero_is_questioned_if_its_meaning_decides() {
+    assert_eq!(watched(0, "[{'events':[[2,'a',10]]}]").verdict, Verdict::Valid);
+    assert_eq!(names(&watched(0, "[{'events':[[2,'a',10]]},{'progress':4}]")), ["early-progress"]);
+    let finding = watched(0, "[{'progress':5}]");
+    assert_eq!(finding.verdict, Verdict::Unknown);
+    assert!(finding.reason.contains(r#"record `"from": null`"#), "{}", finding.reason);
+}

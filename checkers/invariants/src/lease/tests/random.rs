@@ -1,27 +1,67 @@
-//! Histories of a correct store, with and without one wrong result, and the oracle.
+//! Histories of a correct store, with and without one wrong result.
 
 use std::cell::Cell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use danso_checkers_common::testing::{self, Shape, history, violations_remain};
-use danso_vocab::{Call, Event, History, Op, Outcome, Rng, Status, Time, Value};
+use danso_vocab::{Call, Event, Outcome, Rng, Status, Time, Value};
 
 use super::MS;
+use super::oracle::is_violated;
 use crate::lease::Lease;
-use crate::testing::{agrees_with_oracle, never_refutes};
+use crate::testing::{
+    agrees_with_oracle, all_shrink_faithfully, decides_long_histories, never_refutes, without,
+};
+
+fn events(rng: &mut Rng, is_damaged: bool) -> Vec<(Time, Event)> {
+    let shape = Shape { ops: rng.between(5, 35) as u32, ..Shape::small(rng) };
+    let mut events = run(rng, shape);
+    if is_damaged {
+        damage(rng, &mut events);
+    }
+    with_known_ids(events)
+}
+
+/// A client uses an id only after a grant has returned it.
+fn with_known_ids(events: Vec<(Time, Event)>) -> Vec<(Time, Event)> {
+    let mut granted = BTreeMap::new();
+    without(events, |op| {
+        if let Some(id) = op.ret().filter(|_| op.f() == "grant") {
+            granted.entry(id.into_owned()).or_insert(op.res_rank());
+        }
+        op.arg().get("lease").is_some_and(|id| granted.get(id).is_none_or(|at| *at > op.inv_rank()))
+    })
+}
 
 /// The events of a store in which leases expire on time or late.
-fn events(rng: &mut Rng, is_damaged: bool) -> Vec<(Time, Event)> {
-    let shape = Shape { ops: rng.between(5, 25) as u32, ..Shape::small(rng) };
+fn run(rng: &mut Rng, shape: Shape) -> Vec<(Time, Event)> {
+    // Which grants a client has seen is known only afterwards. So the store runs again with the same
+    // random numbers, and ignores the operations that used other ids.
+    let (first, seed) = (rng.bits(), rng.bits());
+    let known = history(with_known_ids(attempt(first, seed, shape, None)));
+    let known = known.ops().filter_map(|op| op.arg().get("value").cloned()).collect();
+    with_known_ids(attempt(first, seed, shape, Some(&known)))
+}
+
+/// One run. Each operation on a lease has a value, and has an effect only if that is `known`.
+fn attempt(
+    clients: u64,
+    store: u64,
+    shape: Shape,
+    known: Option<&BTreeSet<Value>>,
+) -> Vec<(Time, Event)> {
+    let (rng, mut delays) = (&mut Rng::new(clients), Rng::new(store));
     let (granted, mut values) = (Cell::new(0_u64), 0_i64);
+    // With more processes, operations take longer, and more grants are open.
+    let delay = u64::from(shape.processes / 5);
     let call = |rng: &mut Rng| {
-        let lease = Value::Int(granted.get().saturating_sub(rng.below(2)).max(1) as i64);
-        let key = rng.below(2) as i64;
+        let lease = Value::Int(granted.get().saturating_sub(delay + rng.below(3)).max(1) as i64);
+        let key = values / 100 + rng.below(2) as i64;
         values += 1;
         let f = ["grant", "attach", "attach", "renew", "renew", "revoke", "read", "read", "read"];
         match if granted.get() == 0 { "grant" } else { f[rng.below(9) as usize] } {
             "grant" => {
-                let ttl = rng.between(5, 25) as i64;
+                let ttl = rng.between(5 + 50 * delay, 40 + 100 * delay) as i64;
                 Call::new("grant", Value::from_entries([("ttl-ms", ttl.into())]))
             }
             "read" => Call::new("read", ()).on(key),
@@ -31,8 +71,11 @@ fn events(rng: &mut Rng, is_damaged: bool) -> Vec<(Time, Event)> {
     };
     // The TTL and the expiry of each lease; the lease and the value of each key.
     let (mut leases, mut keys) = (BTreeMap::<i64, (u64, u64)>::new(), BTreeMap::new());
-    let mut events = testing::events(rng, shape, call, |rng, call, at| {
-        leases.retain(|_, (_, expiry)| at.time < *expiry || rng.chance(1, 3));
+    let mut events = testing::events(rng, shape, call, |_, call, at| {
+        if known.zip(call.arg.get("value")).is_some_and(|(known, value)| !known.contains(value)) {
+            return None;
+        }
+        leases.retain(|_, (_, expiry)| at.time < *expiry || delays.chance(1, 3));
         let lease = call.arg.get("lease").and_then(Value::int).filter(|id| leases.contains_key(id));
         Some(match &*call.f {
             "grant" => {
@@ -57,81 +100,26 @@ fn events(rng: &mut Rng, is_damaged: bool) -> Vec<(Time, Event)> {
         })
     });
     events.iter_mut().for_each(|(time, _)| *time = Time((time.0 + 1) * MS));
-    if is_damaged {
-        damage(rng, &mut events);
-    }
     events
 }
 
-/// Changes the result of a read or a renewal.
+/// Changes the result of a read, a renewal or a grant, or lets an attach succeed.
 fn damage(rng: &mut Rng, events: &mut [(Time, Event)]) {
     let history = history(events.to_vec());
     let with = |fs: &[&str]| history.ops().filter(|op| fs.contains(&op.f())).collect::<Vec<_>>();
     let attached = rng.pick(&with(&["attach"])).and_then(|op| op.arg().get("value").cloned());
-    let Some(op) = rng.pick(&with(&["read", "renew"])).copied().filter(|op| op.is_ok()) else {
-        return;
-    };
+    let mut ops = with(if rng.chance(1, 8) { &["grant"] } else { &["read", "renew", "attach"] });
+    ops.retain(|op| op.status() == if op.f() == "attach" { Status::Fail } else { Status::Ok });
+    let Some(op) = rng.pick(&ops).copied() else { return };
     let (_, Event::Complete { outcome, .. }) = &mut events[op.res_index().unwrap() as usize] else {
         panic!("{op} has a completion")
     };
-    *outcome = Outcome::Ok(match op.ret().unwrap().into_owned() {
+    *outcome = Outcome::Ok(match op.ret().unwrap_or_default().into_owned() {
+        Value::Int(id) if op.f() == "grant" => (id - 1).into(),
         Value::Bool(renewed) => (!renewed).into(),
         Value::Int(_) if rng.chance(2, 3) => Value::Nil,
         _ => attached.unwrap_or_default(),
     });
-}
-
-/// The guarantees, stated for all pairs of operations.
-fn is_violated(history: &History) -> bool {
-    let all = |f: &'static str| {
-        history.ops().filter(move |op| op.f() == f && op.status() != Status::Fail)
-    };
-    // An attach has also taken effect when a read has shown its value, which no other one has.
-    let end = |op: Op<'_>| {
-        let value = op.arg().get("value").filter(|_| op.f() == "attach").cloned();
-        let Some(value) = value else { return op.res_rank() };
-        let reads = all("read").filter(|it| it.key() == op.key() && op.inv_rank() < it.res_rank());
-        let showing = reads.filter(|it| it.ret().is_some_and(|ret| *ret == value));
-        showing.map(|it| it.res_rank()).fold(op.res_rank(), u32::min)
-    };
-    let ends: Vec<u32> = history.ops().map(end).collect();
-    let precedes = |a: Op<'_>, b: Op<'_>| ends[a.row()] < b.inv_rank();
-    let lease = |op: Op<'_>| op.arg().get("lease").cloned();
-    let returned = |op: Op<'_>| op.ret().map(|ret| ret.into_owned());
-    let grant_of =
-        |op: Op<'_>| all("grant").find(|it| it.row() < op.row() && returned(*it) == lease(op));
-    // Whether the lease that `user` names must be alive until `op` has ended.
-    let is_alive = |user: Op<'_>, op: Op<'_>| {
-        let Some(grant) = grant_of(user) else { return false };
-        let ttl = grant.arg().get("ttl-ms").unwrap().int().unwrap() as u64 * MS;
-        let same = |f| all(f).filter(|it| lease(*it) == lease(user));
-        let renewals = same("renew").filter(|it| returned(*it) == Some(true.into()));
-        same("revoke").all(|revoke| precedes(op, revoke))
-            && renewals.chain([grant]).any(|it| op.res_time().unwrap().0 < it.inv_time().0 + ttl)
-    };
-    let is_wrong_read = |read: Op<'_>| {
-        let of_key = |f| all(f).filter(|it| it.key() == read.key());
-        let is_between = |a: Op<'_>, it: Op<'_>| precedes(a, it) && precedes(it, read);
-        let mut possible = of_key("attach")
-            .filter(|a| !precedes(read, *a) && !of_key("attach").any(|it| is_between(*a, it)));
-        if returned(read) == Some(Value::Nil) {
-            return of_key("attach").any(|it| precedes(it, read))
-                && possible.all(|it| is_alive(it, read));
-        }
-        let Some(attach) = possible.find(|it| it.arg().get("value") == returned(read).as_ref())
-        else {
-            return true;
-        };
-        let revokes = |it: Op<'_>| lease(it) == lease(attach) && grant_of(attach).is_some();
-        all("revoke").any(|it| revokes(it) && precedes(it, read))
-            || of_key("read").any(|it| returned(it) == Some(Value::Nil) && is_between(attach, it))
-    };
-    let is_wrong_refusal = |renew: Op<'_>| {
-        returned(renew) == Some(false.into())
-            && grant_of(renew).is_some_and(|grant| precedes(grant, renew))
-            && is_alive(renew, renew)
-    };
-    all("read").filter(|read| read.is_ok()).any(is_wrong_read) || all("renew").any(is_wrong_refusal)
 }
 
 #[test]
@@ -148,4 +136,14 @@ fn the_checker_agrees_with_the_oracle() {
 fn violations_are_final() {
     let events = |rng: &mut Rng| events(rng, true).into_iter().map(|(_, event)| event).collect();
     violations_remain("lease", &Lease::default(), events);
+}
+
+#[test]
+fn long_histories_are_decided() {
+    decides_long_histories(&Lease::default(), run);
+}
+
+#[test]
+fn shrinking_adds_no_anomaly() {
+    all_shrink_faithfully(&Lease::default(), |rng| history(events(rng, true)));
 }

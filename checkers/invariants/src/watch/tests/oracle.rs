@@ -1,192 +1,143 @@
-//! The guarantees of watches, stated for all pairs of operations and events.
+//! A sequential store with watches, tried with all orders and all outcomes of a history's operations.
+//!
+//! The store is a log of changes and a revision, which may also grow without a change. A watch
+//! delivers consecutive parts of the log.
 
-use danso_vocab::{History, Op, Value};
+use std::collections::BTreeMap;
 
-use crate::watch::parse::{Change, Parsed, Request, Response};
+use danso_vocab::{History, Op, Status, Value};
 
-type Ops<'a> = &'a [(Op<'a>, Parsed)];
+use crate::testing::has_order;
+use crate::watch::parse::{Parsed, Request, Response};
 
-/// Whether the history violates a guarantee.
-pub(super) fn is_violated(history: &History) -> bool {
-    let ops: Vec<_> = history.ops().map(|op| (op, Parsed::new(op))).collect();
-    let mut changes: Vec<&Change> = Vec::new();
-    for change in ops.iter().flat_map(|(_, it)| made(it).iter().chain(it.observed())) {
-        if !changes.contains(&change) {
-            changes.push(change);
-        }
-    }
-    let is_made = |change: &Change| ops.iter().any(|(_, it)| made(it).contains(change));
-    let unexplained: Vec<_> = changes.iter().copied().filter(|it| !is_made(it)).collect();
-    let placed = placed(&ops, &unexplained);
-    let implied: Vec<_> = placed.iter().flat_map(|(row, at)| puts(&ops[*row].1, *at)).collect();
-    let changes: Vec<&Change> = changes.into_iter().chain(&implied).collect();
-    placed.iter().any(|a| placed.iter().any(|b| a.0 == b.0 && a.1 != b.1))
-        || conflicts(&ops, &changes)
-        || decreases(&ops)
-        || !can_explain(&ops, &unexplained, &mut Vec::new())
-        || ops.iter().any(|(op, parsed)| shows_wrong_state(&ops, &changes, *op, parsed))
-        || (0..ops.len()).any(|row| is_wrong_watch(&ops[row..], &changes))
-}
-
-fn made(parsed: &Parsed) -> &[Change] {
-    if let Parsed::Write { changes, .. } = parsed { changes } else { &[] }
-}
-
-fn attempts(parsed: &Parsed, key: &str, value: &Value) -> bool {
-    matches!(parsed, Parsed::Attempt(entries) if entries.iter().any(|(k, v)| k == key && v == value))
-}
-
-/// The row and the revision of each write of unknown outcome that alone can have made one of these
-/// changes.
-fn placed(ops: Ops<'_>, changes: &[&Change]) -> Vec<(usize, i64)> {
-    let mut placed = Vec::new();
-    for change in changes {
-        let fitting = ops.iter().filter(|(op, it)| {
-            attempts(it, &change.key, &change.value) && !was_shown(ops, change.revision, *op)
-        });
-        let rows: Vec<usize> = fitting.map(|(op, _)| op.row()).collect();
-        if let [row] = rows[..] {
-            placed.push((row, change.revision));
-        }
-    }
-    placed
-}
-
-/// The changes that a write of unknown outcome certainly makes if it happens at this revision.
-fn puts(parsed: &Parsed, revision: i64) -> Vec<Change> {
-    let Parsed::Attempt(entries) = parsed else { return Vec::new() };
-    let puts = entries.iter().filter(|(_, value)| !value.is_nil()).cloned();
-    puts.map(|(key, value)| Change { revision, key, value }).collect()
-}
-
-fn conflicts(ops: Ops<'_>, changes: &[&Change]) -> bool {
-    let has = |parsed: &Parsed, revision| made(parsed).iter().any(|it| it.revision == revision);
-    changes.iter().any(|a| {
-        let writes: Vec<_> = ops.iter().filter(|(_, it)| has(it, a.revision)).collect();
-        writes.len() > 1
-            || writes.iter().any(|(_, it)| !made(it).contains(a))
-            || changes.iter().any(|b| a != b && a.revision == b.revision && a.key == b.key)
-    })
-}
-
-/// Whether an operation that ended before `op` began shows this revision or a later one.
-fn was_shown(ops: Ops<'_>, revision: i64, op: Op<'_>) -> bool {
-    ops.iter().any(|(other, it)| other.res_rank() < op.inv_rank() && it.latest() >= Some(revision))
-}
-
-fn decreases(ops: Ops<'_>) -> bool {
-    ops.iter().any(|(op, parsed)| match parsed {
-        Parsed::Write { revision, changes } if !changes.is_empty() => {
-            was_shown(ops, *revision, *op)
-        }
-        Parsed::Write { revision, .. } | Parsed::Read { revision, .. } => {
-            was_shown(ops, revision + 1, *op)
-        }
-        _ => false,
-    })
-}
-
-/// Tries all assignments of writes of unknown outcome to these changes.
-fn can_explain(ops: Ops<'_>, changes: &[&Change], used: &mut Vec<(usize, String)>) -> bool {
-    let [change, rest @ ..] = changes else { return true };
-    ops.iter().any(|(op, parsed)| {
-        let entry = (op.row(), change.key.clone());
-        let fits = attempts(parsed, &change.key, &change.value);
-        if !fits || used.contains(&entry) || was_shown(ops, change.revision, *op) {
-            return false;
-        }
-        used.push(entry);
-        let explained = can_explain(ops, rest, used);
-        used.pop();
-        explained
-    })
-}
-
-fn shows_wrong_state(ops: Ops<'_>, changes: &[&Change], op: Op<'_>, parsed: &Parsed) -> bool {
-    let last = |key: &str, upto: i64| {
-        let earlier = changes.iter().filter(|it| it.key == key && it.revision <= upto);
-        let last = earlier.max_by_key(|it| it.revision);
-        last.map_or((-1, Value::Nil), |it| (it.revision, it.value.clone()))
-    };
-    let is_free =
-        |revision| !ops.iter().flat_map(|(_, it)| made(it)).any(|it| it.revision == revision);
-    let may_hold = |key: &str, value: &Value, upto: i64| {
-        let (since, known) = last(key, upto);
-        let mut begun = ops.iter().filter(|(other, _)| other.inv_rank() < op.res_rank());
-        known == *value
-            || begun.any(|(_, it)| attempts(it, key, value)) && (since + 1..=upto).any(is_free)
-    };
-    if let Parsed::Read { revision, values } = parsed {
-        return changes.iter().any(|any| match values.iter().find(|it| it.key == any.key) {
-            Some(shown) => last(&any.key, *revision).0 != shown.revision,
-            None => !may_hold(&any.key, &Value::Nil, *revision),
-        });
-    }
-    parsed.responses().iter().flat_map(Response::events).any(|event| {
-        let Change { revision, key, .. } = &event.change;
-        event.previous.as_ref().is_some_and(|previous| !may_hold(key, previous, revision - 1))
-    })
-}
-
-/// An event or a progress notification.
-struct Item<'a> {
+#[derive(Clone, PartialEq, Eq, Hash)]
+struct Store {
     revision: i64,
-    change: Option<&'a Change>,
-    response: usize,
-    /// The number of unsuccessful polls before it.
-    gaps: usize,
+    log: BTreeMap<(i64, String), Value>,
 }
 
-/// Judges the first operation, if it is a watch. All watches have the same id.
-fn is_wrong_watch(ops: Ops<'_>, changes: &[&Change]) -> bool {
-    let (watch, Parsed::Watch { request, opened: Some(current), .. }) = &ops[0] else {
-        return false;
+/// Whether no execution of the store has this history.
+pub(super) fn is_violated(history: &History) -> bool {
+    let parsed: Vec<_> = history.ops().map(|op| (op, Parsed::new(op))).collect();
+    let is_write = |op: &Op<'_>| matches!(op.f(), "put" | "delete" | "batch");
+    let matters = |op: &Op<'_>| op.is_ok() || op.status() == Status::Info && is_write(op);
+    let ops: Vec<Op<'_>> = history.ops().filter(matters).collect();
+    let shown = parsed.iter().filter_map(|(_, it)| it.latest()).max().unwrap_or(0);
+    let step = |store: &Store, op: Op<'_>| -> Vec<Store> {
+        let latest = parsed[op.row()].1.latest();
+        let now = Store { revision: latest.unwrap_or(-1).max(store.revision), ..store.clone() };
+        let is_right = match op.f() {
+            _ if is_write(&op) => return store.write(op, latest, shown),
+            "read" => op.ret().is_some_and(|ret| *ret == now.read()),
+            "watch" | "poll" => now.delivers(&parsed[..=op.row()]),
+            _ => true,
+        };
+        is_right.then_some(now).into_iter().collect()
     };
-    let Request { key, from, .. } = request;
-    let later = ops[1..].iter().filter(|(op, _)| op.process() == watch.process());
-    let polls = later.take_while(|(op, _)| op.f() != "watch").filter(|(op, _)| op.f() == "poll");
-    let (mut items, mut gaps, mut response) = (Vec::new(), 0, 0);
-    for (op, parsed) in ops[..1].iter().chain(polls) {
-        gaps += usize::from(!op.is_ok());
-        for received in parsed.responses() {
-            response += 1;
-            if let Response::Progress(revision) = received {
-                items.push(Item { revision: *revision, change: None, response, gaps });
-            }
-            for change in received.events().iter().map(|event| &event.change) {
-                items.push(Item {
-                    revision: change.revision,
-                    change: Some(change),
-                    response,
-                    gaps,
-                });
-            }
-        }
+    !has_order(&ops, Store { revision: -1, log: BTreeMap::new() }, &step)
+}
+
+impl Store {
+    /// The value of a key at a revision, and the revision of that value.
+    fn get(&self, key: &str, at: i64) -> Option<(&Value, i64)> {
+        let last = self.log.iter().rfind(|((revision, other), _)| other == key && *revision <= at);
+        last.filter(|(_, value)| !value.is_nil()).map(|((revision, _), value)| (value, *revision))
     }
-    let is_of_key = |change: &Change| key.as_ref().is_none_or(|key| *key == change.key);
-    let is_unrequested = |item: &Item<'_>| match item.change {
-        Some(change) => !is_of_key(change) || Some(item.revision) < *from,
-        None => Some(item.revision + 1) < *from,
-    };
-    let may_follow = |a: &Item<'_>, b: &Item<'_>| match (a.change, b.change) {
-        (_, None) => a.revision <= b.revision,
-        (Some(x), Some(y)) if a.revision == b.revision => {
-            a.response == b.response && x.key != y.key
-        }
-        _ => a.revision < b.revision,
-    };
-    let first = from.unwrap_or(current + 1);
-    let is_passed = |revision: i64, by: &Item<'_>| {
-        let began = |it: &Item<'_>| it.gaps == by.gaps && (first..revision).contains(&it.revision);
-        first <= revision && revision <= by.revision && (by.gaps == 0 || items.iter().any(began))
-    };
-    let is_omitted = |change: &Change| {
-        is_of_key(change)
-            && items.iter().all(|item| item.change != Some(change))
-            && items.iter().any(|item| is_passed(change.revision, item))
-    };
-    items.iter().any(is_unrequested)
-        || (0..items.len())
-            .any(|i| items[..i].iter().any(|earlier| !may_follow(earlier, &items[i])))
-        || changes.iter().any(|change| is_omitted(change))
+
+    fn read(&self) -> Value {
+        let values = self.log.keys().filter_map(|(_, key)| {
+            let (value, revision) = self.get(key, self.revision)?;
+            Some((key.clone(), [value.clone(), revision.into()].into()))
+        });
+        Value::from_entries([
+            ("revision", self.revision.into()),
+            ("values", Value::Map(values.collect())),
+        ])
+    }
+
+    /// The stores after a write. No client has seen a revision after `shown`.
+    fn write(&self, op: Op<'_>, returned: Option<i64>, shown: i64) -> Vec<Store> {
+        let entries: Vec<Value> = match op.key() {
+            Some(key) => vec![[key.into_owned(), op.arg().into_owned()].into()],
+            None => op.arg().list().unwrap().to_vec(),
+        };
+        let mut changes: Vec<_> = entries.iter().filter_map(Value::pair).collect();
+        changes.retain(|(key, new)| {
+            !new.is_nil() || self.get(key.str().unwrap(), self.revision).is_some()
+        });
+        let is_right = op.ret().is_none_or(|ret| match ret.get("deleted").and_then(Value::list) {
+            Some(deleted) => {
+                let mut deletions =
+                    entries.iter().filter_map(Value::pair).filter(|it| it.1.is_nil());
+                deletions.all(|it| deleted.contains(it.0) == changes.contains(&it))
+            }
+            None => ret.is_nil() == changes.is_empty(),
+        });
+        let least = self.revision + i64::from(!changes.is_empty());
+        let revisions = match returned {
+            Some(revision) => revision.max(least)..=revision,
+            None if changes.is_empty() => least..=least,
+            None => least..=least.max(shown + 1),
+        };
+        let after = |revision: i64| {
+            let mut log = self.log.clone();
+            for (key, value) in &changes {
+                log.insert((revision, key.str().unwrap().to_owned()), (*value).clone());
+            }
+            Store { revision, log }
+        };
+        revisions.filter(|_| is_right).map(after).collect()
+    }
+
+    /// Whether the last operation returned the next responses of its watch.
+    fn delivers(&self, ops: &[(Op<'_>, Parsed)]) -> bool {
+        let last = ops[ops.len() - 1].0;
+        let is_own =
+            |op: &Op<'_>| op.process() == last.process() && matches!(op.f(), "watch" | "poll");
+        let opened = ops.iter().rfind(|(op, _)| is_own(op) && op.f() == "watch").unwrap();
+        let (watch, Parsed::Watch { request, opened: Some(current), .. }) = opened else {
+            unreachable!("only open watches are polled")
+        };
+        // "Now" is a revision that the node had while it opened the watch.
+        let earlier = ops
+            .iter()
+            .filter(|(op, _)| op.node() == watch.node() && op.res_rank() < watch.inv_rank());
+        let had = earlier.filter_map(|(_, it)| it.latest()).max().unwrap_or(-1).min(*current);
+        let mut starts = request.from.map_or(had..=*current, |from| from - 1..=from - 1);
+        starts.any(|mut position| {
+            let mut has_lost = false;
+            ops[watch.row()..].iter().filter(|(op, _)| is_own(op)).all(|(op, parsed)| {
+                has_lost |= !op.is_ok();
+                parsed.responses().iter().all(|response| {
+                    let Some(reached) = response.reached() else { return true };
+                    if std::mem::take(&mut has_lost) {
+                        let first = response.events().first();
+                        position = position.max(first.map_or(reached, |it| it.change.revision - 1));
+                    }
+                    let after = std::mem::replace(&mut position, reached);
+                    after <= reached
+                        && (op.row() < last.row() || self.has(request, after, response))
+                })
+            })
+        })
+    }
+
+    /// Whether a response is the part of the log after a revision.
+    fn has(&self, request: &Request, after: i64, response: &Response) -> bool {
+        let due = self.log.iter().filter(|((revision, key), _)| {
+            after < *revision
+                && Some(*revision) <= response.reached()
+                && request.key.as_ref().is_none_or(|watched| watched == key)
+        });
+        let events = response.events();
+        let changes = events.iter().map(|event| &event.change);
+        let mut sorted: Vec<_> = changes.map(|it| (it.revision, &it.key, &it.value)).collect();
+        sorted.sort();
+        due.map(|((revision, key), value)| (*revision, key, value)).eq(sorted)
+            && events.is_sorted_by_key(|event| event.change.revision)
+            && events.iter().all(|event| {
+                let before = self.get(&event.change.key, event.change.revision - 1);
+                event.previous.is_none() || event.previous.as_ref() == before.map(|it| it.0)
+            })
+    }
 }

@@ -6,7 +6,9 @@ use danso_checkers_common::testing::{self, Shape, violations_remain};
 use danso_vocab::{Call, Event, Process, Rng, Time, Value};
 
 use super::oracle::is_violated;
-use crate::testing::{agrees_with_oracle, never_refutes};
+use crate::testing::{
+    agrees_with_oracle, all_shrink_faithfully, decides_long_histories, never_refutes, without,
+};
 use crate::watch::Watch;
 
 const KEYS: [&str; 2] = ["a", "b"];
@@ -16,6 +18,8 @@ const KEYS: [&str; 2] = ["a", "b"];
 struct Store {
     revision: i64,
     oldest: i64,
+    /// Whether one of four entries of a write is ignored, makes no event, or deletes an absent key.
+    is_faulty: bool,
     /// Each key with its value and the revision of that.
     values: BTreeMap<String, Value>,
     /// Events as `[revision key value previous]`.
@@ -30,22 +34,30 @@ impl Store {
         let (revision, mut deleted) = (self.revision + rng.between(1, 2) as i64, Vec::new());
         for (key, value) in entries.iter().filter_map(Value::pair) {
             let name = key.str().unwrap().to_owned();
+            let fault = self.is_faulty.then(|| rng.below(12));
+            if fault == Some(0) {
+                continue;
+            }
             let old = match value {
                 Value::Nil => self.values.remove(&name),
                 value => self.values.insert(name, [value.clone(), revision.into()].into()),
             };
-            if value.is_nil() && old.is_none() {
+            if value.is_nil() && old.is_none() && fault != Some(1) {
                 continue;
             }
             deleted.extend(value.is_nil().then(|| key.clone()));
-            let previous = old.map(|old| old.list().unwrap()[0].clone());
+            self.revision = revision;
+            if fault == Some(2) {
+                continue;
+            }
+            let previous =
+                old.filter(|_| rng.chance(1, 2)).map(|old| old.list().unwrap()[0].clone());
             self.log.push(vec![
                 revision.into(),
                 key.clone(),
                 value.clone(),
                 previous.unwrap_or_default(),
             ]);
-            self.revision = revision;
         }
         deleted
     }
@@ -54,8 +66,9 @@ impl Store {
         let (key, next) = self.watches.get_mut(&process)?;
         let mut responses = Vec::new();
         while *next >= self.oldest && *next <= self.revision && rng.chance(5, 6) {
-            let upto = rng.between(*next as u64, self.revision as u64) as i64;
-            let due = self.log.iter().filter(|it| (*next..=upto).contains(&it[0].int().unwrap()));
+            let upto = rng.between(*next as u64, self.revision.min(*next + 30) as u64) as i64;
+            let due = &self.log[self.log.partition_point(|it| it[0].int() < Some(*next))..];
+            let due = due.iter().take_while(|it| it[0].int() <= Some(upto));
             let events = due.filter(|it| key.as_ref().is_none_or(|key| *key == it[1]));
             responses.push(Value::from_entries([(
                 "events",
@@ -113,9 +126,9 @@ fn call(rng: &mut Rng) -> Call {
     let key = KEYS[rng.below(2) as usize];
     let number = |rng: &mut Rng| Value::Int(rng.between(1, 6) as i64);
     let or_nil = |rng: &mut Rng| if rng.chance(1, 3) { Value::Nil } else { number(rng) };
-    match rng.below(16) {
+    match rng.below(18) {
         0..3 => Call::new("put", number(rng)).on(key),
-        3 => Call::new("delete", ()).on(key),
+        3 | 16 | 17 => Call::new("delete", ()).on(key),
         4..6 => Call::new("batch", KEYS.map(|key| [key.into(), or_nil(rng)])),
         6 => Call::new("read", ()),
         7 => Call::new("compact", number(rng)),
@@ -163,13 +176,23 @@ fn damage(rng: &mut Rng, value: &mut Value) -> bool {
     true
 }
 
+/// The events of a store, without the polls of watches that a failed one has replaced.
+fn run(rng: &mut Rng, shape: Shape, mut store: Store) -> Vec<(Time, Event)> {
+    let events =
+        testing::events(rng, shape, call, |rng, call, at| store.apply(rng, call, at.process));
+    let mut is_open = BTreeMap::new();
+    without(events, |op| {
+        is_open.extend((op.f() == "watch").then(|| (op.process(), op.is_ok())));
+        op.f() == "poll" && is_open.get(&op.process()) != Some(&true)
+    })
+}
+
 fn events(rng: &mut Rng, is_damaged: bool) -> Vec<(Time, Event)> {
     let (processes, ops) = (rng.between(1, 3) as u32, rng.between(5, 25) as u32);
     let shape = Shape { processes, ops, ..Shape::small(rng) };
-    let mut store = Store::default();
-    let mut events =
-        testing::events(rng, shape, call, |rng, call, at| store.apply(rng, call, at.process));
-    if is_damaged {
+    let is_faulty = is_damaged && rng.chance(1, 3);
+    let mut events = run(rng, shape, Store { is_faulty, ..Store::default() });
+    if is_damaged && !is_faulty && !events.is_empty() {
         // Most results are revisions, but responses have more ways to be wrong.
         let only_lists = rng.chance(2, 3);
         testing::mutate(rng, &mut events, |rng, it| {
@@ -194,4 +217,14 @@ fn violations_are_final() {
     violations_remain("watch", &Watch, |rng| {
         events(rng, true).into_iter().map(|it| it.1).collect()
     });
+}
+
+#[test]
+fn long_histories_are_decided() {
+    decides_long_histories(&Watch, |rng, shape| run(rng, shape, Store::default()));
+}
+
+#[test]
+fn shrinking_adds_no_anomaly() {
+    all_shrink_faithfully(&Watch, |rng| testing::history(events(rng, true)));
 }
