@@ -1,7 +1,7 @@
 //! Anomalies as text and figures. Sentences call the transaction of operation `#5` `T5`, and label
 //! keys.
 
-use danso_checkers_common::brief::{brief, joined};
+use danso_checkers_common::brief::{brief, counted, joined};
 use danso_checkers_common::figure::{edge, vertex};
 use danso_checkers_common::finding;
 use danso_vocab::figure::{Edge, Graph};
@@ -104,7 +104,7 @@ fn alternatives(
         }
     }
     if cycles.len() > MAX_CASES {
-        lines.push(format!("and {} more cases", cycles.len() - MAX_CASES));
+        lines.push(format!("and {}", counted(cycles.len() - MAX_CASES, "more case", "more cases")));
     }
     let summaries = summaries.join("; ");
     let because =

@@ -9,17 +9,19 @@
 //! order of two versions that no read shows. Then every such order must have one of the cycles, each
 //! of which the same level must prohibit; orders are tried, but only of the pairs in the proof. Levels
 //! below snapshot isolation prohibit only some cycles with one rw dependency (`views`). If a
-//! value has several writers, all this must hold for each of them (`writers`).
+//! value has several writers, all this must hold for each of them (`writers`). For a short history
+//! of lists, all orders can be tried instead (`orders`).
 
 pub(super) mod cycles;
 pub(super) mod facts;
+pub(super) mod orders;
 mod reads;
 mod replay;
 mod views;
 mod writers;
 
 use danso_vocab::certificate::{Claim, Rejected, TxnProof};
-use danso_vocab::{History, OpId, Verdict};
+use danso_vocab::{History, OpId, Value, Verdict};
 
 use crate::assumptions::Assumptions;
 use crate::initial::InitialValues;
@@ -80,10 +82,13 @@ pub(super) fn verify(
         }
         TxnProof::Snapshots(events) => return replayed(events, true),
         TxnProof::Cycles(cycles) => facts.refute_for_all_writers(cycles, subject.requirement)?,
+        TxnProof::Anomaly { name, .. } if name == orders::NO_SERIAL_ORDER => {
+            orders::refute(&facts, subject.requirement)?
+        }
         TxnProof::Anomaly { name, key, ops } => {
             let ops = ops.iter().map(|id| facts.find(*id)).collect::<Result<Vec<_>, _>>()?;
             ensure(reads::shows(&facts, name, key, &ops), || {
-                format!("the history does not have this {name} on key {key}")
+                format!("the history does not have this {name}{}", on_key(Some(key)))
             })?;
             ensure(subject.requirement.prohibits(name), || {
                 format!("{name} is allowed by what is required")
@@ -96,4 +101,9 @@ pub(super) fn verify(
 
 fn ensure(condition: bool, why_not: impl FnOnce() -> String) -> Result<(), Rejected> {
     if condition { Ok(()) } else { Err(Rejected::Wrong(why_not())) }
+}
+
+/// ` on key x`; empty if a proof names no key.
+fn on_key(key: Option<&Value>) -> String {
+    key.filter(|key| !key.is_nil()).map_or_else(String::new, |key| format!(" on key {key}"))
 }

@@ -7,7 +7,7 @@ mod tests;
 
 use danso_checkers_common::limits::check_time;
 use danso_vocab::certificate::{Dependency, DependencyKind, Rejected, TxnProof};
-use danso_vocab::{Anomaly, Finding, History, Limits, OpId, Verdict};
+use danso_vocab::{Anomaly, Finding, History, Limits, OpId, Value, Verdict};
 use rustc_hash::FxHashSet;
 
 use crate::cases::{CycleCases, CycleStep, Evidence, with_next};
@@ -17,6 +17,7 @@ use crate::ids::{KeyId, TxnId};
 use crate::lists::AppendOrder;
 use crate::partial::{PartialGraph, Solution};
 use crate::proof::facts::HistoryFacts;
+use crate::proof::orders::NO_SERIAL_ORDER;
 use crate::proof::{PROVABLE_LEVELS, ProofSubject, verify};
 use crate::registers::{RegisterEvidence, RegisterVersions};
 use crate::repeats::{Analysis, Choice, WriterSearch};
@@ -41,6 +42,23 @@ pub(super) fn prove(
     if finding.verdict == Verdict::Unknown {
         return Err(finding.reason.clone());
     }
+    by_dependencies(subject, analysis, finding, history, limits).or_else(|why| {
+        let (name, ops) = (NO_SERIAL_ORDER.to_owned(), history.ops().map(|op| op.id()).collect());
+        let proof = TxnProof::Anomaly { name, key: Value::Nil, ops };
+        let holds = finding.verdict == Verdict::Invalid
+            && !limits.stop.is_tripped()
+            && verify(subject, history, &proof).is_ok();
+        if holds { Ok(proof) } else { Err(why) }
+    })
+}
+
+fn by_dependencies(
+    subject: ProofSubject<'_>,
+    analysis: Analysis<'_>,
+    finding: &Finding,
+    history: &History,
+    limits: &Limits,
+) -> Result<TxnProof, String> {
     let txns = Txns::with_initial(history, subject.objects, subject.initial)?;
     let direct = |txns: &Txns<'_>| {
         with_prover(subject, history, txns, limits, &|prover| match finding.verdict {
@@ -53,13 +71,16 @@ pub(super) fn prove(
     };
     if finding.verdict == Verdict::Invalid {
         let certain = direct(&search.whole(&|_| None));
-        if certain.is_ok() || search.ambiguity.reads.is_empty() {
+        if certain.is_ok()
+            || search.ambiguity.reads.is_empty()
+            || search.ambiguity.excess().is_some()
+        {
             return certain;
         }
     }
     let cases = match search.run()? {
         Choice::Possible(writers, ..) => return direct(&search.whole(&|read| Some(writers[read]))),
-        Choice::Impossible(cases) => cases,
+        Choice::Impossible(cases, _) => cases,
     };
     let mut cycles = Vec::new();
     for case in &cases {

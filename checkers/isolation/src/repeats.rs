@@ -11,12 +11,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use danso_checkers_common::assignment::{self, Assignment, Conflict, Variable};
-use danso_checkers_common::brief::joined;
+use danso_checkers_common::brief::{counted, joined};
 use danso_checkers_common::limits::CheckError;
 use danso_checkers_common::minimize::minimize;
 use danso_vocab::{Anomaly, Limits};
 
-use crate::explain::add_ops;
+use crate::explain::{add_ops, anomaly};
 use crate::ids::TxnId;
 use crate::levels::{LevelStatuses, Requirement, weakest};
 use crate::report::AnomalyCollector;
@@ -24,6 +24,13 @@ use crate::txns::{Ambiguity, Txns, Write, Writers};
 
 /// The transactions in the smallest window. Tests need windows of small histories.
 const WINDOW: usize = if cfg!(test) { 1 } else { 64 };
+
+/// The number of conflicts after which only the orders of equal appends that agree with real time are
+/// tried, if the others violate the requirement anyway.
+const MAX_CONFLICTS: usize = if cfg!(test) { 8 } else { 256 };
+
+/// The anomaly of those other orders.
+const AGAINST_REAL_TIME: &str = "G0-realtime";
 
 /// The maximum number of cases that are spelled out.
 const MAX_CASES: usize = 8;
@@ -44,8 +51,8 @@ pub(crate) struct WriterCase {
 pub(crate) enum Choice<'r> {
     /// With these writers the requirement is not violated, and this is what the check found.
     Possible(Vec<Write>, LevelStatuses, AnomalyCollector<'r>),
-    /// Every choice is one of these cases.
-    Impossible(Vec<WriterCase>),
+    /// Every choice is one of these cases, or has the anomaly of this name.
+    Impossible(Vec<WriterCase>, Option<&'static str>),
 }
 
 /// Checks any transactions.
@@ -64,6 +71,16 @@ pub(crate) fn analyze(
         return certain;
     }
     report.stat("ambiguous-reads", search.ambiguity.reads.len());
+    if let Some((read, appends)) = search.ambiguity.excess() {
+        let (key, value, count) = (txns.key(read.key), txns.value(read.value), read.group.len());
+        let because = format!(
+            "{} read element {value} of key {key} {count} times, but it was appended only {appends} times",
+            txns.name(read.txn)
+        );
+        report.anomaly("duplicate-element", || {
+            anomaly("duplicate-element", Some(&key), &[txns.op(read.txn)], because)
+        });
+    }
     // Whatever else it found, or could not decide, depends on the writers.
     let mut statuses = LevelStatuses::new(report.names());
     if !report.is_violated() {
@@ -72,10 +89,18 @@ pub(crate) fn analyze(
                 statuses.allow_as(found);
                 report.undecided_as(details);
             }
-            Choice::Impossible(cases) => {
-                let name = weakest(cases.iter().map(|case| case.name));
-                report.anomaly(name, || search.explain(&cases));
-                statuses.rule_out_each(cases.iter().map(|case| case.name));
+            Choice::Impossible(cases, others) => {
+                let names = || cases.iter().map(|case| case.name).chain(others);
+                report.anomaly(weakest(names()), || {
+                    let mut anomaly = search.explain(&cases);
+                    if others.is_some() {
+                        let other =
+                            "either equal elements are not in the real-time order of their appends";
+                        anomaly.because = format!("{other}, or {}", anomaly.because);
+                    }
+                    anomaly
+                });
+                statuses.rule_out_each(names());
             }
         }
     }
@@ -84,8 +109,8 @@ pub(crate) fn analyze(
         let search = search.and_then(|alone| WriterSearch::new(txns, alone, analysis, limits));
         match search.map(|search| search.run()) {
             Some(Ok(Choice::Possible(_, found, _))) => statuses.allow_as(found),
-            Some(Ok(Choice::Impossible(cases))) => {
-                statuses.rule_out_each(cases.iter().map(|case| case.name));
+            Some(Ok(Choice::Impossible(cases, others))) => {
+                statuses.rule_out_each(cases.iter().map(|case| case.name).chain(others));
             }
             Some(Err(why)) => statuses.give_up(level, why),
             None => {}
@@ -131,21 +156,49 @@ impl<'s, 'h> WriterSearch<'s, 'h> {
     }
 
     pub(crate) fn run(&self) -> Result<Choice<'s>, CheckError> {
+        let mut candidates = self.ambiguity.candidates()?;
+        let is_timed = self.requirement.implies("strong-snapshot-isolation")
+            && !self.ambiguity.ordered_groups().is_empty();
+        match self.among(&candidates, is_timed.then_some(MAX_CONFLICTS), None) {
+            Err(_) if is_timed && !self.limits.stop.is_tripped() => {
+                self.ambiguity.keep_real_time(&mut candidates);
+                self.among(&candidates, None, Some(AGAINST_REAL_TIME))
+            }
+            decided => decided,
+        }
+    }
+
+    /// Searches among these candidates, for a limited number of checks that find a conflict. All
+    /// other choices have the anomaly `others`.
+    fn among(
+        &self,
+        candidates: &[Vec<Write>],
+        limit: Option<usize>,
+        others: Option<&'static str>,
+    ) -> Result<Choice<'s>, CheckError> {
         let (ambiguity, len) = (&self.ambiguity, self.ambiguity.txns.len());
-        let candidates = ambiguity.candidates()?;
-        let variables = ambiguity.reads.iter().zip(&candidates);
+        let variables = ambiguity.reads.iter().zip(candidates);
         let variables: Vec<Variable> = variables
             .map(|(read, all)| Variable { position: read.txn.index(), candidates: all.len() })
             .collect();
         let groups = ambiguity.ordered_groups();
-        let (mut last, stop) = (None, &self.limits.stop);
+        let (mut last, stop, mut conflicts) = (None, &self.limits.stop.child(), 0);
+        let mut conflict = |variables, evidence| {
+            conflicts += 1;
+            if limit == Some(conflicts) {
+                stop.trip();
+            }
+            Ok(Some(Conflict { variables, evidence }))
+        };
         let found = assignment::search(&variables, (len, WINDOW), stop, |window, choices| {
             let writers = |read: usize| Some(candidates[read][choices[read]]);
-            // The first choices are in order.
-            let changed = |it: &&Range<usize>| choices[(*it).clone()].iter().any(|nth| *nth > 0);
+            // Among all candidates, the first choices are in order.
+            let changed = |it: &&Range<usize>| {
+                others.is_some() || choices[(*it).clone()].iter().any(|nth| *nth > 0)
+            };
             let mut changed = groups.iter().filter(changed);
             if let Some(pair) = changed.find_map(|it| out_of_order(it.clone(), &writers)) {
-                return Ok(Some(Conflict { variables: pair.into(), evidence: None }));
+                return conflict(pair.into(), None);
             }
             let is_whole = window.len() == len;
             let selected = match window.map(TxnId::new) {
@@ -161,14 +214,11 @@ impl<'s, 'h> WriterSearch<'s, 'h> {
             };
             self.limits.progress.visited(1);
             let case = self.reduced(self.case(&selected, &used, &writers, found));
-            Ok(Some(Conflict {
-                variables: case.writers.keys().copied().collect(),
-                evidence: Some(case),
-            }))
+            conflict(case.writers.keys().copied().collect(), Some(case))
         })?;
         Ok(match found {
             Assignment::Impossible(cases) => {
-                Choice::Impossible(cases.into_iter().flatten().collect())
+                Choice::Impossible(cases.into_iter().flatten().collect(), others)
             }
             Assignment::Found(choices) => {
                 let (statuses, report) = last.expect("the whole history was checked last");
@@ -181,12 +231,11 @@ impl<'s, 'h> WriterSearch<'s, 'h> {
     fn case(
         &self,
         txns: &[TxnId],
-        groups: &BTreeSet<usize>,
+        reads: &BTreeSet<usize>,
         writers: Writers<'_>,
         (name, anomaly): (&'static str, Anomaly),
     ) -> WriterCase {
-        let reads = groups.iter().flat_map(|first| self.ambiguity.reads[*first].group.clone());
-        let writers = reads.filter_map(|read| Some((read, writers(read)?))).collect();
+        let writers = reads.iter().filter_map(|&read| Some((read, writers(read)?))).collect();
         WriterCase { txns: txns.to_vec(), writers, name, anomaly }
     }
 
@@ -204,11 +253,9 @@ impl<'s, 'h> WriterSearch<'s, 'h> {
         let named: Vec<TxnId> = case.txns.iter().copied().filter(is_named).collect();
         let fewer = self.violation(&named, &|read| case.writers.get(&read).copied());
         let (case, mut best) = (fewer.unwrap_or(case), None);
-        let group = |read: usize| self.ambiguity.reads[read].group.start;
-        let groups: Vec<usize> =
-            case.writers.keys().copied().filter(|it| group(*it) == *it).collect();
-        minimize(&(), vec![true; groups.len()], &self.limits.stop, |kept| {
-            let is_kept = |read| groups.binary_search(&group(read)).is_ok_and(|at| kept[at]);
+        let reads: Vec<usize> = case.writers.keys().copied().collect();
+        minimize(&(), vec![true; reads.len()], &self.limits.stop, |kept| {
+            let is_kept = |read| reads.binary_search(&read).is_ok_and(|at| kept[at]);
             let found = self.violation(&case.txns, &|it| is_kept(it).then(|| case.writers[&it]));
             found.map(|found| best = Some(found)).is_some()
         });
@@ -241,7 +288,10 @@ impl<'s, 'h> WriterSearch<'s, 'h> {
             anomaly.explain.extend(explain.iter().map(|line| format!("  {line}")));
         }
         if cases.len() > MAX_CASES {
-            anomaly.explain.push(format!("and {} more cases", cases.len() - MAX_CASES));
+            anomaly.explain.push(format!(
+                "and {}",
+                counted(cases.len() - MAX_CASES, "more case", "more cases")
+            ));
         }
         let named = cases.iter().flat_map(|case| {
             case.txns

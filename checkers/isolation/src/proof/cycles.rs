@@ -4,11 +4,11 @@ use std::hash::Hash;
 
 use danso_checkers_common::index::Row;
 use danso_vocab::certificate::{Dependency, DependencyKind, Rejected};
-use danso_vocab::{Op, OpId, Value};
+use danso_vocab::{Op, OpId};
 use rustc_hash::FxHashSet;
 
-use super::ensure;
 use super::facts::{HistoryFacts, KeyAccess};
+use super::{ensure, on_key};
 use crate::ids::KeyId;
 use crate::levels::Requirement;
 
@@ -49,8 +49,8 @@ impl<'h> HistoryFacts<'h> {
             ensure(self.committed(from), || format!("{} may not have committed", from.id()))?;
             let pair = self.depends(from, to, step);
             let why = || {
-                let (key, word) = (step.key.as_ref().unwrap_or(&Value::Nil), step.kind.word());
-                format!("{} does not follow {} by {word} on key {key}", to.id(), from.id())
+                let (key, word) = (on_key(step.key.as_ref()), step.kind.word());
+                format!("{} does not follow {} by {word}{key}", to.id(), from.id())
             };
             pairs.extend(pair.ok_or_else(|| Rejected::Wrong(why()))?);
         }

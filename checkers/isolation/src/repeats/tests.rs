@@ -64,7 +64,7 @@ fn verdicts_and_proofs_agree_with_brute_force() {
             Ok(proof) => {
                 assert_eq!(certifier.verify(&history, proof).unwrap().verdict, finding.verdict)
             }
-            Err(why) => assert!(!truth, "{why} {}", show()),
+            Err(why) => assert!(!truth && (snapshots == 1 || !kind.lists), "{why} {}", show()),
         }
         if finding.stats.contains_key("ambiguous-reads") && !kind.lists {
             seen[usize::from(truth)][0] += 1;
@@ -90,4 +90,27 @@ fn each_possible_writer_is_a_case() {
     let certifier = checker.txn_certifier().unwrap();
     let proof = certifier.prove(&history, &Limits::default()).unwrap();
     assert!(certifier.verify(&script(&[one, one, two, read, one]), &proof).is_err());
+}
+
+#[test]
+fn many_equal_appends_without_concurrency_are_decided_and_proved() {
+    let read =
+        |count: usize| format!("[[:append :x 1] [:r :x [{}]] [:append :x 1]]", "1 ".repeat(count));
+    let checker = checker(Some(true), &[]);
+    for (shown, verdict) in [
+        (21, Verdict::Valid),
+        (3, Verdict::Invalid),
+        (19, Verdict::Invalid),
+        (23, Verdict::Invalid),
+        (50, Verdict::Invalid),
+    ] {
+        let (middle, last) = (read(shown), read(43));
+        let appends = [("ok", "[[:append :x 1] [:append :x 1]]"); 10];
+        let history =
+            script(&[&appends[..], &[("ok", &middle)], &appends, &[("ok", &last)]].concat());
+        let finding = checker.check(&history, &Limits::default());
+        assert_eq!(finding.verdict, verdict, "{shown}: {}", finding.reason);
+        let proof = checker.txn_certifier().unwrap().prove(&history, &Limits::default());
+        assert_eq!(proof.unwrap().verdict(), verdict, "{shown}");
+    }
 }

@@ -24,7 +24,7 @@ pub(crate) struct AmbiguousRead {
     at: usize,
     pub(crate) key: KeyId,
     pub(crate) value: ValueId,
-    /// The reads that have a writer together or not at all: the occurrences of one element, in order.
+    /// All occurrences of its element, in order; for a register only the read itself.
     pub(crate) group: Range<usize>,
 }
 
@@ -185,6 +185,32 @@ impl<'t, 'h> Ambiguity<'t, 'h> {
         let mut order: Vec<usize> = (0..all.len()).collect();
         order.sort_by_key(|at| at.abs_diff(nth));
         order.into_iter().map(|at| all[at]).collect()
+    }
+
+    /// The last occurrence of an element that has more occurrences than appends, and the number of these.
+    pub(crate) fn excess(&self) -> Option<(&AmbiguousRead, usize)> {
+        let mut all = self.reads.iter().rev().map(|read| (read, self.writes[read.value].len()));
+        all.find(|(read, appends)| read.group.len() > *appends)
+    }
+
+    /// Removes the candidates with which the appends of an element would not be in real-time order.
+    pub(crate) fn keep_real_time(&self, candidates: &mut [Vec<Write>]) {
+        let txns = self.txns;
+        let precedes = |a: &Write, b: &Write| match a.0 == b.0 {
+            true => a.1 < b.1,
+            false => txns.status(a.0) == Status::Ok && txns.res(a.0) < txns.inv(b.0),
+        };
+        for group in self.ordered_groups() {
+            let all = &self.writes[self.reads[group.start].value];
+            let places = |write: &Write| {
+                let first = all.iter().filter(|other| precedes(other, write)).count();
+                (*write, first..all.iter().filter(|other| !precedes(write, other)).count())
+            };
+            let places: FxHashMap<Write, Range<usize>> = all.iter().map(places).collect();
+            for (nth, writers) in candidates[group].iter_mut().enumerate() {
+                writers.retain(|write| places[write].contains(&nth));
+            }
+        }
     }
 
     /// The occurrences of each element that has several, and enough appends for all of them.

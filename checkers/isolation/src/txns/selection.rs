@@ -2,12 +2,14 @@
 //!
 //! A value is *anonymous* if its writer is not chosen or not selected. Reading it causes no dependency
 //! and no anomaly. So the anomalies of a selection are those of the history, given the chosen writers.
+//! An append that is not chosen for an occurrence of its element is left out, unless all occurrences
+//! that the selection shows have other writers.
 
 use std::collections::BTreeSet;
 
 use danso_vocab::Status;
 use index_vec::IndexVec;
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::ambiguity::{Ambiguity, Write};
 use super::{ListRef, Mop, Txns};
@@ -36,7 +38,10 @@ impl<'h> Ambiguity<'_, 'h> {
             values: FxHashMap::default(),
             lists: IndexVec::new(),
             used: BTreeSet::new(),
+            chosen: FxHashSet::default(),
+            open: FxHashSet::default(),
         };
+        selection.find_occurrences();
         selected.iter().for_each(|txn| selection.add(*txn));
         selection.add_lists();
         (selection.txns, selection.used)
@@ -82,9 +87,35 @@ struct Selection<'s, 'h> {
     /// By new key: the old one, and the longest prefix that was read.
     lists: IndexVec<KeyId, (KeyId, usize)>,
     used: BTreeSet<usize>,
+    /// The appends of the occurrences that it shows, and the elements with an occurrence without one.
+    chosen: FxHashSet<Write>,
+    open: FxHashSet<ValueId>,
 }
 
 impl Selection<'_, '_> {
+    fn find_occurrences(&mut self) {
+        let (old, mut longest, mut lists) = (self.ambiguity.txns, FxHashMap::default(), Vec::new());
+        for mop in self.selected.iter().flat_map(|txn| old.mops(*txn)) {
+            let Mop::ReadList { key, list } = *mop else { continue };
+            match list.prefix() {
+                Some(length) => {
+                    let longest = longest.entry(key).or_insert(length);
+                    *longest = length.max(*longest);
+                }
+                None => lists.push(old.elements(key, list)),
+            }
+        }
+        lists.extend(longest.into_iter().map(|(key, length)| &old.longest(key)[..length]));
+        for list in lists {
+            for (value, write) in self.appends(list) {
+                self.chosen.extend(write);
+                self.open.extend(
+                    (write.is_none() && self.ambiguity.is_repeated(value)).then_some(value),
+                );
+            }
+        }
+    }
+
     fn add(&mut self, txn: TxnId) {
         let (ambiguity, old) = (self.ambiguity, self.ambiguity.txns);
         // The lists to which it has appended an anonymous element.
@@ -105,13 +136,13 @@ impl Selection<'_, '_> {
                         value: self.value(ambiguity.as_written(old_key, value), write),
                     }
                 }
-                Mop::Append { value, .. } => match ambiguity.of_element.get(&value) {
-                    Some(read) if self.writer(*read).is_none() => {
-                        unclear.push(key);
-                        Mop::Unread { key }
-                    }
-                    _ => Mop::Append { key, value: self.value(value, own) },
-                },
+                Mop::Append { value, .. }
+                    if self.open.contains(&value) && !self.chosen.contains(&old.write(txn, at)) =>
+                {
+                    unclear.push(key);
+                    Mop::Unread { key }
+                }
+                Mop::Append { value, .. } => Mop::Append { key, value: self.value(value, own) },
                 Mop::ReadList { list, .. } if !unclear.contains(&key) => {
                     self.lists[key].1 = self.lists[key].1.max(list.prefix().unwrap_or(0));
                     Mop::ReadList { key, list }
@@ -126,7 +157,7 @@ impl Selection<'_, '_> {
 
     fn writer(&mut self, read: usize) -> Option<Write> {
         let write = (self.writers)(read)?;
-        self.used.insert(self.ambiguity.reads[read].group.start);
+        self.used.insert(read);
         Some(write)
     }
 
@@ -155,13 +186,17 @@ impl Selection<'_, '_> {
     }
 
     fn elements(&mut self, list: &[ValueId]) -> Vec<ValueId> {
+        self.appends(list).into_iter().map(|(value, write)| self.value(value, write)).collect()
+    }
+
+    /// The elements of a list, each with the append that is chosen for it.
+    fn appends(&mut self, list: &[ValueId]) -> Vec<(ValueId, Option<Write>)> {
         let mut next = FxHashMap::default();
         let element = |value: &ValueId| {
             let read = self.ambiguity.of_element.get(value);
             let read =
                 read.map(|first| *next.entry(first).and_modify(|at| *at += 1).or_insert(*first));
-            let write = read.and_then(|read| self.writer(read));
-            self.value(*value, write)
+            (*value, read.and_then(|read| self.writer(read)))
         };
         list.iter().map(element).collect()
     }
