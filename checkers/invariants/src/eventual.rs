@@ -36,6 +36,7 @@ mod elements;
 mod final_reads;
 mod format;
 mod key;
+mod observed;
 mod quiescence;
 mod register;
 mod replicas;
@@ -77,8 +78,9 @@ pub enum Object {
     GSet,
     /// `add v`, `remove v` and `read`. A removal takes away the additions it has observed and no
     /// others. If `add` returns a tag and `remove` the list of the tags it took away, the expected
-    /// state is known exactly. Otherwise a removal certainly observed what had been added at its
-    /// own node before it began, and certainly not what was added after it ended.
+    /// state is known exactly. Otherwise a removal certainly observed what had been added or read at
+    /// its own node before it began, and certainly not what was added after it ended. A result that
+    /// repeats the argument is no tag.
     OrSet,
 }
 

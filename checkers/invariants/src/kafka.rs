@@ -16,7 +16,7 @@
 //!
 //! | anomaly | it means |
 //! | --- | --- |
-//! | `lost-write` | a message was acknowledged and no poll shows it, although one shows later messages, or a final poll from its offset or earlier is empty |
+//! | `lost-write` | a message was acknowledged and no poll shows it, although one shows later messages, or a final poll from its offset or earlier is empty; or polls showed it, but the final ones end before it |
 //! | `poll-skip` | a poll skips a known offset, between the requested one and the last that it shows |
 //! | `nonmonotonic-poll` | the offsets of a poll do not increase, or begin before the requested one |
 //! | `nonmonotonic-send` | a message got a smaller offset than an earlier message of the same process |
@@ -36,12 +36,14 @@
 mod commits;
 mod jepsen;
 mod logs;
+mod offsets;
 mod polls;
 #[cfg(test)]
 mod tests;
 
 use std::time::Duration;
 
+use danso_checkers_common::brief::counted;
 use danso_checkers_common::finding::{FindingBuilder, anomaly};
 use danso_checkers_common::known::{Fit, KnownOps};
 use danso_checkers_common::limits::{CheckError, check_memory};
@@ -55,18 +57,31 @@ use logs::Logs;
 pub const KAFKA: Spec<dyn Checker> = Spec {
     name: "kafka",
     about: "send, poll, commit-offsets, list-committed-offsets, or Jepsen's form: logs with offsets",
-    params: &[ParamSpec {
-        name: "settle",
-        about: "how long after the load servers may take to show all their messages",
-        default: || "0s".into(),
-    }],
-    make: |params| whole(Kafka::settle(params.duration("settle")?)),
+    params: &[
+        ParamSpec {
+            name: "settle",
+            about: "how long after the load servers may take to show all their messages",
+            default: || "0s".into(),
+        },
+        ParamSpec {
+            name: "exactly-once",
+            about: "whether each `txn` commits the offsets that it polled, so that no two may consume the same message",
+            default: || false.into(),
+        },
+    ],
+    make: |params| {
+        whole(Kafka {
+            settle: params.duration("settle")?,
+            exactly_once: params.flag("exactly-once")?,
+        })
+    },
 };
 
 /// Checks logs with offsets; see the [module](self).
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Kafka {
     settle: Duration,
+    exactly_once: bool,
 }
 
 /// Maximum memory per operation in bytes.
@@ -76,15 +91,15 @@ impl Kafka {
     /// Gives servers this long after the load to show all their messages.
     #[must_use]
     pub fn settle(settle: Duration) -> Kafka {
-        Kafka { settle }
+        Kafka { settle, exactly_once: false }
     }
 
-    /// The time from which on polls are final, if the history's notes mark it.
-    fn end(self, history: &History) -> Option<Time> {
+    /// When the closing phase begins, if the history's notes mark it.
+    fn closing(history: &History) -> Option<Time> {
         let closing = |(_, time, note): (u32, Time, &danso_vocab::Note)| {
             (note.f == note::PHASE && note.value.str() == Some("closing")).then_some(time)
         };
-        history.notes().find_map(closing).map(|time| time + self.settle)
+        history.notes().find_map(closing)
     }
 }
 
@@ -110,19 +125,23 @@ impl Checker for Kafka {
             "invented-commit",
             "precommitted-read",
             "G1c",
+            "duplicate-consumption",
         ]
     }
 
     fn check(&self, history: &History, limits: &Limits) -> Finding {
-        let end = self.end(history);
+        let closing = Kafka::closing(history);
+        let end = closing.map(|time| time + self.settle);
         if jepsen::is_used_by(history) {
-            let judge = |builder: &mut FindingBuilder| jepsen::judge(history, end, limits, builder);
+            let judge = |builder: &mut FindingBuilder| {
+                jepsen::judge(history, end, self.exactly_once, limits, builder)
+            };
             return jepsen::KNOWN
                 .check(history, jepsen::fit, || self.judge(history, limits, judge));
         }
         let judge = |builder: &mut FindingBuilder| {
             let mut logs = Logs::new(history, limits, builder)?;
-            polls::judge(history, &mut logs, end.unwrap_or(Time::ZERO), limits, builder)?;
+            polls::judge(history, &mut logs, closing, end.unwrap_or(Time::ZERO), limits, builder)?;
             commits::judge(history, &logs, builder)
         };
         KNOWN.check(history, fit, || self.judge(history, limits, judge))
@@ -172,7 +191,12 @@ impl Kafka {
         builder.finish(self.name(), |builder| {
             let [sent, polls] = ["acknowledged", "polls"].map(|name| builder.stat(name));
             let unchecked = jepsen::unchecked(builder);
-            format!("{sent} acknowledged messages kept their offsets in {polls} polls{unchecked}")
+            let sent = counted(
+                sent,
+                "acknowledged message kept its offset",
+                "acknowledged messages kept their offsets",
+            );
+            format!("{sent} in {}{unchecked}", counted(polls, "poll", "polls"))
         })
     }
 }

@@ -4,6 +4,7 @@
 //! It is solved by dynamic programming on a bit set, in O(u · r / 64) for u such additions whose sums
 //! have a range of r.
 
+use danso_checkers_common::brief::counted;
 use danso_linearizable::models::counter;
 use danso_vocab::{Op, OpId};
 use rustc_hash::FxHashSet;
@@ -185,9 +186,9 @@ fn explain(
         ),
     };
     let off = if state < sums.low {
-        format!(": {} are missing", sums.low - state)
+        format!(": {} missing", counted(sums.low - state, "is", "are"))
     } else if state > sums.high {
-        format!(": {} are too many", state - sums.high)
+        format!(": {} too many", counted(state - sums.high, "is", "are"))
     } else {
         ", but not into this".to_owned()
     };

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use danso_checkers_common::brief::counted;
 use danso_checkers_common::finding::{FindingBuilder, anomaly};
 use danso_checkers_common::late::{MISSING, STATES};
 use danso_checkers_common::objects::{self, unanswered_note};
@@ -81,6 +82,9 @@ impl Findings {
         }
         let finding = self.builder.finish(checker, |_| {
             let subject = match replicas {
+                Replicas::Nodes(nodes) if nodes.len() == 1 => {
+                    "the final reads of the only replica".to_owned()
+                }
                 Replicas::Nodes(nodes) => format!("all {} replicas", nodes.len()),
                 Replicas::Unnamed { .. } if self.marked > 0 => "all final reads".to_owned(),
                 Replicas::Unnamed { .. } => "the clients that read last".to_owned(),
@@ -88,17 +92,20 @@ impl Findings {
             let unanswered = unanswered_note(self.unanswered);
             if self.undecided > 0 {
                 return format!(
-                    "{subject} show all acknowledged updates of {} keys; not checked: whether {} of \
-                     these converge, since their final reads differ by updates of unknown \
+                    "{subject} show all acknowledged updates of {}; not checked: whether {}, \
+                     since the final reads differ by updates of unknown \
                      outcome{unanswered}",
-                    self.keys, self.undecided
+                    counted(self.keys, "key", "keys"),
+                    counted(self.undecided, "of these converges", "of these converge")
                 );
             }
             let slowest = human(Duration::from_nanos(slowest[2]));
+            let keys = match self.keys {
+                1 => "1 key,".to_owned(),
+                keys => format!("each of {keys} keys, the last of them"),
+            };
             format!(
-                "{subject} agreed in the end on each of {} keys, the last of them {slowest} after it was \
-                 quiet{unanswered}",
-                self.keys
+                "{subject} agreed in the end on {keys} {slowest} after it was quiet{unanswered}"
             )
         });
         let versions = &mut self.versions.iter().map(|v| u64::from(*v)).collect::<Vec<_>>();

@@ -1,8 +1,11 @@
 //! Sets: a replica ends with the elements that were added and not removed.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 
+use danso_checkers_common::brief::counted;
 use danso_checkers_common::limits::CheckError;
+use danso_checkers_common::numbering::stored;
 use danso_checkers_common::objects::{retyped, type_mismatch};
 use danso_linearizable::models::lin_set::{LinSet, SetWord};
 use danso_vocab::{Op, OpId, Status, Value};
@@ -12,6 +15,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use super::elements::{ElementIdx, Elements};
 use super::final_reads::FinalReads;
 use super::key::{KeyHistory, UpdateIdx, may_have_happened};
+use super::observed;
 use super::report::{Findings, describe_read, describe_update, of_key};
 
 /// The evidence for one element, given its updates.
@@ -42,7 +46,8 @@ pub(super) fn judge(
             (vec![*id], format!("the read {id}{} lists an element twice", of_key(key)), Vec::new())
         });
     }
-    let updates = Updates::new(key, elements);
+    let mut updates = Updates::new(key, elements);
+    updates.observe(key, finals, elements);
     let states = updates.states(key, elements.len());
     unexplained(key, &states, elements, report)?;
     let mut reported = FxHashSet::default();
@@ -76,16 +81,19 @@ pub(super) fn judge(
                 report.anomaly("resurrected-element", key, || {
                     let value = elements.value(element);
                     let history = updates.history_of(key, element);
-                    let took = |op: &&Op<'_>| {
-                        removes(**op) && op.ret().is_some_and(|r| r.list() != Some(&[]))
-                    };
+                    let took =
+                        |op: &&Op<'_>| removes(**op) && op.is_ok() && tags(**op) != Some(&[]);
                     let because = format!(
-                        "{} with {value}{} ({}), but each of its {} additions was removed by an \
-                         acknowledged removal, the last of which is {}",
+                        "{} with {value}{} ({}), but acknowledged removals had observed its {}; \
+                         the last removal is {}",
                         name(),
                         of_key(key),
                         read.op.id(),
-                        history.iter().filter(|op| !removes(**op)).count(),
+                        counted(
+                            history.iter().filter(|op| !removes(**op)).count(),
+                            "addition",
+                            "additions"
+                        ),
                         history
                             .iter()
                             .rev()
@@ -96,7 +104,15 @@ pub(super) fn judge(
                     );
                     // If there are many updates, the last ones are enough to show what happened.
                     let last = history.iter().rev().take(12).rev().map(|op| op.id());
-                    (std::iter::once(read.op.id()).chain(last).collect(), because, Vec::new())
+                    let seen = history.iter().rev().find_map(|op| updates.observed.get(&op.row()));
+                    let explain = seen.map(|op| {
+                        format!(
+                            "{} showed it before a removal at the same node began",
+                            describe_read(*op, key)
+                        )
+                    });
+                    let ops = [read.op.id()].into_iter().chain(last).chain(seen.map(|op| op.id()));
+                    (ops.collect(), because, explain.into_iter().collect())
                 });
             }
         }
@@ -171,7 +187,9 @@ struct Updates<'h> {
     /// Pairs of an element and an index into the key's updates.
     by_element: Vec<(ElementIdx, UpdateIdx)>,
     /// Tags that acknowledged removals took away.
-    taken: FxHashSet<&'h Value>,
+    taken: FxHashSet<(ElementIdx, &'h Value)>,
+    /// The rows of the additions that were read and then removed, each with that read.
+    observed: BTreeMap<usize, Op<'h>>,
 }
 
 impl<'h> Updates<'h> {
@@ -179,15 +197,32 @@ impl<'h> Updates<'h> {
         let mut by_element: Vec<(ElementIdx, UpdateIdx)> = Vec::with_capacity(key.updates.len());
         let mut taken = FxHashSet::default();
         for (place, op) in key.updates.iter_enumerated() {
-            by_element.push((elements.id(&op.arg()), place));
-            let ret = op.ret_id().filter(|_| removes(*op)).map(|id| key.history.value(id));
-            // A list is always stored in the history, and so can be borrowed.
-            if let Some(Cow::Borrowed(Value::List(tags))) = ret {
-                taken.extend(tags);
-            }
+            let element = elements.id(&op.arg());
+            by_element.push((element, place));
+            let tags = tags(*op).filter(|_| removes(*op)).unwrap_or_default();
+            taken.extend(tags.iter().map(|tag| (element, tag)));
         }
         by_element.sort_unstable();
-        Updates { by_element, taken }
+        Updates { by_element, taken, observed: BTreeMap::new() }
+    }
+
+    /// Finds what reads prove about the removals of the elements that a replica ends with.
+    fn observe(&mut self, key: &KeyHistory<'h>, finals: &FinalReads<'_, '_>, elements: &Elements) {
+        let left: FxHashSet<_> =
+            finals.iter().flat_map(|(_, read)| elements.members(read.state)).collect();
+        for element in left {
+            let (mut removals, adds): (Vec<_>, Vec<_>) =
+                self.history_of(key, *element).into_iter().partition(|op| removes(*op));
+            removals.retain(|op| op.is_ok() && tags(*op).is_none());
+            if !removals.is_empty() {
+                let reads = key
+                    .reads
+                    .iter()
+                    .filter(|it| elements.members(it.state).binary_search(element).is_ok());
+                let reads: Vec<_> = reads.map(|read| read.op).collect();
+                self.observed.extend(observed::removed(&adds, &removals, &reads));
+            }
+        }
     }
 
     fn states(&self, key: &KeyHistory<'_>, elements: usize) -> IndexVec<ElementIdx, ElementState> {
@@ -206,8 +241,9 @@ impl<'h> Updates<'h> {
         );
         let adds = || ops().filter(|(_, op)| !removes(*op));
         let live = || adds().filter(|(_, op)| may_have_happened(*op));
-        let kept = |add: Op<'_>| match tag(add) {
-            Some(tag) => !self.taken.contains(&tag) && removals.untagged_end < Some(add.inv_rank()),
+        let is_taken = |tag: &Value| self.taken.contains(&(updates[0].0, tag));
+        let kept = |add: Op<'_>| match tag(add, !self.taken.is_empty()) {
+            Some(tag) => !is_taken(&tag) && removals.untagged_end < Some(add.inv_rank()),
             None => removals.end < Some(add.inv_rank()),
         };
         let removed = |add: Op<'_>| {
@@ -215,8 +251,8 @@ impl<'h> Updates<'h> {
                 let rank = add.node().and_then(|node| ranks.get(&node.0));
                 rank.is_some_and(|rank| add.res_rank() < *rank)
             };
-            match tag(add) {
-                Some(tag) => self.taken.contains(&tag) || before(&removals.untagged_at),
+            match tag(add, !self.taken.is_empty()) {
+                Some(tag) => is_taken(&tag) || before(&removals.untagged_at),
                 None => before(&removals.at),
             }
         };
@@ -224,7 +260,10 @@ impl<'h> Updates<'h> {
             first: live().next().or_else(|| adds().next()).map(|(place, _)| place),
             may_have_happened: live().next().is_some(),
             kept: live().find(|(_, add)| add.is_ok() && kept(*add)).map(|(place, _)| place),
-            removed: live().next().is_some() && live().all(|(_, add)| add.is_ok() && removed(add)),
+            removed: live().next().is_some()
+                && live().all(|(_, add)| {
+                    add.is_ok() && removed(add) || self.observed.contains_key(&add.row())
+                }),
         }
     }
 
@@ -252,7 +291,7 @@ impl Removals {
     fn new<'h>(removals: impl Iterator<Item = Op<'h>>) -> Removals {
         let mut all = Removals::default();
         for op in removals {
-            let tagged = op.ret().is_some_and(|ret| ret.list().is_some());
+            let tagged = tags(op).is_some();
             let node = op.node().filter(|_| op.status() == Status::Ok);
             let later = |ranks: &mut FxHashMap<u16, u32>| {
                 if let Some(node) = node {
@@ -276,8 +315,19 @@ fn removes(op: Op<'_>) -> bool {
     LinSet::word(op.f()) == Some(SetWord::Remove)
 }
 
-/// The tag that an addition returned, if any.
-fn tag(add: Op<'_>) -> Option<Value> {
-    let ret = add.ret()?;
+/// The result of an update, unless it only repeats the argument, as Jepsen's completions do.
+fn result(update: Op<'_>) -> Option<Cow<'_, Value>> {
+    update.ret().filter(|ret| *ret != update.arg())
+}
+
+/// The tags that a removal returned, if it returned a list of them.
+fn tags(removal: Op<'_>) -> Option<&[Value]> {
+    stored(result(removal)?)?.list()
+}
+
+/// The tag that an addition returned, if any. `has_tags` says that some removal returned tags.
+fn tag(add: Op<'_>, has_tags: bool) -> Option<Value> {
+    // A counter that serves as the tag may equal the element.
+    let ret = if has_tags { add.ret() } else { result(add) }?;
     matches!(&*ret, Value::Int(_) | Value::Str(_) | Value::List(_)).then(|| ret.into_owned())
 }

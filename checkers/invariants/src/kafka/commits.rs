@@ -41,11 +41,12 @@ pub(super) fn judge(
             let greatest = count.checked_sub(1).map(|last| before[last].1);
             let next = greatest.map_or(0, |greatest| greatest.saturating_add(1)).max(0);
             let log = logs.all.get(key).filter(|_| next < listed);
-            let Some((missed, entry)) = log.and_then(|log| log.known.range(next..listed).next())
+            let Some((missed, (_, by))) =
+                log.and_then(|log| log.offsets.known.range(next..listed).next())
             else {
                 continue;
             };
-            report(builder, "invented-commit", key, [op, entry.by], || {
+            report(builder, "invented-commit", key, [op, *by], || {
                 let greatest = match greatest {
                     Some(greatest) => format!("no client had committed more than {greatest}"),
                     None => "no client had committed any".to_owned(),
@@ -53,7 +54,7 @@ pub(super) fn judge(
                 format!(
                     "offset {listed} of log {key} is listed as committed ({}), but {greatest}: a client that starts there misses the message at offset {missed} ({})",
                     op.id(),
-                    entry.by.id()
+                    by.id()
                 )
             });
         }

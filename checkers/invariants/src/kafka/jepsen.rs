@@ -17,8 +17,10 @@
 //! | `consumers` | `poll-skip`, `nonmonotonic-poll` |
 //! | `loss` | `lost-write` |
 //! | `visibility` | `precommitted-read`, `G1c` |
+//! | `consumption` | `duplicate-consumption` |
 
 mod consumers;
+mod consumption;
 mod loss;
 mod messages;
 mod parse;
@@ -26,6 +28,7 @@ mod parse;
 mod tests;
 mod visibility;
 
+use danso_checkers_common::brief::counted;
 use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::known::{Fit, KnownOps};
 use danso_checkers_common::limits::CheckError;
@@ -48,6 +51,7 @@ pub(super) const KNOWN: KnownOps = KnownOps {
         "aborted-read",
         "precommitted-read",
         "G1c",
+        "duplicate-consumption",
     ],
 };
 
@@ -73,6 +77,7 @@ pub(super) fn is_used_by(history: &History) -> bool {
 pub(super) fn judge(
     history: &History,
     end: Option<Time>,
+    exactly_once: bool,
     limits: &Limits,
     builder: &mut FindingBuilder,
 ) -> Result<(), CheckError> {
@@ -82,6 +87,10 @@ pub(super) fn judge(
     let consumers = Consumers::follow(history, &transactions, &messages, end, limits, builder)?;
     loss::judge(&transactions, &messages, &consumers, builder);
     consumers.report(&transactions.keys, builder);
+    // Consumers outside of a group usually read the same messages.
+    if exactly_once || history.fs().any(|f| f == "subscribe") {
+        consumption::judge(&transactions, &messages, exactly_once, builder);
+    }
     if builder.stat("polls") == 0 {
         builder
             .undecided(|| "no poll succeeded, so it is unknown what the logs contain".to_owned());
@@ -94,6 +103,9 @@ pub(super) fn unchecked(builder: &FindingBuilder) -> String {
     let mut parts = Vec::new();
     match builder.stat("unpolled") {
         0 => {}
+        1 => parts.push(
+            "whether 1 message at the end of its log is lost, since no poll reached it".to_owned(),
+        ),
         n if builder.stat("polled") == 0 => parts.push(format!(
             "whether any of the {n} messages can be read, since no poll returned one"
         )),
@@ -103,17 +115,28 @@ pub(super) fn unchecked(builder: &FindingBuilder) -> String {
     }
     let moves = [
         ("moved-by-assign", "after an `assign`"),
-        ("moved-by-rebalance", "under `subscribe`, where a rebalance may explain them"),
+        ("moved-by-rebalance", "under `subscribe`, where a rebalance may explain that"),
+        ("moved-by-abort", "after a failed transaction whose polls are not recorded"),
     ];
     for (figure, when) in moves {
         match builder.stat(figure) {
             0 => {}
-            n => parts.push(format!("{n} polls that skip or repeat messages {when}")),
+            n => parts.push(format!(
+                "{} messages {when}",
+                counted(n, "poll that skips or repeats", "polls that skip or repeat")
+            )),
         }
     }
     match builder.stat("unknown-polls") {
         0 => {}
-        n => parts.push(format!("{n} polls of unknown outcome")),
+        n => parts.push(format!("{} of unknown outcome", counted(n, "poll", "polls"))),
+    }
+    if let n @ 1.. = builder.stat("consumed-twice") {
+        parts.push(format!(
+            "{} that two committed transactions consumed; if transactions commit the offsets of \
+             their polls, pass --param exactly-once=true",
+            counted(n, "message", "messages")
+        ));
     }
     if parts.is_empty() { String::new() } else { format!("; not checked: {}", parts.join("; ")) }
 }

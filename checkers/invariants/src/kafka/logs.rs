@@ -1,12 +1,14 @@
 //! [`Logs`]: the offset of each message, as sends returned it and polls show it.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_vocab::{History, Limits, Op, Process, Status, Value};
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHashSet};
 
+use super::offsets::{Offsets, Tail};
 use super::{malformed, offsets, report};
 
 /// All logs, by key.
@@ -21,29 +23,13 @@ pub(super) struct Logs<'h> {
 pub(super) struct Log<'h> {
     /// Messages sent, each with its most conclusive send: acknowledged, else unknown, else failed.
     pub(super) sends: FxHashMap<Value, Op<'h>>,
-    /// The known offsets.
-    pub(super) known: BTreeMap<i64, Entry<'h>>,
-    /// The first known offset of each message.
-    places: FxHashMap<Value, Location<'h>>,
-}
-
-/// The message at an offset.
-pub(super) struct Entry<'h> {
-    message: Value,
-    /// The operation that shows it.
-    pub(super) by: Op<'h>,
-    /// Whether a poll has shown it.
-    pub(super) shown: bool,
-    /// Whether it was reported as lost.
-    pub(super) lost: bool,
-}
-
-/// The offset of a message.
-struct Location<'h> {
-    offset: i64,
-    by: Op<'h>,
-    /// Whether a poll has shown it, at this offset or another one.
-    shown: bool,
+    pub(super) offsets: Offsets<'h>,
+    pub(super) tail: Tail<'h>,
+    /// The messages and the offsets that a poll has shown.
+    pub(super) polled: FxHashSet<Value>,
+    pub(super) shown: FxHashSet<i64>,
+    /// The offsets that were reported as lost.
+    pub(super) lost: FxHashSet<i64>,
 }
 
 /// Messages, each with its offset.
@@ -85,7 +71,10 @@ impl<'h> Logs<'h> {
             for (key, messages) in shown(&answer).ok_or_else(|| malformed(op))? {
                 let log = logs.all.entry(key.to_owned()).or_default();
                 for (offset, message) in messages {
-                    log.record(key, offset, message, op, builder);
+                    log.offsets.record(key, offset, Cow::Owned(message.clone()), op, builder);
+                    log.tail.record(offset, op);
+                    log.polled.insert(message.clone());
+                    log.shown.insert(offset);
                 }
             }
         }
@@ -124,7 +113,7 @@ impl<'h> Logs<'h> {
         if op.is_ok() {
             let offset = op.ret().and_then(|ret| ret.int()).ok_or_else(|| malformed(op))?;
             builder.count("acknowledged", 1);
-            log.record(&key, offset, &message, op, builder);
+            log.offsets.record(&key, offset, Cow::Owned(message), op, builder);
         }
         Ok(())
     }
@@ -148,61 +137,6 @@ impl<'h> Logs<'h> {
                 });
             }
         }
-    }
-}
-
-impl<'h> Log<'h> {
-    /// Records that `op` shows this message at this offset.
-    fn record(
-        &mut self,
-        key: &str,
-        offset: i64,
-        message: &Value,
-        op: Op<'h>,
-        builder: &mut FindingBuilder,
-    ) {
-        let polled = op.f() == "poll";
-        match self.known.get_mut(&offset) {
-            None => {
-                let entry = Entry { message: message.clone(), by: op, shown: polled, lost: false };
-                self.known.insert(offset, entry);
-            }
-            Some(entry) => {
-                entry.shown |= polled;
-                if entry.message != *message {
-                    let by = entry.by;
-                    report(builder, "inconsistent-offsets", key, [op, by], || {
-                        format!(
-                            "offset {offset} of log {key} holds message {message} ({}) and message {} ({})",
-                            op.id(),
-                            entry.message,
-                            by.id()
-                        )
-                    });
-                }
-            }
-        }
-        let Some(place) = self.places.get_mut(message) else {
-            let place = Location { offset, by: op, shown: polled };
-            self.places.insert(message.clone(), place);
-            return;
-        };
-        place.shown |= polled;
-        if place.offset != offset {
-            let (other, by) = (place.offset, place.by);
-            report(builder, "duplicate", key, [op, by], || {
-                format!(
-                    "message {message} is at offset {offset} of log {key} ({}) and at offset {other} ({})",
-                    op.id(),
-                    by.id()
-                )
-            });
-        }
-    }
-
-    /// Whether some poll has shown this message.
-    pub(super) fn is_shown(&self, message: &Value) -> bool {
-        self.places.get(message).is_some_and(|place| place.shown)
     }
 }
 

@@ -1,5 +1,6 @@
 //! The messages that polls show, and those they skip.
 
+use danso_checkers_common::brief::counted;
 use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::objects::{retyped, type_mismatch};
@@ -9,13 +10,15 @@ use rustc_hash::FxHashMap;
 use super::logs::{Log, Logs, asked, shown};
 use super::{malformed, report};
 
-/// Judges all polls. Those that begin at `end` or later, when all sends are over, are final.
+/// Judges all polls. Those that begin at `end` or later, when all sends are over, are final. The
+/// `closing` phase begins a little earlier.
 ///
 /// # Errors
 /// If a poll has an unexpected form, or the time limit is reached.
 pub(super) fn judge(
     history: &History,
     logs: &mut Logs<'_>,
+    closing: Option<Time>,
     end: Time,
     limits: &Limits,
     builder: &mut FindingBuilder,
@@ -23,6 +26,9 @@ pub(super) fn judge(
     Logs::check_send_order(history, builder);
     // For each key, the empty final poll with the smallest offset.
     let mut empty_poll = FxHashMap::<String, (i64, Op<'_>)>::default();
+    // The same among those that follow all polls of the greatest offset. Another node may lag, so
+    // a poll of the closing phase proves that the log still has that offset.
+    let mut after_tail = empty_poll.clone();
     let polls = history.ops().filter(|op| op.f() == "poll" && op.is_ok());
     for (nth, op) in polls.enumerate() {
         poll_stop(nth, limits)?;
@@ -41,15 +47,25 @@ pub(super) fn judge(
         }
         if op.inv_time() >= end && op.inv_rank() > logs.sent {
             for (key, from) in asked {
-                let least = empty_poll.entry(key).or_insert((from, op));
-                if from < least.0 {
-                    *least = (from, op);
+                let tail = logs.all.get(&key).and_then(|log| log.tail.0);
+                let follows = tail.is_some_and(|(_, by)| {
+                    by.res_rank() < op.inv_rank() && closing.is_none_or(|it| by.inv_time() < it)
+                });
+                for polls in [&mut empty_poll].into_iter().chain(follows.then_some(&mut after_tail))
+                {
+                    let least = polls.entry(key.clone()).or_insert((from, op));
+                    if from < least.0 {
+                        *least = (from, op);
+                    }
                 }
             }
         }
     }
     for (key, log) in &logs.all {
         unpolled(key, log, empty_poll.get(key).copied(), builder);
+        if let Some((from, poll)) = after_tail.get(key) {
+            log.tail.judge(key, *from, *poll, builder);
+        }
     }
     Ok(())
 }
@@ -137,19 +153,20 @@ fn check_skips(
         return;
     };
     let from = from.unwrap_or(first).min(last);
-    for (offset, entry) in log.known.range_mut(from..=last) {
+    for (offset, (_, by)) in log.offsets.known.range(from..=last) {
         // A lost message is reported only once.
-        if entry.lost || offsets.binary_search(offset).is_ok() {
+        if log.lost.contains(offset) || offsets.binary_search(offset).is_ok() {
             continue;
         }
-        entry.lost = !entry.shown;
-        let name = if entry.shown { "poll-skip" } else { "lost-write" };
-        report(builder, name, key, [op, entry.by], || {
-            let never = if entry.shown { "" } else { "; no poll shows it" };
+        let is_shown = log.shown.contains(offset);
+        log.lost.extend((!is_shown).then_some(offset));
+        let name = if is_shown { "poll-skip" } else { "lost-write" };
+        report(builder, name, key, [op, *by], || {
+            let never = if is_shown { "" } else { "; no poll shows it" };
             format!(
                 "{} polls log {key} from offset {from} to {last} and skips the message at offset {offset} ({}){never}",
                 op.id(),
-                entry.by.id()
+                by.id()
             )
         });
     }
@@ -165,9 +182,9 @@ fn unpolled(
     let mut unpolled: Vec<(i64, Op<'_>)> = log
         .sends
         .iter()
-        .filter(|(message, send)| send.is_ok() && !log.is_shown(message))
+        .filter(|(message, send)| send.is_ok() && !log.polled.contains(*message))
         .filter_map(|(_, send)| Some((send.ret()?.int()?, *send)))
-        .filter(|(offset, _)| log.known.get(offset).is_none_or(|entry| !entry.lost))
+        .filter(|(offset, _)| !log.lost.contains(offset))
         .collect();
     unpolled.sort_by_key(|(offset, send)| (*offset, send.row()));
     let mut open = 0;
@@ -189,7 +206,10 @@ fn unpolled(
     }
     if open > 0 {
         builder.undecided(|| {
-            format!("{open} acknowledged messages of log {key} are in no poll, and no final poll covers them")
+            let open = counted(open, "acknowledged message", "acknowledged messages");
+            format!(
+                "no poll shows {open} of log {key}, and no final poll covers that part of the log"
+            )
         });
     }
 }

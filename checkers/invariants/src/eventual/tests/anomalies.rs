@@ -236,7 +236,7 @@ fn tags_tell_what_was_taken_away() {
     let both = || script().ok(3, "remove", 5, ["a1", "b1"]);
     assert_valid(&both().reads([none(), none(), none()]).check(Object::OrSet));
     let back = both().reads([five(), five(), five()]).check(Object::OrSet);
-    shows(&back, &["resurrected-element"], "each of its 2 additions was removed");
+    shows(&back, &["resurrected-element"], "removals had observed its 2 additions");
     let one = || script().ok(3, "remove", 5, ["a1"]);
     assert_valid(&one().reads([five(), five(), five()]).check(Object::OrSet));
     let lost = one().reads([none(), none(), none()]).check(Object::OrSet);
@@ -294,4 +294,28 @@ fn limits_are_kept() {
     assert_unknown(&checker.check(&history(), &stopped), "the time was up");
     let tight = Limits { memory: 100, ..Limits::default() };
     assert_unknown(&checker.check(&history(), &tight), "more than the limit");
+}
+
+#[test]
+fn a_result_that_repeats_a_list_element_has_no_tags() {
+    let pair = || Value::from(["alice", "admin"]);
+    let removed = || Script::default().ok(1, "add", pair(), pair()).ok(1, "remove", pair(), pair());
+    assert_valid(&removed().reads([[0; 0]; 2]).check(Object::OrSet));
+    assert_eq!(
+        names(&removed().reads([[pair()], [pair()]]).check(Object::OrSet)),
+        ["resurrected-element"]
+    );
+}
+
+#[test]
+fn a_removal_observes_what_its_node_has_read() {
+    let with = |adds: usize, removals: usize| {
+        let script = (0..adds).fold(Script::default(), |it, _| it.ok(1, "add", 7, ()));
+        let script =
+            (0..removals).fold(script, |it, _| it.ok(2, "read", (), [7]).ok(2, "remove", 7, ()));
+        script.reads([[7], [7]]).check(Object::OrSet)
+    };
+    assert_eq!(names(&with(1, 1)), ["resurrected-element"]);
+    assert_valid(&with(2, 1));
+    assert_eq!(names(&with(2, 2)), ["resurrected-element"]);
 }

@@ -8,6 +8,7 @@ use danso_vocab::{Checker, History, Limits, Op, Rng, Status, Value, Verdict};
 
 use super::simulate;
 use crate::eventual::{Object, eventual};
+use crate::testing::all_shrink_faithfully;
 
 /// Maximum number of pairs of a removal and an addition whose order is open.
 const PAIRS: usize = 10;
@@ -20,7 +21,7 @@ fn oracle(object: Object, history: &History) -> Option<Verdict> {
     if reads.iter().any(|read| !possible(object, &live, *read)) {
         return Some(Verdict::Invalid);
     }
-    let ends = reachable(object, &live)?;
+    let ends = reachable(object, &live, &reads)?;
     let (finals, agreed) = finals(&live, &reads);
     let states: BTreeSet<Value> = finals.values().cloned().collect();
     if states.len() > 1 || states.iter().any(|state| !ends.contains(state)) {
@@ -112,7 +113,7 @@ fn finals(live: &[Op<'_>], reads: &[Op<'_>]) -> (BTreeMap<u32, Value>, usize) {
 }
 
 /// Every possible final state of the replicas.
-fn reachable(object: Object, live: &[Op<'_>]) -> Option<BTreeSet<Value>> {
+fn reachable(object: Object, live: &[Op<'_>], reads: &[Op<'_>]) -> Option<BTreeSet<Value>> {
     let mut ends = BTreeSet::new();
     for chosen in 0..1_u32 << live.len() {
         let happened: Vec<Op<'_>> = live
@@ -141,10 +142,11 @@ fn reachable(object: Object, live: &[Op<'_>]) -> Option<BTreeSet<Value>> {
                     happened.iter().map(|op| op.arg().into_owned()).collect();
                 ends.insert(Value::List(all.into_iter().collect()));
             }
-            Object::OrSet => observations(&happened, &mut ends)?,
+            Object::OrSet => observations(&happened, reads, &mut ends)?,
         }
     }
-    Some(ends)
+    // No state is left if an element came back for a while, which only the final reads are checked for.
+    Some(ends).filter(|ends| !ends.is_empty())
 }
 
 /// The last values of all orders of these writes that are consistent with real time.
@@ -161,7 +163,7 @@ fn orders(left: &[Op<'_>], last: &Value, ends: &mut BTreeSet<Value>) {
 }
 
 /// The sets that remain for every possible choice of the additions that each removal observed.
-fn observations(happened: &[Op<'_>], ends: &mut BTreeSet<Value>) -> Option<()> {
+fn observations(happened: &[Op<'_>], reads: &[Op<'_>], ends: &mut BTreeSet<Value>) -> Option<()> {
     let is = |f: &'static str| happened.iter().filter(move |op| op.f() == f);
     let mut gone = BTreeSet::new();
     let mut open = Vec::new();
@@ -185,6 +187,18 @@ fn observations(happened: &[Op<'_>], ends: &mut BTreeSet<Value>) -> Option<()> {
     if open.len() > PAIRS {
         return None;
     }
+    let removed_by = |op: Op<'_>, element: &Value| {
+        let same = is("remove")
+            .filter(|it| it.node().is_some() && it.node() == op.node() && *it.arg() == *element);
+        let later = same
+            .filter(|it| it.ret().is_some_and(|ret| ret.is_nil()) && op.res_rank() < it.inv_rank());
+        later.map(|it| it.res_rank()).min()
+    };
+    let mut sightings = Vec::new();
+    for read in reads {
+        let shown = read.ret().unwrap().list().unwrap().to_vec().into_iter();
+        sightings.extend(shown.filter(|it| removed_by(*read, it).is_some()).map(|it| (*read, it)));
+    }
     for chosen in 0..1_u32 << open.len() {
         let taken: BTreeSet<_> = open
             .iter()
@@ -193,11 +207,47 @@ fn observations(happened: &[Op<'_>], ends: &mut BTreeSet<Value>) -> Option<()> {
             .map(|(_, id)| *id)
             .chain(gone.iter().copied())
             .collect();
+        let removed: Vec<Op<'_>> =
+            is("add").copied().filter(|add| taken.contains(&add.id())).collect();
+        if !has_sources(&sightings, &removed, &removed_by, &mut Vec::new()) {
+            continue;
+        }
         let left = is("add").filter(|add| !taken.contains(&add.id()));
         let left: BTreeSet<Value> = left.map(|add| add.arg().into_owned()).collect();
         ends.insert(Value::List(left.into_iter().collect()));
     }
     Some(())
+}
+
+/// Whether each of these reads, whose node removed the element afterwards, can have shown one of the
+/// `removed` additions that its node had not removed before.
+fn has_sources<'h>(
+    sightings: &[(Op<'h>, Value)],
+    removed: &[Op<'h>],
+    removed_by: &dyn Fn(Op<'_>, &Value) -> Option<u32>,
+    chosen: &mut Vec<(Op<'h>, Op<'h>)>,
+) -> bool {
+    let [(read, element), rest @ ..] = sightings else { return true };
+    let mut adds =
+        removed.iter().filter(|add| *add.arg() == *element && add.inv_rank() < read.res_rank());
+    adds.any(|add| {
+        let earlier = chosen.iter().filter(|it| it.1.id() == add.id()).map(|it| it.0);
+        let mut here = earlier.chain([*add]).filter(|op| op.node() == read.node());
+        if here.any(|op| removed_by(op, element).is_some_and(|end| end < read.inv_rank())) {
+            return false;
+        }
+        chosen.push((*read, *add));
+        let found = has_sources(rest, removed, removed_by, chosen);
+        chosen.pop();
+        found
+    })
+}
+
+#[test]
+fn shrinking_adds_no_anomaly() {
+    for object in [Object::LastWriteRegister, Object::PnCounter, Object::OrSet] {
+        all_shrink_faithfully(&eventual(object, Value::Nil), |rng| simulate::history(object, rng));
+    }
 }
 
 fn agrees(object: Object, name: &str) {

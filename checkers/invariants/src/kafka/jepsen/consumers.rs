@@ -5,7 +5,8 @@
 //!
 //! - at an `assign` or `subscribe`;
 //! - under `subscribe`, between two operations and within one that reports a rebalance;
-//! - after a transaction that failed: the consumer may poll the same messages again, or go on.
+//! - after a transaction that failed: the consumer may poll the same messages again, or go on. If the
+//!   history lacks what it polled, it may go on at any later offset.
 
 use danso_checkers_common::brief::malformed;
 use danso_checkers_common::finding::FindingBuilder;
@@ -41,6 +42,10 @@ pub(super) struct LastPoll<'h> {
     pub(super) is_final: bool,
     /// Whether it returned no message of any log.
     pub(super) is_empty: bool,
+    /// The offset from which it polled this log, if earlier polls show that.
+    pub(super) from: Option<i64>,
+    /// The `assign` with which its consumer went to the beginning when all sends had ended.
+    pub(super) rewound: Option<Op<'h>>,
 }
 
 /// What the consumers did.
@@ -64,6 +69,8 @@ struct Position<'h> {
     reached: (i64, Op<'h>),
     /// The number of `assign` and `subscribe` operations of the process before that.
     epoch: u32,
+    /// The row of the last operation that polled this log.
+    row: usize,
 }
 
 /// One process.
@@ -78,6 +85,8 @@ struct Consumer<'h> {
     positions: FxHashMap<LogIdx, Position<'h>>,
     /// Its last successful poll of this epoch, and whether that was empty.
     last: Option<(Op<'h>, bool)>,
+    /// The row of its last failed transaction with a poll whose result is not recorded.
+    aborted: Option<usize>,
 }
 
 /// When the client of an operation gave up, as an index.
@@ -136,9 +145,12 @@ impl<'h> Consumers<'h> {
                 Some(end) => op.inv_time() >= end,
                 None => op.is_final() || consumer.rewound.is_some_and(is_late),
             };
-            let poll = LastPoll { op, is_final, is_empty };
+            let rewound = consumer.rewound.filter(|assign| is_late(*assign));
             let weight = |poll: LastPoll<'_>| (poll.is_final, poll.is_empty, poll.op.row());
-            for key in consumer.assigned.into_iter().flatten() {
+            for key in consumer.assigned.iter().flatten().copied() {
+                let position = consumer.position(key).filter(|it| consumer.aborted < Some(it.row));
+                let from = position.map(|it| it.reached.0.saturating_add(1));
+                let poll = LastPoll { op, is_final, is_empty, from, rewound };
                 if all.last[key].is_none_or(|other| weight(other) < weight(poll)) {
                     all.last[key] = Some(poll);
                 }
@@ -164,10 +176,12 @@ impl<'h> Consumers<'h> {
         let mut before = FxHashMap::default();
         for poll in &transaction.polls {
             let Some(lists) = poll else {
-                if op.status() == Status::Info {
-                    builder.count("unknown-polls", 1);
-                    self.unknown_result(consumer, op);
+                match op.status() {
+                    Status::Ok => continue,
+                    Status::Info => builder.count("unknown-polls", 1),
+                    Status::Fail => consumer.aborted = Some(op.row()),
                 }
+                self.unknown_result(consumer, op);
                 continue;
             };
             if op.is_ok() {
@@ -209,14 +223,20 @@ impl<'h> Consumers<'h> {
         builder: &mut FindingBuilder,
     ) {
         for (to, _) in list.iter().copied() {
-            let now =
-                Position { consumed: Some((to, op)), reached: (to, op), epoch: consumer.epoch };
+            let now = Position {
+                consumed: Some((to, op)),
+                reached: (to, op),
+                epoch: consumer.epoch,
+                row: op.row(),
+            };
             let before = consumer.positions.insert(key, now);
             let is_same_epoch = before.is_some_and(|before| before.epoch == consumer.epoch);
             if let Some(assign) = consumer.rewound.filter(|_| !is_same_epoch) {
-                let skipped = log.known.range(..to).next().map(|(at, (_, by))| (*at, *by));
+                let skipped = log.offsets.known.range(..to).next().map(|(at, (_, by))| (*at, *by));
                 let jump = Jump { key, from: None, to, ops: [assign, op], skipped };
-                self.jumps.extend(skipped.map(|_| jump));
+                self.jumps.extend(
+                    skipped.filter(|_| consumer.aborted < Some(assign.row())).map(|_| jump),
+                );
                 continue;
             }
             let Some(jump) = before.and_then(|before| before.jump(key, log, to, op)) else {
@@ -227,6 +247,8 @@ impl<'h> Consumers<'h> {
                 builder.count("moved-by-rebalance", 1);
             } else if !is_same_epoch {
                 builder.count("moved-by-assign", 1);
+            } else if jump.skipped.is_some() && consumer.aborted >= before.map(|it| it.row) {
+                builder.count("moved-by-abort", 1);
             } else {
                 self.jumps.push(jump);
             }
@@ -271,7 +293,7 @@ impl<'h> Position<'h> {
             return Some(Jump { key, from: Some(from), to, ops: [before, op], skipped: None });
         }
         let (from, before) = Some(self.reached).filter(|(from, _)| *from < to)?;
-        let (offset, (_, by)) = log.known.range(from + 1..to).next()?;
+        let (offset, (_, by)) = log.offsets.known.range(from + 1..to).next()?;
         Some(Jump { key, from: Some(from), to, ops: [before, op], skipped: Some((*offset, *by)) })
     }
 }

@@ -7,6 +7,9 @@
 //! | the final polls of its log end with an empty one | `lost-write` |
 //! | they end before that, or another consumer of its log ends with an empty poll after all sends | unknown: it may only be late |
 //! | none of these | it is counted: the history ends before a consumer reached it |
+//!
+//! A message that was polled is lost, too, if the final polls end before it. Retention deletes only the
+//! beginning of a log, but that may be all of it.
 
 use danso_checkers_common::finding::FindingBuilder;
 use danso_vocab::Op;
@@ -52,7 +55,7 @@ pub(super) fn judge(
             };
             let skip = send.offset.and_then(|offset| skips.over(send.key, offset));
             let passed =
-                log.highest.filter(|(highest, _)| send.offset.is_some_and(|at| at <= *highest));
+                log.tail.0.filter(|(highest, _)| send.offset.is_some_and(|at| at <= *highest));
             let last = consumers.last[send.key];
             let last = last.filter(|last| messages.committed[nth] < last.op.inv_rank());
             match (skip, passed, consumers.may_have_polled(send.key, op), last) {
@@ -84,6 +87,24 @@ pub(super) fn judge(
                 }),
                 _ => builder.count("unpolled", 1),
             }
+        }
+    }
+    for (key, log) in messages.logs.iter_enumerated() {
+        let last = consumers.last[key].filter(|last| last.is_final && last.is_empty);
+        let Some((last, (offset, poll))) = last.zip(log.tail.0) else { continue };
+        let key = transactions.keys.name(key);
+        match last.from {
+            // Another consumer has reached the end meanwhile.
+            _ if last.rewound.unwrap_or(last.op).inv_rank() < poll.res_rank() => {}
+            Some(from) => log.tail.judge(key, from, last.op, builder),
+            None if last.rewound.is_some() => builder.undecided(|| {
+                let (poll, last) = (poll.id(), last.op.id());
+                format!(
+                    "{poll} shows offset {offset} of log {key}, but the final polls from its beginning do not ({last}): \
+                     it is lost, unless retention deleted it or a failed poll consumed it"
+                )
+            }),
+            None => {}
         }
     }
 }

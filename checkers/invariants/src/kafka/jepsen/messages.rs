@@ -1,6 +1,6 @@
 //! [`Messages`]: the sender and the offset of each message.
 
-use std::collections::BTreeMap;
+use std::borrow::Cow;
 
 use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::limits::{CheckError, poll_stop};
@@ -10,6 +10,7 @@ use index_vec::IndexVec;
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::parse::{LogIdx, Transactions};
+use crate::kafka::offsets::{Offsets, Tail};
 use crate::kafka::report;
 
 /// What is known of one log.
@@ -17,13 +18,10 @@ use crate::kafka::report;
 pub(super) struct Log<'h> {
     /// The transaction that sent each message; a failed one only if there is no other.
     pub(super) senders: FxHashMap<&'h Value, usize>,
-    /// The offsets that polls or committed sends returned, each with its message and that operation.
-    pub(super) known: BTreeMap<i64, (&'h Value, Op<'h>)>,
-    /// The first known offset of each message, and the operation that returned it.
-    offsets: FxHashMap<&'h Value, (i64, Op<'h>)>,
+    /// The offsets that polls or committed sends returned.
+    pub(super) offsets: Offsets<'h>,
     pub(super) polled: FxHashSet<&'h Value>,
-    /// The greatest offset that a poll returned, and that poll.
-    pub(super) highest: Option<(i64, Op<'h>)>,
+    pub(super) tail: Tail<'h>,
 }
 
 /// All logs.
@@ -58,10 +56,10 @@ impl<'h> Messages<'h> {
             let sends = transaction.sends.iter().filter(|_| messages.has_committed(nth));
             let sent = sends.filter_map(|send| Some((send.key, send.offset?, send.message)));
             for (key, offset, message) in sent.chain(transaction.polled()).collect::<Vec<_>>() {
-                messages.logs[key].record(
+                messages.logs[key].offsets.record(
                     transactions.keys.name(key),
                     offset,
-                    message,
+                    Cow::Borrowed(message),
                     op,
                     builder,
                 );
@@ -117,9 +115,7 @@ impl<'h> Messages<'h> {
             for (key, offset, message) in transaction.polled() {
                 let log = &mut self.logs[key];
                 log.polled.insert(message);
-                if log.highest.is_none_or(|(highest, _)| highest < offset) {
-                    log.highest = Some((offset, op));
-                }
+                log.tail.record(offset, op);
                 let sender = log.senders.get(message).map(|at| (*at, transactions.all[*at].op));
                 let (name, why) = match sender {
                     Some((at, _)) if at == nth => {
@@ -169,7 +165,7 @@ impl<'h> Messages<'h> {
         for (_, transaction) in all.filter(|(nth, _)| self.has_committed(*nth)) {
             let op = transaction.op;
             for send in &transaction.sends {
-                let polled = || self.logs[send.key].offsets.get(send.message).map(|(at, _)| *at);
+                let polled = || self.logs[send.key].offsets.get(send.message);
                 let Some(offset) = send.offset.or_else(polled) else { continue };
                 let before = last.insert((op.process(), send.key), (offset, op));
                 let Some((earlier, by)) = before.filter(|(earlier, _)| *earlier >= offset) else {
@@ -186,37 +182,6 @@ impl<'h> Messages<'h> {
                     )
                 });
             }
-        }
-    }
-}
-
-impl<'h> Log<'h> {
-    /// Records that `op` shows this message at this offset.
-    fn record(
-        &mut self,
-        key: &str,
-        offset: i64,
-        message: &'h Value,
-        op: Op<'h>,
-        builder: &mut FindingBuilder,
-    ) {
-        let (other, by) = *self.known.entry(offset).or_insert((message, op));
-        if other != message {
-            report(builder, "inconsistent-offsets", key, [op, by], || {
-                let (op, by) = (op.id(), by.id());
-                format!(
-                    "offset {offset} of log {key} holds message {message} ({op}) and message {other} ({by})"
-                )
-            });
-        }
-        let (other, by) = *self.offsets.entry(message).or_insert((offset, op));
-        if other != offset {
-            report(builder, "duplicate", key, [op, by], || {
-                let (op, by) = (op.id(), by.id());
-                format!(
-                    "message {message} is at offset {offset} of log {key} ({op}) and at offset {other} ({by})"
-                )
-            });
         }
     }
 }

@@ -7,7 +7,7 @@ mod oracle;
 use std::collections::BTreeSet;
 
 use danso_vocab::codec::history::{Options, read};
-use danso_vocab::{Checker, Finding, Limits, Verdict};
+use danso_vocab::{Checker, Finding, History, Limits, Verdict};
 
 use crate::kafka::Kafka;
 
@@ -15,9 +15,11 @@ use crate::kafka::Kafka;
 const CLOSING: &str = r#":process :nemesis, :type :info, :f :phase, :value "closing""#;
 
 fn check(edn: &str) -> Finding {
-    let history =
-        read(edn.as_bytes(), &Options::default()).unwrap_or_else(|e| panic!("{e}\n{edn}"));
-    Kafka::default().check(&history.history, &Limits::default())
+    Kafka::default().check(&parse(edn), &Limits::default())
+}
+
+fn parse(edn: &str) -> History {
+    read(edn.as_bytes(), &Options::default()).unwrap_or_else(|e| panic!("{e}\n{edn}")).history
 }
 
 fn names(finding: &Finding) -> BTreeSet<&str> {
@@ -100,7 +102,9 @@ fn a_poll_continues_where_the_last_one_ended() {
 fn assignments_and_rebalances_move_the_position() {
     let log = || sends(&[0, 1, 2]) + &poll(9, &[0, 1, 2]);
     let moved = [log(), poll(1, &[0, 1]), choose(1, "assign"), poll(1, &[0])];
-    assert!(finds(&moved, &[]).ends_with("1 polls that skip or repeat messages after an `assign`"));
+    assert!(
+        finds(&moved, &[]).ends_with("1 poll that skips or repeats messages after an `assign`")
+    );
     let subscribed = || log() + &choose(1, "subscribe");
     let reason = finds(&[subscribed(), poll(1, &[0]), poll(1, &[2]), poll(1, &[1])], &[]);
     assert!(reason.contains("not checked: 2 polls that skip or repeat messages under `subscribe`"));
@@ -216,6 +220,34 @@ fn keys_and_messages_may_have_any_form() {
             send(3, ":c", "ok", "[nil :c]"),
             op(1, "poll", "[[:poll]]", "ok", &polled),
         ];
-        assert_eq!(finds(&ops, &[]), "2 acknowledged messages kept their offsets in 1 polls");
+        assert_eq!(finds(&ops, &[]), "2 acknowledged messages kept their offsets in 1 poll");
     }
+}
+
+#[test]
+fn a_log_keeps_its_end_after_that_was_polled() {
+    let log = || sends(&[0, 1, 2]) + &poll(9, &[0, 1, 2]) + &rewind(1);
+    let reason = finds(&[log(), poll(1, &[0]), poll(1, &[])], &["lost-write"]);
+    assert!(reason.starts_with("log 1 has lost its end: #6 shows offset 2"), "{reason}");
+    finds(&[log(), poll(1, &[2]), poll(1, &[])], &[]);
+    finds(&[log(), poll(1, &[0]), poll(2, &[2]), poll(1, &[])], &[]);
+    is_unknown(&[log(), poll(1, &[])], "unless retention deleted it");
+}
+
+#[test]
+fn a_failed_transaction_may_have_polled_what_it_does_not_list() {
+    let aborted = op(1, "txn", "[[:poll]]", "fail", "[[:poll]]");
+    let log = || sends(&[0, 1, 2, 3, 4]) + &poll(9, &[0, 1, 2, 3, 4]) + &poll(1, &[0]) + &aborted;
+    assert!(finds(&[log(), poll(1, &[2])], &[]).contains("after a failed transaction"));
+    finds(&[log(), poll(1, &[2, 4])], &["poll-skip"]);
+    finds(&[log(), poll(1, &[0])], &["nonmonotonic-poll"]);
+}
+
+#[test]
+fn a_message_that_two_transactions_consume_is_mentioned() {
+    let txn = |process| {
+        choose(process, "subscribe")
+            + &op(process, "txn", "[[:poll]]", "ok", &format!("[{}]", polled(&[0])))
+    };
+    assert!(finds(&[sends(&[0]), txn(1), txn(2)], &[]).ends_with("pass --param exactly-once=true"));
 }

@@ -83,6 +83,15 @@ fn oracle(history: &History) -> (BTreeSet<&'static str>, bool) {
                 }
             }
         }
+        let is_truncated = |empty: &Op<'_>| {
+            let (from, list) = seen(empty, key);
+            let later = || polls.iter().filter(|op| op.res_rank() > empty.inv_rank());
+            let is_gone = |o: i64| later().flat_map(|op| seen(op, key).1).all(|(p, _)| p < o);
+            empty.inv_rank() > all_over
+                && list.is_empty()
+                && shown.iter().any(|(o, _)| from.is_some_and(|f| f <= *o) && is_gone(*o))
+        };
+        names.extend(polls.iter().any(is_truncated).then_some("lost-write"));
         for send in &acknowledged {
             if shown.iter().any(|(_, m)| *m == *send.arg()) {
                 continue;
@@ -250,7 +259,7 @@ fn the_definitions_read_aloud_say_the_same() {
         found.extend(names);
     }
     assert_eq!(verdicts.len(), 3, "{verdicts:?}");
-    let of_transactions = ["precommitted-read", "G1c"];
+    let of_transactions = ["precommitted-read", "G1c", "duplicate-consumption"];
     let others = Kafka::default().anomalies().iter().filter(|name| !of_transactions.contains(name));
     assert_eq!(found.len(), others.count(), "{found:?}");
 }

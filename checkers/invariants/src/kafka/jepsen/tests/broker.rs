@@ -239,7 +239,7 @@ impl Broker {
             client.positions = before;
         }
         // Some clients record only the request if it does not succeed.
-        if (rewinds || status == Status::Info) && rng.chance(1, 2) {
+        if status != Status::Ok && rng.chance(1, 2) {
             for micro in micros {
                 match micro {
                     Micro::Send { offset, .. } => *offset = None,

@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use danso_checkers_common::testing::{cases, seed};
-use danso_vocab::{Checker, Rng, Status, Verdict};
+use danso_vocab::{Checker, Limits, Rng, Status, Verdict};
 
 use super::broker::{Action, KEYS, Micro, Record, edn, simulate};
-use super::{check, names};
+use super::{names, parse};
 use crate::kafka::Kafka;
+use crate::testing::all_shrink_faithfully;
 
 /// A message in the operation with the number `by`.
 #[derive(Clone, Copy)]
@@ -104,6 +105,40 @@ impl<'r> Oracle<'r> {
         }
     }
 
+    /// Whether the process of the first operation has a failed poll without a result among these.
+    fn has_aborted(&self, ops: std::ops::Range<usize>) -> bool {
+        self.records[ops.clone()].iter().any(|it| {
+            (it.process, it.status) == (self.records[ops.start].process, Status::Fail)
+                && micros(it).iter().any(|micro| matches!(micro, Micro::Poll(None)))
+        })
+    }
+
+    /// Whether the last of the final polls of a log is before an offset that only earlier polls show.
+    fn is_truncated(&self, key: usize) -> bool {
+        let Some(&last) = self.empty_final_polls(key).last() else { return false };
+        let assign = self.choice(last).unwrap();
+        let since =
+            if self.assigned(last).unwrap().1 && self.is_late(assign) { assign } else { last };
+        let polled = || self.polled.iter().filter(|it| it.key == key);
+        let own: BTreeMap<usize, Option<i64>> = polled()
+            .filter(|it| self.choice(it.by) == Some(assign))
+            .map(|it| (it.by, it.offset))
+            .collect();
+        let kept = own.keys().rfind(|by| self.status(**by) != Status::Fail).unwrap_or(&0);
+        let reached = own.range(kept..).filter_map(|(_, offset)| *offset).max();
+        let end = polled().filter_map(|it| it.offset).max();
+        own.keys().last().is_some_and(|by| !self.has_aborted(*by..self.records.len()))
+            && reached < end
+            && polled().all(|it| it.offset < end || self.precedes(it.by, since))
+    }
+
+    fn is_consumed_twice(&self) -> bool {
+        let polled: Vec<_> = self.polled.iter().filter(|it| self.has_committed(it.by)).collect();
+        polled
+            .iter()
+            .any(|a| polled.iter().any(|b| a.by != b.by && (a.key, a.offset) == (b.key, b.offset)))
+    }
+
     fn messages(&self, found: &mut BTreeSet<&'static str>) {
         let known = self.known();
         for (a, b) in known.iter().flat_map(|a| known.iter().map(move |b| (a, b))) {
@@ -165,7 +200,9 @@ impl<'r> Oracle<'r> {
                 all.map(|it| (it.key, it.offset)).collect::<Vec<_>>()
             };
             let Some(last) = before.last() else {
-                if self.assigned(entry.by).is_some_and(|(_, rewinds)| rewinds) {
+                if self.assigned(entry.by).is_some_and(|(_, rewinds)| rewinds)
+                    && !self.has_aborted(self.choice(entry.by).unwrap()..entry.by)
+                {
                     skipped.extend(between(None));
                 }
                 continue;
@@ -184,7 +221,9 @@ impl<'r> Oracle<'r> {
                 before[consumed.unwrap_or(0)..].iter().map(|it| (it.by, it.offset)).collect();
             if consumed.is_some_and(|at| entry.offset <= before[at].offset) {
                 found.insert("nonmonotonic-poll");
-            } else if let missed @ [_, ..] = &between(ends.into_values().max().flatten())[..] {
+            } else if let missed @ [_, ..] = &between(ends.into_values().max().flatten())[..]
+                && !self.has_aborted(last.by..entry.by)
+            {
                 found.insert("poll-skip");
                 skipped.extend(missed);
             }
@@ -194,10 +233,18 @@ impl<'r> Oracle<'r> {
 
     /// Whether the final polls of a log end with an empty one after a transaction had committed.
     fn is_drained(&self, key: usize, sender: usize) -> bool {
-        let all = || 0..self.records.len();
-        let is_late = |op: usize| {
-            self.sent.iter().all(|it| self.status(it.by) != Status::Ok || self.precedes(it.by, op))
-        };
+        let is_proof = |it: usize| it == sender || self.reads_from(it, sender);
+        let follows = |op| (0..self.records.len()).any(|it| is_proof(it) && self.precedes(it, op));
+        self.empty_final_polls(key).into_iter().any(follows)
+    }
+
+    fn is_late(&self, op: usize) -> bool {
+        self.sent.iter().all(|it| self.status(it.by) != Status::Ok || self.precedes(it.by, op))
+    }
+
+    /// The last polls of the final consumers of a log, if they are empty.
+    fn empty_final_polls(&self, key: usize) -> Vec<usize> {
+        let is_late = |op: usize| self.is_late(op);
         let is_final = |op: usize| match self.closing {
             Some(closing) => self.records[op].begin >= closing && is_late(op),
             None => {
@@ -211,18 +258,17 @@ impl<'r> Oracle<'r> {
                 _ => None,
             })
         };
-        all().any(|op| {
+        let polls = (0..self.records.len()).filter(|&op| {
             let later = (op + 1..self.records.len()).filter(|it| self.status(*it) == Status::Ok);
             let mut later =
                 later.filter(|it| self.records[*it].process == self.records[op].process);
-            let is_proof = |it: usize| it == sender || self.reads_from(it, sender);
             last_result(op).is_some_and(|lists| lists.iter().all(Vec::is_empty))
                 && later
                     .all(|it| last_result(it).is_none() && !micros(&self.records[it]).is_empty())
                 && self.assigned(op).is_some_and(|(keys, _)| keys.contains(&key))
                 && is_final(op)
-                && all().any(|it| is_proof(it) && self.precedes(it, op))
-        })
+        });
+        polls.collect()
     }
 
     fn anomalies(&self) -> BTreeSet<&'static str> {
@@ -233,7 +279,7 @@ impl<'r> Oracle<'r> {
         for sent in self.sent.iter().filter(|it| self.has_committed(it.by)) {
             let polled = || self.polled.iter().filter(|it| it.key == sent.key);
             let may_have_it = |(op, record): (usize, &Record)| {
-                record.status == Status::Info
+                record.status != Status::Ok
                     && record.end > self.records[sent.by].begin
                     && micros(record).iter().any(|micro| matches!(micro, Micro::Poll(None)))
                     && self.assigned(op).is_none_or(|(keys, _)| keys.contains(&sent.key))
@@ -249,6 +295,7 @@ impl<'r> Oracle<'r> {
                 found.insert("lost-write");
             }
         }
+        found.extend((0..KEYS).any(|key| self.is_truncated(key)).then_some("lost-write"));
         found
     }
 }
@@ -303,7 +350,12 @@ fn anomalies_are_what_their_definitions_say() {
         let closing = rng.chance(1, 3).then(|| rng.between(end / 2, end + 1));
         let (history, oracle) =
             (edn(&records, closing), Oracle { closing, ..Oracle::new(&records) });
-        let (finding, mut want) = (check(&history), oracle.anomalies());
+        let checker = Kafka { exactly_once: rng.chance(1, 8), ..Kafka::default() };
+        let (finding, mut want) =
+            (checker.check(&parse(&history), &Limits::default()), oracle.anomalies());
+        want.extend(
+            (checker.exactly_once && oracle.is_consumed_twice()).then_some("duplicate-consumption"),
+        );
         let mut got = names(&finding);
         assert_eq!(
             finding.verdict == Verdict::Invalid,
@@ -321,4 +373,13 @@ fn anomalies_are_what_their_definitions_say() {
     for name in Kafka::default().anomalies().iter().filter(|name| **name != "invented-commit") {
         assert!(seen.get(name).is_some_and(|count| *count >= 10), "{name}: {seen:?}");
     }
+}
+
+#[test]
+fn shrinking_adds_no_anomaly() {
+    all_shrink_faithfully(&Kafka::default(), |rng| {
+        let mut records = simulate(rng, 50, true);
+        damage(rng, &mut records);
+        parse(&edn(&records, None))
+    });
 }
