@@ -58,7 +58,7 @@ const PARAMS: &[ParamSpec] = &[
 ];
 
 fn lease(params: &Params) -> Result<i64, ParamError> {
-    params.int("lease-ms", 1..=600_000)
+    params.millis("lease-ms", 1..=600_000).map(|lease| lease.as_millis() as i64)
 }
 
 fn claim(lease: i64) -> Step {

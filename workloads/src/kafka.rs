@@ -147,7 +147,7 @@ fn weights(params: &Params) -> Result<Vec<u64>, ParamError> {
 }
 
 fn settle(params: &Params) -> Result<Duration, ParamError> {
-    params.int("settle", 0..=10_000).map(|ms| Duration::from_millis(ms as u64))
+    params.millis("settle", 0..=10_000)
 }
 
 fn keys(params: &Params) -> Result<Vec<String>, ParamError> {

@@ -57,7 +57,7 @@ struct LeaderGenerator {
 
 impl LeaderGenerator {
     fn new(params: &Params, info: WorkerInfo) -> Result<LeaderGenerator, ParamError> {
-        let lease = params.int("lease-ms", 1..=600_000)?;
+        let lease = params.millis("lease-ms", 1..=600_000)?.as_millis() as i64;
         let candidate = format!("p{}", info.worker);
         Ok(LeaderGenerator {
             elections: elections(params)?,

@@ -151,7 +151,7 @@ struct Holder {
 
 impl Holder {
     fn new(params: &Params, info: WorkerInfo) -> Result<Holder, ParamError> {
-        let ttl = Duration::from_millis(params.int("ttl-ms", 10..=600_000)? as u64);
+        let ttl = params.millis("ttl-ms", 10..=600_000)?;
         if tolerance(params)? >= ttl {
             return Err(params.bad("tolerance", "less than the TTL"));
         }

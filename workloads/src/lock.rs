@@ -114,7 +114,7 @@ fn locks(params: &Params) -> Result<u64, ParamError> {
 }
 
 fn lease(params: &Params) -> Result<Duration, ParamError> {
-    params.int("lease-ms", 1..=600_000).map(|ms| Duration::from_millis(ms as u64))
+    params.millis("lease-ms", 1..=600_000)
 }
 
 /// Whether holders may skip the release, so that the lock is freed only when the lease expires.

@@ -236,8 +236,8 @@ impl QueueClosing {
     fn new(params: &Params, info: WorkerInfo) -> Result<QueueClosing, ParamError> {
         let workers = u64::from(info.workers.max(1));
         let mine = |p: &u64| p % workers == u64::from(info.worker);
-        let seconds = params.int("patience", 0..=3_600)? as u64;
-        let max_drains = Duration::from_secs(seconds).as_millis() / DRAIN_INTERVAL.as_millis();
+        let timeout = params.duration_in("patience", Duration::from_secs(1), 0..=3_600)?;
+        let max_drains = timeout.as_millis() / DRAIN_INTERVAL.as_millis();
         Ok(QueueClosing {
             partitions: (0..partitions(params)?).filter(mine).collect(),
             max_drains: max_drains as u32,

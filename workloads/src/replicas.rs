@@ -18,7 +18,7 @@ pub(crate) const SETTLE: ParamSpec = ParamSpec {
 
 /// The value of [`SETTLE`].
 pub(crate) fn settle(params: &Params) -> Result<Duration, ParamError> {
-    params.int(SETTLE.name, 0..=120_000).map(|ms| Duration::from_millis(ms as u64))
+    params.millis(SETTLE.name, 0..=120_000)
 }
 
 /// The closing generator that makes these reads at every replica.

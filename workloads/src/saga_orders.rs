@@ -84,7 +84,7 @@ const UNSERVED_ADDRESS: &str = "nowhere";
 const UNAFFORDABLE_AMOUNT: i64 = 1_000_000_000_000;
 
 fn recovery(params: &Params) -> Result<Duration, ParamError> {
-    params.int("recovery", 100..=15_000).map(|ms| Duration::from_millis(ms as u64))
+    params.millis("recovery", 100..=15_000)
 }
 
 fn page(service: &str, from: usize) -> Call {

@@ -73,7 +73,7 @@ struct ShopClosing {
 
 impl ShopClosing {
     fn new(params: &Params, info: WorkerInfo) -> Result<ShopClosing, ParamError> {
-        let settle = Duration::from_millis(params.int("settle", 0..=10_000)? as u64);
+        let settle = params.millis("settle", 0..=10_000)?;
         Ok(ShopClosing {
             order: -1,
             placed: info.worker != 0 || Round::from_params(params) == Some(Round::Later),

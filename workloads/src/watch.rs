@@ -133,7 +133,7 @@ impl Settings {
             poll: weights[WRITER_OPS + 1],
             reads: mix::has(params, "read"),
             progress: params.flag("progress")?,
-            wait_ms: params.int("wait-ms", 1..=5_000)?,
+            wait_ms: params.millis("wait-ms", 1..=5_000)?.as_millis() as i64,
         })
     }
 }

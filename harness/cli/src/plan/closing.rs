@@ -73,8 +73,8 @@ pub(crate) fn extra_time(plan: &Plan) -> Duration {
 
 /// How much longer than usual one round of closing operations may take.
 fn extra_round_time(plan: &Plan) -> Duration {
-    let settle = plan.workload.params.get("settle").and_then(Value::int);
-    let settle = settle.and_then(|ms| u64::try_from(ms).ok()).map(Duration::from_millis);
+    let params = danso_vocab::Params::stored(plan.workload.params.clone());
+    let settle = params.millis("settle", 0..=u32::MAX).ok();
     let settle = settle.filter(|settle| *settle > INCLUDED_SETTLE).unwrap_or_default();
     settle.saturating_add(saga::extra_closing_time(plan))
 }

@@ -123,6 +123,9 @@ fn property(spec: &ParamSpec) -> Json {
         ("anomalies", _) => json!({ "anyOf": names, "examples": [["G-single"]] }),
         ("values", _) => json!({ "type": ["string", "integer"], "examples": [5] }),
         ("staleness", _) => json!({ "type": ["string", "integer"], "examples": ["500ms"] }),
+        ("settle" | "patience" | "recovery" | "lease-ms" | "ttl-ms" | "wait-ms", Value::Int(_)) => {
+            json!({ "type": ["string", "integer"] })
+        }
         (_, Value::Bool(default)) => json!({ "type": "boolean", "examples": [!default] }),
         (_, Value::Int(_)) => json!({ "type": "integer" }),
         (_, Value::Str(_)) => json!({ "type": "string" }),
