@@ -206,6 +206,13 @@ impl SelectedChecker {
         }
     }
 
+    /// Lets a program receive the large integers of this history as numbers.
+    pub(crate) fn use_large_integers(&mut self, history: &History) {
+        if let Source::Program(checker, _) = &mut self.source {
+            checker.large_integers.clone_from(history.large_integers());
+        }
+    }
+
     /// Whether its model is a program.
     pub(crate) fn is_program(&self) -> bool {
         self.spec().is_none()

@@ -72,6 +72,8 @@ pub(crate) struct ProgramChecker {
     connection: Arc<Connection>,
     trust: Trust,
     algorithm: Algorithm,
+    /// Those of the file. Parts of its history no longer have them.
+    pub(super) large_integers: BTreeSet<String>,
 }
 
 struct Connection {
@@ -92,7 +94,12 @@ impl ProgramChecker {
             name: OnceLock::new(),
             reads: OnceLock::new(),
         };
-        ProgramChecker { connection: Arc::new(connection), trust, algorithm: Algorithm::Auto }
+        ProgramChecker {
+            connection: Arc::new(connection),
+            trust,
+            algorithm: Algorithm::Auto,
+            large_integers: BTreeSet::new(),
+        }
     }
 
     /// The checker of a workload whose model is a program.
@@ -175,6 +182,7 @@ impl ProgramChecker {
         let name = {
             let session = &mut lock(shared).session;
             session.limit(&limits.stop, limits.memory);
+            session.set_large_integers(&self.large_integers);
             session.load()?;
             lacking(session)?;
             // `Model::name` is static. This happens once for each program.

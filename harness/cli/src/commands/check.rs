@@ -25,14 +25,13 @@ use crate::plan::spec;
 use crate::terminal::{self, say, say_on_stderr, summary};
 
 /// The options that are about histories of operations, or that `[saga]` replaces.
-const NOT_FOR_SAGAS: [&str; 10] = [
+const NOT_FOR_SAGAS: [&str; 9] = [
     "model",
     "params",
     "initial",
     "consistency",
     "certificate",
     "rename",
-    "fields",
     "order",
     "independent",
     "strict_fail",
@@ -165,7 +164,8 @@ fn check_one(
     saga: Option<&BTreeMap<String, Value>>,
 ) -> anyhow::Result<(Exit, Results)> {
     let budget = &budget.started();
-    let options = args.read.options(more);
+    let mut options = args.read.options(more);
+    options.read.verbatim = selected.as_ref().is_some_and(SelectedChecker::is_program);
     let (mut loaded, saga) = match saga {
         Some(keys) => {
             let (loaded, checker) = load::effects::load(path, &options, keys, budget)?;
@@ -175,6 +175,7 @@ fn check_one(
     };
     let is_open = selected.as_ref().is_some_and(SelectedChecker::lacks_initial);
     if let Some(selected) = &mut selected {
+        selected.use_large_integers(&loaded.history);
         let notice = selected.apply_default_initial(loaded.format, &loaded.history);
         loaded.notices.extend(notice.map(str::to_owned));
     } else if let Some(plan) = &mut loaded.plan {

@@ -124,7 +124,9 @@ pub(crate) fn shrink(args: &ShrinkArgs) -> anyhow::Result<Exit> {
         return shrink_plan(&args.history, &args.rerun);
     }
     let budget = args.limits.budget()?.started();
-    let mut loaded = load::load_within(&args.history, &args.read.options(&args.more), &budget)?;
+    let (named, mut options) = (args.select.options().selected()?, args.read.options(&args.more));
+    options.read.verbatim = named.as_ref().is_some_and(SelectedChecker::is_program);
+    let mut loaded = load::load_within(&args.history, &options, &budget)?;
     if let Some(why) = &loaded.unread {
         say!("{}: the verdict is unknown: {why}", loaded.name);
         return Ok(Exit::Unknown);
@@ -139,7 +141,8 @@ pub(crate) fn shrink(args: &ShrinkArgs) -> anyhow::Result<Exit> {
     if is_saga && args.select.options().model.is_none() {
         return shrink_saga(&loaded, &budget);
     }
-    let mut selected = selected(&args.select.options(), &loaded)?;
+    let mut selected = named.map_or_else(|| selected(&args.select.options(), &loaded), Ok)?;
+    selected.use_large_integers(&loaded.history);
     let given = Some(args.select.options().words()).filter(|words| !words.is_empty());
     let model = [vec![selected.name()], given.unwrap_or_else(|| selected.words())].concat();
     loaded
@@ -223,9 +226,6 @@ fn shrink_saga(loaded: &Loaded, budget: &Budget) -> anyhow::Result<Exit> {
 
 /// The checker to shrink by: the selected one, or that of the run's workload.
 fn selected(options: &ModelOptions, loaded: &Loaded) -> anyhow::Result<SelectedChecker> {
-    if let Some(selected) = options.selected()? {
-        return Ok(selected);
-    }
     let Some(plan) = &loaded.plan else {
         return Err(usage(format!("{}: {}", loaded.name, model::missing_model(&loaded.history))));
     };

@@ -3,6 +3,7 @@
 mod broken;
 mod python;
 mod random;
+mod recorded;
 mod runs;
 
 use std::path::Path;

@@ -1,6 +1,6 @@
 //! The lines that a model's program sends, as `docs/models.md` describes them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use danso_vocab::{Value, codec};
 
@@ -299,25 +299,28 @@ fn text(value: Value) -> String {
 ///
 /// A history has `9.99` and `"9.99"` as the same text. As text a price would silently compare and
 /// multiply wrongly, so it becomes a number, provided that it is the shortest form of a float.
-pub(super) fn argument(value: &Value) -> String {
-    fn with_fractions(value: &Value) -> Value {
+/// So does the text of these `integers`.
+pub(super) fn argument(value: &Value, integers: &BTreeSet<String>) -> String {
+    fn with_numbers(value: &Value, integers: &BTreeSet<String>) -> Value {
+        let inner = |value| with_numbers(value, integers);
         match value {
             Value::Str(text)
-                if text.contains('.')
-                    && text.parse::<f64>().is_ok_and(|it| it.to_string() == *text) =>
+                if integers.contains(text)
+                    || text.contains('.')
+                        && text.parse::<f64>().is_ok_and(|it| it.to_string() == *text) =>
             {
                 Value::from_entries([(NUMBER, value.clone())])
             }
-            Value::List(items) => Value::List(items.iter().map(with_fractions).collect()),
+            Value::List(items) => Value::List(items.iter().map(inner).collect()),
             Value::Map(entries) => {
-                Value::Map(entries.iter().map(|(k, v)| (k.clone(), with_fractions(v))).collect())
+                Value::Map(entries.iter().map(|(k, v)| (k.clone(), inner(v))).collect())
             }
             other => other.clone(),
         }
     }
 
     let mut json = String::new();
-    write(&with_fractions(value), &mut json);
+    write(&with_numbers(value, integers), &mut json);
     json
 }
 
@@ -399,7 +402,7 @@ mod tests {
             r#"[{"1.5": 9.990}, "1.10", "1.2.3", "7", 0.12345678901234567890123]"#,
         );
         let sent = r#"[{"1.5":9.99},"1.10","1.2.3","7","0.12345678901234567890123"]"#;
-        assert_eq!(argument(&value.unwrap()), sent);
+        assert_eq!(argument(&value.unwrap(), &BTreeSet::new()), sent);
     }
 
     #[test]

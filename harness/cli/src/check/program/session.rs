@@ -132,6 +132,7 @@ pub(super) struct Session {
     chosen: FnvHashMap<u32, bool>,
     value_ids: FnvHashMap<Value, u32>,
     values: Vec<String>,
+    large_integers: BTreeSet<String>,
     memo: FnvHashMap<Question, Arc<Answer>>,
     /// The questions since the last audit.
     unaudited: Vec<Question>,
@@ -167,6 +168,7 @@ impl Session {
             chosen: FnvHashMap::default(),
             value_ids: FnvHashMap::default(),
             values: Vec::new(),
+            large_integers: BTreeSet::new(),
             memo: FnvHashMap::default(),
             unaudited: Vec::new(),
             repeated: 0,
@@ -261,13 +263,21 @@ impl Session {
         Call { f: self.names.id(f), value: self.value(arg) }
     }
 
+    /// Sets the texts that the program receives as integers from now on.
+    pub(super) fn set_large_integers(&mut self, integers: &BTreeSet<String>) {
+        if self.large_integers != *integers {
+            self.large_integers.clone_from(integers);
+            self.value_ids.clear();
+        }
+    }
+
     /// The number of a value.
     pub(super) fn value(&mut self, value: &Value) -> u32 {
         if let Some(id) = self.value_ids.get(value) {
             return *id;
         }
         self.value_ids.insert(value.clone(), self.values.len() as u32);
-        self.values.push(protocol::argument(value));
+        self.values.push(protocol::argument(value, &self.large_integers));
         self.values.len() as u32 - 1
     }
 
