@@ -1,6 +1,6 @@
 //! `--saga`: reads the recorded effects of sagas from CSV, JSON and OpenTelemetry traces.
 
-mod csv;
+mod flags;
 mod json;
 mod otlp;
 
@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 
 use danso_checkers::saga::{RecordedEffects, SagaTable};
 use danso_vocab::codec::ReadError;
-use danso_vocab::codec::history::{self, Decoded, TimeUnit};
+use danso_vocab::codec::history::{self, Decoded};
 use danso_vocab::{Checker, History, Stop, Value};
 use danso_workloads::saga::{SHARED_CLOCK, SHARED_DATA};
 
@@ -43,12 +43,7 @@ pub(crate) fn load(
     keys: &BTreeMap<String, Value>,
     budget: &Budget,
 ) -> anyhow::Result<(Loaded, Box<dyn Checker>)> {
-    let mut keys = keys.clone();
-    if let Some(unit) = options.read.time_unit {
-        let mut effect = keys.get("effect").and_then(Value::map).cloned().unwrap_or_default();
-        effect.insert("unit".to_owned(), unit_name(unit).into());
-        keys.insert("effect".to_owned(), Value::Map(effect));
-    }
+    let mut keys = flags::apply(keys, &options.read)?;
     if path.is_dir() && !options.merge {
         let loaded = load_within(path, options, budget)?;
         let params = loaded.plan.iter().flat_map(crate::plan::saga::params);
@@ -67,15 +62,6 @@ pub(crate) fn load(
 
 fn table(keys: &BTreeMap<String, Value>) -> anyhow::Result<SagaTable> {
     SagaTable::parse(keys).map_err(|error| usage(error.to_string()))
-}
-
-fn unit_name(unit: TimeUnit) -> &'static str {
-    match unit {
-        TimeUnit::Seconds => "s",
-        TimeUnit::Millis => "ms",
-        TimeUnit::Micros => "us",
-        TimeUnit::Nanos => "ns",
-    }
 }
 
 fn read_files(
@@ -98,11 +84,14 @@ fn read_files(
             let loaded = history::read(input, &history::Options::default()).map_err(failed)?;
             return Ok((from_file(name, loaded), table.clone().checker()));
         }
-        let is_json = matches!(start.first(), Some(b'{' | b'['));
+        let is_json = matches!(start.first(), Some(b'{' | b'['))
+            && otlp::is_document(start.strip_prefix(b"[").unwrap_or(start).trim_ascii_start());
         effects.begin_file(&path.display().to_string());
         let end = match is_json {
             true => json::read(&mut input, &mut effects),
-            false => csv::read(&mut input, &mut effects),
+            false => input
+                .read_rows(&mut effects)
+                .map(|end| End { is_document: end.is_document, torn: end.torn }),
         };
         let End { is_document, torn } = end.map_err(failed)?;
         let ended = effects.end_file(is_document, torn);

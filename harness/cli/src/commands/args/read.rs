@@ -43,6 +43,9 @@ pub(crate) struct ReadArgs {
     /// ignore; in events also type, time or index. NAME:VALUE=OUTCOME gives one value of a field the
     /// outcome ok, fail, info or missing, as in `--field timed_out:true=info` or
     /// `--field applied:false=fail`.
+    ///
+    /// With --saga, ROLE is saga, step, at, outcome, id, amount, object or ignore, and a value can
+    /// mean done, refused, undo or compensated, as in `--field status:OK=done`.
     #[arg(long = "field", value_name = "NAME=ROLE")]
     pub(crate) fields: Vec<FieldRole>,
     /// Read several files as one history ordered by time, for example one file per client. A

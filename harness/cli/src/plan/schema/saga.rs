@@ -106,7 +106,7 @@ struct SagaEffect {
     #[schemars(example = &"/created_at", extend("default" = "/at"))]
     at: Option<String>,
     /// The unit of timestamps that are numbers, but not Unix times.
-    #[schemars(example = &"ms", extend("enum" = ["s", "ms", "us", "ns"]))]
+    #[schemars(example = &"ms", extend("enum" = ["d", "s", "ms", "us", "ns"]))]
     unit: Option<String>,
     /// The id of the effect. Rows with the same saga, step and id are one effect.
     #[schemars(example = &"/event_id")]
@@ -118,6 +118,18 @@ struct SagaEffect {
     /// rows are effects.
     #[schemars(example = json!({ "/status": "ok" }))]
     done: Option<serde_json::Map<String, Json>>,
+    /// Like `done`: the values that mark an attempt that certainly had no effect.
+    #[schemars(example = json!({ "/status": "rejected" }))]
+    refused: Option<serde_json::Map<String, Json>>,
+    /// Like `done`: the values that make a row with the name of a step its compensation.
+    #[schemars(example = json!({ "/phase": "compensate" }))]
+    undo: Option<serde_json::Map<String, Json>>,
+    /// Like `done`: the values with which one row stands for a step and its compensation.
+    #[schemars(example = json!({ "/status": "compensated" }))]
+    compensated: Option<serde_json::Map<String, Json>>,
+    /// The fields that mean nothing, although they look like an outcome.
+    #[schemars(example = json!(["/last_error"]))]
+    ignore: Option<Vec<String>>,
 }
 
 /// A conserved quantity. With `free` or `held`, the client needs the operation `state`.

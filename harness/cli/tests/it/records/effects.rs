@@ -57,6 +57,22 @@ fn every_way_to_save_the_rows_gives_the_same_anomaly() {
 }
 
 #[test]
+fn options_name_the_fields() {
+    let dir = tempfile::tempdir().unwrap();
+    let csv = example("steps.csv").replace('\n', ",OK\n").replace("trip,step,at,OK", "a,b,c,d");
+    let check = |csv: &str, more: &str| {
+        let fields = ["--field=a=saga", "--field=b=step", "--field=c=at", "--field", more];
+        check(dir.path(), &[("f", csv.as_bytes())], &fields)
+    };
+    check(&csv, "d:OK=done").exits(1).says("cancel_flight came 120 ms before");
+    let failed = csv.replace("790,OK", "790,FAILED");
+    check(&failed, "d=ignore").exits(1);
+    check(&failed, "e=ignore").exits(2).says("done = { d = \"OK\" }");
+    check(&csv, "d=latency").exits(254).says("with --saga, expected");
+    check(&csv, "d=step").exits(254).says("another --field has this role");
+}
+
+#[test]
 fn the_files_of_several_services_are_merged() {
     let (dir, csv) = (tempfile::tempdir().unwrap(), example("steps.csv"));
     let of = |service: &str| {
