@@ -134,6 +134,8 @@ pub(super) enum Defect {
     /// A time such as 0 or 1970-01-01 among dates.
     OddTime,
     Amount,
+    /// The name of a step in another field, in a row without a step.
+    Misplaced,
     /// Another spelling of this step.
     Step(String),
     /// This word, which `outcomes` does not define.
@@ -323,6 +325,17 @@ impl Log {
         let mut names = table.steps.iter().flat_map(|step| step.undo.iter().chain([&step.name]));
         if let Some(known) = names.find(|known| plain(known) == found) {
             self.reading.defect(Defect::Step(known.clone()), &id, name, place);
+        }
+    }
+
+    /// Notes if a row without a step has the name of one in another field.
+    pub(super) fn skip_row(&mut self, table: &SagaTable, row: &Value, place: Place) {
+        let texts =
+            row.map().into_iter().flatten().filter_map(|(name, it)| Some((name, it.str()?)));
+        let mut steps = texts.filter(|(_, text)| table.action(text).is_some());
+        if let Some((_, step)) = steps.find(|(name, _)| !table.effect.ignores(&Field::new(name))) {
+            let id = table.effect.saga.text(row).unwrap_or_default();
+            self.reading.defect(Defect::Misplaced, &id, step, place);
         }
     }
 

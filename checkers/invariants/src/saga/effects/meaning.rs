@@ -22,7 +22,7 @@ const UNDO_STEMS: &str = "compensate compensati undo rollback rolledback rolling
 /// In the name of a field whose values say nothing about an outcome.
 const HARMLESS_NAMES: &str = "host hostname region zone country city address pod node service \
     user customer currency vip attempt attempts retry retries retried retryable retriable count \
-    max policy cached sampled";
+    max policy cached sampled item product sku email amount by";
 
 fn is_in(list: &str, word: &str) -> bool {
     list.split(' ').any(|known| known == word)
@@ -81,7 +81,7 @@ impl Topic {
                 Topic::Error
             }
             () if has("status statuscode state outcome verdict disposition")
-                && !ends("at time") =>
+                && !ends("at time message text") =>
             {
                 Topic::Status
             }
@@ -127,6 +127,9 @@ impl Topic {
             (Topic::Status | Topic::Code | Topic::Position, Some(code), _) => {
                 Meaning::Attempt(status::http(code.into()))
             }
+            (_, Some(code), _) if text.starts_with("HTTP") => {
+                Meaning::Attempt(status::http(code.into()))
+            }
             (Topic::Status, _, Some(_)) | (Topic::Code, _, Some(-128..100)) => Meaning::Unknown,
             (Topic::Status | Topic::Code, ..) if truth.is_some() => done_if(truth == Some(true)),
             _ if truth.is_some() => Meaning::Flag,
@@ -151,7 +154,7 @@ impl Topic {
             None if has(FAILURES)
                 || has(REFUSALS)
                 || words::reports_failure(text)
-                || is_short && has(UNFINISHED)
+                || is_short && (is_status || !text.contains(' ')) && has(UNFINISHED)
                 || is_status
                     && (words::mentions_failure(text) && !is_undo(&whole) || has("not")) =>
             {

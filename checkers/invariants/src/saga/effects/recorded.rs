@@ -144,6 +144,7 @@ impl RecordedEffects {
             match &name {
                 Some(name) => self.log.ignore_row(table, row, name, place),
                 None => {
+                    self.log.skip_row(table, row, place);
                     self.file.unused += 1;
                     let why = || (place.line, log::lacks(row, "step", &fields.step));
                     self.file.first_unused.get_or_insert_with(why);

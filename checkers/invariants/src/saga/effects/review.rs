@@ -14,11 +14,15 @@ use rustc_hash::FxHashMap;
 use self::doubts::Review;
 use super::cells;
 use super::log::{Defect, Log, Place, SagaIdx};
+use super::survey::Column;
 use super::verdict::Remarks;
-use crate::saga::table::SagaTable;
 use crate::saga::table::condition::{key, quoted};
+use crate::saga::table::{Action, SagaTable};
 
 pub(super) use self::doubts::Origin;
+
+/// In the name of a field with timestamps.
+const TIME_WORDS: [&str; 6] = ["at", "ts", "time", "timestamp", "created", "updated"];
 
 /// Finds the sagas that cannot be judged, and adds what the verdict must say about the rows.
 pub(super) fn review(
@@ -45,15 +49,8 @@ fn missing_fields(review: &mut Review<'_>) {
     if reading.rows.is_empty() {
         return;
     }
-    let dates = reading.survey.columns.values().find(|column| column.has_dates);
-    let fix = dates.map(|it| format!("set `at = {}` in `effect`", quoted(&it.field.to_string())));
-    if !reading.has_times && !fields.ignores(&fields.at) {
-        if fields.at.is_declared() {
-            let fix = fix.unwrap_or_else(|| "correct or remove `effect.at`".to_owned());
-            review.remarks.doubts.push(format!("no row has a timestamp in `{}`; {fix}", fields.at));
-        } else if let Some(fix) = fix {
-            review.remarks.note(format!("to use timestamps, {fix}"));
-        }
+    if !fields.ignores(&fields.at) {
+        missing_times(review);
     }
     let lacks = |field: &dyn std::fmt::Display, key: &str| {
         format!("no row has the field `{field}`; correct or remove `{key}`")
@@ -91,6 +88,44 @@ fn missing_fields(review: &mut Review<'_>) {
     }
 }
 
+/// Questions rows that have no timestamp, but should, or that have dates in another field.
+fn missing_times(review: &mut Review<'_>) {
+    let (table, reading) = (review.table, &review.log.reading);
+    let at = &table.effect.at;
+    let is_named = |it: &Column| it.words.iter().any(|word| TIME_WORDS.contains(&word.as_str()));
+    let dated = reading.survey.columns.values().filter(|it| !it.dates.is_empty());
+    let column = dated.rev().max_by_key(|it| (is_named(it), it.dates.len()));
+    let fix = column.map_or("correct or remove `effect.at`".to_owned(), |it| {
+        format!("set `at = {}` in `effect`", quoted(&it.field.to_string()))
+    });
+    if !reading.has_times && at.is_declared() {
+        let why = format!("no row has a timestamp in `{at}`; {fix}");
+        return review.doubt_if(review.log.sagas.indices(), why, |case| case.is_pending());
+    }
+    let Some(column) = column.filter(|it| is_named(it) || it.words.len() == 1) else { return };
+    let (name, ignore) = (brief(&column.field), unused::ignoring(table, [&column.field]));
+    let dates = column.dates.iter().map(|(row, time)| (&reading.rows[*row as usize], *time));
+    let mut rows: Vec<_> = dates.map(|(row, time)| (row.saga, time, row.action)).collect();
+    if reading.has_times {
+        let why = format!(
+            "some rows have a date in `{name}`, but none in `{at}`; rename that field, or set {ignore}"
+        );
+        return review.doubt_if(rows.iter().map(|it| it.0), why, |case| case.is_pending());
+    }
+    // Steps in the order of the table, then compensations in reverse, are legal in any saga.
+    let rank = |it: Action| if it.is_undo { u8::MAX - it.step } else { it.step };
+    rows.sort_unstable_by_key(|(saga, time, action)| (*saga, *time, rank(*action)));
+    let depends = |rows: &&[(SagaIdx, i128, Action)]| {
+        let case = review.case(rows[0].0);
+        !rows.is_sorted_by_key(|it| rank(it.2))
+            || review.origin == Origin::Files && case.is_pending()
+    };
+    let sagas: Vec<_> =
+        rows.chunk_by(|a, b| a.0 == b.0).filter(depends).map(|it| it[0].0).collect();
+    let why = format!("the dates in `{name}` may show an anomaly; {fix}, or else set {ignore}");
+    review.doubt_if(sagas, why, |_| false);
+}
+
 fn defects(review: &mut Review<'_>) {
     let (table, log) = (review.table, review.log);
     for (defect, found) in &log.reading.defects {
@@ -107,6 +142,10 @@ fn defects(review: &mut Review<'_>) {
                 "the time {what} does not fit the dates of other rows; correct or empty the cell, or set {ignore}"
             ),
             Defect::Amount => format!("{what} cannot be read as an amount; write it as in 1200.50"),
+            Defect::Misplaced => format!(
+                "the step {what} is not in `{}`; rename its field, or add that to `effect.ignore`",
+                table.effect.step
+            ),
             Defect::Step(name) => format!("{what} resembles the step `{name}`; correct the name"),
             Defect::Outcome(word) => {
                 let known = table

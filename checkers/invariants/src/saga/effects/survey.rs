@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use danso_vocab::Value;
-use danso_vocab::codec::history::TimeUnit;
-use danso_vocab::codec::history::{WrittenTime, words};
+use danso_vocab::codec::history::words;
 
 use super::attempt::Attempt;
 use super::meaning::{Meaning, Topic};
+use crate::saga::moment::Moment;
 use crate::saga::table::condition::{ANY, is_blank};
 use crate::saga::table::{Field, SagaTable, scalar};
 
@@ -35,7 +35,8 @@ pub(super) struct Column {
     pub(super) topic: Topic,
     /// Whether the table reads it, or says to ignore it.
     pub(super) is_used: bool,
-    pub(super) has_dates: bool,
+    /// Its dates in the rows that have no timestamp, with the numbers of those.
+    pub(super) dates: Vec<(u32, i128)>,
     /// The number of rows that have it, and of those in which it is not empty.
     pub(super) present: usize,
     pub(super) filled: usize,
@@ -93,7 +94,7 @@ impl Walk<'_> {
             {
                 entries.iter().for_each(|(name, it)| self.field(name, it, depth + 1));
             }
-            (Some(column), _) => column.add(value, number),
+            (Some(column), _) => column.add(value, number, self.time.is_some()),
             (None, _) => {}
         }
         self.path.truncate(length);
@@ -118,7 +119,7 @@ impl Walk<'_> {
             words,
             topic,
             is_used,
-            has_dates: false,
+            dates: Vec::new(),
             present: 0,
             filled: 0,
             values,
@@ -127,21 +128,17 @@ impl Walk<'_> {
     }
 }
 
-fn is_date(text: &str) -> bool {
-    match WrittenTime::parse(text) {
-        Some(WrittenTime::Number(number, None)) => TimeUnit::from_unix_time(number.whole).is_some(),
-        time => matches!(time, Some(WrittenTime::Date { .. })),
-    }
-}
-
 impl Column {
-    fn add(&mut self, value: &Value, row: u32) {
+    fn add(&mut self, value: &Value, row: u32, has_time: bool) {
         let text = if is_blank(value) { "".into() } else { scalar(value).unwrap_or(ANY.into()) };
         let mut text = &text[..text.char_indices().nth(MAX_CHARS).map_or(text.len(), |it| it.0)];
-        self.has_dates |= self.filled == 0 && is_date(text);
+        let date = || Moment::read(value, None).filter(Moment::is_date);
+        if !has_time && (self.filled == 0 || !self.dates.is_empty()) {
+            self.dates.extend(date().map(|date| (row, date.time)));
+        }
         self.present += 1;
         self.filled += usize::from(!text.is_empty());
-        if self.topic.is_switch() && is_date(text) {
+        if self.topic.is_switch() && date().is_some() {
             text = ANY;
         }
         if !self.values.contains_key(text) {

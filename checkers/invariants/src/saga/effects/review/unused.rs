@@ -130,6 +130,7 @@ fn entries<'c>(review: &Review<'c>, column: &'c Column) -> Vec<Entry<'c>> {
         };
         let is_undo = matches!(group.meaning, Meaning::Undo(_))
             && !repeats_step
+            && !(column.words.iter().any(|it| it == "next") && table.action(text).is_some())
             && actions.iter().any(|action| !action.is_undo);
         Entry { text, rows, attempt, is_undo }
     };
@@ -152,9 +153,8 @@ fn is_about_sagas(
     owners.retain(|word| {
         word != "id" && Some(word) != words::split(&table.effect.step.name()).first()
     });
-    owners.extend(["saga", "workflow", "overall"].map(str::to_owned));
-    let is_named = column.words.iter().any(|word| owners.contains(word))
-        && !column.words.iter().any(|it| it == "step")
+    let has = |word: &str| column.words.iter().any(|it| it == word);
+    let is_named = ["saga", "workflow", "overall"].into_iter().any(has) && !has("step")
         || table.effect.outcome.is_declared() && table.effect.outcome.is(&column.field);
     let is_constant = |entry: &Entry<'_>| {
         let sagas: FxHashSet<SagaIdx> = entry.rows.iter().map(|row| row.saga).collect();
@@ -162,7 +162,8 @@ fn is_about_sagas(
     };
     is_named
         || entries.iter().all(is_constant)
-            && entries.iter().all(|it| table.outcomes.contains_key(it.text))
+            && (owners.iter().any(|word| has(word)) && !has("step")
+                || entries.iter().all(|it| table.outcomes.contains_key(it.text)))
 }
 
 /// The meaning to propose for a word.
@@ -245,6 +246,11 @@ impl<'c> Proposal<'c> {
         let doubtful =
             || entries.iter().filter(|it| is_undo(it) || is_failed(it)).flat_map(|it| &it.rows);
         self.sagas.extend(doubtful().map(|row| row.saga));
+        // The more common of two unknown words may be the one for failure.
+        let unknown = entries.iter().filter(|it| {
+            matches!(column.values[it.text].meaning, Meaning::Unknown | Meaning::Flag)
+        });
+        self.sagas.extend(unknown.flat_map(|it| &it.rows).map(|row| row.saga));
         let undo_rows: FxHashSet<_> = entries
             .iter()
             .filter(|it| is_undo(it))

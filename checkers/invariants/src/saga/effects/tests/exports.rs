@@ -87,6 +87,7 @@ fn harmless_fields_are_only_named() {
         ("code", ["JFK", "LHR"]),
         ("status", ["200", "204"]),
         ("error", ["", "0"]),
+        ("title", ["Socks", "Running shoes"]),
         ("fare", ["basic", "refundable"]),
     ] {
         let finding = check("", &export(column, values, "hold! free aborted"));
@@ -144,6 +145,12 @@ fn evidence_that_was_not_read_is_never_valid() {
     expect(&check("id = 'event'", &text), "unknown", "no row has the field `event`");
     expect(&check("", &format!("{text}s|ABORTED\n")), "unknown", "`ABORTED = \"aborted\"`");
     expect(&check("", &format!("{text}s|Pay\n")), "unknown", "resembles the step");
+    let renamed = |steps| export("x", [""; 2], steps).replace("|at|", "|created_at|");
+    expect(&check("", &renamed("hold pay")), "valid", "ignored the field `created_at`");
+    let at = proposed(&check("", &renamed("pay hold")), "; set");
+    expect(&check(&at, &renamed("pay hold")), "wrong-step-order", "");
+    expect(&check("", &format!("{text}s|||pay\n")), "unknown", "is not in `/step`");
+    expect(&check("", &format!("{text}z|free||{EPOCH}\n")), "unknown", "have a date in `x`");
     let days = |unit: &str| {
         let text = "s,hold,46103.375\nz,hold,46103.5\nz,pay,46103.625\n";
         read(table(&format!("{unit}\nrecovery = '1m'\n{STEPS}")), text).unwrap()
