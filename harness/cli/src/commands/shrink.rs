@@ -224,7 +224,7 @@ fn shrink_saga(loaded: &Loaded, budget: &Budget) -> anyhow::Result<Exit> {
     Ok(Exit::Invalid)
 }
 
-/// The checker to shrink by: the selected one, or that of the run's workload.
+/// The checker to shrink by if none is selected: that of the run's workload.
 fn selected(options: &ModelOptions, loaded: &Loaded) -> anyhow::Result<SelectedChecker> {
     let Some(plan) = &loaded.plan else {
         return Err(usage(format!("{}: {}", loaded.name, model::missing_model(&loaded.history))));

@@ -324,7 +324,7 @@ impl Session {
 
     /// A value as the program receives it.
     pub(super) fn json(&self, value: &Value) -> String {
-        protocol::argument(value)
+        protocol::argument(value, &self.large_integers)
     }
 
     /// A question as JSON, without the braces.
