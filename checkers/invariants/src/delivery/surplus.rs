@@ -124,7 +124,6 @@ impl Message<'_, '_> {
             return false;
         }
         let mut failed = self.sends.iter().copied().filter(early);
-        let (value, seen_at) = (self.value(), self.at(seen));
         let (name, other, why) = match (failed.next(), self.sent().next()) {
             (Some(failed), _) => (
                 "aborted-delivered",
@@ -143,6 +142,7 @@ impl Message<'_, '_> {
         };
         let rows = [seen].into_iter().chain(other).collect();
         report(name, self.accounts, builder, || {
+            let (value, seen_at) = (self.value(), self.at(seen));
             (format!("message {value} was returned by {seen_at}, {why}"), rows)
         });
         true
