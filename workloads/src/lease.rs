@@ -5,7 +5,7 @@
 //! a new lease and revoke the old one. Each key is used once, and no value is attached twice.
 //!
 //! **The end of a lease.** A lease that is left to expire gets a second key, which must be gone with
-//! the first. After a revocation, a renewal and an attach through any node must be refused.
+//! the first. After a revocation, the holder tries a renewal and an attach through any node.
 //!
 //! **Nodes.** A holder renews through its home until that does not answer, then through the next
 //! node, and now and then returns home. It reads through any node, and likewise moves on. So the

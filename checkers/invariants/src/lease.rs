@@ -158,6 +158,11 @@ fn summary(builder: &FindingBuilder) -> String {
             counted(expired, "key expired after its", "keys expired after their")
         ),
     };
+    if let lagging @ 1.. = builder.stat("renewed-after-revoke") {
+        let renewals = counted(lagging, "renewal", "renewals");
+        reason +=
+            &format!("; tolerated: {renewals} within one TTL after a revocation on another node");
+    }
     if let ambiguous @ 1.. = builder.stat("ambiguous") {
         let ops = counted(ambiguous, "operation", "operations");
         reason += &format!("; not checked: {ops} whose id may mean several leases");

@@ -1,7 +1,7 @@
 //! [`Leases`]: what grants, renewals and revocations show of the life of each lease.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use danso_checkers_common::known::Fit;
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::objects::{describe, of_key};
 use danso_vocab::time::human;
-use danso_vocab::{Anomaly, History, Limits, Op, Status, Time, Value};
+use danso_vocab::{Anomaly, History, Limits, NodeId, Op, Status, Time, Value};
 use rustc_hash::FxHashMap;
 
 use super::parse::{fit, is_renewed, ttl};
@@ -36,6 +36,11 @@ pub(super) struct Life<'h> {
     /// Of the operations that show that it has ended, the one that completed first: a revocation, a
     /// refused renewal, a read that found no key, or another grant of its id.
     pub(super) ended: Option<Op<'h>>,
+    /// The same for each node.
+    ended_at: BTreeMap<Option<NodeId>, Op<'h>>,
+    /// The renewals that are not among `uses`, since their node may not have applied a revocation that
+    /// had begun. etcd 3.7 renews a lease without waiting for that.
+    lagging: Vec<Op<'h>>,
 }
 
 /// The end of a sentence about an operation that began after `by` had shown the end of its lease.
@@ -67,12 +72,16 @@ impl<'h> Life<'h> {
             revoking: History::NEVER,
             uses: Vec::new(),
             ended: None,
+            ended_at: BTreeMap::new(),
+            lagging: Vec::new(),
         }
     }
 
     /// Records that it had ended when `op` completed.
     pub(super) fn end_by(&mut self, op: Op<'h>) {
         self.ended = self.ended.filter(|first| first.res_rank() < op.res_rank()).or(Some(op));
+        let first = self.ended_at.entry(op.node()).or_insert(op);
+        *first = std::cmp::min_by_key(*first, op, |it| it.res_rank());
     }
 
     /// How long it certainly lives.
@@ -153,6 +162,7 @@ impl<'h> Leases<'h> {
             leases.by_id.entry(id.into_owned()).or_default().push(leases.lives.len());
             leases.lives.push(Life::new(op, ttl, tolerance));
         }
+        let nodes: BTreeSet<_> = history.ops().filter_map(Op::node).collect();
         let (eras, mut refusals) = (leases.eras(), Vec::new());
         for (nth, op) in known().filter(|op| !matches!(op.f(), "grant" | "read")).enumerate() {
             poll_stop(nth, limits)?;
@@ -183,7 +193,9 @@ impl<'h> Leases<'h> {
                 ("renew", Some(true)) => {
                     builder.count("renewals", 1);
                     life.renewals.push(op);
-                    life.uses.push(op);
+                    let may_lag = nodes.len() > 1 && life.revoking < op.inv_rank();
+                    let list = if may_lag { &mut life.lagging } else { &mut life.uses };
+                    list.push(op);
                     life.last_attempt = op;
                 }
                 ("renew", Some(false)) => refusals.extend(follows_grant.then_some((op, lease))),
@@ -253,11 +265,20 @@ impl<'h> Leases<'h> {
         }
     }
 
-    /// Reports renewals and attaches that succeeded after their lease had ended.
+    /// Reports renewals and attaches that succeeded after their lease had ended. A node that has not
+    /// shown the end may renew a revoked lease for one TTL.
     pub(super) fn judge_uses(&self, builder: &mut FindingBuilder) {
         for life in &self.lives {
             let Some(by) = life.ended else { continue };
-            if let Some(&op) = life.uses.iter().find(|op| by.res_rank() < op.inv_rank()) {
+            let follows = |(op, by): &(Op<'h>, Op<'h>)| by.res_rank() < op.inv_rank();
+            let mut wrong = life.uses.iter().map(|op| (*op, by)).find(follows);
+            for op in life.lagging.iter().copied().filter(|op| follows(&(*op, by))) {
+                builder.count("renewed-after-revoke", 1);
+                let is_late = by.res_time().is_some_and(|end| end + life.ttl < op.inv_time());
+                let by = if is_late { Some(&by) } else { life.ended_at.get(&op.node()) };
+                wrong = wrong.or(by.map(|by| (op, *by)).filter(follows));
+            }
+            if let Some((op, by)) = wrong {
                 builder.anomaly("ended-lease-accepted", || {
                     let because =
                         format!("{}{} succeeded, but {}", describe(op), on(op), had_ended(by));

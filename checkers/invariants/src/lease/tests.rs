@@ -6,7 +6,9 @@ mod random;
 use std::time::Duration;
 
 use danso_checkers_common::testing::history;
-use danso_vocab::{Call, Checker, Event, Finding, Limits, Outcome, Process, Time, Value, Verdict};
+use danso_vocab::{
+    Call, Checker, Event, Finding, Limits, NodeId, Outcome, Process, Time, Value, Verdict,
+};
 
 use super::Lease;
 
@@ -39,12 +41,17 @@ fn read(begin: u64, end: u64, ret: impl Into<Value>) -> Timed {
 
 /// Checks these operations, after a key was attached to lease 1, which has a TTL of 1 s.
 fn check_with(checker: Lease, ops: Vec<Timed>) -> Finding {
+    check_on(checker, ops, &|_| None)
+}
+
+/// The same with the node of each call.
+fn check_on(checker: Lease, ops: Vec<Timed>, node: &dyn Fn(&Call) -> Option<NodeId>) -> Finding {
     let first = [ok(0, 10, "grant", 0, 1), ok(20, 30, "attach", 1, ()), read(40, 50, 1)];
     let mut events = Vec::new();
     for (process, (begin, end, call, outcome)) in
         (0..).map(Process).zip(first.into_iter().chain(ops))
     {
-        events.push((Time(begin * MS), Event::Invoke { process, node: None, call }));
+        events.push((Time(begin * MS), Event::Invoke { process, node: node(&call), call }));
         events.push((Time(end * MS), Event::Complete { process, outcome }));
     }
     events.sort_by_key(|(time, _)| *time);
@@ -176,4 +183,18 @@ fn the_id_of_a_lease_that_has_ended_may_be_used_again() {
         reason.starts_with("1 read found its key while 2 leases with 1 renewal had"),
         "{reason}"
     );
+}
+
+#[test]
+fn another_node_may_renew_a_revoked_lease_for_one_ttl() {
+    let with = |f, at, elsewhere: &str| {
+        let ops = vec![ok(100, 110, "revoke", 1, ()), ok(at, at + 10, f, 1, true)];
+        check_on(Lease::default(), ops, &|call| Some(NodeId(1 + u16::from(call.f == elsewhere))))
+    };
+    assert!(with("renew", 120, "revoke").reason.contains("tolerated: 1 renewal within one TTL"));
+    for finding in
+        [with("renew", 1_200, "revoke"), with("renew", 120, "grant"), with("attach", 120, "revoke")]
+    {
+        assert_eq!(finding.anomalies[0].name, "ended-lease-accepted");
+    }
 }

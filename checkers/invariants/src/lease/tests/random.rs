@@ -14,7 +14,9 @@ use crate::testing::{
 };
 
 fn events(rng: &mut Rng, is_damaged: bool) -> Vec<(Time, Event)> {
-    let shape = Shape { ops: rng.between(5, 35) as u32, ..Shape::small(rng) };
+    // The oracle has no nodes that lag.
+    let shape =
+        Shape { nodes: rng.below(2) as u16, ops: rng.between(5, 35) as u32, ..Shape::small(rng) };
     let mut events = run(rng, shape);
     if is_damaged {
         damage(rng, &mut events);
