@@ -10,7 +10,7 @@ use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::time::{Duration, Instant};
 
 use danso_checkers::shrink::{Restricted, restrict};
-use danso_vocab::{Anomaly, Finding, History, Limits, Op, Status, Verdict};
+use danso_vocab::{Anomaly, Finding, History, Limits, Op, Progress, Status, Verdict};
 
 use super::decide::{Decision, INSEPARABLE, NAME, needs_guess, original};
 use super::guesses;
@@ -126,6 +126,8 @@ fn take_turns(
     chosen: &BTreeSet<String>,
 ) -> Result<(), Failure> {
     let (mut turn, mut open) = (FIRST_TURN, parts.len());
+    let keys = |part: &Part<'_>| BTreeSet::from_iter(part.ops.history.ops().map(Op::key_id)).len();
+    decision.limits.progress.objects(parts.iter().map(keys).sum::<usize>() as u64);
     while open > 0 {
         for part in parts.iter_mut().filter(|part| part.is_open()) {
             let began = Instant::now();
@@ -144,10 +146,11 @@ fn take_turns(
             if is_refuted || decision.limits.stop.is_tripped() {
                 return Ok(());
             }
-            if let Some(solver) = part.solver.as_ref().filter(|_| !part.is_open()) {
-                solver.end(&mut lock(decision.shared).session)?;
+            if !part.is_open() {
+                part.solver.iter().try_for_each(|it| it.end(&mut lock(decision.shared).session))?;
+                (0..keys(part)).for_each(|_| decision.limits.progress.decided());
+                open -= 1;
             }
-            open -= usize::from(!part.is_open());
         }
         turn = turn.saturating_mul(2);
     }
@@ -206,7 +209,8 @@ fn within<T>(
     time: Duration,
     work: impl FnOnce(&Decision<'_>) -> T,
 ) -> (T, bool) {
-    let limits = Limits { stop: decision.limits.stop.child(), ..decision.limits.clone() };
+    let (stop, progress) = (decision.limits.stop.child(), Progress::default());
+    let limits = Limits { stop, progress, ..decision.limits.clone() };
     std::thread::scope(|scope| {
         let ((_working, ended), stop) = (channel::<()>(), &limits.stop);
         scope.spawn(move || {

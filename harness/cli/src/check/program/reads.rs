@@ -31,6 +31,8 @@ pub(super) fn rehearse(
         };
         if let Some(f) = read.filter(|_| next != state && tested < MAX_TESTED) {
             tested += 1;
+            let all = |state| calls.iter().map(move |it| question(state, it.0));
+            session.ask_all(&Vec::from_iter(all(state).chain(all(next))));
             for &(later, _) in calls {
                 let without = session.ask(question(state, later))?;
                 if has_new_result(&without, &*session.ask(question(next, later))?) {

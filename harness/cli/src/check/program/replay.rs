@@ -5,10 +5,10 @@
 
 use std::collections::BTreeMap;
 
-use danso_vocab::{Anomaly, History, Op, Value};
+use danso_vocab::{Anomaly, History, Op, Status, Value};
 
 use super::protocol::{Expected, Line};
-use super::session::{Edge, Failure, Given, Question, Session, StateId};
+use super::session::{Answer, Edge, Failure, Given, Question, Session, StateId};
 
 /// The number of steps in one request.
 const CHUNK: usize = 256;
@@ -117,7 +117,7 @@ pub(super) fn orders(
 }
 
 /// Replays paths to the step that an anomaly blames: the operations of its key in the order of their
-/// completions, and the ways in which the search reached the states that refuse the step.
+/// completions, their other orders, and the ways in which the search reached the states that refuse it.
 ///
 /// # Errors
 /// If a result differs.
@@ -128,6 +128,7 @@ pub(super) fn refusal(
 ) -> Result<(), Failure> {
     let Some(blamed) = anomaly.ops.first().and_then(|id| history.op(*id)) else { return Ok(()) };
     let mut paths = vec![by_completion(session, history, blamed)?];
+    paths.extend(refused_orders(session, history, blamed));
     let asked = question(session, 0, blamed, blamed.ret().as_deref());
     let mut steps = 0;
     for state in (0..session.size().1 as StateId).rev() {
@@ -157,6 +158,37 @@ pub(super) fn refusal(
         }
     }
     compare(session, &paths)
+}
+
+/// The orders of a key's operations until `last` that end with a refused step, as far as the search has
+/// asked for their steps. For a short history these are all, also those that share a state.
+fn refused_orders(session: &mut Session, history: &History, last: Op<'_>) -> Vec<Vec<Edge>> {
+    let is_before = |op: &Op<'_>| op.key_id() == last.key_id() && op.inv_rank() < last.res_rank();
+    let ops = history.ops().filter(|op| op.status() != Status::Fail && is_before(op));
+    let ops: Vec<Op<'_>> = ops.take(u64::BITS as usize).collect();
+    let (mut paths, mut steps) = (Vec::new(), 0);
+    let mut pending = vec![(Vec::new(), 0, 0_u64)];
+    while let Some((path, state, done)) = pending.pop().filter(|_| steps < MAX_FURTHER_STEPS) {
+        let left = || ops.iter().enumerate().filter(|(at, _)| done >> at & 1 == 0);
+        let due = left().map(|(_, op)| op.res_rank()).min().unwrap_or(0);
+        for (at, &op) in left().filter(|(_, op)| op.inv_rank() < due) {
+            let seen = op.ret();
+            let question = question(session, state, op, seen.as_deref());
+            let outcomes = session.known(question).map(Answer::outcomes).unwrap_or_default();
+            for (outcome, (expected, next)) in (0..).zip(outcomes) {
+                let longer = [&path[..], &[Edge { question, outcome }]].concat();
+                if *expected == Expected::Void || seen.as_ref().is_none_or(|it| expected.allows(it))
+                {
+                    steps += 1;
+                    pending.push((longer, *next, done | 1 << at));
+                } else {
+                    steps += longer.len();
+                    paths.push(longer);
+                }
+            }
+        }
+    }
+    paths
 }
 
 /// The path through the operations that succeeded on a key until `last`, whatever their results.

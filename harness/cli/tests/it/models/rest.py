@@ -39,7 +39,7 @@ class Inserted(ById):
 
 class OnlyIds(ById):
     def list(self):
-        return sorted(self.rows)
+        return list(map(int, sorted(self.rows)))
 
 
 class Uuids(ById):
@@ -89,7 +89,10 @@ class Records(ById):
     def list(self):
         shown = []
         for id in sorted(self.rows):
-            shown.append(self._show(id))
+            row = self._show(id)
+            if not row["title"]:
+                continue
+            shown.append(row)
         return shown
 
 
@@ -102,7 +105,7 @@ class Row:
 
 class Flagged(ById):
     def create(self, title, result):
-        if not isinstance(result, int) or any(row.id == result for row in self.rows.values()):
+        if not isinstance(result, int) or result in [row.id for row in self.rows.values()]:
             return "a new id"
         self.rows[result] = Row(result, title)
         return result

@@ -25,6 +25,29 @@ fn model(method: &str) -> String {
     format!("open('started', 'w').close()\nclass Counter:\n    n = 0\n    def {method}\n")
 }
 
+/// The model gets its effect after the run, so the check must notice it.
+#[test]
+fn a_wrong_declaration_of_a_read_is_not_blamed_on_the_system() {
+    let dir = tempfile::tempdir().unwrap();
+    let write = |name: &str, text: &str| std::fs::write(dir.path().join(name), text).unwrap();
+    write("t.toml", &TEST.replace("next = {}", "next = { reads = true }"));
+    // The first call has an unknown outcome.
+    let client = CLIENT.replace("\\\"ok\\\"", "\\\"$type\\\"").replace(":7}\"", ":7}\"; type=ok");
+    write("client.sh", &format!("type=info{client}"));
+    write("model.py", &model("next(self): return 7"));
+    let _turn = turn();
+    danso(dir.path(), &["run", "t.toml", "--time", "1s"]);
+    let run = latest(dir.path());
+    let check = |method: &str| {
+        write("model.py", &model(method));
+        danso(dir.path(), &["check", "--trust", run.to_str().unwrap()])
+    };
+    check("next(self): old, self.n = self.n, 7; return old")
+        .exits(2)
+        .says("remove `reads = true` from workload.ops.next");
+    check("next(self): old, self.n = self.n, 8; return old").exits(1);
+}
+
 #[test]
 fn only_trusted_commands_start_the_model_of_a_run() {
     if quick() {

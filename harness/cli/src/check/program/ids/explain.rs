@@ -7,7 +7,6 @@ use danso_checkers::linearizable::difference;
 use danso_vocab::{Anomaly, Finding, History, Op, Status, Value, Verdict};
 
 use super::super::decide::NAME;
-use super::super::guesses::add_parts;
 use super::super::solver::Closest;
 
 /// The number of operations or keys that a sentence names.
@@ -30,10 +29,14 @@ fn named(op: Op<'_>) -> String {
     format!("{}'s {}{arg} ({})", op.process(), brief(op.f()), op.id())
 }
 
-fn parts<'v>(values: impl IntoIterator<Item = &'v Value>) -> BTreeSet<Value> {
-    let mut parts = BTreeSet::new();
-    values.into_iter().for_each(|value| add_parts(value, &mut parts));
-    parts
+/// The integers and texts in a value.
+fn atoms(value: &Value) -> BTreeSet<&Value> {
+    match value {
+        Value::List(items) => items.iter().flat_map(atoms).collect(),
+        Value::Map(entries) => entries.values().flat_map(atoms).collect(),
+        Value::Int(_) | Value::Str(_) => [value].into(),
+        Value::Nil | Value::Bool(_) => BTreeSet::new(),
+    }
 }
 
 /// The anomaly of an operation that no order explains.
@@ -53,22 +56,19 @@ pub(super) fn anomaly(op: Op<'_>, closest: Option<&Closest<'_>>) -> Anomaly {
     if let Some(difference) = difference(&seen, expected) {
         anomaly.because =
             format!("{difference}: no order explains the result of {}{on}", named(op));
-        anomaly.explain.push(did);
     } else if !expected.is_empty() {
         let expected = listed(&Vec::from_iter(expected.iter().map(brief)), " or ");
         anomaly.because = format!("{did}, but the model expects {expected}");
     }
-    // The operations that introduced the values that the result lacks.
-    let mut missing = &parts(expected) - &parts([&*seen]);
-    for earlier in before {
-        let result = earlier.ret();
-        let own = parts([&*earlier.arg()].into_iter().chain(result.as_deref()));
-        if let Some(result) = result.filter(|_| !missing.is_disjoint(&own))
-            && anomaly.ops.len() <= MAX_NAMED
-        {
-            missing = &missing - &own;
+    // For each value that only one side has, the last operation that sent or received it.
+    let mut differing = &expected.iter().flat_map(atoms).collect::<BTreeSet<_>>() ^ &atoms(&seen);
+    for earlier in before.iter().rev().filter(|it| it.is_ok()) {
+        let (arg, result, count) =
+            (earlier.arg(), earlier.ret().unwrap_or_default(), differing.len());
+        let own = &atoms(&arg) | &atoms(&result);
+        differing.retain(|value| !own.contains(value));
+        if differing.len() < count && anomaly.ops.len() <= MAX_NAMED {
             anomaly.ops.push(earlier.id());
-            anomaly.explain.push(format!("{} returned {}", named(*earlier), brief(result)));
         }
     }
     anomaly.explain.push(format!("the closest order leaves the state {}", brief(state)));

@@ -14,7 +14,7 @@ Facts = Any
 
 DIFFERS = "!="  # The first operand is a variable; two variables have both facts.
 LESS = "<"
-HAS = "has"  # The variable is a record with this field.
+FIELD = "."  # Followed by a name: the variable is a record, and the second operand is this field of it.
 
 # New values begin here, far from the constants of a model.
 FRESH = 1_000_003
@@ -25,13 +25,17 @@ def plain(term: Term) -> Live:
     return term.value if type(term) is Const else term
 
 
+def fields(facts: Facts, record: Term) -> dict[str, Term]:
+    return {relation[1:]: value for relation, owner, value in facts if owner is record and relation[0] == FIELD}
+
+
 def with_binding(facts: Facts, var: Var, value: Term) -> Facts:
     """The facts with `value` in place of `var`. Raises `Impossible` if they exclude that."""
     affected = [fact for fact in facts if fact[1] is var or fact[2] is var]
     new = []
     for relation, *operands in affected:
         a, b = (value if operand is var else operand for operand in operands)
-        if relation != HAS and plain(a) == plain(b):
+        if relation in (DIFFERS, LESS) and plain(a) == plain(b):
             raise Impossible
         if type(a) is Var or type(b) is Var and relation == LESS:
             new.append((relation, a, b))

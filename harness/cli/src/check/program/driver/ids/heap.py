@@ -243,7 +243,7 @@ class Heap(World):
     def freeze_view(self, view: View) -> Term:
         """Follows `self.rows = [row for row in self.rows if …]` and the same for a dict."""
         table, visited = view.table, self.visited
-        if not self.is_summary or visited is None or view.form is not table.tag[0]:
+        if not self.is_summary or visited is None or self.was_outdated or view.form is not table.tag[0]:
             raise self.abort(Eager())
         # Both would have the same rows.
         if id(table) in visited:

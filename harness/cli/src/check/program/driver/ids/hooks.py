@@ -16,7 +16,7 @@ from .syntax import Syntax
 from .tables import DictTable, Rows, SetTable, Table, elements
 from .terms import ANY, RAW, TEXT, Live, kind_of
 from .views import MAP, REVERSE, View
-from .world import MISSING, Eager
+from .world import MISSING
 
 PARTS: dict[type, str] = {KeysView: "keys", ValuesView: "values", ItemsView: "items"}
 
@@ -49,8 +49,6 @@ class Hooks(Rewriter):
         replaced.update({it: partial(self.extreme, it) for it in (min, max)})
         replaced.update({it: partial(self.quantify, it) for it in (any, all)})
         self.replaced = {id(function): replacement for function, replacement in replaced.items()}
-        # The functions of the views that are evaluated later, and the variables that they used then.
-        self.deferred: list[tuple[FunctionType, list[Live]]] = []
 
     def callee(self, function: Live) -> Live:
         return self.replaced.get(id(function)) or self.rewritten(function)
@@ -64,7 +62,7 @@ class Hooks(Rewriter):
         if type(source) is Generated:
             return self.mapped(self.view(source.source), source.function)
         if type(source) is View:
-            return source.then() if not world.is_changed() else source.refuse()
+            return source.refuse() if world.is_outdated() else source.then()
         if not world.is_lazy:
             return None
         table = source._mapping if type(source) in PARTS else source
@@ -93,23 +91,21 @@ class Hooks(Rewriter):
         return view
 
     def escaping(self, view: View) -> View:
-        """A view that the model gets. The state must not change from here on."""
+        """A view that the model gets."""
         self.world.has_views = True
-        self.deferred += [(it, captured(it)) for _, it in view.stages if type(it) is FunctionType]
+        self.world.deferred += [(it, captured(it)) for _, it in view.stages if type(it) is FunctionType]
         return view
 
     def check_views(self, state: Live) -> None:
-        """Raises `Eager` if a view would now give other elements. It may replace its own table in the state."""
+        """Notes whether the views are still valid. One may replace its own table in the state."""
         world = self.world
         if not world.has_views:
             return
         attributes = getattr(state, "__dict__", {})
         stored = {name: value for name, value in attributes.items() if type(value) is View}
         attributes.update({name: view.table for name, view in stored.items()})
-        is_changed = world.is_changed()
+        world.was_outdated = world.is_outdated()
         attributes.update(stored)
-        if is_changed or any(a is not b for it, before in self.deferred for a, b in zip(captured(it), before)):
-            raise Eager
 
     def comprehension(self, form: str, source: Live, function: FunctionType) -> Live:
         values = Generated(source, function)
@@ -177,8 +173,10 @@ class Hooks(Rewriter):
                 source = Generated(elements(source.source), source.function)
             return bool(function(source))
         decisive = function is any
-        found = view.then((MAP, lambda value: [value] if bool(value) is decisive else [])).some()
-        return (found is not MISSING) is decisive
+        options = view.then((MAP, lambda value: [bool(value)])).options(bool).values()
+        may_find = any(decisive in answers for answers in options)
+        may_miss = all(any(answer is not decisive for answer in answers) for answers in options)
+        return bool(self.world.pick([decisive] * may_find + [not decisive] * may_miss))
 
     def sum(self, source: Live, /, start: Live = 0) -> Live:
         view = self.summarized(source) if type(start) is int else None
@@ -194,7 +192,9 @@ class Hooks(Rewriter):
         return self.world.pick([] if value is MISSING else [value])
 
     def is_in(self, value: Live, container: Live) -> bool:
-        if type(container) is ValuesView:
+        if type(container) is View and container.form is not dict and self.world.is_summary:
+            container = View(container.table, container.part, list, container.stages)
+        if type(container) in (ValuesView, View):
             return self.quantify(any, Generated(container, lambda element: [element == value]))
         if type(known(value)) is Symbol and type(container) in (set, frozenset, dict):
             return any(equal(value, element) for element in container)

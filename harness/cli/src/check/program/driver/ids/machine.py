@@ -9,7 +9,7 @@ from typing import NamedTuple
 from ..choices import Choices
 from ..errors import Impossible, Mistake
 from ..steps import Steps, call
-from .facts import HAS, Facts, solution
+from .facts import FIELD, Facts, fields, solution
 from .heap import Context, Heap
 from .history import History, Op
 from .hooks import Hooks
@@ -20,6 +20,9 @@ from .tables import AbsentKey
 from .terms import Live, Term, Undecided, Var, join, substitute, variables
 from .views import View
 from .world import MISSING, Eager
+
+# If an operation has never answered, its result may look like one of so many records of other operations.
+MAX_RECORDS = 3
 
 
 class State(NamedTuple):
@@ -85,7 +88,7 @@ class Machine:
 
         samples = self.history.samples[f]
         if not samples:
-            return [object, None, False, True]
+            return [object, *self.history.shapes(self.history.records[:MAX_RECORDS]), None, False, True]
         return shapes if object in shapes or any(map(has_effect, samples)) else [*shapes, object]
 
     def initial(self, is_summary: bool) -> State:
@@ -103,9 +106,11 @@ class Machine:
             facts = frozenset(it for it in facts if not any(type(v) is Var and v.op == op.number for v in it))
         for is_lazy, is_concrete, result in modes:
             choices, is_open = Choices(), True
+            memo: dict[object, Live] = {}
             while is_open:
                 heap = Heap(self.context, facts, choices, op.number, is_summary)
                 heap.is_lazy, heap.is_concrete, heap.assumes_new = is_lazy, is_concrete, assumes_new
+                heap.memo = memo
                 end: Outcome | Refused = Refused()
                 mode = None
                 try:
@@ -139,13 +144,13 @@ class Machine:
         """A model need not handle a result that the server cannot have chosen."""
         if op.is_ok or op.f not in self.shapes:
             return False
-        fields = {name for shape in self.shapes[op.f] if type(shape) is dict for name in shape}
-        lacks_field = type(error) is KeyError and any(type(it) is str and it in fields for it in error.args)
-        is_other_shape = lacks_field or heap.is_speculative or isinstance(error, NotARecord)
-        return isinstance(error, AssertionError) or is_other_shape and len(self.shapes[op.f]) > 1
+        names = {name for shape in self.shapes[op.f] if type(shape) is dict for name in shape}
+        lacks_field = type(error) is KeyError and any(type(it) is str and it in names for it in error.args)
+        is_other = lacks_field or isinstance(error, NotARecord)
+        return heap.is_speculative or isinstance(error, AssertionError) or is_other and len(self.shapes[op.f]) > 1
 
     def guarded_run(self, heap: Heap, state: State, op: Op, result: Term, measures: bool) -> Outcome | Refused:
-        self.hooks.world, self.hooks.deferred = heap, []
+        self.hooks.world = heap
         try:
             return self.run(heap, state, op, result, measures)
         finally:
@@ -172,7 +177,7 @@ class Machine:
         if method.takes_result:
             if result is MISSING:
                 result = heap.freeze(self.unknown(heap, self.shapes[op.f], ()) if is_open else op.seen)
-            heap.is_speculative = not variables(result)
+            heap.is_speculative = not variables(result) and (not is_open or len(self.shapes[op.f]) > 1)
             named["result"] = heap.thaw(result)
         if method.takes_choose:
             named["choose"] = self.hooks.choose
@@ -227,9 +232,8 @@ class Machine:
         facts = outcomes[-1].state.facts if outcomes else frozenset()
         heap = Heap(self.context, frozenset(), Choices(), -1, False)
         heap.bound = {var: value for outcome in outcomes for var, value in outcome.bound.items()}
-        for var in {fact[1] for fact in facts if fact[0] == HAS}:
-            names = [name for relation, owner, name in facts if relation == HAS and owner is var]
-            heap.bound[var] = heap.freeze({name: Symbol(heap, var.field(name)) for name in names})
+        for var in {fact[1] for fact in facts if fact[0][0] == FIELD}:
+            heap.bound[var] = heap.freeze({name: heap.thaw(field) for name, field in fields(facts, var).items()})
         chosen = {it.op: it.result for it in outcomes if not it.op.is_ok and it.result is not MISSING}
         free = {var for result in chosen.values() for var in variables(substitute(result, heap.bound))}
         values = solution(facts, sorted(free, key=lambda var: (var.op, var.path)))

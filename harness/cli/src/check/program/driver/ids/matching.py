@@ -55,7 +55,7 @@ def unify_view(world: Heap, view: View, seen: Live) -> None:
     items = collection.items(seen)
     require(items is not None)
     items = items or []
-    candidates = collection.candidates(items)
+    candidates = world.once(lambda: collection.candidates(items))
     places = [[at for at, slots in enumerate(candidates) if slot in slots] for slot in collection.required]
     # If both sides can be matched, they can be matched at once (Mendelsohn and Dulmage 1958).
     require(len(assignment(candidates)) == len(items))

@@ -50,6 +50,8 @@ def outline(world: World, value: Live) -> Live:
     """The top level of a result as a list, a dict with text keys, a view, a symbol, a scalar or `...`."""
     value = known(value)
     kind = type(value)
+    if kind is View and world.was_outdated:
+        value.refuse()
     if kind in RAW or kind in (list, bool, float, Decimal, Symbol, View) or value is ...:
         return value
     if kind is DictTable:
@@ -159,7 +161,10 @@ def distance(expected: Live, seen: Live) -> int:
     kind = type(expected)
     if kind is dict and type(seen) is dict:
         alone = [table[key] for table in (expected, seen) for key in table if (key in expected) != (key in seen)]
-        return sum(map(size, alone)) + sum(distance(item, seen[key]) for key, item in expected.items() if key in seen)
+        costs = {key: distance(item, seen[key]) for key, item in expected.items() if key in seen}
+        # A total beside a list may get worse while the list gets closer.
+        lists = [key for key in costs if type(seen[key]) in (list, dict)]
+        return sum(map(size, alone)) + sum(it // 8 if lists and key not in lists else it for key, it in costs.items())
     if kind is list and type(seen) is list:
         return list_distance([[item] for item in expected], set(range(len(expected))), seen, 1)
     if kind is Collection and (items := expected.items(seen)) is not None:

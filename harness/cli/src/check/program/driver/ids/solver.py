@@ -62,7 +62,8 @@ class Solver:
         turns = dict(zip(searches, TURNS))
         while turns:
             for search, turn in list(turns.items()):
-                end = machine.work + turn
+                # The longer the local search has stalled, the less likely it is that there is an order.
+                end = machine.work + (turn // 4 if search is local and self.repair.stalled > MAX_STALLED else turn)
                 try:
                     while machine.work < end or search is local and self.repair.stalled < MAX_STALLED // 10:
                         outcomes = next(search)

@@ -8,8 +8,8 @@ from collections.abc import Callable
 from decimal import Decimal
 
 from ..errors import Impossible
-from .facts import HAS, LESS
-from .terms import ANY, EITHER, TEXT, Live, Term, Undecided, Var, either, kind_of, substitute
+from .facts import FIELD, LESS, fields
+from .terms import ANY, EITHER, TEXT, Live, Term, Var, either, kind_of, substitute
 from .world import World
 
 NUMBERS = (int, float, Decimal)
@@ -55,8 +55,9 @@ class Symbol:
             raise NotARecord(f"{var.kind.__name__} has no field {name!r}")
         if type(var) is not Var or type(name) is not str:
             return force(self)[name]
-        world.facts |= {(HAS, var, name)}
-        return Symbol(world, var.field(name))
+        field = fields(world.facts, var).get(name, var.field(name))
+        world.facts |= {(FIELD + name, var, field)}
+        return world.thaw(field)
 
     def __getattr__(self, name: str) -> Live:
         kind = type_of(self)
@@ -166,11 +167,10 @@ def equal_symbols(a: Symbol, b: Symbol, wanted: bool | None) -> bool:
 
 def equal_variable(world: World, var: Var, value: Live, wanted: bool | None) -> bool:
     other = world.resolve(world.freeze(value))
-    if var.fields or type(other) is Var and other.fields:
-        # The bindings of its fields are no longer known.
-        if any(fact[0] == HAS and fact[1] in (var, other) for fact in world.facts):
-            if type(value) is Symbol or isinstance(value, dict):
-                raise world.abort(Undecided("keeps a whole record of a kind that the operation never returned"))
+    read = fields(world.facts, var) if var.fields else {}
+    if read and type(other) is not Var:
+        is_alike = isinstance(value, dict) and all(name in value for name in read)
+        if not is_alike or not all(equal(world.thaw(read[name]), value[name], wanted or None) for name in sorted(read)):
             return False
     if not world.may_equal(var, other):
         return False

@@ -13,15 +13,36 @@ CONSUMERS = ("sorted", "list", "tuple", "set", "frozenset", "dict", "any", "all"
 ELEMENT = "danso element"
 
 
-def per_element(target: ast.expr, conditions: list[ast.expr], result: ast.expr) -> ast.Lambda:
+def binding(target: ast.expr, value: ast.expr, conditions: list[ast.expr]) -> ast.comprehension:
+    """`for target in (value,) if conditions`."""
+    return ast.comprehension(target, ast.Tuple([value], ast.Load()), conditions, 0)
+
+
+def per_element(target: ast.expr, conditions: list[ast.expr], result: ast.expr, *more: ast.comprehension) -> ast.Lambda:
     """`lambda element: [result for target in (element,) if conditions]`."""
-    source = ast.Tuple([ast.Name(ELEMENT, ast.Load())], ast.Load())
-    body = ast.ListComp(result, [ast.comprehension(target, source, conditions, 0)])
+    body = ast.ListComp(result, [binding(target, ast.Name(ELEMENT, ast.Load()), conditions), *more])
     return ast.Lambda(ast.arguments([], [ast.arg(ELEMENT)], None, [], [], None, []), body)
 
 
 def names(node: ast.AST) -> list[str]:
     return [it.id for it in ast.walk(node) if isinstance(it, ast.Name)]
+
+
+def declared(node: ast.FunctionDef) -> list[str]:
+    """Parameters, and variables of other scopes."""
+    outer = [name for it in ast.walk(node) if isinstance(it, (ast.Global, ast.Nonlocal)) for name in it.names]
+    return outer + [it.arg for it in ast.walk(node.args) if isinstance(it, ast.arg)]
+
+
+def as_generator(node: ast.expr) -> ast.expr:
+    """`map(f, rows)` as a generator expression."""
+    is_map = isinstance(node, ast.Call) and isinstance(node.func, ast.Name) and node.func.id == "map"
+    if not isinstance(node, ast.Call) or not is_map or len(node.args) != 2:
+        return node
+    if not isinstance(node.args[0], (ast.Name, ast.Attribute, ast.Lambda)) or isinstance(node.args[1], ast.Starred):
+        return node
+    loop = ast.comprehension(ast.Name(ELEMENT, ast.Store()), node.args[1], [], 0)
+    return ast.GeneratorExp(ast.Call(node.args[0], [ast.Name(ELEMENT, ast.Load())], []), [loop])
 
 
 def is_movable(node: ast.AST) -> bool:
@@ -36,7 +57,7 @@ class Syntax(ast.NodeTransformer):
         self.names: list[str] = []
 
     def visit_FunctionDef(self, node: ast.FunctionDef) -> ast.AST:
-        outer, self.names = self.names, names(node)
+        outer, self.names = self.names, names(node) + declared(node)
         for at in reversed(range(len(node.body) - 1)):
             if self.merge_loop(node.body[at], node.body[at + 1]):
                 del node.body[at + 1]
@@ -44,10 +65,10 @@ class Syntax(ast.NodeTransformer):
         self.names = outer
         return node
 
-    def is_local(self, loop: ast.For) -> bool:
-        """Whether the variables of a loop are used only inside it."""
-        is_plain = all(isinstance(it, (ast.Name, ast.Tuple, ast.Store)) for it in ast.walk(loop.target))
-        return is_plain and all(self.names.count(name) == names(loop).count(name) for name in names(loop.target))
+    def is_local(self, loop: ast.For, target: ast.expr) -> bool:
+        """Whether these variables are used only inside a loop."""
+        is_plain = all(isinstance(it, (ast.Name, ast.Tuple, ast.Store)) for it in ast.walk(target))
+        return is_plain and all(self.names.count(name) == names(loop).count(name) for name in names(target))
 
     def merge_loop(self, start: Live, loop: ast.stmt) -> bool:
         """`out = []` and a loop that only appends to it become a comprehension."""
@@ -57,22 +78,30 @@ class Syntax(ast.NodeTransformer):
         is_empty = isinstance(start.value, ast.List) and not start.value.elts
         if not is_empty or len(targets) > 1 or not isinstance(targets[0], ast.Name):
             return False
-        body, conditions, out = loop.body, [], targets[0].id
-        while len(body) == 1 and isinstance(body[0], ast.If) and not body[0].orelse:
-            conditions.append(body[0].test)
-            body = body[0].body
+        body, clauses, out = loop.body, [ast.comprehension(loop.target, loop.iter, [], 0)], targets[0].id
+        while body:
+            first, *rest = body
+            if isinstance(first, ast.Assign) and len(first.targets) == 1:
+                clauses.append(binding(first.targets[0], first.value, []))
+            elif not isinstance(first, ast.If) or first.orelse or rest and not isinstance(first.body[0], ast.Continue):
+                break
+            else:
+                clauses[-1].ifs.append(ast.UnaryOp(ast.Not(), first.test) if rest else first.test)
+                rest = rest or first.body
+            body = rest
         call = body[0].value if len(body) == 1 and isinstance(body[0], ast.Expr) else None
         append = ast.dump(ast.Attribute(ast.Name(out, ast.Load()), "append", ast.Load()))
         if not isinstance(call, ast.Call) or ast.dump(call.func) != append or len(call.args) != 1:
             return False
-        if names(loop).count(out) > 1 or not self.is_local(loop) or not is_movable(loop):
+        is_local = all(self.is_local(loop, clause.target) for clause in clauses)
+        if names(loop).count(out) > 1 or not is_movable(loop) or not is_local:
             return False
-        start.value = ast.ListComp(call.args[0], [ast.comprehension(loop.target, loop.iter, conditions, 0)])
+        start.value = ast.ListComp(call.args[0], clauses)
         return True
 
     def visit_For(self, node: ast.For) -> ast.AST:
         """A loop that ends at the first element that passes a test needs only that element."""
-        is_local, test = self.is_local(node), node.body[0]
+        is_local, test = self.is_local(node, node.target), node.body[0]
         self.generic_visit(node)
         if is_local and len(node.body) == 1 and isinstance(test, ast.If) and not test.orelse and is_movable(test.test):
             continues = any(isinstance(it, ast.Continue) for it in ast.walk(test))
@@ -89,19 +118,22 @@ class Syntax(ast.NodeTransformer):
     visit_With = visit_Try
 
     def visit_Call(self, node: ast.Call) -> ast.AST:
-        first = node.args[0] if node.args else None
+        first = None
+        if isinstance(node.func, ast.Name) and node.func.id in CONSUMERS and node.args:
+            first = node.args[0] = as_generator(node.args[0])
         self.generic_visit(node)
-        if isinstance(node.func, ast.Name) and node.func.id in CONSUMERS and isinstance(first, ast.GeneratorExp):
+        if isinstance(first, ast.GeneratorExp):
             node.args[0] = self.comprehension(first, first.elt, "generator")
         node.func = hook("callee", node.func)
         return node
 
     def comprehension(self, node: Live, element: ast.expr, form: str) -> ast.expr:
-        loop = node.generators[0]
-        if len(node.generators) > 1 or loop.is_async or not is_movable(node):
+        loop, *more = node.generators
+        is_flat = all(isinstance(it.iter, ast.Tuple) and len(it.iter.elts) == 1 for it in more)
+        if not is_flat or loop.is_async or not is_movable(node):
             unchanged: ast.expr = node
             return unchanged
-        return hook("comprehension", ast.Constant(form), loop.iter, per_element(loop.target, loop.ifs, element))
+        return hook("comprehension", ast.Constant(form), loop.iter, per_element(loop.target, loop.ifs, element, *more))
 
     def visit_ListComp(self, node: ast.ListComp) -> ast.AST:
         return self.comprehension(self.generic_visit(node), node.elt, "list")

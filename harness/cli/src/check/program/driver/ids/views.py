@@ -32,6 +32,8 @@ class View:
         return View(self.table, self.part, form, (*self.stages, *stages))
 
     def sort(self, *, key: Live = None, reverse: bool = False) -> None:
+        if self.world.is_outdated():
+            self.refuse()
         # A descending sort keeps equal elements in their order.
         turn = [(REVERSE, None)] * bool(reverse)
         self.stages = self.then(*turn, (SORT, key), *turn).stages
@@ -62,7 +64,7 @@ class View:
                 values = self.call(function, value)
                 if not values:
                     return MISSING
-                value = values[0]
+                value = values[0] if len(values) == 1 else self.refuse()
             elif stage == SORT and sorted_by is not None:
                 sorted_by.append(value)
         return value
@@ -74,8 +76,11 @@ class View:
             value = self.element(slot)
             return value if value is MISSING else describe(value)
 
-        slots = self.table.slots()
-        return {slot: self.world.explore(trial, slot) + [MISSING] * self.table.is_optional(slot) for slot in slots}
+        world, table = self.world, self.table
+        found: dict[Term, list[Live]] = world.once(
+            lambda: {slot: world.explore(trial, slot) + [MISSING] * table.is_optional(slot) for slot in table.slots()}
+        )
+        return found
 
     def some(self) -> Live:
         """Each element in turn, and `MISSING` if there may be none."""
@@ -88,6 +93,8 @@ class View:
         return value
 
     def __len__(self) -> int:
+        if self.world.is_outdated():
+            self.refuse()
         options = self.then().options(lambda _: True).values()
         least, most = sum(MISSING not in it for it in options), sum(True in it for it in options)
         if least < most and not self.world.is_summary:

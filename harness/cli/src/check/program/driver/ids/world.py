@@ -6,6 +6,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable
 
 from ..choices import Choices
+from ..constants import captured
 from ..errors import Impossible
 from .facts import DIFFERS, LESS, Facts, check_order, with_binding
 from .terms import Live, Term, Var
@@ -34,6 +35,10 @@ class World(ABC):
         # Whether comprehensions become views.
         self.is_lazy = True
         self.has_views = False
+        # The functions of those views, each with the variables that it used at first.
+        self.deferred: list[tuple[Live, list[Live]]] = []
+        # The result of `is_outdated` when the method returned.
+        self.was_outdated = False
         # Whether the model has entered a block that may catch exceptions.
         self.catches = False
         # Whether a table of the state was changed.
@@ -41,6 +46,9 @@ class World(ABC):
         # Whether the unknown result of this operation equals no other value, as is usual. This refutes nothing.
         self.assumes_new = False
         self.trials = 0
+        # For `once`: what the runs of one step share, the choices outside of trials, and the number of its calls.
+        self.memo: dict[object, Live] = {}
+        self.outermost, self.calls = choices, 0
         # What was raised through the model's code, which may have caught it.
         self.raised: BaseException | None = None
 
@@ -59,6 +67,10 @@ class World(ABC):
     @abstractmethod
     def guess(self, term: Term) -> None:
         """Binds a variable to one of a few likely values. The step then refutes nothing."""
+
+    def is_outdated(self) -> bool:
+        """Whether a view may now give other elements than when the model got it."""
+        return self.is_changed() or any(a is not b for it, then in self.deferred for a, b in zip(captured(it), then))
 
     def abort(self, error: BaseException) -> BaseException:
         self.raised = self.raised or error
@@ -118,6 +130,16 @@ class World(ABC):
         self.facts = facts
         self.separate(less, [greater])
         return True
+
+    def once(self, function: Callable[[], Live]) -> Live:
+        """The result of a function that assumes nothing. Runs that made the same choices so far share it."""
+        if self.choices is not self.outermost:
+            return function()
+        self.calls += 1
+        key = self.calls, *self.choices.path[: self.choices.depth]
+        if key not in self.memo:
+            self.memo[key] = function()
+        return self.memo[key]
 
     def explore(self, function: Callable[..., Live], *arguments: Live) -> list[Live]:
         """The results of a function for all of its choices, none of which remains assumed."""
