@@ -77,7 +77,9 @@ use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, ParamSpec};
 
 pub use definition::{AmountFields, Definition, SagaStep, StepKind};
 use effects::Journals;
-pub use effects::{Attempt, RecordedEffects, Span};
+pub use effects::{
+    Attempt, RecordedEffects, Span, SpanKind, TraceSpan, WorkflowEnd, WorkflowRun, WorkflowTask,
+};
 use evidence::Evidence;
 pub use picture::{JournalEvent, Picture};
 pub use precedence::{Edge, Event};

@@ -62,12 +62,15 @@ enum Status {
     Absent,
     Open,
     Ended(SagaOutcome),
+    /// It has ended, but its result does not say how.
+    EndedEitherWay,
 }
 
 impl Status {
     /// The status of a saga with this result of `start` or `outcome`.
     fn from_result(result: &Value, settings: &Settings) -> Status {
         match settings.table.outcome_of(result) {
+            None if settings.table.ends_either_way(result) => Status::EndedEitherWay,
             None | Some(SagaOutcome::Open) => Status::Open,
             Some(ended) => Status::Ended(ended),
         }

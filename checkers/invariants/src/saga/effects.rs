@@ -13,6 +13,7 @@
 //! **Cost.** O(n·s) for n rows of sagas with s steps, and 150 bytes for each row.
 
 mod attempt;
+mod attributes;
 mod balance;
 mod case;
 mod cells;
@@ -20,6 +21,7 @@ mod clock;
 mod conventions;
 mod diagram;
 mod explain;
+mod families;
 mod files;
 mod illustration;
 mod journals;
@@ -39,9 +41,11 @@ mod status;
 mod survey;
 #[cfg(test)]
 mod tests;
+mod unseen;
 mod verdict;
 mod violation;
 mod window;
+mod workflows;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -58,7 +62,8 @@ use super::tally;
 pub(super) use self::journals::Journals;
 pub use self::log::Attempt;
 pub use self::recorded::RecordedEffects;
-pub use self::spans::Span;
+pub use self::spans::{Span, SpanKind, TraceSpan};
+pub use self::workflows::{WorkflowEnd, WorkflowRun, WorkflowTask};
 
 const NAME: &str = "saga";
 

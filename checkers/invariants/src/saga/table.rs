@@ -50,13 +50,24 @@ pub(super) enum Export {
     Window,
 }
 
-impl SagaOutcome {
+/// The meaning of a word of `outcomes`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Reported {
+    Committed,
+    Aborted,
+    Open,
+    /// Committed or aborted.
+    Ended,
+}
+
+impl Reported {
     /// Its word in `outcomes`.
     pub(super) fn word(self) -> &'static str {
         match self {
-            SagaOutcome::Committed => "committed",
-            SagaOutcome::Aborted => "aborted",
-            SagaOutcome::Open => "open",
+            Reported::Committed => "committed",
+            Reported::Aborted => "aborted",
+            Reported::Open => "open",
+            Reported::Ended => "ended",
         }
     }
 }
@@ -87,7 +98,7 @@ impl fmt::Display for TableError {
 #[derive(Clone, Debug)]
 pub struct SagaTable {
     pub(super) steps: Vec<TableStep>,
-    pub(super) outcomes: BTreeMap<String, SagaOutcome>,
+    pub(super) outcomes: BTreeMap<String, Reported>,
     pub(super) effect: EffectFields,
     pub(super) conserved: Vec<Quantity>,
     pub(super) recovery: Option<Duration>,
@@ -253,7 +264,18 @@ impl SagaTable {
 
     /// The meaning of a result of `start` or `outcome`, if it has one.
     pub fn outcome_of(&self, result: &Value) -> Option<SagaOutcome> {
-        self.outcomes.get(&Self::outcome_word(result)?).copied()
+        match self.outcomes.get(&Self::outcome_word(result)?)? {
+            Reported::Committed => Some(SagaOutcome::Committed),
+            Reported::Aborted => Some(SagaOutcome::Aborted),
+            Reported::Open => Some(SagaOutcome::Open),
+            Reported::Ended => None,
+        }
+    }
+
+    /// Whether a result of `start` or `outcome` says that the saga has ended, but not how.
+    pub fn ends_either_way(&self, result: &Value) -> bool {
+        Self::outcome_word(result)
+            .is_some_and(|word| self.outcomes.get(&word) == Some(&Reported::Ended))
     }
 
     /// The word in a result that may be an outcome.

@@ -45,7 +45,7 @@ pub(crate) struct CheckArgs {
     histories: Vec<PathBuf>,
     #[command(flatten)]
     select: ModelArgs,
-    /// Check recorded effects (CSV, JSON lines, OTLP JSON) against the table [saga] of this file
+    /// Check recorded effects (rows, traces, Temporal histories) against the table [saga] of this file
     /// (see `danso help sagas`).
     #[arg(long, value_name = "FILE.toml", conflicts_with_all = NOT_FOR_SAGAS)]
     saga: Option<String>,

@@ -3,6 +3,7 @@
 mod effects;
 mod fields;
 mod limits;
+mod traces;
 
 use crate::harness::{danso, project};
 

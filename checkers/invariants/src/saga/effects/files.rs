@@ -84,6 +84,15 @@ impl Files {
         }
     }
 
+    /// Why a saga may have this action, or any if that is `None`, although the files do not show it.
+    fn unseen(&self, case: &Case<'_>, action: Option<Action>) -> Option<&'static str> {
+        let (unseen, times) = (&self.log.unseen, case.moments().map(|(_, time)| time));
+        let may_belong = !case.saga.is_whole && unseen.may_belong(case.table, times, action);
+        unseen
+            .part(&case.saga.id)
+            .or(may_belong.then_some("a span without a saga may belong to it"))
+    }
+
     /// Whether the service of a step has no row after those of the saga.
     fn ends_before(&self, case: &Case<'_>, step: usize) -> bool {
         self.ends[step] <= case.moments().map(|(_, time)| time.end).max()
@@ -98,10 +107,15 @@ impl Coverage for Files {
     fn proves(&self, case: &Case<'_>, gap: Gap) -> Proof {
         let (step, name) = (gap.action.step(), case.table.name(gap.action));
         let proof = self.window.proves(case, gap);
+        // Any effect shows that a saga is not stuck.
+        let action = (!matches!(gap.due, Due::AfterRecovery)).then_some(gap.action);
+        if let (Some(why), Proof::Yes | Proof::No(_)) = (self.unseen(case, action), &proof) {
+            return Proof::No(format!("{name} is missing, but {why}"));
+        }
         let is_complete = case.table.export == Some(Export::Complete);
         let service = case.table.steps[step].service.as_deref().unwrap_or("its service");
         let why = match gap.action.mask() {
-            mask if self.with_rows & mask == 0 && !is_complete => {
+            mask if self.with_rows & mask == 0 && !is_complete && !case.saga.is_whole => {
                 format!("there is no row of {service} at all")
             }
             _ if !matches!(proof, Proof::Yes) => return proof,
@@ -117,7 +131,9 @@ impl Coverage for Files {
 
     fn proves_stuck(&self, case: &Case<'_>, _: &Claim) -> Proof {
         match self.window.proves_stuck(case) {
-            Proof::Yes if self.incomplete != 0 => Proof::TooEarly,
+            Proof::Yes if self.incomplete != 0 || self.unseen(case, None).is_some() => {
+                Proof::TooEarly
+            }
             proof => proof,
         }
     }

@@ -15,6 +15,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use super::clock::{Clock, Interval};
 use super::resolution::{OUTCOMES, SOURCES, Values};
 use super::survey::Survey;
+use super::unseen::Unseen;
 use super::{attempt, cells, rows};
 use crate::saga::table::condition::{is_blank, setting};
 use crate::saga::table::{Action, Field, SagaTable, decimal};
@@ -23,6 +24,8 @@ pub use super::attempt::Attempt;
 
 /// The number of different unknown names that are kept.
 const MAX_NAMES: usize = 1_000;
+/// The number of different defects from which no more unknown outcomes are questioned.
+pub(super) const MAX_DEFECTS: usize = 16;
 /// The number of fields that a message lists.
 const MAX_FIELDS: usize = 12;
 
@@ -53,6 +56,7 @@ impl Place {
 }
 
 /// A row of a step or of a compensation.
+#[derive(Clone)]
 pub(super) struct Effect {
     pub(super) saga: SagaIdx,
     pub(super) action: Action,
@@ -66,7 +70,7 @@ pub(super) struct Effect {
 }
 
 /// What only few rows show.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Details {
     /// It is the row of a step, which its compensation has updated.
     implies_step: bool,
@@ -187,6 +191,7 @@ pub(super) struct Log {
     pub(super) effects: IndexVec<EffectIdx, Effect>,
     pub(super) clock: Clock,
     pub(super) reading: Reading,
+    pub(super) unseen: Unseen,
     /// The sagas whose rows may have been misread, and why.
     pub(super) unjudged: FxHashMap<SagaIdx, Arc<str>>,
     /// For each action, a field and its values in failed attempts.

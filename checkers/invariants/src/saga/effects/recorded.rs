@@ -15,14 +15,13 @@ use super::illustration::illustrate;
 use super::log::{self, Claim, Defect, Log, Place, SagaIdx};
 use super::review::{Origin, review};
 use super::rows;
-use super::spans::{Span, Spans};
+use super::spans::{Span, Spans, TraceSpan};
 use super::verdict::{Remarks, counted};
-use crate::saga::table::{Action, SagaOutcome, SagaTable};
+use super::workflows::{Histories, WorkflowRun};
+use crate::saga::table::{Action, Reported, SagaTable};
 
 /// The number of unknown outcomes that are listed.
 const MAX_WORDS: usize = 3;
-/// The number of different defects from which no more unknown outcomes are questioned.
-const MAX_DEFECTS: usize = 16;
 
 /// The order of the rows of a file.
 #[derive(Default)]
@@ -50,7 +49,8 @@ pub struct RecordedEffects {
     service: Vec<u32>,
     log: Log,
     spans: Spans,
-    outcomes: Vec<(SagaIdx, SagaOutcome, Claim)>,
+    histories: Histories,
+    outcomes: Vec<(SagaIdx, Reported, Claim)>,
     unknown_words: BTreeSet<String>,
     file: File,
     names: Vec<String>,
@@ -68,6 +68,7 @@ impl RecordedEffects {
         RecordedEffects {
             service: table.steps.iter().map(|it| table.steps_of(it.service.as_deref())).collect(),
             spans: Spans::new(&table),
+            histories: Histories::new(&table),
             table,
             log: Log::default(),
             outcomes: Vec::new(),
@@ -126,7 +127,7 @@ impl RecordedEffects {
         {
             let (letters, reading) = (plain(word), &mut self.log.reading);
             if table.outcomes.keys().any(|known| log::is_near(&letters, known))
-                || name.is_none() && reading.defects.len() < MAX_DEFECTS
+                || name.is_none() && reading.defects.len() < log::MAX_DEFECTS
             {
                 let id = fields.saga.text(row).unwrap_or_default();
                 reading.defect(Defect::Outcome(word.to_string()), &id, word, place);
@@ -166,6 +167,21 @@ impl RecordedEffects {
 
     /// Adds a span of the document that begins in this line.
     pub fn span(&mut self, span: Span, line: usize) {
+        self.trace_span(span.into(), line);
+    }
+
+    /// Adds the history of a workflow.
+    pub fn workflow_run(&mut self, run: WorkflowRun) {
+        self.histories.add(run, &self.file.name, self.place(0).file, &mut self.log);
+    }
+
+    /// Notes that the file has a line of text between its spans.
+    pub fn ignore_line(&mut self) {
+        self.remarks.note("ignored lines of text between the spans".to_owned());
+    }
+
+    /// Adds a span with its links and events, which begins in this line.
+    pub fn trace_span(&mut self, span: TraceSpan, line: usize) {
         self.file.has_spans = true;
         if let Some((action, time)) = self.spans.add(span, self.place(line), &mut self.log) {
             self.observe(action, time);
@@ -200,6 +216,7 @@ impl RecordedEffects {
             self.remarks.note(format!("ignored {rows} of {} without a step", file.name));
         }
         if let Some(line) = torn {
+            self.spans.is_torn |= file.has_spans;
             self.remarks.doubts.push(format!("{} ends early, within line {line}", file.name));
         }
         if torn.is_some()
@@ -220,17 +237,15 @@ impl RecordedEffects {
         Ok(())
     }
 
-    pub(super) fn into_parts(self) -> Result<(SagaTable, History, Files), IllFormed> {
+    pub(super) fn into_parts(mut self) -> Result<(SagaTable, History, Files), IllFormed> {
         let RecordedEffects { table, mut log, mut remarks, mut outcomes, .. } = self;
-        let doubts = remarks.doubts.len();
         let span_ids = self.spans.ids();
         let batches = if self.spans.lack_parents() { self.in_one_batch } else { 0 };
         outcomes.extend(self.spans.finish(&mut log, &mut remarks));
-        // A span without a saga may be any effect that is missing.
-        let incomplete = if remarks.doubts.len() > doubts { u32::MAX } else { self.incomplete };
+        outcomes.extend(self.histories.finish(&mut log, &mut remarks));
         log.settle(outcomes.iter_mut().map(|(.., claim)| &mut claim.time));
         log.clock.finish(table.max_skew.unwrap_or(Duration::ZERO));
-        let has_outcomes = outcomes.iter().any(|(_, outcome, _)| *outcome != SagaOutcome::Open);
+        let has_outcomes = outcomes.iter().any(|(_, outcome, _)| *outcome != Reported::Open);
         let times = log.effects.iter().map(|it| it.time).chain(outcomes.iter().map(|it| it.2.time));
         let extent = times
             .flatten()
@@ -238,10 +253,11 @@ impl RecordedEffects {
         for (saga, outcome, claim) in outcomes {
             let saga = &mut log.sagas[saga];
             match outcome {
-                SagaOutcome::Committed => _ = saga.committed.get_or_insert_with(|| claim.into()),
-                SagaOutcome::Aborted => _ = saga.aborted.get_or_insert_with(|| claim.into()),
+                Reported::Committed => _ = saga.committed.get_or_insert_with(|| claim.into()),
+                Reported::Aborted => _ = saga.aborted.get_or_insert_with(|| claim.into()),
+                Reported::Ended => _ = saga.ended.get_or_insert_with(|| claim.into()),
                 // Rows that only mark beginnings do not show that a saga has not ended.
-                SagaOutcome::Open => saga.open = has_outcomes.then(|| claim.into()),
+                Reported::Open => saga.open = has_outcomes.then(|| claim.into()),
             }
         }
         if !self.unknown_words.is_empty() {
@@ -252,7 +268,7 @@ impl RecordedEffects {
         let show = |place: Place| format!("{}:{}", name(place), place.line);
         review(&table, &mut log, Origin::Files, &show, &mut remarks);
         let history = illustrate(&table, &mut log, extent)?;
-        let may_end_early = self.may_end_early | batches;
+        let (may_end_early, incomplete) = (self.may_end_early | batches, self.incomplete);
         let sources = Sources { names: self.names, span_ids, may_end_early, incomplete, remarks };
         let files = Files::new(&table, log, extent, sources);
         Ok((table, history, files))

@@ -32,7 +32,7 @@ pub(super) fn review(
     show: &dyn Fn(Place) -> String,
     remarks: &mut Remarks,
 ) {
-    let (effects, unjudged) = (log.by_saga(), FxHashMap::default());
+    let (effects, unjudged) = (log.by_saga(), std::mem::take(&mut log.unjudged));
     let mut review = Review { table, log, effects, origin, show, remarks, unjudged };
     missing_fields(&mut review);
     unused::review(&mut review);

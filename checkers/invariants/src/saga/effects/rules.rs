@@ -124,6 +124,10 @@ impl Rules<'_> {
         let (case, table) = (self.case, self.case.table);
         let (step, name) = (&table.steps[gap.action.step()].name, table.name(gap.action));
         let ended = case.claim().map(|(_, claim)| self.ended(claim));
+        let deadline = || match &case.saga.ended {
+            Some(end) if case.journal.is_none() => format!("when it {}", self.ended(end)),
+            _ => self.evidence.deadline(),
+        };
         let because = match (gap.action.is_undo, gap.due, ended) {
             (true, _, Some(ended)) => {
                 format!(" {ended}, but its {step} was never compensated by {name}")
@@ -136,7 +140,7 @@ impl Rules<'_> {
             }
             (true, _, None) => format!(
                 " began to compensate, but its {step} was not compensated by {name} {}",
-                self.evidence.deadline()
+                deadline()
             ),
             (false, Due::Before(other), _) => {
                 format!(": {} was applied without {step}, which it needs", table.name(other))
@@ -144,7 +148,7 @@ impl Rules<'_> {
             (false, _, Some(ended)) => format!(" {ended}, but its {step} was never applied"),
             (false, _, None) => format!(
                 " was neither completed nor compensated {}: {}",
-                self.evidence.deadline(),
+                deadline(),
                 case.progress()
             ),
         };

@@ -23,7 +23,7 @@ use super::clock::duration;
 use super::log::{Claim, Log, Place, SagaIdx};
 use super::review::{Origin, review};
 use super::verdict::{Remarks, counted};
-use crate::saga::table::{Action, SagaOutcome, SagaTable, members, scalar, unwrapped};
+use crate::saga::table::{Action, Reported, SagaTable, members, scalar, unwrapped};
 use crate::saga::timestamps::has_clock_faults;
 
 pub(super) const OPS: [&str; 4] = ["start", "effects", "outcome", "state"];
@@ -170,14 +170,17 @@ impl<'h> Run<'h> {
             let is_nothing =
                 matches!(&*unwrapped(&result), Value::Nil | Value::List(_)) && word.is_empty();
             match outcome {
-                Some(SagaOutcome::Committed) => {
+                Some(Reported::Committed) => {
                     _ = saga.committed.get_or_insert_with(|| claim(&word, op.id()))
                 }
-                Some(SagaOutcome::Aborted) => {
+                Some(Reported::Aborted) => {
                     _ = saga.aborted.get_or_insert_with(|| claim(&word, op.id()))
                 }
+                Some(Reported::Ended) => {
+                    _ = saga.ended.get_or_insert_with(|| claim(&word, op.id()))
+                }
                 _ if is_start => {}
-                Some(SagaOutcome::Open) => saga.open = Some(claim(&word, op.id())),
+                Some(Reported::Open) => saga.open = Some(claim(&word, op.id())),
                 None if is_nothing || result.str() == Some("") => lost.push((at, op.id())),
                 None => _ = unknown_words.insert(format!("`{}`", brief(&*result))),
             }
@@ -215,7 +218,12 @@ impl<'h> Run<'h> {
             let id = op.key().and_then(|key| scalar(&key).map(|id| id.to_string()));
             let Some(at) = id.and_then(|id| self.log.find(&id)) else { continue };
             let saga = &self.log.sagas[at];
-            let ended = saga.committed.as_deref().or(saga.aborted.as_deref()).and_then(time);
+            let ended = saga
+                .committed
+                .as_deref()
+                .or(saga.aborted.as_deref())
+                .or(saga.ended.as_deref())
+                .and_then(time);
             arrivals.extend(ended.filter(|ended| *ended > op.inv_time()).map(|ended| (at, ended)));
         }
         for service in &self.services {
@@ -294,7 +302,8 @@ impl Coverage for Run<'_> {
         let service = self.service(gap.action.step());
         // A service that was not read makes the verdict unknown anyway.
         let Some(read) = service.last else { return Proof::TooEarly };
-        let is_ended = case.claim().is_some_and(|(_, claim)| self.ended_before(claim.place, read));
+        let end = case.claim().map(|(_, claim)| claim).or(case.saga.ended.as_deref());
+        let is_ended = end.is_some_and(|claim| self.ended_before(claim.place, read));
         let is_due = match gap.due {
             Due::Before(action) => case.first(action).is_some_and(|effect| {
                 let previous = self.service(action.step()).previous;

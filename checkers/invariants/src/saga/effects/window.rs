@@ -223,7 +223,11 @@ impl Window {
         case.all().any(|it| {
             let is_earlier = match it.attempt {
                 Attempt::Done => case.required(case.event(it.action), event(missing)).is_some(),
-                Attempt::Refused => it.action == missing && !self.is_declared(),
+                Attempt::Refused => {
+                    it.action == missing
+                        && !self.is_declared()
+                        && !case.log.unseen.retries.contains(&it.place.span)
+                }
                 Attempt::Failed => false,
             };
             let covers = |time| self.covers_after(case, (it.action.step(), time), missing.step());

@@ -10,8 +10,7 @@ use danso_vocab::time::parse_duration;
 use super::condition::Condition;
 use super::field::{Field, decimal, scalar};
 use super::{
-    EffectFields, Export, Initial, Quantity, SagaOutcome, SagaTable, StepKind, TableError,
-    TableStep,
+    EffectFields, Export, Initial, Quantity, Reported, SagaTable, StepKind, TableError, TableStep,
 };
 
 const KEYS: &[&str] =
@@ -31,11 +30,8 @@ const EFFECT_KEYS: &[&str] = &[
 ];
 /// What the plan of a run adds to the table.
 const PLAN_KEYS: &[&str] = &["ask-outcome", "shared-clock", "shared-data", "run deadline"];
-const OUTCOMES: [(&str, SagaOutcome); 3] = [
-    ("committed", SagaOutcome::Committed),
-    ("aborted", SagaOutcome::Aborted),
-    ("open", SagaOutcome::Open),
-];
+const OUTCOMES: [(&str, Reported); 3] =
+    [("committed", Reported::Committed), ("aborted", Reported::Aborted), ("open", Reported::Open)];
 const KINDS: [(&str, StepKind); 3] = [
     ("compensatable", StepKind::Compensatable),
     ("pivot", StepKind::Pivot),
@@ -178,7 +174,10 @@ impl SagaTable {
         }
         let mut outcomes: BTreeMap<_, _> = OUTCOMES.map(|(word, it)| (word.to_owned(), it)).into();
         for (word, meaning) in root.key("outcomes").entries()? {
-            outcomes.insert(word.to_owned(), meaning.word(&OUTCOMES)?);
+            outcomes.insert(
+                word.to_owned(),
+                meaning.word(&[&OUTCOMES[..], &[("ended", Reported::Ended)]].concat())?,
+            );
         }
         let conserved = root.key("conserved").items();
         Ok(SagaTable {

@@ -1,15 +1,14 @@
-//! `--saga`: reads the recorded effects of sagas from CSV, JSON and OpenTelemetry traces.
+//! `--saga`: reads the recorded effects of sagas from rows, traces and workflow histories.
 
 mod flags;
-mod json;
-mod otlp;
+mod traces;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use danso_checkers::saga::{RecordedEffects, SagaTable};
 use danso_vocab::codec::ReadError;
-use danso_vocab::codec::history::{self, Decoded};
+use danso_vocab::codec::history::{self, Decoded, RowsEnd};
 use danso_vocab::{Checker, History, Stop, Value};
 use danso_workloads::saga::{SHARED_CLOCK, SHARED_DATA};
 
@@ -22,15 +21,6 @@ use crate::common::error::usage;
 const DETECTION_BYTES: usize = 64 << 10;
 /// The parameters of a run's saga that describe the run, and not the saga.
 const RUN_PARAMS: [&str; 2] = [SHARED_CLOCK, SHARED_DATA];
-
-/// How a file ended.
-#[derive(Clone, Copy, Default)]
-struct End {
-    /// It is one JSON document, so nothing is missing.
-    is_document: bool,
-    /// Its last line, if that is incomplete.
-    torn: Option<usize>,
-}
 
 /// Loads files of effects, a history of a saga or its run folder, with the checker for the saga that
 /// these keys of `[saga]` define.
@@ -84,16 +74,13 @@ fn read_files(
             let loaded = history::read(input, &history::Options::default()).map_err(failed)?;
             return Ok((from_file(name, loaded), table.clone().checker()));
         }
-        let is_json = matches!(start.first(), Some(b'{' | b'['))
-            && otlp::is_document(start.strip_prefix(b"[").unwrap_or(start).trim_ascii_start());
+        let format = traces::detect(&start[..start.len().min(DETECTION_BYTES)]);
         effects.begin_file(&path.display().to_string());
-        let end = match is_json {
-            true => json::read(&mut input, &mut effects),
-            false => input
-                .read_rows(&mut effects)
-                .map(|end| End { is_document: end.is_document, torn: end.torn }),
+        let end = match format {
+            Some(format) => traces::read(format, &mut input, &mut effects),
+            None => input.read_rows(&mut effects),
         };
-        let End { is_document, torn } = end.map_err(failed)?;
+        let RowsEnd { is_document, torn, .. } = end.map_err(failed)?;
         let ended = effects.end_file(is_document, torn);
         ended.map_err(|(line, message)| failed(ReadError { line, column: 1, message }))?;
     }

@@ -22,7 +22,7 @@ pub(super) struct Saga {
     #[schemars(example = json!({ "sold_out": { "one-of": ["", "hotel"] } }))]
     start: Option<Json>,
     /// What the results of `start` and `outcome` mean. `committed`, `aborted` and `open` always mean
-    /// themselves.
+    /// themselves. `ended` stands for either end.
     #[schemars(example = json!({ "booked": "committed", "cancelled": "aborted" }))]
     outcomes: Option<BTreeMap<String, SagaOutcome>>,
     /// Whether danso calls `outcome` after the load. Default: if the client has that operation; a
@@ -55,6 +55,7 @@ enum SagaOutcome {
     Committed,
     Aborted,
     Open,
+    Ended,
 }
 
 #[derive(JsonSchema)]

@@ -11,7 +11,7 @@ use crate::saga::effects::log::{Row, SagaIdx};
 use crate::saga::effects::meaning::{Meaning, Topic};
 use crate::saga::effects::survey::{Column, Group, MAX_VALUES};
 use crate::saga::table::condition::{ANY, Condition, key, quoted, setting};
-use crate::saga::table::{Field, SagaOutcome, SagaTable};
+use crate::saga::table::{Field, Reported, SagaOutcome, SagaTable};
 
 /// The number of unused fields that a verdict names.
 const MAX_LISTED: usize = 8;
@@ -167,15 +167,15 @@ fn is_about_sagas(
 }
 
 /// The meaning to propose for a word.
-pub(super) fn likely_outcome(table: &SagaTable, word: &str) -> SagaOutcome {
+pub(super) fn likely_outcome(table: &SagaTable, word: &str) -> Reported {
     let known = table.outcomes.iter().find(|(known, _)| known.eq_ignore_ascii_case(word));
     let plain = words::plain(word);
     known.map(|(_, meaning)| *meaning).unwrap_or_else(|| match Topic::Status.meaning(word) {
         _ if plain.ends_with("ing") || matches!(&*plain, "started" | "inprogress" | "new" | "") => {
-            SagaOutcome::Open
+            Reported::Open
         }
-        Meaning::Attempt(Attempt::Done) | Meaning::Unknown => SagaOutcome::Committed,
-        _ => SagaOutcome::Aborted,
+        Meaning::Attempt(Attempt::Done) | Meaning::Unknown => Reported::Committed,
+        _ => Reported::Aborted,
     })
 }
 
@@ -198,11 +198,12 @@ fn ask_for_outcomes(review: &mut Review<'_>, column: &Column, entries: &[Entry<'
             let case = review.case(*saga);
             case.claim().is_none()
                 && match outcome {
-                    SagaOutcome::Committed => !case.is_complete(),
-                    SagaOutcome::Aborted => {
-                        case.pivots() != 0 || !case.gaps(Some(outcome)).is_empty()
+                    Reported::Committed => !case.is_complete(),
+                    Reported::Aborted => {
+                        case.pivots() != 0 || !case.gaps(Some(SagaOutcome::Aborted)).is_empty()
                     }
-                    SagaOutcome::Open => false,
+                    Reported::Ended => !case.gaps(None).is_empty(),
+                    Reported::Open => false,
                 }
         }));
     }
