@@ -1,6 +1,7 @@
 //! The rows in a value: JSON objects, rows of a query, lines of a command, or an object around them.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 
 use danso_vocab::Value;
 use danso_vocab::codec::history::split_row;
@@ -48,10 +49,17 @@ fn parsed(row: &Value) -> Option<Cow<'_, Value>> {
     (!line.is_empty()).then(|| Cow::Owned(split_row(line).into()))
 }
 
-/// The rows in the arrays of an object that has no step itself; `None` if it has no such array.
+/// The rows in an object that is not a row itself; `None` if it has none, not even an empty array.
 /// They inherit its saga, and rows without names get those of its `columns`.
 pub(super) fn enclosed(object: &Value, fields: &EffectFields) -> Option<Vec<Value>> {
-    let entries = object.map().filter(|_| fields.step.get(object).is_none())?;
+    let entries = object.map()?;
+    if let Some(steps) = fields.step.get(object) {
+        return transposed(entries, steps);
+    }
+    let is_row = |it: &Value| it.map().and(fields.step.get(it)).and(fields.saga.get(it)).is_some();
+    if !entries.is_empty() && entries.values().all(is_row) {
+        return Some(entries.values().cloned().collect());
+    }
     let columns = object.get("columns").and_then(Value::list).and_then(|columns| {
         let names = columns.iter().map(|it| it.get("name").unwrap_or(it).str().map(str::to_owned));
         names.collect::<Option<Vec<String>>>().filter(|_| !fields.step.is_position())
@@ -90,9 +98,18 @@ pub(super) fn enclosed(object: &Value, fields: &EffectFields) -> Option<Vec<Valu
     found
 }
 
+/// The rows of a data frame that has a map for each column, as pandas writes it by default.
+fn transposed(columns: &BTreeMap<String, Value>, steps: &Value) -> Option<Vec<Value>> {
+    let row = |index: &String| {
+        let cells = columns.iter().map(|(name, it)| Some((name.clone(), it.get(index)?.clone())));
+        cells.collect::<Option<_>>().map(Value::Map)
+    };
+    steps.map().filter(|steps| !steps.is_empty())?.keys().map(row).collect()
+}
+
 /// The rows that an object encloses, and the object itself if it has the outcome of a saga.
 pub(super) fn with_enclosed(object: &Value, fields: &EffectFields) -> Option<Vec<Value>> {
     let mut rows = enclosed(object, fields)?;
-    rows.extend(fields.outcome.get(object).and(fields.saga.get(object)).map(|_| object.clone()));
+    rows.extend(fields.outcome.text(object).and(fields.saga.get(object)).map(|_| object.clone()));
     Some(rows)
 }

@@ -189,6 +189,8 @@ fn files_and_runs_read_the_same_documents() {
         &format!(r#"{{"count": 2, "data": {{"rows": {rows}}}}}"#),
         &format!(r#"[{{"results": {rows}}}]"#),
         r#"{"saga": "s", "steps": [{"step": "hold", "ok": 1}, {"step": "pay", "ok": 0}]}"#,
+        r#"{"saga": {"0": "s", "1": "s"}, "step": {"0": "hold", "1": "pay"}, "ok": {"0": 1, "1": 0}}"#,
+        r#"{"0": {"saga": "s", "step": "hold", "ok": 1}, "1": {"saga": "s", "step": "pay", "ok": 0}}"#,
         r#"{"columns": ["saga", "step", "ok"], "data": [["s", "hold", 1], ["s", "pay", 0]]}"#,
     ] {
         let run = |effect| {
