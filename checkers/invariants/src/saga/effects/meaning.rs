@@ -15,7 +15,7 @@ const FAILURES: &str = "fail failed failure error errored err exception timeout 
     faulted unsuccessful unavailable aborted nack nok fatal";
 const UNFINISHED: &str = "pending started start starting begin running scheduled inprogress \
     processing requested queued waiting retrying executing compensating rollingback cancelling \
-    canceling undoing reverting cancelled canceled terminated";
+    canceling cancelled canceled terminated";
 /// The beginnings of words for compensations.
 const UNDO_STEMS: &str = "compensate compensati undo rollback rolledback rollingback revert \
     revers backward refund released voided";
@@ -167,6 +167,7 @@ impl Topic {
         };
         // `refundable` and `compensatable` describe a step.
         match is_short && !whole.ends_with("ble") && parts.iter().any(|word| is_undo(word)) {
+            true if whole.ends_with("ing") => Some(Meaning::Undo(Attempt::Failed)),
             true => Some(Meaning::Undo(attempt.unwrap_or(Attempt::Done))),
             false => attempt.map(Meaning::Attempt),
         }
