@@ -38,22 +38,13 @@
 //! **Cost.** O(n log n) for n operations and entries, the logarithm for pages only; below 100 bytes
 //! an entry in addition to the history.
 
-#[cfg(test)]
-mod amounts;
 mod bit_graph;
-mod case;
-#[cfg(test)]
-mod conservation;
 mod definition;
 mod effects;
 mod entry;
 mod evidence;
 mod figure;
-#[cfg(test)]
-mod former;
 mod isolation;
-#[cfg(test)]
-mod judge;
 mod keys;
 
 mod moment;

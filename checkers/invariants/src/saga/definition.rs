@@ -120,22 +120,13 @@ impl Definition {
     }
 
     /// For each step, all of its direct and indirect predecessors as a bit mask.
-    pub(super) fn predecessors(&self) -> Vec<u32> {
+    fn predecessors(&self) -> Vec<u32> {
         let mut masks: Vec<u32> = Vec::new();
         for step in &self.steps {
             let mask = step.after.iter().map(|i| masks[*i] | 1 << i).fold(0, |all, m| all | m);
             masks.push(mask);
         }
         masks
-    }
-
-    /// The steps of this kind, as a bit mask.
-    pub(super) fn of_kind(&self, kind: StepKind) -> u32 {
-        self.steps
-            .iter()
-            .enumerate()
-            .filter(|(_, s)| s.kind == kind)
-            .fold(0, |m, (i, _)| m | 1 << i)
     }
 
     /// The services, each once, in order of their first step.

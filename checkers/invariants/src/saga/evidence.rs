@@ -259,11 +259,6 @@ impl<'h> Evidence<'h> {
         id
     }
 
-    /// The id of this object, if any effect is on it.
-    pub(super) fn find_object(&self, name: &str) -> Option<ObjectIdx> {
-        self.object_ids.get(name).copied()
-    }
-
     /// The id of this object; the empty name stands for a service that has none.
     fn object(&mut self, name: &'h str) -> ObjectIdx {
         let id = self.objects.next_idx();

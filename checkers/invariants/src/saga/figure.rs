@@ -1,11 +1,10 @@
 //! Renders a [`Picture`] as a figure, with the violation highlighted.
 
-use danso_vocab::Figure;
 use danso_vocab::figure::{Edge as FigureEdge, Graph, Vertex};
 use petgraph::graph::{EdgeIndex, NodeIndex};
 use petgraph::visit::{EdgeRef, IntoEdgeReferences};
 
-use super::picture::{JournalEvent, Picture};
+use super::picture::Picture;
 use super::precedence::{Edge, Event};
 
 /// The violation to highlight in a picture.
@@ -20,8 +19,8 @@ pub(super) enum Highlight {
     Forbidden(Event, Event),
     /// The first event rules out the second.
     Excluded(Event, Event),
-    /// A repetition of an event, which must not occur after the second.
-    Again(JournalEvent, Event),
+    /// A repetition of an event, which was added last.
+    Again,
     /// A required event did not happen.
     Missing(Missing),
 }
@@ -41,11 +40,6 @@ pub(super) struct Missing {
 }
 
 impl Picture {
-    /// The graph to draw; `None` if it is empty.
-    pub(super) fn figure(&self, highlight: &Highlight) -> Option<Figure> {
-        self.to_graph(highlight, &Edge::words).map(Figure::Graph)
-    }
-
     /// The graph to draw, with these words for its edges; `None` if it is empty.
     pub(super) fn to_graph(
         &self,
@@ -61,7 +55,7 @@ impl Picture {
             }
             Highlight::Forbidden(first, second) => self.observed_path(*first, *second),
             // The edge that leads to the repetition, which was added last.
-            Highlight::Again(..) => self.graph.edge_indices().next_back().into_iter().collect(),
+            Highlight::Again => self.graph.edge_indices().next_back().into_iter().collect(),
         };
         let vertices = self.graph.node_weights().map(|event| Vertex {
             words: event.words.clone(),

@@ -2,12 +2,11 @@
 
 use std::fmt;
 
-use danso_vocab::{History, OpId};
+use danso_vocab::OpId;
 use petgraph::graph::{DiGraph, EdgeIndex, NodeIndex};
 use petgraph::visit::EdgeRef;
 
-use super::evidence::{EffectIdx, Evidence, RecordIdx, SagaIdx};
-use super::precedence::{Edge, Event, Precedence};
+use super::precedence::{Edge, Event};
 
 /// An event, its position in a journal, and the read that showed it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -34,60 +33,10 @@ pub struct Picture {
 }
 
 impl Picture {
-    /// Builds the graph of one saga. `label` returns the description of an event.
-    pub(super) fn new(
-        history: &History,
-        evidence: &Evidence<'_>,
-        saga: SagaIdx,
-        precedence: &Precedence<'_>,
-        label: &dyn Fn(Event) -> String,
-        decider: &str,
-    ) -> Picture {
-        let mut graph = DiGraph::new();
-        let mut ids: Vec<NodeIndex> = Vec::new();
-        for node in &precedence.nodes {
-            let (name, position, row) = match node.journal.get() {
-                Some(journal) => {
-                    let (journal, at) = (&evidence.journals[journal], EffectIdx::from_raw(node.at));
-                    (journal.service.clone(), journal.position(at), evidence.effects.row[at])
-                }
-                None => (
-                    decider.to_owned(),
-                    node.at,
-                    evidence.decisions.row[RecordIdx::from_raw(node.at)],
-                ),
-            };
-            ids.push(graph.add_node(JournalEvent {
-                event: node.event,
-                words: label(node.event),
-                journal: name,
-                position,
-                read: row.op(history).id(),
-            }));
-        }
-        let all = &precedence.nodes;
-        for (i, a) in all.iter().enumerate() {
-            for (j, b) in all.iter().enumerate().filter(|(j, _)| *j != i) {
-                if let Some(why) = precedence.required(a.event, b.event) {
-                    graph.add_edge(ids[i], ids[j], why);
-                }
-                let between = |c: &super::precedence::Node| {
-                    precedence.observed(a, c).is_some() && precedence.observed(c, b).is_some()
-                };
-                if let Some(why) = precedence.observed(a, b)
-                    && !all.iter().any(between)
-                {
-                    graph.add_edge(ids[i], ids[j], why);
-                }
-            }
-        }
-        Picture { saga: evidence.sagas[saga].to_owned(), graph }
-    }
-
     /// Adds a repetition of an event, after another event of the same journal.
-    pub(super) fn again(&mut self, again: &JournalEvent, after: Event) {
+    pub(super) fn again(&mut self, again: JournalEvent, after: Event) {
         let Some(after) = self.node(after) else { return };
-        let again = self.graph.add_node(again.clone());
+        let again = self.graph.add_node(again);
         self.graph.add_edge(after, again, Edge::Journal);
     }
 

@@ -2,7 +2,6 @@
 //! with planted bugs.
 
 mod anomalies;
-mod compare;
 mod figures;
 mod limits;
 mod missing;

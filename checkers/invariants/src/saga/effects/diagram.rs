@@ -87,8 +87,8 @@ impl Case<'_> {
             Mark::Repeated(after, action, place) => {
                 let words = format!("{} again", self.table.name(action));
                 let again = self.vertex(self.event(action), words, place);
-                picture.again(&again, after);
-                Highlight::Again(again, after)
+                picture.again(again, after);
+                Highlight::Again
             }
             Mark::Missing(gap) => Highlight::Missing(self.missing(gap)),
         };

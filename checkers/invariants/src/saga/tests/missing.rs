@@ -7,7 +7,7 @@ use danso_vocab::{Event, Finding, History, Limits, Note, Rng, Time, Value, Verdi
 use super::story::{Story, names};
 use crate::saga::{Definition, sagas};
 
-pub(super) fn edit(
+fn edit(
     story: &mut Story,
     mut change: impl FnMut(usize, &mut std::collections::BTreeMap<String, Value>),
 ) {
@@ -20,7 +20,7 @@ pub(super) fn edit(
 }
 
 /// A story in which `at` replaces `after` and `done`. It gets the service and the order.
-pub(super) fn timed(mut story: Story, at: impl Fn(usize, i64) -> Value) -> Story {
+fn timed(mut story: Story, at: impl Fn(usize, i64) -> Value) -> Story {
     story.decider.retain(|record| record.get("kind") != Some(&"done".into()));
     edit(&mut story, |service, fields| {
         let after = fields.remove("after").and_then(|after| after.int()).unwrap();
@@ -100,7 +100,7 @@ fn timestamps_of_clocks_that_may_disagree_prove_nothing() {
 }
 
 /// Two committed sagas and a compensated one, with correct states.
-pub(super) fn accounted() -> Story {
+fn accounted() -> Story {
     let of = |object: &'static str, amount: i64| Value::from_entries([(object, amount.into())]);
     let (item, customer) = (|n| of("widget-1", n), |n| of("c1", n));
     let stock =

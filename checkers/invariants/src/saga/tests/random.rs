@@ -51,7 +51,7 @@ fn script(rng: &mut Rng) -> (Vec<SagaEvent>, ClientOutcome) {
 }
 
 /// A correct history of a few concurrent sagas.
-pub(super) fn sound(rng: &mut Rng) -> Story {
+fn sound(rng: &mut Rng) -> Story {
     let mut story = Story::default();
     let mut scripts: Vec<(String, std::vec::IntoIter<SagaEvent>)> = Vec::new();
     for i in 0..=rng.below(2) {
@@ -77,7 +77,7 @@ pub(super) fn sound(rng: &mut Rng) -> Story {
 }
 
 /// Applies one mutation.
-pub(super) fn mutilate(rng: &mut Rng, story: &mut Story) {
+fn mutilate(rng: &mut Rng, story: &mut Story) {
     let journal = match rng.below(5) {
         j @ 0..3 => &mut story.journals[j as usize],
         _ => &mut story.decider,

@@ -231,12 +231,6 @@ fn name(saga: usize) -> String {
     format!("s{saga}")
 }
 
-/// A few sagas with any of the bugs, or none.
-pub(super) fn any(rng: &mut Rng) -> Story {
-    let bug = BUGS.get(rng.below(13) as usize).map(|(bug, _)| *bug);
-    run(rng, bug).story
-}
-
 /// Runs a few sagas.
 fn run(rng: &mut Rng, bug: Option<Bug>) -> World {
     let count = 1 + rng.below(4) as usize;
