@@ -4,7 +4,7 @@ use danso_vocab::history::{HistoryBuilder, IllFormed};
 use danso_vocab::{History, Outcome, Process, Time, Value};
 
 use super::clock::Interval;
-use super::log::{Claim, Log};
+use super::log::{Attempt, Claim, Log};
 use crate::saga::table::SagaTable;
 
 /// A history for reports: each effect and outcome is an operation of the process of its service. Gives
@@ -20,7 +20,12 @@ pub(super) fn illustrate(
     let mut events = Vec::new();
     for effect in &mut log.effects {
         let process = process(table.steps[effect.action.step()].service.as_deref());
-        let call = (table.name(effect.action), effect.saga, effect.is_proven().then_some(""));
+        let result = match effect.attempt {
+            Attempt::Done => Ok(""),
+            Attempt::Failed => Err("failed, but may have taken effect"),
+            Attempt::Refused => Err("refused"),
+        };
+        let call = (table.name(effect.action), effect.saga, result);
         events.push((effect.time, process.unwrap_or_default(), call, &mut effect.place));
     }
     for (at, saga) in log.sagas.iter_mut_enumerated() {
@@ -28,7 +33,7 @@ pub(super) fn illustrate(
         for claim in claims.into_iter().flatten() {
             let Claim { word, place, time } = &mut **claim;
             let time = time.or(extent.map(|all| Interval { start: all.end, ..all }));
-            events.push((time, services.len(), ("outcome", at, Some(&**word)), place));
+            events.push((time, services.len(), ("outcome", at, Ok(&**word)), place));
         }
     }
     events.sort_by_key(|(time, _, _, place)| (time.map(|it| it.start), place.file, place.line));
@@ -44,9 +49,9 @@ pub(super) fn illustrate(
         let (process, key) = (Process(process as u32), Value::from(&*ids[saga.index()]));
         place.op = builder.invoke(time, process, None, f, Some(key), Value::Nil)?.0;
         let outcome = match result {
-            Some("") => Outcome::Ok(Value::Nil),
-            Some(word) => Outcome::Ok(word.into()),
-            None => Outcome::Fail("no proven effect".into()),
+            Ok("") => Outcome::Ok(Value::Nil),
+            Ok(word) => Outcome::Ok(word.into()),
+            Err(why) => Outcome::Fail(why.into()),
         };
         builder.complete(time, process, None, outcome)?;
     }

@@ -51,8 +51,8 @@ impl Journals<'_> {
                 {
                     let [least, more] = [bounds.min, bounds.max - bounds.min].map(number);
                     let source = format!(
-                        "sagas that had committed ordered {least}, and the {in_progress} that may have \
-                         been in progress can explain at most {more} more"
+                        "sagas that had committed ordered {least}, and those that may have \
+                         been in progress ({in_progress}) explain at most {more} more"
                     );
                     balance.check_total(bounds, &source, tally);
                 }
