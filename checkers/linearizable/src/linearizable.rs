@@ -29,7 +29,8 @@
 //! the search begins without counting them. Where no value is written twice it is close to linear.
 //! Where it runs out of memory, or takes long and a thread is free, a breadth-first engine takes
 //! over or joins (`search/portfolio.rs`). On other objects than registers, a beam search looks for a
-//! likely order as soon as the first guesses fail (`search/guided.rs`).
+//! likely order as soon as the first guesses fail (`search/guided.rs`); if the model gives no hints, it
+//! takes turns with a pass that notices which steps change nothing (`search/sweep.rs`).
 //!
 //! **Trust.** A linearization is replayed against the model and real time before the history is
 //! called valid. A refutation is repeated, within bounds, by a search without any reasoning about

@@ -154,6 +154,27 @@ pub trait Model: Send + Sync {
         self.step(state, f, arg, ret)
     }
 
+    /// Whether [`Model::step`] would answer without reporting an error. Like [`Model::probe`], this
+    /// reports nothing itself.
+    #[doc(hidden)]
+    fn is_certain(&self, state: &Self::State, f: &str, arg: &Value, ret: Ret<'_>) -> bool {
+        let _ = (state, f, arg, ret);
+        true
+    }
+
+    /// Announces steps, so that a model in another process can compute them in one round trip.
+    #[doc(hidden)]
+    fn prefetch(&self, steps: &mut dyn Iterator<Item = (&Self::State, &str, &Value, Ret<'_>)>) {
+        let _ = steps;
+    }
+
+    /// How many moves of a search take as long as a step from this state, if that is much.
+    #[doc(hidden)]
+    fn step_cost(&self, state: &Self::State) -> u64 {
+        let _ = state;
+        0
+    }
+
     /// Whether `f(arg)` is an operation of this model. A history with any other is `unknown`.
     fn knows(&self, f: &str, arg: &Value) -> bool {
         self.step(&self.init(), f, arg, Ret::Unknown).is_some()

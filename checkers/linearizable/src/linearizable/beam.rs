@@ -16,6 +16,19 @@ const MAX_WIDTH: usize = 1 << 12;
 const CHECKPOINT_INTERVAL: usize = 8;
 const MAX_CHECKPOINTS: usize = 512;
 
+/// How a beam reacts to failures.
+#[derive(Clone, Copy)]
+pub(super) struct Pace {
+    /// After this many, it goes back twice as far.
+    pub(super) failures_per_doubling: u32,
+    /// How often its width is halved within [`Layers::horizon`] once it has passed them.
+    pub(super) halvings_per_horizon: usize,
+}
+
+impl Pace {
+    pub(super) const STEADY: Pace = Pace { failures_per_doubling: 2, halvings_per_horizon: 1 };
+}
+
 /// A problem whose solutions are paths through all of its layers.
 pub(super) trait Layers {
     type Node: Clone;
@@ -34,11 +47,20 @@ pub(super) trait Layers {
         width: usize,
         visited: &mut u64,
     ) -> Vec<Self::Node>;
+
+    fn pace(&self) -> Pace {
+        Pace::STEADY
+    }
+
+    /// After a layer that no node passed: the layer of a wrong choice that would not be repeated.
+    fn mistake(&mut self) -> Option<usize> {
+        None
+    }
 }
 
 /// See the [module](self).
 pub(super) struct Beam<L: Layers> {
-    layers: L,
+    pub(super) layers: L,
     layer: usize,
     nodes: Vec<L::Node>,
     width: usize,
@@ -77,7 +99,7 @@ impl<L: Layers> Beam<L> {
         let horizon = self.layers.horizon();
         while self.layer < self.layers.len() {
             check_time(stop)?;
-            let is_stalled = self.visited - self.visited_at_progress > max_stalled;
+            let is_stalled = self.stalled() > max_stalled;
             if is_stalled || self.visited > max_visited || self.failures > MAX_WIDTH.ilog2() {
                 return Ok(None);
             }
@@ -90,7 +112,8 @@ impl<L: Layers> Beam<L> {
             self.layer += 1;
             if self.layer > self.furthest {
                 (self.failures, self.visited_at_progress) = (0, self.visited);
-                if (self.layer - self.furthest).is_multiple_of(horizon) {
+                let interval = horizon / self.layers.pace().halvings_per_horizon;
+                if (self.layer - self.furthest).is_multiple_of(interval) {
                     self.width = self.width.div_ceil(2);
                 }
             }
@@ -104,11 +127,19 @@ impl<L: Layers> Beam<L> {
         Ok(self.nodes.first().cloned())
     }
 
+    /// The visits since it last passed a new layer.
+    pub(super) fn stalled(&self) -> u64 {
+        self.visited - self.visited_at_progress
+    }
+
     fn go_back(&mut self, horizon: usize) {
         self.furthest = self.furthest.max(self.layer);
-        let to = self.layer.saturating_sub(horizon << (self.failures / 2));
-        self.failures += 1;
-        self.width = MAX_WIDTH.min(2 * self.width);
+        let to = self.layers.mistake().unwrap_or_else(|| {
+            self.failures += 1;
+            self.width = MAX_WIDTH.min(2 * self.width);
+            let doublings = (self.failures - 1) / self.layers.pace().failures_per_doubling;
+            self.layer.saturating_sub(horizon << doublings)
+        });
         let kept = self.checkpoints.partition_point(|(layer, _)| *layer <= to).max(1);
         self.checkpoints.truncate(kept);
         (self.layer, self.nodes) = self.checkpoints[kept - 1].clone();

@@ -12,15 +12,15 @@ use super::object::parts;
 use super::overwritten::{self, Cells};
 use super::polynomial::{DecideOptions, NoOrder, Polynomial, Refuted, Subhistory, Unsupported};
 use super::search::machine::StateMachine;
-use super::search::portfolio::{attempt, decide, head_start, is_open, take_turns};
+use super::search::portfolio::{attempt, decide, head_start, is_open, take_turns, with_sweep};
 use super::search::reduce::{Reductions, reduce};
-use super::search::timeline::{EventIdx, Timeline, TimelineEvent};
+use super::search::timeline::{EventIdx, ItemIdx, Timeline, TimelineEvent};
 use super::search::{Budget, Problem, SearchOutcome, SearchResult};
 use super::share::{Attempt, Share, in_rounds};
 use super::violation::prober::Prober;
 use super::violation::{
     RecordedObject, Violation, explain, explain_another, explain_known, explain_overwritten,
-    explain_unwritten,
+    explain_unwritten, is_opaque,
 };
 use super::witness::replays;
 use super::{Algorithm, impossible, unwritten};
@@ -359,7 +359,8 @@ impl ObjectChecker<'_> {
             return ObjectResult::new("search", object.items.len() as u64, verdict);
         }
         if let Some(first) = searched.take_if(|searched| is_open(searched, &budget)) {
-            searched = Some(take_turns(first, (model, &items), problem, &mut machine, &budget));
+            let turns = if is_opaque(model, object) { with_sweep } else { take_turns };
+            searched = Some(turns(first, (model, &items), problem, &mut machine, &budget));
         }
         let searched = searched
             .filter(|searched| !is_open(searched, &budget))
@@ -377,6 +378,9 @@ impl ObjectChecker<'_> {
                 let whole = RecordedObject { model, history: object.history, rows, chosen: false };
                 let mut prober =
                     Prober::new(whole, object, self.budget()).after(machine, searched.visited);
+                let in_order =
+                    |order: &Vec<ItemIdx>| order.iter().map(|at| items[at.index()]).collect();
+                prober.longest = guess.zip(searched.longest.as_ref().map(in_order));
                 ObjectVerdict::refuted(&whole, explain(&mut prober, guess))
             }
             SearchOutcome::Undecided(limit) => {

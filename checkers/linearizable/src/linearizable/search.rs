@@ -21,6 +21,8 @@ mod breadth_first;
 mod dead;
 mod demand;
 mod depth_first;
+pub(super) mod effort;
+pub(super) mod frontier;
 pub(super) mod guided;
 mod hints;
 mod layer;
@@ -32,6 +34,7 @@ pub(super) mod portfolio;
 mod prune;
 pub(super) mod reduce;
 mod restarts;
+pub(super) mod sweep;
 pub(super) mod timeline;
 mod trails;
 mod used;
@@ -122,6 +125,8 @@ pub(super) struct SearchResult {
     pub(super) visited: u64,
     /// Bytes held at the end: no memory is released before.
     pub(super) bytes: u64,
+    /// After a refutation, if it is known: an order that reaches the first event that none passes.
+    pub(super) longest: Option<Vec<ItemIdx>>,
 }
 
 /// What a search decides: whether `line` has a linearization.
@@ -391,6 +396,9 @@ impl<'s, 'a, M: Mask> Search<'s, 'a, M> {
         // Checked at every step, since a step takes longer the more operations are open.
         check_time(&budget.stop)?;
         self.steps += 1;
+        if self.machine.cost >= MEMORY_CHECK_INTERVAL {
+            budget.share.spend(std::mem::take(&mut self.machine.cost));
+        }
         let usual = STEPS_PER_EVENT * self.furthest.index() as u64;
         if self.steps.saturating_sub(usual) > budget.excess {
             return Err(Budget::OUT_OF_STATES);
@@ -418,6 +426,6 @@ impl<'s, 'a, M: Mask> Search<'s, 'a, M> {
             SearchOutcome::Undecided(_) => self.reached,
             _ => self.furthest,
         };
-        SearchResult { outcome, furthest, visited: self.visited, bytes }
+        SearchResult { outcome, furthest, visited: self.visited, bytes, longest: None }
     }
 }

@@ -5,9 +5,9 @@ use danso_vocab::{Anomaly, History, Limits, Op};
 
 use super::Decider;
 use super::object::{Object, parts};
-use super::violation::counterexample::{self, MAX_OPS, is_opaque};
+use super::violation::counterexample::{self, MAX_OPS};
 use super::violation::prober::{Prober, until};
-use super::violation::{NON_LINEARIZABLE, RecordedObject};
+use super::violation::{NON_LINEARIZABLE, RecordedObject, is_opaque};
 
 impl Decider {
     /// As [`Linearizability::standalone`](super::Linearizability::standalone).

@@ -20,6 +20,7 @@ mod regressions;
 mod shares;
 mod shrunk;
 pub(super) mod simulate;
+mod sweep;
 pub(super) mod truth;
 mod unwritten;
 

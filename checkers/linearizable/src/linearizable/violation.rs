@@ -47,6 +47,7 @@ use super::unwritten::{Unwritten, Wording};
 use crate::verify::RemovalRules;
 use counterexample::Failure;
 use expected::Expected;
+pub(super) use kinds::is_opaque;
 use orders::Orders;
 use pattern::Pattern;
 use prober::{Prober, until};
@@ -151,7 +152,7 @@ pub(super) fn explain(prober: &mut Prober<'_>, guess: Option<Item>) -> Option<Vi
     if let Some(violation) = guess.and_then(|stuck| known(prober, &stuck)) {
         return Some(violation);
     }
-    let is_opaque = !whole.chosen && counterexample::is_opaque(whole.model, object);
+    let is_opaque = !whole.chosen && is_opaque(whole.model, object);
     if is_opaque && let Some(violation) = counterexample::first_violation(prober) {
         return Some(violation);
     }

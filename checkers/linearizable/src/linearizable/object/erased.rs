@@ -56,6 +56,16 @@ impl<M: Model + 'static> Model for BoxedModel<M> {
         Some(State(Arc::new(self.0.probe(state.downcast::<M>()?, f, arg, ret)?)))
     }
 
+    fn prefetch(&self, steps: &mut dyn Iterator<Item = (&State, &str, &Value, Ret<'_>)>) {
+        let mut steps =
+            steps.filter_map(|(state, f, arg, ret)| Some((state.downcast::<M>()?, f, arg, ret)));
+        self.0.prefetch(&mut steps);
+    }
+
+    fn step_cost(&self, state: &State) -> u64 {
+        state.downcast::<M>().map_or(0, |state| self.0.step_cost(state))
+    }
+
     fn step_in_place(&self, state: &mut State, f: &str, arg: &Value, ret: Ret<'_>) -> bool {
         // A state that something else still refers to is copied.
         let own = Arc::get_mut(&mut state.0).and_then(|own| (own as &mut dyn Any).downcast_mut());

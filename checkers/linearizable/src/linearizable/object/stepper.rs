@@ -21,8 +21,15 @@ impl StateIdx {
 
 /// The transitions of any model, so that the search does not depend on the type of its states.
 pub(crate) trait Stepper: Send {
-    /// The state after an operation of `class` in `state`, if that is possible.
-    fn step(&mut self, state: StateIdx, class: ClassIdx) -> Option<StateIdx>;
+    /// The state after an operation of `class` in `state`, if that is possible. Adds 1 and
+    /// [`Model::step_cost`] to `cost`.
+    fn step(&mut self, state: StateIdx, class: ClassIdx, cost: &mut u64) -> Option<StateIdx>;
+
+    /// As [`Model::is_certain`].
+    fn is_certain(&self, state: StateIdx, class: ClassIdx) -> bool;
+
+    /// As [`Model::prefetch`].
+    fn prefetch(&self, steps: &mut dyn Iterator<Item = (StateIdx, ClassIdx)>);
 
     /// All results that an operation of `class` may have in `state`, if the model lists them.
     fn allowed_results(&self, state: StateIdx, class: ClassIdx) -> Option<Vec<Value>>;
@@ -56,8 +63,9 @@ impl<'a, M: Model> ModelStepper<'a, M> {
 }
 
 impl<M: Model> Stepper for ModelStepper<'_, M> {
-    fn step(&mut self, state: StateIdx, class: ClassIdx) -> Option<StateIdx> {
+    fn step(&mut self, state: StateIdx, class: ClassIdx, cost: &mut u64) -> Option<StateIdx> {
         let (state, class) = (self.states.get(state.raw()), &self.classes[class]);
+        *cost += 1 + self.model.step_cost(state);
         let next = self.model.step(state, class.f, &class.arg, class.ret())?;
         // A full interner would need 2³² states: memory limits end a search long before.
         let known = self.states.len();
@@ -66,6 +74,18 @@ impl<M: Model> Stepper for ModelStepper<'_, M> {
             self.heap += heap_bytes(self.states.get(next));
         }
         Some(StateIdx::from_raw(next))
+    }
+
+    fn is_certain(&self, state: StateIdx, class: ClassIdx) -> bool {
+        let class = &self.classes[class];
+        self.model.is_certain(self.states.get(state.raw()), class.f, &class.arg, class.ret())
+    }
+
+    fn prefetch(&self, steps: &mut dyn Iterator<Item = (StateIdx, ClassIdx)>) {
+        self.model.prefetch(&mut steps.map(|(state, class)| {
+            let class = &self.classes[class];
+            (self.states.get(state.raw()), class.f, &class.arg, class.ret())
+        }));
     }
 
     fn allowed_results(&self, state: StateIdx, class: ClassIdx) -> Option<Vec<Value>> {

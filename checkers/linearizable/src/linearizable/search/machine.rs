@@ -25,9 +25,11 @@ pub(crate) struct StateMachine<'a> {
     stepper: Box<dyn Stepper + 'a>,
     /// The transitions of the first states, state by state, if there are few classes.
     table: Vec<OptionIdx<StateIdx>>,
-    classes: usize,
+    classes: &'a IndexSlice<ClassIdx, [OpClass<'a>]>,
     /// The other transitions. State and class are one key, because that is hashed fastest.
     cache: FxHashMap<u64, OptionIdx<StateIdx>>,
+    /// The cost of the steps that no share has counted yet.
+    pub(super) cost: u64,
 }
 
 impl<'a> StateMachine<'a> {
@@ -37,7 +39,8 @@ impl<'a> StateMachine<'a> {
     ) -> Self {
         StateMachine {
             table: Vec::new(),
-            classes: classes.len(),
+            classes,
+            cost: 0,
             stepper: model.stepper(classes),
             cache: FxHashMap::default(),
         }
@@ -46,7 +49,7 @@ impl<'a> StateMachine<'a> {
     /// The state after an operation of `class` in `state`, if that is possible.
     #[inline(always)]
     pub(crate) fn step(&mut self, state: StateIdx, class: ClassIdx) -> Option<StateIdx> {
-        let next = match self.table.get(state.index() * self.classes + class.index()) {
+        let next = match self.table.get(state.index() * self.classes.len() + class.index()) {
             Some(&next) if next != NOT_COMPUTED => next,
             _ => self.compute(state, class),
         };
@@ -54,18 +57,41 @@ impl<'a> StateMachine<'a> {
     }
 
     fn compute(&mut self, state: StateIdx, class: ClassIdx) -> OptionIdx<StateIdx> {
-        if state < TABLE_STATES && self.classes <= TABLE_CLASSES {
-            let first = state.index() * self.classes;
-            self.table.resize(self.table.len().max(first + self.classes), NOT_COMPUTED.into());
-            let next = self.stepper.step(state, class).into();
+        if state < TABLE_STATES && self.classes.len() <= TABLE_CLASSES {
+            let first = state.index() * self.classes.len();
+            self.table
+                .resize(self.table.len().max(first + self.classes.len()), NOT_COMPUTED.into());
+            let next = self.stepper.step(state, class, &mut self.cost).into();
             self.table[first + class.index()] = next;
             return next;
         }
         if self.cache.len() >= MAX_CACHED {
             self.cache.clear();
         }
-        let key = u64::from(state.raw()) << 32 | u64::from(class.raw());
-        *self.cache.entry(key).or_insert_with(|| self.stepper.step(state, class).into())
+        let ask = || self.stepper.step(state, class, &mut self.cost).into();
+        *self.cache.entry(key(state, class)).or_insert_with(ask)
+    }
+
+    fn is_cached(&self, state: StateIdx, class: ClassIdx) -> bool {
+        match self.table.get(state.index() * self.classes.len() + class.index()) {
+            Some(&next) => next != NOT_COMPUTED,
+            None => self.cache.contains_key(&key(state, class)),
+        }
+    }
+
+    /// Whether the model would report nothing new about this step.
+    pub(super) fn is_certain(&self, state: StateIdx, class: ClassIdx) -> bool {
+        self.is_cached(state, class) || self.stepper.is_certain(state, class)
+    }
+
+    /// As [`Stepper::prefetch`].
+    pub(super) fn prefetch(&self, steps: impl Iterator<Item = (StateIdx, ClassIdx)>) {
+        self.stepper.prefetch(&mut steps.filter(|(state, class)| !self.is_cached(*state, *class)));
+    }
+
+    /// As [`OpClass::observer`].
+    pub(super) fn is_observer(&self, class: ClassIdx) -> bool {
+        self.classes[class].observer
     }
 
     /// As [`Stepper::allowed_results`].
@@ -92,4 +118,8 @@ impl<'a> StateMachine<'a> {
     pub(crate) fn bytes(&self) -> usize {
         self.stepper.bytes() + self.cache.capacity() * 18 + self.table.capacity() * 4
     }
+}
+
+fn key(state: StateIdx, class: ClassIdx) -> u64 {
+    u64::from(state.raw()) << 32 | u64::from(class.raw())
 }

@@ -7,7 +7,7 @@
 //! is first.
 //!
 //! Before all that, if the first guesses fail, the guided engine and the depth-first one take turns
-//! with growing limits.
+//! with growing limits. For a model without hints, a [`Sweep`] takes most of the time of the latter.
 
 use danso_checkers_common::limits::LimitExceeded;
 use danso_vocab::Stop;
@@ -15,8 +15,10 @@ use danso_vocab::Stop;
 use super::super::object::Item;
 use super::super::object::erased::ErasedModel;
 use super::Engine::{BreadthFirst, DepthFirst};
+use super::effort::Effort;
 use super::machine::StateMachine;
-use super::timeline::Timeline;
+use super::sweep::{Sweep, Swept};
+use super::timeline::{ItemIdx, Timeline};
 use super::{Budget, Problem, SearchOutcome, SearchResult, guided};
 
 /// The minimum number of configurations that the depth-first search visits alone: a fraction of a
@@ -35,6 +37,13 @@ pub(crate) fn head_start(line: &Timeline) -> u64 {
 /// The moves that an engine may try without progress in each of its turns.
 const TURNS: [u64; 5] = [2_000, 16_000, 64_000, 256_000, 1_000_000];
 
+/// The work of a [`Sweep`] for each unit of the guided engine's while that is stalled; otherwise the
+/// reverse.
+const SWEEP_FACTOR: u64 = 2;
+
+/// The depth-first engine may try one move for this many of the guided engine.
+const DEPTH_FIRST_DIVISOR: u64 = 16;
+
 /// Searches depth first, as long as that makes good progress.
 pub(crate) fn attempt(
     problem: Problem<'_>,
@@ -52,7 +61,7 @@ pub(crate) fn take_turns(
     machine: &mut StateMachine<'_>,
     budget: &Budget,
 ) -> SearchResult {
-    let Some(mut beam) = guided::beam(model, problem, items, budget) else { return last };
+    let Some(mut beam) = guided::beam(model, problem, items, false, budget) else { return last };
     for &states in &TURNS[1..] {
         let (before, left) = (beam.visited, budget.states.saturating_sub(last.visited));
         let found = beam.run(4 * states, before.saturating_add(left), &budget.stop);
@@ -70,6 +79,63 @@ pub(crate) fn take_turns(
         if !is_open(&last, budget) {
             break;
         }
+    }
+    last
+}
+
+/// As [`take_turns`], for a model without hints: continues as long as a [`Sweep`] may decide.
+pub(crate) fn with_sweep(
+    mut last: SearchResult,
+    (model, items): (&ErasedModel, &[Item]),
+    problem: Problem<'_>,
+    machine: &mut StateMachine<'_>,
+    budget: &Budget,
+) -> SearchResult {
+    if !is_open(&last, budget) {
+        return last;
+    }
+    let Some(mut beam) = guided::beam(model, problem, items, true, budget) else { return last };
+    let (mut sweep, mut moves) = (Sweep::new(items), TURNS[0]);
+    while is_open(&last, budget) && (sweep.is_open() || moves <= 4 * TURNS[4]) {
+        let (before, spent) = (beam.visited, budget.share.spent());
+        let left = budget.states.saturating_sub(last.visited);
+        let found = beam.run(moves, before.saturating_add(left), &budget.stop);
+        last.visited += beam.visited - before;
+        if let Ok(Some(end)) = found {
+            return SearchResult {
+                outcome: SearchOutcome::Linearizable(end.order.to_vec()),
+                ..last
+            };
+        }
+        // While the guided engine makes progress, the object is probably linearizable.
+        let is_stalled = beam.stalled() >= beam.visited - before;
+        let work = (budget.share.spent() - spent).max(moves);
+        let work = if is_stalled { work * SWEEP_FACTOR } else { work / SWEEP_FACTOR };
+        let (mut effort, stuck) = (Effort::new(machine, budget), beam.layers.longest());
+        let swept = sweep.resume(work, &mut effort).or_else(|| {
+            let end = items[stuck?.0.index()].res;
+            Some(Swept::Refuted(sweep.windows(end, work, &mut effort)?, None))
+        });
+        budget.progress.visited(beam.visited - before + effort.visited);
+        last.visited += effort.visited;
+        last.bytes = last.bytes.max((effort.bytes + machine.bytes()) as u64);
+        let response = |item: ItemIdx| problem.line.entry(item).end;
+        match swept {
+            Some(Swept::Ordered(order)) => last.outcome = SearchOutcome::Linearizable(order),
+            Some(Swept::Refuted(x, order)) => {
+                let guided = stuck.filter(|(item, _)| *item == x);
+                last.longest = order.or_else(|| Some(guided?.1.to_vec()));
+                (last.outcome, last.furthest) = (SearchOutcome::Refuted, response(x));
+            }
+            None => {
+                let budget = Budget { excess: moves / DEPTH_FIRST_DIVISOR, ..budget.clone() };
+                let next = problem.search(DepthFirst, machine, &budget);
+                let furthest = stuck.iter().map(|(item, _)| response(*item));
+                let furthest = furthest.fold(next.furthest.max(last.furthest), Ord::max);
+                last = SearchResult { visited: last.visited + next.visited, furthest, ..next };
+            }
+        }
+        moves += moves / 2;
     }
     last
 }

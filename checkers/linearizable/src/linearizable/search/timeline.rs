@@ -191,7 +191,7 @@ pub(crate) struct OpenOp {
     /// Unique among the operations open at the same time.
     pub(crate) slot: Slot,
     /// The event of its response.
-    end: EventIdx,
+    pub(crate) end: EventIdx,
 }
 
 /// A position on a timeline and the operations open there, earliest deadline first. Moving costs

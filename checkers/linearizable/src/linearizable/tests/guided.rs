@@ -12,6 +12,7 @@ use crate::linearizable::object::erased::BoxedModel;
 use crate::linearizable::overwritten::{self, Cells};
 use crate::linearizable::search::timeline::Timeline;
 use crate::linearizable::search::{Budget, Problem, guided};
+use crate::linearizable::violation::is_opaque;
 use crate::linearizable::witness::replays;
 use crate::models::{Kv, MultiRegister};
 
@@ -22,7 +23,8 @@ pub(super) fn finds_order<M: Model + Clone + 'static>(model: &M, history: &Histo
     let object = Object::new(history, &rows, model).unwrap();
     let line = Timeline::new(&object, &object.items, true);
     let problem = Problem { object: &object, line: &line, reductions: Reductions::ALL };
-    let mut beam = guided::beam(model, problem, &object.items, &budget).unwrap();
+    let mut beam =
+        guided::beam(model, problem, &object.items, is_opaque(model, &object), &budget).unwrap();
     let Some(end) = beam.run(3_000, u64::MAX, &budget.stop).unwrap() else { return false };
     let order: Vec<Row> =
         end.order.to_vec().iter().map(|at| object.items[at.index()].row).collect();

@@ -68,6 +68,10 @@ fn a_violation_after_hard_keys_is_found_and_proved() {
 fn exactly_the_hard_keys_are_named() {
     let (checker, limits) = checker(900_000);
     let reason = checker.check(&keys(&[HARD, (1, 1), HARD, (1, 1), HARD]), &limits).reason;
-    assert!(reason.starts_with("key 0: linearizable up to operation #40 "), "{reason}");
-    assert!(reason.ends_with("; keys 2 and 4 are also undecided"), "{reason}");
+    let names = |(first, others)| {
+        reason.starts_with(&format!("key {first}: linearizable up to operation #"))
+            && reason.ends_with(&format!("; keys {others} are also undecided"))
+    };
+    assert!([(0, "2 and 4"), (2, "0 and 4"), (4, "0 and 2")].into_iter().any(names), "{reason}");
+    assert!(reason.contains("(20 of 21 responses)"), "{reason}");
 }

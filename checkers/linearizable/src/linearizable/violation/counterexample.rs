@@ -5,7 +5,7 @@
 //! Let *x* be the operation at whose completion the history stops being linearizable.
 //!
 //! **Proof.** Choose an instant, the *cut*. The operations that ended before it stay as they are,
-//! and are represented by the states that they can leave (`frontier.rs`). Of the later ones some
+//! and are represented by the states that they can leave ([`Frontier`]). Of the later ones some
 //! are kept with *x*; each of the others may take effect in its own time, or not at all. If no
 //! order is left, the kept operations prove the violation, whatever the others did. They are
 //! minimized by delta debugging.
@@ -23,27 +23,26 @@
 //! **Cost.** One search for the linearization and two passes over the history; the rest is bounded
 //! by constants. At a limit the counterexample is *x* with a state, and the search is its proof.
 
-mod effort;
-mod frontier;
+mod fewest;
 mod path;
 mod text;
 
 #[cfg(test)]
-mod tests;
+pub(in crate::linearizable) mod tests;
 
 use danso_checkers_common::index::Row;
-use danso_vocab::{Anomaly, Parts, Unit, Value};
+use danso_vocab::{Anomaly, Value};
 use rustc_hash::FxHashSet;
 
-use super::super::object::erased::ErasedModel;
 use super::super::object::stepper::StateIdx;
-use super::super::object::{Item, NEVER, Object, OpClass};
+use super::super::object::{Item, NEVER, Object};
+use super::super::search::effort::{Effort, Exhausted};
+use super::super::search::frontier::{Events, Frontier};
 use super::super::search::machine::StateMachine;
 use super::expected::Expected;
 use super::prober::{Prober, until};
 use super::{NON_LINEARIZABLE, Violation};
-use effort::{Effort, Exhausted, fewest, union};
-use frontier::{Events, Frontier};
+use fewest::{fewest, union};
 use path::Path;
 
 /// The number of operations up to which an example is preferred, and up to which it is used.
@@ -70,17 +69,6 @@ const WORK_PER_OP: u64 = 200;
 /// The number of states that optional operations may add. Independent ones double it each.
 const MAX_EXTRA_STATES: usize = 64;
 
-/// Whether a model says nothing about these operations that allows removing a change.
-pub(in crate::linearizable) fn is_opaque(model: &ErasedModel, object: &Object<'_>) -> bool {
-    let opaque = |class: &OpClass<'_>| {
-        let (f, arg, ret) = (class.f, &class.arg, class.ret());
-        !matches!(model.unit(f, arg, ret), Unit::Of(_))
-            && model.parts(f, arg, ret) == Parts::All
-            && model.data_flow(f, arg, ret).is_none()
-    };
-    !object.register && !super::kinds::has_patterns(model) && object.classes.iter().all(opaque)
-}
-
 /// Why there is no counterexample.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Failure {
@@ -106,12 +94,14 @@ pub(super) fn anomaly(
 /// the searches for this instant, which are much slower where many outcomes are unknown.
 pub(super) fn first_violation(prober: &mut Prober<'_>) -> Option<Violation> {
     let object = prober.object;
-    let (events, work) = (Events::new(&object.items), pass_work(prober, &object.items));
-    let mut effort = Effort::new(&mut prober.machine, &prober.budget);
-    effort.allow(work);
-    let mut frontier = Frontier::new(StateIdx::INITIAL);
-    frontier.advance(&events, NEVER, &|_| true, &mut effort).ok()?;
-    let x = frontier.refuted_by(&events)?;
+    let x = prober.longest.as_ref().map(|(x, _)| *x).or_else(|| {
+        let (events, work) = (Events::new(&object.items), pass_work(prober, &object.items));
+        let mut effort = Effort::new(&mut prober.machine, &prober.budget);
+        effort.allow(work);
+        let mut frontier = Frontier::new(StateIdx::INITIAL);
+        frontier.advance(&events, NEVER, &|_| true, &mut effort).ok()?;
+        Some(object.items[frontier.refuted_by(&events)?.index()])
+    })?;
     let anomaly = anomaly(prober, &until(&object.items, x.res), x, NON_LINEARIZABLE).ok()?;
     Some(Violation { anomaly, at: object.op(&x).res_rank() })
 }
@@ -179,7 +169,7 @@ struct Finder<'f, 'p> {
 impl<'f, 'p> Finder<'f, 'p> {
     fn new(prober: &'f mut Prober<'p>, prefix: &'f [Item], x: Item) -> Result<Self, Failure> {
         let others: Vec<Item> = prefix.iter().filter(|item| item.row != x.row).copied().collect();
-        let order = prober.linearization(&others).ok_or(Failure::NoPath)?;
+        let order = prober.order_before(&x, &others).ok_or(Failure::NoPath)?;
         let path = Path::new(order, &mut prober.machine).ok_or(Failure::NoPath)?;
         let object = prober.object;
         let cause = path.cause(x.class, MAX_CHANGES, &mut prober.machine);

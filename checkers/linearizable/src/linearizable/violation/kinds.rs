@@ -1,7 +1,9 @@
 //! Which known anomalies each kind of object can have.
 
+use danso_vocab::{Parts, Unit};
+
 use super::super::object::erased::ErasedModel;
-use super::super::object::{Item, Object};
+use super::super::object::{Item, Object, OpClass};
 use super::case::PatternCase;
 use super::pattern::Pattern;
 use super::{RecordedObject, containers, counters, locks, numbers, register, sets};
@@ -23,6 +25,17 @@ const PATTERNS: &[(&[&str], FindPattern)] = &[
 /// Whether a model has patterns of its own.
 pub(super) fn has_patterns(model: &ErasedModel) -> bool {
     PATTERNS.iter().any(|(models, _)| models.contains(&model.name()))
+}
+
+/// Whether a model says nothing about these operations that allows removing a change.
+pub(in crate::linearizable) fn is_opaque(model: &ErasedModel, object: &Object<'_>) -> bool {
+    let opaque = |class: &OpClass<'_>| {
+        let (f, arg, ret) = (class.f, &class.arg, class.ret());
+        !matches!(model.unit(f, arg, ret), Unit::Of(_))
+            && model.parts(f, arg, ret) == Parts::All
+            && model.data_flow(f, arg, ret).is_none()
+    };
+    !object.register && !has_patterns(model) && object.classes.iter().all(opaque)
 }
 
 /// The pattern that the operation `x` completes, if any.

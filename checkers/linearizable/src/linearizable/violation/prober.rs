@@ -2,10 +2,12 @@
 
 use super::super::object::{Item, NEVER, Object};
 use super::super::search::machine::StateMachine;
+use super::super::search::portfolio::{attempt, with_sweep};
 use super::super::search::reduce::{Reductions, reduce};
 use super::super::search::timeline::Timeline;
 use super::super::search::{Budget, Engine, Problem, SearchOutcome};
 use super::RecordedObject;
+use super::kinds::is_opaque;
 
 /// The number of configurations that all searches for one explanation may visit, at least.
 const MIN_STATES: u64 = 1_000_000;
@@ -34,6 +36,8 @@ pub(in crate::linearizable) struct Prober<'p> {
     left: u64,
     /// That number at the beginning.
     pub(super) allowance: u64,
+    /// The first operation whose response no order passes, and an order that reaches it.
+    pub(in crate::linearizable) longest: Option<(Item, Vec<Item>)>,
 }
 
 impl<'p> Prober<'p> {
@@ -43,7 +47,15 @@ impl<'p> Prober<'p> {
         budget: Budget,
     ) -> Self {
         let machine = StateMachine::new(whole.model, &object.classes);
-        Prober { whole, object, machine, budget, left: MIN_STATES, allowance: MIN_STATES }
+        Prober {
+            whole,
+            object,
+            machine,
+            budget,
+            left: MIN_STATES,
+            allowance: MIN_STATES,
+            longest: None,
+        }
     }
 
     /// Continues with the states of the search that refuted the object, and a few times its cost.
@@ -57,18 +69,20 @@ impl<'p> Prober<'p> {
         if self.left == 0 || self.budget.stop.is_tripped() {
             return false;
         }
-        let (outcome, visited) = self.search(items, Reductions::ALL, self.left, u64::MAX);
+        let (outcome, visited) = self.decide(items, self.left);
         // Preparing a search costs as well.
         self.left = self.left.saturating_sub(visited.max(items.len() as u64));
         outcome == SearchOutcome::Refuted
     }
 
-    /// A linearization of these items, if one is found. Earlier searches do not reduce its budget.
-    pub(super) fn linearization(&mut self, items: &[Item]) -> Option<Vec<Item>> {
+    /// A linearization of these items, which precede the response of `x`, if one is found. Earlier
+    /// searches do not reduce its budget.
+    pub(super) fn order_before(&mut self, x: &Item, items: &[Item]) -> Option<Vec<Item>> {
+        if let Some((_, order)) = self.longest.as_ref().filter(|(last, _)| last.row == x.row) {
+            return Some(until(order, x.res));
+        }
         let states = self.allowance + STATES_PER_OP * items.len() as u64;
-        let SearchOutcome::Linearizable(order) =
-            self.search(items, Reductions::ALL, states, u64::MAX).0
-        else {
+        let SearchOutcome::Linearizable(order) = self.decide(items, states).0 else {
             return None;
         };
         let items = reduce(self.object, items, Reductions::ALL);
@@ -98,6 +112,20 @@ impl<'p> Prober<'p> {
         let memory = self.machine.bytes() as u64 + RECHECK_BYTES;
         let (outcome, _) = self.search(&object.items, Reductions::CLASSIC, states, memory);
         matches!(outcome, SearchOutcome::Linearizable(_))
+    }
+
+    /// Searches with the engines that suit the model.
+    fn decide(&mut self, items: &[Item], states: u64) -> (SearchOutcome, u64) {
+        let (model, reductions) = (self.whole.model, Reductions::ALL);
+        if !is_opaque(model, self.object) {
+            return self.search(items, reductions, states, u64::MAX);
+        }
+        let line = Timeline::new(self.object, items, reductions.pools);
+        let problem = Problem { object: self.object, line: &line, reductions };
+        let budget = Budget { states: self.budget.states.min(states), ..self.budget.clone() };
+        let first = attempt(problem, &mut self.machine, &budget);
+        let searched = with_sweep(first, (model, items), problem, &mut self.machine, &budget);
+        (searched.outcome, searched.visited)
     }
 
     fn search(

@@ -9,8 +9,9 @@ use rustc_hash::FxHashMap;
 
 use super::super::super::object::stepper::StateIdx;
 use super::super::super::object::{ClassIdx, Item};
+use super::super::super::search::effort::{Effort, Exhausted};
 use super::super::super::search::machine::StateMachine;
-use super::effort::{Effort, Exhausted, fewest, union};
+use super::fewest::{fewest, union};
 
 /// Whether a state is as good as the last one of the path.
 pub(super) type Goal<'g> = &'g dyn Fn(&mut StateMachine<'_>, StateIdx) -> bool;

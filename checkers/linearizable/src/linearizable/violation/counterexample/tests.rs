@@ -1,6 +1,6 @@
 //! Counterexamples of models without hints: their sentences and their sizes.
 
-mod models;
+pub(in crate::linearizable) mod models;
 mod properties;
 
 use std::collections::BTreeMap;

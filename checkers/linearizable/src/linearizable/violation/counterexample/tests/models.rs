@@ -6,15 +6,20 @@ use crate::linearizable::tests::simulate::{Behaviour, Shape};
 
 /// The model of an object that behaves like this. A state is a list of numbers.
 #[derive(Clone, Copy)]
-pub(super) struct Plain {
-    pub(super) behaviour: Behaviour,
-    pub(super) draw: fn(&mut Rng, &Shape, &mut i64) -> Call,
+pub(in crate::linearizable) struct Plain {
+    pub(in crate::linearizable) behaviour: Behaviour,
+    pub(in crate::linearizable) draw: fn(&mut Rng, &Shape, &mut i64) -> Call,
     /// Whether it lists its results.
-    pub(super) lists: bool,
+    pub(in crate::linearizable) lists: bool,
 }
 
 impl Plain {
-    pub(super) fn apply(&self, state: &[i64], f: &str, arg: &Value) -> Option<(Value, Vec<i64>)> {
+    pub(in crate::linearizable) fn apply(
+        &self,
+        state: &[i64],
+        f: &str,
+        arg: &Value,
+    ) -> Option<(Value, Vec<i64>)> {
         let mut state = state.to_vec();
         let call = Call { f: f.to_owned().into(), key: None, arg: arg.clone() };
         Some(((self.behaviour)(&mut state, &call)?, state))
@@ -47,7 +52,7 @@ fn first(state: &[i64]) -> Value {
 }
 
 /// A seat: free, or its user and whether it is confirmed.
-pub(super) const SEAT: Plain = Plain {
+pub(in crate::linearizable) const SEAT: Plain = Plain {
     behaviour: |seat, call| {
         let (answer, next) = match (&*call.f, call.arg.int(), &seat[..]) {
             ("look", ..) => return Some(first(seat)),
@@ -75,7 +80,7 @@ fn seat_call(rng: &mut Rng) -> Call {
 }
 
 /// A register.
-pub(super) const CELL: Plain = Plain {
+pub(in crate::linearizable) const CELL: Plain = Plain {
     behaviour: |cell, call| match call.arg.int() {
         Some(value) => {
             *cell = vec![value];
@@ -91,7 +96,7 @@ pub(super) const CELL: Plain = Plain {
 };
 
 /// A sum, whose states never recur.
-pub(super) const SUM: Plain = Plain {
+pub(in crate::linearizable) const SUM: Plain = Plain {
     behaviour: |sum, call| {
         let before = sum.first().copied().unwrap_or(0);
         let Some(by) = call.arg.int() else { return Some(before.into()) };
@@ -106,7 +111,7 @@ pub(super) const SUM: Plain = Plain {
 };
 
 /// A first-in-first-out queue.
-pub(super) const QUEUE: Plain = Plain {
+pub(in crate::linearizable) const QUEUE: Plain = Plain {
     behaviour: |queue, call| {
         let head = first(queue);
         match &*call.f {
@@ -128,7 +133,7 @@ pub(super) const QUEUE: Plain = Plain {
 };
 
 /// Payments with idempotency keys: many independent facts in one state.
-pub(super) const PAYMENTS: Plain = Plain {
+pub(in crate::linearizable) const PAYMENTS: Plain = Plain {
     behaviour: |paid, call| {
         let key = call.arg.int()?;
         let Err(at) = paid.binary_search(&key) else { return Some("duplicate".into()) };
@@ -141,12 +146,12 @@ pub(super) const PAYMENTS: Plain = Plain {
 
 /// The parameters of a simulated seat service.
 #[derive(Clone, Copy)]
-pub(super) struct Service {
-    pub(super) ops: usize,
+pub(in crate::linearizable) struct Service {
+    pub(in crate::linearizable) ops: usize,
     /// The number of operations before the race is possible.
-    pub(super) correct_ops: usize,
+    pub(in crate::linearizable) correct_ops: usize,
     /// How many of 10,000 operations have an unknown outcome.
-    pub(super) unknown: u64,
+    pub(in crate::linearizable) unknown: u64,
 }
 
 enum Phase {
@@ -159,7 +164,7 @@ enum Phase {
 
 /// A history of six clients of a service that keeps a row for each booking of one seat. A hold
 /// checks that there is none, and later inserts its own.
-pub(super) fn racing(rng: &mut Rng, service: Service) -> History {
+pub(in crate::linearizable) fn racing(rng: &mut Rng, service: Service) -> History {
     let mut clients: Vec<(u32, Phase)> = (0..6).map(|process| (process, Phase::Idle)).collect();
     let (mut rows, mut events, mut begun) = (Vec::<Vec<i64>>::new(), Vec::new(), 0);
     while begun < service.ops || clients.iter().any(|(_, phase)| !matches!(phase, Phase::Idle)) {
@@ -205,7 +210,7 @@ pub(super) fn racing(rng: &mut Rng, service: Service) -> History {
 }
 
 /// A history of these operations and results, one after the other.
-pub(super) fn in_turn(
+pub(in crate::linearizable) fn in_turn(
     ops: impl IntoIterator<Item = (&'static str, Value, Option<Value>)>,
 ) -> History {
     let events = ops.into_iter().zip(0..).flat_map(|((f, arg, ret), process)| {
