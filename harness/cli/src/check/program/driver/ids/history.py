@@ -52,6 +52,9 @@ class History:
         self.marks = {op: op.given - given - self.returned for op in self.optional}
         values = [atom for op in self.ops for atom in atoms([op.value, op.seen])]
         self.values = list(dict.fromkeys([*values, *(atom for atom in literals if type(atom) in (int, str))]))
+        # Fields that the model or the clients name, unlike ids that are keys.
+        self.names = {it for it in literals if type(it) is str}
+        self.names.update(key for op in self.ops if type(op.value) is dict for key in op.value)
         self.hints = {op.number: self.neighbours(op) for op in self.optional if op.f in samples}
 
     def neighbours(self, op: Op) -> set[int | str]:
@@ -59,7 +62,10 @@ class History:
         marks = self.marks[op]
         showing = [[other.value, other.seen] for other in self.required if marks & other.shown][:3]
         groups = [set(atoms(part)) for pair in showing for part in parts(pair)]
-        new = [group - marks - self.returned for group in groups if group & marks]
+        tables = [part for pair in showing for part in parts(pair) if type(part) is dict]
+        entries = [{key: value} for table in tables for key, value in table.items() if key not in self.names]
+        groups += [set(atoms(entry)) for entry in entries]
+        new = [group - marks - self.returned - self.names for group in groups if group & marks]
         return min(filter(None, new), key=len, default=set())
 
     def hinted(self, value: Live) -> set[int]:

@@ -112,16 +112,28 @@ class Repair:
             for moved, at in insertions(order[origin], rest, refused):
                 yield moved, min(at, origin)
 
+        def by_id(op: Op) -> list[tuple[int, str]]:
+            return sorted((len(str(value)), str(value)) for value in history.hints.get(op.number, ()))
+
         unused = [op for op in history.optional if op not in order and op.invoked < target.completed]
         named = target.shown | target.given
         hinted = {op: history.marks[op] & target.shown or history.hints.get(op.number, set()) & named for op in unused}
         likely = [op for op in unused if hinted[op]]
         others = sorted((op for op in unused if not hinted[op]), key=lambda op: bool(history.marks[op] - history.shown))
         # All of them at once, the rows in the order of their likely ids.
-        likely.sort(key=lambda op: sorted((len(str(it)), str(it)) for it in history.hints.get(op.number, ())))
+        likely.sort(key=by_id)
         together = [op for op in likely if next(insertions(op, order, refused), None)]
         for at in (refused, max((min(it[1] for it in insertions(op, order, refused)) for op in together), default=0)):
             yield (*order[:at], *together, *order[at:]), at
+        # The new rows that it shows, each as early as the order of their ids allows.
+        rows = [op for op in order[:refused] if history.hints.get(op.number, set()) & named]
+        early, places = [op for op in order if op not in rows], [-1]
+        for op in sorted(rows, key=by_id):
+            before = [at for at, other in enumerate(early) if other.completed < op.invoked]
+            places.append(max(before + places) + 1)
+            early.insert(places[-1], op)
+        if rows:
+            yield tuple(early), min(places[1], order.index(rows[0]))
         for op in likely:
             yield from islice(insertions(op, order, refused), 1)
         for op in others if DIFFERENCE < attempt.score[1] < math.inf else ():
