@@ -75,9 +75,9 @@ fn transactions_that_are_kept_for_their_writes_need_no_further_ones() {
     let checker = find("list-append").unwrap().starting(Value::Nil).ok().unwrap();
     let (small, part) = shrink_to_part(&history, &*checker, &Limits::default()).unwrap();
     assert_eq!(small.rows, [48, 49, 50]);
-    let [whole, part] = [&history, &part.history].map(|it| checker.check(it, &Limits::default()));
-    assert_eq!(
-        (part.anomalies.len(), &part.anomalies[0].because),
-        (1, &whole.anomalies[0].because)
-    );
+    let [whole, part] = [&history, &part.history].map(|it| {
+        let found = checker.check(it, &Limits::default()).anomalies.into_iter();
+        found.map(|anomaly| (anomaly.name, anomaly.because)).collect::<Vec<_>>()
+    });
+    assert_eq!(part, whole);
 }

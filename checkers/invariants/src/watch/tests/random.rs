@@ -10,8 +10,12 @@ use crate::testing::{
     agrees_with_oracle, all_shrink_faithfully, decides_long_histories, never_refutes, without,
 };
 use crate::watch::Watch;
+use crate::watch::parse::Parsed;
 
 const KEYS: [&str; 2] = ["a", "b"];
+
+/// The oracle takes exponential time in the number of writes of unknown outcome.
+const MAX_ATTEMPTS: usize = 4;
 
 /// A store whose revisions have gaps, and whose watches lag.
 #[derive(Default)]
@@ -192,6 +196,12 @@ fn events(rng: &mut Rng, is_damaged: bool) -> Vec<(Time, Event)> {
     let shape = Shape { processes, ops, ..Shape::small(rng) };
     let is_faulty = is_damaged && rng.chance(1, 3);
     let mut events = run(rng, shape, Store { is_faulty, ..Store::default() });
+    if is_damaged {
+        let history = testing::history(events.clone());
+        let mut attempts =
+            history.ops().filter(|op| matches!(Parsed::new(*op), Parsed::Attempt(_)));
+        events.truncate(attempts.nth(MAX_ATTEMPTS).map_or(usize::MAX, |op| op.id().0 as usize));
+    }
     if is_damaged && !is_faulty && !events.is_empty() {
         // Most results are revisions, but responses have more ways to be wrong.
         let only_lists = rng.chance(2, 3);
