@@ -96,7 +96,7 @@ impl Reader<'_> {
             Some(Format::Otlp) => spans::otlp(object, level == Level::Top),
             Some(Format::Jaeger) => spans::jaeger(object),
             Some(Format::Zipkin) => spans::zipkin(object),
-            Some(Format::Console) => spans::console(object),
+            Some(Format::Console) => spans::console_exporter(object),
             _ if format.is_some()
                 || self.format == Format::Temporal && keys.contains(&"eventId") =>
             {

@@ -65,7 +65,7 @@ pub(super) fn zipkin(record: Value) -> Result<TraceSpan, String> {
 }
 
 /// The console exporter of OpenTelemetry's Python SDK.
-pub(super) fn console(record: Value) -> Result<TraceSpan, String> {
+pub(super) fn console_exporter(record: Value) -> Result<TraceSpan, String> {
     let context = field(&record, "context");
     let mut new = identified(text(&record, "name"), context, ["trace_id", "span_id"])?;
     new.span.parent = id(&record, "parent_id");
