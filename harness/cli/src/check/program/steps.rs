@@ -18,6 +18,9 @@ use super::session::{Answer, Call, Failure, Given, Question, Session, StateId};
 /// The number of states that guessed results may lead to at one point of an order.
 const MAX_GUESSED_STATES: usize = 10_000;
 
+/// The moves of a search that take about as long as a question to the program.
+const STEP_COST: u64 = 64;
+
 /// The number of states that a description lists.
 const MAX_DESCRIBED: usize = 4;
 
@@ -256,6 +259,21 @@ impl Transition<'_> {
 }
 
 impl Steps {
+    /// The next state, and the notes of this step, which the pass does not get.
+    fn unnoted(
+        &self,
+        state: &Possible,
+        f: &str,
+        arg: &Value,
+        ret: Ret<'_>,
+    ) -> (Option<Possible>, Notes) {
+        let shared = &mut *lock(&self.shared);
+        let mut before = std::mem::take(&mut shared.notes);
+        let next = self.next(shared, state, f, arg, ret);
+        before.must_restart |= shared.notes.must_restart;
+        (next, std::mem::replace(&mut shared.notes, before))
+    }
+
     fn next(
         &self,
         shared: &mut Shared,
@@ -319,12 +337,27 @@ impl Model for Steps {
 
     /// A doubtful step is impossible here, and is not noted.
     fn probe(&self, state: &Possible, f: &str, arg: &Value, ret: Ret<'_>) -> Option<Possible> {
-        let shared = &mut *lock(&self.shared);
-        let before = std::mem::take(&mut shared.notes);
-        let next = self.next(shared, state, f, arg, ret);
-        shared.notes =
-            Notes { must_restart: before.must_restart || shared.notes.must_restart, ..before };
-        next.filter(|next| *next != Possible::Anything)
+        self.unnoted(state, f, arg, ret).0.filter(|next| *next != Possible::Anything)
+    }
+
+    fn is_certain(&self, state: &Possible, f: &str, arg: &Value, ret: Ret<'_>) -> bool {
+        let (_, notes) = self.unnoted(state, f, arg, ret);
+        notes.thrown.is_none() && notes.doubt.is_none()
+    }
+
+    fn prefetch(&self, steps: &mut dyn Iterator<Item = (&Possible, &str, &Value, Ret<'_>)>) {
+        let (session, mut questions) = (&mut lock(&self.shared).session, Vec::new());
+        for (state, f, arg, _) in steps {
+            let call = session.call(f, arg);
+            let branches = state.branches().filter(|_| session.needs_result(call).is_none());
+            let question = |it: &Branch| Question { state: it.state, call, result: Given::Nothing };
+            questions.extend(branches.into_iter().flatten().map(question));
+        }
+        session.ask_all(&questions);
+    }
+
+    fn step_cost(&self, state: &Possible) -> u64 {
+        STEP_COST * state.branches().map_or(0, <[Branch]>::len) as u64
     }
 
     fn is_read(&self, f: &str) -> bool {
