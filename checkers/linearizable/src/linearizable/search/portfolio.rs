@@ -107,8 +107,8 @@ pub(crate) fn with_sweep(
                 ..last
             };
         }
-        // While the guided engine makes progress, the object is probably linearizable.
-        let is_stalled = beam.stalled() >= beam.visited - before;
+        // The object is probably linearizable, until one response takes half of the guided search.
+        let is_stalled = 2 * beam.stalled() >= beam.visited || beam.visited == before;
         let work = (budget.share.spent() - spent).max(moves);
         let work = if is_stalled { work * SWEEP_FACTOR } else { work / SWEEP_FACTOR };
         let (mut effort, stuck) = (Effort::new(machine, budget), beam.layers.longest());

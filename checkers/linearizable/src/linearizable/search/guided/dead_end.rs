@@ -7,6 +7,7 @@
 use rustc_hash::FxHashSet;
 
 use super::super::super::beam::{Layers, Path};
+use super::super::super::object::NEVER;
 use super::super::timeline::{EventIdx, ItemIdx};
 use super::{Guided, Node};
 
@@ -51,11 +52,18 @@ impl Guided<'_> {
         let ((last, mut state), links) =
             (node.snapshots.as_ref()?[0].clone(), &self.hints.links[x]);
         let source = links.possible_source.or(links.sources.last().copied());
+        // A read of a common value is often possible by chance.
+        if source.is_none() && self.hints.is_idle(x) {
+            return None;
+        }
         let mut recent: Vec<ItemIdx> =
             node.order.backwards().take_while(|it| Some(*it) != last).collect();
         recent.reverse();
         let at = recent.iter().position(|item| Some(*item) == source);
-        let from = at.unwrap_or(recent.len().saturating_sub(self.horizon()));
+        let overlaps =
+            |it: &ItemIdx| (self.items[x.index()].inv..NEVER).contains(&self.items[it.index()].res);
+        let first = recent.iter().position(overlaps).unwrap_or(recent.len());
+        let from = at.unwrap_or(first.saturating_sub(self.horizon()));
         // The last operation that made the result impossible.
         let (mut was_possible, mut cause) = (false, None);
         for (nth, &item) in recent.iter().enumerate() {
@@ -67,8 +75,6 @@ impl Guided<'_> {
         let may_precede =
             |a: ItemIdx, b: ItemIdx| self.items[a.index()].inv < self.items[b.index()].res;
         let (first, second) = match cause {
-            // A read of a common value is often possible by chance.
-            Some(_) if source.is_none() && self.hints.is_idle(x) => return None,
             Some(cause) if may_precede(x, cause) => (x, cause),
             Some(cause) => (cause, recent[at?]),
             None => self.unknown_neighbours(&recent, at?)?,
