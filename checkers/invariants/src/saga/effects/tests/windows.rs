@@ -114,8 +114,11 @@ impl System {
         reported.into_iter().for_each(|at| all.insert(at, None));
         let repeated = events.iter().filter(|it| self.is_declared && self.steps[it.0].idempotent);
         all.extend(repeated.filter(|_| rng.chance(1, 2)).copied().map(Some));
-        let row = |event| {
-            time += self.longest_pause.min(1 + rng.below(self.longest_pause as u64 * 5 / 4) as i64);
+        // `recovery` counts from the last effect.
+        let mut deadline = time + self.longest_pause;
+        let row = |event: Option<Event>| {
+            time = deadline.min(time + 1 + rng.below(self.longest_pause as u64 * 5 / 4) as i64);
+            deadline = event.map_or(deadline, |_| time + self.longest_pause);
             self.row(rng, saga, event, commits, time)
         };
         all.into_iter().map(row).collect()
@@ -198,8 +201,9 @@ fn plant_bugs(cases: u32) {
             let events = steps.chain(has_outcome.then_some(None));
             all.extend(events.map(|event| system.row(rng, saga, event, true, time)));
         }
+        let reported = if system.outcomes == Outcomes::Early && !commits { 0 } else { 50 };
         for event in events.iter().copied().map(Some).chain(has_outcome.then_some(None)) {
-            let time = 3 * distance + tick * event.map_or(50, |it| it.2);
+            let time = 3 * distance + tick * event.map_or(reported, |it| it.2);
             all.push(system.row(rng, 0, event, commits, time));
         }
         let [a, b] =
