@@ -69,7 +69,8 @@ use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, ParamSpec};
 pub use definition::{AmountFields, Definition, SagaStep, StepKind};
 use effects::Journals;
 pub use effects::{
-    Attempt, RecordedEffects, Span, SpanKind, TraceSpan, WorkflowEnd, WorkflowRun, WorkflowTask,
+    Attempt, EXCERPT_FIELD, RecordedEffects, Span, SpanKind, TableChecker, TraceSpan, WorkflowEnd,
+    WorkflowRun, WorkflowTask,
 };
 use evidence::Evidence;
 pub use picture::{JournalEvent, Picture};

@@ -3,6 +3,7 @@
 mod deadline;
 pub(crate) mod history;
 pub(crate) mod rerun;
+pub(crate) mod saga;
 pub(crate) mod schedule;
 mod sequence;
 pub(crate) mod settings;

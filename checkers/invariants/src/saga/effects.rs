@@ -20,6 +20,7 @@ mod cells;
 mod clock;
 mod conventions;
 mod diagram;
+mod excerpt;
 mod explain;
 mod families;
 mod files;
@@ -50,15 +51,18 @@ mod workflows;
 use std::collections::{BTreeMap, BTreeSet};
 
 use danso_checkers_common::known::{Fit, KnownOps};
+use danso_vocab::codec::ReadError;
+use danso_vocab::history::IllFormed;
 use danso_vocab::{Checker, Finding, History, Limits, Op, Value};
 
 use self::case::{Case, Coverage};
-use self::files::Files;
+use self::excerpt::Excerpt;
 use self::log::{Log, Place};
 use self::run::Run;
 use super::table::{SagaOutcome, SagaTable};
 use super::tally;
 
+pub use self::excerpt::EXCERPT_FIELD;
 pub(super) use self::journals::Journals;
 pub use self::log::Attempt;
 pub use self::recorded::RecordedEffects;
@@ -70,7 +74,7 @@ const NAME: &str = "saga";
 impl SagaTable {
     /// The checker of a history of `start`, `outcome`, `effects` and `state` operations.
     pub fn checker(self) -> Box<dyn Checker> {
-        Box::new(TableChecker { table: self, files: None })
+        Box::new(TableChecker::for_runs(self))
     }
 
     /// The sagas for which waiting can still change the verdict, given the last result of `effects`
@@ -104,16 +108,59 @@ impl RecordedEffects {
     ///
     /// # Errors
     /// If there are more effects than a history can hold.
-    pub fn finish(self) -> Result<(History, Box<dyn Checker>), danso_vocab::history::IllFormed> {
-        let (table, history, files) = self.into_parts()?;
-        Ok((history, Box::new(TableChecker { table, files: Some(files) })))
+    pub fn finish(self) -> Result<(History, Box<dyn Checker>), IllFormed> {
+        let (history, checker) = TableChecker::for_files(self)?;
+        Ok((history, Box::new(checker)))
     }
 }
 
-struct TableChecker {
+/// The checker of the sagas of a [`SagaTable`].
+pub struct TableChecker {
     table: SagaTable,
     /// The evidence, if the history only illustrates it.
-    files: Option<Files>,
+    files: Option<Box<dyn Coverage + Send + Sync>>,
+}
+
+impl TableChecker {
+    /// The checker of [`SagaTable::checker`].
+    pub fn for_runs(table: SagaTable) -> TableChecker {
+        TableChecker { table, files: None }
+    }
+
+    /// The history and the checker of [`RecordedEffects::finish`].
+    ///
+    /// # Errors
+    /// If there are more effects than a history can hold.
+    pub fn for_files(effects: RecordedEffects) -> Result<(History, TableChecker), IllFormed> {
+        let (table, history, files) = effects.into_parts()?;
+        Ok((history, TableChecker { table, files: Some(Box::new(files)) }))
+    }
+
+    /// The same for the lines of [`TableChecker::excerpt`], with their numbers.
+    ///
+    /// # Errors
+    /// If a line is malformed, or does not fit the table.
+    pub fn for_excerpt(
+        table: SagaTable,
+        lines: &[(usize, Value)],
+    ) -> Result<(History, TableChecker), ReadError> {
+        let (history, excerpt) = Excerpt::read(&table, lines)?;
+        Ok((history, TableChecker { table, files: Some(Box::new(excerpt)) }))
+    }
+
+    /// Its table.
+    pub fn table(&self) -> &SagaTable {
+        &self.table
+    }
+
+    /// The evidence about the saga with this id, if there is any: a line with what the rest of the
+    /// evidence proves about it, and a line for each of its rows.
+    pub fn excerpt(&self, history: &History, id: &str) -> Option<Vec<Value>> {
+        match &self.files {
+            Some(files) => excerpt::write(&self.table, &**files, id),
+            None => excerpt::write(&self.table, &Run::read(history, &self.table).ok()?, id),
+        }
+    }
 }
 
 impl Checker for TableChecker {
@@ -132,7 +179,7 @@ impl Checker for TableChecker {
     fn check(&self, history: &History, limits: &Limits) -> Finding {
         let decide = |evidence: &dyn Coverage| judge::decide(NAME, &self.table, evidence, limits);
         if let Some(files) = &self.files {
-            return decide(files);
+            return decide(&**files);
         }
         let known = KnownOps { names: &run::OPS, certain: &[], before: &[] };
         let fit = |op: Op<'_>| if run::OPS.contains(&op.f()) { Fit::Known } else { Fit::other(op) };

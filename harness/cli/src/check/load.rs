@@ -212,9 +212,7 @@ fn without_history(path: &Path) -> anyhow::Result<Loaded> {
         return Err(usage(no_run(path)));
     }
     let run_dir = run_dir(path);
-    let plan = std::fs::read(run_dir.plan())
-        .map_err(|e| usage(format!("{}: {e}; is this a run folder?", run_dir.plan().display())))?;
-    let plan = codec::plan::read(&plan).map_err(|e| usage(place(&run_dir.plan(), &e)))?;
+    let plan = read_plan(&run_dir)?;
     let results = match std::fs::read(run_dir.results()) {
         Ok(bytes) => {
             Some(codec::results::read(&bytes).map_err(|e| usage(place(&run_dir.results(), &e)))?)
@@ -223,6 +221,12 @@ fn without_history(path: &Path) -> anyhow::Result<Loaded> {
     };
     let empty = from_history(path.display().to_string(), History::default());
     Ok(Loaded { plan: Some(plan), results, run_dir: Some(run_dir), ..empty })
+}
+
+fn read_plan(run_dir: &RunDir) -> anyhow::Result<Plan> {
+    let plan = std::fs::read(run_dir.plan())
+        .map_err(|e| usage(format!("{}: {e}; is this a run folder?", run_dir.plan().display())))?;
+    codec::plan::read(&plan).map_err(|e| usage(place(&run_dir.plan(), &e)))
 }
 
 /// Why this is not a run folder, and what to do with it instead.

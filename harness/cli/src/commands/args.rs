@@ -12,6 +12,10 @@ pub(crate) use self::limits::LimitArgs;
 pub(crate) use self::model::{ModelArgs, without_transactions};
 pub(crate) use self::read::ReadArgs;
 
+/// The options that are about histories of operations, or that `[saga]` replaces.
+pub(crate) const NOT_FOR_SAGAS: [&str; 8] =
+    ["model", "params", "initial", "consistency", "rename", "order", "independent", "strict_fail"];
+
 /// What decides a run.
 #[derive(Args, Clone, Default)]
 pub(crate) struct TestArgs {

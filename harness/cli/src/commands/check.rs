@@ -16,26 +16,12 @@ use crate::check::load::{self, Loaded};
 use crate::check::model::{self, SelectedChecker, change_params};
 use crate::check::program::Trust;
 use crate::check::{certificate, checkers, judge, order, recheck_run, record, unrecorded};
-use crate::commands::args::{LimitArgs, ModelArgs, ReadArgs};
+use crate::commands::args::{LimitArgs, ModelArgs, NOT_FOR_SAGAS, ReadArgs};
 use crate::commands::exit::Exit;
 use crate::commands::{command_line, timed};
 use crate::common::error::usage;
 use crate::common::{shell, text};
-use crate::plan::spec;
 use crate::terminal::{self, say, say_on_stderr, summary};
-
-/// The options that are about histories of operations, or that `[saga]` replaces.
-const NOT_FOR_SAGAS: [&str; 9] = [
-    "model",
-    "params",
-    "initial",
-    "consistency",
-    "certificate",
-    "rename",
-    "order",
-    "independent",
-    "strict_fail",
-];
 
 #[derive(Args, Clone)]
 pub(crate) struct CheckArgs {
@@ -47,7 +33,7 @@ pub(crate) struct CheckArgs {
     select: ModelArgs,
     /// Check recorded effects (rows, traces, Temporal histories) against the table [saga] of this file
     /// (see `danso help sagas`).
-    #[arg(long, value_name = "FILE.toml", conflicts_with_all = NOT_FOR_SAGAS)]
+    #[arg(long, value_name = "FILE.toml", conflicts_with_all = NOT_FOR_SAGAS, conflicts_with = "certificate")]
     saga: Option<String>,
     #[command(flatten)]
     read: ReadArgs,
@@ -97,7 +83,7 @@ pub(crate) fn check(args: &CheckArgs) -> anyhow::Result<Exit> {
     if args.certificate.is_some() && selected.as_ref().is_some_and(SelectedChecker::is_program) {
         return Err(certificate::not_for_programs());
     }
-    let saga = args.saga.as_deref().map(spec::saga::read).transpose()?;
+    let saga = args.saga.as_deref().map(load::effects::keys).transpose()?;
     let many = histories.len() > 1;
     if args.certificate.is_some() && many {
         return Err(usage("--certificate takes one history"));
@@ -169,7 +155,7 @@ fn check_one(
     let (mut loaded, saga) = match saga {
         Some(keys) => {
             let (loaded, checker) = load::effects::load(path, &options, keys, budget)?;
-            (loaded, vec![checker])
+            (loaded, vec![Box::new(checker) as Box<dyn danso_vocab::Checker>])
         }
         None => (load::load_within(path, &options, budget)?, Vec::new()),
     };

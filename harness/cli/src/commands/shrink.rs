@@ -1,21 +1,23 @@
 //! `danso shrink`: the few operations of a history that prove the violation.
 
+mod saga;
+
 use std::path::{Path, PathBuf};
 
 use clap::Args;
 use danso_checkers::find;
+use danso_checkers::saga::TableChecker;
 use danso_checkers::shrink::{Refusal, Without};
 use danso_vocab::certificate::Certifier;
-use danso_vocab::{Finding, Value, Verdict};
-use danso_workloads::saga;
+use danso_vocab::{Finding, History, Value, Verdict};
 use serde_json::json;
 
 use crate::check::budget::Budget;
-use crate::check::checkers::{self, within};
-use crate::check::load::{self, Loaded};
+use crate::check::checkers::within;
+use crate::check::load::{self, LoadOptions, Loaded};
 use crate::check::model::{self, ModelOptions, SelectedChecker};
 use crate::check::{judge, order, record, unrecorded};
-use crate::commands::args::{LimitArgs, ModelArgs, ReadArgs, without_transactions};
+use crate::commands::args::{LimitArgs, ModelArgs, NOT_FOR_SAGAS, ReadArgs, without_transactions};
 use crate::commands::exit::Exit;
 use crate::commands::{command_line, signals, timed};
 use crate::common::error::usage;
@@ -32,6 +34,7 @@ pub(crate) const EXAMPLES: &str = "\
 Examples:
   danso shrink danso-runs/latest
   danso shrink history.edn --model cas-register --out small.jsonl --report small.html
+  danso shrink steps.csv --saga trip.toml
   danso shrink danso-runs/latest --schedule --budget 5m --test ci/regressions/my-bug.toml
 
 Without --schedule no cluster is started: the recorded history is made smaller. With it the plan
@@ -53,6 +56,9 @@ pub(crate) struct ShrinkArgs {
     more: Vec<PathBuf>,
     #[command(flatten)]
     select: ModelArgs,
+    /// Shrink recorded effects to one saga of the table [saga] in this file (see `danso help sagas`).
+    #[arg(long, value_name = "FILE.toml", conflicts_with_all = NOT_FOR_SAGAS, conflicts_with = "schedule")]
+    saga: Option<String>,
     #[command(flatten)]
     read: ReadArgs,
     /// File for the reduced history.
@@ -126,20 +132,19 @@ pub(crate) fn shrink(args: &ShrinkArgs) -> anyhow::Result<Exit> {
     let budget = args.limits.budget()?.started();
     let (named, mut options) = (args.select.options().selected()?, args.read.options(&args.more));
     options.read.verbatim = named.as_ref().is_some_and(SelectedChecker::is_program);
-    let mut loaded = load::load_within(&args.history, &options, &budget)?;
+    let (mut loaded, sagas) = load_with_sagas(args, &options, &budget)?;
     if let Some(why) = &loaded.unread {
         say!("{}: the verdict is unknown: {why}", loaded.name);
         return Ok(Exit::Unknown);
+    }
+    if let Some(checker) = sagas.filter(|_| named.is_none()) {
+        return saga::shrink(&loaded, &checker, args, &budget);
     }
     if !loaded.history.has_real_time() {
         return Err(usage(format!(
             "{}: a history without a clock cannot be shrunk; `danso check` names the operations of each anomaly",
             loaded.name
         )));
-    }
-    let is_saga = loaded.plan.as_ref().is_some_and(|plan| plan.workload.name == saga::NAME);
-    if is_saga && args.select.options().model.is_none() {
-        return shrink_saga(&loaded, &budget);
     }
     let mut selected = named.map_or_else(|| selected(&args.select.options(), &loaded), Ok)?;
     selected.use_large_integers(&loaded.history);
@@ -189,39 +194,27 @@ pub(crate) fn shrink(args: &ShrinkArgs) -> anyhow::Result<Exit> {
     } else {
         print(&loaded, &small, took, args, &model);
     }
-    if let Some(file) = &args.report {
-        std::fs::write(file, report(args, small)?)
-            .map_err(|e| usage(format!("--report {}: {e}", file.display())))?;
-    }
+    write_report(args, small.history, small.finding)?;
     Ok(Exit::Invalid)
 }
 
-/// Shows the operations of the first anomaly of a `[saga]`. No file is written: one read has the
-/// effects of all sagas, so a part of the history is not a history of fewer sagas.
-fn shrink_saga(loaded: &Loaded, budget: &Budget) -> anyhow::Result<Exit> {
-    let plan = loaded.plan.as_ref().ok_or_else(|| unnamed(saga::NAME))?;
-    let (workload, params) = stored_workload(plan)?;
-    let (findings, _) = checkers::check(&loaded.history, &(workload.checkers)(&params), budget);
-    let Some(anomaly) = findings.iter().flat_map(|finding| &finding.anomalies).next() else {
-        return Ok(match findings.iter().find(|finding| finding.verdict == Verdict::Unknown) {
-            Some(unknown) => {
-                say!("{}: the verdict is unknown: {}", loaded.name, unknown.reason);
-                Exit::Unknown
-            }
-            None => {
-                say!("{}: it is valid, so there is nothing to shrink", loaded.name);
-                Exit::Valid
-            }
-        });
-    };
-    let (left, of) = (anomaly.ops.len(), loaded.history.len());
-    say!("{}: {left} of {of} operations show it", anomaly.name);
-    say!("{}", anomaly.because);
-    for line in &anomaly.explain {
-        say!("  {line}");
+/// The history, and its checker if `--saga` or the test of the run has a table `[saga]`.
+fn load_with_sagas(
+    args: &ShrinkArgs,
+    options: &LoadOptions,
+    budget: &Budget,
+) -> anyhow::Result<(Loaded, Option<TableChecker>)> {
+    if let Some(file) = &args.saga {
+        let keys = load::effects::keys(file)?;
+        let (loaded, checker) = load::effects::load(&args.history, options, &keys, budget)?;
+        return Ok((loaded, Some(checker)));
     }
-    say!("note: the history of a saga is not written in parts; --schedule shrinks the test");
-    Ok(Exit::Invalid)
+    let loaded = load::load_within(&args.history, options, budget)?;
+    let plan =
+        loaded.plan.as_ref().filter(|plan| plan.workload.name == danso_workloads::saga::NAME);
+    let table =
+        plan.map(|plan| load::effects::table(&crate::plan::saga::params(plan))).transpose()?;
+    Ok((loaded, table.map(TableChecker::for_runs)))
 }
 
 /// The checker to shrink by if none is selected: that of the run's workload.
@@ -314,11 +307,13 @@ fn as_json(small: &ShrunkHistory, out: &Path) -> serde_json::Value {
     })
 }
 
-/// The report of the small history.
-fn report(args: &ShrinkArgs, small: ShrunkHistory) -> anyhow::Result<String> {
-    let mut results = judge::judge(&small.history, None, &[], vec![small.finding], None);
+/// Writes the report of the small history, if one was asked for.
+fn write_report(args: &ShrinkArgs, history: History, finding: Finding) -> anyhow::Result<()> {
+    let Some(file) = &args.report else { return Ok(()) };
+    let mut results = judge::judge(&history, None, &[], vec![finding], None);
     results.reproduce = shell::danso(&command_line());
     results.environment = record::machine();
-    let loaded = load::from_history(args.out.display().to_string(), small.history);
-    record::html(&loaded, &results)
+    let loaded = load::from_history(args.out.display().to_string(), history);
+    std::fs::write(file, record::html(&loaded, &results)?)
+        .map_err(|e| usage(format!("--report {}: {e}", file.display())))
 }

@@ -51,7 +51,9 @@ fn a_wrong_order_is_found_and_its_healthy_twin_is_valid() {
     run(dir, "trip.toml", &[NO_CARS, "target.env.BUG=wrong-order"]).exits(1).says("cancel_hotel");
     assert!(anomalies(dir).iter().all(|name| name == "wrong-compensation-order"));
     danso(dir, &["check", "danso-runs/latest"]).exits(1).says("wrong-compensation-order");
-    danso(dir, &["shrink", "danso-runs/latest"]).exits(1).says("operations show it");
+    danso(dir, &["shrink", "danso-runs/latest"]).exits(1).says("one saga with");
+    let again = danso(dir, &["check", "shrunk.jsonl", "--saga", "danso-runs/latest"]);
+    again.exits(1).says("(in all 1 wrong-compensation-order)");
 }
 
 #[test]

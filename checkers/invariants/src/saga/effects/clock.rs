@@ -26,6 +26,13 @@ pub(super) struct Interval {
     pub(super) end: i128,
 }
 
+impl Interval {
+    /// From the earlier start to the later end.
+    pub(super) fn hull(self, other: Interval) -> Interval {
+        Interval { start: self.start.min(other.start), end: self.end.max(other.end) }
+    }
+}
+
 /// What is known about the timestamps of one step.
 #[derive(Clone, Copy, Default)]
 struct StepClock {
@@ -59,6 +66,23 @@ pub(super) struct Clock {
 }
 
 impl Clock {
+    /// The clock of timestamps that were read before. Only those with a unit have a skew.
+    pub(super) fn stored(skew: Option<i128>, resolutions: Resolutions) -> Clock {
+        Clock {
+            known: resolutions,
+            suspected: resolutions,
+            has_dates: skew.is_some(),
+            has_counters: skew.is_none(),
+            skew: skew.unwrap_or(0).max(0),
+            ..Clock::default()
+        }
+    }
+
+    /// The coarsest resolution that a source may have.
+    pub(super) fn resolution(&self, source: usize) -> i128 {
+        self.suspected.0[source]
+    }
+
     /// Reads a timestamp of this step. `unit` is that of numbers, in ns, if it was declared.
     /// Also returns whether it is a date.
     pub(super) fn read(

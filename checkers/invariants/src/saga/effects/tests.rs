@@ -15,10 +15,11 @@ use std::collections::BTreeSet;
 use danso_vocab::codec::json;
 use danso_vocab::event::note;
 use danso_vocab::{
-    Figure, Finding, HistoryBuilder, Limits, Note, Outcome, Process, Time, Value, Verdict,
+    Checker, Figure, Finding, History, HistoryBuilder, Limits, Note, Outcome, Process, Time, Value,
+    Verdict,
 };
 
-use crate::saga::{RecordedEffects, SagaTable};
+use crate::saga::{RecordedEffects, SagaTable, TableChecker};
 
 /// A Unix time, in seconds.
 const EPOCH: i64 = 1_700_000_000;
@@ -126,13 +127,37 @@ impl Recorder {
 
     fn finding(&mut self) -> Finding {
         let history = std::mem::take(&mut self.builder).finish();
-        well_formed(self.table.clone().checker().check(&history, &Limits::default()))
+        well_formed(check_with_excerpts(&TableChecker::for_runs(self.table.clone()), &history))
     }
 }
 
+/// Also asserts that each saga with anomalies has the same ones when it is shrunk.
+fn check_with_excerpts(checker: &TableChecker, history: &History) -> Finding {
+    let finding = checker.check(history, &Limits::default());
+    for id in finding.anomalies.iter().filter_map(|it| it.key.as_ref()?.str()) {
+        // The key of an anomaly of the states is a quantity.
+        let Some(lines) = checker.excerpt(history, id) else { continue };
+        let lines: Vec<_> = (1..).zip(lines.iter().map(|it| value(&json::to_string(it)))).collect();
+        let (part, small) = TableChecker::for_excerpt(checker.table().clone(), &lines).unwrap();
+        let names = |finding: &Finding| {
+            let own = finding.anomalies.iter().filter(|it| it.key == Some(id.into()));
+            own.map(|it| it.name.clone()).collect::<BTreeSet<_>>()
+        };
+        let shrunk = small.check(&part, &Limits::default());
+        assert_eq!(
+            names(&shrunk),
+            names(&finding),
+            "{lines:?}\n{}\n{}",
+            finding.reason,
+            shrunk.reason
+        );
+    }
+    finding
+}
+
 fn finish(recorded: RecordedEffects) -> Finding {
-    let (history, checker) = recorded.finish().unwrap();
-    let finding = checker.check(&history, &Limits::default());
+    let (history, checker) = TableChecker::for_files(recorded).unwrap();
+    let finding = check_with_excerpts(&checker, &history);
     for anomaly in &finding.anomalies {
         let keys =
             anomaly.ops.iter().map(|id| history.op(*id).unwrap().key().unwrap().into_owned());

@@ -134,3 +134,28 @@ fn the_page_shows_the_tables_as_they_are() {
         assert!(page.contains(&table), "docs/sagas.md does not show\n{table}");
     }
 }
+
+#[test]
+fn a_shrunk_saga_keeps_what_the_other_rows_prove() {
+    let dir = tempfile::tempdir().unwrap();
+    let (dir, csv) = (dir.path(), example("steps.csv"));
+    let stuck = csv.lines().filter(|line| !line.contains("cancel")).collect::<Vec<_>>().join("\n");
+    let shrink =
+        |options: &[&str]| danso(dir, &[&["shrink", "f", "--saga", "trip.toml"], options].concat());
+    check(dir, &[("f", stuck.as_bytes())], &[]).exits(0);
+    shrink(&[]).exits(0).says("nothing to shrink");
+
+    let later = format!("{stuck}\nt3,book_flight,2026-03-02 09:07:00.120\n");
+    check(dir, &[("f", later.as_bytes())], &[]).exits(1);
+    shrink(&["--report", "small.html"]).exits(1).says("incomplete-saga: one saga with 2 rows");
+    assert!(std::fs::read_to_string(dir.join("small.html")).unwrap().contains("book_hotel"));
+    let json: Value = serde_json::from_str(&shrink(&["--json"]).exits(1).out).unwrap();
+    assert_eq!((&json["operations"], &json["of"]), (&2.into(), &6.into()));
+    check(dir, &[], &["shrunk.jsonl"]).exits(1).says("(in all 1 incomplete-saga)").says("f:4");
+
+    let file = std::fs::read_to_string(dir.join("shrunk.jsonl")).unwrap();
+    let edited = |text: &str| check(dir, &[("g", text.as_bytes())], &[]);
+    edited(&file.replace("book_hotel", "pay")).exits(254).says("g:3:").says("`pay` is not a step");
+    edited(&file[..file.len() - 9]).exits(254).says("ends early");
+    check(dir, &[], &["shrunk.jsonl", "f", "--merge"]).exits(254).says("check it alone");
+}
