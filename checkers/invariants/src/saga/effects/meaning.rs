@@ -118,7 +118,7 @@ impl Topic {
         let (truth, number) = (words::truth(text), text.trim_end_matches(".0").parse::<i64>().ok());
         match (self, words::http_status(text), number) {
             (Topic::Harmless, ..) => Meaning::None,
-            (Topic::Error, ..) => done_if(truth == Some(false) || words::is_no_error(text)),
+            (Topic::Error, ..) => done_if(truth == Some(false) || words::reports_no_error(text)),
             (Topic::Success | Topic::Status, ..) if text.is_empty() => done_if(false),
             (Topic::Success, ..) => truth.map(done_if).or(self.word(text)).unwrap_or(done_if(true)),
             (Topic::Undo, ..) if truth == Some(true) || text == ANY => Meaning::Undo(Attempt::Done),

@@ -158,7 +158,7 @@ pub fn lacks_digits(text: &str) -> bool {
 }
 
 /// Whether the content of a field for errors means that there was none.
-pub fn is_no_error(text: &str) -> bool {
+pub fn reports_no_error(text: &str) -> bool {
     let words = ["", "none", "nil", "null", "<nil>", "no", "false", "0", "-", "ok"];
     words.iter().any(|word| word.eq_ignore_ascii_case(text))
 }

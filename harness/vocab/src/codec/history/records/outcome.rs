@@ -66,7 +66,7 @@ pub(super) fn stated(
     f: &str,
     fields: &Fields,
 ) -> Result<StatedOutcome, RecordError> {
-    let error = record.get(Column::Error).text().filter(|text| !words::is_no_error(text));
+    let error = record.get(Column::Error).text().filter(|text| !words::reports_no_error(text));
     let unknown = |column: Column, text: &str, what: &str| {
         let marked = format!("{}:{}", fields.path(record.entry(column).id), brief(text));
         RecordError::at(
