@@ -406,7 +406,7 @@ impl Log {
         for effect in self.effects.iter().filter(|_| !self.reading.unordered.is_empty()) {
             let Some(time) = effect.time else { continue };
             let all = extents.entry(effect.saga).or_insert(time);
-            *all = Interval { start: all.start.min(time.start), end: all.end.max(time.end) };
+            *all = all.hull(time);
         }
         for &at in &self.reading.unordered {
             self.effects[at].time = extents.get(&self.effects[at].saga).copied();

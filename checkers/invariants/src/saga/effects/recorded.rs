@@ -247,9 +247,7 @@ impl RecordedEffects {
         log.clock.finish(table.max_skew.unwrap_or(Duration::ZERO));
         let has_outcomes = outcomes.iter().any(|(_, outcome, _)| *outcome != Reported::Open);
         let times = log.effects.iter().map(|it| it.time).chain(outcomes.iter().map(|it| it.2.time));
-        let extent = times
-            .flatten()
-            .reduce(|a, b| Interval { start: a.start.min(b.start), end: a.end.max(b.end) });
+        let extent = times.flatten().reduce(Interval::hull);
         for (saga, outcome, claim) in outcomes {
             let saga = &mut log.sagas[saga];
             match outcome {

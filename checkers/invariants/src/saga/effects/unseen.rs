@@ -37,8 +37,7 @@ impl Unseen {
         times: impl Iterator<Item = Interval>,
         action: Option<Action>,
     ) -> bool {
-        let extent =
-            times.reduce(|a, b| Interval { start: a.start.min(b.start), end: a.end.max(b.end) });
+        let extent = times.reduce(Interval::hull);
         // A saga pauses for at most `recovery`, so one of its spans would be this close.
         let pause = table
             .recovery

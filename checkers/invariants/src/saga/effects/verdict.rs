@@ -103,7 +103,14 @@ impl Totals {
         } else if !log.effects.iter().any(|effect| effect.is_proven()) {
             Finding::unknown(name, "no row shows an effect of a step, so nothing could be judged")
         } else if self.committed + self.aborted == 0 {
-            Finding::unknown(name, "no saga is known to have ended, so nothing could be judged")
+            let advice = match self.open.count {
+                0 => "",
+                _ => "; if all had ended when they were exported, set export = \"complete\"",
+            };
+            Finding::unknown(
+                name,
+                format!("no saga is known to have ended, so nothing could be judged{advice}"),
+            )
         } else {
             let none =
                 if self.compensations == 0 { ", so compensation was not tested" } else { "" };

@@ -45,8 +45,7 @@ fn event(action: Action) -> Event {
 impl Window {
     pub(super) fn new(table: &SagaTable, log: &Log) -> Window {
         let times = log.moments().map(|(_, it)| Interval { start: it.end, end: it.start });
-        let covered =
-            times.reduce(|a, b| Interval { start: a.start.min(b.start), end: a.end.max(b.end) });
+        let covered = times.reduce(Interval::hull);
         Window {
             export: table.export,
             covered: covered.filter(|_| log.clock.is_usable()),
@@ -157,6 +156,11 @@ impl Window {
 
     fn is_overdue(&self, case: &Case<'_>) -> Proof {
         let (last, recovery) = (case.moments().map(|(_, it)| it.end).max(), case.table.recovery());
+        let lacks_unit = self.covered.is_some() && !case.log.clock.has_unit();
+        if lacks_unit && case.table.recovery.is_some() && !self.is_declared() {
+            let why = "`recovery` needs the unit of the timestamps; set `unit` in `effect`";
+            return Proof::No(format!("it is unfinished, but {why}, or else {SETTINGS}"));
+        }
         if !Self::exceeds_recovery(case, last, self.covered.map(|all| all.end)) {
             return Proof::TooEarly;
         }

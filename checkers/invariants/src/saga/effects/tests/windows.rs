@@ -282,3 +282,14 @@ fn an_optional_step_before_the_export_may_have_moved_the_amount() {
     expect(&check_file(table(keys), &cut, false), "unknown", "take is missing, but");
     expect(&check_file(table(keys), &[whole, cut].concat(), false), "conservation-violated", "");
 }
+
+#[test]
+fn recovery_needs_timestamps_with_a_unit() {
+    let all =
+        [["s", "a", "10"], ["t", "a", "500"], ["t", "b", "501"]].map(|it| Value::from(it.to_vec()));
+    let steps = "recovery = \"1m\"\nsteps = [{ do = \"a\", undo = \"c\" }, { do = \"b\" }]";
+    let check = |keys: &str| check_file(table(&format!("{keys}\n{steps}")), &all, false);
+    expect(&check(""), "unknown", "set `unit`");
+    expect(&check("effect.unit = \"s\""), "incomplete-saga", "");
+    expect(&check("export = \"window\""), "valid", "still open");
+}
