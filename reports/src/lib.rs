@@ -56,7 +56,7 @@ pub use index::index;
 pub use junit::junit;
 pub use node_names::NodeNames;
 pub use page::html;
-pub use text::text;
+pub use text::{saga_lines, text};
 
 /// The data of a run or a check.
 #[derive(Clone, Copy, Debug)]

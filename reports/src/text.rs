@@ -101,6 +101,17 @@ impl Lines {
     }
 }
 
+/// The explanation of an anomaly for a terminal, if it has the rows of a saga.
+pub fn saga_lines(record: &Record<'_>, anomaly: &danso_vocab::Anomaly) -> Option<Vec<String>> {
+    let rows = SagaView::new(record, anomaly)?.lines();
+    let first_row = anomaly.explain.iter().position(|line| SagaRow::from_line(line).is_some());
+    let others = saga::other_lines(anomaly);
+    let (before, after) = others.split_at(first_row.unwrap_or(0));
+    let after = if after.len() > saga::MAX_REMARKS { &[] } else { after };
+    let lines = before.iter().copied().take(MAX_LINES).chain(&rows).chain(after.iter().copied());
+    Some(lines.cloned().collect())
+}
+
 fn anomalies(record: &Record<'_>, out: &mut Lines) {
     let found: Vec<_> = record.results.findings.iter().flat_map(|f| &f.anomalies).collect();
     for anomaly in found.iter().take(MAX_ANOMALIES) {
@@ -110,16 +121,8 @@ fn anomalies(record: &Record<'_>, out: &mut Lines) {
             None => out.field("anomaly", name),
         }
         out.continuation(inert::clip(&anomaly.because, 600));
-        if let Some(view) = SagaView::new(record, anomaly) {
-            let first_row =
-                anomaly.explain.iter().position(|line| SagaRow::from_line(line).is_some());
-            let others = saga::other_lines(anomaly);
-            let (before, after) = others.split_at(first_row.unwrap_or(0));
-            let after = if after.len() > saga::MAX_REMARKS { &[] } else { after };
-            let rows = view.lines();
-            for line in
-                before.iter().copied().take(MAX_LINES).chain(&rows).chain(after.iter().copied())
-            {
+        if let Some(lines) = saga_lines(record, anomaly) {
+            for line in &lines {
                 out.continuation(format!("  {}", inert::clip(line, 400)));
             }
             continue;

@@ -9,7 +9,7 @@ use danso_checkers::find;
 use danso_checkers::saga::TableChecker;
 use danso_checkers::shrink::{Refusal, Without};
 use danso_vocab::certificate::Certifier;
-use danso_vocab::{Finding, History, Value, Verdict};
+use danso_vocab::{Anomaly, Finding, History, Value, Verdict};
 use serde_json::json;
 
 use crate::check::budget::Budget;
@@ -270,16 +270,22 @@ fn print(
     for line in small.lines(&danso_reports::NodeNames::new(loaded.plan.as_ref())) {
         say!("  {line}");
     }
-    say!("{}", anomaly.because);
-    for line in &anomaly.explain {
-        say!("  {line}");
-    }
+    explain(&small.history, anomaly);
     say!("minimal     {}", small.claim());
     say!("shrunk      {}", args.out.display());
     let file = args.out.to_string_lossy();
     let words =
         ["danso", "check", &file, "--model"].into_iter().chain(model.iter().map(String::as_str));
     say!("check       {}", shell::quote(words));
+}
+
+fn explain(history: &History, anomaly: &Anomaly) {
+    let results = &judge::judge(history, None, &[], Vec::new(), None);
+    let record = danso_reports::Record { title: "", plan: None, history, results, logs: &[] };
+    say!("{}", anomaly.because);
+    for line in danso_reports::saga_lines(&record, anomaly).as_ref().unwrap_or(&anomaly.explain) {
+        say!("  {line}");
+    }
 }
 
 fn as_json(small: &ShrunkHistory, out: &Path) -> serde_json::Value {

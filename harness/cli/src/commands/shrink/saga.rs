@@ -1,10 +1,10 @@
 //! `danso shrink` for a table `[saga]`: the rows of one saga that has an anomaly.
 
 use danso_checkers::saga::TableChecker;
-use danso_vocab::{Anomaly, Checker, Value, Verdict};
+use danso_vocab::{Checker, Value, Verdict};
 use serde_json::json;
 
-use super::{ShrinkArgs, write_report};
+use super::{ShrinkArgs, explain, write_report};
 use crate::check::budget::Budget;
 use crate::check::checkers::within;
 use crate::check::load::Loaded;
@@ -34,7 +34,7 @@ pub(super) fn shrink(
             loaded.name,
             first.name
         );
-        explain(first);
+        explain(&loaded.history, first);
         return Ok(Exit::Invalid);
     };
     write_whole(&args.out, small.file.as_bytes())?;
@@ -66,7 +66,7 @@ pub(super) fn shrink(
             anomaly.name,
             text::count(small.history.len(), "row")
         );
-        explain(anomaly);
+        explain(&small.history, anomaly);
         let (file, run) = (args.out.to_string_lossy(), args.history.to_string_lossy());
         say!("shrunk      {file}");
         let table = args.saga.as_deref().unwrap_or(&run);
@@ -74,11 +74,4 @@ pub(super) fn shrink(
     }
     write_report(args, small.history, small.finding)?;
     Ok(Exit::Invalid)
-}
-
-fn explain(anomaly: &Anomaly) {
-    say!("{}", anomaly.because);
-    for line in &anomaly.explain {
-        say!("  {line}");
-    }
 }
