@@ -1,6 +1,7 @@
 //! `danso check` on histories with one record per operation, as applications log them.
 
 mod effects;
+mod expected;
 mod fields;
 mod limits;
 mod traces;
