@@ -59,6 +59,27 @@ fn a_lost_element_is_left_with_the_read_that_lacks_it() {
     assert_eq!(shrunk(&history, "set"), 101);
 }
 
+#[test]
+fn elements_leave_the_reads_together_with_their_updates() {
+    let process = Process(0);
+    let op = |call, ret| {
+        let outcome = Outcome::Ok(ret);
+        [Event::Invoke { process, node: None, call }, Event::Complete { process, outcome }]
+    };
+    let sets = ["set", "set-full", "g-set", "or-set"].map(|model| (model, "add", "read"));
+    for (model, add, read) in sets.into_iter().chain([("total-queue", "enqueue", "drain")]) {
+        let adds = (0..1000).flat_map(|i: i64| op(Call::new(add, i), Value::Nil));
+        let seen: Vec<i64> = (0..1000).filter(|i| i % 100 != 57).collect();
+        let events = adds.chain(op(Call::new(read, ()), seen.into()));
+        let history = History::from_events((1..).map(Time).zip(events)).unwrap();
+        let checker = find(model).unwrap().starting(Value::Nil).ok().unwrap();
+        let (small, part) = shrink_to_part(&history, &*checker, &Limits::default()).unwrap();
+        assert_eq!((small.rows.len(), small.rows[0] % 100), (2, 57), "{model}");
+        let found = checker.check(&part.history, &Limits::default()).anomalies;
+        assert_eq!((found.len(), &found[0].name), (1, &small.anomaly.name), "{model}");
+    }
+}
+
 /// Each transaction reads what the one before it appended, and the last one misses an append.
 #[test]
 fn transactions_that_are_kept_for_their_writes_need_no_further_ones() {

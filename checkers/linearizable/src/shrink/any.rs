@@ -2,13 +2,17 @@
 //!
 //! **Witnesses.** A part is a witness if the checker reports one anomaly of the whole history in the
 //! same words, and no anomaly that the whole lacks. So it keeps the writes of what it reads, and
-//! whatever a sentence sums up or counts.
+//! whatever a sentence sums up or counts. The elements of a set and the messages of a queue are
+//! accounted for separately, so one of these leaves the reads together with its updates.
 //!
 //! **Method.** The first witness among parts of growing size is minimized: the operations of an
 //! anomaly, these with the writes of what they read, all operations up to them, and the whole.
 
+use std::borrow::Cow;
+
 use danso_checkers_common::minimize::minimize;
-use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, Progress, Verdict};
+use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, Progress, Value, Verdict};
+use rustc_hash::FxHashSet;
 
 use super::restrict::{Restricted, restrict_results};
 use super::sources::Sources;
@@ -16,6 +20,9 @@ use super::{NOT_A_HISTORY, Refusal, Shrunk, Without, refuted};
 
 /// The number of operations in all parts that were rejected, after which a large witness is final.
 const MAX_WORK: usize = 1_000_000;
+
+/// The anomalies of sets whose sentences also count the other elements.
+const COUNTING: [&str; 2] = ["lost-element", "divergence"];
 
 /// The smallest witness found for any of the reported anomalies, for a checker without removal rules.
 ///
@@ -26,11 +33,12 @@ pub fn shrink_any(
     checker: &dyn Checker,
     limits: &Limits,
 ) -> Result<Shrunk, Refusal> {
-    smallest(history, checker, limits, false).map(|(shrunk, _)| shrunk)
+    smallest(history, checker, limits, Omitted::Nothing).map(|(shrunk, _)| shrunk)
 }
 
 /// Like [`shrink_any`], and returns the witness as a history. In that, a transaction that is needed
 /// only for its writes has no result: its reads would need further writers, back to the first one.
+/// The reads of a set lack the elements whose updates were left out.
 ///
 /// # Errors
 /// As [`shrink_any`].
@@ -39,7 +47,24 @@ pub fn shrink_to_part(
     checker: &dyn Checker,
     limits: &Limits,
 ) -> Result<(Shrunk, Restricted), Refusal> {
-    smallest(history, checker, limits, history.txn_keys() > 0)
+    let omitted = if history.txn_keys() > 0 {
+        Omitted::Reads
+    } else if checker.anomalies().contains(&"lost-element") || checker.name() == "delivery" {
+        Omitted::Elements
+    } else {
+        Omitted::Nothing
+    };
+    smallest(history, checker, limits, omitted)
+}
+
+/// What the results in a witness lack.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Omitted {
+    Nothing,
+    /// All of the transactions that the anomaly does not name.
+    Reads,
+    /// The elements whose updates are left out.
+    Elements,
 }
 
 /// Where minimizing begins.
@@ -58,12 +83,13 @@ fn smallest(
     history: &History,
     checker: &dyn Checker,
     limits: &Limits,
-    may_omit_reads: bool,
+    omitted: Omitted,
 ) -> Result<(Shrunk, Restricted), Refusal> {
     let whole = &refuted(history, checker, limits)?;
     // The progress display counts the objects of the whole history.
     let limits = &Limits { progress: Progress::default(), ..limits.clone() };
     let (sources, mut tried) = (Sources::new(history), 0);
+    let elements = &arguments(history.ops().filter(|_| omitted == Omitted::Elements));
     let starts = [
         Start::Named,
         Start::Writes,
@@ -72,7 +98,7 @@ fn smallest(
         Start::Prefix,
         Start::Whole,
     ];
-    for start in starts.into_iter().filter(|it| may_omit_reads || *it != Start::Writes) {
+    for start in starts.into_iter().filter(|it| omitted == Omitted::Reads || *it != Start::Writes) {
         let rows = |anomaly: &Anomaly| {
             let mut named: Vec<u32> =
                 anomaly.ops.iter().filter_map(|id| Some(history.op(*id)?.row() as u32)).collect();
@@ -97,9 +123,12 @@ fn smallest(
         let mut candidates: Vec<_> = in_time.map(|it| (it, rows(it))).collect();
         candidates.sort_by_key(|(_, rows)| rows.len());
         for (anomaly, rows) in candidates {
-            let omits_reads = start == Start::Writes;
+            let omitted = match omitted {
+                Omitted::Reads if start != Start::Writes => Omitted::Nothing,
+                other => other,
+            };
             let mut search =
-                Search { history, checker, limits, whole, anomaly, omits_reads, tried };
+                Search { history, checker, limits, whole, anomaly, omitted, elements, tried };
             if let Ok(part) = search.witness(&rows) {
                 return Ok(search.minimize(rows, part));
             }
@@ -112,6 +141,17 @@ fn smallest(
     }))
 }
 
+/// A key, and a value in it.
+type Element = (Option<Value>, Value);
+
+fn element(op: Op<'_>, value: &Value) -> Element {
+    (op.key().map(Cow::into_owned), value.clone())
+}
+
+fn arguments<'h>(ops: impl Iterator<Item = Op<'h>>) -> FxHashSet<Element> {
+    ops.filter(|op| !op.arg().is_nil()).map(|op| element(op, &op.arg())).collect()
+}
+
 /// The search for one anomaly.
 struct Search<'a> {
     history: &'a History,
@@ -119,28 +159,48 @@ struct Search<'a> {
     limits: &'a Limits,
     whole: &'a Finding,
     anomaly: &'a Anomaly,
-    /// Whether only the transactions of the anomaly keep their results.
-    omits_reads: bool,
+    omitted: Omitted,
+    /// The elements that the whole history updates, if any may be omitted.
+    elements: &'a FxHashSet<Element>,
     tried: u64,
 }
 
 impl Search<'_> {
+    fn part(&self, rows: &[u32]) -> Option<Restricted> {
+        let ops = rows.iter().map(|row| self.history.row(*row as usize));
+        let left = arguments(ops.filter(|_| self.omitted == Omitted::Elements));
+        let is_left = |it: Element| left.contains(&it) || !self.elements.contains(&it);
+        restrict_results(self.history, rows, History::NEVER, &|op, result| match (
+            self.omitted,
+            result.list(),
+        ) {
+            (Omitted::Reads, _)
+                if op.ret_micro_ops().is_some() && !self.anomaly.ops.contains(&op.id()) =>
+            {
+                Value::Nil
+            }
+            (Omitted::Elements, Some(all)) if matches!(op.f(), "read" | "drain") => {
+                Vec::from_iter(all.iter().filter(|it| is_left(element(op, it))).cloned()).into()
+            }
+            _ => result.clone(),
+        })
+    }
+
     /// The history of these rows if it is a witness, and otherwise what it is.
     fn witness(&mut self, rows: &[u32]) -> Result<Restricted, Without> {
         if rows.is_empty() {
             return Err(Without::Valid);
         }
         self.tried += 1;
-        let has_result = |op: Op<'_>| {
-            !self.omits_reads || op.ret_micro_ops().is_none() || self.anomaly.ops.contains(&op.id())
-        };
-        let part = restrict_results(self.history, rows, History::NEVER, &has_result);
-        let part = part.ok_or_else(|| Without::Unknown(NOT_A_HISTORY.to_owned()))?;
+        let part = self.part(rows).ok_or_else(|| Without::Unknown(NOT_A_HISTORY.to_owned()))?;
         let finding = self.checker.check(&part.history, self.limits);
         let found: Vec<Anomaly> = finding.anomalies.iter().map(|it| part.original(it)).collect();
         let is_same = |a: &Anomaly, b: &Anomaly| {
             (&a.name, &a.key, a.ops.first()) == (&b.name, &b.key, b.ops.first())
                 && (a.because == b.because
+                    || self.omitted == Omitted::Elements
+                        && COUNTING.contains(&&*a.name)
+                        && a.ops.iter().all(|id| b.ops.contains(id))
                     || part.is_renumbered() && without_ids(&a.because) == without_ids(&b.because))
         };
         // Only a few of the cycles among transactions are reported, and a part has no new ones.

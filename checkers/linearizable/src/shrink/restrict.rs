@@ -36,26 +36,26 @@ impl Restricted {
 /// is impossible: if the history exceeds 32-bit indices, or if these operations have a single
 /// timestamp and were concurrent, because in a history with one timestamp only the order counts.
 pub fn restrict(history: &History, rows: &[u32], upto: u32) -> Option<Restricted> {
-    restrict_results(history, rows, upto, &|_| true)
+    restrict_results(history, rows, upto, &|_, result| result.clone())
 }
 
-/// Whether an acknowledged operation keeps its result. The others return nil.
-type HasResult<'f> = &'f dyn Fn(Op<'_>) -> bool;
+/// What an acknowledged operation keeps of its result.
+type KeptResult<'f> = &'f dyn Fn(Op<'_>, &Value) -> Value;
 
-/// Like [`restrict`], with the results of only some operations.
+/// Like [`restrict`], with only parts of the results.
 pub(super) fn restrict_results(
     history: &History,
     rows: &[u32],
     upto: u32,
-    has_result: HasResult<'_>,
+    kept: KeptResult<'_>,
 ) -> Option<Restricted> {
     let timed = history.end() != Time::ZERO;
-    let part = build(history, rows, upto, timed, has_result)?;
+    let part = build(history, rows, upto, timed, kept)?;
     // Without timestamps the order of lines counts; with equal ones it does not.
     if same_order(history, rows, upto, &part.history) {
         return Some(part);
     }
-    let part = build(history, rows, upto, !timed, has_result)?;
+    let part = build(history, rows, upto, !timed, kept)?;
     same_order(history, rows, upto, &part.history).then_some(part)
 }
 
@@ -64,7 +64,7 @@ fn build(
     rows: &[u32],
     upto: u32,
     timed: bool,
-    has_result: HasResult<'_>,
+    kept: KeptResult<'_>,
 ) -> Option<Restricted> {
     let mut rows = rows.to_vec();
     rows.sort_unstable();
@@ -88,8 +88,7 @@ fn build(
         };
         let reason = || Cow::Owned(op.reason().unwrap_or_default().to_owned());
         let outcome = match op.status() {
-            Status::Ok if has_result(op) => Outcome::Ok(op.ret()?.into_owned()),
-            Status::Ok => Outcome::Ok(Value::Nil),
+            Status::Ok => Outcome::Ok(kept(op, &*op.ret()?)),
             Status::Fail => Outcome::Fail(reason()),
             Status::Info => Outcome::Info(reason()),
         };
