@@ -22,6 +22,7 @@ mod conventions;
 mod diagram;
 mod excerpt;
 mod explain;
+mod failed_outcomes;
 mod families;
 mod files;
 mod illustration;

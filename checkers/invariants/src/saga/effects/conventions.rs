@@ -1,9 +1,9 @@
 //! [`Conventions`]: when an application writes its outcomes and repeats its rows, as files show it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::case::Case;
-use super::log::{Effect, Log};
+use super::log::{Attempt, Effect, Log};
 use super::resolution::OUTCOMES;
 use crate::saga::table::SagaTable;
 
@@ -15,6 +15,8 @@ pub(super) struct Conventions {
     compensates_before_abort: bool,
     /// Whether some saga repeats a row after it has continued with another.
     pub(super) repeats_late: bool,
+    /// Whether some saga has a refusal after an attempt that may have succeeded.
+    pub(super) refuses_repeats: bool,
     /// The longest time between two rows of a saga.
     pub(super) longest_pause: Option<i128>,
     /// The words for `open` that come before a first step, and those that come after any step.
@@ -29,6 +31,7 @@ impl Conventions {
         for saga in log.sagas.indices() {
             let case = Case::new(table, log, saga, effects.of(saga));
             case.all().for_each(|effect| conventions.observe(&case, effect));
+            conventions.refuses_repeats |= refuses_a_repeat(&case);
             times.clear();
             times.extend(case.moments().map(|(_, time)| time.start));
             times.sort_unstable();
@@ -76,4 +79,15 @@ impl Conventions {
     pub(super) fn is_beginning(&self, word: &str) -> bool {
         self.leading.contains(word) && !self.following.contains(word)
     }
+}
+
+fn refuses_a_repeat(case: &Case<'_>) -> bool {
+    let mut earliest = BTreeMap::new();
+    let key = |effect: &Effect| (effect.action.step(), effect.action.is_undo);
+    for effect in case.all().filter(|it| it.attempt != Attempt::Refused) {
+        let time = earliest.entry(key(effect)).or_insert(effect.time);
+        *time = effect.time.min(*time);
+    }
+    let mut refusals = case.all().filter(|it| it.attempt == Attempt::Refused);
+    refusals.any(|it| earliest.get(&key(it)).is_some_and(|time| *time <= it.time))
 }

@@ -81,7 +81,14 @@ impl Coverage for Excerpt {
         Remarks::default()
     }
 
-    fn caveat(&self, _: &Case<'_>, gap: Option<Gap>) -> Option<String> {
-        gap.map(|_| "the first line of this file lists the effects that the original lacks".into())
+    fn caveat(&self, case: &Case<'_>, gap: Option<Gap>) -> Option<String> {
+        let caveat = match gap {
+            Some(_) => {
+                "the first line of the shrunk file lists the effects that the original lacks"
+            }
+            None if case.table.max_skew.is_some() => return None,
+            None => "this trusts the order of the timestamps, as the check of the original did",
+        };
+        Some(caveat.into())
     }
 }

@@ -22,8 +22,7 @@ pub(super) fn illustrate(
         let process = process(table.steps[effect.action.step()].service.as_deref());
         let result = match effect.attempt {
             Attempt::Done => Ok(""),
-            Attempt::Failed => Err("failed, but may have taken effect"),
-            Attempt::Refused => Err("refused"),
+            attempt => Err(attempt),
         };
         let call = (table.name(effect.action), effect.saga, result);
         events.push((effect.time, process.unwrap_or_default(), call, &mut effect.place));
@@ -42,16 +41,22 @@ pub(super) fn illustrate(
     if origin.is_none() {
         builder.untimed();
     }
-    for (time, process, (f, saga, result), place) in events {
+    let mut processes = Vec::from_iter(0..=services.len());
+    for (time, service, (f, saga, result), place) in events {
         let since = time.zip(origin).map_or(0, |(time, origin)| time.start - origin);
         // Half the range leaves room for the arithmetic of reports.
         let time = Time(since.clamp(0, i128::from(i64::MAX)) as u64);
-        let (process, key) = (Process(process as u32), Value::from(&*ids[saga.index()]));
+        let (process, key) = (Process(processes[service] as u32), Value::from(&*ids[saga.index()]));
         place.op = builder.invoke(time, process, None, f, Some(key), Value::Nil)?.0;
         let outcome = match result {
             Ok("") => Outcome::Ok(Value::Nil),
             Ok(word) => Outcome::Ok(word.into()),
-            Err(why) => Outcome::Fail(why.into()),
+            Err(Attempt::Refused) => Outcome::Fail("refused".into()),
+            Err(_) => {
+                // No process continues after an unknown outcome.
+                processes[service] += services.len() + 1;
+                Outcome::Info("failed, but may have taken effect".into())
+            }
         };
         builder.complete(time, process, None, outcome)?;
     }

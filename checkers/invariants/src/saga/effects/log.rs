@@ -18,7 +18,7 @@ use super::survey::Survey;
 use super::unseen::Unseen;
 use super::{attempt, cells, rows};
 use crate::saga::table::condition::{is_blank, setting};
-use crate::saga::table::{Action, Field, SagaTable, decimal};
+use crate::saga::table::{Action, Field, Reported, SagaTable, decimal};
 
 pub use super::attempt::Attempt;
 
@@ -169,6 +169,7 @@ pub(super) struct Reading {
     pub(super) has_times: bool,
     pub(super) has_ids: bool,
     pub(super) has_outcome_field: bool,
+    pub(super) failed_outcomes: Vec<((SagaIdx, Reported, Claim), Attempt)>,
     /// The times that are not dates of this century, and the cell of the first.
     undated: Vec<(SagaIdx, i128)>,
     first_undated: Option<(String, Place)>,

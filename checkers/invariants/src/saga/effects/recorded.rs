@@ -9,15 +9,16 @@ use danso_vocab::codec::history::words::plain;
 use danso_vocab::history::IllFormed;
 use danso_vocab::{History, Value};
 
+use super::attempt::{self, Attempt};
 use super::clock::Interval;
 use super::files::{Files, Sources};
 use super::illustration::illustrate;
 use super::log::{self, Claim, Defect, Log, Place, SagaIdx};
 use super::review::{Origin, review};
-use super::rows;
 use super::spans::{Span, Spans, TraceSpan};
 use super::verdict::{Remarks, counted};
 use super::workflows::{Histories, WorkflowRun};
+use super::{failed_outcomes, rows};
 use crate::saga::table::{Action, Reported, SagaTable};
 
 /// The number of unknown outcomes that are listed.
@@ -157,7 +158,15 @@ impl RecordedEffects {
         if let Some((outcome, word)) = outcome {
             // In the row of a step, the timestamp is not that of the outcome.
             let time = time.filter(|_| action.is_none());
-            self.outcomes.push((saga, outcome, Claim { word: (&**word).into(), place, time }));
+            let outcome = (saga, outcome, Claim { word: (&**word).into(), place, time });
+            let has_status = || attempt::failure(fields, row).is_none_or(|(_, it)| !it.is_empty());
+            match Attempt::from_row(fields, row) {
+                Attempt::Done => self.outcomes.push(outcome),
+                _ if action.is_some() || is_status() || !has_status() => {
+                    self.outcomes.push(outcome)
+                }
+                attempt => self.log.reading.failed_outcomes.push((outcome, attempt)),
+            }
         }
         if let Some(action) = action {
             self.observe(action, time);
@@ -243,6 +252,7 @@ impl RecordedEffects {
         let batches = if self.spans.lack_parents() { self.in_one_batch } else { 0 };
         outcomes.extend(self.spans.finish(&mut log, &mut remarks));
         outcomes.extend(self.histories.finish(&mut log, &mut remarks));
+        failed_outcomes::merge(&mut outcomes, &mut log, &mut remarks);
         log.settle(outcomes.iter_mut().map(|(.., claim)| &mut claim.time));
         log.clock.finish(table.max_skew.unwrap_or(Duration::ZERO));
         let has_outcomes = outcomes.iter().any(|(_, outcome, _)| *outcome != Reported::Open);

@@ -46,6 +46,10 @@ pub(super) fn review(
 fn missing_fields(review: &mut Review<'_>) {
     let (table, log) = (review.table, review.log);
     let (fields, reading) = (&table.effect, &log.reading);
+    if !log.effects.is_empty() && !log.effects.iter().any(|it| it.is_proven()) {
+        let lacks = |(field, _): &_| format!("no row has a value of `effect.done` in `{field}`");
+        review.remarks.doubts.extend(fields.done.iter().map(lacks));
+    }
     if reading.rows.is_empty() {
         return;
     }
@@ -57,9 +61,6 @@ fn missing_fields(review: &mut Review<'_>) {
     };
     if let Some(id) = fields.id.as_ref().filter(|_| !reading.has_ids) {
         review.doubt_if(log.sagas.indices(), lacks(id, "effect.id"), |case| case.has_repeats());
-    }
-    for (field, _) in fields.done.iter().filter(|_| !log.effects.iter().any(|it| it.is_proven())) {
-        review.remarks.note(format!("no row has a value of `effect.done` in `{field}`"));
     }
     let mut outcomes = log.sagas.iter().map(|it| it.committed.is_some() || it.aborted.is_some());
     if review.origin == Origin::Files

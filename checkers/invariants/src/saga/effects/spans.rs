@@ -200,6 +200,10 @@ impl Spans {
                         failed.extend(node.marks.has_error.then_some(saga));
                         reports.push((saga, Reported::Ended, claim));
                     }
+                    None if span.draft.is_none() && node.marks.attempt() != Attempt::Done => {
+                        let report = self.fields.report(saga, claim, log);
+                        log.reading.failed_outcomes.extend(report.zip(Some(node.marks.attempt())));
+                    }
                     _ => reports.extend(self.fields.report(saga, claim, log)),
                 }
             }

@@ -154,8 +154,12 @@ impl Totals {
             let why = log.clock.why_unordered(table);
             notes.push(format!("the order {} was not checked: {why}", joined(unordered, "and")));
         }
+        let open = match table.recovery {
+            Some(_) => ", still open and not judged",
+            None => ", still open and not judged (set `recovery` if sagas end sooner)",
+        };
         for (sagas, before, after) in [
-            (&self.open, "the evidence ends early for ", ", still open and not judged"),
+            (&self.open, "the evidence ends early for ", open),
             (&self.cut, "left out ", " that the window may have cut"),
             (&self.without_outcome, "no outcome is known for ", ", judged by effects alone"),
             (&self.without_effect, "there is neither an outcome nor an effect of ", ""),

@@ -75,7 +75,8 @@ impl Window {
         // A saga without an outcome could also lack its compensations.
         let is_stuck = matches!(gap.due, Due::AfterRecovery) && !gap.action.is_undo;
         let is_inside = self.has_beginning(case)
-            || self.has_predecessor(case, gap.action) && (!is_stuck || self.has_later_rows(case));
+            || self.has_predecessor(case, gap.action, true)
+                && (!is_stuck || self.has_later_rows(case));
         match is_inside {
             true => Proof::Yes,
             false if self.begins_late(case) => {
@@ -110,6 +111,9 @@ impl Window {
             return None;
         } else if self.is_untimed() {
             "that files without timestamps have whole sagas; if not, set export = \"window\"".into()
+        } else if !self.has_beginning(case) && !self.has_predecessor(case, gap.action, false) {
+            "that no attempt before the first row succeeded; if one may have, set export = \"window\""
+                .into()
         } else if case.table.recovery.is_some() && matches!(self.is_overdue(case), Proof::Yes) {
             return None;
         } else if !self.has_successor(case, gap) {
@@ -222,14 +226,16 @@ impl Window {
         if may_be_late || !begins_with_first_step { steps } else { 0 }
     }
 
-    fn has_predecessor(&self, case: &Case<'_>, missing: Action) -> bool {
+    fn has_predecessor(&self, case: &Case<'_>, missing: Action, or_refusal: bool) -> bool {
         let repeated = self.repeated_steps(case);
         case.all().any(|it| {
             let is_earlier = match it.attempt {
                 Attempt::Done => case.required(case.event(it.action), event(missing)).is_some(),
                 Attempt::Refused => {
-                    it.action == missing
+                    or_refusal
+                        && it.action == missing
                         && !self.is_declared()
+                        && !self.conventions.refuses_repeats
                         && !case.log.unseen.retries.contains(&it.place.span)
                 }
                 Attempt::Failed => false,

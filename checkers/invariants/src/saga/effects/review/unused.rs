@@ -289,7 +289,8 @@ impl<'c> Proposal<'c> {
             }
             if self.failed.is_empty() && self.refused.is_empty() {
                 self.refused = condition(&|it| it.attempt == Attempt::Refused);
-                self.failed = condition(&is_failed);
+                let is_timeout = |it: &Entry<'_>| it.text.to_lowercase().contains("time");
+                self.failed = condition(&|it| is_failed(it) && !is_timeout(it));
             }
         }
         self.example.get_or_insert_with(|| {

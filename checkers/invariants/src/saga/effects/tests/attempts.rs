@@ -141,3 +141,21 @@ fn an_optional_step_may_be_compensated_before_the_commit() {
     expect(&check("a b c committed -b"), "compensated-after-commit", "but then its b");
     expect(&check("a b c -b -c -a aborted"), "wrong-compensation-order", "");
 }
+
+#[test]
+fn a_refusal_in_the_first_row_may_answer_a_repeated_request() {
+    let check = |other: &str| {
+        let cut = "s book_flight!, s book_hotel, s book_car, s booked";
+        let row = |(text, second): (&str, i64)| {
+            let (saga, step) = text.trim_end_matches('!').split_once(' ').unwrap();
+            let (status, at) = (if text.ends_with('!') { 409 } else { 200 }, super::EPOCH + second);
+            value(&format!(r#"{{"saga":"{saga}","step":"{step}","status":{status},"at":{at}}}"#))
+        };
+        let rows: Vec<Value> = cut.split(", ").chain(other.split(", ")).zip(0..).map(row).collect();
+        let keys = "effect = { done = { status = 200 }, refused = { status = 409 } }";
+        check_file(trip(keys), &rows, false)
+    };
+    expect(&check("t book_flight, t book_flight!"), "unknown", "before the first row");
+    let lost = check("t book_flight!, t book_flight");
+    assert!(lost.anomalies[0].explain.iter().any(|line| line.contains("no attempt before")));
+}

@@ -206,3 +206,17 @@ fn files_and_runs_read_the_same_documents() {
         expect(&run("refused = { ok = false }"), "lost-step", "");
     }
 }
+
+#[test]
+fn a_refused_commit_is_not_an_outcome() {
+    let effect = r#"done = { status = "OK" }, refused = { status = "NO" }"#;
+    for (status, steps, verdict, reason) in [
+        ("NO", "hold committed! free aborted", "valid", "ignored 1 refused outcome"),
+        ("NO", "hold pay committed aborted!", "valid", "ignored 1 refused outcome"),
+        ("NO", "hold aborted!", "missing-compensation", ""),
+        ("TIMEOUT", "hold committed! free aborted", "unknown", "both outcomes"),
+        ("TIMEOUT", "hold pay committed!", "valid", "2 sagas committed"),
+    ] {
+        expect(&check(effect, &export("status", ["OK", status], steps)), verdict, reason);
+    }
+}

@@ -102,6 +102,9 @@ pub(super) fn mutate(
     }
 }
 
+/// The oracle's clock counts seconds. A row at the 23rd second of a minute rules out a coarser one.
+const PRIME_SECOND: i64 = 3;
+
 fn to_rows(events: &[Event]) -> Vec<Value> {
     let name = |step: usize, is_undo: bool| format!("{}{step}", if is_undo { 'c' } else { 't' });
     events.iter().map(|(step, is_undo, time)| row("s", &name(*step, *is_undo), *time)).collect()
@@ -127,13 +130,15 @@ fn compare_with_the_oracle(cases: u32) {
         let (table, mut rows) = (to_table(&steps, skew), to_rows(&events));
         rng.shuffle(&mut rows);
         let mut run = Recorder::new(table.clone());
-        run.start("s", committed.map_or("info", word)).closing().wait().effects(rows.clone());
+        let other = |id, time| (0..steps.len()).map(move |i| row(id, &format!("t{i}"), time));
+        run.start("s", committed.map_or("info", word)).start("a", "info").closing().wait();
+        run.effects(other("a", PRIME_SECOND).chain(rows.clone()).collect::<Vec<_>>());
         let run = run.finding();
 
         // Complete sagas long before and long after it show that the file covers all its time.
-        let other = |id, time| (0..steps.len()).map(move |i| row(id, &format!("t{i}"), time));
         rows.extend(committed.map(|committed| row("s", word(committed), 50)));
-        let rows: Vec<Value> = other("a", -5_000).chain(rows).chain(other("z", 5_000)).collect();
+        let rows: Vec<Value> =
+            other("a", PRIME_SECOND - 6_000).chain(rows).chain(other("z", 5_000)).collect();
         let file = check_file(table, &rows, false);
 
         for (finding, may_be_unknown) in [(run, events.is_empty()), (file, false)] {
@@ -177,7 +182,9 @@ fn compare_attempts_with_the_oracle(cases: u32) {
         {
             rows.extend(to_rows(events).into_iter().map(|row| (row, attempt)));
         }
-        rows.extend((0..steps.len()).map(|i| (row("a", &format!("t{i}"), 0), Attempt::Done)));
+        rows.extend(
+            (0..steps.len()).map(|i| (row("a", &format!("t{i}"), PRIME_SECOND), Attempt::Done)),
+        );
         rng.shuffle(&mut rows);
         let finding =
             check_attempts(&to_table(&steps, skew), committed.map_or("info", word), &rows, None);
