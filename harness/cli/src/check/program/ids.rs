@@ -9,8 +9,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::time::{Duration, Instant};
 
-use danso_checkers::shrink::{Restricted, restrict};
-use danso_vocab::{Anomaly, Finding, History, Limits, Op, Progress, Status, Verdict};
+use danso_checkers::linearizable::ANOMALIES;
+use danso_checkers::shrink::{Restricted, restrict, shrink_any};
+use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, Progress, Status, Verdict};
 
 use super::decide::{Decision, INSEPARABLE, NAME, needs_guess, original};
 use super::guesses;
@@ -22,6 +23,9 @@ const FIRST_TURN: Duration = Duration::from_millis(500);
 
 /// The time for the ordinary search to explain what a solver has refuted.
 const EXPLANATION_TIME: Duration = Duration::from_secs(5);
+
+/// The time for removing operations from a key that only a solver refutes.
+const SHRINKING_TIME: Duration = Duration::from_secs(20);
 
 /// A key with so many operations of unknown outcome gets a solver even if all its ids are known.
 const MANY_UNKNOWN: usize = 6;
@@ -249,7 +253,7 @@ fn anomaly(
 }
 
 /// As [`Decision::standalone`]. A key with a solver is reduced to the operations that succeeded, if
-/// the same operation is the first that they do not explain.
+/// they show the anomaly in the same words, and otherwise by repeating the check.
 pub(super) fn standalone(
     decision: &Decision<'_>,
     history: &History,
@@ -257,12 +261,37 @@ pub(super) fn standalone(
 ) -> Option<Vec<u32>> {
     let blamed = history.op(*anomaly.ops.first()?)?;
     let (solved, _) = split(history, &chosen(decision, history));
-    if !solved.iter().any(|rows| rows.contains(&(blamed.row() as u32))) {
+    let Some(key) = solved.iter().find(|rows| rows.contains(&(blamed.row() as u32))) else {
         return decision.standalone(history, anomaly);
-    }
+    };
+    let original =
+        |kept: Vec<u32>, rows: &[u32]| kept.iter().map(|it| rows[*it as usize]).collect();
     let (rows, part) = successes(history, blamed)?;
     let finding = decision.history(&part.history).ok()?;
-    let is_same = |it: &&Anomaly| part.original(it).ops.first() == anomaly.ops.first();
-    let kept = decision.standalone(&part.history, finding.anomalies.iter().find(is_same)?)?;
-    Some(kept.into_iter().map(|row| rows[row as usize]).collect())
+    if let Some(same) = finding.anomalies.iter().find(|it| it.because == anomaly.because) {
+        return Some(original(decision.standalone(&part.history, same)?, &rows));
+    }
+    let part = restrict(history, key, History::NEVER)?;
+    let shrunk = within(decision, SHRINKING_TIME, |it| shrink_any(&part.history, it, it.limits));
+    Some(original(shrunk.0.ok()?.rows, key))
+}
+
+impl Checker for Decision<'_> {
+    fn name(&self) -> &'static str {
+        NAME
+    }
+
+    fn decides(&self) -> &'static str {
+        "a part of a history is linearizable"
+    }
+
+    fn anomalies(&self) -> &'static [&'static str] {
+        ANOMALIES
+    }
+
+    fn check(&self, history: &History, limits: &Limits) -> Finding {
+        // A model may raise an exception for a part that lacks earlier operations.
+        decide(&Decision { limits, ..*self }, history)
+            .unwrap_or_else(|_| Finding::unknown(NAME, "the model fails on this part"))
+    }
 }

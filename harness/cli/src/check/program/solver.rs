@@ -26,6 +26,8 @@ pub(super) enum Solved<'h> {
 /// The order that comes closest to explaining an operation.
 pub(super) struct Closest<'h> {
     pub(super) before: Vec<Op<'h>>,
+    /// The results that it gives to operations of unknown outcome.
+    pub(super) assumed: Vec<Value>,
     pub(super) expected: Vec<Value>,
     pub(super) state: String,
 }
@@ -159,6 +161,7 @@ impl<'h> Solver<'h> {
         replay::compare(session, &[path])?;
         let closest = Closest {
             before: order.iter().map(|it| it.0).collect(),
+            assumed: order.iter().flat_map(|it| it.1).cloned().collect(),
             expected: expected.iter().map(|it| it.example(&ANY_VALUE.into())).collect(),
             state: session.describe(state),
         };

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::{check, check_with};
 use crate::harness::{danso, nightly, project, shell};
@@ -102,4 +102,34 @@ fn an_operation_with_an_effect_is_no_read() {
     danso(dir.path(), &["run", &seats, "--set", "workload.ops.hold.reads=true"])
         .exits(254)
         .says("remove `reads = true` from workload.ops.hold");
+}
+
+#[test]
+fn a_row_that_appears_twice_is_named_and_survives_shrinking() {
+    let dir = tempfile::tempdir().unwrap();
+    let model = "class Notes:
+    def __init__(self): self.notes = {}
+    def create(self, title, result):
+        self.notes[result] = title
+        return result
+    def list(self): return [{'id': it, 'title': self.notes[it]} for it in sorted(self.notes)]";
+    let notes = |titles: &[&str]| {
+        Value::from_iter((1..).zip(titles).map(|(id, title)| json!({"id": id, "title": title})))
+    };
+    let ops = [
+        ("create", json!("a"), "ok", json!(1)),
+        ("list", Value::Null, "ok", notes(&["a"])),
+        ("create", json!("b"), "info", json!("b")),
+        ("create", json!("c"), "info", json!("c")),
+        ("list", Value::Null, "ok", notes(&["a", "b", "c", "b"])),
+    ];
+    let events = (0..).zip(&ops).flat_map(|(process, (f, arg, outcome, result))| {
+        let event = |(kind, it)| json!({"process": process, "type": kind, "f": f, "value": it});
+        [("invoke", arg), (*outcome, result)].map(event).map(|it| format!("{it}\n"))
+    });
+    std::fs::write(dir.path().join("h.jsonl"), String::from_iter(events)).unwrap();
+    std::fs::write(dir.path().join("notes.py"), model).unwrap();
+    let ran = |command| danso(dir.path(), &[command, "h.jsonl", "--model", "notes.py"]);
+    ran("check").exits(1).says("the list has the extra item {id: 4, title: b}");
+    ran("shrink").exits(1).says("4 of 5 operations").says("the extra item {id: 4, title: b}");
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt::Display;
 
-use danso_checkers::linearizable::difference;
+use danso_checkers::linearizable::{ANY_VALUE, difference};
 use danso_vocab::{Anomaly, Finding, History, Op, Status, Value, Verdict};
 
 use super::super::decide::NAME;
@@ -52,7 +52,15 @@ pub(super) fn anomaly(op: Op<'_>, closest: Option<&Closest<'_>>) -> Anomaly {
         explain: Vec::new(),
         figure: None,
     };
-    let Some(Closest { before, expected, state }) = closest else { return anomaly };
+    let Some(Closest { before, assumed, expected, state }) = closest else { return anomaly };
+    let mut invented: BTreeSet<&Value> = assumed.iter().flat_map(atoms).collect();
+    for value in before.iter().chain([&op]).flat_map(|it| it.ret().into_iter().chain([it.arg()])) {
+        let recorded = atoms(&value);
+        invented.retain(|it| !recorded.contains(it));
+    }
+    // If nothing else differs, the difference lies in these values.
+    let general: Vec<Value> = expected.iter().map(|it| without(it, &invented)).collect();
+    let expected = if difference(&seen, &general).is_some() { &general } else { expected };
     if let Some(difference) = difference(&seen, expected) {
         anomaly.because =
             format!("{difference}: no order explains the result of {}{on}", named(op));
@@ -77,7 +85,23 @@ pub(super) fn anomaly(op: Op<'_>, closest: Option<&Closest<'_>>) -> Anomaly {
     if !assumed.is_empty() {
         anomaly.explain.push(format!("it assumes that {} took effect", listed(&assumed, ", ")));
     }
+    if !invented.is_empty() {
+        let values = listed(&Vec::from_iter(invented.iter().map(brief)), ", ");
+        anomaly.explain.push(format!("danso chose {values} for what no client received"));
+    }
     anomaly
+}
+
+/// A value with [`ANY_VALUE`] in place of these parts.
+fn without(value: &Value, parts: &BTreeSet<&Value>) -> Value {
+    match value {
+        Value::List(items) => Value::List(items.iter().map(|it| without(it, parts)).collect()),
+        Value::Map(entries) => Value::Map(
+            entries.iter().map(|(name, it)| (name.clone(), without(it, parts))).collect(),
+        ),
+        _ if parts.contains(value) => ANY_VALUE.into(),
+        _ => value.clone(),
+    }
 }
 
 /// The last line of an explanation. `ids` is the number of results that no client received.
