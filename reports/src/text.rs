@@ -154,16 +154,19 @@ fn counts(record: &Record<'_>, out: &mut Lines) {
     let (by_f, all) = op_stats(record);
     let (total, end) = (all.counts.total(), record.history.end());
     out.field("operations", format!("{total} in {:.1} s", end.secs()));
+    let width = by_f.keys().map(|f| f.chars().count()).max().unwrap_or(0).clamp(10, 40);
     for (f, figures) in &by_f {
         let counts = figures.counts;
         let mut line = format!(
-            "{:<10} {:>8} ok {:>7} fail {:>7} info",
+            "{:<width$} {:>8} ok {:>7} fail {:>7} info",
             inert::brief(f, 40),
             counts.ok,
             counts.fail,
             counts.info
         );
-        if let (Some(median), Some(high)) = (figures.quantile(500), figures.quantile(990)) {
+        if let (Some(median), Some(high)) = (figures.quantile(500), figures.quantile(990))
+            && !high.is_zero()
+        {
             let _ = write!(line, "   median {}, p99 {}", human(median), human(high));
         }
         out.continuation(line);

@@ -473,7 +473,7 @@ impl fmt::Display for Op<'_> {
         if !self.arg().is_nil() {
             write!(out, " {}", self.arg())?;
         }
-        match (self.ret(), self.reason()) {
+        match (self.ret(), self.reason().filter(|reason| !reason.is_empty())) {
             (Some(ret), _) if ret.is_nil() && !self.arg().is_nil() => out.write_str(" -> ok"),
             (Some(ret), _) => write!(out, " -> {ret}"),
             (None, Some(reason)) => write!(out, " -> {} ({reason})", self.status()),

@@ -321,5 +321,9 @@ fn write_report(args: &ShrinkArgs, history: History, finding: Finding) -> anyhow
     results.environment = record::machine();
     let loaded = load::from_history(args.out.display().to_string(), history);
     std::fs::write(file, record::html(&loaded, &results)?)
-        .map_err(|e| usage(format!("--report {}: {e}", file.display())))
+        .map_err(|e| usage(format!("--report {}: {e}", file.display())))?;
+    if !args.json {
+        say!("report      {}", file.display());
+    }
+    Ok(())
 }
