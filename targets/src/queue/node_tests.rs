@@ -1,4 +1,4 @@
-//! Tests a single node with the requests that curl would send: the commands of `docs/targets.md`.
+//! Tests a single node with the requests that curl would send: the commands of `docs/systems/targets.md`.
 
 use std::net::TcpListener;
 use std::time::Duration;

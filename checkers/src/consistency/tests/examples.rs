@@ -1,4 +1,4 @@
-//! The whole checker: its counterexamples, and the histories in `docs/consistency.md`.
+//! The whole checker: its counterexamples, and the histories in `docs/guarantees/consistency.md`.
 
 use std::borrow::Cow;
 
@@ -231,7 +231,8 @@ fn model(line: &str) -> &'static str {
 
 #[test]
 fn the_documented_histories_separate_the_levels() {
-    let page = include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/consistency.md"));
+    let page =
+        include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/guarantees/consistency.md"));
     let mut separated = Vec::new();
     for line in page.lines().filter(|line| line.starts_with("| `") && line.contains("`p1")) {
         let cells: Vec<&str> = line.trim_matches('|').split('|').map(str::trim).collect();
@@ -269,7 +270,8 @@ fn the_documented_histories_separate_the_levels() {
 
 #[test]
 fn the_documented_objects_have_these_levels() {
-    let page = include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/consistency.md"));
+    let page =
+        include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/guarantees/consistency.md"));
     let (_, objects) = page.split_once("| object | models | levels |").unwrap();
     let mut seen = 0;
     for line in objects.lines().skip(2).take_while(|line| line.starts_with('|')) {

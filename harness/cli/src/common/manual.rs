@@ -16,10 +16,9 @@ pub(crate) struct Page {
 
 /// All pages, sorted by topic.
 pub(crate) fn pages() -> Vec<Page> {
-    let systems = DOCS.get_dir("systems").into_iter().flat_map(|dir| dir.files());
     let mut pages: Vec<Page> = DOCS
-        .files()
-        .chain(systems)
+        .dirs()
+        .flat_map(Dir::files)
         .filter(|file| file.path().extension().is_some_and(|extension| extension == "md"))
         .filter_map(|file| {
             let text = file.contents_utf8()?;

@@ -1,4 +1,4 @@
-//! Output for programs: one JSON document on stdout. `docs/json.md` describes the documents.
+//! Output for programs: one JSON document on stdout. `docs/reference/json.md` describes the documents.
 
 use std::path::Path;
 

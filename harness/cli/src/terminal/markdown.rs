@@ -249,7 +249,7 @@ mod tests {
 
     #[test]
     fn links_name_their_page() {
-        let links = "see [faults](faults.md#kinds), [the manual](docs/ci.md) and [it](https://x.y), not [this]";
+        let links = "see [faults](faults.md#kinds), [the manual](docs/guides/ci.md) and [it](https://x.y), not [this]";
         let shown = "  see faults, the manual (danso help ci) and it <https://x.y>, not [this]\n";
         assert_eq!(plain(links, 100), shown);
         assert_eq!(

@@ -153,7 +153,7 @@ fn the_page_shows_the_example_as_it_is() {
     let read = |path: &str| std::fs::read_to_string(project().join("docs").join(path)).unwrap();
     for name in ["compose.yaml", "shop.toml"] {
         let example = read(&format!("examples/compose/{name}"));
-        assert!(read("containers.md").contains(&example), "{name}");
+        assert!(read("guides/containers.md").contains(&example), "{name}");
     }
 }
 

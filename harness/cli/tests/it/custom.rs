@@ -120,7 +120,7 @@ fn drain_timeout_is_stored_under_its_former_name() {
 fn the_manual_shows_the_seat_example_as_it_is() {
     let read = |path: &str| std::fs::read_to_string(project().join("docs").join(path)).unwrap();
     for file in ["examples/seats/seats.toml", "examples/seats/seat.py"] {
-        assert!(read("writing-workloads.md").contains(&read(file)), "{file}");
+        assert!(read("guides/writing-workloads.md").contains(&read(file)), "{file}");
     }
 }
 

@@ -62,7 +62,9 @@ fn every_command_shown_works() {
     let elsewhere = |path: &Path| {
         ["ssh.md", "kubernetes.md", "tutorial.md"].iter().any(|page| path.ends_with(page))
     };
-    documents.extend(pages("docs").into_iter().filter(|page| !elsewhere(page)));
+    let parts = ["docs/start", "docs/guides", "docs/guarantees", "docs/reference"];
+    documents.push(project().join("docs/systems/targets.md"));
+    documents.extend(parts.into_iter().flat_map(pages).filter(|page| !elsewhere(page)));
     std::thread::scope(|scope| {
         for document in &documents {
             // A skip is recorded under the name of its thread.
@@ -158,7 +160,8 @@ fn works(document: &Path) {
 
 #[test]
 fn the_first_test_file_is_shown_as_it_is() {
-    let document = std::fs::read_to_string(project().join("docs/testing-your-system.md")).unwrap();
+    let document =
+        std::fs::read_to_string(project().join("docs/guides/testing-your-system.md")).unwrap();
     let example = std::fs::read_to_string(project().join("docs/examples/kv.toml")).unwrap();
     assert!(document.contains(&example), "docs/examples/kv.toml is not shown as it is");
     assert!(example.lines().count() <= 30, "a newcomer's file is short");
@@ -166,7 +169,7 @@ fn the_first_test_file_is_shown_as_it_is() {
 
 #[test]
 fn every_planted_bug_is_listed_with_the_anomalies_of_its_canary() {
-    let page = std::fs::read_to_string(project().join("docs/targets.md")).unwrap();
+    let page = std::fs::read_to_string(project().join("docs/systems/targets.md")).unwrap();
     for canary in crate::canaries::files() {
         let (target, bug) = canary.name.split_once('/').unwrap();
         if target == "modes" {
@@ -175,14 +178,15 @@ fn every_planted_bug_is_listed_with_the_anomalies_of_its_canary() {
         let section = page.split("\n## ").find(|section| section.lines().next() == Some(target));
         let mut lines = section.unwrap_or_default().lines();
         let row = lines.find(|line| line.starts_with(&format!("| `{bug}` |")));
-        let row = row.unwrap_or_else(|| panic!("docs/targets.md does not list {}", canary.name));
+        let row =
+            row.unwrap_or_else(|| panic!("docs/systems/targets.md does not list {}", canary.name));
         let listed: Vec<_> =
             row.split(" | ").nth(2).unwrap().split('`').skip(1).step_by(2).collect();
 
         let test: Value = toml::from_str(&std::fs::read_to_string(&canary.path).unwrap()).unwrap();
         let anomaly = &test["expect"]["anomaly"];
         let expected = anomaly.as_array().cloned().unwrap_or_else(|| vec![anomaly.clone()]);
-        assert_eq!(expected, listed, "{} in docs/targets.md", canary.name);
+        assert_eq!(expected, listed, "{} in docs/systems/targets.md", canary.name);
     }
 }
 
@@ -190,7 +194,11 @@ fn every_planted_bug_is_listed_with_the_anomalies_of_its_canary() {
 fn every_link_leads_to_a_file_and_a_heading() {
     let mut broken = Vec::new();
     let mut checked = 0;
-    for folder in [".", "ci", "ci/canary", "docs", "docs/systems"] {
+    let parts = ["start", "guides", "guarantees", "reference", "systems", "project"];
+    let parts = parts.map(|part| format!("docs/{part}"));
+    for folder in
+        [".", "ci", "ci/canary", "docs"].into_iter().chain(parts.iter().map(String::as_str))
+    {
         for page in pages(folder) {
             let text = std::fs::read_to_string(&page).unwrap();
             for link in relative_links(&text) {

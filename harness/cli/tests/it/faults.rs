@@ -494,7 +494,7 @@ fn stalled(seen: &Seen<'_>) -> Result<(), String> {
     }
 }
 
-/// The table of `docs/faults.md` is what the code says about its faults.
+/// The table of `docs/reference/faults.md` is what the code says about its faults.
 #[test]
 fn the_manual_lists_every_fault() {
     let row = |nemesis: &&Nemesis| {
@@ -503,7 +503,7 @@ fn the_manual_lists_every_fault() {
         format!("| `{}` | {} | {} |", nemesis.kind(), nemesis.about(), own.join(", "))
     };
     let expected: Vec<String> = NEMESES.iter().map(row).collect();
-    let manual = include_str!("../../../../docs/faults.md");
+    let manual = include_str!("../../../../docs/reference/faults.md");
     let table = manual.split("| fault | effect | arguments |").nth(1).unwrap();
     let found: Vec<&str> = table.lines().skip(2).take_while(|l| l.starts_with('|')).collect();
     let missing = expected.iter().filter(|row| !found.contains(&row.as_str()));
@@ -511,7 +511,7 @@ fn the_manual_lists_every_fault() {
     let outdated = found.iter().filter(|row| expected.iter().all(|known| known != *row));
     let outdated: Vec<_> = outdated.map(|row| format!("-{row}")).collect();
     let difference = [outdated, missing].concat().join("\n");
-    assert!(difference.is_empty(), "docs/faults.md needs these changes:\n{difference}");
+    assert!(difference.is_empty(), "docs/reference/faults.md needs these changes:\n{difference}");
     assert_eq!(found, expected, "in the order of `danso list faults`");
 }
 

@@ -7,7 +7,7 @@ use crate::harness::{danso, project, shell};
 #[test]
 fn pages_of_the_manual_are_in_the_binary() {
     let dir = tempfile::tempdir().unwrap();
-    let page = std::fs::read_to_string(project().join("docs/faults.md")).unwrap();
+    let page = std::fs::read_to_string(project().join("docs/reference/faults.md")).unwrap();
     let said = danso(dir.path(), &["help", "faults"]);
     said.exits(0);
     assert_eq!(said.out, page, "output that is not shown on a terminal is the page itself");

@@ -1,4 +1,4 @@
-//! `--json`: one document on stdout, and `docs/json.md` describes each of its fields.
+//! `--json`: one document on stdout, and `docs/reference/json.md` describes each of its fields.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -16,7 +16,7 @@ use crate::harness::{Ran, danso, latest, project, results, shell, turn};
 
 /// The fields in the table of a section of the page, and their types.
 pub(crate) fn table(heading: &str) -> Vec<(String, String)> {
-    let page = std::fs::read_to_string(project().join("docs/json.md")).unwrap();
+    let page = std::fs::read_to_string(project().join("docs/reference/json.md")).unwrap();
     let (_, section) = page.split_once(&format!("# {heading}\n")).unwrap();
     let rows = section.lines().take_while(|line| !line.starts_with('#'));
     let row = |line: &str| {
@@ -36,8 +36,8 @@ fn visit(value: &Value, path: &str, table: &[(String, String)], seen: &mut BTree
             for (name, value) in object {
                 let name = if type_of(&format!("{path}.*")).is_some() { "*" } else { name };
                 let path = if path.is_empty() { name.to_owned() } else { format!("{path}.{name}") };
-                let documented =
-                    type_of(&path).unwrap_or_else(|| panic!("docs/json.md lacks `{path}`"));
+                let documented = type_of(&path)
+                    .unwrap_or_else(|| panic!("docs/reference/json.md lacks `{path}`"));
                 let has_type = match value {
                     Value::Null => documented.ends_with("or null"),
                     Value::Bool(_) => documented.starts_with("boolean"),

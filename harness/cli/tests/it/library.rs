@@ -208,7 +208,7 @@ const FILES: &[(&str, usize)] = &[
 
 #[test]
 fn the_documentation_shows_the_example_and_it_is_short() {
-    let text = std::fs::read_to_string(project().join("docs/writing-workloads.md")).unwrap();
+    let text = std::fs::read_to_string(project().join("docs/guides/writing-workloads.md")).unwrap();
     let folder = project().join("harness/cli/examples/sums");
     for (name, most) in FILES {
         let file = std::fs::read_to_string(folder.join(name)).unwrap();
@@ -220,7 +220,10 @@ fn the_documentation_shows_the_example_and_it_is_short() {
             _ => "toml",
         };
         let block = format!("```{language}\n{file}```\n");
-        assert!(text.contains(&block), "docs/writing-workloads.md does not show {name} as it is");
+        assert!(
+            text.contains(&block),
+            "docs/guides/writing-workloads.md does not show {name} as it is"
+        );
     }
     let shown = std::fs::read_dir(folder).unwrap().count();
     assert_eq!(shown, FILES.len(), "a file of the example is not in the list");

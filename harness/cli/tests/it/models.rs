@@ -159,7 +159,7 @@ fn options_of_built_in_models_are_rejected() {
 
 #[test]
 fn the_manual_shows_the_examples_as_they_are() {
-    let page = std::fs::read_to_string(project().join("docs/models.md")).unwrap();
+    let page = std::fs::read_to_string(project().join("docs/guides/models.md")).unwrap();
     for name in ["one_seat.py", "tickets.py", "seat.js"] {
         let example = project().join("docs/examples/models").join(name);
         assert!(page.contains(&std::fs::read_to_string(example).unwrap()), "{name}");

@@ -161,12 +161,12 @@ fn the_reference_has_every_key_of_the_schema() {
     let keys: usize = tables(&schema).iter().map(|(_, table)| own_keys(table).count()).sum();
     let rows = generated.lines().filter(|line| line.starts_with("| `")).count();
     assert_eq!(rows, keys, "a table of the schema is in no chapter of the reference");
-    let path = project().join("docs/test-file.md");
+    let path = project().join("docs/reference/test-file.md");
     if std::env::var_os("DANSO_UPDATE_DOCS").is_some() {
         std::fs::write(&path, &generated).unwrap();
     }
     assert!(
         std::fs::read_to_string(&path).unwrap() == generated,
-        "docs/test-file.md is out of date: run this test with DANSO_UPDATE_DOCS=1"
+        "docs/reference/test-file.md is out of date: run this test with DANSO_UPDATE_DOCS=1"
     );
 }

@@ -1,4 +1,4 @@
-//! `docs/tutorial.md`: its commands work in an empty folder, and print what it quotes.
+//! `docs/start/tutorial.md`: its commands work in an empty folder, and print what it quotes.
 
 use std::path::Path;
 
@@ -29,7 +29,7 @@ fn the_whole_tutorial_works_as_it_is_written() {
 
 /// Runs the commands. `short` leaves out faults and the commands that repeat a run many times.
 fn follow(short: bool) {
-    let page = std::fs::read_to_string(project().join("docs/tutorial.md")).unwrap();
+    let page = std::fs::read_to_string(project().join("docs/start/tutorial.md")).unwrap();
     let bin = Path::new(DANSO).parent().unwrap().display();
     let dir = tempfile::tempdir().unwrap();
     let _turn = turn();

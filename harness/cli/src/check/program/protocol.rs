@@ -1,4 +1,4 @@
-//! The lines that a model's program sends, as `docs/models.md` describes them.
+//! The lines that a model's program sends, as `docs/guides/models.md` describes them.
 
 use std::collections::{BTreeMap, BTreeSet};
 

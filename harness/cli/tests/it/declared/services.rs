@@ -184,8 +184,8 @@ fn compare_and_set_on_an_etag_finds_a_stale_cache() {
 fn the_examples_are_shown_as_they_are() {
     let docs = project().join("docs");
     let example = read(docs.join("examples/services/services.toml"));
-    assert!(read(docs.join("services.md")).contains(&example));
+    assert!(read(docs.join("guides/services.md")).contains(&example));
     let example = read(docs.join("examples/services/etag.toml"));
     let steps = &example[example.find("[[client.ops.cas").unwrap()..];
-    assert!(read(docs.join("testing-your-system.md")).contains(steps));
+    assert!(read(docs.join("guides/testing-your-system.md")).contains(steps));
 }

@@ -1,4 +1,4 @@
-//! Writes `docs/test-file.md` from the schema: a section for each table, a row for each key.
+//! Writes `docs/reference/test-file.md` from the schema: a section for each table, a row for each key.
 
 use std::collections::BTreeSet;
 use std::fmt::Write;

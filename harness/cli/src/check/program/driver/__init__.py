@@ -1,4 +1,4 @@
-"""Serves the steps of a model, a plain class, over the protocol of docs/models.md.
+"""Serves the steps of a model, a plain class, over the protocol of docs/guides/models.md.
 
 | module | content |
 | --- | --- |
