@@ -149,7 +149,7 @@ pub(crate) enum Command {
     },
     /// Show the help of a command, or a page of the manual.
     #[command(
-        after_help = "Examples:\n  danso help            all topics\n  danso help faults     docs/reference/faults.md\n  danso help run        the help of `danso run`"
+        after_help = "Examples:\n  danso help            all topics\n  danso help faults     a page of the manual\n  danso help run        the help of `danso run`"
     )]
     Help {
         /// A command or a topic.

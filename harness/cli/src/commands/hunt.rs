@@ -48,7 +48,8 @@ pub(crate) struct HuntArgs {
     /// End at the first anomaly with one of these names; others are reported meanwhile.
     #[arg(long, value_name = "ANOMALY", value_delimiter = ',', conflicts_with = "until_found")]
     until: Vec<String>,
-    /// Time to look for the smallest test of each anomaly, at most half of the budget; 0s for none.
+    /// Time to look for the smallest test of each anomaly, at most a third of the remaining
+    /// budget; 0s for none.
     #[arg(long, value_name = "TIME", default_value = "2m")]
     shrink: String,
     /// Folder for hunts.

@@ -126,7 +126,7 @@ fn workload(name: &str) -> anyhow::Result<()> {
     ];
     let file =
         |path: &str, text, about| NewFile::new(fill(path, &values), fill(text, &values), about);
-    let about = "a workload with its model; see danso help writing-workloads";
+    let about = "a workload with its model; see danso help rust";
     let mut files = vec![file("STEM.rs", WORKLOAD, about)];
     let manifest = manifest()?;
     if manifest.is_none() {

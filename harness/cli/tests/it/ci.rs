@@ -307,9 +307,9 @@ fn doctor(said: &str) -> BTreeMap<String, bool> {
     faults.collect()
 }
 
-/// The table in docs/guides/ci.md: by fault, the fields for root, user namespaces and neither.
+/// The table in docs/start/installation.md: by fault, the fields for root, user namespaces and neither.
 fn table() -> BTreeMap<String, [String; 3]> {
-    let text = std::fs::read_to_string(project().join("docs/guides/ci.md")).unwrap();
+    let text = std::fs::read_to_string(project().join("docs/start/installation.md")).unwrap();
     let (_, rows) = text.split_once("| faults | root | user namespaces | neither |\n").unwrap();
     let mut table = BTreeMap::new();
     for row in rows.lines().skip(1).take_while(|row| row.starts_with('|')) {

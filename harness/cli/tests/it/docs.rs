@@ -83,6 +83,7 @@ curl() {
 
 /// The runs of these pages take minutes, and other tests run the same features.
 const NIGHTLY_RUNS: &[&str] = &[
+    "clients.md",
     "crash-points.md",
     "faults.md",
     "hunting.md",

@@ -208,7 +208,7 @@ const FILES: &[(&str, usize)] = &[
 
 #[test]
 fn the_documentation_shows_the_example_and_it_is_short() {
-    let text = std::fs::read_to_string(project().join("docs/guides/writing-workloads.md")).unwrap();
+    let text = std::fs::read_to_string(project().join("docs/guides/rust.md")).unwrap();
     let folder = project().join("harness/cli/examples/sums");
     for (name, most) in FILES {
         let file = std::fs::read_to_string(folder.join(name)).unwrap();
@@ -222,7 +222,7 @@ fn the_documentation_shows_the_example_and_it_is_short() {
         let block = format!("```{language}\n{file}```\n");
         assert!(
             text.contains(&block),
-            "docs/guides/writing-workloads.md does not show {name} as it is"
+            "docs/guides/rust.md does not show {name} as it is"
         );
     }
     let shown = std::fs::read_dir(folder).unwrap().count();

@@ -187,5 +187,5 @@ fn the_examples_are_shown_as_they_are() {
     assert!(read(docs.join("guides/services.md")).contains(&example));
     let example = read(docs.join("examples/services/etag.toml"));
     let steps = &example[example.find("[[client.ops.cas").unwrap()..];
-    assert!(read(docs.join("guides/testing-your-system.md")).contains(steps));
+    assert!(read(docs.join("reference/clients.md")).contains(steps));
 }
