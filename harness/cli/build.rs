@@ -2,6 +2,8 @@
 
 fn main() {
     println!("cargo::rerun-if-changed=../../targets/external");
-    println!("cargo::rerun-if-changed=../../docs");
+    for part in ["start", "guides", "guarantees", "reference", "systems", "project"] {
+        println!("cargo::rerun-if-changed=../../docs/{part}");
+    }
     println!("cargo::rerun-if-changed=build.rs");
 }

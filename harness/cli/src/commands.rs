@@ -17,6 +17,8 @@ mod man;
 mod new;
 mod node;
 mod plan;
+#[cfg(test)]
+mod reference;
 mod replay;
 mod report;
 mod run;

@@ -25,8 +25,9 @@ pub(crate) struct TestArgs {
     /// The operations of clients (see `danso list workloads`).
     #[arg(long, value_name = "NAME")]
     pub(crate) workload: Option<String>,
-    /// Fault kinds, as in partition,kill. `auto` uses all that this machine supports, `swarm` a
-    /// random half of them at random intervals, `none` none (see `danso list faults`).
+    /// Fault kinds, as in partition,kill. `auto` uses those that a correct system must tolerate,
+    /// `swarm` a random half of them at random intervals, `none` none
+    /// (see `danso list faults`).
     #[arg(long, value_name = "KINDS")]
     pub(crate) faults: Option<String>,
     /// Duration of the load, as in 30s or 2m.

@@ -10,27 +10,34 @@ use danso_vocab::suggest::similar;
 use crate::commands::cli::Cli;
 use crate::commands::exit::Exit;
 use crate::common::error::usage;
-use crate::common::manual::{Page, pages};
+use crate::common::manual::{Page, page, pages};
 use crate::plan::spec::no_such;
 use crate::terminal::markdown::render;
 use crate::terminal::table::WIDTH;
 
-/// Shows the help of a command, then the page of that name. Without a topic, lists all topics.
+/// Shows the help of a command, then the page of that name. Without a topic, lists all topics;
+/// for a part of the manual, those of that part.
 pub(crate) fn help(topic: &[String]) -> anyhow::Result<Exit> {
     let on_terminal = std::io::stdout().is_terminal();
     let has_colours = console::colors_enabled();
     let width = usize::from(Term::stdout().size().1).min(WIDTH);
     let page = match topic {
-        [topic] => pages().into_iter().find(|page| page.topic == topic),
+        [topic] => page(topic),
         _ => None,
     };
     let command = command_help(topic, has_colours);
     if command.is_none() && page.is_none() {
-        return Err(unknown(topic));
+        let part = topics(|part| part.eq_ignore_ascii_case(&topic.join(" ")));
+        if part.is_empty() {
+            return Err(unknown(topic));
+        }
+        print!("{}", part.trim_start());
+        return Ok(Exit::Valid);
     }
     let mut text = command.unwrap_or_default();
     if topic.is_empty() {
-        text += &topics();
+        text += "\nTopics (danso help TOPIC):\n";
+        text += &topics(|_| true);
     }
     if let Some(Page { text: markdown, .. }) = page {
         if !text.is_empty() {
@@ -58,11 +65,16 @@ fn command_help(words: &[String], styled: bool) -> Option<String> {
     Some(if styled { help.ansi().to_string() } else { help.to_string() })
 }
 
-fn topics() -> String {
-    let pages = pages();
+/// Lists the topics of the selected parts of the manual.
+fn topics(is_selected: impl Fn(&str) -> bool) -> String {
+    let mut pages = pages();
+    pages.retain(|page| is_selected(page.part));
     let widest = pages.iter().map(|page| page.topic.len()).max().unwrap_or_default();
-    let lines = pages.iter().map(|page| format!("  {:widest$}  {}\n", page.topic, page.title));
-    format!("\nTopics (danso help TOPIC):\n{}", lines.collect::<String>())
+    let part = |pages: &[Page]| {
+        let lines = pages.iter().map(|page| format!("  {:widest$}  {}\n", page.topic, page.title));
+        format!("\n{}:\n{}", pages[0].part, lines.collect::<String>())
+    };
+    pages.chunk_by(|a, b| a.part == b.part).map(part).collect()
 }
 
 fn unknown(words: &[String]) -> anyhow::Error {

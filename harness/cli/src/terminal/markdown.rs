@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 
 use console::{Style, measure_text_width};
 
-use crate::common::manual::pages;
+use crate::common::manual::{page, topic_of};
 
 /// Columns that text is indented by below its heading.
 const INDENT: usize = 2;
@@ -34,8 +34,8 @@ pub(crate) fn render(markdown: &str, width: usize) -> String {
             continue;
         }
         header = None;
-        // A terminal cannot show images.
-        if trimmed.starts_with("![") {
+        // A terminal cannot show images, and comments are for scripts.
+        if trimmed.starts_with("![") || trimmed.starts_with("<!--") {
             continue;
         }
         let hashes = line.bytes().take_while(|byte| *byte == b'#').count();
@@ -198,11 +198,8 @@ fn inline(text: &str) -> String {
             span("[", "](").and_then(|(label, after)| Some((label, after.split_once(')')?)))
         {
             out += &inline(label);
-            let page = target.split('#').next().and_then(|path| path.strip_suffix(".md"));
-            let topic = page.and_then(|path| path.rsplit('/').next());
-            // Pages outside of `docs/` are not in the binary.
-            let topic = topic.filter(|topic| pages().iter().any(|page| page.topic == *topic));
-            match topic {
+            let page = target.split('#').next().and_then(topic_of).and_then(page);
+            match page.map(|page| page.topic) {
                 Some(topic) if !label.contains(topic) => {
                     let _ = write!(out, " (danso\u{a0}help\u{a0}{topic})");
                 }
@@ -225,6 +222,7 @@ mod tests {
     use console::strip_ansi_codes;
 
     use super::*;
+    use crate::common::manual::pages;
 
     fn plain(markdown: &str, width: usize) -> String {
         strip_ansi_codes(&render(markdown, width)).into_owned()
@@ -253,7 +251,7 @@ mod tests {
         let shown = "  see faults, the manual (danso help ci) and it <https://x.y>, not [this]\n";
         assert_eq!(plain(links, 100), shown);
         assert_eq!(
-            plain("[record](../ci/track-record.md)\n![report](report.png)", 100),
+            plain("[record](../ci/canary/README.md)\n![report](report.png)", 100),
             "  record\n"
         );
     }

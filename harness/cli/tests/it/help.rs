@@ -14,9 +14,42 @@ fn pages_of_the_manual_are_in_the_binary() {
     danso(dir.path(), &["help"]).exits(0).says("Topics").says("testing-your-system").says("Usage");
     danso(dir.path(), &["help", "fautls"]).exits(254).says("fautls").says("faults");
     // A subject that has no page of its own.
-    for subject in ["certificates", "counterexamples"] {
-        danso(dir.path(), &["help", subject]).exits(254).says("see `danso help checking`");
+    danso(dir.path(), &["help", "counterexamples"])
+        .exits(254)
+        .says("see `danso help linearizability`");
+}
+
+#[test]
+fn topics_are_listed_by_part() {
+    let all = danso(&project(), &["help"]).out;
+    let (_, topics) = all.split_once("Topics (danso help TOPIC):").unwrap();
+    let parts: Vec<_> = topics.lines().filter_map(|line| line.strip_suffix(':')).collect();
+    assert_eq!(parts, ["Start", "Guides", "Guarantees", "Reference", "Systems", "Project"]);
+    let start = danso(&project(), &["help", "start"]);
+    let words = start.exits(0).out.lines().filter_map(|line| line.split_whitespace().next());
+    assert_eq!(
+        words.collect::<Vec<_>>(),
+        ["Start:", "installation", "tutorial", "concepts", "reports"]
+    );
+}
+
+/// The topics of earlier versions. Never remove one: add an alias.
+const EARLIER_TOPICS: &str = "\
+    administration cassandra checking checks ci commands compose consistency consul containers \
+    couchdb crash-points etcd faults hdfs histories hunting ipfs isolation json kafka kubernetes \
+    late-effects maelstrom mariadb minio models mongodb nats patroni postgres python rabbitmq \
+    records redis replay-and-shrink reports sagas seaweedfs services settings ssh systems targets \
+    temporal test-file tested testing-your-system traces tutorial valkey-cluster \
+    watches-and-leases writing-workloads zookeeper";
+
+#[test]
+fn every_earlier_topic_shows_a_page() {
+    for topic in EARLIER_TOPICS.split(' ') {
+        let said = danso(&project(), &["help", topic]);
+        assert!(said.exits(0).out.lines().any(|line| line.starts_with("# ")), "{topic}");
     }
+    danso(&project(), &["help", "checking"]).says("# Checking recorded histories");
+    danso(&project(), &["help", "commands"]).says("# Placeholders and shell commands");
 }
 
 #[test]

@@ -220,10 +220,7 @@ fn the_documentation_shows_the_example_and_it_is_short() {
             _ => "toml",
         };
         let block = format!("```{language}\n{file}```\n");
-        assert!(
-            text.contains(&block),
-            "docs/guides/rust.md does not show {name} as it is"
-        );
+        assert!(text.contains(&block), "docs/guides/rust.md does not show {name} as it is");
     }
     let shown = std::fs::read_dir(folder).unwrap().count();
     assert_eq!(shown, FILES.len(), "a file of the example is not in the list");

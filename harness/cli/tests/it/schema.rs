@@ -158,9 +158,16 @@ fn the_former_name_of_max_works() {
 fn the_reference_has_every_key_of_the_schema() {
     let schema = schema();
     let generated = reference::markdown(&schema);
-    let keys: usize = tables(&schema).iter().map(|(_, table)| own_keys(table).count()).sum();
-    let rows = generated.lines().filter(|line| line.starts_with("| `")).count();
-    assert_eq!(rows, keys, "a table of the schema is in no chapter of the reference");
+    for (pointer, table) in tables(&schema) {
+        let title = pointer.strip_prefix("/definitions/").map(|it| reference::title(&schema, it));
+        let title = title.as_deref().unwrap_or("Top level");
+        let section = generated.split_once(&format!("# {title}\n"));
+        let (_, section) = section.unwrap_or_else(|| panic!("{title} is in no chapter"));
+        let section = section.split("\n#").next().unwrap();
+        for (name, _) in own_keys(table) {
+            assert_eq!(section.matches(&format!("**`{name}`**")).count(), 1, "{name} in {title}");
+        }
+    }
     let path = project().join("docs/reference/test-file.md");
     if std::env::var_os("DANSO_UPDATE_DOCS").is_some() {
         std::fs::write(&path, &generated).unwrap();

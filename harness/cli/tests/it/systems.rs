@@ -2,13 +2,14 @@
 //! installed (`ci/external/install`).
 
 mod scripted;
+mod verdicts;
 
 use std::path::Path;
 
 use danso_testing::{lock::Lock, skip};
 
 use crate::docs::{commands, expected};
-use crate::harness::{DANSO, danso, project, shell, turn};
+use crate::harness::{DANSO, project, shell, turn};
 
 /// Whether a program is installed.
 pub(crate) fn installed(program: &str) -> bool {
@@ -55,25 +56,6 @@ fn works(system: &str, programs: &[&str]) {
         }
         said.exits_with_any(&expected(&command));
     }
-}
-
-#[test]
-fn the_table_of_systems_has_every_test_with_its_verdict() {
-    let table = std::fs::read_to_string(project().join("docs/systems/README.md")).unwrap();
-    let listed = danso(&project(), &["list", "targets"]).out;
-    let groups = listed.split("\n\n").filter(|group| group.contains(", if it is installed"));
-    let mut tests = 0;
-    for line in groups.flat_map(|group| group.lines().skip(1)) {
-        let words: Vec<_> = line.split_whitespace().collect();
-        let row = table.lines().find(|row| row.contains(&format!("| `{}` |", words[0])));
-        let row = row.unwrap_or_else(|| panic!("docs/systems/README.md lacks {}", words[0]));
-        assert!(row.rsplit("| ").next().unwrap().starts_with(words[1]), "{row}");
-        tests += 1;
-    }
-    assert_eq!(
-        table.lines().filter(|row| row.contains("valid") && row.contains("| `")).count(),
-        tests
-    );
 }
 
 #[test]

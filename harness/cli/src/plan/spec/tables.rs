@@ -81,7 +81,8 @@ pub(crate) struct TestFile {
     #[schemars(with = "AnyTable", example = json!({ "keep-quorum": true }))]
     pub(super) schedule: toml::Table,
     /// Kinds of faults, separated by commas, whose times and arguments danso chooses: `auto` is all
-    /// that this machine supports, `swarm` a random half of them. Or tables `[faults.NAME]` with the
+    /// that a correct system must tolerate, without clock faults, actions and upgrades, and
+    /// `swarm` a random half of them. Or tables `[faults.NAME]` with the
     /// arguments of a `custom` fault. Without `faults` and `[[fault]]`, no fault is injected.
     #[schemars(with = "serde_json::Value", default, example = &"partition,kill")]
     #[schemars(extend("default" = "none"))]

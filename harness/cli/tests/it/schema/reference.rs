@@ -1,6 +1,7 @@
-//! Writes `docs/reference/test-file.md` from the schema: a section for each table, a row for each key.
+//! Writes `docs/reference/test-file.md` from the schema: a section for each table, an item for
+//! each key. A key that several tables share is described in the first of them.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 
 use serde_json::Value as Json;
@@ -10,17 +11,25 @@ use super::own_keys;
 /// The chapters, each with the JSON pointers of the parts of the schema whose tables it describes.
 const CHAPTERS: &[(&str, &[&str])] = &[
     ("Load and expectations", &["/properties/load", "/properties/expect"]),
+    ("Targets", &["/properties/target"]),
+    ("Clients", &["/properties/client"]),
     ("Hunts", &["/properties/hunt"]),
     ("Administrative actions", &["/properties/actions"]),
     ("Your own workload", &["/properties/workload"]),
     ("Checks", &["/properties/check"]),
     ("Your own saga", &["/properties/saga"]),
-    ("Targets", &["/properties/target"]),
-    ("Clients", &["/properties/client"]),
     ("Faults", &["/properties/schedule", "/definitions/CommonArgs", "/properties/fault"]),
     ("Parameters of workloads", &["/allOf"]),
     ("Bundled targets", &["/properties/target"]),
 ];
+
+/// What the reference has described so far.
+#[derive(Default)]
+struct Written<'s> {
+    tables: BTreeSet<&'s str>,
+    /// The item of each key, with the title of its section.
+    items: BTreeMap<String, String>,
+}
 
 pub(super) fn markdown(schema: &Json) -> String {
     let mut out = include_str!("introduction.md").to_owned() + "\n";
@@ -28,8 +37,8 @@ pub(super) fn markdown(schema: &Json) -> String {
         writeln!(out, "- [{title}](#{})", anchor(title)).unwrap();
     }
     out += "\n## Top level\n";
-    out += &rows(schema, schema);
-    let mut written = BTreeSet::new();
+    let mut written = Written::default();
+    out += &items(schema, schema, "Top level", &mut written);
     for (title, pointers) in CHAPTERS {
         write!(out, "\n## {title}\n").unwrap();
         let mut names = Vec::new();
@@ -46,19 +55,14 @@ pub(super) fn markdown(schema: &Json) -> String {
 }
 
 /// Writes the section of a definition unless it is written, and then those that it refers to.
-fn sections<'s>(
-    schema: &'s Json,
-    name: &'s str,
-    written: &mut BTreeSet<&'s str>,
-    out: &mut String,
-) {
-    if !written.insert(name) {
+fn sections<'s>(schema: &'s Json, name: &'s str, written: &mut Written<'s>, out: &mut String) {
+    if !written.tables.insert(name) {
         return;
     }
     let table = &schema["definitions"][name];
     let description = table["description"].as_str().unwrap();
     write!(out, "\n### {}\n\n{}\n", title(schema, name), escaped(description)).unwrap();
-    *out += &rows(schema, table);
+    *out += &items(schema, table, &title(schema, name), written);
     let mut names = Vec::new();
     references(table, &mut names);
     for name in names {
@@ -80,7 +84,7 @@ fn referred(part: &Json) -> Option<&str> {
     part["$ref"].as_str()?.strip_prefix("#/definitions/").filter(|name| !name.contains('/'))
 }
 
-fn title(schema: &Json, name: &str) -> String {
+pub(super) fn title(schema: &Json, name: &str) -> String {
     let table = &schema["definitions"][name];
     match (table["title"].as_str(), table["properties"]["kind"]["const"].as_str()) {
         (Some(title), _) => title.to_owned(),
@@ -107,8 +111,8 @@ fn anchor(title: &str) -> String {
     kept.collect::<String>().replace(' ', "-").to_lowercase()
 }
 
-/// The keys of a table: the required ones first, former names last.
-fn rows(schema: &Json, table: &Json) -> String {
+/// The keys of a table: the required ones first, then the others, former names and shared keys.
+fn items(schema: &Json, table: &Json, title: &str, written: &mut Written<'_>) -> String {
     let required = table["required"].as_array().cloned().unwrap_or_default();
     let is_required = |name: &str| required.iter().any(|key| key == name);
     let mut keys: Vec<_> = own_keys(table).collect();
@@ -116,30 +120,39 @@ fn rows(schema: &Json, table: &Json) -> String {
         (*name != "kind", !is_required(name), key["deprecated"] == true)
     });
     let mut out = String::new();
+    let mut shared: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for (name, key) in keys {
-        let description = key["description"].as_str().unwrap();
-        let computed = description.split_once(" Default: ");
-        let computed = computed.or(description.split_once(" The default is "));
-        // A default of several sentences stays in the description.
-        let computed = computed.filter(|(_, text)| !text.contains(". "));
-        let (description, computed) = computed.unwrap_or((description, "none"));
-        let default = match key.get("default") {
-            _ if is_required(name) => "required".to_owned(),
-            Some(value) => format!("`{}`", toml(value)),
-            None => computed.trim_end_matches('.').to_owned(),
-        };
-        let example = format!("`{}`", toml(&key["examples"][0]));
-        let cells =
-            [&format!("`{name}`"), &type_name(schema, key), &default, &example, description];
-        let cells = cells.map(|cell| escaped(cell).replace('|', "\\|"));
-        writeln!(out, "| {} |", cells.join(" | ")).unwrap();
+        let item = item(schema, name, key, is_required(name));
+        let first = written.items.entry(item.clone()).or_insert_with(|| title.to_owned());
+        if first == title {
+            writeln!(out, "- {}", escaped(&item)).unwrap();
+        } else {
+            let note = if is_required(name) { " (required)" } else { "" };
+            shared.entry(first.clone()).or_default().push(format!("**`{name}`**{note}"));
+        }
     }
-    if out.is_empty() {
-        return out;
+    for (first, names) in shared {
+        writeln!(out, "- {}: as in [{first}](#{}).", names.join(", "), anchor(&first)).unwrap();
     }
-    format!(
-        "\n| key | type | default | example | meaning |\n| --- | --- | --- | --- | --- |\n{out}"
-    )
+    if out.is_empty() { out } else { format!("\n{out}") }
+}
+
+/// A key with its type, meaning and default, and an example unless these show it already.
+fn item(schema: &Json, name: &str, key: &Json, is_required: bool) -> String {
+    let description = key["description"].as_str().unwrap();
+    if key["deprecated"] == true {
+        return format!("**`{name}`**: {description}");
+    }
+    let note = if is_required { "; required" } else { "" };
+    let mut item = format!("**`{name}`** ({}{note}): {description}", type_name(schema, key));
+    if let Some(default) = key.get("default").filter(|_| !is_required) {
+        write!(item, " Default: `{}`.", toml(default)).unwrap();
+    }
+    let example = format!("`{}`", toml(&key["examples"][0]));
+    if key["type"] != "boolean" && example != "`{}`" && !item.contains(&example) {
+        write!(item, " Example: {example}.").unwrap();
+    }
+    item
 }
 
 /// Text in which Markdown finds no HTML tag.
