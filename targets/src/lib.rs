@@ -85,15 +85,15 @@ impl TargetSpec {
         aliases::standard_name(self.name, option)
     }
 
-    /// The options that a user has given, by the names that plans store.
+    /// The options that a user has given, with the names and units that plans store.
     ///
     /// # Errors
-    /// If an option is given under both of its names.
+    /// If an option is given under both of its names, or has an invalid duration.
     pub fn stored_options(
         &self,
         given: &BTreeMap<String, Value>,
     ) -> Result<BTreeMap<String, Value>, String> {
-        aliases::resolve(self.name, given)
+        aliases::resolve(self.name, &kit::options::in_millis(given)?)
     }
 }
 

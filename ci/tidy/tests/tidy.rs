@@ -11,10 +11,14 @@ use cargo_metadata::{DependencyKind, Metadata, MetadataCommand, Package, Package
 /// workspace).
 const IMPORTS: &[(&str, &[&str])] = &[
     ("danso-vocab", &[]),
+    ("danso-config", &["danso-vocab"]),
     ("danso-engine", &["danso-vocab"]),
     ("danso-checkers-common", &["danso-vocab"]),
     ("danso-linearizable", &["danso-vocab", "danso-checkers-common"]),
-    ("danso-invariants", &["danso-vocab", "danso-checkers-common", "danso-linearizable"]),
+    (
+        "danso-invariants",
+        &["danso-vocab", "danso-config", "danso-checkers-common", "danso-linearizable"],
+    ),
     ("danso-isolation", &["danso-vocab", "danso-checkers-common"]),
     (
         "danso-checkers",
@@ -26,15 +30,16 @@ const IMPORTS: &[(&str, &[&str])] = &[
             "danso-isolation",
         ],
     ),
-    ("danso-workloads", &["danso-vocab", "danso-checkers"]),
+    ("danso-workloads", &["danso-vocab", "danso-config", "danso-checkers"]),
     ("danso-targets", &["danso-vocab", "danso-engine"]),
     ("danso-images", &[]),
-    ("danso-adapters", &["danso-vocab", "danso-engine", "danso-images"]),
+    ("danso-adapters", &["danso-vocab", "danso-config", "danso-engine", "danso-images"]),
     ("danso-reports", &["danso-vocab"]),
     (
         "danso",
         &[
             "danso-vocab",
+            "danso-config",
             "danso-engine",
             "danso-images",
             "danso-checkers",

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use danso_vocab::time::parse_duration;
 use danso_vocab::{ParamSpec, Params, Value};
 
 use crate::{BugSpec, names};
@@ -21,7 +22,7 @@ impl Options {
             let known: Vec<&str> = specs.iter().map(|o| o.name).collect();
             return Err(names::unknown("option", name, &known));
         }
-        Params::complete(specs, given).map(Options).map_err(|e| e.to_string())
+        Params::complete(specs, &in_millis(given)?).map(Options).map_err(|e| e.to_string())
     }
 
     /// All options, to pass on to the nodes.
@@ -100,6 +101,22 @@ pub(crate) const FSYNC: ParamSpec = ParamSpec {
     about: "sync to disk before acknowledging; without it a power failure loses data, but a kill does not",
     default: || true.into(),
 };
+
+/// These options, with each `NAME-ms` that has a unit as a number of milliseconds.
+pub(crate) fn in_millis(
+    given: &BTreeMap<String, Value>,
+) -> Result<BTreeMap<String, Value>, String> {
+    let mut options = given.clone();
+    for (name, value) in options.iter_mut().filter(|(name, _)| name.ends_with("-ms")) {
+        let Some(text) = value.str() else { continue };
+        let time = parse_duration(text).map_err(|why| format!("option `{name}`: {why}"))?;
+        if !time.subsec_nanos().is_multiple_of(1_000_000) {
+            return Err(format!("option `{name}` is {text}, but must be whole milliseconds"));
+        }
+        *value = Value::Int(i64::try_from(time.as_millis()).unwrap_or(i64::MAX));
+    }
+    Ok(options)
+}
 
 /// `NAME=VALUE` from a command line.
 pub(crate) fn parse(text: &str) -> Result<(String, Value), String> {

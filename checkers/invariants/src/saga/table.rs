@@ -1,6 +1,7 @@
 //! [`SagaTable`]: a saga as the table `[saga]` of a test file defines it.
 
 pub(super) mod condition;
+mod config;
 mod field;
 mod parse;
 
@@ -9,6 +10,8 @@ use std::fmt;
 use std::time::Duration;
 
 use danso_vocab::Value;
+use schemars::JsonSchema;
+use serde::Deserialize;
 
 use self::condition::Condition;
 pub(super) use self::field::{Field, decimal, scalar, unwrapped};
@@ -20,7 +23,9 @@ const OUTCOME_FIELDS: [&str; 3] = ["outcome", "status", "state"];
 
 /// Whether a step can be compensated once it is done (Richardson 2018, chapter 4; the words are
 /// older).
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+#[schemars(inline, description = "")]
 pub enum StepKind {
     /// It has a compensation.
     Compensatable,
@@ -42,7 +47,9 @@ pub enum SagaOutcome {
 }
 
 /// What files contain.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+#[schemars(inline, description = "")]
 pub(super) enum Export {
     /// Every row of sagas that have ended.
     Complete,
@@ -51,10 +58,15 @@ pub(super) enum Export {
 }
 
 /// The meaning of a word of `outcomes`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+#[schemars(inline, description = "")]
 pub(super) enum Reported {
+    /// It has completed.
     Committed,
+    /// It was given up.
     Aborted,
+    /// It has not ended.
     Open,
     /// Committed or aborted.
     Ended,
@@ -72,7 +84,7 @@ impl Reported {
     }
 }
 
-/// Why a table is invalid.
+/// Why a table is invalid: the released form of a `ConfigError`, which [`SagaTable::parse`] returns.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub struct TableError {
     /// The keys and positions that lead to the invalid value.
@@ -98,6 +110,8 @@ impl fmt::Display for TableError {
 #[derive(Clone, Debug)]
 pub struct SagaTable {
     pub(super) steps: Vec<TableStep>,
+    start: Option<Value>,
+    asks_outcome: bool,
     pub(super) outcomes: BTreeMap<String, Reported>,
     pub(super) effect: EffectFields,
     pub(super) conserved: Vec<Quantity>,
@@ -239,6 +253,16 @@ impl Quantity {
 impl SagaTable {
     /// The maximum number of steps.
     pub const MAX_STEPS: usize = 32;
+
+    /// How the argument of `start` is drawn, in the notation of `[workload.ops]`.
+    pub fn start(&self) -> Option<&Value> {
+        self.start.as_ref()
+    }
+
+    /// Whether a run calls `outcome` after the load.
+    pub fn asks_outcome(&self) -> bool {
+        self.asks_outcome
+    }
 
     /// The services, each once. `None` stands for the steps that name none.
     pub fn services(&self) -> Vec<Option<&str>> {

@@ -1,169 +1,46 @@
-//! Reads and validates the table `[saga]`.
+//! Validates the keys of `[saga]` against each other, and resolves the names of steps.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
+use danso_config::{ConfigError, OneOrMany};
 use danso_vocab::Value;
 use danso_vocab::suggest::no_such;
-use danso_vocab::time::parse_duration;
+use schemars::{Schema, SchemaGenerator};
 
 use super::condition::Condition;
-use super::field::{Field, decimal, scalar};
+use super::config::{
+    ConditionConfig, Name, RunConfig, Saga, SagaEffect, SagaQuantity, SagaStep, Scalar, TimeUnit,
+};
+use super::field::{Field, decimal};
 use super::{
-    EffectFields, Export, Initial, Quantity, Reported, SagaTable, StepKind, TableError, TableStep,
+    EffectFields, Initial, Quantity, Reported, SagaTable, StepKind, TableError, TableStep,
 };
 
-const KEYS: &[&str] =
-    &["steps", "start", "outcomes", "effect", "conserved", "recovery", "max-skew", "export"];
-const EFFECT_KEYS: &[&str] = &[
-    "saga",
-    "step",
-    "at",
-    "unit",
-    "id",
-    "outcome",
-    "done",
-    "refused",
-    "undo",
-    "compensated",
-    "ignore",
-];
-/// What the plan of a run adds to the table.
-const PLAN_KEYS: &[&str] = &["ask-outcome", "shared-clock", "shared-data", "run deadline"];
-const OUTCOMES: [(&str, Reported); 3] =
-    [("committed", Reported::Committed), ("aborted", Reported::Aborted), ("open", Reported::Open)];
-const KINDS: [(&str, StepKind); 3] = [
-    ("compensatable", StepKind::Compensatable),
-    ("pivot", StepKind::Pivot),
-    ("retriable", StepKind::Retriable),
-];
-const EXPORTS: [(&str, Export); 2] = [("complete", Export::Complete), ("window", Export::Window)];
-const UNITS: [(&str, i128); 5] =
-    [("d", 86_400_000_000_000), ("s", 1_000_000_000), ("ms", 1_000_000), ("us", 1_000), ("ns", 1)];
-
-type Parsed<T> = Result<T, TableError>;
-
-/// A value of the table, and the way to it.
-struct Place<'v> {
-    value: &'v Value,
-    path: Vec<String>,
-}
-
-impl<'v> Place<'v> {
-    fn error(&self, why: impl Into<String>) -> TableError {
-        TableError { path: self.path.clone(), why: why.into() }
-    }
-
-    fn expected(&self, what: &str) -> TableError {
-        match self.value {
-            Value::Nil => self.error(format!("missing: expected {what}")),
-            value => self.error(format!("expected {what}, found {value}")),
-        }
-    }
-
-    fn child(&self, name: &str, value: &'v Value) -> Place<'v> {
-        Place { value, path: [self.path.as_slice(), &[name.to_owned()]].concat() }
-    }
-
-    fn key(&self, name: &str) -> Place<'v> {
-        const NIL: &Value = &Value::Nil;
-        self.child(name, self.value.get(name).unwrap_or(NIL))
-    }
-
-    /// The result of `read`, if the key is given.
-    fn optional<T>(&self, read: impl FnOnce(&Self) -> Parsed<T>) -> Parsed<Option<T>> {
-        if self.value.is_nil() { Ok(None) } else { read(self).map(Some) }
-    }
-
-    /// The entries of a table; none if it is not given.
-    fn entries(&self) -> Parsed<Vec<(&'v str, Place<'v>)>> {
-        let map = self.optional(|it| it.value.map().ok_or_else(|| it.expected("a table")))?;
-        let entries = map.into_iter().flatten();
-        Ok(entries.map(|(name, value)| (name.as_str(), self.child(name, value))).collect())
-    }
-
-    fn only_keys(&self, known: &[&str], hidden: &[&str]) -> Parsed<()> {
-        let is_unknown = |name: &str| !known.contains(&name) && !hidden.contains(&name);
-        match self.entries()?.iter().find(|(name, _)| is_unknown(name)) {
-            Some((name, place)) => Err(place.error(no_such("key", name, known))),
-            None => Ok(()),
-        }
-    }
-
-    /// The items of a list. A single value stands for a list of it.
-    fn items(&self) -> Vec<Place<'v>> {
-        match self.value {
-            Value::Nil => Vec::new(),
-            Value::List(items) => {
-                items.iter().enumerate().map(|(i, item)| self.child(&i.to_string(), item)).collect()
-            }
-            value => vec![Place { value, path: self.path.clone() }],
-        }
-    }
-
-    fn name(&self) -> Parsed<String> {
-        let name = self.value.str().map(str::trim).filter(|name| !name.is_empty());
-        name.map(str::to_owned).ok_or_else(|| self.expected("a name"))
-    }
-
-    fn flag(&self) -> Parsed<bool> {
-        let flag = self.optional(|it| it.value.bool().ok_or_else(|| it.expected("true or false")));
-        Ok(flag?.unwrap_or(false))
-    }
-
-    fn word<T: Copy>(&self, words: &[(&str, T)]) -> Parsed<T> {
-        let found = words.iter().find(|(word, _)| self.value.str() == Some(word));
-        let all = || words.iter().map(|(word, _)| *word).collect::<Vec<_>>().join(", ");
-        found.map(|(_, it)| *it).ok_or_else(|| self.expected(&format!("one of {}", all())))
-    }
-
-    fn duration(&self) -> Parsed<Duration> {
-        let text = self.value.str().ok_or_else(|| self.expected("a duration, as in \"30s\""))?;
-        parse_duration(text).map_err(|why| self.error(why))
-    }
-
-    fn field(&self) -> Parsed<Field> {
-        let text = scalar(self.value).ok_or_else(|| self.expected("a field, as in \"/trip\""))?;
-        Ok(Field::new(&text))
-    }
-
-    fn fields(&self) -> Parsed<Vec<Field>> {
-        self.items().iter().map(Place::field).collect()
-    }
-
-    fn condition(&self) -> Parsed<Condition> {
-        let text = |item: &Place<'_>| {
-            let text = scalar(item.value).map(Into::into);
-            text.ok_or_else(|| item.expected("text, a number, true or false"))
-        };
-        let entry = |(name, values): (&str, Place<'_>)| {
-            Ok((Field::new(name), values.items().iter().map(text).collect::<Parsed<_>>()?))
-        };
-        self.entries()?.into_iter().map(entry).collect()
-    }
-
-    /// The positions of the steps that a list names; `what` describes the candidates.
-    fn steps(&self, steps: &[TableStep], what: &str) -> Parsed<Vec<usize>> {
-        let names: Vec<&str> = steps.iter().map(|step| step.name.as_str()).collect();
-        let position = |item: &Place<'_>| {
-            let name = item.name()?;
-            let found = names.iter().position(|known| *known == name);
-            found.ok_or_else(|| item.error(no_such(what, &name, &names)))
-        };
-        self.items().iter().map(position).collect()
-    }
-}
+type Parsed<T> = Result<T, ConfigError>;
 
 impl SagaTable {
     /// Reads the keys of `[saga]`. A nil value is a key that is not given. `start` belongs to the
-    /// generator, and is not read.
+    /// generator, and is not validated.
     ///
     /// # Errors
     /// If a key is unknown or has an invalid value.
     pub fn parse(table: &BTreeMap<String, Value>) -> Result<SagaTable, TableError> {
-        let root = Place { value: &Value::Map(table.clone()), path: Vec::new() };
-        root.only_keys(KEYS, PLAN_KEYS)?;
-        let (mut steps, effect) = (steps(&root.key("steps"))?, effect(&root.key("effect"))?);
+        Self::read(table).map_err(|error| TableError { path: error.at, why: error.why })
+    }
+
+    /// The schema of `[saga]`. It refers to the definition `Value` of `[workload]`.
+    #[doc(hidden)]
+    pub fn schema(generator: &mut SchemaGenerator) -> Schema {
+        generator.subschema_for::<Saga>()
+    }
+
+    fn read(table: &BTreeMap<String, Value>) -> Parsed<SagaTable> {
+        let (run, saga) =
+            table.clone().into_iter().partition(|(key, _)| RunConfig::KEYS.contains(&key.as_str()));
+        let saga: Saga = danso_config::parse(&Value::Map(saga))?;
+        let run: RunConfig = danso_config::parse(&Value::Map(run))?;
+        let mut steps = steps(saga.steps.0).map_err(|error| error.at("steps"))?;
+        let effect = effect(saga.effect);
         // Compensations that a field marks need no names.
         if effect.undo.len() + effect.compensated.len() > 0
             && steps.iter().all(|it| it.undo.is_none())
@@ -172,49 +49,57 @@ impl SagaTable {
                 step.undo = Some(format!("undo_{}", step.name));
             }
         }
-        let mut outcomes: BTreeMap<_, _> = OUTCOMES.map(|(word, it)| (word.to_owned(), it)).into();
-        for (word, meaning) in root.key("outcomes").entries()? {
-            outcomes.insert(
-                word.to_owned(),
-                meaning.word(&[&OUTCOMES[..], &[("ended", Reported::Ended)]].concat())?,
-            );
-        }
-        let conserved = root.key("conserved").items();
+        let own_words = [Reported::Committed, Reported::Aborted, Reported::Open];
+        let mut outcomes = BTreeMap::from(own_words.map(|it| (it.word().to_owned(), it)));
+        outcomes.extend(saga.outcomes.into_iter().flatten());
+        let conserved = saga.conserved.0.into_iter().enumerate().map(|(i, item)| {
+            quantity(item, &steps).map_err(|error| error.at(&i.to_string()).at("conserved"))
+        });
         Ok(SagaTable {
+            start: saga.start.map(|start| start.0),
+            asks_outcome: saga.ask_outcome.unwrap_or(true),
             outcomes,
             effect,
-            conserved: conserved.iter().map(|it| quantity(it, &steps)).collect::<Parsed<_>>()?,
+            conserved: conserved.collect::<Parsed<_>>()?,
             steps,
-            recovery: root.key("recovery").optional(Place::duration)?,
-            deadline: root.key("run deadline").optional(Place::duration)?,
-            export: root.key("export").optional(|it| it.word(&EXPORTS))?,
-            max_skew: root.key("max-skew").optional(Place::duration)?,
-            shared_clock: root.key("shared-clock").flag()?,
-            shared_data: root.key("shared-data").flag()?,
+            recovery: saga.recovery.map(|time| time.0),
+            deadline: run.deadline.map(|time| time.0),
+            export: saga.export,
+            max_skew: saga.max_skew.map(|time| time.0),
+            shared_clock: run.shared_clock,
+            shared_data: run.shared_data,
         })
     }
 }
 
-fn steps(list: &Place<'_>) -> Parsed<Vec<TableStep>> {
-    let items = list.items();
+fn steps(items: Vec<SagaStep>) -> Parsed<Vec<TableStep>> {
     if items.is_empty() {
-        return Err(list.expected("steps, as in [{ do = \"book\", undo = \"cancel\" }]"));
+        let why = "missing: expected steps, as in [{ do = \"book\", undo = \"cancel\" }]";
+        return Err(ConfigError::new(why));
     }
     if items.len() > SagaTable::MAX_STEPS {
         let (count, max) = (items.len(), SagaTable::MAX_STEPS);
-        return Err(list.error(format!("there are {count} steps; a saga has at most {max}")));
+        return Err(format!("there are {count} steps; a saga has at most {max}").into());
     }
     let mut steps = Vec::new();
-    for item in &items {
-        steps.push(step(item, &steps)?);
+    for (i, item) in items.into_iter().enumerate() {
+        steps.push(step(item, &steps).map_err(|error| error.at(&i.to_string()))?);
     }
     Ok(steps)
 }
 
-fn step(item: &Place<'_>, earlier: &[TableStep]) -> Parsed<TableStep> {
-    let keys = ["do", "undo", "service", "after", "kind", "optional", "idempotent"];
-    item.only_keys(&keys, &[])?;
-    let (name, undo) = (item.key("do").name()?, item.key("undo").optional(Place::name)?);
+/// The positions of the steps that a list names; `what` describes the candidates.
+fn positions(names: &[Name], steps: &[TableStep], what: &str) -> Parsed<Vec<usize>> {
+    let known: Vec<&str> = steps.iter().map(|step| step.name.as_str()).collect();
+    let position = |(i, Name(name)): (usize, &Name)| {
+        let found = known.iter().position(|known| known == name);
+        found.ok_or_else(|| ConfigError::new(no_such(what, name, &known)).at(&i.to_string()))
+    };
+    names.iter().enumerate().map(position).collect()
+}
+
+fn step(item: SagaStep, earlier: &[TableStep]) -> Parsed<TableStep> {
+    let (name, undo) = (item.name.0, item.undo.map(|undo| undo.0));
     let is_taken =
         |new: &str| earlier.iter().any(|s| s.name == new || s.undo.as_deref() == Some(new));
     let repeated = match &undo {
@@ -227,34 +112,36 @@ fn step(item: &Place<'_>, earlier: &[TableStep]) -> Parsed<TableStep> {
             "`{name}` is used twice; each step and compensation needs its own name, also if \
              `effect.undo` marks the rows of compensations"
         );
-        return Err(item.key(key).error(why));
+        return Err(ConfigError::new(why).at(key));
     }
-    let after = item.key("after").optional(|it| it.steps(earlier, "earlier step"))?;
-    let after = after.unwrap_or_else(|| earlier.len().checked_sub(1).into_iter().collect());
+    let after = match item.after {
+        Some(names) => positions(&names.0, earlier, "earlier step").map_err(|it| it.at("after"))?,
+        None => earlier.len().checked_sub(1).into_iter().collect(),
+    };
     let pivot = after.iter().map(|i| &earlier[*i]).find(|step| step.is_past_pivot(earlier));
     let default = if pivot.is_some() { StepKind::Retriable } else { StepKind::Compensatable };
-    let kind = item.key("kind").optional(|it| it.word(&KINDS))?.unwrap_or(default);
+    let kind = item.kind.unwrap_or(default);
     if kind == StepKind::Pivot && undo.is_some() {
-        return Err(item
-            .key("undo")
-            .error("a pivot is never compensated; remove `undo` or `kind`"));
+        let why = "a pivot is never compensated; remove `undo` or `kind`";
+        return Err(ConfigError::new(why).at("undo"));
     }
     if let Some(before) = pivot.filter(|_| kind == StepKind::Compensatable) {
-        return Err(item.key("kind").error(format!(
+        let why = format!(
             "after `{}` the saga must complete, so `{name}` cannot be compensatable; make it \
              retriable, or move it before the pivot",
             before.name
-        )));
+        );
+        return Err(ConfigError::new(why).at("kind"));
     }
     Ok(TableStep {
         name,
         undo,
-        service: item.key("service").optional(Place::name)?,
+        service: item.service.map(|service| service.0),
         needs: after.iter().fold(0, |mask, i| mask | earlier[*i].needs | 1 << i),
         after,
         kind,
-        optional: item.key("optional").flag()?,
-        idempotent: item.key("idempotent").flag()?,
+        optional: item.optional,
+        idempotent: item.idempotent,
     })
 }
 
@@ -266,46 +153,55 @@ impl TableStep {
     }
 }
 
-fn effect(table: &Place<'_>) -> Parsed<EffectFields> {
-    table.only_keys(EFFECT_KEYS, &[])?;
-    let field = |key: &str| -> Parsed<Field> {
-        Ok(table.key(key).optional(Place::field)?.unwrap_or_else(|| Field::default_for(key)))
-    };
-    Ok(EffectFields {
-        saga: field("saga")?.or_at(0),
-        step: field("step")?.or_at(1),
-        at: field("at")?.or_at(2),
-        outcome: field("outcome")?,
-        id: table.key("id").optional(Place::field)?,
-        unit: table.key("unit").optional(|it| it.word(&UNITS))?,
-        done: table.key("done").condition()?,
-        refused: table.key("refused").condition()?,
-        undo: table.key("undo").condition()?,
-        compensated: table.key("compensated").condition()?,
-        ignore: table.key("ignore").fields()?,
-    })
+fn field(Scalar(text): Scalar) -> Field {
+    Field::new(&text)
 }
 
-fn quantity(item: &Place<'_>, steps: &[TableStep]) -> Parsed<Quantity> {
-    let keys = ["name", "take", "give", "amount", "object", "initial", "free", "held", "returned"];
-    item.only_keys(&keys, &[])?;
-    let mask = |key: &str| -> Parsed<u32> {
-        Ok(item.key(key).steps(steps, "step")?.iter().fold(0, |mask, i| mask | 1 << i))
+fn fields(list: OneOrMany<Scalar>) -> Vec<Field> {
+    list.0.into_iter().map(field).collect()
+}
+
+fn condition(table: ConditionConfig) -> Condition {
+    let texts = |values: OneOrMany<Scalar>| values.0.into_iter().map(|text| text.0).collect();
+    table.into_iter().map(|(name, values)| (Field::new(&name), texts(values))).collect()
+}
+
+fn effect(table: SagaEffect) -> EffectFields {
+    let or_default = |given: Option<Scalar>, key| given.map_or(Field::default_for(key), field);
+    EffectFields {
+        saga: or_default(table.saga, "saga").or_at(0),
+        step: or_default(table.step, "step").or_at(1),
+        at: or_default(table.at, "at").or_at(2),
+        outcome: or_default(table.outcome, "outcome"),
+        id: table.id.map(field),
+        unit: table.unit.map(TimeUnit::nanos),
+        done: condition(table.done),
+        refused: condition(table.refused),
+        undo: condition(table.undo),
+        compensated: condition(table.compensated),
+        ignore: fields(table.ignore),
+    }
+}
+
+fn quantity(item: SagaQuantity, steps: &[TableStep]) -> Parsed<Quantity> {
+    let mask = |names: &[Name], key: &str| -> Parsed<u32> {
+        let positions = positions(names, steps, "step").map_err(|error| error.at(key))?;
+        Ok(positions.iter().fold(0, |mask, i| mask | 1 << i))
     };
-    let initial = |it: &Place<'_>| match decimal(it.value) {
-        Some((amount, _)) => Ok(Initial::Amount(amount)),
-        None => it.field().map(Initial::Field),
+    let initial = |given: Scalar| match decimal(&given.0.as_str().into()) {
+        Some((amount, _)) => Initial::Amount(amount),
+        None => Initial::Field(field(given)),
     };
     let quantity = Quantity {
-        name: item.key("name").name()?,
-        take: mask("take")?,
-        give: mask("give")?,
-        amount: item.key("amount").optional(Place::field)?,
-        object: item.key("object").optional(Place::field)?,
-        initial: item.key("initial").optional(initial)?,
-        free: item.key("free").optional(Place::field)?,
-        held: item.key("held").fields()?,
-        returned: item.key("returned").fields()?,
+        name: item.name.0,
+        take: mask(&item.take.0, "take")?,
+        give: mask(&item.give.0, "give")?,
+        amount: item.amount.map(field),
+        object: item.object.map(field),
+        initial: item.initial.map(initial),
+        free: item.free.map(field),
+        held: fields(item.held),
+        returned: fields(item.returned),
     };
     let (key, why) = if quantity.take == 0 {
         ("take", "name the steps that take from this quantity")
@@ -322,5 +218,5 @@ fn quantity(item: &Place<'_>, steps: &[TableStep]) -> Parsed<Quantity> {
     } else {
         return Ok(quantity);
     };
-    Err(item.key(key).error(why))
+    Err(ConfigError::new(why).at(key))
 }

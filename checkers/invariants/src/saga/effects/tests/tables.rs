@@ -11,7 +11,7 @@ fn a_mistake_is_named_with_its_place() {
     for (keys, message) in [
         ("", "saga.steps: missing"),
         (&many, "there are 33 steps; a saga has at most 32"),
-        (r#"steps = [{ undo = "a" }]"#, "saga.steps[0].do: missing"),
+        (r#"steps = [{ undo = "a" }]"#, "saga.steps[0]: missing field `do`"),
         (r#"steps = [{ do = "a", servise = "x" }]"#, "did you mean `service`?"),
         (r#"steps = [{ do = "a" }, { do = "b", undo = "a" }]"#, "steps[1].undo: `a` is used twice"),
         (r#"steps = [{ do = "a", after = ["b"] }, { do = "b" }]"#, "no earlier step `b`"),
@@ -20,8 +20,14 @@ fn a_mistake_is_named_with_its_place() {
             r#"steps = [{ do = "a", kind = "pivot" }, { do = "b", kind = "compensatable" }]"#,
             "after `a`",
         ),
-        (&format!("{one}\noutcomes.ok = \"done\""), "saga.outcomes.ok: expected one of committed"),
-        (&format!("{one}\nmax-skew = 5"), "saga.max-skew: expected a duration"),
+        (
+            &format!("{one}\noutcomes.ok = \"done\""),
+            "saga.outcomes.ok: unknown variant `done`, expected one of `committed`",
+        ),
+        (
+            &format!("{one}\nmax-skew = 5"),
+            "saga.max-skew: invalid type: integer `5`, expected a duration",
+        ),
         (
             &format!("{one}\nconserved = [{{ name = \"x\", take = [\"b\"] }}]"),
             "take[0]: there is no step",
