@@ -52,8 +52,8 @@ use danso_linearizable::linearizable::Linearizability;
 use danso_linearizable::models::counter::added;
 use danso_linearizable::models::lin_set::{LinSet, SetWord};
 use danso_vocab::{
-    Checker, Finding, History, IsolationLevels, Limits, Op, ParamError, ParamSpec, Params, Value,
-    Verdict,
+    Checker, Finding, History, IsolationLevels, Limits, Op, ParamError, ParamSpec, Params,
+    UnknownCause, Value, Verdict,
 };
 
 use analysis::{Analysis, Decision, ObjectSpec};
@@ -260,6 +260,10 @@ impl Checker for Consistency {
 
     fn anomalies(&self) -> &'static [&'static str] {
         ANOMALIES
+    }
+
+    fn rejects(&self, _: &History, op: Op<'_>) -> Option<UnknownCause> {
+        fit(self.kind.object, op).rejection()
     }
 
     fn check(&self, history: &History, limits: &Limits) -> Finding {

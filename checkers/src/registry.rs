@@ -24,6 +24,10 @@ pub struct CheckerSpec {
     pub about: &'static str,
     /// Its parameters.
     pub params: &'static [ParamSpec],
+    /// The usual names of its operations, without those of its base.
+    operations: &'static [&'static str],
+    /// The checker whose operations it also has.
+    base: Option<&'static str>,
     make: Make,
 }
 
@@ -48,51 +52,57 @@ pub enum AnyChecker {
 /// All checkers.
 // A constant would have its models compiled again in each crate that names it.
 pub static CHECKERS: &[CheckerSpec] = &[
-    object(models::register::REGISTER),
-    object(models::register::CAS_REGISTER),
-    object(models::mutex::MUTEX),
-    object(models::mutex::FENCED_MUTEX),
-    object(models::mutex::OWNER_AWARE_MUTEX),
-    object(models::mutex::REENTRANT_MUTEX),
-    object(models::rw_lock::RW_LOCK),
-    object(models::semaphore::SEMAPHORE),
-    object(crate::serial::MULTI_REGISTER),
-    object(models::kv::KV),
-    object(models::kv::KV_MAP),
-    object(models::bank::LIN_BANK),
-    object(models::counter::COUNTER),
-    object(models::fetch_and_increment::FETCH_AND_INCREMENT),
-    object(models::fifo_queue::FIFO_QUEUE),
-    object(models::fifo_queue::DRAINED_QUEUE),
-    object(models::stack::STACK),
-    object(models::priority_queue::PRIORITY_QUEUE),
-    object(models::priority_queue::MAX_PRIORITY_QUEUE),
-    object(models::lin_set::LIN_SET),
-    object(models::bag::BAG),
-    object(models::append_log::APPEND_LOG),
-    object(models::unique_ids::UNIQUE_IDS),
-    whole(accounting::SET),
-    whole(accounting::SET_FULL),
-    whole(delivery::TOTAL_QUEUE),
-    whole(kafka::KAFKA),
-    whole(accounting::BANK),
-    whole(accounting::BANK_NEGATIVE_BALANCES),
-    whole(accounting::LONG_FORK),
-    whole(danso_isolation::LIST_APPEND),
-    whole(danso_isolation::RW_REGISTER),
-    whole(danso_isolation::CLOSED_PREDICATE),
-    whole(saga::SAGA_ORDERS),
-    whole(eventual::specs::EVENTUAL_REGISTER),
-    whole(eventual::specs::LAST_WRITE_REGISTER),
-    whole(eventual::specs::G_COUNTER),
-    whole(eventual::specs::PN_COUNTER),
-    whole(eventual::specs::G_SET),
-    whole(eventual::specs::OR_SET),
-    whole(locks::LOCK),
-    whole(locks::LEADER),
-    whole(hash_chain::HASH_CHAIN),
-    whole(watch::WATCH),
-    whole(lease::LEASE),
+    object(models::register::REGISTER, &["read", "write", "cas", "delete"]),
+    object(models::register::CAS_REGISTER, &["read", "write", "cas", "delete"]),
+    object(models::mutex::MUTEX, &["acquire", "release", "lock", "unlock", "try-acquire"]),
+    object(models::mutex::FENCED_MUTEX, &[]).extending("mutex"),
+    object(models::mutex::OWNER_AWARE_MUTEX, &[]).extending("mutex"),
+    object(models::mutex::REENTRANT_MUTEX, &[]).extending("mutex"),
+    object(
+        models::rw_lock::RW_LOCK,
+        &["acquire-read", "release-read", "acquire-write", "release-write"],
+    ),
+    object(models::semaphore::SEMAPHORE, &["acquire", "release"]),
+    object(crate::serial::MULTI_REGISTER, &["txn", "read", "write"]),
+    object(models::kv::KV, &["get", "put", "append", "delete", "cas"]),
+    object(models::kv::KV_MAP, &["get", "put", "append", "delete", "cas"]),
+    object(models::bank::LIN_BANK, &["transfer", "read"]),
+    object(models::counter::COUNTER, &["read", "add", "inc", "dec"]),
+    object(
+        models::fetch_and_increment::FETCH_AND_INCREMENT,
+        &["fetch-and-increment", "fai", "inc", "next", "generate"],
+    ),
+    object(models::fifo_queue::FIFO_QUEUE, &["enqueue", "dequeue", "peek"]),
+    object(models::fifo_queue::DRAINED_QUEUE, &["drain"]).extending("fifo-queue"),
+    object(models::stack::STACK, &["push", "pop", "peek"]),
+    object(models::priority_queue::PRIORITY_QUEUE, &["insert", "poll", "peek"]),
+    object(models::priority_queue::MAX_PRIORITY_QUEUE, &[]).extending("priority-queue"),
+    object(models::lin_set::LIN_SET, &["add", "remove", "contains", "read"]),
+    object(models::bag::BAG, &["add", "remove"]),
+    object(models::append_log::APPEND_LOG, &["append", "read"]),
+    object(models::unique_ids::UNIQUE_IDS, &["generate"]),
+    whole(accounting::SET, &["add", "read"]),
+    whole(accounting::SET_FULL, &[]).extending("set"),
+    whole(delivery::TOTAL_QUEUE, &["enqueue", "dequeue", "drain"]),
+    whole(kafka::KAFKA, &["send", "poll", "commit-offsets", "list-committed-offsets"]),
+    whole(accounting::BANK, &["transfer", "read"]),
+    whole(accounting::BANK_NEGATIVE_BALANCES, &[]).extending("bank"),
+    whole(accounting::LONG_FORK, &["write", "read", "w", "r"]),
+    whole(danso_isolation::LIST_APPEND, &["txn", "append", "r"]),
+    whole(danso_isolation::RW_REGISTER, &["txn", "w", "r"]),
+    whole(danso_isolation::CLOSED_PREDICATE, &["txn", "insert", "rp"]),
+    whole(saga::SAGA_ORDERS, &["order", "journal", "state"]),
+    whole(eventual::specs::EVENTUAL_REGISTER, &["read", "write", "cas"]),
+    whole(eventual::specs::LAST_WRITE_REGISTER, &[]).extending("eventual-register"),
+    whole(eventual::specs::G_COUNTER, &["add", "read"]),
+    whole(eventual::specs::PN_COUNTER, &["add", "read"]),
+    whole(eventual::specs::G_SET, &["add", "read"]),
+    whole(eventual::specs::OR_SET, &["add", "remove", "read"]),
+    whole(locks::LOCK, &["acquire", "release", "write", "read"]),
+    whole(locks::LEADER, &["campaign", "leader"]),
+    whole(hash_chain::HASH_CHAIN, &["spend", "read"]),
+    whole(watch::WATCH, &["put", "delete", "batch", "read", "compact", "watch", "poll"]),
+    whole(lease::LEASE, &["grant", "attach", "renew", "revoke", "read"]),
 ];
 
 /// Other names that users of Jepsen, Knossos and Porcupine may expect, and their names here.
@@ -102,15 +112,18 @@ const ALIASES: &[(&str, &str)] = &[("queue", "fifo-queue")];
 const INITIALS: &[(&str, &str)] = &[("lock", "lease"), ("semaphore", "permits")];
 
 /// The checker of an object that must be linearizable.
-const fn object(spec: Spec<dyn Linearizability>) -> CheckerSpec {
+const fn object(
+    spec: Spec<dyn Linearizability>,
+    operations: &'static [&'static str],
+) -> CheckerSpec {
     let Spec { name, about, params, make } = spec;
-    CheckerSpec { name, about, params, make: Make::Object(make) }
+    CheckerSpec { name, about, params, operations, base: None, make: Make::Object(make) }
 }
 
 /// Any other checker.
-const fn whole(spec: Spec<dyn Checker>) -> CheckerSpec {
+const fn whole(spec: Spec<dyn Checker>, operations: &'static [&'static str]) -> CheckerSpec {
     let Spec { name, about, params, make } = spec;
-    CheckerSpec { name, about, params, make: Make::Whole(make) }
+    CheckerSpec { name, about, params, operations, base: None, make: Make::Whole(make) }
 }
 
 /// The checker with this name.
@@ -120,6 +133,20 @@ pub fn find(name: &str) -> Option<&'static CheckerSpec> {
 }
 
 impl CheckerSpec {
+    const fn extending(self, base: &'static str) -> CheckerSpec {
+        CheckerSpec { base: Some(base), ..self }
+    }
+
+    /// The checker whose operations this one also has, and to which its description refers.
+    pub fn base(&self) -> Option<&'static CheckerSpec> {
+        find(self.base?)
+    }
+
+    /// Whether `f` is the usual name of one of its operations. The checker may accept further names.
+    pub fn has_operation(&self, f: &str) -> bool {
+        self.operations.contains(&f) || self.base().is_some_and(|base| base.has_operation(f))
+    }
+
     /// The checker with these parameters. Those that are missing or nil have their defaults. The
     /// checkers of objects also have the parameter `consistency`: the levels that must hold.
     ///

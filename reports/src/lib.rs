@@ -73,17 +73,8 @@ pub struct Record<'a> {
     pub logs: &'a [NodeLog],
 }
 
-/// The key in a run's environment for the wall-clock time of its time 0.
-pub const TIME_ZERO: &str = "time 0";
-
 /// The note of a node that exited on its own and is restarted, as the engine writes it.
 const NODE_EXITED: &str = "node-exited";
-
-/// The options of a plan's target with the values chosen from `[settings]`, and with their defaults.
-const SETTINGS: &str = "settings";
-const SETTINGS_SOURCE: &str = "settings source";
-/// The option with the version of the rules of a run, and its deadline.
-const RULES: &str = "run rules";
 
 impl Record<'_> {
     /// The names of its nodes.

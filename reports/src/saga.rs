@@ -6,12 +6,13 @@ mod table;
 use std::time::Duration;
 
 use danso_vocab::codec::saga_row::{RowResult, SagaRow};
+use danso_vocab::stored::RunFacts;
 use danso_vocab::time::human;
 use danso_vocab::{Anomaly, History, Results, Time, Timestamp};
 use maud::{Markup, html};
 
 use crate::windows::{self, Window};
-use crate::{Record, TIME_ZERO, inert};
+use crate::{Record, inert};
 
 /// How long before the first row and after the last one a fault is still shown.
 const MARGIN: Duration = Duration::from_millis(500);
@@ -74,7 +75,7 @@ pub(crate) fn time(history: &History, results: &Results, row: &SagaRow) -> Optio
         };
     }
     let since_1970 = |text: &str| Some(text.parse::<Timestamp>().ok()?.since_1970());
-    let zero = since_1970(results.environment.get(TIME_ZERO)?)?;
+    let zero = since_1970(&RunFacts::from_results(results).time_zero?)?;
     Some(since_1970(&row.time)?.checked_sub(zero)?.into()).filter(|time| *time <= history.end())
 }
 

@@ -7,6 +7,7 @@ const ROUND: &str = "closing round";
 
 /// A round of closing operations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub enum Round {
     /// The first one, which may also write.
     First,

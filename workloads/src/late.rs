@@ -27,6 +27,7 @@ const LATE_MODELS: [&str; 9] = [
 
 /// How the closing operations of a workload are repeated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct Repetition {
     /// The shortest pause between two rounds.
     pub pause: Duration,

@@ -21,7 +21,7 @@ pub fn brief(value: impl Display) -> String {
 
 /// The error for an operation whose argument or result has another form than this.
 pub fn malformed(op: Op<'_>, expected: &str) -> CheckError {
-    CheckError::Input(format!("cannot read `{}`: expected {expected}", brief(op)))
+    CheckError::Malformed(format!("cannot read `{}`: expected {expected}", brief(op)))
 }
 
 /// `a, b and c`, with this word before the last one.

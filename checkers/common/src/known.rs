@@ -8,7 +8,9 @@
 
 use std::collections::BTreeMap;
 
-use danso_vocab::{Anomaly, Finding, History, IsolationLevels, Name, Op, OpId, Status, Value};
+use danso_vocab::{
+    Anomaly, Finding, History, IsolationLevels, Name, Op, OpId, Status, UnknownCause, Value,
+};
 
 use crate::brief::{brief, joined};
 
@@ -30,6 +32,11 @@ pub enum Fit {
 }
 
 impl Fit {
+    /// The result of [`danso_vocab::Checker::rejects`] for an operation that fits like this.
+    pub fn rejection(self) -> Option<UnknownCause> {
+        matches!(self, Fit::Malformed(_)).then_some(UnknownCause::Malformed)
+    }
+
     /// How an operation fits if the checker does not have its name. An operation of a lock does not
     /// change the object that is checked, as long as it carries no value.
     pub fn other(op: Op<'_>) -> Fit {

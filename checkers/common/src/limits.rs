@@ -1,6 +1,6 @@
 //! [`LimitExceeded`] and [`CheckError`]: why a checker ends without a decision.
 
-use danso_vocab::{History, Limits, Stop};
+use danso_vocab::{History, Limits, Stop, UnknownCause};
 
 /// Iterations of a loop between two reads of the stop flag.
 const POLL_INTERVAL: usize = 1 << 10;
@@ -50,10 +50,19 @@ pub enum CheckError {
     /// The history may be decided with higher limits.
     #[error(transparent)]
     Limit(#[from] LimitExceeded),
-    /// The history is malformed, or of a kind that the checker does not support. The text names the
-    /// operation.
+    /// The history is of a kind that the checker does not support. The text names the operation.
     #[error("{0}")]
     Input(String),
+    /// An operation has another form than expected. The text names both.
+    #[error("{0}")]
+    Malformed(String),
+}
+
+impl CheckError {
+    /// The result of [`danso_vocab::Checker::rejects`] for an operation with this error.
+    pub fn rejection(&self) -> Option<UnknownCause> {
+        matches!(self, CheckError::Malformed(_)).then_some(UnknownCause::Malformed)
+    }
 }
 
 impl From<CheckError> for String {

@@ -31,7 +31,7 @@ use danso_checkers_common::finding::{FindingBuilder, anomaly};
 use danso_checkers_common::index::Row;
 use danso_checkers_common::known::KnownOps;
 use danso_checkers_common::spec::{Spec, whole};
-use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, ParamSpec};
+use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, ParamSpec, UnknownCause};
 
 use accounts::Accounts;
 
@@ -190,6 +190,10 @@ impl Checker for Delivery {
             "aborted-delivered",
             "reordered",
         ]
+    }
+
+    fn rejects(&self, _: &History, op: Op<'_>) -> Option<UnknownCause> {
+        parse::fit(op).rejection()
     }
 
     fn check(&self, history: &History, limits: &Limits) -> Finding {

@@ -53,7 +53,7 @@ use std::time::Duration;
 use danso_checkers_common::index::Row;
 use danso_checkers_common::known::KnownOps;
 use danso_checkers_common::limits::{CheckError, check_memory};
-use danso_vocab::{Checker, Finding, History, Limits, Op, Value};
+use danso_vocab::{Checker, Finding, History, Limits, Op, UnknownCause, Value};
 
 use format::StateFormatter;
 use key::{Context, KeyHistory};
@@ -185,6 +185,10 @@ impl Checker for Eventual {
                 "same-updates-different-state",
             ],
         }
+    }
+
+    fn rejects(&self, _: &History, op: Op<'_>) -> Option<UnknownCause> {
+        key::rejection(self.object, op)
     }
 
     /// O(n log n); see the [module](self) for memory.

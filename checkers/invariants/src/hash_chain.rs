@@ -21,7 +21,7 @@ use danso_checkers_common::known::{Fit, KnownOps};
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::objects::{Object, judge_each, of_key};
 use danso_checkers_common::spec::{Spec, whole};
-use danso_vocab::{Checker, Finding, History, Limits, Op, Status, Value};
+use danso_vocab::{Checker, Finding, History, Limits, Op, Status, UnknownCause, Value};
 use rustc_hash::FxHashMap;
 
 /// The checker `hash-chain`.
@@ -53,6 +53,10 @@ impl Checker for HashChain {
 
     fn anomalies(&self) -> &'static [&'static str] {
         &["fork", "broken-chain", "altered-block", "double-spend", "lost-spend", "unexpected-spend"]
+    }
+
+    fn rejects(&self, _: &History, op: Op<'_>) -> Option<UnknownCause> {
+        fit(op).rejection()
     }
 
     fn check(&self, history: &History, limits: &Limits) -> Finding {

@@ -49,7 +49,9 @@ use danso_checkers_common::known::{Fit, KnownOps};
 use danso_checkers_common::limits::{CheckError, check_memory};
 use danso_checkers_common::spec::{Spec, whole};
 use danso_vocab::event::note;
-use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, ParamSpec, Time, Value};
+use danso_vocab::{
+    Anomaly, Checker, Finding, History, Limits, Op, ParamSpec, Time, UnknownCause, Value,
+};
 
 use logs::Logs;
 
@@ -129,22 +131,16 @@ impl Checker for Kafka {
         ]
     }
 
+    fn rejects(&self, history: &History, _: Op<'_>) -> Option<UnknownCause> {
+        self.collect(history, &Limits::default(), &mut FindingBuilder::default()).err()?.rejection()
+    }
+
     fn check(&self, history: &History, limits: &Limits) -> Finding {
-        let closing = Kafka::closing(history);
-        let end = closing.map(|time| time + self.settle);
-        if jepsen::is_used_by(history) {
-            let judge = |builder: &mut FindingBuilder| {
-                jepsen::judge(history, end, self.exactly_once, limits, builder)
-            };
-            return jepsen::KNOWN
-                .check(history, jepsen::fit, || self.judge(history, limits, judge));
+        let judge = || self.judge(history, limits);
+        match jepsen::is_used_by(history) {
+            true => jepsen::KNOWN.check(history, jepsen::fit, judge),
+            false => KNOWN.check(history, fit, judge),
         }
-        let judge = |builder: &mut FindingBuilder| {
-            let mut logs = Logs::new(history, limits, builder)?;
-            polls::judge(history, &mut logs, closing, end.unwrap_or(Time::ZERO), limits, builder)?;
-            commits::judge(history, &logs, builder)
-        };
-        KNOWN.check(history, fit, || self.judge(history, limits, judge))
     }
 }
 
@@ -172,17 +168,29 @@ fn fit(op: Op<'_>) -> Fit {
 }
 
 impl Kafka {
-    fn judge(
+    /// Adds the anomalies of a history in either form to `builder`.
+    fn collect(
         self,
         history: &History,
         limits: &Limits,
-        judge: impl FnOnce(&mut FindingBuilder) -> Result<(), CheckError>,
-    ) -> Finding {
+        builder: &mut FindingBuilder,
+    ) -> Result<(), CheckError> {
+        let closing = Kafka::closing(history);
+        let end = closing.map(|time| time + self.settle);
+        if jepsen::is_used_by(history) {
+            return jepsen::judge(history, end, self.exactly_once, limits, builder);
+        }
+        let mut logs = Logs::new(history, limits, builder)?;
+        polls::judge(history, &mut logs, closing, end.unwrap_or(Time::ZERO), limits, builder)?;
+        commits::judge(history, &logs, builder)
+    }
+
+    fn judge(self, history: &History, limits: &Limits) -> Finding {
         if let Err(why) = check_memory(history, OP_BYTES, limits) {
             return Finding::unknown(self.name(), why);
         }
         let mut builder = FindingBuilder::default();
-        if let Err(why) = judge(&mut builder) {
+        if let Err(why) = self.collect(history, limits, &mut builder) {
             return Finding::unknown(self.name(), why);
         }
         if builder.stat("acknowledged") == 0 {
@@ -242,5 +250,5 @@ fn malformed(op: Op<'_>) -> CheckError {
         "commit-offsets" => "{key: offset …}",
         _ => "[key …], answered with {key: offset …}",
     };
-    CheckError::Input(format!("cannot read `{}`: expected {expected}", brief(&op)))
+    CheckError::Malformed(format!("cannot read `{}`: expected {expected}", brief(&op)))
 }

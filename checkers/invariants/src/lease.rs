@@ -34,7 +34,7 @@ use danso_checkers_common::known::KnownOps;
 use danso_checkers_common::limits::CheckError;
 use danso_checkers_common::objects::objects;
 use danso_checkers_common::spec::{Spec, whole};
-use danso_vocab::{Checker, Finding, History, Limits, ParamSpec, Time};
+use danso_vocab::{Checker, Finding, History, Limits, Op, ParamSpec, Time, UnknownCause};
 
 use self::key::Key;
 use self::lives::Leases;
@@ -125,6 +125,10 @@ impl Checker for Lease {
 
     fn violations_are_final(&self) -> Result<(), &'static str> {
         Ok(())
+    }
+
+    fn rejects(&self, _: &History, op: Op<'_>) -> Option<UnknownCause> {
+        fit(op).rejection()
     }
 
     fn check(&self, history: &History, limits: &Limits) -> Finding {

@@ -64,7 +64,7 @@ use danso_checkers_common::finding::anomaly;
 use danso_checkers_common::index::Row;
 use danso_checkers_common::known::{Fit, KnownOps};
 use danso_checkers_common::spec::{Spec, whole};
-use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, ParamSpec};
+use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, ParamSpec, UnknownCause};
 
 pub use definition::{AmountFields, Definition, SagaStep, StepKind};
 use effects::Journals;
@@ -111,6 +111,10 @@ impl Checker for Sagas {
 
     fn anomalies(&self) -> &'static [&'static str] {
         tally::NAMES
+    }
+
+    fn rejects(&self, history: &History, _: Op<'_>) -> Option<UnknownCause> {
+        Evidence::read(history, &self.definition).err()?.rejection()
     }
 
     fn check(&self, history: &History, limits: &Limits) -> Finding {

@@ -31,7 +31,7 @@ use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::known::{Fit, KnownOps};
 use danso_checkers_common::limits::{CheckError, check_memory, poll_stop};
 use danso_checkers_common::spec::{Spec, whole};
-use danso_vocab::{Checker, Finding, History, Limits, Op};
+use danso_vocab::{Checker, Finding, History, Limits, Op, UnknownCause};
 
 use self::changes::Changes;
 use self::parse::Parsed;
@@ -104,6 +104,13 @@ impl Checker for Watch {
 
     fn violations_are_final(&self) -> Result<(), &'static str> {
         Ok(())
+    }
+
+    fn rejects(&self, _: &History, op: Op<'_>) -> Option<UnknownCause> {
+        match Parsed::new(op) {
+            Parsed::Unreadable(fit) => fit.rejection(),
+            _ => None,
+        }
     }
 
     fn check(&self, history: &History, limits: &Limits) -> Finding {

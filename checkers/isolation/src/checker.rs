@@ -7,7 +7,9 @@ use danso_checkers_common::known::{Fit, KnownOps};
 use danso_checkers_common::limits::{CheckError, check_memory};
 use danso_checkers_common::spec::{Made, whole};
 use danso_vocab::certificate::{Claim, Rejected, TxnCertifier, TxnProof};
-use danso_vocab::{Checker, Finding, History, IsolationLevels, Limits, Op, Params, Value};
+use danso_vocab::{
+    Checker, Finding, History, IsolationLevels, Limits, Op, Params, UnknownCause, Value,
+};
 
 use crate::assumptions::Assumptions;
 use crate::initial::{self, InitialValues};
@@ -127,6 +129,13 @@ impl<O: Transactional> Checker for Isolation<O> {
 
     fn anomalies(&self) -> &'static [&'static str] {
         O::MODEL.anomalies
+    }
+
+    fn rejects(&self, history: &History, _: Op<'_>) -> Option<UnknownCause> {
+        let (limits, mut report) = (Limits::default(), AnomalyCollector::new(&self.requirement));
+        let analyzed =
+            (O::MODEL.analyze)(history, self.assumptions, &self.initial, &limits, &mut report);
+        analyzed.err()?.rejection()
     }
 
     fn check(&self, history: &History, limits: &Limits) -> Finding {

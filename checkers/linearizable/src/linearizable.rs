@@ -64,7 +64,9 @@ use danso_checkers_common::brief::{brief, joined};
 use danso_checkers_common::index::Row;
 use danso_checkers_common::objects::objects;
 use danso_vocab::certificate::Certifier;
-use danso_vocab::{Anomaly, Checker, Finding, History, Limits, LiveChecker, Model, Name, Op, OpId};
+use danso_vocab::{
+    Anomaly, Checker, Finding, History, Limits, LiveChecker, Model, Name, Op, OpId, UnknownCause,
+};
 
 pub use crate::verify::RemovalRules;
 use object::erased::{BoxedModel, ErasedModel};
@@ -148,18 +150,30 @@ pub trait Linearizability: Checker {
         None
     }
 
-    /// As [`Checker::check`], with the rows of the order that was found for each valid object.
+    /// As [`Checker::check`], with what a [`Finding`] has no field for.
     #[doc(hidden)]
-    fn check_with_orders(&self, history: &History, limits: &Limits) -> (Finding, Vec<Vec<u32>>) {
-        (self.check(history, limits), Vec::new())
+    fn check_in_detail(&self, history: &History, limits: &Limits) -> Details {
+        Details { finding: self.check(history, limits), cause: None, orders: Vec::new() }
     }
 }
 
+/// The result of [`Linearizability::check_in_detail`].
+#[doc(hidden)]
+#[non_exhaustive]
+pub struct Details {
+    pub finding: Finding,
+    /// Why the object that the reason describes is undecided.
+    pub cause: Option<UnknownCause>,
+    /// The rows of the order that was found for each valid object.
+    pub orders: Vec<Vec<u32>>,
+}
+
 impl<M: Model> Linearizability for Linearizable<M> {
-    fn check_with_orders(&self, history: &History, limits: &Limits) -> (Finding, Vec<Vec<u32>>) {
+    fn check_in_detail(&self, history: &History, limits: &Limits) -> Details {
         let mut orders = Vec::new();
         let mut keep = |order: &[Row]| orders.push(order.iter().map(|row| row.raw()).collect());
-        (self.decider.check(history, limits, &mut keep), orders)
+        let (finding, cause) = self.decider.check(history, limits, &mut keep);
+        Details { finding, cause, orders }
     }
 
     fn decide_by(&mut self, algorithm: Algorithm) {
@@ -340,8 +354,12 @@ impl<M: Model> Checker for Linearizable<M> {
         Some(&self.decider)
     }
 
+    fn rejects(&self, _: &History, op: Op<'_>) -> Option<UnknownCause> {
+        self.decider.model.ignores(op.f()).then_some(UnknownCause::Ignored)
+    }
+
     fn check(&self, history: &History, limits: &Limits) -> Finding {
-        self.decider.check(history, limits, &mut |_| {})
+        self.decider.check(history, limits, &mut |_| {}).0
     }
 
     /// A linearization begins with a linearization of the history so far, in which each open
@@ -362,15 +380,16 @@ impl Decider {
         history: &History,
         limits: &Limits,
         ordered: &mut dyn FnMut(&[Row]),
-    ) -> Finding {
+    ) -> (Finding, Option<UnknownCause>) {
         let name = NAME;
         let objects = match split(history, &*self.model) {
             Ok(objects) => objects,
-            Err(reason) => return Finding::unknown(name, reason),
+            Err(reason) => return (Finding::unknown(name, reason), None),
         };
         if objects.is_empty() {
             let reason = "there is no operation, so there is nothing to decide";
-            return Finding::unknown(name, format!("{reason}{}", left_out(history, &*self.model)));
+            let reason = format!("{reason}{}", left_out(history, &*self.model));
+            return (Finding::unknown(name, reason), None);
         }
         let result = self.check_objects(history, &objects, limits);
         for object in &result {
@@ -378,10 +397,10 @@ impl Decider {
                 ordered(order);
             }
         }
-        let mut finding = self.finding(history, &objects, result);
+        let (mut finding, cause) = self.finding(history, &objects, result);
         finding.stats.insert("keys".into(), objects.len() as u64);
         finding.reason += &left_out(history, &*self.model);
-        finding
+        (finding, cause)
     }
 
     fn finding(
@@ -389,7 +408,7 @@ impl Decider {
         history: &History,
         objects: &[Vec<Row>],
         result: Vec<ObjectResult>,
-    ) -> Finding {
+    ) -> (Finding, Option<UnknownCause>) {
         let (name, keys) = (NAME, result.len());
         let mut stats = [("ops", 0), ("states", 0), ("concurrency", 0), ("bytes", 0)];
         let mut violated: Vec<Violation> = Vec::new();
@@ -406,13 +425,15 @@ impl Decider {
             match object.verdict {
                 ObjectVerdict::Linearizable(_) => {}
                 ObjectVerdict::Violated(violation) => violated.push(violation),
-                ObjectVerdict::Undecided(reason) => undecided.push((rank, rows[0], reason)),
+                ObjectVerdict::Undecided(why, cause) => undecided.push((rank, rows[0], why, cause)),
             }
         }
         // The violation detected first comes first; ranks are unique, so the order is fixed.
         violated.sort_by_key(|violation| violation.at);
         let violated = violation::stalest_first(violated, history);
         let (invalid, unknown) = (violated.len(), undecided.len());
+        let described = undecided.iter().min_by_key(|(rank, ..)| rank).filter(|_| invalid == 0);
+        let cause = described.and_then(|(.., cause)| *cause);
         let mut finding = if invalid > 0 {
             let shown = violated
                 .into_iter()
@@ -420,9 +441,9 @@ impl Decider {
                 .map(|violation| violation.anomaly)
                 .collect();
             Finding::invalid(name, shown)
-        } else if let Some((_, first, reason)) = undecided.iter().min_by_key(|(rank, ..)| rank) {
-            let others = undecided.iter().filter(|(_, row, _)| row != first);
-            let keys = others.filter_map(|(_, row, _)| row.op(history).key()).map(brief);
+        } else if let Some((_, first, reason, _)) = described {
+            let others = undecided.iter().filter(|(_, row, ..)| row != first);
+            let keys = others.filter_map(|(_, row, ..)| row.op(history).key()).map(brief);
             Finding::unknown(name, format!("{reason}{}", also_undecided(keys.collect())))
         } else {
             let ok = history.ops().filter(|op| op.is_ok()).count();
@@ -449,7 +470,7 @@ impl Decider {
         }
         finding.stats.insert("keys-violated".into(), invalid as u64);
         finding.stats.insert("keys-undecided".into(), unknown as u64);
-        finding
+        (finding, cause)
     }
 }
 

@@ -15,6 +15,7 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use danso_vocab::NodeId;
+use danso_vocab::stored::Rules;
 use futures_util::future::join_all;
 use tokio::sync::RwLock;
 
@@ -36,7 +37,6 @@ use crate::process::cgroup::Groups;
 use crate::process::{LaunchSpec, LoweredLimits, ProcessManager};
 use crate::progress::lock;
 use crate::roles::Roles;
-use crate::rules::Rules;
 use crate::run_dir::RunDir;
 use crate::shaping::Shaper;
 use crate::target::{Fut, Member, StopPolicy, Target};
@@ -119,7 +119,7 @@ impl Cluster {
         let shaper = Shaper::new(Box::new(move |policies| shaped.set(policies)));
         Ok(Cluster {
             roles: Roles::new(target.roles()),
-            rules: members.first().and_then(|member| Rules::from_options(&member.options)),
+            rules: None,
             actions: ActionLog::default(),
             versions: Versions::new(target.versions()),
             target,

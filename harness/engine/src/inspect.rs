@@ -20,12 +20,10 @@ pub(crate) mod log_files;
 pub(crate) mod logs;
 pub mod notes;
 mod pattern;
-mod request;
 
 pub use self::assertions::remote_sdk_output;
 pub use self::check::{Check, CheckAction, CommandText, ParsedCommand, Query};
 pub use self::pattern::LogPattern;
-pub use self::request::InspectionRequest;
 
 /// What a run inspects in addition to its operations.
 #[derive(Default)]

@@ -77,7 +77,6 @@ pub mod refusal;
 pub mod remote;
 mod resilience;
 pub mod roles;
-pub mod rules;
 pub mod run;
 pub mod run_dir;
 pub mod schedule;

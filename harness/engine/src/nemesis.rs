@@ -9,7 +9,6 @@ mod active;
 mod after_ready;
 mod aim;
 mod arg;
-mod args;
 mod arrange;
 mod auto;
 mod byzantine;
@@ -44,13 +43,13 @@ mod spare;
 mod storage;
 mod style;
 mod timing;
-mod trigger;
 mod upgrade;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use danso_vocab::stored::{args, trigger};
 use danso_vocab::{Fault, FaultId, Injection, NodeId, Rng, Schedule, Value};
 
 use crate::capabilities::Capabilities;

@@ -25,6 +25,7 @@ use std::sync::{Arc, mpsc};
 use std::time::{Duration, Instant};
 
 use danso_vocab::event::note;
+use danso_vocab::stored::RunPlan;
 use danso_vocab::{Event, Generator, NodeId, Note, Plan, WorkerInfo};
 
 use crate::cluster::Cluster;
@@ -145,7 +146,7 @@ pub enum RunError {
 ///
 /// # Errors
 /// See [`RunError`]. The events recorded until then are in the run folder.
-pub fn run(plan: &Plan, mut setup: Setup) -> Result<RunStats, RunError> {
+pub fn run(plan: &RunPlan, mut setup: Setup) -> Result<RunStats, RunError> {
     let folder = |path: PathBuf| move |error| RunError::Folder { path, error };
     let run_dir = setup.run_dir.clone();
     let undo = UndoLog::create(&run_dir.undo()).map_err(folder(run_dir.undo()))?;
@@ -165,6 +166,7 @@ pub fn run(plan: &Plan, mut setup: Setup) -> Result<RunStats, RunError> {
     let internal = |error: std::io::Error| RunError::Internal(error.to_string());
     let (target, network) = (setup.target.clone(), setup.network.clone());
     let mut cluster = Cluster::new(target, members, network, run_dir).map_err(internal)?;
+    cluster.rules = plan.rules();
     let mut warnings = commands::review(&cluster, &plan.schedule, &setup.inspection.checks)
         .map_err(RunError::Command)?;
     let runtimes = [Party::Control, Party::Clients].map(|party| setup.network.runtime(party).id());
@@ -217,7 +219,7 @@ fn members(plan: &Plan, setup: &Setup) -> Vec<Member> {
 
 /// Performs the phases of one run.
 struct Controller {
-    plan: Plan,
+    plan: RunPlan,
     setup: Setup,
     cluster: Arc<Cluster>,
     recorder: Arc<Recorder>,

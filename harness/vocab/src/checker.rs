@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use crate::certificate::{Certifier, TxnCertifier};
-use crate::{Finding, History, IsolationLevels, LiveChecker};
+use crate::{Finding, History, IsolationLevels, LiveChecker, Op};
 
 /// Decides one guarantee. A pure function of history and limits: no I/O, no clock, no global state.
 /// Total: when it exceeds the limits it returns `Unknown` with the reason, never a guess.
@@ -33,6 +33,13 @@ pub trait Checker: Send + Sync {
         (self.check(history, limits), None)
     }
 
+    /// Why this checker cannot use an operation with this name, key and argument, if it can tell
+    /// that without a result. `op` has an unknown outcome and is the only operation of `history`.
+    fn rejects(&self, history: &History, op: Op<'_>) -> Option<UnknownCause> {
+        let _ = (history, op);
+        None
+    }
+
     /// Whether a violation in a prefix of a history is a violation of the whole history, whatever
     /// follows, if open operations count as having an unknown outcome. Then the history can be
     /// checked while it is being recorded.
@@ -58,6 +65,18 @@ pub trait Checker: Send + Sync {
     fn txn_certifier(&self) -> Option<&dyn TxnCertifier> {
         None
     }
+}
+
+/// A cause of the verdict `unknown` on which a caller can act.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum UnknownCause {
+    /// The limit of states or of memory was reached.
+    Limit,
+    /// The model leaves out operations of this name.
+    Ignored,
+    /// An operation has another form than the checker expects.
+    Malformed,
 }
 
 /// How much a checker may spend. A deadline reaches it as a [`Stop`] that the caller trips, so

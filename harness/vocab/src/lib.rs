@@ -36,6 +36,8 @@ pub mod plan;
 pub mod point;
 pub mod results;
 pub mod rng;
+#[doc(hidden)]
+pub mod stored;
 pub mod suggest;
 pub mod time;
 mod timestamp;
@@ -47,7 +49,7 @@ pub mod workload;
 
 pub use call::{Call, Name};
 pub use certificate::Certificate;
-pub use checker::{Checker, Limits, Progress, Stop};
+pub use checker::{Checker, Limits, Progress, Stop, UnknownCause};
 pub use event::{Event, NodeId, Note, Outcome, Process};
 pub use fault::{Fault, FaultId, Injection, Nodes, Schedule, Start};
 pub use figure::Figure;

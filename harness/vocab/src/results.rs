@@ -50,17 +50,8 @@ pub struct FaultReport {
 }
 
 impl FaultReport {
-    /// How the effect of a fault begins that another system reports as injected, and that danso
-    /// cannot observe.
-    pub const NOT_OBSERVED: &str = "applied, not observed";
-
     /// Whether its effect was observed, or is assumed because it cannot be observed.
     pub fn took_effect(&self) -> bool {
         self.bit
-    }
-
-    /// Whether its effect is assumed because another system reports it as injected.
-    pub fn is_only_applied(&self) -> bool {
-        self.bit && self.effect.starts_with(Self::NOT_OBSERVED)
     }
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use danso_vocab::results::FaultReport;
+use danso_vocab::stored::{Expectation, RunFacts};
 use danso_vocab::{Results, Verdict, warning};
 use maud::{Markup, html};
 
@@ -187,8 +188,8 @@ fn qualifier(record: &Record<'_>, state: BannerState) -> Option<&'static str> {
 /// comparison; without that record only the verdict is compared.
 fn expected(record: &Record<'_>) -> Option<(bool, String)> {
     let expect = &record.plan?.expect;
-    if let Some(recorded) = record.results.environment.get("expected") {
-        let met = !recorded.starts_with("not met");
+    if let Some(recorded) = RunFacts::from_results(record.results).expectation {
+        let met = matches!(recorded, Expectation::Met(_));
         return Some((met, format!("Expected {}", inert::clip(recorded, 300))));
     }
     let anomalies = expect.anomalies.join(" or ");

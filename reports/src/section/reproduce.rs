@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use danso_vocab::stored::{ChosenSettings, OptionKind, RunOptions};
 use danso_vocab::time::human;
 use danso_vocab::{Fault, Injection, Plan, Start, Value};
 use maud::{Markup, html};
 
 use crate::section::{pairs, scroller};
-use crate::{NodeNames, RULES, Record, SETTINGS, SETTINGS_SOURCE, inert};
+use crate::{NodeNames, Record, inert};
 
 /// The maximum number of injections; the plan's file has all.
 const MAX_FAULTS: usize = 60;
@@ -82,17 +83,16 @@ fn plan_summary(plan: &Plan) -> Vec<(String, String)> {
 
 /// The values that were chosen from the test's `[settings]`.
 fn settings(plan: &Plan) -> Markup {
-    let options = &plan.target.options;
-    let defaults = options.get(SETTINGS_SOURCE).and_then(|source| source.get("defaults"));
+    let ChosenSettings { choice, defaults, .. } = RunOptions::from_plan(plan).settings;
     let row = |(name, value): (&String, &Value)| {
-        let default = defaults.and_then(|all| all.get(name)).filter(|default| *default != value);
+        let default = defaults.get(name).filter(|default| *default != value);
         let default = default.map(|default| format!(" (default: {})", inert::clip(default, 200)));
         (inert::clip(name, 60), inert::clip(value, 200) + &default.unwrap_or_default())
     };
     html! {
-        @if let Some(chosen) = options.get(SETTINGS).and_then(Value::map) {
+        @if !choice.is_empty() {
             h3 { "Settings" }
-            (pairs(&chosen.iter().map(row).collect::<Vec<_>>()))
+            (pairs(&choice.iter().map(row).collect::<Vec<_>>()))
         }
     }
 }
@@ -115,7 +115,10 @@ fn choices(title: &str, chosen: &BTreeMap<String, Value>) -> Markup {
 }
 
 fn is_option(name: &str) -> bool {
-    ![RULES, SETTINGS, SETTINGS_SOURCE].contains(&name)
+    !matches!(
+        OptionKind::from_name(name),
+        OptionKind::Rules | OptionKind::Settings | OptionKind::SettingsSource
+    )
 }
 
 /// A duration from the user's settings, so usually a round one.

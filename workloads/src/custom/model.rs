@@ -6,8 +6,8 @@ use danso_checkers::linearizable::ANOMALIES;
 use danso_checkers::{AnyChecker, CHECKERS, CheckerSpec};
 use danso_vocab::suggest::no_such;
 use danso_vocab::{
-    Call, Checker, Event, Finding, History, Limits, Outcome, Params, Process, Rng, Time, Value,
-    Verdict,
+    Call, Checker, Event, Finding, History, Limits, Outcome, Params, Process, Rng, Time,
+    UnknownCause, Value, Verdict,
 };
 
 use super::definition::{Definition, Operation};
@@ -110,16 +110,17 @@ fn misfit(
     let is_named = is_named(&op.name, spec, checker);
     let accepts = |arg: &Value| {
         let call = Call { f: op.name.clone().into(), key: key.cloned(), arg: arg.clone() };
-        let finding = checker.check(&with_unknown_outcome(call), &Limits::default());
+        let history = with_unknown_outcome(call);
+        let cause = checker.rejects(&history, history.row(0));
         match checker.object() {
             // Every operation of a model is possible if its outcome is unknown. A read that the model
             // ignores changes nothing that it would need to know.
             Some(_) => {
-                finding.verdict != Verdict::Unknown
-                    || op.reads && finding.reason.contains("left out")
+                checker.check(&history, &Limits::default()).verdict != Verdict::Unknown
+                    || op.reads && cause == Some(UnknownCause::Ignored)
             }
             // These skip unknown operations, and decide nothing about a single call.
-            None => is_named && !finding.reason.contains("cannot read"),
+            None => is_named && cause != Some(UnknownCause::Malformed),
         }
     };
     let mut rng = Rng::new(0);
@@ -141,13 +142,10 @@ fn with_unknown_outcome(call: Call) -> History {
     History::from_events((0..).map(Time).zip(events)).expect("one complete call is well formed")
 }
 
-/// Whether the description of the model names the operation, or a bundled workload with the same
-/// checker has it.
+/// Whether the model lists the operation, or a bundled workload with the same checker has it.
 fn is_named(op: &str, spec: &CheckerSpec, checker: &AnyChecker) -> bool {
-    let text = description(spec);
-    let mut words = text.split(|c: char| !c.is_alphanumeric() && c != '-');
     let mut bundled = WORKLOADS.iter().filter(|workload| workload.ops.iter().any(|it| it.f == op));
-    words.any(|word| word == op)
+    spec.has_operation(op)
         || checker.object().is_none()
             && bundled.any(|workload| {
                 let params = Params::complete(workload.params, &BTreeMap::new());
@@ -158,12 +156,43 @@ fn is_named(op: &str, spec: &CheckerSpec, checker: &AnyChecker) -> bool {
 
 /// The description of a model, after that of the model that it extends.
 fn description(spec: &CheckerSpec) -> String {
-    let extends = |spec: &CheckerSpec| {
-        ["as ", "the same", "a mutex"].iter().any(|it| spec.about.starts_with(it))
-    };
-    let before = CHECKERS.iter().take_while(|other| other.name != spec.name);
-    match before.filter(|other| !extends(other)).last().filter(|_| extends(spec)) {
+    match spec.base() {
         Some(base) => format!("{}; {}", base.about, spec.about),
         None => spec.about.to_owned(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use danso_vocab::codec::json;
+
+    use super::*;
+
+    #[test]
+    fn the_cause_of_a_rejection_agrees_with_the_reason_of_the_check() {
+        let args =
+            r#"[null, -1, "a", [1, 2], {"a": 1}, [["append", 1, 2]], [["w", 1, 2]], [["poll"]]]"#;
+        let args = json::from_str(args).unwrap();
+        let mut names: Vec<_> = WORKLOADS.iter().flat_map(|it| it.ops).map(|op| op.f).collect();
+        names.sort_unstable();
+        names.dedup();
+        let mut calls = Vec::new();
+        for f in names {
+            let keyless = args.list().unwrap().iter().map(|arg| Call::new(f, arg.clone()));
+            calls.extend(keyless.flat_map(|call| [call.clone().on("k0"), call]));
+        }
+        let histories: Vec<_> = calls.into_iter().map(with_unknown_outcome).collect();
+        for spec in CHECKERS {
+            let checker = spec.checker(&BTreeMap::new()).unwrap();
+            for history in &histories {
+                let (op, reason) =
+                    (history.row(0), checker.check(history, &Limits::default()).reason);
+                let expected = match checker.object() {
+                    Some(_) => reason.contains("left out").then_some(UnknownCause::Ignored),
+                    None => reason.contains("cannot read").then_some(UnknownCause::Malformed),
+                };
+                assert_eq!(checker.rejects(history, op), expected, "{}: {op}: {reason}", spec.name);
+            }
+        }
     }
 }

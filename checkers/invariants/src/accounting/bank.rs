@@ -22,7 +22,7 @@ use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::numbering::stored;
 use danso_checkers_common::objects::{Object, judge_each, time_phrase};
 use danso_vocab::event::note;
-use danso_vocab::{Checker, Finding, History, Limits, Op, Status, Value};
+use danso_vocab::{Checker, Finding, History, Limits, Op, Status, UnknownCause, Value};
 use rustc_hash::FxHashMap;
 
 /// `transfer {from, to, amount}` and `read -> {account: balance}`, as Jepsen's `bank`. Anomalies:
@@ -104,6 +104,10 @@ impl Checker for Bank {
 
     fn anomalies(&self) -> &'static [&'static str] {
         ANOMALIES
+    }
+
+    fn rejects(&self, _: &History, op: Op<'_>) -> Option<UnknownCause> {
+        fit(op).rejection()
     }
 
     fn check(&self, history: &History, limits: &Limits) -> Finding {

@@ -23,7 +23,7 @@ use danso_checkers_common::known::{Fit, KnownOps};
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::numbering::{Numbering, entry, stored};
 use danso_checkers_common::objects::describe;
-use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, Status, Value};
+use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, Status, UnknownCause, Value};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use self::figure::Write;
@@ -46,6 +46,10 @@ impl Checker for LongFork {
 
     fn anomalies(&self) -> &'static [&'static str] {
         &["long-fork", "aborted-read", "unexpected-value"]
+    }
+
+    fn rejects(&self, _: &History, op: Op<'_>) -> Option<UnknownCause> {
+        fit(op).rejection()
     }
 
     fn check(&self, history: &History, limits: &Limits) -> Finding {

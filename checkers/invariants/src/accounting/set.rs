@@ -31,7 +31,7 @@ use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::objects::{
     Object, format_values, judge_each, type_mismatch, unanswered_note,
 };
-use danso_vocab::{Checker, Finding, History, Limits, Op, Value};
+use danso_vocab::{Checker, Finding, History, Limits, Op, UnknownCause, Value};
 
 use super::elements::{BadElement, ElementIdx, ElementSet, Elements, shown};
 pub(super) use finals::FinalReads;
@@ -51,7 +51,7 @@ const KNOWN: KnownOps = KnownOps {
 };
 
 /// How an operation fits a set that only grows.
-fn fit(op: Op<'_>) -> Fit {
+pub(super) fn fit(op: Op<'_>) -> Fit {
     match op.f() {
         "add" | "insert" | "broadcast" if op.arg().is_nil() => {
             Fit::Malformed("expected an element")
@@ -81,6 +81,10 @@ impl Checker for Set {
 
     fn anomalies(&self) -> &'static [&'static str] {
         &["lost-element", "unexpected-element", "aborted-read", "divergence"]
+    }
+
+    fn rejects(&self, _: &History, op: Op<'_>) -> Option<UnknownCause> {
+        fit(op).rejection()
     }
 
     fn check(&self, history: &History, limits: &Limits) -> Finding {

@@ -25,7 +25,7 @@ use danso_checkers_common::late::MISSING;
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::objects::{Object, describe, time_phrase};
 use danso_vocab::time::human;
-use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, Time};
+use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, Time, UnknownCause};
 
 use index_vec::{IndexVec, index_vec};
 
@@ -81,6 +81,10 @@ impl Checker for SetFull {
             "duplicate-element",
             "stale-read",
         ]
+    }
+
+    fn rejects(&self, _: &History, op: Op<'_>) -> Option<UnknownCause> {
+        set::fit(op).rejection().filter(|_| !self.others.contains(&op.f()))
     }
 
     fn check(&self, history: &History, limits: &Limits) -> Finding {

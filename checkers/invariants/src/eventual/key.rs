@@ -6,7 +6,7 @@ use danso_checkers_common::index_types;
 use danso_checkers_common::known::Fit;
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_linearizable::models::{counter, lin_set::LinSet, lin_set::SetWord, register};
-use danso_vocab::{History, Limits, Op, OpId, Status, Value};
+use danso_vocab::{History, Limits, Op, OpId, Status, UnknownCause, Value};
 use index_vec::IndexVec;
 
 use super::elements::Elements;
@@ -45,6 +45,14 @@ pub(super) fn fit(object: Object, op: Op<'_>) -> Fit {
             Fit::Malformed("a g-set only grows; --model or-set knows removals")
         }
         _ => Fit::other(op),
+    }
+}
+
+/// Why `object` cannot have this operation, whatever its result is.
+pub(super) fn rejection(object: Object, op: Op<'_>) -> Option<UnknownCause> {
+    match op_kind(object, op.f()) {
+        OpKind::Update => changes_object(object, op).err()?.rejection(),
+        _ => fit(object, op).rejection(),
     }
 }
 
@@ -184,7 +192,7 @@ impl<'h> KeyHistory<'h> {
 fn changes_object(object: Object, op: Op<'_>) -> Result<bool, CheckError> {
     let wrong = |why: &str| match op.status() {
         Status::Fail => Ok(false),
-        _ => Err(CheckError::Input(format!("cannot read `{}`: {why}", brief(op)))),
+        _ => Err(CheckError::Malformed(format!("cannot read `{}`: {why}", brief(op)))),
     };
     match object {
         Object::Register | Object::LastWriteRegister if op.f() == "cas" => {

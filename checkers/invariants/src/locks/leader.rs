@@ -12,7 +12,7 @@ use danso_checkers_common::known::{Fit, KnownOps};
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::numbering::stored;
 use danso_checkers_common::objects::{Object, describe, judge_each};
-use danso_vocab::{Checker, Finding, History, Limits, Op, Process, Value};
+use danso_vocab::{Checker, Finding, History, Limits, Op, Process, UnknownCause, Value};
 use rustc_hash::FxHashMap;
 
 use crate::running_max::RunningMax;
@@ -54,6 +54,10 @@ impl Checker for Leader {
 
     fn anomalies(&self) -> &'static [&'static str] {
         &["two-leaders", "term-regression"]
+    }
+
+    fn rejects(&self, _: &History, op: Op<'_>) -> Option<UnknownCause> {
+        fit(op).rejection()
     }
 
     fn check(&self, history: &History, limits: &Limits) -> Finding {

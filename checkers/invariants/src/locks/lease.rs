@@ -22,7 +22,9 @@ use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::known::{Fit, KnownOps};
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::objects::{Object, describe, judge_each};
-use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, Process, Status, Time, Value};
+use danso_vocab::{
+    Anomaly, Checker, Finding, History, Limits, Op, Process, Status, Time, UnknownCause, Value,
+};
 use rustc_hash::FxHashMap;
 
 use crate::running_max::RunningMax;
@@ -64,6 +66,10 @@ impl Checker for LeaseLock {
 
     fn anomalies(&self) -> &'static [&'static str] {
         &["two-holders", "token-regression", "stale-holder-accepted", "stale-read"]
+    }
+
+    fn rejects(&self, _: &History, op: Op<'_>) -> Option<UnknownCause> {
+        fit(op).rejection()
     }
 
     fn check(&self, history: &History, limits: &Limits) -> Finding {

@@ -133,7 +133,7 @@ impl<'h> RowTxns<'h> {
                 Some(steps) => _ = rows.txns.push(RowTxn { op, steps }),
                 None if op.status() == Status::Fail => {}
                 None => {
-                    return Err(CheckError::Input(format!(
+                    return Err(CheckError::Malformed(format!(
                         "cannot read `{}`: expected [[insert key value] [r key nil] [rp [= value] \
                          nil] …], answered with the same list and the rows that were found",
                         brief(op)

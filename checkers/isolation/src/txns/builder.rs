@@ -106,7 +106,7 @@ impl<'h> TxnsBuilder<'h> {
                 return Ok(());
             }
             if op.is_ok() || !op.arg().is_nil() {
-                return Err(CheckError::Input(self.malformed(op)));
+                return Err(CheckError::Malformed(self.malformed(op)));
             }
             self.txns.unrecorded = Some(op);
             return Ok(());
@@ -124,7 +124,7 @@ impl<'h> TxnsBuilder<'h> {
             }
             // It took effect, and does not say what it read.
             None if op.ret().is_none_or(|ret| ret.is_nil()) => {}
-            None => return Err(CheckError::Input(self.malformed(op))),
+            None => return Err(CheckError::Malformed(self.malformed(op))),
         }
         self.txns.rows.push(op.into());
         let known = answered.is_some();
@@ -187,7 +187,7 @@ impl<'h> TxnsBuilder<'h> {
                 Mop::ReadList { key, list: self.list(key, list) }
             }
             (MicroOpKind::Read(_), ObjectType::Lists) => {
-                return Err(CheckError::Input(self.malformed(op)));
+                return Err(CheckError::Malformed(self.malformed(op)));
             }
         })
     }

@@ -63,7 +63,7 @@ impl Certifier for Decider {
                         refutation.get_or_init(|| proof);
                         rest.stop.trip();
                     }
-                    Err(why) => result.verdict = ObjectVerdict::Undecided(why),
+                    Err(why) => result.verdict = ObjectVerdict::Undecided(why, None),
                 }
             }
             result
@@ -81,7 +81,7 @@ impl Certifier for Decider {
                 ObjectVerdict::Linearizable(None) | ObjectVerdict::Violated(_) => {
                     undecided.get_or_insert("no linearization could be constructed".to_owned());
                 }
-                ObjectVerdict::Undecided(why) => _ = undecided.get_or_insert(why),
+                ObjectVerdict::Undecided(why, _) => _ = undecided.get_or_insert(why),
             }
         }
         match undecided {

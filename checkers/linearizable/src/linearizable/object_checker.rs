@@ -3,7 +3,7 @@
 use danso_checkers_common::index::{Row, indices};
 use danso_checkers_common::limits::LimitExceeded;
 use danso_checkers_common::minimize::minimize;
-use danso_vocab::{History, Limits, Op, OpId, Value};
+use danso_vocab::{History, Limits, Op, OpId, UnknownCause, Value};
 
 use super::advice::{advice, shorter};
 use super::object::Object;
@@ -91,7 +91,7 @@ pub(super) enum ObjectVerdict {
     /// Rows in order, if requested or cheap.
     Linearizable(Option<Vec<Row>>),
     Violated(Violation),
-    Undecided(String),
+    Undecided(String, Option<UnknownCause>),
 }
 
 impl ObjectChecker<'_> {
@@ -138,10 +138,13 @@ impl ObjectChecker<'_> {
                 Ok(None) => ObjectVerdict::Linearizable(None),
                 Ok(Some(order)) => self.replayed(history, rows, order),
                 Err(Refuted(hint)) => self.explained(procedure.as_ref(), history, rows, &hint),
-                Err(NoOrder::Limit(limit)) => ObjectVerdict::Undecided(match limit {
-                    LimitExceeded::TooLarge(why) => why.to_owned(),
-                    _ => format!("{}; {}", self.describe_limit(limit), shorter(rows.len())),
-                }),
+                Err(NoOrder::Limit(limit)) => {
+                    let why = match limit {
+                        LimitExceeded::TooLarge(why) => why.to_owned(),
+                        _ => format!("{}; {}", self.describe_limit(limit), shorter(rows.len())),
+                    };
+                    ObjectVerdict::Undecided(why, cause(limit))
+                }
             };
             return Ok(ObjectResult::new(procedure.name(), rows.len() as u64, verdict));
         }
@@ -180,7 +183,7 @@ impl ObjectChecker<'_> {
         let whole = RecordedObject { model: self.model, history, rows, chosen: true };
         match self.conflict(procedure, &whole, hint) {
             // Others may be necessary.
-            ObjectVerdict::Undecided(_) => self.conflict(procedure, &whole, rows),
+            ObjectVerdict::Undecided(..) => self.conflict(procedure, &whole, rows),
             verdict => verdict,
         }
     }
@@ -249,7 +252,7 @@ impl ObjectChecker<'_> {
         let word = |result: &ObjectResult| match result.verdict {
             ObjectVerdict::Linearizable(_) => "valid",
             ObjectVerdict::Violated(_) => "invalid",
-            ObjectVerdict::Undecided(_) => "unknown",
+            ObjectVerdict::Undecided(..) => "unknown",
         };
         match (word(&fast), word(&search)) {
             (_, "unknown") if search.is_interrupted => {
@@ -307,14 +310,14 @@ impl ObjectChecker<'_> {
                 (ObjectVerdict::Violated(first), ObjectVerdict::Violated(next))
                     if first.at <= next.at => {}
                 (
-                    ObjectVerdict::Violated(_) | ObjectVerdict::Undecided(_),
-                    ObjectVerdict::Undecided(_),
+                    ObjectVerdict::Violated(_) | ObjectVerdict::Undecided(..),
+                    ObjectVerdict::Undecided(..),
                 ) => {}
                 (_, verdict) => whole.verdict = verdict,
             }
         }
         // Another round could only find an earlier violation, and the time may end before this one.
-        whole.is_interrupted &= matches!(whole.verdict, ObjectVerdict::Undecided(_));
+        whole.is_interrupted &= matches!(whole.verdict, ObjectVerdict::Undecided(..));
         if orders.len() == parts.len() {
             whole.verdict = ObjectVerdict::Linearizable(Some(parts::merge(history, &orders)));
         }
@@ -384,7 +387,8 @@ impl ObjectChecker<'_> {
                 ObjectVerdict::refuted(&whole, explain(&mut prober, guess))
             }
             SearchOutcome::Undecided(limit) => {
-                ObjectVerdict::Undecided(self.gave_up(object, &line, &items, &searched, *limit))
+                let why = self.gave_up(object, &line, &items, &searched, *limit);
+                ObjectVerdict::Undecided(why, cause(*limit))
             }
         };
         let (visited, concurrency, bytes) = (searched.visited, line.slots as u64, searched.bytes);
@@ -463,6 +467,11 @@ impl ObjectChecker<'_> {
     }
 }
 
+fn cause(limit: LimitExceeded) -> Option<UnknownCause> {
+    matches!(limit, LimitExceeded::States(_) | LimitExceeded::Memory(_))
+        .then_some(UnknownCause::Limit)
+}
+
 impl ObjectResult {
     fn new(by: &'static str, ops: u64, verdict: ObjectVerdict) -> ObjectResult {
         let (work, is_interrupted) = (0, false);
@@ -479,7 +488,7 @@ impl ObjectResult {
     }
 
     fn undecided(reason: String) -> ObjectResult {
-        ObjectResult::new("none", 0, ObjectVerdict::Undecided(reason))
+        ObjectResult::new("none", 0, ObjectVerdict::Undecided(reason, None))
     }
 }
 
@@ -493,9 +502,8 @@ impl ObjectVerdict {
 
 fn defect(history: &History, rows: &[Row], what: &str) -> ObjectVerdict {
     let key = prefix(rows.first().and_then(|row| row.op(history).key()).as_deref());
-    ObjectVerdict::Undecided(format!(
-        "{key}danso found {what}: this is a defect of danso, please report it"
-    ))
+    let why = format!("{key}danso found {what}: this is a defect of danso, please report it");
+    ObjectVerdict::Undecided(why, None)
 }
 
 fn prefix(key: Option<&Value>) -> String {

@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use danso_vocab::event::note;
+use danso_vocab::stored::RunPlan;
 use danso_vocab::{Finding, History, OpSpec, Plan, Results, Verdict};
 
 mod availability;
@@ -35,21 +36,23 @@ pub(crate) fn judge(
     mut findings: Vec<Finding>,
     interrupted: Option<String>,
 ) -> Results {
+    let run = plan.map(RunPlan::new);
+    let run = run.as_ref();
     let mut faults = plan.map(|p| faults::reports(history, p)).unwrap_or_default();
     postponed::mark(history, &mut faults);
     let interrupted = interrupted.or_else(|| interruption(history, plan.is_some()));
-    if let Some(plan) = plan {
+    if let Some(plan) = run {
         late::judge(history, plan, &mut findings);
     }
     outcomes::suspect_wrong_failures(history, &mut findings);
     points::explain(history, &mut findings);
-    findings.extend(plan.and_then(|plan| system::unchecked(plan, &findings)));
-    findings.extend(plan.into_iter().flat_map(|plan| system::findings(history, plan)));
+    findings.extend(run.and_then(|plan| system::unchecked(plan, &findings)));
+    findings.extend(run.into_iter().flat_map(|plan| system::findings(history, plan)));
     findings.extend(crashes::judge(history, plan, &faults));
     findings.extend(restarts::judge(history, plan));
     findings.extend(plan.and_then(|plan| availability::judge(history, plan)));
-    let coverage = coverage::coverage(history, plan, ops, &faults, interrupted.as_deref());
-    findings.push(tested::measure(coverage, history, plan, ops, &faults));
+    let coverage = coverage::coverage(history, run, ops, &faults, interrupted.as_deref());
+    findings.push(tested::measure(coverage, history, run, ops, &faults));
     roles::name(history, plan, &mut findings, &mut faults);
     let verdict = findings.iter().map(|f| f.verdict).max().unwrap_or_default();
     let decisive = findings.iter().filter(|f| f.verdict == verdict);

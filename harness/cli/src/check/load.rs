@@ -19,7 +19,7 @@ use limits::Input;
 use crate::check::budget::Budget;
 use crate::common::error::usage;
 
-pub(crate) use logs::{TIME_ZERO, logs, read_log};
+pub(crate) use logs::{logs, read_log};
 
 /// How to read histories that danso did not record.
 #[derive(Clone, Default)]

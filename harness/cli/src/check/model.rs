@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use danso_checkers::{AnyChecker, CHECKERS, CheckerSpec, find};
 use danso_vocab::codec::history::Format;
+use danso_vocab::stored::RunPlan;
 use danso_vocab::suggest::no_such;
 use danso_vocab::{History, Op, ParamError, Params, Plan, Value, Workload, codec};
 use danso_workloads::custom;
@@ -290,7 +291,7 @@ pub(crate) fn change_params(plan: &mut Plan, options: &ModelOptions) -> anyhow::
         |e: ParamError| usage(format!("{}: {}: {e}", options.flag(param(&e)), workload.name));
     Params::complete(workload.params, &given).map_err(wrong)?;
     plan.workload.params.extend(given);
-    let params = Params::stored(crate::plan::closing::params(plan));
+    let params = Params::stored(crate::plan::closing::params(&RunPlan::new(plan)));
     validate_params(workload, &params, plan).map_err(wrong)
 }
 
@@ -419,22 +420,10 @@ pub(crate) fn missing_model(history: &History) -> String {
     }
 }
 
-/// The models whose descriptions name all operations of a history.
+/// The models that have all operations of a history.
 fn with_operations(history: &History) -> Vec<&'static str> {
-    let mut fitting = Vec::new();
-    let mut before = "";
-    for CheckerSpec { name, about, .. } in CHECKERS {
-        // Some descriptions refer to the previous model.
-        let also = if about.contains("same") || about.starts_with("as ") { before } else { "" };
-        let words = |text: &'static str| text.split(|c: char| !c.is_alphanumeric() && c != '-');
-        if history.fs().all(|f| words(about).chain(words(also)).any(|word| word == f)) {
-            fitting.push(*name);
-        }
-        if also.is_empty() {
-            before = about;
-        }
-    }
-    fitting
+    let fitting = CHECKERS.iter().filter(|spec| history.fs().all(|f| spec.has_operation(f)));
+    fitting.map(|spec| spec.name).collect()
 }
 
 /// The models for a history of transactions, by their micro-operations; none for other histories.

@@ -153,7 +153,11 @@ impl ProgramChecker {
             Some(shared) => shared,
             None => {
                 let session = Session::start(self.program())?;
-                Arc::new(Mutex::new(Shared { session, notes: Notes::default() }))
+                Arc::new(Mutex::new(Shared {
+                    session,
+                    notes: Notes::default(),
+                    reached_limit: false,
+                }))
             }
         };
         let mut result = work(&shared);
@@ -189,9 +193,12 @@ impl ProgramChecker {
             *self.connection.name.get_or_init(|| session.name().leak())
         };
         let decision = Decision { shared, name, algorithm: self.algorithm, limits };
+        lock(shared).reached_limit = false;
         let decided = ids::decide(&decision, history)
             .and_then(|finding| self.unless_reads_explain(&decision, history, finding));
-        let session = &mut lock(shared).session;
+        // A command greets with its first answer, after `name` was set. Merging uses the new name.
+        let decided = decided.map(|finding| decision.merge(history, vec![finding]));
+        let Shared { session, reached_limit, .. } = &mut *lock(shared);
         let (steps, states) = session.size();
         let mut finding = match decided {
             Err(Failure::Memory) => Finding::unknown(NAME, ""),
@@ -209,11 +216,7 @@ impl ProgramChecker {
         if finding.verdict == Verdict::Invalid {
             finding.reason.extend(spread_lists(session, history));
         }
-        // A command greets with its first answer, after `name` was set.
-        finding.reason =
-            finding.reason.replace(&format!("({name}, "), &format!("({}, ", session.name()));
-        let is_limited =
-            session.is_full() || limits.stop.is_tripped() || finding.reason.contains(" limit of ");
+        let is_limited = session.is_full() || limits.stop.is_tripped() || *reached_limit;
         if finding.verdict == Verdict::Unknown && is_limited {
             if session.is_full() {
                 finding.reason =

@@ -8,9 +8,6 @@ use danso_vocab::Results;
 use crate::check::load;
 use crate::check::load::Loaded;
 
-/// The entry of the environment with the warnings of a run, for readers of its results.
-pub(crate) const WARNINGS: &str = "warnings";
-
 /// The page.
 pub(crate) fn html(loaded: &Loaded, results: &Results) -> anyhow::Result<String> {
     let logs = match (&loaded.run_dir, &loaded.plan) {

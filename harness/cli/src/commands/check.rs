@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueEnum};
 use danso_checkers::linearizable::Algorithm;
+use danso_vocab::stored::RunFacts;
 use danso_vocab::{History, Op, Results, Value, codec};
 use serde_json::json;
 
@@ -207,8 +208,8 @@ fn check_one(
     let mut results = results?;
     results.reproduce = shell::danso(&command_line());
     results.environment = record::machine();
-    let zero = loaded.results.as_ref().and_then(|run| run.environment.get(load::TIME_ZERO));
-    results.environment.extend(zero.map(|zero| (load::TIME_ZERO.to_owned(), zero.clone())));
+    let time_zero = loaded.results.as_ref().and_then(|run| RunFacts::from_results(run).time_zero);
+    RunFacts { time_zero, ..RunFacts::default() }.store(&mut results);
     if is_open && loaded.plan.is_none() {
         loaded.notices.extend(began_with(&loaded.history, &results));
     }

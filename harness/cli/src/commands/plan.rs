@@ -4,9 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
 
 use clap::Args;
-use danso_engine::inspect::InspectionRequest;
-use danso_engine::rules::Rules;
 use danso_reports::trigger;
+use danso_vocab::stored::{InspectionRequest, OptionKind, RunOptions};
 use danso_vocab::{Fault, NodeId, Nodes, Plan, Start, Value, codec};
 
 use crate::check::judge;
@@ -14,7 +13,6 @@ use crate::commands::args::TestArgs;
 use crate::commands::exit::Exit;
 use crate::common::text::as_toml;
 use crate::plan::lookup;
-use crate::plan::settings::SOURCE;
 use crate::plan::spec::Spec;
 use crate::plan::{headline, planner};
 use crate::terminal::say;
@@ -71,10 +69,10 @@ fn described(plan: &Plan) -> Vec<String> {
         let shown = map.iter().filter(|(name, _)| !without.contains(&name.as_str()));
         shown.map(|(name, value)| format!("{name} = {}", as_toml(value))).collect()
     };
-    lines.extend(settings(
-        &plan.target.options,
-        &["client", "dir", "actions", InspectionRequest::OPTION, Rules::OPTION, SOURCE],
-    ));
+    let mut options = plan.target.options.clone();
+    let hidden = [OptionKind::Inspection, OptionKind::Rules, OptionKind::SettingsSource];
+    options.retain(|name, _| !hidden.contains(&OptionKind::from_name(name)));
+    lines.extend(settings(&options, &["client", "dir", "actions"]));
     let client = plan.target.options.get("client").and_then(Value::map).cloned();
     let client = client.unwrap_or_default();
     lines.extend(settings(&client, &["ops"]).into_iter().map(|line| format!("client.{line}")));
@@ -96,7 +94,7 @@ fn described(plan: &Plan) -> Vec<String> {
 /// The checks, and what the test looks for in logs and assertions.
 fn inspection(plan: &Plan) -> Vec<String> {
     let InspectionRequest { checks, logs_lack, assertions, .. } =
-        InspectionRequest::from_options(&plan.target.options);
+        RunOptions::from_plan(plan).inspection;
     let checks = checks.iter().map(|check| format!("check = {}", as_toml(check)));
     let logs = Some(logs_lack).filter(|patterns| !patterns.is_empty());
     let logs = logs.map(|patterns| format!("expect.logs-lack = {}", as_toml(&patterns.into())));

@@ -9,6 +9,7 @@ use danso_checkers::find;
 use danso_checkers::saga::TableChecker;
 use danso_checkers::shrink::{Refusal, Without};
 use danso_vocab::certificate::Certifier;
+use danso_vocab::stored::RunPlan;
 use danso_vocab::{Anomaly, Finding, History, Value, Verdict};
 use serde_json::json;
 
@@ -212,8 +213,9 @@ fn load_with_sagas(
     let loaded = load::load_within(&args.history, options, budget)?;
     let plan =
         loaded.plan.as_ref().filter(|plan| plan.workload.name == danso_workloads::saga::NAME);
-    let table =
-        plan.map(|plan| load::effects::table(&crate::plan::saga::params(plan))).transpose()?;
+    let table = plan
+        .map(|plan| load::effects::table(&crate::plan::saga::params(&RunPlan::new(plan))))
+        .transpose()?;
     Ok((loaded, table.map(TableChecker::for_runs)))
 }
 

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use danso_engine::capabilities::Capabilities;
 use danso_engine::nemesis::{self, DrawContext, DrawError, NEMESES, Nemesis};
 use danso_engine::network::{self, Choice as Network};
+use danso_vocab::stored::RunOptions;
 use danso_vocab::{NodeId, Plan, Rng, Value};
 
 use super::selection::HuntedTest;
@@ -17,7 +18,7 @@ use crate::common::observer::Silent;
 use crate::plan::parts::Parts;
 use crate::plan::planner;
 use crate::plan::settings::fill::{Choice, NODES};
-use crate::plan::settings::{ChosenSettings, listed};
+use crate::plan::settings::listed;
 use crate::plan::spec::{Faults, Spec};
 use crate::run::live_check::LiveCheck;
 
@@ -163,7 +164,7 @@ impl Mode {
 
     /// The settings of a plan, as far as this mode still lists their values.
     pub(super) fn settings_of(&self, plan: &Plan) -> Choice {
-        let mut choice = ChosenSettings::from_plan(plan).choice;
+        let mut choice = RunOptions::from_plan(plan).settings.choice;
         let settings = &self.spec.settings;
         choice.retain(|name, value| settings.get(name).is_some_and(|it| it.values.contains(value)));
         choice

@@ -9,7 +9,8 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use danso_engine::progress::Interrupt;
-use danso_vocab::{Plan, codec, point};
+use danso_vocab::stored::RunOptions;
+use danso_vocab::{Plan, codec};
 
 use super::finding::{self, CONFIRMATIONS, Reproducer};
 use super::points::Suspect;
@@ -277,7 +278,7 @@ fn round_time(suspect: &Suspect) -> Duration {
 /// The plan without the request to record points: those of its faults are recorded anyway.
 fn unrecorded(plan: &Plan) -> Plan {
     let mut plan = plan.clone();
-    plan.target.options.remove(point::OPTION);
+    RunOptions::edit(&mut plan.target.options, |options| options.records_points = false);
     plan
 }
 

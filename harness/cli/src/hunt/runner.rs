@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use danso_engine::progress::Interrupt;
 use danso_engine::run_dir::RunDir;
 use danso_reports::hunt::{FaultCoverage, Found, Growth, Hunt, html, write};
+use danso_vocab::stored::RunFacts;
 use danso_vocab::{Plan, Results, Verdict};
 
 use super::faults::FaultRole;
@@ -22,7 +23,6 @@ use super::sometimes::Sometimes;
 use super::store::CorpusStore;
 use super::trial::{self, Trial, TrialResult};
 use super::{HuntObserver, HuntOptions, tests_folder};
-use crate::check::record::WARNINGS;
 use crate::common::error::usage;
 use crate::common::files::{folder_name, write_whole};
 use crate::common::shell;
@@ -293,7 +293,7 @@ impl HuntState<'_> {
         if let Some(store) = self.store {
             store.write(&self.search.corpus)?;
         }
-        let warnings = ended.results.as_ref().and_then(|results| results.environment.get(WARNINGS));
+        let warnings = ended.results.as_ref().and_then(|it| RunFacts::from_results(it).warnings);
         if let Some(warnings) = warnings.filter(|_| !self.has_warned) {
             self.observer.message(&format!("warning     run {number}: {warnings}"));
             self.has_warned = true;

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use danso_engine::nemesis;
+use danso_vocab::stored::RunOptions;
 use danso_vocab::{Injection, Plan, Rng, Schedule, point};
 
 use super::corpus::Corpus;
@@ -16,7 +17,6 @@ use super::mutate::{MutationInput, mutate};
 use super::novelty::Novelty;
 use super::points::{Enumeration, Observation, Purpose};
 use super::system::HuntedSystem;
-use crate::plan::settings::ChosenSettings;
 
 /// How many schedules are drawn for one that is used.
 const CANDIDATES: u32 = 8;
@@ -202,7 +202,7 @@ impl PlanSearch {
         let Some(parent) = parent else { return Ok(fresh) };
         let earlier = &self.corpus.kept[parent].plan;
         // Its coverage may depend on its settings.
-        let mut plan = match ChosenSettings::from_plan(earlier).choice.is_empty() {
+        let mut plan = match RunOptions::from_plan(earlier).settings.choice.is_empty() {
             true => fresh,
             false => self.system.draw_like(mode, earlier, &rng.split("like"))?,
         };

@@ -6,6 +6,7 @@ use std::time::Duration;
 use danso_engine::nemesis::{Trigger, is_action};
 use danso_engine::progress::Interrupt;
 use danso_engine::run_dir::RunDir;
+use danso_vocab::stored::RunPlan;
 use danso_vocab::{Finding, Injection, NodeId, Plan, Results, Verdict};
 
 use super::coverage::Coverage;
@@ -81,8 +82,10 @@ pub(super) fn run_plan(
     child::write_plan(plan, &file)?;
     let mut args = vec![file.to_string_lossy().into_owned(), "--discard-data".to_owned()];
     args.extend(live.then(|| "--check-live".to_owned()));
-    let timeout =
-        Some((plan.load.time * 3 + MAX_OVERHEAD).saturating_add(closing::extra_time(plan)));
+    let timeout = Some(
+        (plan.load.time * 3 + MAX_OVERHEAD)
+            .saturating_add(closing::extra_time(&RunPlan::new(plan))),
+    );
     child::run(&ChildSpec { args: &args, out, timeout }, interrupt)
 }
 

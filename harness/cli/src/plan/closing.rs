@@ -1,15 +1,15 @@
 //! The closing phase of a plan: whether it waits for late effects, and the time that it may take.
 //!
-//! A plan waits if it has [`Rules`], its effects may be late, and it lacks the parameter that would
+//! A plan waits if it has rules, its effects may be late, and it lacks the parameter that would
 //! bound their delay.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use danso_engine::late::{AGREEING_ROUNDS, Wait, max_wait};
-use danso_engine::rules::Rules;
 use danso_engine::run::CLOSING_TIMEOUT;
-use danso_vocab::{Plan, Value};
+use danso_vocab::Value;
+use danso_vocab::stored::RunPlan;
 use danso_workloads::late::{self, Repetition};
 
 use super::{inspection, saga};
@@ -32,9 +32,9 @@ pub(super) fn omit_default_bound(
 }
 
 /// The parameters of a plan's workload, with those that it leaves to the run.
-pub(crate) fn params(plan: &Plan) -> BTreeMap<String, Value> {
+pub(crate) fn params(plan: &RunPlan) -> BTreeMap<String, Value> {
     let mut params = saga::params(plan);
-    let rules = Rules::from_options(&plan.target.options);
+    let rules = plan.rules();
     if let Some((bound, value)) = rules.and(late::bound(&plan.workload.name)) {
         params.entry(bound.to_owned()).or_insert(value);
     }
@@ -42,8 +42,8 @@ pub(crate) fn params(plan: &Plan) -> BTreeMap<String, Value> {
 }
 
 /// How the closing operations of a plan are repeated; `None` if they run once.
-pub(super) fn repetition(plan: &Plan) -> Option<Repetition> {
-    Rules::from_options(&plan.target.options)?;
+pub(super) fn repetition(plan: &RunPlan) -> Option<Repetition> {
+    plan.rules()?;
     let (name, params) = (&plan.workload.name, &plan.workload.params);
     let is_bounded = late::bound(name).is_some_and(|(bound, _)| params.contains_key(bound));
     late::repetition(name, params).filter(|_| !is_bounded)
@@ -55,24 +55,24 @@ pub(crate) fn agreeing_rounds(repetition: Repetition) -> usize {
 }
 
 /// The wait of a plan for its final reads, before the first round.
-pub(crate) fn wait(plan: &Plan) -> Option<Wait> {
-    let deadline = Rules::from_options(&plan.target.options)?.deadline;
+pub(crate) fn wait(plan: &RunPlan) -> Option<Wait> {
+    let deadline = plan.rules()?.deadline;
     Some(Wait::new(None, deadline, agreeing_rounds(repetition(plan)?)))
 }
 
 /// The time that a run of this plan may take after healing, beyond one usual round of closing
 /// operations: for late effects, for checks, and for operations to succeed again.
-pub(crate) fn extra_time(plan: &Plan) -> Duration {
+pub(crate) fn extra_time(plan: &RunPlan) -> Duration {
     let round = timeout(plan).saturating_add(plan.load.timeout);
     let rounds = wait(plan).map(|wait| max_wait(wait.deadline, round));
-    let rules = Rules::from_options(&plan.target.options);
+    let rules = plan.rules();
     let retries = rules.map(|rules| rules.deadline.saturating_add(plan.load.timeout));
     let parts = [extra_round_time(plan), inspection::max_time(plan)].into_iter();
     parts.chain(rounds).chain(retries).fold(Duration::ZERO, Duration::saturating_add)
 }
 
 /// How much longer than usual one round of closing operations may take.
-fn extra_round_time(plan: &Plan) -> Duration {
+fn extra_round_time(plan: &RunPlan) -> Duration {
     let params = danso_vocab::Params::stored(plan.workload.params.clone());
     let settle = params.millis("settle", 0..=u32::MAX).ok();
     let settle = settle.filter(|settle| *settle > INCLUDED_SETTLE).unwrap_or_default();
@@ -80,25 +80,28 @@ fn extra_round_time(plan: &Plan) -> Duration {
 }
 
 /// How long one round of closing operations may take.
-pub(crate) fn timeout(plan: &Plan) -> Duration {
+pub(crate) fn timeout(plan: &RunPlan) -> Duration {
     CLOSING_TIMEOUT.saturating_add(extra_round_time(plan))
 }
 
 #[cfg(test)]
 mod tests {
+    use danso_vocab::Plan;
+    use danso_vocab::stored::RunOptions;
+
     use super::*;
     use crate::plan::options::TestOptions;
     use crate::plan::planner;
     use crate::plan::spec::Spec;
 
-    fn plan(test: &str, set: &[&str]) -> Plan {
+    fn plan(test: &str, set: &[&str]) -> RunPlan {
         let options = TestOptions {
             test: test.to_owned(),
             faults: Some("none".to_owned()),
             set: set.iter().map(ToString::to_string).collect(),
             ..Default::default()
         };
-        planner::draw(&Spec::from_options(&options).unwrap(), 1).unwrap()
+        RunPlan::new(&planner::draw(&Spec::from_options(&options).unwrap(), 1).unwrap())
     }
 
     #[test]
@@ -106,9 +109,11 @@ mod tests {
         assert!(wait(&plan("crdt", &[])).is_some());
         assert!(wait(&plan("crdt", &["params.settle=3000"])).is_none());
         assert!(wait(&plan("queue", &["params.drain-timeout=8"])).is_none());
-        let mut batch = plan("batch", &[]);
+        let batch = plan("batch", &[]);
         assert!(wait(&batch).is_some());
-        batch.target.options.remove(Rules::OPTION);
+        let mut stored = Plan::clone(&batch);
+        RunOptions::edit(&mut stored.target.options, |options| options.rules = None);
+        let batch = RunPlan::new(&stored);
         assert!(wait(&batch).is_none() && extra_time(&batch).is_zero());
     }
 

@@ -4,12 +4,11 @@
 use std::time::Duration;
 
 use danso_adapters::ConfigError;
-use danso_engine::inspect::{Inspection, InspectionRequest, LogPattern};
+use danso_engine::inspect::{Inspection, LogPattern};
 use danso_engine::late::max_wait;
-use danso_engine::rules::Rules;
 use danso_engine::target::Target;
-use danso_vocab::plan::TargetPlan;
-use danso_vocab::{Plan, Value};
+use danso_vocab::Value;
+use danso_vocab::stored::RunPlan;
 
 /// The anomaly of a violated `[[check]]`.
 pub(crate) const CHECK_VIOLATED: &str = "check-violated";
@@ -21,9 +20,9 @@ pub(crate) const ASSERTION_VIOLATED: &str = "assertion-violated";
 pub(crate) const ANOMALIES: [&str; 3] = [CHECK_VIOLATED, LOG_MATCHED, ASSERTION_VIOLATED];
 
 /// How long the checks of a plan may take together.
-pub(crate) fn max_time(plan: &Plan) -> Duration {
-    let checks = InspectionRequest::from_options(&plan.target.options).checks;
-    let deadline = Rules::from_options(&plan.target.options).unwrap_or_default().deadline;
+pub(crate) fn max_time(plan: &RunPlan) -> Duration {
+    let checks = &plan.inspection().checks;
+    let deadline = plan.rules().unwrap_or_default().deadline;
     let time = |check: &Value| {
         let once = danso_adapters::check::timeout(check);
         if danso_adapters::check::repeats(check) { max_wait(deadline, once) } else { once }
@@ -35,8 +34,8 @@ pub(crate) fn max_time(plan: &Plan) -> Duration {
 ///
 /// # Errors
 /// If a setting is invalid, or does not fit the target.
-pub(crate) fn build(plan: &TargetPlan, target: &dyn Target) -> Result<Inspection, ConfigError> {
-    let request = InspectionRequest::from_options(&plan.options);
+pub(crate) fn build(plan: &RunPlan, target: &dyn Target) -> Result<Inspection, ConfigError> {
+    let request = plan.inspection();
     let unfit = |why: &str, key: &str| Err(ConfigError::new(why).at(key).at("expect"));
     if !request.logs_lack.is_empty() && !target.starts() && target.platform().is_none() {
         let why = "danso does not see the logs of a system that is already running: search them \
@@ -53,8 +52,8 @@ pub(crate) fn build(plan: &TargetPlan, target: &dyn Target) -> Result<Inspection
         LogPattern::new(text).map_err(at)
     };
     let logs_lack = request.logs_lack.iter().enumerate().map(pattern).collect::<Result<_, _>>()?;
-    let mut settings = plan.options.clone();
-    settings.extend(request.dir.map(|dir| ("dir".to_owned(), Value::Str(dir))));
-    let checks = danso_adapters::check::build(&request.checks, &settings, plan.nodes())?;
+    let mut settings = plan.target_options().clone();
+    settings.extend(request.dir.clone().map(|dir| ("dir".to_owned(), Value::Str(dir))));
+    let checks = danso_adapters::check::build(&request.checks, &settings, plan.target.nodes())?;
     Ok(Inspection { checks, logs_lack, assertions: request.assertions })
 }

@@ -4,11 +4,9 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use danso_engine::inspect::InspectionRequest;
-use danso_engine::rules::Rules;
 use danso_engine::target::Target;
 use danso_targets::{TARGETS, TargetSpec};
-use danso_vocab::plan::TargetPlan;
+use danso_vocab::stored::RunPlan;
 use danso_vocab::suggest::no_such;
 use danso_vocab::{OpSpec, Value, Workload};
 use danso_workloads::custom::{self, Definition, TableError};
@@ -67,16 +65,12 @@ pub(crate) fn target(name: &str) -> Result<&'static TargetSpec, LookupError> {
 ///
 /// # Errors
 /// If there is no such target, or its options are invalid.
-pub(crate) fn build_target(plan: &TargetPlan) -> Result<Arc<dyn Target>, LookupError> {
-    let mut settings = plan.options.clone();
-    settings.remove(InspectionRequest::OPTION);
-    settings.remove(Rules::OPTION);
-    settings.remove(danso_vocab::point::OPTION);
-    super::settings::remove(&mut settings);
+pub(crate) fn build_target(plan: &RunPlan) -> Result<Arc<dyn Target>, LookupError> {
+    let (mut settings, plan) = (plan.target_options().clone(), &plan.target);
     let Some(kind) = danso_adapters::find(&plan.name) else {
         return (target(&plan.name)?.build)(&settings).map_err(invalid_options);
     };
-    if let Some(dir) = plan.options.get("dir").and_then(Value::str) {
+    if let Some(dir) = settings.get("dir").and_then(Value::str) {
         embedded::restore(Path::new(dir))?;
     }
     let seeds = plan.seeds.iter().map(|seed| Value::Int(seed.cast_signed())).collect();

@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use danso_engine::inspect::Inspection;
 use danso_engine::progress::Monitor;
-use danso_engine::rules::Rules;
 use danso_engine::run::Generators;
 use danso_engine::target::{Connect, Target};
 use danso_vocab::plan::WorkloadPlan;
+use danso_vocab::stored::RunPlan;
 use danso_vocab::workload::MakeGenerator;
 use danso_vocab::{ParamError, Params, Plan, Workload};
 use danso_workloads::UsedKeys;
@@ -35,7 +35,7 @@ pub(crate) fn stored_workload(plan: &Plan) -> anyhow::Result<(&'static Workload,
              its history with --model (danso list models)"
         )),
     })?;
-    Ok((workload, Params::stored(closing::params(plan))))
+    Ok((workload, Params::stored(closing::params(&RunPlan::new(plan)))))
 }
 
 /// Tries the parameters, which only generators validate.
@@ -91,15 +91,16 @@ impl Parts {
     /// # Errors
     /// As [`Parts::new`].
     pub(crate) fn with(plan: &Plan, own: &Overrides) -> anyhow::Result<Parts> {
+        let plan = &RunPlan::new(plan);
         let target = match &own.target {
             Some(target) => target.clone(),
-            None => lookup::build_target(&plan.target).map_err(usage)?,
+            None => lookup::build_target(plan).map_err(usage)?,
         };
         let (workload, params) = match own.workload {
             Some(workload) => (workload, Params::stored(plan.workload.params.clone())),
             None => stored_workload(plan)?,
         };
-        let inspection = inspection::build(&plan.target, &*target);
+        let inspection = inspection::build(plan, &*target);
         let inspection = Arc::new(inspection.map_err(|error| usage(error.to_string()))?);
         let invalid = |e: ParamError| usage(format!("{}: {e}", workload.name));
         validate_params(workload, &params, plan).map_err(invalid)?;
@@ -108,8 +109,7 @@ impl Parts {
         let is_saga = own.workload.is_none() && workload.name == danso_workloads::saga::NAME;
         let connect = own.connect.clone();
         let repetition = closing::repetition(plan).filter(|_| own.workload.is_none());
-        let skips_unused_keys =
-            own.workload.is_none() && Rules::from_options(&plan.target.options).is_some();
+        let skips_unused_keys = own.workload.is_none() && plan.rules().is_some();
         Ok(Parts {
             target,
             workload,

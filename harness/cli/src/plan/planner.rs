@@ -14,6 +14,7 @@ use std::sync::Arc;
 use danso_engine::nemesis;
 use danso_engine::target::{Connect, Target};
 use danso_vocab::plan::{Expect, LoadPlan, TargetPlan, WorkloadPlan};
+use danso_vocab::stored::{RunOptions, RunPlan};
 use danso_vocab::{NodeId, ParamError, Params, Plan, Rng, Value, Workload};
 use danso_workloads::custom::TableError;
 use danso_workloads::{WORKLOADS, standard_name};
@@ -194,15 +195,12 @@ fn draw_filled(spec: &Spec, own: &Overrides, seed: u64) -> anyhow::Result<Plan> 
         schedule.injections.iter_mut().for_each(|i| nemesis::require(&mut i.fault, rate));
     }
     let seeds = node_seeds(&rng, count);
-    let mut target_plan = TargetPlan { name: spec.target.clone(), options, seeds };
-    spec.inspection_request().store(&mut target_plan.options);
-    inspection::build(&target_plan, &*target)
-        .map_err(|m| spec.blame(Some(ErrorSubject::Setting(m.at)), &m.why))?;
-    spec.rules.store(&mut target_plan.options);
-    Ok(Plan {
+    let (rules, inspection) = (Some(spec.rules), spec.inspection_request());
+    let options = RunOptions { target: options, rules, inspection, ..RunOptions::default() };
+    let plan = Plan {
         name: spec.name.clone(),
         seed,
-        target: target_plan,
+        target: TargetPlan { name: spec.target.clone(), options: options.into_stored(), seeds },
         workload: WorkloadPlan { name: workload.name.to_owned(), params: stored },
         load: LoadPlan {
             rate: spec.rate,
@@ -218,7 +216,10 @@ fn draw_filled(spec: &Spec, own: &Overrides, seed: u64) -> anyhow::Result<Plan> 
         schedule,
         left_out,
         expect,
-    })
+    };
+    inspection::build(&RunPlan::new(&plan), &*target)
+        .map_err(|m| spec.blame(Some(ErrorSubject::Setting(m.at)), &m.why))?;
+    Ok(plan)
 }
 
 /// The seed of each of `count` nodes.

@@ -7,9 +7,9 @@ use std::time::{Duration, Instant};
 
 use danso_checkers::saga::SagaTable;
 use danso_engine::progress::Monitor;
-use danso_engine::rules::Rules;
 use danso_engine::run::{CLOSING_TIMEOUT, Generators};
-use danso_vocab::{Params, Plan, Value};
+use danso_vocab::stored::RunPlan;
+use danso_vocab::{Params, Value};
 use danso_workloads::saga::{DEADLINE, Environment, NAME, SHARED_CLOCK, SHARED_DATA, SagaRun};
 
 /// The kinds of targets whose nodes all run on this machine.
@@ -23,14 +23,14 @@ const MAX_TIMEOUTS: u32 = 20;
 
 /// The parameters of a plan's workload. Those of a saga say whether all its services read one
 /// clock, and whether they have other data. That is derived here, because `hunt` and `shrink` change the faults of a plan.
-pub(crate) fn params(plan: &Plan) -> BTreeMap<String, Value> {
+pub(crate) fn params(plan: &RunPlan) -> BTreeMap<String, Value> {
     let mut params = plan.workload.params.clone();
     if plan.workload.name == NAME {
         let mut faults = plan.schedule.injections.iter().map(|injection| &injection.fault);
         let is_shared =
             LOCAL_KINDS.contains(&&*plan.target.name) && faults.all(|f| f.kind != CLOCK_FAULT);
         params.insert(SHARED_CLOCK.to_owned(), is_shared.into());
-        if let Some(rules) = Rules::from_options(&plan.target.options) {
+        if let Some(rules) = plan.rules() {
             params.insert(DEADLINE.to_owned(), format!("{}ms", rules.deadline.as_millis()).into());
         }
         params.insert(SHARED_DATA.to_owned(), RUNNING_KINDS.contains(&&*plan.target.name).into());
@@ -39,7 +39,7 @@ pub(crate) fn params(plan: &Plan) -> BTreeMap<String, Value> {
 }
 
 /// How much longer than for other workloads the closing phase of this plan may take.
-pub(super) fn extra_closing_time(plan: &Plan) -> Duration {
+pub(super) fn extra_closing_time(plan: &RunPlan) -> Duration {
     let table = (plan.workload.name == NAME).then(|| SagaTable::parse(&params(plan)).ok());
     table.flatten().map_or(Duration::ZERO, |table| {
         let last_round = plan.load.timeout.saturating_mul(MAX_TIMEOUTS);

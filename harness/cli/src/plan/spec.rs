@@ -22,10 +22,9 @@ use std::path::Path;
 use std::time::Duration;
 
 use danso_adapters::ConfigError;
-use danso_engine::inspect::InspectionRequest;
 use danso_engine::nemesis::Request;
-use danso_engine::rules::Rules;
 use danso_vocab::plan::Resilience;
+use danso_vocab::stored::{InspectionRequest, Rules};
 use danso_vocab::time::parse_duration;
 use danso_vocab::{Value, Verdict};
 

@@ -15,10 +15,11 @@ use danso_engine::progress::{Interrupt, Monitor};
 use danso_engine::run_dir::RunDir;
 use danso_engine::{RunError, RunStats, Setup};
 use danso_vocab::event::note;
+use danso_vocab::stored::{RunFacts, RunPlan};
 use danso_vocab::{History, NodeId, Plan, Results, Value, codec, warning};
 
 use crate::check::budget::Budget;
-use crate::check::load::{self, LoadOptions, Loaded, TIME_ZERO};
+use crate::check::load::{self, LoadOptions, Loaded};
 use crate::check::program::{self, Trust};
 use crate::check::{check_run, judge, record};
 use crate::common::clock::now;
@@ -131,13 +132,13 @@ impl Launch<'_> {
         if let Some(text) = live_result {
             results.environment.insert("live check".to_owned(), text);
         }
-        if let Some(words) = judge::expectation::outcome(self.plan, &results) {
-            results.environment.insert("expected".to_owned(), words);
-        }
         let warnings = warning::all(&loaded.history);
-        if !warnings.is_empty() {
-            results.environment.insert(record::WARNINGS.to_owned(), warnings.join("; "));
-        }
+        let recorded = RunFacts {
+            time_zero: facts.as_ref().map(|facts| format!("{:.6}", now() - facts.base.elapsed())),
+            warnings: (!warnings.is_empty()).then(|| warnings.join("; ")),
+            expectation: judge::expectation::outcome(self.plan, &results),
+        };
+        recorded.store(&mut results);
         results.reproduce.clone_from(&self.reproduce);
         let stored = store(&run_dir, &loaded, &results);
         let torn = facts.is_none().then(|| results.interrupted.clone().unwrap_or_default());
@@ -164,7 +165,7 @@ impl Launch<'_> {
             connect: connect.clone(),
             load,
             closing,
-            closing_timeout: crate::plan::closing::timeout(self.plan),
+            closing_timeout: crate::plan::closing::timeout(&RunPlan::new(self.plan)),
             late: late::effects(self.parts, again, run_dir, self.budget),
             inspection: self.parts.inspection.clone(),
             reads: workload.ops.iter().filter(|o| o.reads).map(|o| o.f).collect(),
@@ -174,7 +175,7 @@ impl Launch<'_> {
             monitor: monitor.clone(),
         };
         let _activity = self.observer.begin(Activity::Running(monitor));
-        danso_engine::run(self.plan, setup)
+        danso_engine::run(&RunPlan::new(self.plan), setup)
     }
 
     /// The network that the run requires.
@@ -278,8 +279,6 @@ fn environment(
     }
     if let Some(facts) = facts {
         let seconds = |d: Duration| format!("{:.3} s", d.as_secs_f64());
-        let zero = now() - facts.base.elapsed();
-        environment.insert(TIME_ZERO.to_owned(), format!("{zero:.6}"));
         environment.insert("cluster ready after".to_owned(), seconds(facts.ready));
         environment.insert("nodes kept together by".to_owned(), facts.isolation.clone());
         if let Some(clients) = &facts.clients {

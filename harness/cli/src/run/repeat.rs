@@ -8,6 +8,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use danso_engine::progress::Interrupt;
+use danso_vocab::stored::RunPlan;
 use danso_vocab::{Plan, Results};
 
 use crate::common::observer::{Activity, Observer};
@@ -76,7 +77,7 @@ impl Repeat<'_> {
                 out: &self.out.join(number.to_string()),
                 timeout: Some(
                     (self.plan.load.time * 2 + MAX_OVERHEAD)
-                        .saturating_add(closing::extra_time(self.plan)),
+                        .saturating_add(closing::extra_time(&RunPlan::new(self.plan))),
                 ),
             };
             let attempt = Attempt { number, ended: child::run(&spec, self.interrupt)? };

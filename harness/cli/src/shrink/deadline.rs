@@ -3,10 +3,9 @@
 
 use std::time::Duration;
 
-use danso_engine::inspect::InspectionRequest;
 use danso_engine::late::{AGREEING_ROUNDS, Ending, Round, Wait};
-use danso_engine::rules::Rules;
-use danso_vocab::{History, Plan};
+use danso_vocab::History;
+use danso_vocab::stored::{Rules, RunPlan};
 
 use crate::plan::closing;
 
@@ -14,9 +13,9 @@ use crate::plan::closing;
 const MIN_DEADLINE: Duration = Duration::from_secs(3);
 
 /// The rules for trials, if this run waited in vain: twice the time in which effects arrived.
-pub(super) fn for_trials(plan: &Plan, history: &History) -> anyhow::Result<Option<Rules>> {
-    let Some(rules) = Rules::from_options(&plan.target.options) else { return Ok(None) };
-    let checks = 0..InspectionRequest::from_options(&plan.target.options).checks.len();
+pub(super) fn for_trials(plan: &RunPlan, history: &History) -> anyhow::Result<Option<Rules>> {
+    let Some(rules) = plan.rules() else { return Ok(None) };
+    let checks = 0..plan.inspection().checks.len();
     let waits = checks.map(|check| Wait::new(Some(check), rules.deadline, AGREEING_ROUNDS));
     let waits = waits.chain(closing::wait(plan)).map(|wait| wait.recorded(history));
     let waits = waits.collect::<Result<Vec<_>, _>>()?;

@@ -5,9 +5,8 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
-use danso_engine::inspect::InspectionRequest;
 use danso_engine::progress::Interrupt;
-use danso_engine::rules::Rules;
+use danso_vocab::stored::{Rules, RunOptions, RunPlan};
 use danso_vocab::{Anomaly, History, Plan, Results, Value, Verdict};
 
 use super::schedule::{Recurrence, Steps, described, in_milliseconds, minimize};
@@ -82,7 +81,7 @@ pub(crate) fn shrink(
     let out = stored::repeats_folder(&options.runs, "shrink", &original);
     // The plan and the results suffice to shrink a run.
     let history = load::load_run(run).map(|loaded| loaded.history).unwrap_or_default();
-    let trial_rules = deadline::for_trials(&original, &history)?;
+    let trial_rules = deadline::for_trials(&RunPlan::new(&original), &history)?;
     drop(history);
     if let Some(rules) = trial_rules {
         observer.message(&format!("deadline    {:?} until the confirmation", rules.deadline));
@@ -104,7 +103,7 @@ pub(crate) fn shrink(
     };
     let mut plan = in_milliseconds(&original);
     // Hunts record all points. A test needs only those of its faults, which are recorded anyway.
-    plan.target.options.remove(danso_vocab::point::OPTION);
+    RunOptions::edit(&mut plan.target.options, |options| options.records_points = false);
     // Without the time to find out, the plan of the run is still a test.
     if !runner.begin(&plan)? && !runner.is_late() {
         observer.message(&format!(
@@ -232,7 +231,7 @@ impl Runner<'_> {
         let (tries, interrupt) = (self.tries, self.interrupt);
         let mut trial = plan.clone();
         if let Some(rules) = self.trial_rules {
-            rules.store(&mut trial.target.options);
+            RunOptions::edit(&mut trial.target.options, |options| options.rules = Some(rules));
         }
         let repeat = Repeat {
             plan: &trial,
@@ -452,7 +451,7 @@ pub(crate) fn write_regression(
             let file = test.with_extension("json");
             child::write_plan(small, &file)?;
             observer.message(&format!("note: no test file: {why:#}"));
-            let of_checks = InspectionRequest::from_options(&small.target.options).dir;
+            let of_checks = RunOptions::from_plan(small).inspection.dir;
             let dir = small.target.options.get("dir").and_then(Value::str);
             if let Some(dir) = dir.or(of_checks.as_deref()) {
                 observer.message(&format!(

@@ -7,13 +7,14 @@
 use std::collections::BTreeMap;
 
 use danso_engine::nemesis;
+use danso_vocab::stored::RunOptions;
 use danso_vocab::{Injection, NodeId, Nodes, Plan, Rng, Schedule, Value};
 
 use super::schedule::Recurrence;
 use crate::plan::parts::Parts;
 use crate::plan::planner::node_seeds;
 use crate::plan::settings::fill::{Choice, NODES};
-use crate::plan::settings::{ChosenSettings, listed};
+use crate::plan::settings::{self, listed};
 
 /// What the trials have shown about the settings of a plan.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -27,7 +28,7 @@ pub(crate) struct Relevance {
 impl Relevance {
     /// Nothing is known yet about the settings of this plan.
     pub(crate) fn new(plan: &Plan) -> Relevance {
-        let changed = ChosenSettings::from_plan(plan).changed().into_keys().collect();
+        let changed = RunOptions::from_plan(plan).settings.changed().into_keys().collect();
         Relevance { changed, needed: BTreeMap::new() }
     }
 
@@ -43,7 +44,7 @@ impl Relevance {
 
     /// Which settings matter, in one line; `plan` is the one that was kept in the end.
     pub(crate) fn described(&self, plan: &Plan) -> Option<String> {
-        let left = ChosenSettings::from_plan(plan).changed();
+        let left = RunOptions::from_plan(plan).settings.changed();
         let reset = self.changed.iter().filter(|name| !left.contains_key(*name));
         let reset = reset.cloned().collect::<Vec<_>>().join(", ");
         let (needed, open): (Choice, Choice) =
@@ -65,7 +66,7 @@ pub(crate) fn to_defaults(
     recurs: &mut dyn FnMut(&Plan) -> anyhow::Result<Recurrence>,
 ) -> anyhow::Result<(Plan, Relevance)> {
     let (mut best, mut relevance) = (plan.clone(), Relevance::new(plan));
-    let fixed = ChosenSettings::from_plan(plan).fixed;
+    let fixed = RunOptions::from_plan(plan).settings.fixed;
     let free: Vec<String> =
         relevance.changed.iter().filter(|name| !fixed.contains(name)).cloned().collect();
     // The number of nodes changes the meaning of the faults too, so it is tried alone, and last.
@@ -96,12 +97,12 @@ pub(crate) fn to_defaults(
 
 /// The plan with the defaults of these settings.
 fn with_defaults(plan: &Plan, names: &[String]) -> Plan {
-    let (mut plan, mut chosen) = (plan.clone(), ChosenSettings::from_plan(plan));
+    let (mut plan, mut chosen) = (plan.clone(), RunOptions::from_plan(plan).settings);
     let defaults = chosen.defaults.clone().into_iter();
     chosen.choice.extend(defaults.filter(|(name, _)| names.contains(name)));
-    chosen.apply(&chosen.choice, &mut plan.target.options, &mut plan.workload.params);
-    chosen.store(&mut plan);
+    settings::apply(&chosen, &chosen.choice, &mut plan.target.options, &mut plan.workload.params);
     let count = chosen.choice.get(NODES).and_then(Value::int).and_then(|n| u16::try_from(n).ok());
+    RunOptions::edit(&mut plan.target.options, |options| options.settings = chosen);
     if let Some(count) = count.filter(|count| *count != plan.target.nodes()) {
         plan.target.seeds = node_seeds(&Rng::new(plan.seed), count);
         plan.schedule = within(&plan.schedule, count);

@@ -9,10 +9,9 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Context;
-use danso_engine::inspect::InspectionRequest;
 use danso_engine::nemesis;
-use danso_engine::rules::Rules;
 use danso_vocab::plan::{Expect, Resilience};
+use danso_vocab::stored::{ChosenSettings, InspectionRequest, Rules, RunOptions};
 use danso_vocab::{Fault, Injection, Nodes, Plan, Start, Value, Verdict};
 
 use crate::common::text::as_toml;
@@ -107,9 +106,11 @@ impl Trial<'_> {
         // The values of the settings are filled in; their defaults may differ.
         let mut targets = [drawn.target.clone(), plan.target.clone()];
         for options in targets.iter_mut().map(|target| &mut target.options) {
-            crate::plan::settings::remove(options);
-            // A test file always gets the current rules.
-            Rules::from_options(options).unwrap_or_default().store(options);
+            RunOptions::edit(options, |options| {
+                options.settings = ChosenSettings::default();
+                // A test file always gets the current rules.
+                options.rules.get_or_insert_default();
+            });
         }
         let differs = [
             ("the target", targets[0] != targets[1]),
@@ -200,12 +201,10 @@ fn without_faults(plan: &Plan) -> TestFile {
     if load.resilience != Resilience::default() {
         put("client", resilience(&load.resilience));
     }
-    let mut options = given(&plan.target.options);
-    let InspectionRequest { checks, logs_lack, assertions, .. } =
-        InspectionRequest::from_options(&options);
-    options.remove(InspectionRequest::OPTION);
-    let rules = Rules::from_options(&options).filter(|rules| *rules != Rules::default());
-    options.remove(Rules::OPTION);
+    let RunOptions { target, rules, inspection, .. } = RunOptions::from_plan(plan);
+    let mut options = given(&target);
+    let InspectionRequest { checks, logs_lack, assertions, .. } = inspection;
+    let rules = rules.filter(|rules| *rules != Rules::default());
     file.expect.extend(rules.map(|rules| ("deadline".to_owned(), time(rules.deadline))));
     file.checks = checks;
     file.expect.extend((!logs_lack.is_empty()).then(|| ("logs-lack".to_owned(), logs_lack.into())));

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use danso_engine::nemesis;
 use danso_vocab::Plan;
+use danso_vocab::stored::RunPlan;
 
 use super::cases::{TestCase, drawn_seed};
 use super::file::{FaultChoice, Seeds, SuiteFile, TestEntry, TestSettings};
@@ -303,7 +304,7 @@ impl EntryExpander<'_> {
             timeout,
             hunt,
             load: hunt.unwrap_or(load),
-            extra_closing_time: crate::plan::closing::extra_time(plan),
+            extra_closing_time: crate::plan::closing::extra_time(&RunPlan::new(plan)),
             kinds,
             arm,
             skipped: None,

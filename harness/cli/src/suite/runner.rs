@@ -6,13 +6,13 @@ use std::time::{Duration, Instant};
 
 use danso_engine::progress::Interrupt;
 use danso_reports::suite::{Outcome, State, Suite, Try};
+use danso_vocab::stored::RunFacts;
 
 use super::SuiteObserver;
 use super::cases::TestCase;
 use super::queue::TestQueue;
 use super::store::SuiteStore;
 use super::{PlannedSuite, SuiteOptions, hunts, outcome, record, test};
-use crate::check::record::WARNINGS;
 use crate::run::child;
 
 /// How often the screen is refreshed.
@@ -186,10 +186,10 @@ fn tries(
             Some(_) => hunts::run(&spec, &case.args, store.root(), interrupt)?,
             None => {
                 let ended = child::run(&spec, interrupt)?;
-                let environment = ended.results.as_ref().map(|results| &results.environment);
-                if let Some(warnings) = environment.and_then(|all| all.get(WARNINGS)) {
+                let facts = ended.results.as_ref().map(RunFacts::from_results);
+                if let Some(warnings) = facts.and_then(|facts| facts.warnings) {
                     // The receiver outlives all threads.
-                    let _ = sender.send(WorkerEvent::Warned(i, warnings.clone()));
+                    let _ = sender.send(WorkerEvent::Warned(i, warnings));
                 }
                 outcome::tried(&ended, store.root())
             }

@@ -15,12 +15,12 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use danso_vocab::stored::RunOptions;
 use danso_vocab::{Event, NodeId};
 
 use self::file::SdkFile;
 use self::record::{AssertionKind, AssertionRecord, Parsed};
 use super::notes::{AssertionViolated, AssertionsRead, Recorded, clipped};
-use super::request::InspectionRequest;
 use crate::progress::lock;
 use crate::recorder::Recorder;
 use crate::target::Member;
@@ -40,7 +40,7 @@ const MAX_RECORDED: usize = 200;
 /// The paths of `on_host` are those of that machine.
 pub fn remote_sdk_output(on_host: &Member) -> Option<(String, String)> {
     static STARTS: AtomicU64 = AtomicU64::new(1);
-    InspectionRequest::from_options(&on_host.options).assertions.then(|| {
+    RunOptions::from_stored((*on_host.options).clone()).inspection.assertions.then(|| {
         let name = format!("assertions-{}.jsonl", STARTS.fetch_add(1, Ordering::Relaxed));
         (VARIABLE.to_owned(), on_host.conf.join(name).to_string_lossy().into_owned())
     })

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use danso_vocab::stored::OptionKind;
 use danso_vocab::{Plan, Start};
 
 use super::Comparison;
@@ -53,7 +54,8 @@ fn settings(plan: &Plan) -> BTreeMap<String, String> {
     put("expect.ok-rate", expect.ok_rate.to_string());
     put("expect.min-ops", expect.min_ops.to_string());
     let options = plan.target.options.iter().map(|(name, value)| ("options", name, value));
-    let options = options.filter(|(_, name, _)| *name != crate::SETTINGS_SOURCE);
+    let options =
+        options.filter(|(_, name, _)| OptionKind::from_name(name) != OptionKind::SettingsSource);
     let params = plan.workload.params.iter().map(|(name, value)| ("params", name, value));
     for (kind, name, value) in options.chain(params) {
         put(&format!("{kind}.{name}"), value.to_string());

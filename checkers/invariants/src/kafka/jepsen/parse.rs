@@ -106,7 +106,7 @@ impl<'h> Transactions<'h> {
                 Some(transaction) => all.push(transaction),
                 None if op.status() == Status::Fail => {}
                 None => {
-                    return Err(CheckError::Input(format!(
+                    return Err(CheckError::Malformed(format!(
                         "cannot read `{}`: expected a list of [send key message] and [poll], answered \
                          with [send key [offset message]] and [poll {{key [[offset message] …]}}]",
                         brief(&op)

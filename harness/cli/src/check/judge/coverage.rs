@@ -6,7 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use danso_engine::nemesis;
 use danso_vocab::event::note;
 use danso_vocab::results::FaultReport;
-use danso_vocab::{Finding, History, Note, Op, OpSpec, Plan, Time};
+use danso_vocab::stored::RunPlan;
+use danso_vocab::{Finding, History, Note, Op, OpSpec, Time};
 use danso_workloads::{custom, saga};
 
 use super::errors::quoted;
@@ -25,7 +26,7 @@ const NEVER_OK: [&str; 2] = ["crash", "debug-topic-partitions"];
 /// Whether the run tested what it was meant to test.
 pub(super) fn coverage(
     history: &History,
-    plan: Option<&Plan>,
+    plan: Option<&RunPlan>,
     ops: &[OpSpec],
     faults: &[FaultReport],
     interrupted: Option<&str>,
@@ -85,7 +86,7 @@ fn rarely_succeeded(history: &History) -> Vec<String> {
 }
 
 /// Kinds of operations in the load that never succeeded.
-fn never_succeeded(history: &History, plan: &Plan, ops: &[OpSpec]) -> Vec<String> {
+fn never_succeeded(history: &History, plan: &RunPlan, ops: &[OpSpec]) -> Vec<String> {
     let (counts, asked) = (history.counts(), asked_for(plan));
     let count = |f: &str| counts.get(f).copied().unwrap_or_default();
     let asked = |op: &&OpSpec| asked.as_ref().is_none_or(|a| a.contains(op.f));
@@ -104,7 +105,7 @@ fn never_succeeded(history: &History, plan: &Plan, ops: &[OpSpec]) -> Vec<String
 
 /// Whether the outcomes or the effects of a `[saga]` show sagas. Then `start` has worked, even if
 /// each one waited for its saga for longer than the timeout.
-fn sagas_ran(history: &History, plan: &Plan) -> bool {
+fn sagas_ran(history: &History, plan: &RunPlan) -> bool {
     let reads = history.ops().filter(|op| matches!(op.f(), "outcome" | "effects"));
     let mut results = reads.filter_map(Op::ret);
     plan.workload.name == saga::NAME
@@ -112,7 +113,7 @@ fn sagas_ran(history: &History, plan: &Plan) -> bool {
 }
 
 /// Fewer operations than the test requires.
-fn too_few(history: &History, plan: &Plan) -> Option<String> {
+fn too_few(history: &History, plan: &RunPlan) -> Option<String> {
     let (ok, least) = (history.counts().values().map(|c| c.ok).sum::<u64>(), plan.expect.min_ops);
     let errors = || quoted(history.ops());
     (ok < least).then(|| {
@@ -135,7 +136,7 @@ pub(super) fn phase(history: &History, name: &str) -> Option<Time> {
 
 /// Problems with the closing operations, which read back what the system holds once all faults are
 /// healed.
-fn after_healing(history: &History, plan: &Plan) -> Option<String> {
+fn after_healing(history: &History, plan: &RunPlan) -> Option<String> {
     let Some(from) = phase(history, "closing") else {
         return Some("the run never reached its closing operations".to_owned());
     };
@@ -169,7 +170,7 @@ fn after_healing(history: &History, plan: &Plan) -> Option<String> {
 }
 
 /// Whether the time limit stopped the last round of closing operations; `None` if they never ended.
-fn timed_out(history: &History, plan: &Plan, from: Time) -> Option<bool> {
+fn timed_out(history: &History, plan: &RunPlan, from: Time) -> Option<bool> {
     let took = phase(history, "end")? - from;
     // The finding on late effects reports damaged notes.
     let wait = crate::plan::closing::wait(plan).and_then(|wait| wait.recorded(history).ok());
@@ -185,7 +186,7 @@ fn not_recovered(history: &History) -> Option<&str> {
 
 /// Whether every closing operation finally succeeded, however often it was tried. Only applies if
 /// they were not stopped by the time limit: otherwise some may not have been tried at all.
-fn answered(history: &History, plan: &Plan, from: Time) -> bool {
+fn answered(history: &History, plan: &RunPlan, from: Time) -> bool {
     if timed_out(history, plan, from) != Some(false) {
         return false;
     }
@@ -201,7 +202,7 @@ fn answered(history: &History, plan: &Plan, from: Time) -> bool {
 }
 
 /// Faults during which fewer operations succeeded than the test requires.
-fn during_faults(history: &History, plan: &Plan, faults: &[FaultReport]) -> Vec<String> {
+fn during_faults(history: &History, plan: &RunPlan, faults: &[FaultReport]) -> Vec<String> {
     let missed = plan.schedule.injections.iter().zip(faults).filter_map(|(injection, fault)| {
         let least = nemesis::ok_rate(&injection.fault).filter(|least| *least > 0.0)?;
         let (start, stop) = in_force(history, fault)?;

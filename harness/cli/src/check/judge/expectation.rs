@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use danso_vocab::stored::Expectation;
 use danso_vocab::{Plan, Results, Verdict};
 
 /// Whether `results` match the expectations of `plan`: its verdict and, if that is `invalid` and it
@@ -24,24 +25,24 @@ pub(crate) fn expectation(plan: &Plan, results: &Results) -> Result<(), String> 
     Ok(())
 }
 
-/// The outcome as text; `None` if only `valid` was expected, since the verdict is sufficient then.
-pub(crate) fn outcome(plan: &Plan, results: &Results) -> Option<String> {
+/// The outcome; `None` if only `valid` was expected, since the verdict is sufficient then.
+pub(crate) fn outcome(plan: &Plan, results: &Results) -> Option<Expectation> {
     if plan.expect.verdict == Verdict::Valid {
         return None;
     }
     let levels = || results.levels.values();
     let is_open = levels().next().is_some() && levels().all(|levels| levels.required.is_empty());
     Some(match expectation(plan, results) {
-        Ok(()) => format!("{}: as expected", wanted(plan)),
+        Ok(()) => Expectation::Met(format!("{}: as expected", wanted(plan))),
         // The verdict is `valid` if any level holds, whatever else was found.
-        Err(_) if results.verdict == Verdict::Valid && is_open => {
-            format!("{}: not judged, since no consistency level was required", wanted(plan))
-        }
-        Err(why) if results.verdict == Verdict::Valid => format!(
-            "not met: {why} (correct if you removed the cause; if not, try another seed or a \
-             longer load)"
-        ),
-        Err(why) => format!("not met: {why}"),
+        Err(_) if results.verdict == Verdict::Valid && is_open => Expectation::Met(format!(
+            "{}: not judged, since no consistency level was required",
+            wanted(plan)
+        )),
+        Err(why) if results.verdict == Verdict::Valid => Expectation::NotMet(format!(
+            "{why} (correct if you removed the cause; if not, try another seed or a longer load)"
+        )),
+        Err(why) => Expectation::NotMet(why),
     })
 }
 

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use danso_checkers::late::{MISSING, PERMANENT, stat};
 use danso_engine::late::{Ending, Wait};
-use danso_engine::rules::Rules;
 use danso_vocab::event::note;
-use danso_vocab::{Anomaly, Finding, History, Note, Plan, Verdict};
+use danso_vocab::stored::RunPlan;
+use danso_vocab::{Anomaly, Finding, History, Note, Verdict};
 use danso_workloads::{late, standard_name};
 
 use crate::plan::{closing, lookup};
@@ -16,7 +16,7 @@ use crate::plan::{closing, lookup};
 const NAME: &str = "late effects";
 
 /// Qualifies the findings of the checkers, and adds one if something came late or may still come.
-pub(super) fn judge(history: &History, plan: &Plan, findings: &mut Vec<Finding>) {
+pub(super) fn judge(history: &History, plan: &RunPlan, findings: &mut Vec<Finding>) {
     let Some(wait) = closing::wait(plan) else { return name_bound(plan, findings) };
     let wait = match wait.recorded(history) {
         Ok(wait) => wait,
@@ -68,9 +68,9 @@ fn annotate(finding: &mut Finding, words: &str) {
 }
 
 /// Names the parameter with which the test has limited the delay.
-fn name_bound(plan: &Plan, findings: &mut [Finding]) {
+fn name_bound(plan: &RunPlan, findings: &mut [Finding]) {
     let (name, params) = (&plan.workload.name, &plan.workload.params);
-    let could_wait = Rules::from_options(&plan.target.options).and(late::repetition(name, params));
+    let could_wait = plan.rules().and(late::repetition(name, params));
     let Some((bound, _)) = could_wait.and(late::bound(name)) else { return };
     let Some(value) = params.get(bound) else { return };
     let (table, key) = (lookup::table_of(name).unwrap_or("params"), standard_name(name, bound));

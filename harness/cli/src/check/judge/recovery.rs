@@ -1,15 +1,15 @@
 //! Whether each kind of operation worked again after the last fault.
 
 use danso_engine::recovery::{Attempts, Recovery};
-use danso_engine::rules::Rules;
 use danso_vocab::results::FaultReport;
-use danso_vocab::{FaultId, History, Op, Plan};
+use danso_vocab::stored::{Rules, RunPlan};
+use danso_vocab::{FaultId, History, Op};
 
 use super::errors::quoted_counts;
 
 /// The kinds that ended in errors until the deadline.
-pub(super) fn missing(history: &History, plan: &Plan, faults: &[FaultReport]) -> Vec<String> {
-    let Some(Rules { deadline }) = Rules::from_options(&plan.target.options) else {
+pub(super) fn missing(history: &History, plan: &RunPlan, faults: &[FaultReport]) -> Vec<String> {
+    let Some(Rules { deadline }) = plan.rules() else {
         return Vec::new();
     };
     let Some(recovery) = Recovery::from_history(history) else {

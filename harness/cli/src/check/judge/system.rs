@@ -7,10 +7,9 @@ mod logs;
 #[cfg(test)]
 mod tests;
 
-use danso_engine::inspect::InspectionRequest;
 use danso_engine::inspect::notes::DamagedNote;
-use danso_engine::rules::Rules;
-use danso_vocab::{Anomaly, Finding, History, Plan};
+use danso_vocab::stored::RunPlan;
+use danso_vocab::{Anomaly, Finding, History};
 use danso_workloads::custom;
 
 use crate::plan::inspection::ANOMALIES;
@@ -21,9 +20,9 @@ pub(super) const NAMES: [&str; 3] = [checks::NAME, logs::NAME, assertions::NAME]
 const MAX_LISTED: usize = 8;
 
 /// One finding for each kind of inspection that the plan asks for.
-pub(super) fn findings(history: &History, plan: &Plan) -> Vec<Finding> {
-    let request = InspectionRequest::from_options(&plan.target.options);
-    let deadline = Rules::from_options(&plan.target.options).unwrap_or_default().deadline;
+pub(super) fn findings(history: &History, plan: &RunPlan) -> Vec<Finding> {
+    let request = plan.inspection();
+    let deadline = plan.rules().unwrap_or_default().deadline;
     let judged = [
         (!request.checks.is_empty()).then(|| checks::judge(history, &request.checks, deadline)),
         (!request.logs_lack.is_empty()).then(|| logs::judge(history, &request.logs_lack)),
@@ -36,15 +35,15 @@ pub(super) fn findings(history: &History, plan: &Plan) -> Vec<Finding> {
 }
 
 /// `unknown` if no checker has made `findings`, and no check or assertion takes their place.
-pub(super) fn unchecked(plan: &Plan, findings: &[Finding]) -> Option<Finding> {
+pub(super) fn unchecked(plan: &RunPlan, findings: &[Finding]) -> Option<Finding> {
     let why = "nothing checks the results: add `model` to [workload], or a [[check]]";
     let is_unchecked = plan.workload.name == custom::NAME && findings.is_empty();
     (is_unchecked && !judges_results(plan)).then(|| Finding::unknown(checks::NAME, why))
 }
 
 /// Whether checks or assertions judge what the operations did.
-pub(super) fn judges_results(plan: &Plan) -> bool {
-    let request = InspectionRequest::from_options(&plan.target.options);
+pub(super) fn judges_results(plan: &RunPlan) -> bool {
+    let request = plan.inspection();
     !request.checks.is_empty() || request.assertions
 }
 

@@ -4,7 +4,8 @@ use danso_engine::recovery::Recovery;
 use danso_reports::tested::stat;
 use danso_vocab::event::note;
 use danso_vocab::results::FaultReport;
-use danso_vocab::{Finding, History, OpSpec, Plan, Verdict};
+use danso_vocab::stored::RunPlan;
+use danso_vocab::{Finding, History, OpSpec, Verdict};
 
 use super::coverage::phase;
 use super::overlap::Overlap;
@@ -14,11 +15,11 @@ use super::serving;
 pub(super) fn measure(
     mut finding: Finding,
     history: &History,
-    plan: Option<&Plan>,
+    plan: Option<&RunPlan>,
     ops: &[OpSpec],
     faults: &[FaultReport],
 ) -> Finding {
-    let overlap = Overlap::new(history, plan, ops);
+    let overlap = Overlap::new(history, plan.map(|plan| &**plan), ops);
     let name = if ops.is_empty() { stat::OVERLAPPED } else { stat::OVERLAPPED_WRITE };
     finding = finding.stat(name, overlap.overlapping).stat(stat::SUCCEEDED, overlap.succeeded);
     let Some(plan) = plan else { return finding };

@@ -514,7 +514,7 @@ fn an_expectation_is_a_verdict_and_one_of_the_named_anomalies() {
     assert_eq!(valid, Err(format!("{missed}, got valid")));
     let others = expectation(&plan, &found(&["node-crashed", "phantom"]));
     assert_eq!(others, Err(format!("{missed}, found node-crashed, phantom")));
-    let met = outcome(&plan, &found(&["stale-read"]));
+    let met = outcome(&plan, &found(&["stale-read"])).map(|it| it.to_string());
     assert_eq!(met.as_deref(), Some("invalid with lost-write or stale-read: as expected"));
     plan.expect.verdict = Verdict::Valid;
     assert_eq!(outcome(&plan, &found(&["stale-read"])), None);
@@ -524,7 +524,7 @@ fn an_expectation_is_a_verdict_and_one_of_the_named_anomalies() {
 fn an_anomaly_that_is_missing_may_be_missing_for_a_reason() {
     let mut plan = plan(Vec::new());
     plan.expect.verdict = Verdict::Invalid;
-    let said = outcome(&plan, &found(&[])).unwrap();
+    let said = outcome(&plan, &found(&[])).unwrap().to_string();
     assert!(said.starts_with("not met: expected invalid, got valid"), "{said}");
     assert!(said.contains("if you removed the cause"), "{said}");
 }
@@ -536,7 +536,7 @@ fn nothing_is_expected_of_levels_that_were_not_required() {
     let said = |required: Vec<Name>| {
         let levels = IsolationLevels { required, levels: Vec::new() };
         let results = Results { levels: [("consistency".into(), levels)].into(), ..found(&[]) };
-        outcome(&plan, &results).unwrap()
+        outcome(&plan, &results).unwrap().to_string()
     };
     assert_eq!(said(vec![]), "invalid: not judged, since no consistency level was required");
     assert!(said(vec!["causal".into()]).starts_with("not met: expected invalid, got valid"));

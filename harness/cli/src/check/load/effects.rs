@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 use danso_checkers::saga::{RecordedEffects, SagaTable, TableChecker};
 use danso_vocab::codec::ReadError;
 use danso_vocab::codec::history::{self, Decoded, RowsEnd};
+use danso_vocab::stored::RunPlan;
 use danso_vocab::{History, Stop, Value};
 use danso_workloads::saga::{NAME, SHARED_CLOCK, SHARED_DATA};
 
@@ -56,7 +57,8 @@ pub(crate) fn load(
     let mut keys = flags::apply(keys, &options.read)?;
     if path.is_dir() && !options.merge {
         let loaded = load_within(path, options, budget)?;
-        let params = loaded.plan.iter().flat_map(crate::plan::saga::params);
+        let params =
+            loaded.plan.iter().flat_map(|plan| crate::plan::saga::params(&RunPlan::new(plan)));
         keys.extend(params.filter(|(name, _)| RUN_PARAMS.contains(&name.as_str())));
         return Ok((loaded, TableChecker::for_runs(table(&keys)?)));
     }

@@ -7,8 +7,8 @@ use std::path::Path;
 
 use danso_engine::process::{LOG_CAP, line_times};
 use danso_engine::run_dir::RunDir;
-pub(crate) use danso_reports::TIME_ZERO;
 use danso_reports::{NodeLog, log_lines};
+use danso_vocab::stored::RunFacts;
 use danso_vocab::{History, NodeId, Plan, Results, Time, Timestamp};
 use nix::fcntl::OFlag;
 
@@ -26,7 +26,7 @@ pub(crate) fn logs(
     history: &History,
     results: &Results,
 ) -> Vec<NodeLog> {
-    let zero = results.environment.get(TIME_ZERO).and_then(|text| text.parse().ok());
+    let zero = RunFacts::from_results(results).time_zero.and_then(|text| text.parse().ok());
     let mut logs = Vec::new();
     for node in NodeId::all(plan.target.nodes()) {
         for name in ["stderr", "stdout"] {

@@ -9,9 +9,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
 
 use danso_checkers::linearizable;
-use danso_checkers::linearizable::{Algorithm, Linearizability};
+use danso_checkers::linearizable::{Algorithm, Details, Linearizability};
 use danso_checkers::shrink::{Restricted, restrict};
-use danso_vocab::{Anomaly, Finding, History, Limits, Op, Status, Value, Verdict};
+use danso_vocab::{Anomaly, Finding, History, Limits, Op, Status, UnknownCause, Value, Verdict};
 
 use super::session::Failure;
 use super::steps::{Bias, Doubt, Guesses, Notes, Shared, Steps, lock};
@@ -229,8 +229,10 @@ impl Decision<'_> {
 
     fn pass(&self, history: &History, bias: Bias, guesses: &Guesses) -> Result<Passed, Failure> {
         let (checker, limits) = self.checker(bias, guesses);
-        let (finding, orders) = checker.check_with_orders(history, &limits);
-        let Shared { session, notes } = &mut *lock(self.shared);
+        let Details { finding, cause, orders, .. } = checker.check_in_detail(history, &limits);
+        let Shared { session, notes, reached_limit } = &mut *lock(self.shared);
+        // A strict pass that is undecided is followed by another, or gets the reason of its doubt.
+        *reached_limit |= bias == Bias::Lenient && cause == Some(UnknownCause::Limit);
         let notes = std::mem::take(notes);
         session.failure().cloned().map_or(Ok(()), Err)?;
         let is_exact = notes.doubt.is_none() && notes.thrown.is_none();
@@ -309,7 +311,7 @@ impl Decision<'_> {
                 let ok = history.ops().filter(|op| op.is_ok()).count();
                 let keys = stats.get("keys").filter(|keys| **keys > 1);
                 let on = keys.map_or_else(String::new, |keys| format!(" on {keys} keys"));
-                let name = self.name;
+                let name = lock(self.shared).session.name();
                 Finding::valid(
                     NAME,
                     format!("{ok} operations{on} are linearizable ({name}, decided by search)"),

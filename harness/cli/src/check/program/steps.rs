@@ -60,6 +60,8 @@ pub(super) struct Notes {
 pub(super) struct Shared {
     pub(super) session: Session,
     pub(super) notes: Notes,
+    /// Whether a search of the current check has reached its limit of states or memory.
+    pub(super) reached_limit: bool,
 }
 
 /// Locks what all threads of a pass share. A panic elsewhere has ended the check anyway.

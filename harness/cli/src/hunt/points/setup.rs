@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use danso_vocab::point::Point;
+use danso_vocab::stored::RunOptions;
 use danso_vocab::{Plan, Rng, Schedule};
 
 use super::super::system::HuntedSystem;
 use super::sequence::Sequencer;
 use crate::hunt::site::{Experiment, Reach, Site, Situation};
-use crate::plan::settings::ChosenSettings;
 
 /// How many settings are drawn for one that is used.
 const CANDIDATES: u32 = 12;
@@ -53,7 +53,7 @@ impl Setup {
         rng: &mut Rng,
     ) -> anyhow::Result<Option<Setup>> {
         let usual = system.usual_nodes(mode);
-        let choice = |plan: &Plan| ChosenSettings::from_plan(plan).choice;
+        let choice = |plan: &Plan| RunOptions::from_plan(plan).settings.choice;
         let surveyed = others.iter().enumerate().filter(|(i, other)| other.survey == *i);
         let known: Vec<_> = surveyed.map(|(_, other)| (other, choice(&other.plan))).collect();
         let mut best: Option<(f64, Plan)> = None;
@@ -72,7 +72,7 @@ impl Setup {
             // Settings have other effects in a cluster than on a single node.
             let alike =
                 known.iter().filter(|(other, _)| (other.plan.target.nodes() == 1) == (nodes == 1));
-            let changed = ChosenSettings::from_plan(&plan).changed();
+            let changed = RunOptions::from_plan(&plan).settings.changed();
             let novelty = own.iter().map(|(name, value)| {
                 let uses = alike.clone().filter(|(_, choice)| choice.get(name) == Some(value));
                 // A value other than the default is listed because it makes the system do more.
@@ -110,7 +110,8 @@ impl Setup {
 
     /// Whether a plan has its settings.
     pub(super) fn has_settings_of(&self, plan: &Plan) -> bool {
-        ChosenSettings::from_plan(&self.plan).choice == ChosenSettings::from_plan(plan).choice
+        RunOptions::from_plan(&self.plan).settings.choice
+            == RunOptions::from_plan(plan).settings.choice
     }
 
     /// `None` if the test allows no fault at a point.

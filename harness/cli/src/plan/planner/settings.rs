@@ -1,9 +1,10 @@
 //! Stores the choice of `[settings]` in a plan.
 
 use danso_vocab::Plan;
+use danso_vocab::stored::{ChosenSettings, RunOptions};
 use danso_workloads::standard_name;
 
-use crate::plan::settings::{ChosenSettings, OPTIONS, PARAMS};
+use crate::plan::settings::{OPTIONS, PARAMS};
 
 /// Adds the settings to their plan, with the paths that their templates have there.
 pub(super) fn store(mut chosen: ChosenSettings, plan: &mut Plan) {
@@ -30,5 +31,5 @@ pub(super) fn store(mut chosen: ChosenSettings, plan: &mut Plan) {
         }
     }
     chosen.templates.extend(shared);
-    chosen.store(plan);
+    RunOptions::edit(&mut plan.target.options, |options| options.settings = chosen);
 }

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use danso_adapters::placeholder;
 use danso_engine::template;
 use danso_vocab::Value;
+use danso_vocab::stored::SettingTemplate;
 use danso_vocab::suggest::no_such;
 
 /// A value for each setting.
@@ -17,49 +18,38 @@ pub(crate) const NODES: &str = "nodes";
 /// The tables whose entries are always text.
 const TEXT_TABLES: [&str; 2] = ["env", "files"];
 
-/// A part of a test that contains placeholders of settings.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Template {
-    /// The keys and indices that lead to it.
-    pub(crate) path: Vec<String>,
-    /// A text, a list of texts, or a table with a placeholder in a key.
-    pub(crate) text: Value,
+/// The smallest parts of `root` that contain placeholders of these settings.
+pub(crate) fn templates(root: &Value, choice: &Choice) -> Vec<SettingTemplate> {
+    let inner: Vec<(String, &Value)> = match root {
+        _ if placeholders(root, choice).is_empty() => return Vec::new(),
+        Value::Map(map) if map.keys().all(|key| in_text(key, choice).is_empty()) => {
+            map.iter().map(|(key, value)| (key.clone(), value)).collect()
+        }
+        Value::List(list) if list.iter().all(|entry| entry.map().is_some()) => {
+            list.iter().enumerate().map(|(i, entry)| (i.to_string(), entry)).collect()
+        }
+        _ => return vec![SettingTemplate { path: Vec::new(), text: root.clone() }],
+    };
+    let mut all = Vec::new();
+    for (key, value) in inner {
+        for mut template in templates(value, choice) {
+            template.path.insert(0, key.clone());
+            all.push(template);
+        }
+    }
+    all
 }
 
-impl Template {
-    /// The smallest parts of `root` that contain placeholders of these settings.
-    pub(crate) fn find_all(root: &Value, choice: &Choice) -> Vec<Template> {
-        let inner: Vec<(String, &Value)> = match root {
-            _ if placeholders(root, choice).is_empty() => return Vec::new(),
-            Value::Map(map) if map.keys().all(|key| in_text(key, choice).is_empty()) => {
-                map.iter().map(|(key, value)| (key.clone(), value)).collect()
-            }
-            Value::List(list) if list.iter().all(|entry| entry.map().is_some()) => {
-                list.iter().enumerate().map(|(i, entry)| (i.to_string(), entry)).collect()
-            }
-            _ => return vec![Template { path: Vec::new(), text: root.clone() }],
-        };
-        let mut all = Vec::new();
-        for (key, value) in inner {
-            for mut template in Template::find_all(value, choice) {
-                template.path.insert(0, key.clone());
-                all.push(template);
-            }
-        }
-        all
-    }
-
-    /// Puts it into `root`, with the values of these settings. Other placeholders remain.
-    pub(crate) fn apply(&self, root: &mut Value, choice: &Choice) {
-        let place = self.path.iter().try_fold(root, |place, key| match place {
-            Value::Map(map) => map.get_mut(key),
-            Value::List(list) => list.get_mut(key.parse::<usize>().ok()?),
-            _ => None,
-        });
-        if let Some(place) = place {
-            let is_text = self.path.iter().any(|key| TEXT_TABLES.contains(&key.as_str()));
-            *place = fill(&self.text, choice, is_text);
-        }
+/// Puts a template into `root`, with the values of these settings. Other placeholders remain.
+pub(crate) fn apply(template: &SettingTemplate, root: &mut Value, choice: &Choice) {
+    let place = template.path.iter().try_fold(root, |place, key| match place {
+        Value::Map(map) => map.get_mut(key),
+        Value::List(list) => list.get_mut(key.parse::<usize>().ok()?),
+        _ => None,
+    });
+    if let Some(place) = place {
+        let is_text = template.path.iter().any(|key| TEXT_TABLES.contains(&key.as_str()));
+        *place = fill(&template.text, choice, is_text);
     }
 }
 

@@ -4,8 +4,8 @@ use std::path::Path;
 
 use danso_adapters::{ConfigError, reword_serde_error};
 use danso_engine::nemesis::Request;
-use danso_engine::rules::Rules;
 use danso_vocab::plan::Resilience;
+use danso_vocab::stored::Rules;
 use serde::Deserialize;
 
 use super::extends::MergedFile;

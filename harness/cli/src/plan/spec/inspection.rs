@@ -1,7 +1,7 @@
 //! Reads `[[check]]`, `expect.logs-lack` and `assertions`.
 
-use danso_engine::inspect::InspectionRequest;
 use danso_vocab::Value;
+use danso_vocab::stored::InspectionRequest;
 
 use super::tables::{Patterns, TestFile};
 use super::values::values;

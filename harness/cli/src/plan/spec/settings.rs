@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use danso_adapters::{ConfigError, placeholder};
-use danso_engine::inspect::InspectionRequest;
 use danso_vocab::Value;
+use danso_vocab::stored::{ChosenSettings, OptionKind, RunOptions};
 use danso_vocab::suggest::similar;
 
 use super::{ErrorSubject, Faults, Spec, no_such, setting};
-use crate::plan::settings::fill::{self, Choice, NODES, Template, placeholders, setting_of};
-use crate::plan::settings::{self, ChosenSettings, OPTIONS, PARAMS};
+use crate::plan::settings::fill::{self, Choice, NODES, placeholders, setting_of};
+use crate::plan::settings::{self, OPTIONS, PARAMS};
 
 /// The tables whose keys are placeholders: lists of nodes, and the values that steps save.
 const DEFINING_TABLES: [&str; 2] = ["lists", "save"];
@@ -124,7 +124,7 @@ impl Spec {
             (None, Some((_, nodes))) => self.nodes = node_count(&nodes),
             (_, None) => {}
         }
-        for template in Template::find_all(&self.root(), &choice) {
+        for template in fill::templates(&self.root(), &choice) {
             let blame = |why: &str| self.blame(Some(self.place_of(&template.path)), why);
             if matches!(&template.path[..], [_, role, _, key] if role == "role" && key == NODES) {
                 return Err(blame("the number of nodes of a role cannot vary: write a number"));
@@ -166,14 +166,15 @@ impl Spec {
         let choice = self.choice();
         let chosen = ChosenSettings {
             defaults: self.settings.iter().map(|(n, it)| (n.clone(), it.default.clone())).collect(),
-            templates: Template::find_all(&self.root(), &choice),
+            templates: fill::templates(&self.root(), &choice),
             fixed: self.used_in(&self.fault_args()),
             choice,
         };
-        self.inspection.store(&mut spec.options);
-        chosen.apply(&chosen.choice, &mut spec.options, &mut spec.params);
-        spec.inspection.checks = InspectionRequest::from_options(&spec.options).checks;
-        spec.options.remove(InspectionRequest::OPTION);
+        RunOptions::edit(&mut spec.options, |it| it.inspection = self.inspection.clone());
+        settings::apply(&chosen, &chosen.choice, &mut spec.options, &mut spec.params);
+        RunOptions::edit(&mut spec.options, |it| {
+            spec.inspection.checks = std::mem::take(&mut it.inspection).checks;
+        });
         if let Faults::Requests(requests) = &mut spec.faults {
             for arg in requests.iter_mut().flat_map(|request| request.args.values_mut()) {
                 *arg = fill::fill(arg, &chosen.choice, false);
@@ -185,7 +186,7 @@ impl Spec {
     /// The tables in which settings are filled in, as a plan has them.
     fn root(&self) -> Value {
         let mut options = self.options.clone();
-        self.inspection.store(&mut options);
+        RunOptions::edit(&mut options, |it| it.inspection = self.inspection.clone());
         options.remove("dir");
         let none = BTreeMap::new();
         settings::root(&options, if self.workload_table().is_some() { &none } else { &self.params })
@@ -212,7 +213,9 @@ impl Spec {
         let path: Vec<&str> = path.iter().map(String::as_str).collect();
         setting(&match path[..] {
             [PARAMS, ..] => path,
-            [OPTIONS, InspectionRequest::OPTION, ..] => path[2..].to_vec(),
+            [OPTIONS, name, ..] if OptionKind::from_name(name) == OptionKind::Inspection => {
+                path[2..].to_vec()
+            }
             [OPTIONS, "client" | "actions", ..] => path[1..].to_vec(),
             _ if self.declared => [&["target"][..], &path[1..]].concat(),
             _ => [&["target"][..], &path[..]].concat(),

@@ -1,5 +1,6 @@
 //! The `[settings]` of a written test, and the bundled test that it extends.
 
+use danso_vocab::stored::RunOptions;
 use danso_vocab::{Plan, Value};
 
 use super::{TestFile, Trial, key, without_faults};
@@ -7,21 +8,20 @@ use crate::common::text::as_toml;
 use crate::plan::embedded;
 use crate::plan::options::TestOptions;
 use crate::plan::settings::fill::{NODES, placeholders, setting_of};
-use crate::plan::settings::{self, ChosenSettings};
+use crate::plan::settings::{self};
 use crate::plan::spec::Spec;
 
 /// Everything but the faults. Only the settings that differ from their defaults keep their
 /// placeholders.
 pub(super) fn with_settings(plan: &Plan) -> TestFile {
-    let chosen = ChosenSettings::from_plan(plan);
+    let chosen = RunOptions::from_plan(plan).settings;
     let (mut changed, mut usual) = (chosen.changed(), chosen.choice.clone());
     let texts = Value::List(chosen.templates.iter().map(|it| it.text.clone()).collect());
     let used = placeholders(&texts, &changed);
     changed.retain(|name, _| name == NODES || used.iter().any(|it| setting_of(it) == name));
     usual.retain(|name, _| !changed.contains_key(name));
     let mut written = plan.clone();
-    chosen.apply(&usual, &mut written.target.options, &mut written.workload.params);
-    settings::remove(&mut written.target.options);
+    settings::apply(&chosen, &usual, &mut written.target.options, &mut written.workload.params);
     let mut file = without_faults(&written);
     if changed.contains_key(NODES) {
         file.target.remove(NODES);

@@ -55,6 +55,7 @@ pub struct Decoded<'r> {
 
 /// A row of CSV.
 #[derive(Debug)]
+#[non_exhaustive]
 pub struct CsvRow {
     /// The line in which it begins, from 1.
     pub line: usize,

@@ -1,6 +1,7 @@
 use danso_engine::inspect::notes::{
     AssertionViolated, AssertionsRead, CheckResult, LogExcerpt, LogsSearched, Recorded,
 };
+use danso_vocab::stored::{InspectionRequest, RunOptions};
 use danso_vocab::{Event, NodeId, Note, Results, Value, Verdict};
 
 use super::super::tests::{good, judged, plan};
@@ -9,7 +10,7 @@ use super::*;
 /// The results of a run without other problems that has these notes.
 fn results(request: &InspectionRequest, notes: Vec<Note>) -> Results {
     let mut plan = plan(Vec::new());
-    request.store(&mut plan.target.options);
+    RunOptions::edit(&mut plan.target.options, |options| options.inspection = request.clone());
     judged(good().into_iter().chain(notes.into_iter().map(Event::Note)).collect(), &plan)
 }
 

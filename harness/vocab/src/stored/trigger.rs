@@ -7,30 +7,42 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use danso_vocab::point::Point;
-use danso_vocab::{Fault, Nodes, Value};
+use crate::point::Point;
+use crate::{Fault, Nodes, Value};
 
 use super::args::{Args, time};
 
-pub(super) const POINT: &str = "point";
-pub(super) const NTH: &str = "nth";
-pub(super) const HOLD: &str = "hold";
-pub(super) const PRECEDED_BY: &str = "preceded-by";
-pub(super) const REACHED_BY: &str = "reached-by";
-pub(super) const ARMED_FOR: &str = "armed-for";
-pub(super) const LABEL: &str = "label";
-pub(super) const AFTER: &str = "after";
-pub(super) const WHEN: &str = "when";
-pub(super) const UNTIL: &str = "until";
-pub(super) const UNTIL_WHEN: &str = "until-when";
-pub(super) const ENDS_LOAD: &str = "ends-load";
+/// The argument `point`.
+pub const POINT: &str = "point";
+/// The argument `nth`.
+pub const NTH: &str = "nth";
+/// The argument `hold`.
+pub const HOLD: &str = "hold";
+/// The argument `preceded-by`.
+pub const PRECEDED_BY: &str = "preceded-by";
+/// The argument `reached-by`.
+pub const REACHED_BY: &str = "reached-by";
+/// The argument `armed-for`.
+pub const ARMED_FOR: &str = "armed-for";
+/// The argument `label`.
+pub const LABEL: &str = "label";
+/// The argument `after`.
+pub const AFTER: &str = "after";
+/// The argument `when`.
+pub const WHEN: &str = "when";
+/// The argument `until`.
+pub const UNTIL: &str = "until";
+/// The argument `until-when`.
+pub const UNTIL_WHEN: &str = "until-when";
+/// The argument `ends-load`.
+pub const ENDS_LOAD: &str = "ends-load";
 const DELAY: &str = "delay";
 /// `kill-on-start` stores its times as `after`.
 const FOLLOWS: &str = "follows";
 const RELATIVE: &str = "relative";
 
 /// The greatest value of `nth`.
-pub(super) const MAX_NTH: u64 = 1_000_000_000;
+pub const MAX_NTH: u64 = 1_000_000_000;
 
 /// What an injection waits for; the default waits for nothing.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -99,7 +111,7 @@ pub enum Relative {
 
 impl When {
     /// The words, in the order of the variants.
-    pub(super) const WORDS: [&str; 5] = ["armed", "injected", "healed", "ready", "finished"];
+    pub const WORDS: [&str; 5] = ["armed", "injected", "healed", "ready", "finished"];
     const ALL: [When; 5] = [When::Armed, When::Injected, When::Healed, When::Ready, When::Finished];
 
     /// Its word in test files.
@@ -128,7 +140,7 @@ impl Relative {
     }
 
     /// The one that this selector names, if any.
-    pub(crate) fn from_selector(selector: Option<&Value>) -> Option<Relative> {
+    pub fn from_selector(selector: Option<&Value>) -> Option<Relative> {
         let word = selector?.str()?;
         Relative::ALL.into_iter().find(|relative| relative.word() == word)
     }
@@ -192,7 +204,7 @@ impl Trigger {
     ///
     /// # Errors
     /// If a stored plan has invalid arguments.
-    pub(crate) fn try_from_fault(fault: &Fault) -> Result<Trigger, String> {
+    pub fn try_from_fault(fault: &Fault) -> Result<Trigger, String> {
         let Some(args) = fault.args.map() else { return Ok(Trigger::default()) };
         let relative = Relative::from_selector(args.get(RELATIVE)).unwrap_or_default();
         Ok(Trigger { relative, ..Trigger::read(Args(args), FOLLOWS)? })
@@ -216,7 +228,7 @@ impl Trigger {
     ///
     /// # Errors
     /// If an argument is invalid, or contradicts another one.
-    pub(super) fn from_request(args: &BTreeMap<String, Value>) -> Result<Trigger, String> {
+    pub fn from_request(args: &BTreeMap<String, Value>) -> Result<Trigger, String> {
         let mut trigger = Trigger::read(Args(args), AFTER)?;
         if args.contains_key("on") && (trigger.point.is_some() || trigger.after.is_some()) {
             let other = if trigger.point.is_some() { POINT } else { AFTER };

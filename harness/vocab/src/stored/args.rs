@@ -4,24 +4,20 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use danso_vocab::Value;
+use crate::Value;
 
 /// Arguments by name.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Args<'a>(pub(super) &'a BTreeMap<String, Value>);
+pub struct Args<'a>(pub &'a BTreeMap<String, Value>);
 
 impl<'a> Args<'a> {
     /// The value under `name`, unless it is absent or nil.
-    pub(super) fn get(self, name: &str) -> Option<&'a Value> {
+    pub fn get(self, name: &str) -> Option<&'a Value> {
         self.0.get(name).filter(|v| !v.is_nil())
     }
 
     /// One of `words`.
-    pub(super) fn word(
-        self,
-        name: &str,
-        words: &[&'static str],
-    ) -> Result<Option<&'static str>, String> {
+    pub fn word(self, name: &str, words: &[&'static str]) -> Result<Option<&'static str>, String> {
         let Some(value) = self.get(name) else { return Ok(None) };
         let word = words.iter().find(|w| value.str() == Some(w));
         let wrong = || format!("{name} = {value} is not one of {}", words.join(", "));
@@ -29,18 +25,18 @@ impl<'a> Args<'a> {
     }
 
     /// A boolean, false by default.
-    pub(super) fn flag(self, name: &str) -> Result<bool, String> {
+    pub fn flag(self, name: &str) -> Result<bool, String> {
         let Some(value) = self.get(name) else { return Ok(false) };
         value.bool().ok_or_else(|| format!("{name} = {value} is neither true nor false"))
     }
 
     /// A time.
-    pub(super) fn duration(self, name: &str) -> Result<Option<Duration>, String> {
+    pub fn duration(self, name: &str) -> Result<Option<Duration>, String> {
         self.get(name).map(|v| duration(name, v)).transpose()
     }
 
     /// A share, as `"20%"`: 0 to 1.
-    pub(super) fn share(self, name: &str) -> Result<Option<f64>, String> {
+    pub fn share(self, name: &str) -> Result<Option<f64>, String> {
         let Some(value) = self.get(name) else { return Ok(None) };
         let percent = value.str().and_then(|t| t.strip_suffix('%'));
         let share = percent.and_then(|p| p.trim().parse::<f64>().ok()).map(|p| p / 100.0);
@@ -51,7 +47,7 @@ impl<'a> Args<'a> {
     }
 
     /// A whole number from `low` to `high`.
-    pub(super) fn number(self, name: &str, low: u64, high: u64) -> Result<Option<u64>, String> {
+    pub fn number(self, name: &str, low: u64, high: u64) -> Result<Option<u64>, String> {
         let Some(value) = self.get(name) else { return Ok(None) };
         let number = value.int().and_then(|i| u64::try_from(i).ok());
         match number.filter(|n| (low..=high).contains(n)) {
@@ -61,7 +57,7 @@ impl<'a> Args<'a> {
     }
 
     /// Bits per second, as `"10mbit"`.
-    pub(super) fn bits(self, name: &str) -> Result<Option<u64>, String> {
+    pub fn bits(self, name: &str) -> Result<Option<u64>, String> {
         let Some(value) = self.get(name) else { return Ok(None) };
         let bits = value.str().and_then(|text| {
             let end = text.find(|c: char| !c.is_ascii_digit())?;
@@ -81,13 +77,13 @@ impl<'a> Args<'a> {
 }
 
 /// A time written with its unit.
-pub(super) fn duration(name: &str, value: &Value) -> Result<Duration, String> {
+pub fn duration(name: &str, value: &Value) -> Result<Duration, String> {
     let text = value.str().ok_or_else(|| format!("{name} = {value}: write \"5s\" or \"200ms\""))?;
-    danso_vocab::time::parse_duration(text).map_err(|why| format!("{name} = {why}"))
+    crate::time::parse_duration(text).map_err(|why| format!("{name} = {why}"))
 }
 
 /// Formats a time as an argument.
-pub(super) fn time(time: Duration) -> Value {
+pub fn time(time: Duration) -> Value {
     Value::Str(if time.subsec_nanos() == 0 {
         format!("{}s", time.as_secs())
     } else if time.subsec_micros() * 1_000 == time.subsec_nanos()
@@ -100,7 +96,7 @@ pub(super) fn time(time: Duration) -> Value {
 }
 
 /// Formats a share as an argument, in steps of a hundredth of a percent.
-pub(super) fn percent(hundredths: u64) -> Value {
+pub fn percent(hundredths: u64) -> Value {
     let (whole, part) = (hundredths / 100, hundredths % 100);
     Value::Str(if part == 0 { format!("{whole}%") } else { format!("{whole}.{part:02}%") })
 }

@@ -1,11 +1,8 @@
 //! [`InspectionRequest`]: the checks, log patterns and assertions of a test, as a plan stores them.
 
-use std::collections::BTreeMap;
+use crate::Value;
 
-use danso_vocab::Value;
-
-/// The settings as in the test file. A plan has them among the options of its target, because
-/// programs construct plans, so that these cannot get another field.
+/// The settings as in the test file.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct InspectionRequest {
     /// The tables `[[check]]`.
@@ -19,17 +16,13 @@ pub struct InspectionRequest {
 }
 
 impl InspectionRequest {
-    /// The name of the option. No target has one with a space.
-    pub const OPTION: &str = "system checks";
-
     /// Whether it asks for nothing.
     pub fn is_empty(&self) -> bool {
         self.checks.is_empty() && self.logs_lack.is_empty() && !self.assertions
     }
 
-    /// The request in the options of a plan's target.
-    pub fn from_options(options: &BTreeMap<String, Value>) -> InspectionRequest {
-        let get = |name: &str| options.get(Self::OPTION)?.get(name);
+    pub(super) fn from_stored(stored: &Value) -> InspectionRequest {
+        let get = |name: &str| stored.get(name);
         let list = |name: &str| get(name).and_then(Value::list).unwrap_or_default();
         let text = |value: &Value| value.str().map_or_else(|| value.to_string(), str::to_owned);
         InspectionRequest {
@@ -40,10 +33,10 @@ impl InspectionRequest {
         }
     }
 
-    /// Adds it to the options of a plan's target, unless it is empty.
-    pub fn store(&self, options: &mut BTreeMap<String, Value>) {
+    /// `None` if it is empty.
+    pub(super) fn to_stored(&self) -> Option<Value> {
         if self.is_empty() {
-            return;
+            return None;
         }
         let entries = [
             ("check", (!self.checks.is_empty()).then(|| self.checks.clone().into())),
@@ -52,6 +45,6 @@ impl InspectionRequest {
             ("dir", self.dir.clone().map(Value::Str)),
         ];
         let given = entries.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?)));
-        options.insert(Self::OPTION.to_owned(), Value::Map(given.collect()));
+        Some(Value::Map(given.collect()))
     }
 }

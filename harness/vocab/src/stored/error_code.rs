@@ -1,0 +1,78 @@
+//! [`ErrorCode`]: the errors of operations that danso treats specially.
+
+use std::fmt;
+
+/// The beginning of the error of an operation. A history stores `code` or `code: details`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ErrorCode {
+    /// The client cannot express the operation, and never sent it.
+    Unsupported,
+    /// The client could not connect.
+    NoConnection,
+    /// The client program has ended.
+    ClientDied,
+    /// The system has another value than the operation expects.
+    Mismatch,
+    /// The system declined the request.
+    Declined,
+    /// An account or a stock has too little.
+    Insufficient,
+}
+
+impl ErrorCode {
+    /// Its word in histories.
+    pub fn word(self) -> &'static str {
+        match self {
+            ErrorCode::Unsupported => "unsupported",
+            ErrorCode::NoConnection => "no-connection",
+            ErrorCode::ClientDied => "client-died",
+            ErrorCode::Mismatch => "mismatch",
+            ErrorCode::Declined => "declined",
+            ErrorCode::Insufficient => "insufficient",
+        }
+    }
+
+    /// The stored error with this code.
+    pub fn with(self, details: impl fmt::Display) -> String {
+        format!("{}: {details}", self.word())
+    }
+
+    /// Whether a stored error has this code.
+    pub fn is_code_of(self, error: &str) -> bool {
+        match self {
+            // Client programs also write `unsupported operation`.
+            ErrorCode::Unsupported => error.starts_with(self.word()),
+            _ => ErrorCode::word_of(error) == self.word(),
+        }
+    }
+
+    /// A stored error without its details. Systems and clients have further codes of their own.
+    pub fn word_of(error: &str) -> &str {
+        error.split_once(':').map_or(error, |(word, _)| word)
+    }
+}
+
+/// Whether a compare-and-set that failed with this error has seen another value, in the words of
+/// danso or another tool. Jepsen records no error for it.
+pub fn is_failed_comparison(error: &str) -> bool {
+    let words = ["mismatch", "precondition", "did-not-succeed", "compare", "not-equal"];
+    error.is_empty() || words.iter().any(|word| error.contains(word))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn details_do_not_change_the_code() {
+        let error = ErrorCode::NoConnection.with("declined: 530");
+        assert_eq!(error, "no-connection: declined: 530");
+        assert!(
+            ErrorCode::NoConnection.is_code_of(&error) && !ErrorCode::Declined.is_code_of(&error)
+        );
+        assert!(
+            ErrorCode::Mismatch.is_code_of("mismatch")
+                && !ErrorCode::Mismatch.is_code_of("mismatched")
+        );
+    }
+}

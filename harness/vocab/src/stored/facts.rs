@@ -1,0 +1,78 @@
+//! [`RunFacts`]: the entries of [`Results::environment`] that danso reads back.
+
+use std::fmt;
+
+use crate::Results;
+
+const TIME_ZERO: &str = "time 0";
+const WARNINGS: &str = "warnings";
+const EXPECTED: &str = "expected";
+const NOT_MET: &str = "not met: ";
+
+/// What the results of a run record besides its findings.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct RunFacts {
+    /// The wall-clock time of the history's time 0, in the format of RFC 3339.
+    pub time_zero: Option<String>,
+    /// The warnings, in one line.
+    pub warnings: Option<String>,
+    /// How the run compares with its plan, if that expects another verdict than `valid`.
+    pub expectation: Option<Expectation>,
+}
+
+/// How a run compares with the verdict that its plan expects, with the explanation.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Expectation {
+    /// Nothing contradicts the plan.
+    Met(String),
+    /// The run has another verdict, or other anomalies.
+    NotMet(String),
+}
+
+impl fmt::Display for Expectation {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Expectation::Met(text) => out.write_str(text),
+            Expectation::NotMet(text) => write!(out, "{NOT_MET}{text}"),
+        }
+    }
+}
+
+impl RunFacts {
+    /// Those of stored results.
+    pub fn from_results(results: &Results) -> RunFacts {
+        let get = |name: &str| results.environment.get(name).cloned();
+        let expectation = get(EXPECTED).map(|text| match text.strip_prefix(NOT_MET) {
+            Some(why) => Expectation::NotMet(why.to_owned()),
+            None => Expectation::Met(text),
+        });
+        RunFacts { time_zero: get(TIME_ZERO), warnings: get(WARNINGS), expectation }
+    }
+
+    /// Adds those that are known to `results`.
+    pub fn store(self, results: &mut Results) {
+        let expected = self.expectation.map(|expectation| expectation.to_string());
+        let entries =
+            [(TIME_ZERO, self.time_zero), (WARNINGS, self.warnings), (EXPECTED, expected)];
+        let known = entries.into_iter().filter_map(|(name, text)| Some((name.to_owned(), text?)));
+        results.environment.extend(known);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn facts_keep_their_stored_form() {
+        let entries =
+            [("time 0", "2026-03-02T09:00:01Z"), ("warnings", "a; b"), ("expected", "not met: c")];
+        let environment = entries.map(|(name, text)| (name.to_owned(), text.to_owned())).into();
+        let (stored, mut again) =
+            (Results { environment, ..Results::default() }, Results::default());
+        let facts = RunFacts::from_results(&stored);
+        assert_eq!(facts.expectation, Some(Expectation::NotMet("c".to_owned())));
+        facts.store(&mut again);
+        assert_eq!(again, stored);
+    }
+}
