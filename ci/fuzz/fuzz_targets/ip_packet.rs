@@ -1,3 +1,3 @@
 #![no_main]
 
-libfuzzer_sys::fuzz_target!(|bytes: &[u8]| danso_engine::fuzz::ip_packet(bytes));
+libfuzzer_sys::fuzz_target!(|bytes: &[u8]| danso_sandbox::fuzz::ip_packet(bytes));

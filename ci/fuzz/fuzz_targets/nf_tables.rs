@@ -1,3 +1,3 @@
 #![no_main]
 
-libfuzzer_sys::fuzz_target!(|bytes: &[u8]| danso_engine::fuzz::nf_tables(bytes));
+libfuzzer_sys::fuzz_target!(|bytes: &[u8]| danso_sandbox::fuzz::nf_tables(bytes));

@@ -14,6 +14,7 @@ const CRATES: &[&str] = &[
     "checkers/linearizable",
     "harness/cli",
     "harness/engine",
+    "harness/sandbox",
     "harness/vocab",
     "workloads",
 ];

@@ -12,7 +12,8 @@ use cargo_metadata::{DependencyKind, Metadata, MetadataCommand, Package, Package
 const IMPORTS: &[(&str, &[&str])] = &[
     ("danso-vocab", &[]),
     ("danso-config", &["danso-vocab"]),
-    ("danso-engine", &["danso-vocab"]),
+    ("danso-sandbox", &["danso-vocab"]),
+    ("danso-engine", &["danso-vocab", "danso-sandbox"]),
     ("danso-checkers-common", &["danso-vocab"]),
     ("danso-linearizable", &["danso-vocab", "danso-checkers-common"]),
     (
@@ -31,15 +32,19 @@ const IMPORTS: &[(&str, &[&str])] = &[
         ],
     ),
     ("danso-workloads", &["danso-vocab", "danso-config", "danso-checkers"]),
-    ("danso-targets", &["danso-vocab", "danso-engine"]),
+    ("danso-targets", &["danso-vocab", "danso-sandbox", "danso-engine"]),
     ("danso-images", &[]),
-    ("danso-adapters", &["danso-vocab", "danso-config", "danso-engine", "danso-images"]),
+    (
+        "danso-adapters",
+        &["danso-vocab", "danso-config", "danso-sandbox", "danso-engine", "danso-images"],
+    ),
     ("danso-reports", &["danso-vocab"]),
     (
         "danso",
         &[
             "danso-vocab",
             "danso-config",
+            "danso-sandbox",
             "danso-engine",
             "danso-images",
             "danso-checkers",
@@ -133,7 +138,8 @@ fn sources() -> Vec<(PathBuf, String)> {
         for entry in std::fs::read_dir(&folder).unwrap() {
             let path = entry.unwrap().path();
             let name = path.file_name().unwrap().to_string_lossy().into_owned();
-            if path.is_dir() && name != "target" && name != "danso-runs" && !name.starts_with('.') {
+            let is_built = name == "target" && folder.join("Cargo.toml").exists();
+            if path.is_dir() && !is_built && name != "danso-runs" && !name.starts_with('.') {
                 todo.push(path);
             } else if name.ends_with(".rs") {
                 let text = std::fs::read_to_string(&path).unwrap();

@@ -42,7 +42,7 @@ use crate::terminal::github::{self, Stream};
 /// The command line of the binary `danso`. Call it first in `main`.
 // Not `#[tokio::main]`: a rootless network needs a process that is still single-threaded.
 pub fn main() -> ExitCode {
-    if let Some(exit) = danso_engine::internal::serve() {
+    if let Some(exit) = danso_sandbox::internal::serve() {
         return exit;
     }
     exit::on_failed_output();

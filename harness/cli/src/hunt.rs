@@ -31,8 +31,8 @@ mod trial;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use danso_engine::progress::Interrupt;
-use danso_engine::run_dir::RunDir;
+use danso_engine::record::progress::Interrupt;
+use danso_engine::record::run_dir::RunDir;
 use danso_reports::hunt::{Found, Hunt};
 
 use self::corpus::Corpus;

@@ -20,16 +20,26 @@ mod testing;
 
 pub use commands::main;
 pub use danso_checkers as checkers;
-pub use danso_engine::target;
 pub use danso_vocab as vocab;
 pub use danso_workloads as workloads;
 pub use testing::{Error, Load, Report, Subject, Test};
 
+/// [`Target`](target::Target): the definition of one kind of system; [`Client`](target::Client): one
+/// connection to it.
+pub mod target {
+    #[allow(deprecated, reason = "programs written for the first release name it")]
+    pub use danso_engine::target::Farewell;
+    pub use danso_engine::target::{
+        Client, Connect, Destination, Fut, Member, NodeCommand, NodeError, Printed, RunNode,
+        Startup, StopPolicy, Target, Version, probed_primaries,
+    };
+}
+
 /// The items needed to write workloads, models, clients and targets.
 pub mod prelude {
     pub use danso_checkers::linearizable;
-    pub use danso_engine::network::Party;
     pub use danso_engine::target::{Client, Fut, Member, NodeCommand, Target};
+    pub use danso_sandbox::network::Party;
     #[allow(deprecated, reason = "programs written for the first release name it")]
     pub use danso_vocab::Seat;
     pub use danso_vocab::{

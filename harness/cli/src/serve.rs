@@ -20,7 +20,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context;
-use danso_engine::task;
+use danso_sandbox::task;
 use hyper::Request;
 use hyper::body::Incoming;
 use hyper::server::conn::http1;

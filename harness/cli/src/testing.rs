@@ -9,9 +9,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use danso_engine::network::{self, Choice};
-use danso_engine::progress::Interrupt;
+use danso_engine::record::progress::Interrupt;
 use danso_engine::target::{Client, Member};
+use danso_sandbox::network::{self, Choice};
 use danso_vocab::{NodeId, Plan, Process};
 
 use crate::check::budget::Budget;
@@ -163,7 +163,7 @@ impl Test {
             (None, Err(_)) => planner::seed_or_random(None)?,
         };
         let exe = binary::find()?;
-        danso_engine::internal::set_binary(exe.clone());
+        danso_sandbox::internal::set_binary(exe.clone());
         let mut plan = planner::draw_with(&spec, &self.own, seed)?;
         let name = format!("{} under {}", plan.name, plan.workload.name);
         if let Some(name) = this_test() {
@@ -172,7 +172,7 @@ impl Test {
         let parts = Parts::with(&plan, &self.own)?;
         let choice: Choice = plan.network.parse().map_err(usage)?;
         if parts.target.has_images() {
-            danso_engine::container::ids::enter().map_err(usage)?;
+            danso_sandbox::container::ids::enter().map_err(usage)?;
         }
         let prepared = network::prepare(choice).map_err(usage)?;
         let mut ended = Launch {

@@ -1,6 +1,8 @@
 //! [`Cluster`]: a running target.
 
 mod containers;
+pub mod inspect;
+mod leaders;
 mod names;
 mod points;
 mod restart;
@@ -14,33 +16,33 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use danso_sandbox::clock::Clocks;
+use danso_sandbox::container::cleaner::Cleaner;
+use danso_sandbox::disk::Disks;
+use danso_sandbox::network::shaping::Shaper;
+use danso_sandbox::network::{Network, Party};
+use danso_sandbox::points::Points;
+use danso_sandbox::process::access;
+use danso_sandbox::process::cgroup::Groups;
+use danso_sandbox::process::{LaunchSpec, LoweredLimits, ProcessManager};
+use danso_sandbox::task::lock;
+use danso_sandbox::tmp::PrivateTmp;
 use danso_vocab::NodeId;
 use danso_vocab::stored::Rules;
 use futures_util::future::join_all;
 use tokio::sync::RwLock;
 
+use self::inspect::assertions::Assertions;
+use self::leaders::Leaders;
 use self::restart::Restarts;
 pub use self::restart::{NODE_EXITED, NOT_RECOVERED};
 pub use self::stuck::NODE_STUCK;
 use self::versions::Versions;
 use self::writes::Writes;
-use crate::access;
-use crate::action::ActionLog;
-use crate::clock::Clocks;
-use crate::container::cleaner::Cleaner;
-use crate::disk::Disks;
-use crate::inspect::assertions::Assertions;
-use crate::leaders::{self, Leaders};
-use crate::network::{Network, Party};
-use crate::points::Points;
-use crate::process::cgroup::Groups;
-use crate::process::{LaunchSpec, LoweredLimits, ProcessManager};
-use crate::progress::lock;
-use crate::roles::Roles;
-use crate::run_dir::RunDir;
-use crate::shaping::Shaper;
+use crate::record::run_dir::RunDir;
+use crate::target::action::ActionLog;
+use crate::target::roles::Roles;
 use crate::target::{Fut, Member, StopPolicy, Target};
-use crate::tmp::PrivateTmp;
 
 /// How often a starting node is checked for readiness.
 const READY_POLL_INTERVAL: Duration = Duration::from_millis(20);

@@ -49,22 +49,20 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use danso_sandbox::network::{Link, Policy};
 use danso_vocab::stored::{args, trigger};
 use danso_vocab::{Fault, FaultId, Injection, NodeId, Rng, Schedule, Value};
 
-use crate::capabilities::Capabilities;
-use crate::cluster::Cluster;
-use crate::need::Need;
-use crate::network::{Link, Policy};
-use crate::platform::{ActiveFault, Platform, PlatformFault};
-
 pub use self::action::check_actions;
+use self::active::Inject;
 pub use self::active::{Active, Effect};
 pub use self::after_ready::{after_ready, set_after_ready};
 pub use self::aim::aim;
 pub use self::arg::{Arg, ArgDefault, ArgKind};
+use self::args::Args;
 pub use self::arrange::{arrange, without_leader};
 pub use self::auto::auto;
+use self::choices::Choices;
 pub(crate) use self::custom::{custom_commands, undo_entries};
 pub use self::custom::{fill_commands, heal_leftover};
 pub use self::error::DrawError;
@@ -77,10 +75,10 @@ pub use self::storage::ERRORS as DISK_ERRORS;
 pub use self::style::{Phases, SETTINGS, Style};
 pub use self::timing::ARGS as TIMING;
 pub use self::trigger::{AtPoint, Relative, Trigger, When};
-
-use self::active::Inject;
-use self::args::Args;
-use self::choices::Choices;
+use crate::cluster::Cluster;
+use crate::target::capabilities::Capabilities;
+use crate::target::need::Need;
+use crate::target::platform::{ActiveFault, Platform, PlatformFault};
 
 /// How many times a fault is drawn if the platform that injects it does not support the result.
 const MAX_REDRAWS: u32 = 50;

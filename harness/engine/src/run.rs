@@ -10,11 +10,16 @@
 //! | `recovery` | tests that operations work again after the last fault |
 //! | `remote` | what a run creates and removes on other machines |
 
+mod collect;
 mod commands;
 mod inspect;
+mod interpreter;
+pub mod late;
+mod observe;
 mod phases;
 mod recovery;
 mod remote;
+mod resilience;
 mod rounds;
 mod workers;
 
@@ -24,24 +29,25 @@ use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, mpsc};
 use std::time::{Duration, Instant};
 
+use danso_sandbox::network::{Network, Party};
+use danso_sandbox::shell::Session;
+use danso_sandbox::task;
 use danso_vocab::event::note;
 use danso_vocab::stored::RunPlan;
 use danso_vocab::{Event, Generator, NodeId, Note, Plan, WorkerInfo};
 
+use self::late::Backlog;
+use self::resilience::RetryPolicy;
+pub use self::resilience::is_transient;
 use crate::cluster::Cluster;
-use crate::inspect::Inspection;
-use crate::inspect::assertions::Assertions;
-use crate::late::Backlog;
-use crate::network::{Network, Party};
-use crate::progress::{Interrupt, Monitor};
-use crate::recorder::{Observer, Recorder};
-use crate::resilience::RetryPolicy;
-use crate::run_dir::RunDir;
+use crate::cluster::inspect::Inspection;
+use crate::cluster::inspect::assertions::Assertions;
+use crate::record::progress::{Interrupt, Monitor};
+use crate::record::recorder::{Observer, Recorder};
+use crate::record::run_dir::RunDir;
+use crate::record::undo::UndoLog;
 use crate::schedule::LastFault;
-use crate::shell::Session;
 use crate::target::{Connect, Member, Printed, Target};
-use crate::task;
-use crate::undo::UndoLog;
 
 /// The usual [`Setup::closing_timeout`].
 pub const CLOSING_TIMEOUT: Duration = Duration::from_secs(20);

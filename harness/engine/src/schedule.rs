@@ -2,6 +2,7 @@
 //! window, or at once when the load ends.
 
 mod point;
+mod prepare;
 mod readiness;
 mod resolve;
 mod sequence;
@@ -9,6 +10,8 @@ mod timetable;
 
 use std::sync::{Arc, Mutex};
 
+use danso_sandbox::points::Hit;
+use danso_sandbox::task::lock;
 use danso_vocab::event::note;
 use danso_vocab::{
     Event, Fault, FaultId, Injection, NodeId, Nodes, Note, Schedule, Start, Time, Value,
@@ -24,11 +27,10 @@ pub(crate) use self::timetable::Timetable;
 pub use self::timetable::{FAULTS_SKIPPED, awaits_nodes};
 use crate::cluster::Cluster;
 use crate::nemesis::{self, Active, When};
-use crate::platform::Platform;
-use crate::points::Hit;
-use crate::progress::{Monitor, lock};
-use crate::recorder::Recorder;
-use crate::undo::UndoLog;
+use crate::record::progress::Monitor;
+use crate::record::recorder::Recorder;
+use crate::record::undo::UndoLog;
+use crate::target::platform::Platform;
 
 /// The fault that ended last, and when.
 pub(crate) type LastFault = Arc<Mutex<Option<(FaultId, Time)>>>;

@@ -1,23 +1,47 @@
 //! [`Target`]: the definition of one kind of system; [`Client`]: one connection to it.
+//!
+//! | module | content |
+//! | --- | --- |
+//! | `member`, [`roles`] | a node as its target sees it; which service each node is |
+//! | [`template`], [`secret`], [`names`] | the syntax of placeholders, and their values |
+//! | [`script`], [`action`] | the user's commands and administrative actions |
+//! | [`remote`], [`platform`] | nodes on other machines; nodes that another system runs |
+//! | `need`, [`capabilities`] | what faults need; what machine, network and target allow |
+//! | [`deadline`], `startup`, [`refusal`] | the timeouts and answers of clients |
+
+pub mod action;
+pub mod capabilities;
+pub mod deadline;
+mod member;
+pub mod names;
+pub(crate) mod need;
+pub mod platform;
+pub mod refusal;
+pub mod remote;
+pub mod roles;
+pub mod script;
+pub mod secret;
+pub(crate) mod startup;
+pub mod template;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+pub use danso_sandbox::command::NodeCommand;
+use danso_sandbox::container::{Container, Job};
+use danso_sandbox::network::Party;
+pub use danso_sandbox::task::Fut;
 use danso_vocab::{Call, NodeId, Outcome, Process, Value};
 use nix::sys::signal::Signal;
 
-use crate::action::Action;
-pub use crate::command::{Fut, NodeCommand};
-use crate::container::{Container, Job};
-pub use crate::member::{Member, Printed};
-use crate::names;
-use crate::network::Party;
-use crate::platform::Platform;
-use crate::remote::Hosts;
-use crate::script::CommandTemplate;
-pub use crate::startup::Startup;
+use self::action::Action;
+pub use self::member::{Member, Printed};
+use self::platform::Platform;
+use self::remote::Hosts;
+use self::script::CommandTemplate;
+pub use self::startup::Startup;
 
 /// Runs one node with the arguments of its command line until it is asked to stop.
 pub type RunNode = fn(Vec<String>) -> Result<(), NodeError>;

@@ -5,8 +5,8 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use danso_engine::action::{Action, Lookup, Placeholder, Step};
-use danso_engine::script::CommandTemplate;
+use danso_engine::target::action::{Action, Lookup, Placeholder, Step};
+use danso_engine::target::script::CommandTemplate;
 use danso_engine::target::{Fut, Member};
 use danso_vocab::Value;
 use schemars::JsonSchema;

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use danso_engine::inspect::{Check, CheckAction};
+use danso_engine::cluster::inspect::{Check, CheckAction};
 use danso_vocab::Value;
 use danso_vocab::time::parse_duration;
 use schemars::JsonSchema;

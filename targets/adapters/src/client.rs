@@ -32,8 +32,8 @@ pub(crate) mod zookeeper;
 
 use std::sync::Arc;
 
-use danso_engine::script::CommandTemplate;
 use danso_engine::target::Client;
+use danso_engine::target::script::CommandTemplate;
 use danso_vocab::{Call, Value};
 use schemars::{Schema, SchemaGenerator};
 

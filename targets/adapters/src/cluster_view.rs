@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use danso_engine::network::Party;
 use danso_engine::target::Member;
+use danso_sandbox::network::Party;
 use danso_vocab::{NodeId, Process, Value};
 
 use crate::names::{Names, of_running};

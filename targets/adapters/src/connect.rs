@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use danso_engine::deadline::Deadline;
+use danso_engine::target::deadline::Deadline;
 use danso_vocab::time::human;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
@@ -63,7 +63,7 @@ pub(crate) async fn first<T, E>(
 
 #[cfg(test)]
 mod tests {
-    use danso_engine::deadline;
+    use danso_engine::target::deadline;
 
     use super::*;
 

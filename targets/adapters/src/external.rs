@@ -6,10 +6,10 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use danso_engine::action::Action;
-use danso_engine::script::CommandTemplate;
-use danso_engine::shell;
+use danso_engine::target::action::Action;
+use danso_engine::target::script::CommandTemplate;
 use danso_engine::target::{Client, Fut, Member, NodeCommand, Target, probed_primaries};
+use danso_sandbox::shell;
 use danso_vocab::codec::json;
 use danso_vocab::{Call, NodeId, Outcome, Process, Value};
 use schemars::JsonSchema;

@@ -39,8 +39,8 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use danso_engine::platform::Platform;
-use danso_engine::script::CommandTemplate;
+use danso_engine::target::platform::Platform;
+use danso_engine::target::script::CommandTemplate;
 use danso_engine::target::{Client, Fut, Member, NodeCommand, Target};
 use danso_vocab::{Call, NodeId, Process, Value};
 use schemars::{JsonSchema, Schema, SchemaGenerator};

@@ -51,8 +51,8 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use danso_engine::target::template;
 use danso_engine::target::{RunNode, Target};
-use danso_engine::template;
 use danso_vocab::Value;
 use schemars::{Schema, SchemaGenerator};
 

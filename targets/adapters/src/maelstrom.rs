@@ -34,9 +34,9 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use danso_engine::network::{Backend, Party};
-use danso_engine::script::CommandTemplate;
+use danso_engine::target::script::CommandTemplate;
 use danso_engine::target::{Client, Fut, Member, NodeCommand, StopPolicy, Target};
+use danso_sandbox::network::{Backend, Party};
 use danso_vocab::{NodeId, Process, Value};
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::Deserialize;

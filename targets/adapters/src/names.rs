@@ -17,11 +17,11 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use danso_engine::container::EXEC_LINK;
-use danso_engine::names::{self, other_node};
-use danso_engine::network::Party;
-use danso_engine::script::quote;
 use danso_engine::target::Member;
+use danso_engine::target::names::{self, other_node};
+use danso_engine::target::script::quote;
+use danso_sandbox::container::EXEC_LINK;
+use danso_sandbox::network::Party;
 use danso_vocab::{NodeId, Value};
 
 use crate::Settings;
@@ -219,7 +219,7 @@ impl Names {
 pub(crate) fn exec(node: &Member) -> String {
     let link = node.data.with_file_name(EXEC_LINK);
     let [exe, link] = [&node.exe, &link].map(|path| quote(&path.to_string_lossy()));
-    format!("{exe} {} exec {link}", danso_engine::internal::WORD)
+    format!("{exe} {} exec {link}", danso_sandbox::internal::WORD)
 }
 
 /// The value of a name for the node `me` of a system that is already running, whose nodes have

@@ -9,10 +9,10 @@
 use std::path::Path;
 use std::time::Duration;
 
-use danso_engine::action::Lookup;
-use danso_engine::script::{CommandTemplate, is_inert};
-use danso_engine::shell::{self, Command, Failure};
 use danso_engine::target::Member;
+use danso_engine::target::action::Lookup;
+use danso_engine::target::script::{CommandTemplate, is_inert};
+use danso_sandbox::shell::{self, Command, Failure};
 use danso_vocab::Value;
 use danso_vocab::time::human;
 use percent_encoding::percent_decode_str;

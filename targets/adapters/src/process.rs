@@ -12,14 +12,14 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use danso_engine::action::Action;
-use danso_engine::container::{Container, Job};
-use danso_engine::network::Party;
-use danso_engine::script::CommandTemplate;
-use danso_engine::shell;
+use danso_engine::target::action::Action;
+use danso_engine::target::script::CommandTemplate;
 use danso_engine::target::{
     Client, Fut, Member, NodeCommand, StopPolicy, Target, Version, probed_primaries,
 };
+use danso_sandbox::container::{Container, Job};
+use danso_sandbox::network::Party;
+use danso_sandbox::shell;
 use danso_vocab::{NodeId, Process, Value};
 use schemars::JsonSchema;
 

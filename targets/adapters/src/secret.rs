@@ -6,7 +6,7 @@
 
 use std::fmt;
 
-use danso_engine::secret;
+use danso_engine::target::secret;
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, de};
 

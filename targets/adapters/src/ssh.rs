@@ -14,7 +14,7 @@
 //!
 //! Each node is represented by a local process, its stand-in ([`Remote::stand_in`]).
 //!
-//! [`Remote::stand_in`]: danso_engine::remote::Remote::stand_in
+//! [`Remote::stand_in`]: danso_sandbox::remote::Remote::stand_in
 
 mod hosts;
 mod login;
@@ -30,12 +30,13 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use danso_engine::action::Action;
-use danso_engine::remote::{Hosts, Remote};
-use danso_engine::script::CommandTemplate;
+use danso_engine::target::action::Action;
+use danso_engine::target::remote::Hosts;
+use danso_engine::target::script::CommandTemplate;
 use danso_engine::target::{
     Client, Fut, Member, NodeCommand, StopPolicy, Target, Version, probed_primaries,
 };
+use danso_sandbox::remote::Remote;
 use danso_vocab::{NodeId, Process, Value};
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::Deserialize;
@@ -193,7 +194,7 @@ impl Target for Ssh {
     fn files(&self, node: &Member) -> Result<Vec<(PathBuf, String)>, String> {
         let (on_host, remote) = self.on_host(node)?;
         let Some(mut command) = self.remote_command(&on_host)? else { return Ok(Vec::new()) };
-        command.env.extend(danso_engine::inspect::remote_sdk_output(&on_host));
+        command.env.extend(danso_engine::cluster::inspect::remote_sdk_output(&on_host));
         let files = self.inner.files(&on_host)?.into_iter();
         let files: Vec<_> = files.map(|(p, t)| (p.to_string_lossy().into_owned(), t)).collect();
         let script = script::node(&remote.folder(node.id), &command, &files);

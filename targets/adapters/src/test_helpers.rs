@@ -9,7 +9,7 @@ use std::process::ExitCode;
 static BEFORE_MAIN: extern "C" fn() = serve;
 
 extern "C" fn serve() {
-    if let Some(exit) = danso_engine::internal::serve() {
+    if let Some(exit) = danso_sandbox::internal::serve() {
         let code = (0..=u8::MAX).find(|code| ExitCode::from(*code) == exit);
         std::process::exit(code.unwrap().into());
     }

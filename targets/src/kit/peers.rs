@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use danso_engine::task;
+use danso_sandbox::task;
 use danso_vocab::NodeId;
 use hyper::body::Bytes;
 use tokio::sync::mpsc;

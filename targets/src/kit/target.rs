@@ -5,9 +5,9 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use danso_engine::network::Party;
 use danso_engine::target::{Client, Fut, Member, NodeCommand, Target};
-use danso_engine::task;
+use danso_sandbox::network::Party;
+use danso_sandbox::task;
 use danso_vocab::codec::json;
 use danso_vocab::{NodeId, Process, Value};
 

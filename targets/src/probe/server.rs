@@ -17,7 +17,7 @@ use std::time::Duration;
 
 use clap::{ArgAction, Parser};
 use danso_engine::target::NodeError;
-use danso_engine::task;
+use danso_sandbox::task;
 use danso_vocab::codec::json;
 use danso_vocab::{NodeId, Value};
 use hyper::body::Bytes;

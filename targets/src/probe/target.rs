@@ -12,8 +12,8 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use danso_engine::network::Party;
 use danso_engine::target::{Client, Fut, Member, NodeCommand, Target};
+use danso_sandbox::network::Party;
 use danso_vocab::codec::json;
 use danso_vocab::{Call, NodeId, Outcome, Process, Value};
 

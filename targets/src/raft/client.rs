@@ -17,7 +17,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use danso_engine::target::{Client, Fut, Member};
-use danso_engine::task;
+use danso_sandbox::task;
 use danso_vocab::{Call, Name, NodeId, Outcome, Process, Value};
 use tokio::time::Instant;
 

@@ -6,9 +6,9 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use danso_engine::network::{Backend, Link, LinkStats, Network, NetworkError, Party, Policy};
 use danso_engine::target::NodeError;
 use danso_engine::target::{Member, Printed, Target};
+use danso_sandbox::network::{Backend, Link, LinkStats, Network, NetworkError, Party, Policy};
 use danso_vocab::{Call, NodeId, Outcome, Process, Value};
 use reqwest::Method;
 use tokio::runtime::{Builder, Handle, Runtime};

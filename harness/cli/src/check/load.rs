@@ -10,7 +10,7 @@ mod merge;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use danso_engine::run_dir::RunDir;
+use danso_engine::record::run_dir::RunDir;
 use danso_vocab::codec::history::{self, Disorder, Format, Options, ReadOptions, Tail};
 use danso_vocab::codec::{self, ReadError};
 use danso_vocab::{Finding, History, Plan, Results, Stop, Verdict};

@@ -1,9 +1,9 @@
 //! `danso bench`: the overhead of danso itself, and the throughput of a healthy bundled cluster.
 
 use clap::Args;
-use danso_engine::network::{self, Choice, Spec as NetworkSpec};
-use danso_engine::progress::Interrupt;
-use danso_engine::run_dir::RunDir;
+use danso_engine::record::progress::Interrupt;
+use danso_engine::record::run_dir::RunDir;
+use danso_sandbox::network::{self, Choice, Spec as NetworkSpec};
 use danso_vocab::NodeId;
 use danso_vocab::history::Counts;
 

@@ -8,9 +8,10 @@ use std::path::PathBuf;
 
 use anyhow::Context;
 use clap::Args;
-use danso_engine::capabilities::{Capabilities, Need, Unavailable};
 use danso_engine::nemesis::{NEMESES, Nemesis};
-use danso_engine::network::{self, Ability, Backend, Choice};
+use danso_engine::target::capabilities::{Capabilities, Need};
+use danso_sandbox::Unavailable;
+use danso_sandbox::network::{self, Ability, Backend, Choice};
 use serde::Serialize;
 
 use self::images::ImageCache;
@@ -98,28 +99,28 @@ fn diagnose(show: impl Fn(&str)) -> anyhow::Result<Diagnosis> {
     show(&section("networks, the first that works is --network auto", &networks));
 
     let exe = std::env::current_exe().context("the danso binary cannot be found")?;
-    let (used, unavailable) = danso_engine::process::probe(&exe)?;
+    let (used, unavailable) = danso_sandbox::process::probe(&exe)?;
     let namespaces = unavailable.map(|why| Feature::new("PID namespaces", Some(why)));
     let isolation: Vec<_> =
         namespaces.into_iter().chain([Feature::new(used.word(), None)]).collect();
     show(&section("how nodes' processes are kept together", &isolation));
 
-    let disks = danso_engine::disk::survey().into_iter();
+    let disks = danso_sandbox::disk::survey().into_iter();
     let disks: Vec<_> = disks.map(|(name, tried)| Feature::new(name, tried.err())).collect();
     show(&section("disks", &disks));
 
     let unavailable = Capabilities::new(Backend::None, true, Vec::new()).have(Need::Points).err();
-    let sends = Feature::new("send points", danso_engine::points::probe_sockets().err());
+    let sends = Feature::new("send points", danso_sandbox::points::probe_sockets().err());
     let points = vec![Feature::new("seccomp notifications", unavailable), sends];
     show(&section("points, for faults that begin at a system call", &points));
 
     let clocks = vec![
-        Feature::new("the first program", danso_engine::clock::probe().err()),
-        Feature::new("programs that it starts", danso_engine::clock::probe_exec().err()),
+        Feature::new("the first program", danso_sandbox::clock::probe().err()),
+        Feature::new("programs that it starts", danso_sandbox::clock::probe_exec().err()),
     ];
     show(&section("what clock faults reach in a node", &clocks));
 
-    let unavailable = danso_engine::container::probe::mounts(&exe).err();
+    let unavailable = danso_sandbox::container::probe::mounts(&exe).err();
     let containers = vec![Feature::new("mounts of an image", unavailable)];
     show(&section("images, which also need PID namespaces and the switch", &containers));
 

@@ -3,9 +3,9 @@
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use danso_engine::capabilities::{Capabilities, Need};
-use danso_engine::network::{self, Backend, Choice};
-use danso_engine::run_dir::RunDir;
+use danso_engine::record::run_dir::RunDir;
+use danso_engine::target::capabilities::{Capabilities, Need};
+use danso_sandbox::network::{self, Backend, Choice};
 use danso_vocab::point::{self, PointTable};
 use danso_vocab::{NodeId, Plan, Verdict, codec};
 
@@ -69,7 +69,7 @@ pub(crate) fn run(args: &RunArgs) -> anyhow::Result<Exit> {
     // Before any thread is started: a rootless network moves this process into a namespace.
     let choice: Choice = plan.network.parse().map_err(usage)?;
     if parts.target.has_images() {
-        danso_engine::container::ids::enter().map_err(usage)?;
+        danso_sandbox::container::ids::enter().map_err(usage)?;
     }
     let prepared = network::prepare(choice).map_err(usage)?;
     if args.points {

@@ -1,7 +1,7 @@
 //! Ctrl-C and SIGTERM.
 
-use danso_engine::progress::Interrupt;
-use danso_engine::task;
+use danso_engine::record::progress::Interrupt;
+use danso_sandbox::task;
 
 /// The first Ctrl-C (or SIGTERM) ends the run in an orderly way, the second immediately.
 pub(super) fn listen() -> anyhow::Result<Interrupt> {

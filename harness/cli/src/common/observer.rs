@@ -4,7 +4,7 @@ use std::any::Any;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU32;
 
-use danso_engine::progress::Monitor;
+use danso_engine::record::progress::Monitor;
 use danso_vocab::Progress;
 
 /// Receives the progress of a command. Texts may come from the system under test.

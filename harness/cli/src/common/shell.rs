@@ -7,7 +7,7 @@ pub(crate) fn quote<'a>(words: impl IntoIterator<Item = &'a str>) -> String {
         if !word.is_empty() && word.chars().all(plain) {
             word.to_owned()
         } else {
-            danso_engine::script::quote(word)
+            danso_engine::target::script::quote(word)
         }
     };
     words.into_iter().map(quoted).collect::<Vec<_>>().join(" ")

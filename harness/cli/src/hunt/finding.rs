@@ -5,7 +5,7 @@ use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use danso_engine::progress::Interrupt;
+use danso_engine::record::progress::Interrupt;
 use danso_vocab::{Anomaly, Results};
 
 use super::template::template;

@@ -5,9 +5,9 @@
 
 use std::collections::BTreeMap;
 
-use danso_engine::capabilities::Capabilities;
 use danso_engine::nemesis::{self, DrawContext, DrawError, NEMESES, Nemesis};
-use danso_engine::network::{self, Choice as Network};
+use danso_engine::target::capabilities::Capabilities;
+use danso_sandbox::network::{self, Choice as Network};
 use danso_vocab::stored::RunOptions;
 use danso_vocab::{NodeId, Plan, Rng, Value};
 

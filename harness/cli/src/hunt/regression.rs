@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use danso_engine::progress::Interrupt;
+use danso_engine::record::progress::Interrupt;
 use danso_vocab::stored::RunOptions;
 use danso_vocab::{Plan, codec};
 

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
-use danso_engine::progress::Interrupt;
-use danso_engine::run_dir::RunDir;
+use danso_engine::record::progress::Interrupt;
+use danso_engine::record::run_dir::RunDir;
 use danso_reports::hunt::{FaultCoverage, Found, Growth, Hunt, html, write};
 use danso_vocab::stored::RunFacts;
 use danso_vocab::{Plan, Results, Verdict};

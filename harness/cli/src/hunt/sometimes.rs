@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use danso_engine::inspect::notes::{AssertionsRead, Recorded};
+use danso_engine::cluster::inspect::notes::{AssertionsRead, Recorded};
 use danso_vocab::History;
 
 use crate::check::judge::system::listed;

@@ -5,8 +5,8 @@ mod limits;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use danso_engine::capabilities::Capabilities;
 use danso_engine::nemesis::{self, DrawContext, NEMESES, Style};
+use danso_engine::target::capabilities::Capabilities;
 use danso_vocab::{Injection, NodeId, Plan, Rng, Schedule};
 
 use super::leader_outage::leader_outage;

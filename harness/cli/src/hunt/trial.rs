@@ -4,8 +4,8 @@ use std::path::Path;
 use std::time::Duration;
 
 use danso_engine::nemesis::{Trigger, is_action};
-use danso_engine::progress::Interrupt;
-use danso_engine::run_dir::RunDir;
+use danso_engine::record::progress::Interrupt;
+use danso_engine::record::run_dir::RunDir;
 use danso_vocab::stored::RunPlan;
 use danso_vocab::{Finding, Injection, NodeId, Plan, Results, Verdict};
 

@@ -6,8 +6,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use danso_engine::late::{AGREEING_ROUNDS, Wait, max_wait};
 use danso_engine::run::CLOSING_TIMEOUT;
+use danso_engine::run::late::{AGREEING_ROUNDS, Wait, max_wait};
 use danso_vocab::Value;
 use danso_vocab::stored::RunPlan;
 use danso_workloads::late::{self, Repetition};

@@ -4,8 +4,8 @@
 use std::time::Duration;
 
 use danso_adapters::ConfigError;
-use danso_engine::inspect::{Inspection, LogPattern};
-use danso_engine::late::max_wait;
+use danso_engine::cluster::inspect::{Inspection, LogPattern};
+use danso_engine::run::late::max_wait;
 use danso_engine::target::Target;
 use danso_vocab::Value;
 use danso_vocab::stored::RunPlan;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use danso_engine::script::{self, CommandTemplate, Place};
+use danso_engine::target::script::{self, CommandTemplate, Place};
 use danso_vocab::suggest::no_such;
 use danso_vocab::time::parse_duration;
 use danso_vocab::{Value, codec};

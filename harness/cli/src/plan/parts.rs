@@ -3,8 +3,8 @@
 
 use std::sync::Arc;
 
-use danso_engine::inspect::Inspection;
-use danso_engine::progress::Monitor;
+use danso_engine::cluster::inspect::Inspection;
+use danso_engine::record::progress::Monitor;
 use danso_engine::run::Generators;
 use danso_engine::target::{Connect, Target};
 use danso_vocab::plan::WorkloadPlan;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use danso_checkers::saga::SagaTable;
-use danso_engine::progress::Monitor;
+use danso_engine::record::progress::Monitor;
 use danso_engine::run::{CLOSING_TIMEOUT, Generators};
 use danso_vocab::stored::RunPlan;
 use danso_vocab::{Params, Value};

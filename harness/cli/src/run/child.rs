@@ -10,7 +10,7 @@ use std::process::{Command, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 
 use anyhow::Context;
-use danso_engine::progress::Interrupt;
+use danso_engine::record::progress::Interrupt;
 use danso_vocab::{Plan, Results, codec};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;

@@ -4,9 +4,9 @@
 use std::sync::Arc;
 
 use danso_checkers::late::{MISSING, PERMANENT, STATES, stat};
-use danso_engine::late::Backlog;
+use danso_engine::record::run_dir::RunDir;
+use danso_engine::run::late::Backlog;
 use danso_engine::run::{Generators, LateEffects};
-use danso_engine::run_dir::RunDir;
 use danso_vocab::{Finding, Verdict};
 use danso_workloads::late::measuring;
 

@@ -6,14 +6,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context;
-use danso_engine::capabilities::{Capabilities, Need};
 use danso_engine::nemesis::{self, DrawContext};
-use danso_engine::network::{
+use danso_engine::record::progress::{Interrupt, Monitor};
+use danso_engine::record::run_dir::RunDir;
+use danso_engine::target::capabilities::{Capabilities, Need};
+use danso_engine::{RunError, RunStats, Setup};
+use danso_sandbox::network::{
     Ability, Backend, Ip, Network, Prepared, Shortfall, Spec as NetworkSpec,
 };
-use danso_engine::progress::{Interrupt, Monitor};
-use danso_engine::run_dir::RunDir;
-use danso_engine::{RunError, RunStats, Setup};
 use danso_vocab::event::note;
 use danso_vocab::stored::{RunFacts, RunPlan};
 use danso_vocab::{History, NodeId, Plan, Results, Value, codec, warning};

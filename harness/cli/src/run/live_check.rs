@@ -10,8 +10,8 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use anyhow::Context;
-use danso_engine::progress::Interrupt;
-use danso_engine::task;
+use danso_engine::record::progress::Interrupt;
+use danso_sandbox::task;
 use danso_vocab::{Checker, History, Limits, Stop, Verdict};
 
 use crate::check::budget::Budget;

@@ -6,8 +6,8 @@ use std::io::{self, Write};
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 
 use anyhow::Context;
-use danso_engine::redact;
-use danso_engine::run_dir::RunDir;
+use danso_engine::record::run_dir::RunDir;
+use danso_sandbox::redact;
 use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::fmt;
 use tracing_subscriber::layer::SubscriberExt;

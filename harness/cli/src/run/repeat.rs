@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use danso_engine::progress::Interrupt;
+use danso_engine::record::progress::Interrupt;
 use danso_vocab::stored::RunPlan;
 use danso_vocab::{Plan, Results};
 

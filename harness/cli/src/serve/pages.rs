@@ -3,11 +3,11 @@
 use std::path::Path as FilePath;
 use std::sync::Arc;
 
-use danso_engine::task;
 use danso_reports::browse::{
     self, Choice, Comparison, File, Folder, List, Measured, Overview, Run, Side, State as RunState,
     Tail,
 };
+use danso_sandbox::task;
 use danso_vocab::Results;
 use hyper::header::{self, HeaderMap, HeaderValue};
 use hyper::http::request::Parts;

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
-use danso_engine::progress::Interrupt;
+use danso_engine::record::progress::Interrupt;
 use danso_vocab::stored::{Rules, RunOptions, RunPlan};
 use danso_vocab::{Anomaly, History, Plan, Results, Value, Verdict};
 

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::Instant;
 
 use anyhow::Context;
-use danso_engine::progress::Interrupt;
+use danso_engine::record::progress::Interrupt;
 use danso_reports::suite::{Outcome, Try};
 use danso_vocab::{Anomaly, Finding, Plan, Results, Verdict};
 use serde::Deserialize;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
-use danso_engine::progress::Interrupt;
+use danso_engine::record::progress::Interrupt;
 use danso_reports::suite::{Outcome, State, Suite, Try};
 use danso_vocab::stored::RunFacts;
 

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use anyhow::Context;
-use danso_engine::run_dir::RunDir;
+use danso_engine::record::run_dir::RunDir;
 use danso_reports::suite::{self, Suite};
 
 use crate::common::clock::now;

@@ -3,7 +3,7 @@
 
 use std::fmt::Display;
 
-use danso_engine::redact;
+use danso_sandbox::redact;
 
 /// The commands that the runners of GitHub, Azure Pipelines and TeamCity accept anywhere in a
 /// line, without their final `[`.

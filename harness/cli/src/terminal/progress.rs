@@ -4,8 +4,8 @@ use std::sync::atomic::Ordering;
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
-use danso_engine::progress::Monitor;
-use danso_engine::task;
+use danso_engine::record::progress::Monitor;
+use danso_sandbox::task;
 use danso_vocab::Progress;
 
 use crate::common::observer::Activity;

@@ -293,7 +293,7 @@ fn the_output_of_healing_commands_stays_out_of_the_document() {
     let dir = tempfile::tempdir().unwrap();
     let run = dir.path().join("danso-runs/x/1");
     std::fs::create_dir_all(&run).unwrap();
-    let log = danso_engine::undo::UndoLog::create(&run.join("undo.log")).unwrap();
+    let log = danso_engine::record::undo::UndoLog::create(&run.join("undo.log")).unwrap();
     let detail = codec::json::from_str(r#"{"args": {"heal": "echo healing"}}"#).unwrap();
     log.intend(FaultId(0), "custom", &detail).unwrap();
     drop(log);

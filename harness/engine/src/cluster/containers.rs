@@ -7,15 +7,15 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use danso_sandbox::container::bind::Listing;
+use danso_sandbox::container::cleaner::Cleaner;
+use danso_sandbox::container::{Container, Job, RootSpec};
+use danso_sandbox::network::Party;
+use danso_sandbox::process::{Isolation, LaunchSpec, ProcessManager};
+use danso_sandbox::task::lock;
 use danso_vocab::NodeId;
 
 use super::Cluster;
-use crate::container::bind::Listing;
-use crate::container::cleaner::Cleaner;
-use crate::container::{Container, Job, RootSpec};
-use crate::network::Party;
-use crate::process::{Isolation, LaunchSpec, ProcessManager};
-use crate::progress::lock;
 
 /// How long a job may take, unless nodes may take longer to become ready.
 const JOB_TIMEOUT: Duration = Duration::from_secs(120);

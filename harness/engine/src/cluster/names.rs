@@ -6,14 +6,14 @@ use std::net::IpAddr;
 use std::path::Path;
 use std::sync::Arc;
 
+use danso_sandbox::container::dns::{self, Zone};
+use danso_sandbox::container::published;
+use danso_sandbox::network::Party;
+use danso_sandbox::process::LaunchSpec;
+use danso_sandbox::task;
 use nix::sched::{CloneFlags, setns};
 
 use super::Cluster;
-use crate::container::dns::{self, Zone};
-use crate::container::published;
-use crate::network::Party;
-use crate::process::LaunchSpec;
-use crate::task;
 
 impl Cluster {
     /// The address at which `party` reaches each node, and the names of that node.

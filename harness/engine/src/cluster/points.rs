@@ -3,13 +3,13 @@
 use std::io;
 use std::sync::Arc;
 
-use danso_vocab::{NodeId, Note, Plan, point, warning};
+use danso_sandbox::network::Party;
+use danso_sandbox::points::{Equipment, Peers, Points};
+use danso_vocab::{Event, NodeId, Note, Plan, point, warning};
 
 use super::Cluster;
-use crate::capabilities::{Capabilities, Need};
-use crate::network::Party;
-use crate::points::{Equipment, Peers, Points};
-use crate::recorder::Recorder;
+use crate::record::recorder::Recorder;
+use crate::target::capabilities::{Capabilities, Need};
 
 impl Cluster {
     /// Records points if `plan` asks for that. Returns a warning if that is impossible.
@@ -26,7 +26,10 @@ impl Cluster {
         }
         let capabilities = Capabilities::for_target(self.network.backend(), &*self.target);
         let Err(unavailable) = capabilities.have(Need::Points) else {
-            self.points = Points::new(recorder.clone());
+            let recorder = recorder.clone();
+            self.points = Points::new(recorder.base(), move |node, text| {
+                recorder.record(&Event::Note(warning::note(text).nodes([node])));
+            });
             return Ok(None);
         };
         if plan.schedule.injections.iter().any(|i| i.fault.args.get(point::ARG).is_some()) {

@@ -7,13 +7,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use danso_sandbox::task;
+use danso_sandbox::task::lock;
 use danso_vocab::NodeId;
 use tokio::runtime::Handle;
 use tokio::time::sleep;
 
 use super::{Cluster, Hold, READY_POLL_INTERVAL};
-use crate::progress::lock;
-use crate::task;
 
 /// The note of a node that exited on its own and is started again; its value has `status` and
 /// `stderr`.

@@ -4,10 +4,10 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
+use danso_sandbox::task::lock;
 use danso_vocab::NodeId;
 
 use super::Cluster;
-use crate::progress::lock;
 use crate::target::{Target, Version};
 
 /// The versions of a cluster.

@@ -5,12 +5,12 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
+use danso_sandbox::container::root;
+use danso_sandbox::task::lock;
+use danso_sandbox::written::{self, ClosedFiles};
 use danso_vocab::NodeId;
 
 use super::Cluster;
-use crate::container::root;
-use crate::progress::lock;
-use crate::written::{self, ClosedFiles};
 
 /// The entries of a node's folder that danso creates, without numbers and extensions.
 const PROVIDED: [&str; 7] = ["assertions", "clock", "conf", "data", "disk", "stderr", "stdout"];

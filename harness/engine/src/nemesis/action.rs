@@ -14,9 +14,9 @@ use super::choices::Choices;
 use super::lifecycle::{HealSignal, task};
 use super::select::Pool;
 use super::{Arg, ArgKind, DrawContext, Impairs, Nemesis};
-use crate::action::{Action, Placeholder, Step};
 use crate::cluster::{Cluster, Hold};
-use crate::need::Need;
+use crate::target::action::{Action, Placeholder, Step};
+use crate::target::need::Need;
 
 /// The pause before a failed `undo` is repeated.
 const RETRY_INTERVAL: Duration = Duration::from_millis(250);
@@ -271,7 +271,8 @@ impl Attempt<'_> {
 
 /// The beginning of a text, in one line. Secrets are removed first: a part of one is not recognized.
 fn shorten(text: &str) -> String {
-    let mut line = crate::redact::text(text).split_whitespace().collect::<Vec<_>>().join(" ");
+    let mut line =
+        danso_sandbox::redact::text(text).split_whitespace().collect::<Vec<_>>().join(" ");
     if line.len() > MAX_TEXT_BYTES {
         line.truncate(line.floor_char_boundary(MAX_TEXT_BYTES));
         line.push('…');

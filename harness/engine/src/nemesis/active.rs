@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
+use danso_sandbox::task;
 use danso_vocab::{NodeId, Value};
 
 use crate::cluster::Cluster;
 use crate::target::Fut;
-use crate::task;
 
 /// A fault in force, which can be healed.
 pub struct Active {

@@ -4,7 +4,7 @@ use danso_vocab::{Fault, NodeId, Nodes, Value};
 
 use super::arrange::WITHOUT_LEADER;
 use super::find;
-use crate::need::Need;
+use crate::target::need::Need;
 
 /// Makes `fault` affect the nodes that have this role when it begins, or `otherwise` if no node
 /// leads then. Returns whether it does: faults of links have arguments that depend on their nodes,

@@ -7,7 +7,7 @@ use danso_vocab::{Fault, Injection, NodeId, Nodes, Schedule, Start, Time};
 
 use super::style::Style;
 use super::{DrawContext, Impairs, Trigger, find, is_action, quorum};
-use crate::need::Need;
+use crate::target::need::Need;
 
 /// Faults that correct systems tolerate only one at a time: a change of the members needs those that
 /// were there before. Only users may request them at the same time.

@@ -31,7 +31,7 @@ use super::spare::spared_by;
 use super::style::Style;
 use super::upgrade::UPGRADE;
 use super::{DrawContext, DrawError, Impairs, Nemesis, quorum, set_after_ready};
-use crate::need::Need;
+use crate::target::need::Need;
 
 /// A shorter load has no time for faults.
 const MIN_LOAD: Duration = Duration::from_millis(500);

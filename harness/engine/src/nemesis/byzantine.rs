@@ -11,7 +11,7 @@ use super::active::{Active, Effect, Inject, inject, none_failed};
 use super::choices::Choices;
 use super::{Arg, ArgKind, Nemesis, select::NODES};
 use crate::cluster::Cluster;
-use crate::need::Need;
+use crate::target::need::Need;
 
 const MODES: [&str; 3] = ["equivocate", "replay", "withhold"];
 

@@ -4,6 +4,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use danso_sandbox::points::Hit;
+use danso_sandbox::task;
 use danso_vocab::time::human;
 use danso_vocab::{Fault, NodeId, Value};
 use tokio::time::{Instant, sleep};
@@ -14,9 +16,7 @@ use super::lifecycle::restart_crashed;
 use super::storage::{ERRNO, errno};
 use super::{Arg, Nemesis, select::NODES};
 use crate::cluster::Cluster;
-use crate::need::Need;
-use crate::points::Hit;
-use crate::task;
+use crate::target::need::Need;
 
 /// How long a call is held while its node is asked to stop, which it cannot do without that thread.
 const SIGNAL_TIME: Duration = Duration::from_millis(50);

@@ -10,14 +10,14 @@ use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
+use danso_sandbox::network::{Link, Policy};
+use danso_sandbox::points::Hit;
 use danso_vocab::{NodeId, Nodes, Rng, Value};
 
 use super::DrawContext;
 use super::args::{Args, percent, time};
 use super::select::{PRIMARY, Pool, SPARE, list, stored};
-use crate::network::{Link, Policy};
-use crate::points::Hit;
-use crate::roles::Roles;
+use crate::target::roles::Roles;
 
 /// The links that a fault affects, of its nodes and all members.
 type LinksOf = Box<dyn Fn(&[NodeId], &[NodeId]) -> Vec<Link> + Send>;

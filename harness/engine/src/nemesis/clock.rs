@@ -3,6 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use danso_sandbox::clock::{Layer, Skew, inside::ClockReadings};
+use danso_sandbox::task;
 use danso_vocab::{NodeId, Rng, Value};
 use futures_util::future::join_all;
 
@@ -10,10 +12,8 @@ use super::active::{Active, Effect, inject};
 use super::args::{duration, time};
 use super::choices::Choices;
 use super::{Arg, ArgKind, Impairs, Nemesis, select::NODES};
-use crate::clock::{Layer, Skew, inside::ClockReadings};
 use crate::cluster::Cluster;
-use crate::need::Need;
-use crate::task;
+use crate::target::need::Need;
 
 /// See the [module](self).
 pub(super) static CLOCK: Nemesis = Nemesis {

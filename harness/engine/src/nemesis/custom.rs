@@ -5,6 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use danso_sandbox::shell::{Background, Command};
 use danso_vocab::time::parse_duration;
 use danso_vocab::{Fault, NodeId, Nodes, Value};
 
@@ -12,9 +13,9 @@ use super::active::{Active, Effect, Inject, inject};
 use super::choices::Choices;
 use super::{Arg, ArgKind, Nemesis};
 use crate::cluster::Cluster;
-use crate::script::{self, CommandTemplate, Place};
-use crate::shell::{Background, Command};
-use crate::{secret, template};
+use crate::target::script::{self, CommandTemplate, Place};
+use crate::target::secret;
+use crate::target::template;
 
 /// How long a command may take by default.
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -137,7 +138,7 @@ pub fn heal_leftover(detail: &Value) -> Result<(String, String), String> {
     let command = prepare(heal, &nodes.join(" "), timeout.unwrap_or(DEFAULT_TIMEOUT), survives)?;
     let output = command.dir(Path::new(dir.unwrap_or("."))).blocking_output().success(heal)?;
     let dir = dir.unwrap_or("the current folder, because the log does not name that of the run");
-    Ok((format!("healed by `{heal}` in {dir}"), crate::redact::text(&output).into_owned()))
+    Ok((format!("healed by `{heal}` in {dir}"), danso_sandbox::redact::text(&output).into_owned()))
 }
 
 /// The command for a line in which only secrets are not filled in yet.

@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use danso_sandbox::container::bind::Originals;
+use danso_sandbox::disk::offline::{self, Flip};
 use danso_vocab::{NodeId, Nodes, Rng, Value};
 
 use super::active::{Active, Effect, Inject, inject, on_data};
@@ -13,9 +15,7 @@ use super::outage::Outage;
 use super::storage::FILES;
 use super::{Arg, ArgKind, Nemesis};
 use crate::cluster::{Cluster, Hold};
-use crate::container::bind::Originals;
-use crate::disk::offline::{self, Flip};
-use crate::need::Need;
+use crate::target::need::Need;
 
 /// The argument for the nodes whose files are damaged.
 pub(super) const NODES: Arg =

@@ -1,8 +1,7 @@
 //! [`DrawError`]: why faults cannot be planned.
 
+use danso_sandbox::Unavailable;
 use danso_vocab::suggest::no_such;
-
-use crate::need::Unavailable;
 
 /// Why faults cannot be planned. Each message is one line, with the fix.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

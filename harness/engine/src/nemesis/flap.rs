@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
+use danso_sandbox::network::{Ability, Policy};
 use danso_vocab::{NodeId, Value};
 
 use super::active::inject;
 use super::lifecycle::working;
 use super::links::{DIRECTION, LinkSelector, ShapedLinks, WITH, one_way, pairs_of};
 use super::{Arg, ArgKind, Nemesis, packets::NODES};
-use crate::need::Need;
-use crate::network::{Ability, Policy};
+use crate::target::need::Need;
 
 /// See the [module](self).
 pub(super) static FLAP: Nemesis = Nemesis {

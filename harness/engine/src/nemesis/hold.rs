@@ -1,6 +1,7 @@
 //! `hold`: holds back the traffic of links, or of one of their TCP connections. Over TCP a message
 //! is overtaken only by messages on other connections.
 
+use danso_sandbox::network::{Ability, Block, ConnectionFilter, HeldConnection, Policy};
 use danso_vocab::{NodeId, Value};
 
 use super::active::{Active, Effect, Inject, inject};
@@ -9,8 +10,7 @@ use super::choices::Choices;
 use super::links::{DIRECTION, LinkSelector, WITH, apply, one_way, pairs_of};
 use super::packets::NODES;
 use super::{Arg, ArgKind, Nemesis, idle};
-use crate::need::Need;
-use crate::network::{Ability, Block, ConnectionFilter, HeldConnection, Policy};
+use crate::target::need::Need;
 
 const RANDOM: &str = "random";
 /// The greatest number of a connection.

@@ -6,11 +6,11 @@
 //! clients, so its counters work; it never counted any between nodes; and the target does not
 //! expect any.
 
+use danso_sandbox::network::{Link, LinkStats, Party};
 use danso_vocab::NodeId;
 
 use super::Effect;
 use crate::cluster::Cluster;
-use crate::network::{Link, LinkStats, Party};
 
 /// The `effect` of a fault on these links, which counts as observed if nodes that need not contact
 /// each other never did.

@@ -12,7 +12,7 @@ use super::choices::Choices;
 use super::lifecycle::{Termination, all_down, bring_up, not_kept_down, take_down};
 use super::{Arg, ArgKind, Nemesis, select::NODES};
 use crate::cluster::Cluster;
-use crate::need::Need;
+use crate::target::need::Need;
 
 const RESTART: Arg = Arg::new(
     "restart",

@@ -5,6 +5,8 @@ use std::os::unix::process::ExitStatusExt;
 use std::sync::Arc;
 use std::time::Duration;
 
+use danso_sandbox::process;
+use danso_sandbox::task;
 use danso_vocab::{NodeId, Value};
 use futures_util::future::join_all;
 use nix::sys::signal::Signal;
@@ -12,8 +14,6 @@ use tokio::sync::watch;
 
 use super::active::{Active, Effect, Inject, inject};
 use crate::cluster::{Cluster, Hold};
-use crate::process;
-use crate::task;
 
 /// How long a node without a grace period of its own may take to stop.
 const GRACE: Duration = Duration::from_secs(5);

@@ -3,6 +3,8 @@
 
 use std::sync::Arc;
 
+use danso_sandbox::process::{LimitedResource, LoweredLimit, open_files};
+use danso_sandbox::written::open_for_writing;
 use danso_vocab::results::FaultReport;
 use danso_vocab::{NodeId, Value};
 
@@ -13,9 +15,7 @@ use super::lifecycle::restart_crashed;
 use super::outage::run_blocking;
 use super::{Arg, ArgKind, Nemesis, select::NODES};
 use crate::cluster::Cluster;
-use crate::need::Need;
-use crate::process::{LimitedResource, LoweredLimit, open_files};
-use crate::written::open_for_writing;
+use crate::target::need::Need;
 
 /// The default size of the largest file, in bytes.
 const DEFAULT_FILE_SIZE: u64 = 1 << 20;

@@ -4,6 +4,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use danso_sandbox::network::shaping::ShapeGuard;
+use danso_sandbox::network::{Backend, Block, Http, HttpFault, Link, LinkStats, Party, Policy};
 use danso_vocab::{NodeId, Value};
 
 use super::active::{Active, Effect, Inject, inject};
@@ -12,8 +14,6 @@ use super::choices::Choices;
 use super::select::list;
 use super::{Arg, ArgKind, idle};
 use crate::cluster::Cluster;
-use crate::network::{Backend, Block, Http, HttpFault, Link, LinkStats, Party, Policy};
-use crate::shaping::ShapeGuard;
 
 const PARTIES: &[&str] = &["peers", "clients", "all"];
 const DIRECTIONS: &[&str] = &["both", "in", "out"];

@@ -8,7 +8,7 @@ use super::active::{Active, Effect, inject, none_failed, on_data};
 use super::lifecycle::{Termination, all_down, bring_up, take_down};
 use super::{Arg, ArgKind, Nemesis, select::NODES};
 use crate::cluster::Cluster;
-use crate::need::Need;
+use crate::target::need::Need;
 
 const MODES: [&str; 2] = ["leave", "replace"];
 

@@ -4,16 +4,16 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use danso_sandbox::disk::{Loss, RuleStats};
+use danso_sandbox::network::Policy;
+use danso_sandbox::network::shaping::ShapeGuard;
+use danso_sandbox::task;
 use danso_vocab::NodeId;
 
 use super::active::none_failed;
 use super::lifecycle::{Termination, all_down, bring_up, take_down};
 use super::links::LinkSelector;
 use crate::cluster::Cluster;
-use crate::disk::{Loss, RuleStats};
-use crate::network::Policy;
-use crate::shaping::ShapeGuard;
-use crate::task;
 
 /// Nodes that are down, cut off or not.
 pub(super) struct Outage {

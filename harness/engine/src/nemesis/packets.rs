@@ -4,14 +4,14 @@
 
 use std::time::Duration;
 
+use danso_sandbox::network::{Ability, Chance, Delay, Distribution, Http, HttpFault, Policy};
 use danso_vocab::{Rng, Value};
 
 use super::args::{Args, percent};
 use super::choices::Choices;
 use super::links::{DIRECTION, WITH, apply};
 use super::{Arg, ArgKind, Impairs, Nemesis};
-use crate::need::{Need, Packets};
-use crate::network::{Ability, Chance, Delay, Distribution, Http, HttpFault, Policy};
+use crate::target::need::{Need, Packets};
 
 /// The argument for the nodes whose links are affected.
 pub(super) const NODES: Arg =

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use danso_sandbox::network::{Ability, Block, Link, Party, Policy};
 use danso_vocab::{NodeId, Nodes, Value};
 
 use super::active::{Active, Inject, inject};
@@ -9,8 +10,7 @@ use super::choices::Choices;
 use super::links::{DIRECTION, LinkSelector, ShapedLinks, WITH, one_way, pairs_of};
 use super::select::Pool;
 use super::{Arg, ArgDefault, ArgKind, DrawContext, Impairs, Nemesis};
-use crate::need::Need;
-use crate::network::{Ability, Block, Link, Party, Policy};
+use crate::target::need::Need;
 
 /// See the [module](self).
 pub(super) static PARTITION: Nemesis = Nemesis {

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use danso_sandbox::disk::{DiskFault, DiskKind, Keep, Loss, Op, Rule};
 use danso_vocab::{NodeId, Rng, Value};
 
 use super::active::{Active, Effect, inject, on_data};
@@ -14,8 +15,7 @@ use super::outage::{Outage, describe_loss, describe_rule_stats, run_blocking};
 use super::storage::{FILES, SHARE, add_rules, lift};
 use super::{Arg, ArgKind, Nemesis, select::NODES};
 use crate::cluster::Cluster;
-use crate::disk::{DiskFault, DiskKind, Keep, Loss, Op, Rule};
-use crate::need::Need;
+use crate::target::need::Need;
 
 const KEEP: Arg = Arg::new(
     "keep",

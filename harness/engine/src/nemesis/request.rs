@@ -9,7 +9,7 @@ use super::call::STALL;
 use super::select::{Pool, list};
 use super::trigger::{AFTER, REACHED_BY, Relative, Trigger};
 use super::{DrawContext, Nemesis};
-use crate::roles::Roles;
+use crate::target::roles::Roles;
 
 /// Draws one fault of a request with this trigger.
 ///

@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
+use danso_sandbox::process::cgroup::{CgroupEvents, Controller, Groups, LimitId};
 use danso_vocab::{NodeId, Value};
 
 use super::active::{Active, Effect, inject, none_failed};
 use super::lifecycle::restart_crashed;
 use super::{Arg, ArgKind, Impairs, Nemesis, select::NODES};
 use crate::cluster::Cluster;
-use crate::need::Need;
-use crate::process::cgroup::{CgroupEvents, Controller, Groups, LimitId};
+use crate::target::need::Need;
 
 const MIB: u64 = 1 << 20;
 

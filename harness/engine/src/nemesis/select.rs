@@ -14,7 +14,7 @@ use danso_vocab::suggest::similar;
 use danso_vocab::{NodeId, Nodes, Rng, Value};
 
 use super::{Arg, ArgKind};
-use crate::roles::Roles;
+use crate::target::roles::Roles;
 
 /// The argument of most faults.
 pub(super) const NODES: Arg = Arg::new("nodes", ArgKind::Selector, "the nodes to affect")

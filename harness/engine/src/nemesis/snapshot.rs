@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use danso_sandbox::disk::offline;
 use danso_vocab::{NodeId, Value};
 
 use super::active::{Active, Effect, inject};
@@ -11,7 +12,6 @@ use super::damage::{NODES, damaging, guard};
 use super::outage::{Outage, run_blocking};
 use super::{Arg, ArgKind, Nemesis};
 use crate::cluster::{Cluster, Hold};
-use crate::disk::offline;
 
 const GUARDS: &[&str] = &["minority", "none"];
 

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use danso_sandbox::disk::{DiskFault, MAX_DELAY, Op, Rule, RuleId, RuleStats};
 use danso_vocab::{NodeId, Rng, Value};
 
 use super::active::{Active, Effect, Inject, inject, none_failed};
@@ -13,8 +14,7 @@ use super::lifecycle::restart_crashed;
 use super::outage::{describe_rule_stats, run_blocking};
 use super::{Arg, ArgKind, Impairs, Nemesis, select::NODES};
 use crate::cluster::Cluster;
-use crate::disk::{DiskFault, MAX_DELAY, Op, Rule, RuleId, RuleStats};
-use crate::need::Need;
+use crate::target::need::Need;
 
 /// The argument for the affected files.
 pub(super) const FILES: Arg =

@@ -1,6 +1,7 @@
-use super::*;
-use crate::network::Backend;
+use danso_sandbox::network::Backend;
 use danso_vocab::{Nodes, Start};
+
+use super::*;
 
 mod declarations;
 mod declared;

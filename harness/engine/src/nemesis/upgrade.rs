@@ -14,8 +14,8 @@ use super::choices::Choices;
 use super::lifecycle::{HealSignal, Termination, all_down, bring_up, take_down, working};
 use super::{Arg, ArgDefault, ArgKind, Nemesis, select::NODES};
 use crate::cluster::{Cluster, Hold};
-use crate::need::Need;
 use crate::target::Version;
+use crate::target::need::Need;
 
 /// The mode in which all nodes are down at the same time.
 pub(super) const ALL_AT_ONCE: &str = "all-at-once";

@@ -6,10 +6,10 @@ use std::collections::BTreeSet;
 use danso_vocab::{Note, Schedule, warning};
 
 use crate::cluster::Cluster;
-use crate::inspect::{Check, CheckAction};
+use crate::cluster::inspect::{Check, CheckAction};
 use crate::nemesis;
-use crate::script::CommandTemplate;
-use crate::template::Values;
+use crate::target::script::CommandTemplate;
+use crate::target::template::Values;
 
 /// Returns the warnings about placeholders.
 ///

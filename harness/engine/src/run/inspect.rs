@@ -5,20 +5,20 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use danso_sandbox::process::LOG_CAP;
+use danso_sandbox::remote::Remote;
+use danso_sandbox::task;
 use danso_vocab::event::note;
 use danso_vocab::{NodeId, Note};
 
 use super::Controller;
 use crate::cluster::Cluster;
-use crate::collect::{local_pattern, may_read};
-use crate::inspect::assertions::{Assertions, REMOTE_FILES};
-use crate::inspect::command::Shell;
-use crate::inspect::log_files::{self, EarlierContent};
-use crate::inspect::logs::LogSearch;
-use crate::inspect::notes::Recorded;
-use crate::process::LOG_CAP;
-use crate::remote::Remote;
-use crate::task;
+use crate::cluster::inspect::assertions::{Assertions, REMOTE_FILES};
+use crate::cluster::inspect::command::Shell;
+use crate::cluster::inspect::log_files::{self, EarlierContent};
+use crate::cluster::inspect::logs::LogSearch;
+use crate::cluster::inspect::notes::Recorded;
+use crate::run::collect::{local_pattern, may_read};
 
 /// How long the output of nodes that have ended may take to be read.
 const OUTPUT_TIMEOUT: Duration = Duration::from_secs(20);
@@ -37,7 +37,7 @@ impl Controller {
     /// Begins the search in the logs, before any node starts.
     pub(super) fn watch_logs(&self) -> LogWatch {
         let search = LogSearch::new(self.setup.inspection.logs_lack.clone(), self.recorder.clone());
-        self.cluster.processes.time_lines(&self.recorder);
+        self.cluster.processes.time_lines(self.recorder.base());
         let of_output = search.clone();
         self.cluster
             .processes

@@ -3,15 +3,17 @@
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
+use danso_sandbox::redact;
+use danso_sandbox::task;
 use danso_vocab::event::note;
 use danso_vocab::{NodeId, Note, Rng, Step, Value, WorkerInfo, point, warning};
 use futures_util::future::join_all;
 
 use super::{Controller, RunError, RunStats};
 use crate::cluster::NOT_RECOVERED;
-use crate::collect::collect;
+use crate::run::collect::collect;
+use crate::run::observe;
 use crate::target::Fut;
-use crate::{observe, redact, task};
 
 /// The longest time a kernel waits between two retransmissions (RFC 6298 with Linux' TCP_RTO_MAX).
 const TCP_RTO_MAX: Duration = Duration::from_secs(120);

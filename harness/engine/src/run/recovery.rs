@@ -4,14 +4,14 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use danso_sandbox::task::lock;
 use danso_vocab::{Name, Time};
 use tokio::sync::watch;
 
 use super::workers::DRAIN_TIMEOUT;
 use super::{Controller, RunError};
-use crate::interpreter::{Pace, Successes, Worker};
-use crate::progress::lock;
-use crate::recovery::{Attempts, Recovery};
+use crate::record::recovery::{Attempts, Recovery};
+use crate::run::interpreter::{Pace, Successes, Worker};
 
 /// A kind that generators do not call is given up after as many calls as contained this number of
 /// its successes in the load. It may need a state that does not come back, such as a free seat.

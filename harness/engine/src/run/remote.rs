@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use super::Controller;
-use crate::{observe, undo};
+use crate::record::undo;
+use crate::run::observe;
 
 impl Controller {
     /// Creates what the run needs on other machines.

@@ -1,17 +1,17 @@
-//! Repeats the final reads, and the checks that ask for it, as [`crate::late`] describes.
+//! Repeats the final reads, and the checks that ask for it, as [`crate::run::late`] describes.
 
 use std::time::Duration;
 
+use danso_sandbox::task;
 use danso_vocab::{NodeId, warning};
 use tokio::time::Instant;
 
 use super::{Controller, LateEffects, RunError};
-use crate::inspect::Check;
-use crate::inspect::command::Shell;
-use crate::inspect::notes::{CheckResult, Recorded};
-use crate::interpreter::Worker;
-use crate::late::{AGREEING_ROUNDS, Backlog, Wait};
-use crate::task;
+use crate::cluster::inspect::Check;
+use crate::cluster::inspect::command::Shell;
+use crate::cluster::inspect::notes::{CheckResult, Recorded};
+use crate::run::interpreter::Worker;
+use crate::run::late::{AGREEING_ROUNDS, Backlog, Wait};
 
 /// The shortest pause between two executions of a check.
 const CHECK_PAUSE: Duration = Duration::from_millis(500);

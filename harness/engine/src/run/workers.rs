@@ -4,17 +4,17 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use danso_sandbox::network::Party;
+use danso_sandbox::task;
 use danso_vocab::{Rng, WorkerInfo};
 use futures_util::future::select_all;
 use tokio::sync::watch;
 use tokio::task::{JoinHandle, JoinSet};
 
 use super::{Controller, Generators, RunError};
-use crate::interpreter::{Calls, Pace, Rate, Worker, WorkerContext};
-use crate::network::Party;
+use crate::run::interpreter::{Calls, Pace, Rate, Worker, WorkerContext};
 use crate::schedule::{self, InjectionContext, Sequences, Timetable};
 use crate::target::Startup;
-use crate::task;
 
 /// How long operations may still run after the end of the load, even if their timeout is longer.
 pub(super) const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use danso_sandbox::points::{Arm, Hit};
 use danso_vocab::point::{POINT_MISSED, Point};
 use danso_vocab::{Event, Fault, Injection, NodeId, Nodes, Note, Value};
 use tokio::time::{Instant, sleep};
@@ -9,7 +10,6 @@ use tokio::time::{Instant, sleep};
 use super::resolve::{peers, resolve_nodes};
 use super::{InjectionContext, until};
 use crate::nemesis::{self, AtPoint, Relative, Trigger, When};
-use crate::points::{Arm, Hit};
 
 /// How long the point of a follow-up is armed by default.
 const FOLLOW_UP_ARMED_FOR: Duration = Duration::from_secs(10);

@@ -3,13 +3,13 @@
 use std::sync::Mutex;
 use std::time::Duration;
 
+use danso_sandbox::task::lock;
 use danso_vocab::{Event, NodeId, Note};
 use futures_util::future::join_all;
 use tokio::time::{Instant, sleep};
 
 use crate::cluster::{Cluster, Hold};
-use crate::progress::lock;
-use crate::recorder::Recorder;
+use crate::record::recorder::Recorder;
 
 /// The note of a restarted node whose `ready` probe has succeeded.
 pub const NODE_READY: &str = "node-ready";

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use danso_engine::inspect::Query;
+use danso_engine::cluster::inspect::Query;
 use danso_engine::target::{Fut, Member, Target};
 use danso_vocab::{NodeId, Value};
 use schemars::JsonSchema;

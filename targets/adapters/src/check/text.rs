@@ -3,9 +3,9 @@
 use std::cell::RefCell;
 use std::path::{Path, PathBuf};
 
-use danso_engine::inspect::{CommandText, ParsedCommand};
-use danso_engine::script::{self, CommandTemplate, is_of_node};
-use danso_engine::secret;
+use danso_engine::cluster::inspect::{CommandText, ParsedCommand};
+use danso_engine::target::script::{self, CommandTemplate, is_of_node};
+use danso_engine::target::secret;
 use danso_engine::target::{Member, Target};
 use danso_vocab::Value;
 

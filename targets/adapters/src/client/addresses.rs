@@ -6,8 +6,8 @@
 use std::cell::Cell;
 use std::sync::{Arc, OnceLock};
 
-use danso_engine::script::CommandTemplate;
 use danso_engine::target::Client;
+use danso_engine::target::script::CommandTemplate;
 use danso_vocab::Value;
 
 use super::router::Unsent;

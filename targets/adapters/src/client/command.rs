@@ -25,10 +25,10 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use danso_engine::script::{CommandTemplate, Place};
-use danso_engine::shell::Command;
+use danso_engine::target::script::{CommandTemplate, Place};
 use danso_engine::target::{Client, Fut, Startup};
-use danso_engine::task;
+use danso_sandbox::shell::Command;
+use danso_sandbox::task;
 use danso_vocab::{Call, Outcome, Process, Value};
 use schemars::JsonSchema;
 use serde::Deserialize;

@@ -1,6 +1,6 @@
 //! The names that templates of operations may use, and their values.
 
-use danso_engine::secret;
+use danso_engine::target::secret;
 use danso_vocab::{Call, Process, Value};
 
 use crate::config::similar;

@@ -31,7 +31,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
-use danso_engine::task;
+use danso_sandbox::task;
 use danso_vocab::Value;
 use futures_util::{StreamExt, pin_mut};
 use schemars::JsonSchema;

@@ -7,7 +7,7 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use danso_engine::script::CommandTemplate;
+use danso_engine::target::script::CommandTemplate;
 use danso_engine::target::{Client, Destination, Fut, Startup};
 use danso_vocab::{Call, NodeId, Outcome, Process};
 

@@ -17,9 +17,9 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use danso_engine::script::{CommandTemplate, Place, is_inert};
-use danso_engine::shell::{Command, Failure, Output};
+use danso_engine::target::script::{CommandTemplate, Place, is_inert};
 use danso_engine::target::{Client, Fut};
+use danso_sandbox::shell::{Command, Failure, Output};
 use danso_vocab::{Call, Outcome, Value};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -222,7 +222,7 @@ impl ShellClient {
             let why = format!("{status}: {last:.MAX_ERROR_CHARS$}");
             let is_definite = status.code().is_some_and(|code| op.fail.contains(&code));
             if is_definite {
-                danso_engine::refusal::declare();
+                danso_engine::target::refusal::declare();
             }
             return Err(if is_definite { Outcome::Fail(why.into()) } else { info(why) });
         }

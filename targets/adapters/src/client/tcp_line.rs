@@ -152,7 +152,7 @@ impl Op {
                 pipeline.read(rest.into(), values).map_or_else(ReadError::outcome, Outcome::Ok)
             }
             Some((_, prefix, None)) => {
-                danso_engine::refusal::declare();
+                danso_engine::target::refusal::declare();
                 Outcome::Fail(prefix.trim().to_owned().into())
             }
             None => {

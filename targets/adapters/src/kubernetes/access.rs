@@ -5,8 +5,8 @@ use std::fmt;
 use std::process::Stdio;
 use std::time::Duration;
 
-use danso_engine::capabilities::Unavailable;
-use danso_engine::shell::ends_with_thread;
+use danso_sandbox::Unavailable;
+use danso_sandbox::shell::ends_with_thread;
 use serde_json::{Value as Json, json};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::process::{Child, ChildStdout, Command};
@@ -247,7 +247,7 @@ impl Stream {
         kubectl.args(["get", "--raw", path]).stdout(Stdio::piped()).stderr(Stdio::piped());
         let mut child = kubectl.spawn().map_err(|e| format!("kubectl: {e}"))?;
         let (out, mut err) = child.stdout.take().zip(child.stderr.take()).ok_or("no pipes")?;
-        let errors = danso_engine::task::spawn(async move {
+        let errors = danso_sandbox::task::spawn(async move {
             let mut errors = Vec::new();
             err.read_to_end(&mut errors).await.map(|_| errors)
         });

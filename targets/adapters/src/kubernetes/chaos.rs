@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::time::Duration;
 
-use danso_engine::capabilities::Unavailable;
 use danso_engine::nemesis::DISK_ERRORS;
-use danso_engine::network::{Block, Link, Party, Policy};
-use danso_engine::platform::PlatformFault;
+use danso_engine::target::platform::PlatformFault;
+use danso_sandbox::Unavailable;
+use danso_sandbox::network::{Block, Link, Party, Policy};
 use danso_vocab::time::parse_duration;
 use danso_vocab::{NodeId, Value};
 use nix::libc;
@@ -324,7 +324,7 @@ fn network(links: &[Link], policy: &Policy, place: &PodContext) -> Result<Vec<Js
 
 fn effect(policy: &Policy) -> Json {
     let percent = |share: f64| format!("{:.2}", share * 100.0);
-    let chance = |name: &str, chance: danso_engine::network::Chance| {
+    let chance = |name: &str, chance: danso_sandbox::network::Chance| {
         let (share, correlation) = (percent(chance.share), percent(chance.correlation));
         json!({"action": name, name: {name: share, "correlation": correlation}})
     };

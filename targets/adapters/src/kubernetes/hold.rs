@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use danso_engine::platform::{ActiveFault, NodeChange, PlatformFault};
+use danso_engine::target::platform::{ActiveFault, NodeChange, PlatformFault};
 use danso_vocab::Value;
 
 use super::pause;

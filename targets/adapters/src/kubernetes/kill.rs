@@ -6,8 +6,8 @@
 
 use std::sync::Arc;
 
-use danso_engine::capabilities::Unavailable;
-use danso_engine::platform::{ActiveFault, PlatformFault};
+use danso_engine::target::platform::{ActiveFault, PlatformFault};
+use danso_sandbox::Unavailable;
 use danso_vocab::{NodeId, Value};
 use futures_util::future::join_all;
 

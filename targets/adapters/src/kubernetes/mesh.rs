@@ -5,7 +5,7 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use danso_engine::capabilities::Unavailable;
+use danso_sandbox::Unavailable;
 use danso_vocab::Value;
 use serde_json::{Value as Json, json};
 

@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use danso_engine::capabilities::Unavailable;
+use danso_sandbox::Unavailable;
 
 use super::access::Kubectl;
 use super::pods::{Pod, Selection, container, text};

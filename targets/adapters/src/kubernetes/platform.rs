@@ -7,11 +7,11 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
-use danso_engine::capabilities::Unavailable;
-use danso_engine::network::{Link, Policy};
-use danso_engine::platform::{ActiveFault, NodeObserver, Platform, PlatformFault};
 use danso_engine::target::Fut;
-use danso_engine::task;
+use danso_engine::target::platform::{ActiveFault, NodeObserver, Platform, PlatformFault};
+use danso_sandbox::Unavailable;
+use danso_sandbox::network::{Link, Policy};
+use danso_sandbox::task;
 use danso_vocab::{NodeId, Value};
 use futures_util::future::join_all;
 use serde_json::Value as Json;

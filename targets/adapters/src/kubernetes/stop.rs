@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use danso_engine::platform::{ActiveFault, PlatformFault};
+use danso_engine::target::platform::{ActiveFault, PlatformFault};
 use futures_util::future::join_all;
 
 use super::chaos::{self, POD, PodContext};

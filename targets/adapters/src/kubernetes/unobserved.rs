@@ -6,8 +6,8 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use danso_engine::network::{Link, Party};
-use danso_engine::platform::{ActiveFault, PlatformFault};
+use danso_engine::target::platform::{ActiveFault, PlatformFault};
+use danso_sandbox::network::{Link, Party};
 use danso_vocab::NodeId;
 use danso_vocab::results::FaultReport;
 use serde_json::Value as Json;

@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use danso_engine::platform::{NodeChange, NodeObserver};
-use danso_engine::process::LOG_CAP;
+use danso_engine::target::platform::{NodeChange, NodeObserver};
+use danso_sandbox::process::LOG_CAP;
 use danso_vocab::NodeId;
 use serde_json::Value as Json;
 use tokio::sync::watch;

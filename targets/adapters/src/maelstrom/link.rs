@@ -18,7 +18,7 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use danso_engine::task;
+use danso_sandbox::task;
 use nix::sys::socket::{getsockopt, setsockopt, sockopt};
 use tokio::io::AsyncWriteExt;
 use tokio::net::{TcpStream, UdpSocket};

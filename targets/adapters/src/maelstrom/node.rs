@@ -20,7 +20,7 @@ use std::time::Duration;
 
 use clap::Parser;
 use danso_engine::target::NodeError;
-use danso_engine::task;
+use danso_sandbox::task;
 use serde_json::json;
 use tokio::io::{AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream, UdpSocket};

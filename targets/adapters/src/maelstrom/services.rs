@@ -10,7 +10,7 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use danso_engine::task;
+use danso_sandbox::task;
 use danso_vocab::Rng;
 use serde_json::{Map, Value as Json, json};
 use tokio::io::{AsyncWriteExt, BufReader};

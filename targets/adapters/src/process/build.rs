@@ -5,8 +5,8 @@ use std::path::{Component, Path};
 use std::sync::Arc;
 use std::time::Duration;
 
-use danso_engine::script::{CommandTemplate, Place};
 use danso_engine::target::StopPolicy;
+use danso_engine::target::script::{CommandTemplate, Place};
 use danso_vocab::Value;
 use nix::sys::signal::Signal;
 

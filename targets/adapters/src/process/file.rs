@@ -1,6 +1,6 @@
 //! [`FileTemplate`]: an entry of `files`. Shell scripts follow the rules of commands.
 
-use danso_engine::script::{CommandTemplate, Place, is_shell};
+use danso_engine::target::script::{CommandTemplate, Place, is_shell};
 use danso_vocab::Value;
 
 use crate::Settings;

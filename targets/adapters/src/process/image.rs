@@ -6,12 +6,12 @@ use std::path::{Component, Path, PathBuf};
 use std::sync::{Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
-use danso_engine::container::Container;
-use danso_engine::network::Party;
-use danso_engine::script::quote;
-use danso_engine::shell::Command;
+use danso_engine::target::script::quote;
 use danso_engine::target::{Member, NodeCommand};
 use danso_images::{Config, Image};
+use danso_sandbox::container::Container;
+use danso_sandbox::network::Party;
+use danso_sandbox::shell::Command;
 use danso_vocab::NodeId;
 use nix::sys::signal::Signal;
 use tokio::net::TcpStream;

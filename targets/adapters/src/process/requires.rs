@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use danso_engine::redact;
-use danso_engine::script::{CommandTemplate, Place};
-use danso_engine::shell::{Command, Failure};
+use danso_engine::target::script::{CommandTemplate, Place};
+use danso_sandbox::redact;
+use danso_sandbox::shell::{Command, Failure};
 use danso_vocab::Value;
 
 use super::config::RequirementConfig;

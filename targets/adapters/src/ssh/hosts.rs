@@ -7,9 +7,11 @@ use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
-use danso_engine::capabilities::{Need, Packets, Unavailable};
-use danso_engine::network::{Ability, Network, NetworkError, Spec};
-use danso_engine::remote::{Hosts, RemoteHelper};
+use danso_engine::target::capabilities::{Need, Packets};
+use danso_engine::target::remote::Hosts;
+use danso_sandbox::Unavailable;
+use danso_sandbox::network::{Ability, Network, NetworkError, Spec};
+use danso_sandbox::remote::RemoteHelper;
 use danso_vocab::{NodeId, Value};
 
 use super::login::Login;
@@ -184,7 +186,7 @@ impl HostList {
     fn help(&self, helper: RemoteHelper) -> Result<(), Unavailable> {
         let check = || {
             self.try_all(&script::same_architecture(), None)?;
-            let copied = danso_engine::internal::binary().map_err(|e| e.to_string());
+            let copied = danso_sandbox::internal::binary().map_err(|e| e.to_string());
             let copied = copied.and_then(|exe| self.machines()?.copy_binary(&exe));
             let fix = "let the user write there, or choose another `folder`";
             copied.map_err(|why| Unavailable::new(why, fix))?;

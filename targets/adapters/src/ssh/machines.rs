@@ -7,10 +7,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use danso_engine::remote::{Remote, RemoteAction, RemoteHelper};
-use danso_engine::script::quote;
+use danso_engine::target::script::quote;
 use danso_engine::target::{Fut, NodeCommand};
-use danso_engine::task;
+use danso_sandbox::remote::{Remote, RemoteAction, RemoteHelper};
+use danso_sandbox::task;
 use danso_vocab::{NodeId, Value};
 use nix::unistd::Pid;
 

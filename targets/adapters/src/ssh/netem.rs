@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::time::{Duration, Instant};
 
-use danso_engine::network::{Chance, Delay, Distribution, Policy};
+use danso_sandbox::network::{Chance, Delay, Distribution, Policy};
 
 /// The number of the root queue of all interfaces, by which danso recognizes it as its own.
 pub(super) const ROOT: &str = "da50:";

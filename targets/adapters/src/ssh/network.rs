@@ -7,10 +7,10 @@ use std::os::fd::RawFd;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Instant;
 
-use danso_engine::network::{
+use danso_sandbox::network::{
     Backend, Link, LinkStats, Network, NetworkError, Party, PartyRuntime, Policy, Spec,
 };
-use danso_engine::remote::Remote;
+use danso_sandbox::remote::Remote;
 use danso_vocab::NodeId;
 use tokio::runtime::Handle;
 

@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::net::IpAddr;
 
-use danso_engine::network::{Block, Link, LinkStats, Party, Policy};
+use danso_sandbox::network::{Block, Link, LinkStats, Party, Policy};
 use danso_vocab::NodeId;
 
 use super::netem::{self, Queue, Queues};
@@ -305,7 +305,7 @@ pub(super) fn seen(link: Link, counts: &BTreeMap<String, u64>) -> LinkStats {
 mod tests {
     use std::time::{Duration, Instant};
 
-    use danso_engine::network::{Chance, Delay};
+    use danso_sandbox::network::{Chance, Delay};
 
     use super::*;
 

@@ -6,9 +6,9 @@
 use std::fmt::Write;
 use std::path::Path;
 
-use danso_engine::remote::{RemoteAction, RemoteHelper};
-use danso_engine::script::quote;
 use danso_engine::target::NodeCommand;
+use danso_engine::target::script::quote;
+use danso_sandbox::remote::{RemoteAction, RemoteHelper};
 
 /// The environment variable with the mark.
 const VARIABLE: &str = "DANSO_HOST_NODE";

@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 
 use super::login::Login;
 use super::script::{self, RunMarker};
-use danso_engine::task;
+use danso_sandbox::task;
 
 /// How long connecting may take.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(20);

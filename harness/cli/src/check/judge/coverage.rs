@@ -123,7 +123,7 @@ fn too_few(history: &History, plan: &RunPlan) -> Option<String> {
 
 /// Nodes of unknown state, because the connection to their host was lost.
 fn lost(history: &History) -> impl Iterator<Item = String> + '_ {
-    let lost = history.notes().filter(|(_, _, n)| n.f == danso_engine::remote::NODE_LOST);
+    let lost = history.notes().filter(|(_, _, n)| n.f == danso_engine::target::remote::NODE_LOST);
     let nodes: BTreeSet<danso_vocab::NodeId> = lost.flat_map(|(_, _, n)| n.nodes.clone()).collect();
     nodes.into_iter().map(|node| format!("the connection to the host of {node} was lost"))
 }

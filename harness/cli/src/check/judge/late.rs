@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use danso_checkers::late::{MISSING, PERMANENT, stat};
-use danso_engine::late::{Ending, Wait};
+use danso_engine::run::late::{Ending, Wait};
 use danso_vocab::event::note;
 use danso_vocab::stored::RunPlan;
 use danso_vocab::{Anomaly, Finding, History, Note, Verdict};

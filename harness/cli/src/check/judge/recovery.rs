@@ -1,6 +1,6 @@
 //! Whether each kind of operation worked again after the last fault.
 
-use danso_engine::recovery::{Attempts, Recovery};
+use danso_engine::record::recovery::{Attempts, Recovery};
 use danso_vocab::results::FaultReport;
 use danso_vocab::stored::{Rules, RunPlan};
 use danso_vocab::{FaultId, History, Op};

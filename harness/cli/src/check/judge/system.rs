@@ -7,7 +7,7 @@ mod logs;
 #[cfg(test)]
 mod tests;
 
-use danso_engine::inspect::notes::DamagedNote;
+use danso_engine::cluster::inspect::notes::DamagedNote;
 use danso_vocab::stored::RunPlan;
 use danso_vocab::{Anomaly, Finding, History};
 use danso_workloads::custom;

@@ -1,6 +1,6 @@
 //! What a run has tested, as statistics of the finding `coverage`, which reports present.
 
-use danso_engine::recovery::Recovery;
+use danso_engine::record::recovery::Recovery;
 use danso_reports::tested::stat;
 use danso_vocab::event::note;
 use danso_vocab::results::FaultReport;

@@ -5,9 +5,9 @@ use std::io::{self, Read, Seek, SeekFrom};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
-use danso_engine::process::{LOG_CAP, line_times};
-use danso_engine::run_dir::RunDir;
+use danso_engine::record::run_dir::RunDir;
 use danso_reports::{NodeLog, log_lines};
+use danso_sandbox::process::{LOG_CAP, line_times};
 use danso_vocab::stored::RunFacts;
 use danso_vocab::{History, NodeId, Plan, Results, Time, Timestamp};
 use nix::fcntl::OFlag;

@@ -3,7 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
-use danso_engine::undo::{HOSTS, Leftover, ON_PLATFORM, leftovers};
+use danso_engine::record::undo::{HOSTS, Leftover, ON_PLATFORM, leftovers};
 use serde::Serialize;
 
 use crate::commands::exit::Exit;
@@ -43,7 +43,7 @@ pub(super) fn clean(out: &Path, as_json: bool) -> anyhow::Result<Exit> {
         revert_all(&log, |outcome, message| record(Some(&log), outcome, message))?;
     }
     // Processes outlive a controller only if its helpers were killed with it.
-    for done in danso_engine::process::clean() {
+    for done in danso_sandbox::process::clean() {
         match done {
             Ok(how) => record(None, ActionOutcome::Cleaned, how),
             Err(error) => record(None, ActionOutcome::Failed, format!("not removed: {error}")),

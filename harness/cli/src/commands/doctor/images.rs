@@ -44,7 +44,7 @@ pub(super) fn empty(as_json: bool) -> anyhow::Result<Exit> {
     let folder = cache_folder().map_err(usage)?;
     // The files of an ordinary user's layers belong to that user's subordinate IDs.
     if folder.exists() {
-        danso_engine::container::ids::enter().map_err(usage)?;
+        danso_sandbox::container::ids::enter().map_err(usage)?;
     }
     let CacheUsage { layers, bytes } = empty_cache(&folder).map_err(usage)?;
     let folder = folder.display().to_string();

@@ -5,9 +5,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use danso_engine::capabilities::Capabilities;
 use danso_engine::nemesis::{self, DrawContext, NEMESES, Request, Style};
-use danso_engine::network::{self, Choice};
+use danso_engine::target::capabilities::Capabilities;
+use danso_sandbox::network::{self, Choice};
 use danso_vocab::point::{CallKind, Point};
 use danso_vocab::{Injection, NodeId, Plan, Rng, Value};
 

@@ -1,7 +1,7 @@
 //! What the tests of a [`HuntedSystem`] and this machine allow a hunt to do.
 
-use danso_engine::capabilities::Need;
-use danso_engine::network::Ability;
+use danso_engine::target::capabilities::Need;
+use danso_sandbox::network::Ability;
 use danso_vocab::{Plan, Rng, Value};
 
 use super::{DEFAULT_RATE, HuntedSystem};

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use danso_engine::capabilities::{Capabilities, Need};
 use danso_engine::nemesis::{
     self, DrawContext, DrawError, NEMESES, Nemesis, RequiredEffect, Style,
 };
-use danso_engine::network::{self, Ability, Choice, NetworkError};
 use danso_engine::target::Target;
+use danso_engine::target::capabilities::{Capabilities, Need};
+use danso_sandbox::network::{self, Ability, Choice, NetworkError};
 use danso_vocab::{NodeId, Rng, Schedule};
 
 use crate::common::error::usage;

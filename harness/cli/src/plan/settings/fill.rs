@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 
 use danso_adapters::placeholder;
-use danso_engine::template;
+use danso_engine::target::template;
 use danso_vocab::Value;
 use danso_vocab::stored::SettingTemplate;
 use danso_vocab::suggest::no_such;

@@ -1,17 +1,15 @@
-//! One node, whose calls are recorded, held and failed through the engine's interface.
+//! One node, whose calls are recorded, held and failed through the sandbox's interface.
 
 use std::collections::BTreeMap;
 use std::net::{TcpListener, UdpSocket};
 use std::path::PathBuf;
 use std::process::Command;
-use std::sync::Arc;
+use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
-use danso_engine::points::{Arm, Armed, Hit, Peers, Points};
-use danso_engine::process::{Isolation, LaunchSpec, ProcessManager, probe};
-use danso_engine::progress::Interrupt;
-use danso_engine::recorder::Recorder;
-use danso_engine::target::NodeCommand;
+use danso_sandbox::command::NodeCommand;
+use danso_sandbox::points::{Arm, Armed, Hit, Peers, Points};
+use danso_sandbox::process::{Isolation, LaunchSpec, ProcessManager, probe};
 use danso_testing::require;
 use danso_vocab::NodeId;
 
@@ -26,7 +24,7 @@ const CC: &[&str] = &["cc", "-pthread"];
 struct Node {
     processes: ProcessManager,
     points: Points,
-    recorder: Arc<Recorder>,
+    warnings: mpsc::Receiver<String>,
     peers: Peers,
     dir: tempfile::TempDir,
 }
@@ -37,10 +35,10 @@ impl Node {
         // The node reaches its data directory through a symbolic link.
         std::fs::create_dir_all(dir.path().join("real/n3")).unwrap();
         std::os::unix::fs::symlink("real", dir.path().join("linked")).unwrap();
-        let recorder = Recorder::create(&dir.path().join("history"), Interrupt::default()).unwrap();
+        let (sender, warnings) = mpsc::channel();
         let processes = ProcessManager::with(DANSO.into(), isolation).unwrap();
-        let points = Points::new(recorder.clone());
-        Node { processes, points, recorder, peers: Peers::default(), dir }
+        let points = Points::new(Instant::now(), move |_, text| drop(sender.send(text.to_owned())));
+        Node { processes, points, warnings, peers: Peers::default(), dir }
     }
 
     fn data(&self) -> PathBuf {
@@ -126,10 +124,9 @@ fn every_kind_of_call_of_a_c_program_is_named() {
              unlink wal: 1, write old: 1, write wal/#.log: 5"
         );
         assert_eq!(node.run(&[&program, &port.to_string()]).join(", "), expected);
-        node.recorder.finish().unwrap();
-        let history = node.read("../../history");
-        assert!(history.contains("n1 maps `wal/#.log` for writing"), "{history}");
-        assert!(history.contains("n1 uses io_uring") && !history.contains("hard"), "{history}");
+        let said = Vec::from_iter(node.warnings.try_iter()).join("\n");
+        assert!(said.contains("n1 maps `wal/#.log` for writing"), "{said}");
+        assert!(said.contains("n1 uses io_uring") && !said.contains("hard"), "{said}");
     }
 }
 

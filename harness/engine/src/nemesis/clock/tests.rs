@@ -1,6 +1,7 @@
+use danso_vocab::Fault;
+
 use super::*;
 use crate::nemesis::tests::plan;
-use danso_vocab::Fault;
 
 fn draw(entries: &[(&str, Value)], seed: u64) -> Result<Fault, String> {
     plan("clock", entries, 3, seed)

@@ -1,7 +1,7 @@
 //! How the actions that a test declares are drawn.
 
 use super::*;
-use crate::action::Action;
+use crate::target::action::Action;
 
 pub(super) fn action(name: &str, nodes: &str) -> Action {
     Action {

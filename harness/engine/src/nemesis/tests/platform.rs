@@ -3,11 +3,12 @@
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 
+use danso_sandbox::Unavailable;
+use danso_sandbox::network::Block;
+
 use super::*;
-use crate::capabilities::Unavailable;
-use crate::network::Block;
-use crate::platform::NodeObserver;
 use crate::target::Fut;
+use crate::target::platform::NodeObserver;
 
 const OVERHEAD: Duration = Duration::from_secs(4);
 

@@ -3,7 +3,7 @@
 use danso_vocab::codec::json;
 
 use super::*;
-use crate::roles::Roles;
+use crate::target::roles::Roles;
 
 /// n1 to n3 are `db`, n4 and n5 `web`, n6 is `hotel`.
 fn with_roles() -> Capabilities {

@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use danso_engine::target::{Client, Fut, Startup};
-use danso_engine::task;
+use danso_sandbox::task;
 use danso_vocab::{Call, Outcome};
 use tokio::sync::{mpsc, oneshot};
 

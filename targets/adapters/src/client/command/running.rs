@@ -4,9 +4,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use danso_engine::shell::KillOnDrop;
 use danso_engine::target::Startup;
-use danso_engine::task;
+use danso_sandbox::shell::KillOnDrop;
+use danso_sandbox::task;
 use danso_vocab::{Call, Outcome};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::process::{Child, ChildStdin, ChildStdout};

@@ -3,7 +3,7 @@
 use std::sync::Mutex;
 use std::time::Duration;
 
-use danso_engine::deadline;
+use danso_engine::target::deadline;
 use danso_vocab::codec::json;
 use danso_vocab::{NodeId, Process};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};

@@ -216,7 +216,7 @@ impl HttpStep {
             let word = format!("http-{status}").into();
             let failed = self.fail.contains(&status);
             if failed && is_refusal(status) {
-                danso_engine::refusal::declare();
+                danso_engine::target::refusal::declare();
             }
             return Err(if failed { Outcome::Fail(word) } else { Outcome::Info(word) });
         };

@@ -10,7 +10,7 @@
 
 use std::io;
 
-use danso_engine::task;
+use danso_sandbox::task;
 use mysql_async::consts::CapabilityFlags;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::{TcpStream, UnixListener, UnixStream};

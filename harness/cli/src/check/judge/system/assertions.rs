@@ -1,6 +1,8 @@
 //! The finding on the assertions of the Antithesis SDK.
 
-use danso_engine::inspect::notes::{AssertionViolated, AssertionsRead, DamagedNote, Recorded};
+use danso_engine::cluster::inspect::notes::{
+    AssertionViolated, AssertionsRead, DamagedNote, Recorded,
+};
 use danso_vocab::{Anomaly, Finding, History};
 
 use super::{anomaly, finding, listed};

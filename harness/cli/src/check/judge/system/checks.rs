@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use danso_engine::inspect::notes::{CheckResult, DamagedNote, Recorded};
-use danso_engine::late::{AGREEING_ROUNDS, Ending, Wait};
+use danso_engine::cluster::inspect::notes::{CheckResult, DamagedNote, Recorded};
+use danso_engine::run::late::{AGREEING_ROUNDS, Ending, Wait};
 use danso_vocab::{Finding, History, Value};
 
 use super::{anomaly, finding, listed};

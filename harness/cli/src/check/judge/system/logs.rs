@@ -1,6 +1,6 @@
 //! The finding on `expect.logs-lack`.
 
-use danso_engine::inspect::notes::{DamagedNote, LogExcerpt, LogsSearched, Recorded};
+use danso_engine::cluster::inspect::notes::{DamagedNote, LogExcerpt, LogsSearched, Recorded};
 use danso_vocab::{Finding, History, Time};
 
 use super::{anomaly, finding, listed};

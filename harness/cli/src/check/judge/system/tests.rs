@@ -1,4 +1,4 @@
-use danso_engine::inspect::notes::{
+use danso_engine::cluster::inspect::notes::{
     AssertionViolated, AssertionsRead, CheckResult, LogExcerpt, LogsSearched, Recorded,
 };
 use danso_vocab::stored::{InspectionRequest, RunOptions};

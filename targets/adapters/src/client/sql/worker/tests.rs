@@ -1,6 +1,6 @@
 use std::sync::Mutex as Slot;
 
-use danso_engine::deadline;
+use danso_engine::target::deadline;
 use danso_vocab::codec::json;
 use danso_vocab::{NodeId, Process};
 

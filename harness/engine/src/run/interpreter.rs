@@ -1,0 +1,354 @@
+//! Workers: each drives one process at a time through the calls of its generator.
+//!
+//! A worker's process is retired after an `info`, since that operation may still take effect; a
+//! new process with new clients takes its place.
+
+mod slots;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use danso_vocab::{Call, Event, Generator, Name, NodeId, Outcome, Process, Rng, Step, Time};
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep, sleep_until, timeout};
+
+pub(crate) use self::slots::Rate;
+use self::slots::Slots;
+use crate::cluster::Cluster;
+use crate::record::progress::Monitor;
+use crate::record::recorder::Recorder;
+use crate::run::resilience::RetryPolicy;
+use crate::target::deadline;
+use crate::target::refusal;
+use crate::target::startup::{Startup, expiry};
+use crate::target::{Client, Connect, Destination};
+
+/// After this many quick failures in a row, a worker slows down: a terminated node must not flood
+/// the history with refusals.
+const MAX_FAST_FAILURES: u32 = 4;
+/// The longest duration of a quick failure.
+const FAST_FAILURE_TIME: Duration = Duration::from_millis(5);
+/// The longest pause of a worker that slows down.
+const MAX_BACKOFF: Duration = Duration::from_millis(50);
+
+/// After the load, how long a worker pauses after each call that does not succeed, once it has made
+/// [`MAX_UNPAUSED_ERRORS`] of them.
+const RECOVERY_BACKOFF: Duration = Duration::from_millis(200);
+const MAX_UNPAUSED_ERRORS: u32 = 5;
+
+/// The context that all workers share.
+#[derive(Clone)]
+pub(crate) struct WorkerContext {
+    pub(crate) cluster: Arc<Cluster>,
+    /// Creates the clients, if the target does not.
+    pub(crate) connect: Option<Connect>,
+    pub(crate) recorder: Arc<Recorder>,
+    pub(crate) monitor: Arc<Monitor>,
+    pub(crate) workers: u32,
+    pub(crate) timeout: Duration,
+    pub(crate) retry_policy: Arc<RetryPolicy>,
+    /// Operations without side effects: indeterminate ones are recorded as `fail`.
+    pub(crate) reads: Arc<BTreeSet<&'static str>>,
+}
+
+/// The rate of operations, and when to stop.
+#[derive(Clone)]
+pub(crate) struct Pace {
+    rate: Option<Rate>,
+    /// Time 0 of the slots of all workers.
+    began: Instant,
+    /// Turns true when it is time to stop.
+    over: watch::Receiver<bool>,
+    /// How long an operation may still take after that; `None` for as long as its timeout.
+    grace: Option<Duration>,
+}
+
+impl Pace {
+    pub(crate) fn new(
+        rate: Option<Rate>,
+        over: watch::Receiver<bool>,
+        grace: Option<Duration>,
+    ) -> Pace {
+        Pace { rate, began: Instant::now(), over, grace }
+    }
+
+    /// Completes when no operation may continue.
+    async fn cut_off(mut self) {
+        let Some(grace) = self.grace else { return std::future::pending().await };
+        // An error means that the run is gone: there is nothing left to wait for.
+        let _ = self.over.wait_for(|over| *over).await;
+        sleep(grace).await;
+    }
+}
+
+/// The calls of a worker in one phase.
+pub(crate) struct Calls {
+    generator: Box<dyn Generator>,
+    rng: Rng,
+    /// A separate random stream: the number of a client's retries must not change its later calls.
+    retries: Rng,
+    /// A call that is drawn, and not invoked yet.
+    next: Option<Call>,
+}
+
+impl Calls {
+    pub(crate) fn new(generator: Box<dyn Generator>, rng: Rng) -> Calls {
+        Calls { generator, retries: rng.split("retries"), rng, next: None }
+    }
+}
+
+/// The operations of one kind that succeeded.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Successes {
+    /// Their number during the load.
+    pub(crate) in_load: u64,
+    /// When the last one of any phase was invoked.
+    pub(crate) last: Time,
+}
+
+/// One worker: a slot of the engine that outlives its processes.
+pub(crate) struct Worker {
+    index: u32,
+    context: WorkerContext,
+    process: Process,
+    /// The node of its current call: its home, unless the generator chooses another one.
+    node: NodeId,
+    /// The clients of its current process, by node.
+    clients: BTreeMap<NodeId, Box<dyn Client>>,
+    quick_failures: u32,
+    successes: BTreeMap<Name, Successes>,
+    /// The remaining calls of its load, once that has ended.
+    load: Option<Calls>,
+}
+
+impl Worker {
+    pub(crate) fn new(index: u32, context: WorkerContext) -> Worker {
+        let nodes = context.cluster.homes();
+        let node = nodes[index as usize % nodes.len()];
+        let clients = BTreeMap::new();
+        Worker {
+            index,
+            context,
+            process: Process(index),
+            node,
+            clients,
+            quick_failures: 0,
+            successes: BTreeMap::new(),
+            load: None,
+        }
+    }
+
+    /// Its slot.
+    pub(crate) fn index(&self) -> u32 {
+        self.index
+    }
+
+    /// Starts its client, unless that can answer at once.
+    pub(crate) fn start_client(&mut self) -> Option<Startup> {
+        self.client().startup()
+    }
+
+    /// Sends the next calls to this one of the nodes that have clients; `None` is its home.
+    fn select_node(&mut self, chosen: Option<NodeId>) {
+        let nodes = self.context.cluster.homes();
+        self.node = nodes[chosen.map_or(self.index as usize, NodeId::index) % nodes.len()];
+    }
+
+    /// The client of its current process and node.
+    fn client(&mut self) -> &mut dyn Client {
+        let (cluster, node, process) = (&self.context.cluster, self.node, self.process);
+        let connect = || match &self.context.connect {
+            Some(connect) => connect(&cluster.members, node, process),
+            None => cluster.target.connect(&cluster.members, node, process),
+        };
+        &mut **self.clients.entry(node).or_insert_with(connect)
+    }
+
+    /// The successes of each kind of its recorded operations.
+    pub(crate) fn successes(&self) -> &BTreeMap<Name, Successes> {
+        &self.successes
+    }
+
+    /// Works until the generator is done or time is over; returns itself for the next phase. Its
+    /// first phase is the load.
+    pub(crate) async fn work(mut self, mut calls: Calls, mut pace: Pace) -> Worker {
+        let mut slots = pace.rate.map(|rate| Slots::new(rate, self.context.workers, self.index));
+        while let Some(call) = self.next_call(&mut calls, &mut slots, &mut pace).await {
+            let outcome = self.invoke(&call, &mut calls.retries, &pace).await;
+            calls.generator.observe(&call, &outcome);
+        }
+        self.load.get_or_insert(calls);
+        self
+    }
+
+    /// Continues the calls of its load without recording them. `report` receives each with its
+    /// outcome, and whether that is a refusal.
+    pub(crate) async fn resume_load(
+        mut self,
+        mut pace: Pace,
+        report: impl Fn(&Call, &Outcome, bool),
+    ) -> Worker {
+        let Some(mut calls) = self.load.take() else { return self };
+        let mut errors = 0;
+        while let Some(call) = self.next_call(&mut calls, &mut None, &mut pace).await {
+            let performed = self.perform(&call, &mut calls.retries, &pace);
+            let (outcome, is_refusal) = refusal::scope(performed).await;
+            report(&call, &outcome, is_refusal);
+            let outcome = self.conclude(&call, outcome);
+            calls.generator.observe(&call, &outcome);
+            if !matches!(outcome, Outcome::Ok(_)) && !is_refusal {
+                errors += 1;
+                if errors > MAX_UNPAUSED_ERRORS {
+                    sleep_until_due(&mut pace.over, Instant::now() + RECOVERY_BACKOFF).await;
+                }
+            }
+            // A client may answer without waiting for anything.
+            tokio::task::yield_now().await;
+        }
+        self
+    }
+
+    /// The next call, once it is due; `None` if the generator is done or time is over first.
+    async fn next_call(
+        &mut self,
+        calls: &mut Calls,
+        slots: &mut Option<Slots>,
+        pace: &mut Pace,
+    ) -> Option<Call> {
+        while !*pace.over.borrow() {
+            let Some(call) = &calls.next else {
+                let slot = slots.as_mut().map(|slots| slots.peek(pace.began.elapsed()));
+                calls.rng.set_burst(slot.and_then(|slot| slot.burst));
+                match calls.generator.next(&mut calls.rng) {
+                    Step::Invoke(call) => calls.next = Some(call),
+                    Step::Wait(time) => {
+                        if !sleep_until_due(&mut pace.over, Instant::now() + time).await {
+                            break;
+                        }
+                    }
+                    Step::Done => break,
+                }
+                continue;
+            };
+            self.select_node(calls.generator.node());
+            if !self.await_client(call, &mut pace.over).await {
+                break;
+            }
+            if let Some(slot) = slots.as_mut().map(|slots| slots.take(pace.began.elapsed()))
+                && !sleep_until_due(&mut pace.over, pace.began + slot.at).await
+            {
+                break;
+            }
+            return calls.next.take();
+        }
+        None
+    }
+
+    /// Waits for a client that will report when it is ready; returns false if time is over first.
+    async fn await_client(&mut self, call: &Call, over: &mut watch::Receiver<bool>) -> bool {
+        let Some(startup) = self.client().startup_for(call).filter(|startup| startup.announced)
+        else {
+            return true;
+        };
+        // If it is not ready in time, the next call records that.
+        let ready = timeout(self.context.cluster.target.ready_timeout(), startup.finished);
+        tokio::select! {
+            biased;
+            _ = over.wait_for(|over| *over) => false,
+            _ = ready => true,
+        }
+    }
+
+    /// Performs a call, and records it.
+    async fn invoke(&mut self, call: &Call, chance: &mut Rng, pace: &Pace) -> Outcome {
+        let (process, may_retry) = (self.process, self.context.retry_policy.may_retry());
+        let node = recorded_node(self.client().destination(call), self.node, may_retry);
+        let start =
+            self.context.recorder.record(&Event::Invoke { process, node, call: call.clone() });
+        let outcome = self.perform(call, chance, pace).await;
+        let answered_by = self.client().answered_by(call).filter(|_| node.is_none());
+        let outcome = self.conclude(call, outcome);
+        let complete = Event::Complete { process, outcome: outcome.clone() };
+        let end = self.context.recorder.record_answered(&complete, answered_by);
+        self.context.monitor.count(&outcome);
+        if matches!(outcome, Outcome::Ok(_)) {
+            let successes = self.successes.entry(call.f.clone()).or_default();
+            successes.in_load += u64::from(self.load.is_none());
+            successes.last = start;
+        }
+        self.slow_down(&outcome, end - start).await;
+        outcome
+    }
+
+    async fn perform(&mut self, call: &Call, chance: &mut Rng, pace: &Pace) -> Outcome {
+        let (limit, retry_policy) = (self.context.timeout, self.context.retry_policy.clone());
+        let ready_timeout = self.context.cluster.target.ready_timeout();
+        let expired = expiry(self.client().startup_for(call), ready_timeout, limit);
+        let destination = self.client().destination(call);
+        let node = if let Destination::Always(other) = destination { other } else { self.node };
+        let called = retry_policy.call(self.client(), node, call, chance);
+        tokio::select! {
+            biased;
+            outcome = deadline::scope("load.timeout", limit, called) => outcome,
+            outcome = expired => outcome,
+            () = pace.clone().cut_off() => Outcome::Info("load-ended".into()),
+        }
+    }
+
+    /// The outcome to record. Retires the process if the call may still take effect.
+    fn conclude(&mut self, call: &Call, outcome: Outcome) -> Outcome {
+        let Outcome::Info(reason) = outcome else { return outcome };
+        if self.context.reads.contains(&*call.f) {
+            return Outcome::Fail(reason);
+        }
+        self.process = Process(self.process.0 + self.context.workers);
+        self.clients.clear();
+        Outcome::Info(reason)
+    }
+
+    async fn slow_down(&mut self, outcome: &Outcome, took: Duration) {
+        if matches!(outcome, Outcome::Ok(_)) || took > FAST_FAILURE_TIME {
+            self.quick_failures = 0;
+            return;
+        }
+        self.quick_failures += 1;
+        if let Some(excess) = self.quick_failures.checked_sub(MAX_FAST_FAILURES) {
+            sleep(Duration::from_millis(1 << excess.min(6)).min(MAX_BACKOFF)).await;
+        }
+    }
+}
+
+/// The node that the history names for a call. A client that chooses the node may choose another
+/// one for a retry, so its first choice is recorded only if calls are never retried.
+fn recorded_node(destination: Destination, home: NodeId, may_retry: bool) -> Option<NodeId> {
+    match destination {
+        Destination::Home => Some(home),
+        Destination::Always(node) => Some(node),
+        Destination::Node(node) if !may_retry => Some(node),
+        Destination::Node(_) | Destination::Unknown => None,
+    }
+}
+
+/// Waits until `due`; returns false if time is over first.
+async fn sleep_until_due(over: &mut watch::Receiver<bool>, due: Instant) -> bool {
+    tokio::select! {
+        biased;
+        _ = over.wait_for(|over| *over) => false,
+        () = sleep_until(due) => true,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_node_is_recorded_only_if_it_is_certain() {
+        let (home, other) = (NodeId(1), NodeId(3));
+        let all = [Destination::Home, Destination::Node(other), Destination::Unknown];
+        assert_eq!(all.map(|to| recorded_node(to, home, false)), [Some(home), Some(other), None]);
+        assert_eq!(all.map(|to| recorded_node(to, home, true)), [Some(home), None, None]);
+        assert_eq!(recorded_node(Destination::Always(other), home, true), Some(other));
+    }
+}

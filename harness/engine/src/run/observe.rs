@@ -1,0 +1,139 @@
+//! What a run observes and records on its own, in addition to operations and faults: starts and
+//! ends of nodes, leaders, clocks.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use danso_sandbox::process::{Listener, LogLine, NodeEvent, NodeEventKind};
+use danso_sandbox::task;
+use danso_vocab::event::note;
+use danso_vocab::point::VERSION;
+use danso_vocab::{Event, NodeId, Note, Value};
+use tokio::runtime::Handle;
+use tokio::task::JoinSet;
+use tokio::time::{Interval, MissedTickBehavior, interval};
+
+use crate::cluster::{Cluster, NODE_EXITED};
+use crate::record::recorder::Recorder;
+use crate::target::platform::{NodeChange, NodeObserver};
+use crate::target::remote;
+
+/// How often the leader is queried.
+const LEADER_POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// How often clocks are read.
+const CLOCK_POLL_INTERVAL: Duration = Duration::from_millis(500);
+
+/// Records the events of the nodes' processes, and restarts nodes on the current runtime.
+pub(crate) fn nodes(cluster: &Arc<Cluster>, recorder: Arc<Recorder>) -> Listener {
+    let elsewhere = cluster.network.remote().is_some();
+    // The cluster owns its listener.
+    let (cluster, runtime) = (Arc::downgrade(cluster), Handle::current());
+    Box::new(move |NodeEvent { node, what }| {
+        let Some(cluster) = cluster.upgrade() else { return };
+        let note = match what {
+            NodeEventKind::Up => {
+                cluster.has_started(node);
+                if let Some(version) = cluster.changed_version(node) {
+                    recorder.record(&Event::Note(Note::new(VERSION, version).nodes([node])));
+                }
+                Note::new(note::NODE_UP, ())
+            }
+            NodeEventKind::Down(how) => Note::new(note::NODE_DOWN, how),
+            NodeEventKind::Paused => Note::new(note::NODE_PAUSED, ()),
+            NodeEventKind::Resumed => Note::new(note::NODE_RESUMED, ()),
+            NodeEventKind::Died { status, stderr } => {
+                tracing::warn!(%node, status, "a node terminated without a fault");
+                let f = if elsewhere && status == danso_sandbox::remote::LOST {
+                    remote::NODE_LOST
+                } else if cluster.restart_later(node, &status, &stderr, &runtime) {
+                    NODE_EXITED
+                } else {
+                    note::NODE_CRASHED
+                };
+                let mut stdout =
+                    cluster.member(node).map(|it| it.printed.last_lines()).unwrap_or_default();
+                stdout.retain(|line| line.starts_with("stdout"));
+                let stdout = ("stdout", stdout.join("\n").into());
+                let value = [("status", status.into()), ("stderr", stderr.into()), stdout];
+                Note::new(f, Value::from_entries(value))
+            }
+        };
+        recorder.record(&Event::Note(note.nodes([node])));
+    })
+}
+
+/// Records what a platform observes of the nodes, as if their processes were danso's own.
+pub(crate) struct PlatformNodes(pub(crate) Arc<Cluster>);
+
+impl NodeObserver for PlatformNodes {
+    fn changed(&self, node: NodeId, change: NodeChange) {
+        let what = match change {
+            NodeChange::Up => NodeEventKind::Up,
+            NodeChange::Down(how) => NodeEventKind::Down(how),
+            NodeChange::Died { status, output } => NodeEventKind::Died { status, stderr: output },
+            NodeChange::Paused => NodeEventKind::Paused,
+            NodeChange::Resumed => NodeEventKind::Resumed,
+        };
+        self.0.processes.report(node, what);
+    }
+
+    fn printed(&self, node: NodeId, line: &str) {
+        self.0.processes.forward_line(LogLine { node, text: line.to_owned() });
+    }
+}
+
+/// Samples the leaders and, if this run has any, the clocks periodically, until dropped.
+pub(crate) fn samples(cluster: &Arc<Cluster>, recorder: &Arc<Recorder>) -> JoinSet<()> {
+    let mut samples = JoinSet::new();
+    samples.spawn(task::boxed(leaders(cluster.clone(), recorder.clone())));
+    if !cluster.clocks.is_empty() {
+        samples.spawn(task::boxed(clocks(cluster.clone(), recorder.clone())));
+    }
+    samples
+}
+
+/// Records the leaders whenever they change.
+async fn leaders(cluster: Arc<Cluster>, recorder: Arc<Recorder>) {
+    let mut last = Vec::new();
+    let mut ticks = every(LEADER_POLL_INTERVAL);
+    loop {
+        ticks.tick().await;
+        // A missing answer does not mean that there is no leader.
+        let Some(leads) = cluster.leaders().await else { continue };
+        if leads != last {
+            recorder.record(&Event::Note(Note::new(note::LEADER, ()).nodes(leads.clone())));
+            last = leads;
+        }
+    }
+}
+
+/// Records the offset of each node's clock, as read from inside the node.
+async fn clocks(cluster: Arc<Cluster>, recorder: Arc<Recorder>) {
+    let mut ticks = every(CLOCK_POLL_INTERVAL);
+    loop {
+        ticks.tick().await;
+        let cluster = cluster.clone();
+        // This reads the state of every process of the machine.
+        let read = task::spawn_blocking(move || offsets(&cluster)).await;
+        for (node, ahead) in read.unwrap_or_default() {
+            recorder.record(&Event::Note(Note::new(note::CLOCK_OFFSET, ahead).nodes([node])));
+        }
+    }
+}
+
+/// How far the clock of each node that runs is ahead, ns.
+fn offsets(cluster: &Cluster) -> Vec<(NodeId, i64)> {
+    let offset = |node: NodeId| {
+        let pids = cluster.processes.processes(node);
+        // A node that is just starting may not have its clock yet.
+        let seen = cluster.clocks.read(node, &pids).ok()?;
+        Some((node, seen.readings.first()?.wall_ns))
+    };
+    cluster.nodes().into_iter().filter_map(offset).collect()
+}
+
+fn every(period: Duration) -> Interval {
+    let mut ticks = interval(period);
+    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    ticks
+}

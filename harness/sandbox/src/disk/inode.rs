@@ -1,0 +1,165 @@
+//! [`Inode`]: a file of the backing directory, referenced by descriptor, and [`InodeTable`]: all
+//! inodes in use.
+
+use std::collections::BTreeMap;
+use std::ffi::OsStr;
+use std::fs::File;
+use std::os::fd::{AsFd, AsRawFd, BorrowedFd, OwnedFd};
+use std::os::unix::ffi::OsStrExt;
+use std::path::PathBuf;
+use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex};
+
+use nix::Result;
+use nix::errno::Errno;
+use nix::fcntl::{OFlag, open, openat};
+use nix::sys::stat::{FileStat, Mode, SFlag, fstat};
+
+use super::pages::Unsynced;
+use crate::task::lock;
+
+/// The root's inode number in the FUSE protocol.
+pub(super) const ROOT: u64 = 1;
+
+/// A file, directory or link. The descriptor survives renames and unlinking, and prevents the
+/// backing file system from reusing the inode number.
+#[derive(Debug)]
+pub(super) struct Inode {
+    /// Opened with `O_PATH`.
+    fd: OwnedFd,
+    /// Its inode number in the FUSE protocol.
+    pub(super) id: u64,
+    /// The kernel's lookup count; written under the table's lock.
+    lookups: AtomicU64,
+    /// How many of its names are in the trash; excluded from the link count that the node sees.
+    pub(super) trashed: AtomicU32,
+    /// The last durable state, if it differs from the current one.
+    pub(super) unsynced: Mutex<Option<Unsynced>>,
+}
+
+impl Inode {
+    fn new(fd: OwnedFd, id: u64) -> Inode {
+        Inode {
+            fd,
+            id,
+            lookups: AtomicU64::new(0),
+            trashed: AtomicU32::new(0),
+            unsynced: Mutex::new(None),
+        }
+    }
+
+    /// Its magic link in `/proc`, which resolves to the file even after a rename.
+    pub(super) fn link(&self) -> String {
+        format!("/proc/self/fd/{}", self.fd.as_raw_fd())
+    }
+
+    /// Opens the file again for data access.
+    pub(super) fn reopen(&self, flags: OFlag) -> Result<File> {
+        Ok(open(self.link().as_str(), flags | OFlag::O_CLOEXEC, Mode::empty())?.into())
+    }
+
+    /// Its attributes; the link count excludes names in the trash.
+    pub(super) fn stat(&self) -> Result<FileStat> {
+        let mut stat = fstat(&self.fd)?;
+        let trashed = u64::from(self.trashed.load(Ordering::Relaxed));
+        stat.st_nlink = (stat.st_nlink as u64).saturating_sub(trashed) as _;
+        Ok(stat)
+    }
+
+    /// Its current path as the kernel reports it; only for matching patterns.
+    pub(super) fn path(&self) -> Result<PathBuf> {
+        Ok(nix::fcntl::readlink(self.link().as_str())?.into())
+    }
+
+    /// Whether the table can drop it: the kernel holds no lookups, no name is in the trash, and all
+    /// its data is durable.
+    fn idle(&self) -> bool {
+        self.lookups.load(Ordering::Relaxed) == 0
+            && self.trashed.load(Ordering::Relaxed) == 0
+            && lock(&self.unsynced).is_none()
+    }
+}
+
+impl AsFd for Inode {
+    fn as_fd(&self) -> BorrowedFd<'_> {
+        self.fd.as_fd()
+    }
+}
+
+/// All inodes that the kernel or the undo log references.
+#[derive(Debug)]
+pub(super) struct InodeTable {
+    root: Arc<Inode>,
+    inodes: Mutex<BTreeMap<u64, Arc<Inode>>>,
+}
+
+impl InodeTable {
+    /// Creates the table for one root directory.
+    pub(super) fn new(root: OwnedFd) -> InodeTable {
+        InodeTable { root: Arc::new(Inode::new(root, ROOT)), inodes: Mutex::default() }
+    }
+
+    /// The inode with this number in the FUSE protocol.
+    pub(super) fn get(&self, id: u64) -> Result<Arc<Inode>> {
+        if id == ROOT {
+            return Ok(self.root.clone());
+        }
+        lock(&self.inodes).get(&id).cloned().ok_or(Errno::ESTALE)
+    }
+
+    /// The inode called `name` in `dir`. `reported` adds a lookup, for names that are reported to the
+    /// kernel.
+    pub(super) fn find(&self, dir: &Inode, name: &OsStr, reported: bool) -> Result<Arc<Inode>> {
+        let flags = OFlag::O_PATH | OFlag::O_NOFOLLOW | OFlag::O_CLOEXEC;
+        let fd = openat(dir, name.as_bytes(), flags, Mode::empty())?;
+        let id = number(&fstat(&fd)?);
+        let mut inodes = lock(&self.inodes);
+        let inode = inodes.entry(id).or_insert_with(|| Arc::new(Inode::new(fd, id)));
+        if reported {
+            inode.lookups.fetch_add(1, Ordering::Relaxed);
+        }
+        Ok(inode.clone())
+    }
+
+    /// Subtracts lookups that the kernel has dropped.
+    pub(super) fn forget(&self, id: u64, lookups: u64) {
+        let mut inodes = lock(&self.inodes);
+        if let Some(inode) = inodes.get(&id) {
+            let before = inode.lookups.load(Ordering::Relaxed);
+            inode.lookups.store(before.saturating_sub(lookups), Ordering::Relaxed);
+            if inode.idle() {
+                inodes.remove(&id);
+            }
+        }
+    }
+
+    /// Drops an inode that is no longer in use. To be called when it has become durable or left the
+    /// trash.
+    pub(super) fn drop_if_unused(&self, inode: &Inode) {
+        let mut inodes = lock(&self.inodes);
+        if inode.idle() {
+            inodes.remove(&inode.id);
+        }
+    }
+
+    /// Drops all inodes that are no longer in use.
+    pub(super) fn prune(&self) {
+        lock(&self.inodes).retain(|_, inode| !inode.idle());
+    }
+
+    /// The numbers of all inodes that the kernel may have cached.
+    pub(super) fn known(&self) -> Vec<u64> {
+        std::iter::once(ROOT).chain(lock(&self.inodes).keys().copied()).collect()
+    }
+}
+
+/// A file's inode number in the FUSE protocol: its own number, unless the protocol reserves that
+/// for the root.
+pub(super) fn number(stat: &FileStat) -> u64 {
+    if stat.st_ino == ROOT { u64::MAX - 1 } else { stat.st_ino }
+}
+
+/// Its file type.
+pub(super) fn kind(stat: &FileStat) -> SFlag {
+    SFlag::from_bits_truncate(stat.st_mode & SFlag::S_IFMT.bits())
+}

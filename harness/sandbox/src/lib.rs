@@ -1,0 +1,42 @@
+//! The mechanisms of Linux with which danso isolates nodes and disturbs them.
+//!
+//! This crate knows no plan, target or history. A node is only a number here, and the caller decides
+//! what happens to it and when.
+//!
+//! | module | what it does |
+//! | --- | --- |
+//! | [`process`], [`command`] | starts, watches, pauses, limits and kills the processes of nodes |
+//! | [`network`] | addresses, and links that can be cut |
+//! | [`clock`], [`disk`] | separate clocks and disks for nodes |
+//! | [`points`] | counts the system calls at which faults can begin, and holds them |
+//! | `seccomp` | stops system calls of nodes, for clocks and points |
+//! | [`tmp`], [`mount_namespace`] | a private `/tmp`, `/dev/shm` and `/run` for each node |
+//! | [`written`] | finds the files that a node has written |
+//! | [`container`] | the root directory and user of a node that runs from an image |
+//! | [`remote`] | the interface to nodes on other machines |
+//! | [`shell`], [`redact`] | runs the user's commands, and removes secrets from output |
+//! | [`internal`], `helper` | helper processes that danso starts from its own binary |
+//! | [`task`] | starts tasks and threads |
+
+pub mod clock;
+pub mod command;
+pub mod container;
+pub mod disk;
+#[doc(hidden)]
+pub mod fuzz;
+mod helper;
+pub mod internal;
+pub mod mount_namespace;
+pub mod network;
+pub mod points;
+pub mod process;
+pub mod redact;
+pub mod remote;
+mod seccomp;
+pub mod shell;
+pub mod task;
+pub mod tmp;
+mod unavailable;
+pub mod written;
+
+pub use unavailable::Unavailable;

@@ -1,0 +1,148 @@
+//! [`Arm`]: a point at which a fault waits; [`Hit`]: the call that has reached it.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex};
+
+use danso_vocab::NodeId;
+use danso_vocab::point::Point;
+use nix::sys::socket::MsgFlags;
+use tokio::sync::Notify;
+
+use super::message::{Channel, Command};
+use crate::task::lock;
+
+/// The call to hold.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Arm {
+    /// Its point; see [`Point::matches`].
+    pub point: Point,
+    /// The nodes that may make it. They need not run yet.
+    pub nodes: Vec<NodeId>,
+    /// Its number among the matching calls of one node, from 1. Calls are counted from the moment
+    /// of arming, across restarts.
+    pub nth: u64,
+    /// Only calls match whose last point on a file before them, in the same start, is this one.
+    pub preceded_by: Option<Point>,
+}
+
+/// What the controller knows of an [`Arm`].
+pub(super) struct ArmState {
+    pub(super) arm: Arm,
+    progress: Mutex<Progress>,
+    changed: Notify,
+}
+
+struct Progress {
+    counts: BTreeMap<NodeId, u64>,
+    /// Whether the next call that is due is held.
+    is_waiting: bool,
+    hit: Option<Hit>,
+}
+
+impl ArmState {
+    pub(super) fn new(arm: Arm) -> ArmState {
+        let progress = Progress { counts: BTreeMap::new(), is_waiting: true, hit: None };
+        ArmState { arm, progress: Mutex::new(progress), changed: Notify::new() }
+    }
+
+    /// The command that arms it under this number.
+    pub(super) fn command(&self, arm: u64) -> Command {
+        let preceded_by = self.arm.preceded_by.as_ref().map(Point::to_string);
+        Command::Arm { arm, point: self.arm.point.to_string(), preceded_by }
+    }
+
+    /// Counts a matching call, and keeps it if it is due.
+    pub(super) fn offer(&self, mut hit: Hit) {
+        let mut progress = lock(&self.progress);
+        let count = progress.counts.entry(hit.node).or_default();
+        *count += 1;
+        hit.nth = *count;
+        if progress.is_waiting && hit.nth >= self.arm.nth {
+            (progress.is_waiting, progress.hit) = (false, Some(hit));
+            self.changed.notify_one();
+        }
+    }
+
+    pub(super) async fn hit(&self) -> Hit {
+        loop {
+            {
+                let mut progress = lock(&self.progress);
+                if let Some(hit) = progress.hit.take() {
+                    return hit;
+                }
+                progress.is_waiting = true;
+            }
+            self.changed.notified().await;
+        }
+    }
+
+    pub(super) fn count(&self) -> u64 {
+        lock(&self.progress).counts.values().copied().max().unwrap_or_default()
+    }
+}
+
+/// A call that is held before it takes effect; the other threads of its node continue. It is
+/// resumed when the last hit of it is dropped. If its node is killed first, it never takes effect.
+#[derive(Debug)]
+pub struct Hit {
+    /// The node.
+    pub node: NodeId,
+    /// The point, with its whole name.
+    pub point: Point,
+    /// Its number among the matching calls of the node.
+    pub nth: u64,
+    /// The last points on files before it in this start, oldest first, without repetitions in a row.
+    pub preceding: Vec<Point>,
+    /// Whether the node was starting.
+    pub during_start: bool,
+    pub(super) call: Arc<HeldCall>,
+}
+
+impl Hit {
+    /// Lets the call take effect, unless another arm holds it too. Returns whether it was still
+    /// waiting.
+    pub fn resume(self) -> bool {
+        match Arc::try_unwrap(self.call) {
+            Ok(call) => call.answer(&Command::Resume { call: call.id }),
+            Err(shared) => shared.is_waiting(),
+        }
+    }
+
+    /// Makes the call fail with this error, without any effect. Returns whether it was still
+    /// waiting.
+    pub fn fail(self, errno: i32) -> bool {
+        // A call that returned 0 would appear to have succeeded.
+        self.call.answer(&Command::Fail { call: self.call.id, errno: errno.max(1) })
+    }
+}
+
+/// A call that waits for its answer.
+#[derive(Debug)]
+pub(super) struct HeldCall {
+    /// The channel of the start in which it was made.
+    channel: Arc<Channel>,
+    id: u64,
+    is_answered: AtomicBool,
+}
+
+impl HeldCall {
+    pub(super) fn new(channel: Arc<Channel>, id: u64) -> Arc<HeldCall> {
+        Arc::new(HeldCall { channel, id, is_answered: AtomicBool::new(false) })
+    }
+
+    fn is_waiting(&self) -> bool {
+        !self.is_answered.load(Ordering::Relaxed) && self.channel.is_open()
+    }
+
+    fn answer(&self, command: &Command) -> bool {
+        !self.is_answered.swap(true, Ordering::Relaxed)
+            && self.channel.send(command, MsgFlags::empty()).is_ok()
+    }
+}
+
+impl Drop for HeldCall {
+    fn drop(&mut self) {
+        self.answer(&Command::Resume { call: self.id });
+    }
+}

@@ -1,0 +1,151 @@
+//! [`State`]: what the controller knows of the points of all nodes.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::sync::Arc;
+use std::time::Instant;
+
+use danso_vocab::NodeId;
+use danso_vocab::point::{Point, PointRow, PointTable, Sample};
+use nix::sys::socket::MsgFlags;
+
+use super::arm::{ArmState, HeldCall, Hit};
+use super::message::{Channel, Command, Counters, Report};
+
+/// The number of samples of one point on one node. Beyond it, every second one is removed.
+const MAX_SAMPLES: usize = 300;
+/// The number of first samples that are never removed.
+const KEPT_SAMPLES: usize = 4;
+
+/// Receives a warning about a node.
+type OnWarning = Box<dyn Fn(NodeId, &str) + Send>;
+
+/// The points of one node, in all its starts.
+pub(super) struct NodePoints {
+    pub(super) counters: Counters,
+    /// In the order of their counters.
+    pub(super) points: Vec<(Point, Vec<Sample>)>,
+    /// The channel of its latest start.
+    pub(super) channel: Option<Arc<Channel>>,
+}
+
+/// See the [module](self).
+pub(super) struct State {
+    base: Instant,
+    on_warning: OnWarning,
+    pub(super) nodes: BTreeMap<NodeId, NodePoints>,
+    pub(super) arms: BTreeMap<u64, Arc<ArmState>>,
+    /// The number of arms so far.
+    pub(super) armed: u64,
+    warnings: BTreeSet<String>,
+}
+
+impl State {
+    pub(super) fn new(base: Instant, on_warning: OnWarning) -> State {
+        let (nodes, arms) = (BTreeMap::new(), BTreeMap::new());
+        State { base, on_warning, nodes, arms, armed: 0, warnings: BTreeSet::new() }
+    }
+
+    /// Sends a command to the supervisors of those of `nodes` that run.
+    pub(super) fn send(&self, nodes: &[NodeId], command: &Command) {
+        for channel in nodes.iter().filter_map(|node| self.nodes.get(node)?.channel.as_ref()) {
+            // If the node has ended, its next start gets the arms anew.
+            let _ = channel.send(command, MsgFlags::empty());
+        }
+    }
+
+    /// Handles up to `limit` reports of `node`. Closes its channel after the last one.
+    pub(super) fn receive(&mut self, node: NodeId, limit: usize) {
+        let Some(channel) = self.nodes.get(&node).and_then(|n| n.channel.clone()) else { return };
+        for _ in 0..limit {
+            let handled = match channel.receive() {
+                Ok(Some(report)) => self.handle(node, &channel, report),
+                Ok(None) => return,
+                Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => {
+                    self.nodes.entry(node).and_modify(|node| node.channel = None);
+                    return;
+                }
+                Err(error) => Err(error.to_string()),
+            };
+            if let Err(error) = handled {
+                self.warn(node, format!("has points that were not recorded: {error}"));
+            }
+        }
+    }
+
+    fn handle(&mut self, node: NodeId, from: &Arc<Channel>, report: Report) -> Result<(), String> {
+        let Some(NodePoints { points, .. }) = self.nodes.get_mut(&node) else { return Ok(()) };
+        match report {
+            Report::New { point } => points.push((point.parse()?, Vec::new())),
+            Report::Sample { counter, nth, during_start } => {
+                let (_, samples) = points.get_mut(counter).ok_or("a sample has no point")?;
+                if samples.len() >= MAX_SAMPLES {
+                    let mut keep = (0..).map(|index| index < KEPT_SAMPLES || index % 2 == 1);
+                    samples.retain(|_| keep.next() == Some(true));
+                }
+                samples.push(Sample { nth, time: self.base.elapsed().into(), during_start });
+            }
+            Report::Held { call, arms, point, preceding, during_start } => {
+                // First, so that the call is resumed on every path.
+                let call = HeldCall::new(from.clone(), call);
+                let point: Point = point.parse()?;
+                let preceding = preceding.iter().map(|point| point.parse());
+                let preceding: Vec<Point> = preceding.collect::<Result<_, _>>()?;
+                for arm in arms.iter().filter_map(|arm| self.arms.get(arm)) {
+                    let (point, preceding, call) = (point.clone(), preceding.clone(), call.clone());
+                    arm.offer(Hit { node, point, nth: 0, preceding, during_start, call });
+                }
+            }
+            Report::Warning(text) => self.warn(node, text),
+        }
+        Ok(())
+    }
+
+    /// Reports a warning, unless another node or start has caused the same.
+    fn warn(&mut self, node: NodeId, text: String) {
+        let sentence = format!("{node} {text}");
+        if self.warnings.insert(text) {
+            (self.on_warning)(node, &sentence);
+        }
+    }
+
+    /// The points so far.
+    pub(super) fn table(&mut self) -> PointTable {
+        let mut table = PointTable::default();
+        for node in self.nodes.keys().copied().collect::<Vec<_>>() {
+            self.receive(node, super::QUEUED_REPORTS);
+            match self.nodes[&node].add_to(node, &mut table) {
+                Ok(0) => {}
+                Ok(_) => self.warn(node, too_many_points()),
+                Err(error) => self.warn(node, format!("has counts that cannot be read: {error}")),
+            }
+        }
+        table
+    }
+}
+
+fn too_many_points() -> String {
+    format!(
+        "has more than {} different points: the others are not listed, but faults can begin at them",
+        Counters::MAX
+    )
+}
+
+impl NodePoints {
+    /// Adds the rows of this node, and returns the number of calls that are in none.
+    fn add_to(&self, node: NodeId, table: &mut PointTable) -> io::Result<u64> {
+        for (counter, (point, samples)) in self.points.iter().enumerate() {
+            let count = self.counters.read(counter)?;
+            table.rows.push(PointRow {
+                node,
+                point: point.clone(),
+                count: count.total,
+                during_start: count.during_start,
+                samples: samples.clone(),
+            });
+        }
+        let omitted = self.counters.read(Counters::MAX)?.total;
+        table.omitted += omitted;
+        Ok(omitted)
+    }
+}

@@ -1,0 +1,60 @@
+//! Node processes: started, watched, paused, killed, limited; always all processes of a node,
+//! including indirect children.
+//!
+//! | module | what it does |
+//! | --- | --- |
+//! | [`ProcessManager`] | all nodes of a run and their state, in the controller |
+//! | [`NodeEvent`] | events of nodes, in the order in which they occur |
+//! | [`LaunchSpec`] | what to start, and its environment |
+//! | `supervisor` | the process between controller and node, which starts the node and outlives it |
+//! | `exec` | runs a further program inside a node that has an image |
+//! | [`Isolation`] | how danso ensures that no process of a node is left |
+//! | [`LoweredLimits`] | limits of file descriptors and file sizes |
+//! | [`cgroup`] | limits of processor time and memory |
+//!
+//! Supervisors are children of one long-lived thread, and the kernel sends them a signal when it
+//! ends, so no node outlives the controller, however the controller ends.
+
+pub mod access;
+mod caps;
+pub mod cgroup;
+mod event;
+pub(crate) mod exec;
+mod isolation;
+mod launch_spec;
+mod limits;
+pub mod line_times;
+mod manager;
+mod mark;
+mod node_events;
+mod output;
+mod spawn;
+mod state;
+mod supervisor;
+pub(crate) mod tree;
+
+/// Removes what killed controllers have left behind, as far as marks identify it: processes and
+/// control groups. Returns what was found; an error is something that could not be removed.
+pub fn clean() -> Vec<Result<String, String>> {
+    let mut done = Vec::new();
+    match mark::kill_marked(mark::is_orphaned) {
+        0 => {}
+        killed => done.push(Ok(format!("{killed} processes killed"))),
+    }
+    done.extend(cgroup::sweep().into_iter().map(|group| match group {
+        Ok(path) => Ok(format!("{} removed", path.display())),
+        Err(error) => Err(error.to_string()),
+    }));
+    done
+}
+
+pub(crate) use caps::keep_across_exec;
+pub use isolation::{Isolation, probe};
+pub use launch_spec::{LaunchSpec, Limit, LimitedResource};
+pub use limits::open_files;
+pub use limits::{LoweredLimit, LoweredLimits};
+pub use manager::ProcessManager;
+pub use node_events::{Listener, NodeEvent, NodeEventKind};
+pub use output::{LOG_CAP, LogLine};
+pub use state::words;
+pub(crate) use supervisor::supervisor;

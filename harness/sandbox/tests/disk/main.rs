@@ -1,0 +1,13 @@
+//! Disks of nodes, observed from inside a process that has one.
+
+#![allow(clippy::unwrap_used, reason = "a test may panic")]
+
+mod host;
+mod inside;
+mod model;
+mod power;
+mod random;
+mod remains;
+mod rules;
+mod servers;
+mod user;
