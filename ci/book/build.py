@@ -103,7 +103,8 @@ def broken_links(site: Path) -> Iterator[str]:
 
 def main() -> None:
     with tempfile.TemporaryDirectory() as folder:
-        shutil.copy(DOCS / "book.toml", folder)
+        for name in ("book.toml", "book.css"):
+            shutil.copy(DOCS / name, folder)
         book = Book(Path(folder))
         for page in book.pages:
             book.add(page)
