@@ -1,5 +1,7 @@
 //! What a planned injection waits for besides its time, in words: a point, or another injection.
 
+use danso_vocab::stored::args::time;
+use danso_vocab::stored::trigger::{Relative, Trigger, When};
 use danso_vocab::{Fault, Value};
 
 use crate::inert;
@@ -7,35 +9,39 @@ use crate::inert;
 /// The most characters of a point or a label that are shown.
 const MAX_CHARS: usize = 120;
 
-fn argument(fault: &Fault, name: &str) -> Option<String> {
-    let text = |value: &Value| match value.list() {
+fn shown(value: &Value) -> String {
+    let text = match value.list() {
         Some(list) => list.iter().filter_map(Value::str).collect::<Vec<_>>().join(","),
         None => value.str().map_or_else(|| value.to_string(), str::to_owned),
     };
-    fault.args.get(name).map(|value| inert::clip(text(value), MAX_CHARS))
+    clip(&text)
 }
 
-/// "`crash` is ready", from the arguments with the label and the stage.
-fn stage(fault: &Fault, label: &str, when: &str) -> Option<String> {
-    let when = argument(fault, when).unwrap_or_else(|| "ready".to_owned());
-    Some(format!("`{}` is {when}", argument(fault, label)?))
+fn clip(text: &str) -> String {
+    inert::clip(text, MAX_CHARS)
+}
+
+/// "`crash` is ready".
+fn stage((label, when): (String, When)) -> String {
+    format!("`{}` is {}", clip(&label), when.word())
 }
 
 /// The events at which `fault` begins: "once `down` is injected, before `fsync log` (occurrence
 /// 2)". `None` if it waits for none.
 pub fn awaited(fault: &Fault) -> Option<String> {
-    let with = |name, words: &str| Some(format!("{words} {}", argument(fault, name)?));
-    let follows = stage(fault, "follows", "when").map(|stage| match argument(fault, "delay") {
-        Some(delay) => format!("{delay} after {stage}"),
-        None => format!("once {stage}"),
+    let Trigger { point, after, delay, .. } = Trigger::from_fault(fault);
+    let follows = after.map(stage).map(|stage| match delay.is_zero() {
+        false => format!("{} after {stage}", shown(&time(delay))),
+        true => format!("once {stage}"),
     });
-    let point = argument(fault, "point").map(|point| {
+    let point = point.map(|at| {
+        let point = clip(&at.point);
         let details = [
-            with("nth", "occurrence"),
-            argument(fault, "preceded-by").map(|point| format!("directly after `{point}`")),
-            with("reached-by", "reached by"),
-            with("armed-for", "armed for"),
-            with("hold", "held for"),
+            (at.nth > 1).then(|| format!("occurrence {}", at.nth)),
+            at.preceded_by.map(|point| format!("directly after `{}`", clip(&point))),
+            at.reached_by.map(|nodes| format!("reached by {}", shown(&nodes))),
+            at.armed_for.map(|long| format!("armed for {}", shown(&time(long)))),
+            (!at.hold.is_zero()).then(|| format!("held for {}", shown(&time(at.hold)))),
         ];
         match &details.into_iter().flatten().collect::<Vec<_>>()[..] {
             [] => format!("before `{point}`"),
@@ -48,22 +54,24 @@ pub fn awaited(fault: &Fault) -> Option<String> {
 
 /// What follows the length of `fault` in a line about it: its end, and its label.
 pub fn ending(fault: &Fault) -> String {
-    let until = stage(fault, "until", "until-when").map(|stage| format!(" after {stage}"));
-    let ends_load = fault.args.get("ends-load").map(|_| ", then the load ends".to_owned());
-    let label = argument(fault, "label").map(|label| format!(" [{label}]"));
+    let Trigger { until, ends_load, label, .. } = Trigger::from_fault(fault);
+    let until = until.map(|until| format!(" after {}", stage(until)));
+    let ends_load = ends_load.then(|| ", then the load ends".to_owned());
+    let label = label.map(|label| format!(" [{}]", clip(&label)));
     [until, ends_load, label].into_iter().flatten().collect()
 }
 
 /// The nodes of a fault that selects them in relation to the source of its sequence.
 pub(crate) fn relative_nodes(fault: &Fault) -> Option<String> {
-    let source = match argument(fault, "follows") {
-        _ if fault.args.get("point").is_some() => "the node that reaches the point".to_owned(),
-        label => format!("the source of `{}`", label?),
+    let Trigger { point, after, relative, .. } = Trigger::from_fault(fault);
+    let source = match point {
+        Some(_) => "the node that reaches the point".to_owned(),
+        None => format!("the source of `{}`", clip(&after?.0)),
     };
-    Some(match argument(fault, "relative").as_deref() {
-        Some("others") => format!("all peers of {source}"),
-        Some("quorum-peers") => format!("the quorum peers of {source}"),
-        Some("outside-quorum") => format!("the nodes outside the quorum of {source}"),
-        _ => source,
+    Some(match relative {
+        Relative::Others => format!("all peers of {source}"),
+        Relative::QuorumPeers => format!("the quorum peers of {source}"),
+        Relative::OutsideQuorum => format!("the nodes outside the quorum of {source}"),
+        Relative::Source => source,
     })
 }

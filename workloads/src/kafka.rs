@@ -62,21 +62,9 @@ const OPS: &[OpSpec] = &[
         about: "[log …]: their committed offsets, {log: offset …}",
         reads: true,
     },
-    OpSpec {
-        f: "txn",
-        about: "only if `mix` has it: [[send log message] [poll] …] as one transaction",
-        reads: false,
-    },
-    OpSpec {
-        f: "assign",
-        about: "only if `polls` is `assign` or `subscribe`: [log …]: a new consumer of these logs",
-        reads: true,
-    },
-    OpSpec {
-        f: "subscribe",
-        about: "only if `polls` is `subscribe`: [log …]: a new member of the group that reads them",
-        reads: true,
-    },
+    optional::TXN,
+    optional::ASSIGN,
+    optional::SUBSCRIBE,
 ];
 
 const PARAMS: &[ParamSpec] = &[

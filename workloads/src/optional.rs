@@ -14,6 +14,32 @@ pub(crate) const DELETE: OpSpec = OpSpec {
     reads: false,
 };
 
+/// The operation of logs that only `mix` turns on.
+pub(crate) const TXN: OpSpec = OpSpec {
+    f: "txn",
+    about: "only if `mix` has it: [[send log message] [poll] …] as one transaction",
+    reads: false,
+};
+
+/// The operation of logs with which a consumer begins.
+pub(crate) const ASSIGN: OpSpec = OpSpec {
+    f: "assign",
+    about: "only if `polls` is `assign` or `subscribe`: [log …]: a new consumer of these logs",
+    reads: true,
+};
+
+/// The operation of logs with which a member of a group begins.
+pub(crate) const SUBSCRIBE: OpSpec = OpSpec {
+    f: "subscribe",
+    about: "only if `polls` is `subscribe`: [log …]: a new member of the group that reads them",
+    reads: true,
+};
+
+const OPS: [OpSpec; 4] = [DELETE, TXN, ASSIGN, SUBSCRIBE];
+
+/// How a user's workload marks an operation of its own as optional. This is a released interface.
+const USER_MARK: &str = "only if `";
+
 /// The parameter of key-value workloads for the nodes of the closing phase.
 pub(crate) const FINAL_READS: ParamSpec = ParamSpec {
     name: "final-reads",
@@ -39,10 +65,12 @@ pub(crate) const POLLS: ParamSpec = ParamSpec {
 
 const PARAMS: [ParamSpec; 3] = [FINAL_READS, WRITE_ONCE, POLLS];
 
-/// Whether a workload calls this operation only if its parameters say so: the description of such
-/// an operation begins with "only if".
+/// Whether a workload calls this operation only if its parameters say so: it is one of danso's
+/// optional operations, or a user's whose description begins with "only if" and a parameter in
+/// backquotes.
 pub fn is_optional(workload: &Workload, f: &str) -> bool {
-    workload.ops.iter().any(|op| op.f == f && op.about.starts_with("only if `"))
+    let is_ours = |op: &OpSpec| OPS.iter().any(|ours| (ours.f, ours.about) == (op.f, op.about));
+    workload.ops.iter().any(|op| op.f == f && (is_ours(op) || op.about.starts_with(USER_MARK)))
 }
 
 /// The parameters that a plan stores.
@@ -95,6 +123,18 @@ mod tests {
             }
             Outcome::Ok(Value::Nil)
         })
+    }
+
+    #[test]
+    fn only_the_listed_operations_of_bundled_workloads_are_optional() {
+        let ops = WORKLOADS.iter().flat_map(|it| it.ops.iter().map(move |op| (it, op.f)));
+        let optional = ops.filter(|(workload, f)| is_optional(workload, f));
+        let names: Vec<_> =
+            optional.map(|(workload, f)| format!("{} {f}", workload.name)).collect();
+        assert_eq!(
+            names.join(", "),
+            "register delete, cache delete, files delete, kafka txn, kafka assign, kafka subscribe"
+        );
     }
 
     #[test]

@@ -2,4 +2,5 @@
 //! that must not be reachable, the length of files, the words in use. See `tests/`.
 
 pub mod source;
+pub mod wording;
 pub mod words;

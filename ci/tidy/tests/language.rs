@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use danso_tidy::source::{Kind, pieces, product};
+use danso_tidy::wording::searches;
 use danso_tidy::words::{BANNED, BANNED_IN_TEXTS, banned};
 
 /// The number of banned words left in texts for users, and in names and comments. These numbers may
@@ -89,4 +90,52 @@ fn names_and_comments_have_no_more_banned_words() {
         }
     }
     at_most(IN_CODE, &found);
+}
+
+/// The code that may search messages, and whose messages these are.
+const MESSAGE_READERS: &[(&str, &str)] = &[
+    ("harness/vocab/src/stored/", "the marks in stored files"),
+    ("workloads/src/optional.rs", "the released mark of a user's optional operation"),
+    ("checkers/common/src/truth", "the sentences of anomalies, in tests"),
+    ("targets/adapters/src/client/sql/outcomes.rs", "SQL, in tests"),
+    ("targets/adapters/src/client/sql/stand_in.rs", "SQL, in tests"),
+    ("harness/cli/src/check/load/effects/traces/text.rs", "the errors of serde_json"),
+    ("harness/vocab/src/codec.rs", "the errors of serde_json"),
+    ("harness/vocab/src/codec/history/records/outcome.rs", "the errors of recorded systems"),
+    ("harness/cli/src/check/program/session.rs", "the errors of Python"),
+    ("harness/cli/src/check/program/steps.rs", "the errors of Python"),
+    ("harness/cli/src/commands/exit.rs", "the errors of the standard library"),
+    ("harness/cli/src/hunt/finding.rs", "the errors of crashed nodes"),
+    ("harness/engine/src/cluster/inspect/", "the errors of shells and sanitizers"),
+    ("targets/adapters/src/client/mysql/", "the errors of mysql_async"),
+    ("targets/adapters/src/client/redis/", "the errors of Redis"),
+    ("targets/adapters/src/kubernetes/", "the errors of kubectl"),
+    ("targets/adapters/src/ssh/hosts.rs", "the two lines that a script prints on a host"),
+    ("harness/cli/src/plan/schema.rs", "descriptions, to capitalize them"),
+    ("targets/src/kit/args.rs", "the errors of clap"),
+    ("harness/cli/src/plan/spec/places.rs", "the errors of serde"),
+    ("targets/adapters/src/client/routes.rs", "the errors of serde"),
+    ("targets/adapters/src/config.rs", "the errors of serde"),
+];
+
+#[test]
+fn no_decision_depends_on_the_wording_of_a_message() {
+    let mut found = Vec::new();
+    for (name, source) in files("rs") {
+        let is_product =
+            name.contains("/src/") && !name.contains("tests") && !name.starts_with("ci/");
+        if is_product {
+            found.extend(searches(product(&source)).iter().map(|line| format!("{name}:{line}")));
+        }
+    }
+    for (path, whose) in MESSAGE_READERS {
+        let before = found.len();
+        found.retain(|place| !place.starts_with(path));
+        assert!(found.len() < before, "{path} no longer reads {whose}: remove the exception");
+    }
+    assert!(
+        found.is_empty(),
+        "{}\nreturn an enum instead, or add readers of foreign text to MESSAGE_READERS",
+        found.join("\n")
+    );
 }

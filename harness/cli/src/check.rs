@@ -13,17 +13,18 @@ pub(crate) mod record;
 pub(crate) mod unrecorded;
 
 use anyhow::Context;
-use danso_vocab::{Params, Results, Workload};
+use danso_vocab::{Params, Results};
 
 use self::budget::Budget;
 use self::load::Loaded;
 use self::program::Trust;
 use crate::plan::parts::stored_workload;
+use crate::plan::workload::RunWorkload;
 
 /// Checks a loaded run with its workload's own checkers.
 pub(crate) fn check_run(
     loaded: &Loaded,
-    workload: &Workload,
+    workload: &RunWorkload,
     params: &Params,
     budget: &Budget,
     trust: Trust,
@@ -32,7 +33,7 @@ pub(crate) fn check_run(
     let own = program::checkers(workload, params, trust);
     let (findings, levels) = checkers::check(&loaded.history, &own, budget);
     let plan = loaded.plan.as_ref();
-    let results = judge::judge(&loaded.history, plan, workload.ops, findings, interrupted);
+    let results = judge::judge(&loaded.history, plan, &workload.ops, findings, interrupted);
     Results { levels, ..results }
 }
 
@@ -47,5 +48,5 @@ pub(crate) fn recheck_run(
 ) -> anyhow::Result<Results> {
     let plan = loaded.plan.as_ref().context("a run folder has a plan")?;
     let (workload, params) = stored_workload(plan)?;
-    Ok(check_run(loaded, workload, &params, budget, trust, None))
+    Ok(check_run(loaded, &workload, &params, budget, trust, None))
 }

@@ -19,9 +19,6 @@ mod terminal;
 mod testing;
 
 pub use commands::main;
-pub use danso_checkers as checkers;
-pub use danso_vocab as vocab;
-pub use danso_workloads as workloads;
 pub use testing::{Error, Load, Report, Subject, Test};
 
 /// [`Target`](target::Target): the definition of one kind of system; [`Client`](target::Client): one
@@ -32,6 +29,47 @@ pub mod target {
     pub use danso_engine::target::{
         Client, Connect, Destination, Fut, Member, NodeCommand, NodeError, Printed, RunNode,
         Startup, StopPolicy, Target, Version, probed_primaries,
+    };
+}
+
+// The exports are listed, so that what danso's crates offer each other is not released by accident.
+
+/// The data types: histories, models, faults, plans and verdicts, and their stored formats.
+pub mod vocab {
+    #[allow(deprecated, reason = "programs written for the first release name it")]
+    pub use danso_vocab::Seat;
+    pub use danso_vocab::{
+        Access, Anomaly, AnyOf, Call, Certificate, Checker, DataFlow, Event, Fault, FaultId,
+        Figure, Finding, Generator, History, HistoryBuilder, IllFormed, Injection, IsolationLevel,
+        IsolationLevels, LevelStatus, Limits, LiveChecker, LiveViolation, Marks, Model, Name,
+        NodeId, Nodes, Nondeterministic, Note, Op, OpId, OpSpec, Outcome, ParamError, ParamSpec,
+        Params, Parts, Plan, Process, Progress, RegisterAccess, Results, Ret, Rng, Schedule, Start,
+        Status, Step, Stop, Ties, Time, Timestamp, Unit, UnknownCause, Value, Verdict, Wording,
+        WorkerInfo, Workload, call, certificate, checker, codec, event, fault, figure, generator,
+        history, isolation, model, plan, point, results, rng, suggest, time, traffic, value,
+        verdict, warning, workload,
+    };
+    #[doc(hidden)]
+    pub use danso_vocab::{fuzz, live};
+}
+
+/// The checkers and models that decide whether a history keeps a guarantee.
+pub mod checkers {
+    pub use danso_checkers::{
+        AnyChecker, CHECKERS, CheckerSpec, accounting, checks, consistency, delivery, eventual,
+        find, hash_chain, isolation, kafka, late, lease, linearizable, list_append, locks, models,
+        registry, saga, shrink, ties, verify, watch,
+    };
+}
+
+/// The bundled workloads, and the generators from which others are built.
+pub mod workloads {
+    pub use danso_workloads::{
+        UsedKeys, WORKLOADS, append, bank, batch, broadcast, cache, closing, counter, crdt_counter,
+        crdt_set, custom, echo, files, find, g_set, generators, is_optional, kafka, late, leader,
+        lease, ledger, lock, long_fork, mix_without, phantom, promises_final_reads, queue,
+        register, saga, saga_orders, set, shop, standard_name, stored_params, txn_list_append,
+        txn_rw_register, unique_ids, watch, write_skew,
     };
 }
 

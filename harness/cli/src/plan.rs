@@ -12,6 +12,7 @@ pub(crate) mod saga;
 pub(crate) mod schema;
 pub(crate) mod settings;
 pub(crate) mod spec;
+pub(crate) mod workload;
 
 use danso_vocab::Plan;
 

@@ -7,4 +7,5 @@ pub(crate) mod saga;
 pub(crate) mod schedule;
 mod sequence;
 pub(crate) mod settings;
+pub(crate) mod summary;
 pub(crate) mod test_file;

@@ -51,6 +51,7 @@ fn plain_style() -> Style {
     }
 }
 
+use crate::common::error::ERROR_LABEL;
 use crate::common::observer::{Activity, Observer};
 
 /// Like `println!` through [`print`], for one line that may contain foreign text.
@@ -71,7 +72,7 @@ pub(crate) use {say, say_on_stderr};
 
 /// Prints an error and what to do next.
 pub(crate) fn error(error: &anyhow::Error) {
-    let label = style("error:").for_stderr().red().bold();
+    let label = style(ERROR_LABEL).for_stderr().red().bold();
     eprintln!("{label} {}", escape::message(&format!("{error:#}")));
 }
 

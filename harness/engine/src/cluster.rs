@@ -4,6 +4,7 @@ mod containers;
 pub mod inspect;
 mod leaders;
 mod names;
+mod not_ready;
 mod points;
 mod restart;
 mod stuck;
@@ -34,6 +35,7 @@ use tokio::sync::RwLock;
 
 use self::inspect::assertions::Assertions;
 use self::leaders::Leaders;
+pub use self::not_ready::NotReady;
 use self::restart::Restarts;
 pub use self::restart::{NODE_EXITED, NOT_RECOVERED};
 pub use self::stuck::NODE_STUCK;
@@ -259,8 +261,8 @@ impl Cluster {
     ///
     /// # Errors
     /// If it terminates or is not ready in time: the last reason it gave.
-    pub async fn ready(&self, node: NodeId, ready_timeout: Duration) -> Result<Duration, String> {
-        let member = self.member(node)?;
+    pub async fn ready(&self, node: NodeId, ready_timeout: Duration) -> Result<Duration, NotReady> {
+        let member = self.member(node).map_err(NotReady::Invalid)?;
         let name = self.roles.label(node);
         let since = Instant::now();
         let mut last = None;
@@ -277,19 +279,19 @@ impl Cluster {
                 Ok(Err(reason)) => last = Some(reason),
                 Err(_) => {}
             }
-            let ours = self.target.command(member)?.is_some();
+            let ours = self.target.command(member).map_err(NotReady::Invalid)?.is_some();
             let restarts = self.target.restart_delay(node).is_some();
             if ours && !restarts && self.processes.pid(node).is_none() {
                 let stderr = self.processes.stderr(node);
                 let words = stderr.lines().last().unwrap_or("no error message");
-                return Err(format!("{name} ended before it served: {words}"));
+                return Err(NotReady::Ended { name, last_line: words.to_owned() });
             }
             if since.elapsed() > ready_timeout {
                 let silence = silent.then(|| format!("no answer within {READY_PROBE_TIMEOUT:?}"));
                 let why: Vec<_> = last.into_iter().chain(silence).collect();
                 let mut why = why.join("; then ");
                 why.extend(self.describe_exits(node).map(|exits| format!("; {exits}")));
-                return Err(format!("{name} does not serve after {ready_timeout:?}: {why}"));
+                return Err(NotReady::TimedOut { name, timeout: ready_timeout, answer: why });
             }
             tokio::time::sleep(READY_POLL_INTERVAL).await;
         }
@@ -303,7 +305,7 @@ impl Cluster {
         let ready =
             nodes.iter().map(|node| self.ready(*node, self.target.node_ready_timeout(*node)));
         let failed = nodes.iter().zip(join_all(ready).await);
-        let failed = failed.filter_map(|(node, ready)| Some((*node, ready.err()?)));
+        let failed = failed.filter_map(|(node, ready)| Some((*node, ready.err()?.to_string())));
         // A node that has ended may be the reason why the others are not ready.
         let Some((node, mut error)) = failed.min_by_key(|(n, _)| self.processes.pid(*n).is_some())
         else {

@@ -34,7 +34,7 @@ use danso_sandbox::shell::Session;
 use danso_sandbox::task;
 use danso_vocab::event::note;
 use danso_vocab::stored::RunPlan;
-use danso_vocab::{Event, Generator, NodeId, Note, Plan, WorkerInfo};
+use danso_vocab::{Event, Generator, Name, NodeId, Note, Plan, WorkerInfo};
 
 use self::late::Backlog;
 use self::resilience::RetryPolicy;
@@ -90,7 +90,7 @@ pub struct Setup {
     /// The checks, and what to look for in the logs and assertions of nodes.
     pub inspection: Arc<Inspection>,
     /// Operations without side effects.
-    pub reads: BTreeSet<&'static str>,
+    pub reads: BTreeSet<Name>,
     /// How to end it early.
     pub interrupt: Interrupt,
     /// Is called with every event as it is recorded.

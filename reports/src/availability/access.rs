@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use danso_vocab::history::MicroOpKind;
+use danso_vocab::stored::{ErrorCode, is_failed_comparison};
 use danso_vocab::{Op, Status, Time};
 
 use super::Span;
@@ -34,9 +35,6 @@ const REFUSALS: [&str; 9] = [
     "full",
     "not-a-list",
 ];
-/// Parts of the reasons for which a compare-and-set of other tools has seen another value.
-const MISMATCHES: [&str; 5] =
-    ["mismatch", "precondition", "did-not-succeed", "compare", "not-equal"];
 /// A pause is mentioned if it lasts at least this long, and a tenth of the period. Healthy systems on
 /// busy machines have shorter ones.
 const MIN_PAUSE: u64 = 100_000_000;
@@ -124,9 +122,8 @@ fn is_answered(op: Op<'_>) -> bool {
         // Without a reason, as Jepsen records it, it has seen another value.
         (Status::Fail, None | Some("")) => op.f() == "cas",
         (Status::Fail, Some(reason)) => {
-            let differs = || MISMATCHES.iter().any(|part| reason.contains(part));
-            let word = reason.split_once(": ").map_or(reason, |(word, _)| word);
-            REFUSALS.contains(&word) || op.f() == "cas" && differs()
+            REFUSALS.contains(&ErrorCode::word_of(reason))
+                || op.f() == "cas" && is_failed_comparison(reason)
         }
     }
 }

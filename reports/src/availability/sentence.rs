@@ -20,14 +20,9 @@ pub(super) fn sentence(
     let begin = format!("{words}{}, ", overlap(others));
     let [affected, rest] = groups.each_ref().map(Abilities::new);
     let end = match (affected, rest) {
-        (Some(could), None) | (None, Some(could)) if !opening.partial => {
-            match everyone(&could.words()) {
-                words if words.starts_with("no client") => words,
-                _ => format!("clients {}", could.words()),
-            }
-        }
+        (Some(could), None) | (None, Some(could)) if !opening.partial => could.of_all("clients"),
         (Some(affected), Some(rest)) => match affected.common(&rest) {
-            Some(all) => everyone(&all.words()),
+            Some(all) => all.of_all("all clients"),
             None => {
                 format!("{whose} clients {}; the other clients {}", affected.words(), rest.words())
             }
@@ -46,14 +41,6 @@ pub(super) fn sentence(
         (None, None) => "clients sent too few operations to measure availability".to_owned(),
     };
     format!("{begin}{end}.")
-}
-
-/// What is true for all clients.
-fn everyone(could: &str) -> String {
-    match could.strip_prefix("could neither read nor write") {
-        Some(rest) => format!("no client could read or write{rest}"),
-        None => format!("all clients {could}"),
-    }
 }
 
 /// The faults that were active at the same time.
@@ -102,8 +89,29 @@ impl Abilities {
         })
     }
 
+    /// When they could neither read nor write, as the end of a clause.
+    fn outage(&self) -> Option<String> {
+        match self.reads?.common(self.writes?)? {
+            Ability::Never => Some(String::new()),
+            Ability::After(time) => Some(format!(" for the first {}", duration(time))),
+            Ability::Until(time) => Some(format!(" after the first {}", duration(time))),
+            _ => None,
+        }
+    }
+
+    /// The clause about all clients, which are called `subject` unless they had an outage.
+    fn of_all(&self, subject: &str) -> String {
+        match self.outage() {
+            Some(when) => self.with_age(format!("no client could read or write{when}")),
+            None => format!("{subject} {}", self.words()),
+        }
+    }
+
     fn words(&self) -> String {
-        use Ability::{After, Always, Never, Paused, Until};
+        use Ability::{Always, Never, Paused};
+        if let Some(when) = self.outage() {
+            return self.with_age(format!("could neither read nor write{when}"));
+        }
         let words = match (self.reads, self.writes) {
             (None, None) => String::new(),
             (Some(reads), None) => clause(reads, "read"),
@@ -112,13 +120,6 @@ impl Abilities {
             (Some(Never), Some(Always)) => "could write but not read".to_owned(),
             (Some(reads), Some(writes)) => match reads.common(writes) {
                 Some(both @ (Always | Paused(_))) => clause(both, "read and write"),
-                Some(Never) => "could neither read nor write".to_owned(),
-                Some(After(time)) => {
-                    format!("could neither read nor write for the first {}", duration(time))
-                }
-                Some(Until(time)) => {
-                    format!("could neither read nor write after the first {}", duration(time))
-                }
                 _ => {
                     let serves = |ability| matches!(ability, Always | Paused(_));
                     let joint = if serves(reads) == serves(writes) { "and" } else { "but" };
@@ -126,6 +127,10 @@ impl Abilities {
                 }
             },
         };
+        self.with_age(words)
+    }
+
+    fn with_age(&self, words: String) -> String {
         match self.oldest {
             None => words,
             Some(age) => format!("{words}, and saw values up to {} old", duration(age)),

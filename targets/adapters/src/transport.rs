@@ -11,6 +11,7 @@ use std::error::Error;
 use std::sync::Arc;
 
 use danso_vocab::Outcome;
+use danso_vocab::stored::ErrorCode;
 use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use reqwest::header::{HOST, HeaderMap, HeaderValue};
 use reqwest::{Client, Method, RequestBuilder, Response, Url, redirect, retry};
@@ -128,7 +129,7 @@ pub(crate) fn outcome(error: &reqwest::Error) -> Outcome {
         return Outcome::Info("no-response".into());
     }
     match causes(error).find_map(|cause| cause.downcast_ref::<ConnectError>()) {
-        Some(cause) => Outcome::Fail(format!("no-connection: {cause}").into()),
+        Some(cause) => Outcome::Fail(ErrorCode::NoConnection.with(cause).into()),
         None => Outcome::Fail("no-connection".into()),
     }
 }

@@ -40,12 +40,12 @@ pub(crate) enum ProofError {
 pub(crate) fn model_of_run(loaded: &Loaded) -> anyhow::Result<SelectedChecker> {
     let Some(plan) = &loaded.plan else { return Err(unsupported()) };
     let (workload, params) = stored_workload(plan)?;
-    match SelectedChecker::from_custom(workload, &params)? {
+    match SelectedChecker::from_custom(&workload, &params)? {
         Some(selected) if selected.is_program() => return Err(not_for_programs()),
         Some(selected) => return Ok(selected),
         None => {}
     }
-    let checkers = (workload.checkers)(&params);
+    let checkers = (workload.spec.checkers)(&params);
     if let Some(certifier) = checkers.iter().find_map(|checker| checker.txn_certifier()) {
         return selected(certifier.model(), certifier.params());
     }

@@ -6,7 +6,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use danso_vocab::event::note;
 use danso_vocab::stored::RunPlan;
-use danso_vocab::{Finding, History, OpSpec, Plan, Results, Verdict};
+use danso_vocab::{Finding, History, Name, Plan, Results, Verdict};
+
+use crate::plan::workload::Operation;
 
 mod availability;
 mod coverage;
@@ -24,6 +26,8 @@ mod recovery;
 mod restarts;
 mod roles;
 mod serving;
+mod status;
+mod subject;
 pub(crate) mod system;
 mod tested;
 
@@ -32,7 +36,7 @@ mod tested;
 pub(crate) fn judge(
     history: &History,
     plan: Option<&Plan>,
-    ops: &[OpSpec],
+    ops: &[Operation],
     mut findings: Vec<Finding>,
     interrupted: Option<String>,
 ) -> Results {
@@ -47,12 +51,13 @@ pub(crate) fn judge(
     outcomes::suspect_wrong_failures(history, &mut findings);
     points::explain(history, &mut findings);
     findings.extend(run.and_then(|plan| system::unchecked(plan, &findings)));
-    findings.extend(run.into_iter().flat_map(|plan| system::findings(history, plan)));
-    findings.extend(crashes::judge(history, plan, &faults));
+    let inspected = run.into_iter().flat_map(|plan| system::findings(history, plan));
+    findings.extend(inspected.chain(crashes::judge(history, plan, &faults)).map(|it| it.finding));
     findings.extend(restarts::judge(history, plan));
     findings.extend(plan.and_then(|plan| availability::judge(history, plan)));
     let coverage = coverage::coverage(history, run, ops, &faults, interrupted.as_deref());
     findings.push(tested::measure(coverage, history, run, ops, &faults));
+    let mut faults: Vec<_> = faults.into_iter().map(|fault| fault.report).collect();
     roles::name(history, plan, &mut findings, &mut faults);
     let verdict = findings.iter().map(|f| f.verdict).max().unwrap_or_default();
     let decisive = findings.iter().filter(|f| f.verdict == verdict);
@@ -79,6 +84,16 @@ pub(crate) fn judge(
         environment: BTreeMap::new(),
         interrupted,
     }
+}
+
+/// By the name of a finding, the subject of each of its anomalies.
+pub(crate) type Subjects = BTreeMap<Name, Vec<subject::Subject>>;
+
+/// The subjects of the anomalies that [`judge`] adds. Results have no field for them.
+pub(crate) fn subjects(history: &History, plan: &Plan) -> Subjects {
+    let crashes = crashes::judge(history, Some(plan), &faults::reports(history, plan));
+    let all = system::findings(history, &RunPlan::new(plan)).into_iter().chain(crashes);
+    all.map(|judged| (judged.finding.checker, judged.subjects)).collect()
 }
 
 /// What to do about an unknown verdict, in one line; `None` for other verdicts.

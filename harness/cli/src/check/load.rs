@@ -13,6 +13,7 @@ use std::path::{Path, PathBuf};
 use danso_engine::record::run_dir::RunDir;
 use danso_vocab::codec::history::{self, Disorder, Format, Options, ReadOptions, Tail};
 use danso_vocab::codec::{self, ReadError};
+use danso_vocab::stored::is_failed_comparison;
 use danso_vocab::{Finding, History, Plan, Results, Stop, Verdict};
 use limits::Input;
 
@@ -128,18 +129,11 @@ fn read_as(path: &Path, load: &LoadOptions, stop: &Stop) -> anyhow::Result<Loade
         loaded.history = loaded.history.without_real_time();
     }
     if load.strict_fail {
-        let refused = loaded.history.failed_as_observed("cas", "mismatch", is_mismatch);
+        let refused = loaded.history.failed_as_observed("cas", "mismatch", is_failed_comparison);
         let notice = format!("{refused} refused cas count as having seen another value");
         loaded.notices.push(notice);
     }
     Ok(loaded)
-}
-
-/// Whether a compare-and-set that failed for this reason has observed another value. Without a
-/// reason, as Jepsen records it, it has.
-fn is_mismatch(reason: &str) -> bool {
-    let words = ["mismatch", "precondition", "did-not-succeed", "compare", "not-equal"];
-    reason.is_empty() || words.iter().any(|word| reason.contains(word))
 }
 
 fn load_file(path: &Path, options: &ReadOptions) -> anyhow::Result<Loaded> {

@@ -6,13 +6,14 @@ use danso_checkers::{AnyChecker, CHECKERS, CheckerSpec, find};
 use danso_vocab::codec::history::Format;
 use danso_vocab::stored::RunPlan;
 use danso_vocab::suggest::no_such;
-use danso_vocab::{History, Op, ParamError, Params, Plan, Value, Workload, codec};
+use danso_vocab::{History, Op, ParamError, Params, Plan, Value, codec};
 use danso_workloads::custom;
 
 use crate::check::program::{ProgramChecker, Trust};
 use crate::common::error::usage;
 use crate::plan::model_program::ModelProgram;
 use crate::plan::parts::{stored_workload, validate_params};
+use crate::plan::workload::RunWorkload;
 
 /// The choice of a checker for a recorded history.
 #[derive(Clone, Default)]
@@ -181,14 +182,14 @@ impl SelectedChecker {
     /// # Errors
     /// If the plan is damaged.
     pub(crate) fn from_custom(
-        workload: &Workload,
+        workload: &RunWorkload,
         params: &Params,
     ) -> anyhow::Result<Option<SelectedChecker>> {
         if let Some(checker) = ProgramChecker::from_workload(workload, params, Trust::Granted)? {
             let name = checker.program().option();
             return Ok(Some(SelectedChecker::from_program(checker, name)));
         }
-        let builtin = custom::builtin_model(params).filter(|_| workload.name == custom::NAME);
+        let builtin = custom::builtin_model(params).filter(|_| workload.is_custom());
         let selected = builtin.map(|(spec, params)| SelectedChecker::new(spec, params));
         selected.transpose().map_err(|error| usage(format!("the model of the plan: {error}")))
     }
@@ -288,11 +289,11 @@ pub(crate) fn change_params(plan: &mut Plan, options: &ModelOptions) -> anyhow::
     }
     let (workload, _) = stored_workload(plan)?;
     let wrong =
-        |e: ParamError| usage(format!("{}: {}: {e}", options.flag(param(&e)), workload.name));
-    Params::complete(workload.params, &given).map_err(wrong)?;
+        |e: ParamError| usage(format!("{}: {}: {e}", options.flag(param(&e)), workload.spec.name));
+    Params::complete(workload.spec.params, &given).map_err(wrong)?;
     plan.workload.params.extend(given);
     let params = Params::stored(crate::plan::closing::params(&RunPlan::new(plan)));
-    validate_params(workload, &params, plan).map_err(wrong)
+    validate_params(&workload, &params, plan).map_err(wrong)
 }
 
 /// What a missing key reads as in Go: the zero value of the type that the history uses.

@@ -29,8 +29,8 @@ use std::sync::{Arc, Mutex, OnceLock};
 
 use danso_checkers::linearizable::{self, Algorithm, Linearizability, RemovalRules};
 use danso_vocab::{
-    Anomaly, Checker, Finding, History, Limits, Model, OpId, Params, Ret, Rng, Status, Step, Stop,
-    Value, Verdict, WorkerInfo, Workload,
+    Anomaly, Checker, Finding, History, Limits, Model, Name, OpId, Params, Ret, Rng, Status, Step,
+    Stop, Value, Verdict, WorkerInfo,
 };
 
 use self::decide::{Decision, NAME};
@@ -39,6 +39,7 @@ use self::steps::{Notes, Shared, lock};
 use crate::common::error::usage;
 use crate::common::shell;
 use crate::plan::model_program::ModelProgram;
+use crate::plan::workload::RunWorkload;
 
 /// The statistic of a finding that is `unknown` because the model is broken.
 const MODEL_ERRORS: &str = "model-errors";
@@ -82,7 +83,7 @@ struct Connection {
     running: Mutex<Option<Arc<Mutex<Shared>>>>,
     name: OnceLock<&'static str>,
     /// The operations that the test file declares to be reads.
-    reads: OnceLock<Vec<&'static str>>,
+    reads: OnceLock<Vec<Name>>,
 }
 
 impl ProgramChecker {
@@ -107,18 +108,18 @@ impl ProgramChecker {
     /// # Errors
     /// If the plan is damaged.
     pub(crate) fn from_workload(
-        workload: &Workload,
+        workload: &RunWorkload,
         params: &Params,
         trust: Trust,
     ) -> anyhow::Result<Option<ProgramChecker>> {
         // A workload in Rust may have a parameter of the same name.
-        if workload.name != danso_workloads::custom::NAME {
+        if !workload.is_custom() {
             return Ok(None);
         }
         let program = ModelProgram::from_stored(params.get("model"));
         let program = program.map_err(|why| usage(format!("the model of the plan: {why}")))?;
         let checker = program.map(|program| ProgramChecker::new(program, trust));
-        let reads = || workload.ops.iter().filter(|op| op.reads).map(|op| op.f).collect();
+        let reads = || workload.reads().cloned().collect();
         Ok(checker.inspect(|checker| _ = checker.connection.reads.get_or_init(reads)))
     }
 
@@ -244,7 +245,8 @@ impl ProgramChecker {
     ) -> Result<Finding, Failure> {
         let declared = self.connection.reads.get().filter(|_| !finding.anomalies.is_empty());
         let changes = |f: &&str| lock(decision.shared).session.has_changed_state(f);
-        let wrong: Vec<&str> = declared.into_iter().flatten().copied().filter(changes).collect();
+        let wrong: Vec<&str> =
+            declared.into_iter().flatten().map(|f| &**f).filter(changes).collect();
         let Some(first) = wrong.first() else { return Ok(finding) };
         let mut confirmed = Vec::new();
         for anomaly in std::mem::take(&mut finding.anomalies) {
@@ -361,11 +363,11 @@ impl Linearizability for ProgramChecker {
 
 /// The checkers of a workload. Where its model is a program, the workload only has a stand-in.
 pub(crate) fn checkers(
-    workload: &Workload,
+    workload: &RunWorkload,
     params: &Params,
     trust: Trust,
 ) -> Vec<Box<dyn Checker>> {
-    let mut checkers = (workload.checkers)(params);
+    let mut checkers = (workload.spec.checkers)(params);
     // A damaged plan keeps the stand-in, whose verdict is unknown.
     if let Ok(Some(checker)) = ProgramChecker::from_workload(workload, params, trust) {
         checkers.retain(|checker| checker.name() != NAME);
@@ -379,12 +381,12 @@ pub(crate) fn checkers(
 ///
 /// # Errors
 /// If it does not, is not pure, or contradicts a `reads = true`.
-pub(crate) fn rehearse(workload: &Workload, params: &Params) -> anyhow::Result<()> {
+pub(crate) fn rehearse(workload: &RunWorkload, params: &Params) -> anyhow::Result<()> {
     let checker = ProgramChecker::from_workload(workload, params, Trust::Granted)?;
     let Some(checker) = checker else { return Ok(()) };
     let info = WorkerInfo { worker: 0, workers: 1, nodes: 1 };
     let (mut generator, mut rng) =
-        ((workload.generator)(params, info).map_err(usage)?, Rng::new(0));
+        ((workload.spec.generator)(params, info).map_err(usage)?, Rng::new(0));
     let calls = (0..REHEARSED_CALLS).filter_map(|_| match generator.next(&mut rng) {
         Step::Invoke(call) => Some(call),
         _ => None,
@@ -392,7 +394,7 @@ pub(crate) fn rehearse(workload: &Workload, params: &Params) -> anyhow::Result<(
     let calls: Vec<_> = calls.collect();
     let rehearsal = |shared: &Arc<Mutex<Shared>>| {
         let session = &mut lock(shared).session;
-        let lacking = |session: &Session| workload.ops.iter().find_map(|op| session.lacks(op.f));
+        let lacking = |session: &Session| workload.names().find_map(|f| session.lacks(f));
         session.limit(&Stop::new(), Limits::default().memory);
         session.load()?;
         let mut tried = BTreeSet::new();
@@ -405,7 +407,7 @@ pub(crate) fn rehearse(workload: &Workload, params: &Params) -> anyhow::Result<(
             }
         }
         lacking(session).map_or_else(|| session.audit(1), |why| Err(Failure::Broken(why)))?;
-        let read = |f: &str| workload.ops.iter().find(|op| op.reads && op.f == f).map(|op| op.f);
+        let read = |f: &str| workload.reads().map(|read| &**read).find(|read| *read == f);
         let calls: Vec<_> =
             calls.iter().map(|it| (session.call(&it.f, &it.arg), read(&it.f))).collect();
         reads::rehearse(session, &calls)

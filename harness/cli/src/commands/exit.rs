@@ -4,7 +4,7 @@ use std::process::ExitCode;
 
 use danso_vocab::Verdict;
 
-use crate::common::error::is_usage;
+use crate::common::error::{ERROR_LABEL, is_usage};
 
 /// The exit of danso. Ordered: for several histories the worst counts, and an unknown never hides
 /// an anomaly.
@@ -73,7 +73,10 @@ pub(crate) fn on_failed_output() {
         if let Some(message) = failed {
             use std::io::Write as _;
             // If stderr is on the same full disk, nothing can be reported.
-            let _ = writeln!(std::io::stderr(), "error: {message}; free some space and try again");
+            let _ = writeln!(
+                std::io::stderr(),
+                "{ERROR_LABEL} {message}; free some space and try again"
+            );
             std::process::exit(255);
         }
         default_hook(panic);

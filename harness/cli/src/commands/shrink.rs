@@ -108,6 +108,9 @@ struct RerunArgs {
     /// With --schedule: folder for run folders. Those without the anomaly are deleted.
     #[arg(long, value_name = "DIR", default_value = "danso-runs", requires = "schedule")]
     runs: PathBuf,
+    /// Where a hunt reads the result.
+    #[arg(long, hide = true, requires = "schedule")]
+    summary: Option<PathBuf>,
 }
 
 /// Shrinks the plan of a run.
@@ -121,6 +124,7 @@ fn shrink_plan(run: &Path, args: &RerunArgs) -> anyhow::Result<Exit> {
         anomalies: args.anomaly.clone(),
         test: args.test.clone(),
         runs: args.runs.clone(),
+        summary: args.summary.clone(),
     };
     rerun::shrink(run, &options, &signals::listen()?, &Terminal).map(Exit::from_verdict)
 }
@@ -225,11 +229,11 @@ fn selected(options: &ModelOptions, loaded: &Loaded) -> anyhow::Result<SelectedC
         return Err(usage(format!("{}: {}", loaded.name, model::missing_model(&loaded.history))));
     };
     let (workload, params) = stored_workload(plan)?;
-    if let Some(selected) = SelectedChecker::from_custom(workload, &params)? {
+    if let Some(selected) = SelectedChecker::from_custom(&workload, &params)? {
         let has_options = !options.words().is_empty();
         return if has_options { options.select(&selected.name()) } else { Ok(selected) };
     }
-    let checkers = (workload.checkers)(&params);
+    let checkers = (workload.spec.checkers)(&params);
     let mut models = checkers.iter().filter_map(|c| c.certifier()).map(Certifier::model);
     let known = models.find(|name| find(name).is_some());
     let own = || find(&plan.workload.name).map(|spec| spec.name);

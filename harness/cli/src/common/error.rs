@@ -1,5 +1,8 @@
 //! Errors that the user caused. All other errors are internal.
 
+/// Begins the line with the error of a command. A suite or a hunt finds that line by it.
+pub(crate) const ERROR_LABEL: &str = "error:";
+
 /// Bad usage or bad input.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use danso_vocab::event::note;
+use danso_vocab::stored::ErrorCode;
 use danso_vocab::{History, Note, Status, Time};
 
 use super::faults::{Combination, FaultWindow, recovery, windows};
@@ -145,8 +146,11 @@ impl Events<'_> {
                     let certain = if status == Status::Fail { "failed" } else { "without outcome" };
                     let reason = reason.unwrap_or_default();
                     // The values of a mismatch differ in every run.
-                    let reason =
-                        template(if reason.starts_with("mismatch:") { "mismatch" } else { reason });
+                    let reason = template(if ErrorCode::Mismatch.is_code_of(reason) {
+                        ErrorCode::Mismatch.word()
+                    } else {
+                        reason
+                    });
                     self.add(&format!("{} {certain}: {reason}", op.f()), time);
                 }
             }

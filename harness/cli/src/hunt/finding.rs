@@ -9,9 +9,11 @@ use danso_engine::record::progress::Interrupt;
 use danso_vocab::{Anomaly, Results};
 
 use super::template::template;
-use crate::check::judge::system;
+use crate::check::judge::Subjects;
+use crate::plan::planner::expect::CRASHED;
 use crate::run::child;
 use crate::run::repeat::Frequency;
+use crate::shrink::summary::ShrinkSummary;
 
 /// How often the original plan and each smaller one are run.
 const TRIES: &str = "2";
@@ -31,9 +33,12 @@ const LAST_RUN_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// The identities of all anomalies in these results. An anomaly has one name whatever its keys and
 /// values are; a node can crash for different reasons.
-pub(super) fn identities(results: &Results) -> BTreeSet<String> {
-    let all = results.findings.iter().flat_map(|finding| &finding.anomalies);
-    all.map(identity).collect()
+pub(super) fn identities(results: &Results, subjects: &Subjects) -> BTreeSet<String> {
+    let all = results.findings.iter().flat_map(|finding| {
+        let subject = |i: usize| subjects.get(&finding.checker)?.get(i)?.as_deref();
+        finding.anomalies.iter().enumerate().map(move |(i, anomaly)| identity(anomaly, subject(i)))
+    });
+    all.collect()
 }
 
 /// The evidence of an anomaly with one of these names. The reason of the run may be another one.
@@ -51,12 +56,10 @@ pub(super) fn name_of(identity: &str) -> &str {
     identity.split(':').next().unwrap_or(identity)
 }
 
-fn identity(anomaly: &Anomaly) -> String {
-    if let Some(subject) = system::subject(anomaly) {
-        return format!("{}: {subject}", anomaly.name);
-    }
-    if anomaly.name != "node-crashed" {
-        return anomaly.name.to_string();
+fn identity(anomaly: &Anomaly, subject: Option<&str>) -> String {
+    let name = &anomaly.name;
+    if name != CRASHED {
+        return subject.map_or_else(|| name.to_string(), |subject| format!("{name}: {subject}"));
     }
     let from = |line: &String| Some(line[line.find("panicked at ")?..].to_owned());
     let place = anomaly.explain.iter().find_map(from);
@@ -69,11 +72,9 @@ fn identity(anomaly: &Anomaly) -> String {
     let cause = cause.unwrap_or_else(|| {
         // The last line may say little, so the point of an earlier crash counts too.
         let last = anomaly.explain.last().map(|line| template(line)).unwrap_or_default();
-        let point =
-            anomaly.because.split_once(" before `").and_then(|(_, rest)| rest.split_once('`'));
-        point.map_or(last.clone(), |(point, _)| format!("{last} (after a fault at {point})"))
+        subject.map_or(last.clone(), |point| format!("{last} (after a fault at {point})"))
     });
-    format!("{}: {cause}", anomaly.name)
+    format!("{name}: {cause}")
 }
 
 /// The smallest test of an anomaly.
@@ -132,10 +133,11 @@ pub(super) fn shrink(
     let flags = ["--schedule", "--tries", TRIES, &confirm, &kept, &search, &limit, "--test"];
     let words = [OsStr::new("shrink"), run.as_os_str()].into_iter().chain(flags.map(OsStr::new));
     let words = words.chain([test.as_os_str(), OsStr::new("--runs"), out.as_os_str()]);
-    let printed = out.join("shrink.txt");
+    let (printed, summary) = (out.join("shrink.txt"), out.join("shrink.json"));
+    let words = words.chain([OsStr::new("--summary"), summary.as_os_str()]);
     child::command(words, &printed, Some(left() + LAST_RUN_TIMEOUT), interrupt)?;
     let output = std::fs::read(&printed).unwrap_or_default();
-    Ok(smallest(test, &String::from_utf8_lossy(&output)))
+    Ok(smallest(test, ShrinkSummary::read(&summary)?, &String::from_utf8_lossy(&output)))
 }
 
 /// Writes the operations that prove the anomaly to a file in the run folder. Only some kinds of
@@ -157,19 +159,17 @@ pub(super) fn shrink_history(
     Ok(Some(file).filter(|file| file.is_file()))
 }
 
-/// The result of `danso shrink --schedule`, from its files and its output.
-fn smallest(test: &Path, output: &str) -> Reproducer {
+/// The result of `danso shrink --schedule`, from its files. Without a test, the last line of its
+/// output says why.
+fn smallest(test: &Path, summary: ShrinkSummary, output: &str) -> Reproducer {
     let plan = test.with_extension("json");
     let file = [test.to_owned(), plan].into_iter().find(|file| file.is_file());
-    let last = |start: &str| output.lines().rev().find_map(|line| line.strip_prefix(start));
+    let ShrinkSummary { rate, settings } = summary;
     let words = match &file {
-        Some(_) => last("recurs in").and_then(|rest| rest.split(": ").next()),
-        None => output.lines().rev().find(|line| !line.trim().is_empty()),
+        Some(_) => rate.map(|rate| rate.to_string()),
+        None => output.lines().map(str::trim).rfind(|line| !line.is_empty()).map(str::to_owned),
     };
-    let words = words.unwrap_or_default().trim().to_owned();
-    let number = |i: usize| words.split(' ').nth(i)?.parse().ok();
-    let rate = number(0).zip(number(2)).map(|(found, of)| Frequency { found, of });
-    let settings = last("settings ").map(|rest| rest.trim().to_owned());
+    let words = words.unwrap_or_default();
     Reproducer { file, words, settings, rate, ..Reproducer::default() }
 }
 
@@ -201,7 +201,7 @@ mod tests {
             crash("java.io.IOException: no log"),
         ];
         let findings = vec![Finding::invalid("x", all)];
-        let found = identities(&Results { findings, ..Results::default() });
+        let found = identities(&Results { findings, ..Results::default() }, &Subjects::new());
         assert_eq!(found.len(), 5, "{found:?}");
     }
 
@@ -209,11 +209,17 @@ mod tests {
     fn what_shrink_says_is_read() {
         let dir = tempfile::tempdir().unwrap();
         let test = free_file(dir.path(), "stale-read", &[]);
-        let output = "recurs in   1 of 3 runs (33 %, 95 % interval 6–79 %): x\n\
-                    recurs in   2 of 3 runs (67 %, 95 % interval 21–94 %): 1 injection\ntest file x\n";
-        assert_eq!(smallest(&test, "a\nnot again in 2 runs\n\n").words, "not again in 2 runs");
+        let file = dir.path().join("shrink.json");
+        let summary = || ShrinkSummary::read(&file).unwrap();
+        assert_eq!(
+            smallest(&test, summary(), "a\nnot again in 2 runs\n\n").words,
+            "not again in 2 runs"
+        );
         std::fs::write(&test, "").unwrap();
-        let found = smallest(&test, output);
+        ShrinkSummary { rate: Some(Frequency { found: 2, of: 3 }), settings: None }
+            .write(&file)
+            .unwrap();
+        let found = smallest(&test, summary(), "any words");
         assert_eq!(found.words, "2 of 3 runs (67 %, 95 % interval 21–94 %)");
         assert_eq!(found.rate, Some(Frequency { found: 2, of: 3 }));
         assert_eq!(found.file.as_ref(), Some(&test));

@@ -23,7 +23,7 @@ use super::sometimes::Sometimes;
 use super::store::CorpusStore;
 use super::trial::{self, Trial, TrialResult};
 use super::{HuntObserver, HuntOptions, tests_folder};
-use crate::common::error::usage;
+use crate::common::error::{ERROR_LABEL, usage};
 use crate::common::files::{folder_name, write_whole};
 use crate::common::shell;
 use crate::plan::settings;
@@ -170,6 +170,7 @@ struct InvalidRun<'a> {
     folder: &'a Path,
     /// The sequences that may have caused the anomalies with these names.
     suspects: &'a dyn Fn(&BTreeSet<String>) -> Vec<Suspect>,
+    identities: BTreeSet<String>,
 }
 
 /// A hunt that is running.
@@ -275,7 +276,8 @@ impl HuntState<'_> {
         let points = seen.as_ref().map_or(&nothing, |seen| &seen.points);
         let live = self.search.is_live(&plan);
         self.search.learn_points((&plan, &purpose), points, &names, ended.took);
-        let Some(TrialResult { verdict, reason, observed, points, sometimes }) = seen else {
+        let Some(TrialResult { verdict, reason, observed, points, sometimes, subjects }) = seen
+        else {
             return self.failed(&plan.name, &ended.output, ended.code, &out);
         };
         self.modes.count(&plan.name, verdict, &reason);
@@ -309,6 +311,7 @@ impl HuntState<'_> {
                     results,
                     folder,
                     suspects: &suspects,
+                    identities: finding::identities(results, &subjects),
                 })
             }
             None if verdict == Verdict::Unknown => {
@@ -325,8 +328,8 @@ impl HuntState<'_> {
 
     /// Counts the anomalies of a run, and requests their tests. Returns whether one is new.
     fn found(&mut self, run: InvalidRun<'_>) -> bool {
-        let InvalidRun { number, plan, live, results, folder, suspects } = run;
-        let (known, mut new) = self.findings.recognize(finding::identities(results), plan);
+        let InvalidRun { number, plan, live, results, folder, suspects, identities } = run;
+        let (known, mut new) = self.findings.recognize(identities, plan);
         let is_named =
             |identity: &String| self.options.until.iter().any(|n| n == name_of(identity));
         let is_goal = self.options.until_found || new.iter().any(is_named);
@@ -402,8 +405,8 @@ impl HuntState<'_> {
     ) -> anyhow::Result<()> {
         let lines = || output.lines().rev().filter(|line| !line.is_empty());
         let error =
-            lines().find_map(|line| line.strip_prefix("error: ")).or_else(|| lines().next());
-        let error = error.unwrap_or("the run printed nothing").to_owned();
+            lines().find_map(|line| line.strip_prefix(ERROR_LABEL)).or_else(|| lines().next());
+        let error = error.unwrap_or("the run printed nothing").trim_start().to_owned();
         self.hunt.lifetimes.failed += 1;
         outcome::count_undecided(&mut self.hunt.undecided, &error, None);
         self.modes.count(mode, Verdict::Unknown, &error);

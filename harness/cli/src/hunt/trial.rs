@@ -43,6 +43,7 @@ pub(super) struct TrialResult {
     pub(super) observed: Coverage,
     pub(super) points: Observation,
     pub(super) sometimes: Sometimes,
+    pub(super) subjects: judge::Subjects,
 }
 
 /// Runs a cluster for one run; `out` is a folder for it alone.
@@ -113,7 +114,8 @@ fn seen(
     let mut services = Parts::new(plan)?.target.roles();
     services.resize(usize::from(nodes), String::new());
     let points = Observation::new(&loaded.history, plan, results, services);
-    Ok(TrialResult { verdict, reason, observed, points, sometimes })
+    let subjects = judge::subjects(&loaded.history, plan);
+    Ok(TrialResult { verdict, reason, observed, points, sometimes, subjects })
 }
 
 /// Whether a run is valid if it is not expected to inject the faults that had no effect. A test asks
@@ -138,11 +140,11 @@ fn tested(loaded: &Loaded, results: &Results) -> anyhow::Result<bool> {
         return Ok(false);
     }
     let (workload, params) = stored_workload(&plan)?;
-    let checkers = (workload.checkers)(&params);
+    let checkers = (workload.spec.checkers)(&params);
     let of_checker = |f: &&Finding| checkers.iter().any(|c| c.name() == f.checker);
     let findings = results.findings.iter().filter(of_checker).cloned().collect();
     let interrupted = results.interrupted.clone();
-    let again = judge::judge(&loaded.history, Some(&plan), workload.ops, findings, interrupted);
+    let again = judge::judge(&loaded.history, Some(&plan), &workload.ops, findings, interrupted);
     Ok(again.verdict == Verdict::Valid)
 }
 

@@ -2,17 +2,18 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use danso_engine::target::Target;
 use danso_targets::{TARGETS, TargetSpec};
+use danso_vocab::Value;
 use danso_vocab::stored::RunPlan;
 use danso_vocab::suggest::no_such;
-use danso_vocab::{OpSpec, Value, Workload};
 use danso_workloads::custom::{self, Definition, TableError};
 use danso_workloads::{WORKLOADS, saga};
 
 use super::embedded::{self, UnpackError};
+use super::workload::{RunWorkload, WorkloadSource};
 use crate::common::manual::pages;
 
 /// The page of the manual about test files.
@@ -100,32 +101,18 @@ pub(crate) fn table_of(name: &str) -> Option<&'static str> {
 pub(crate) fn workload_with(
     name: &str,
     params: &BTreeMap<String, Value>,
-) -> Result<&'static Workload, LookupError> {
+) -> Result<RunWorkload, LookupError> {
     match name {
-        custom::NAME => Ok(with_alphabet(&Definition::parse(params)?)),
-        saga::NAME => Ok(saga::workload(params)?),
+        custom::NAME => Ok(RunWorkload::from_table(Definition::parse(params)?)),
+        saga::NAME => Ok(RunWorkload::new(saga::workload(params)?, WorkloadSource::Saga)),
         _ => workload(name),
     }
 }
 
-/// The workload `custom` with these operations. A [`Workload`] borrows its alphabet for the lifetime
-/// of the process, so each distinct alphabet is allocated once and never freed.
-fn with_alphabet(definition: &Definition) -> &'static Workload {
-    type Alphabet = Vec<(String, String, bool)>;
-    static KNOWN: Mutex<BTreeMap<Alphabet, &'static Workload>> = Mutex::new(BTreeMap::new());
-    let ops = definition.operations().iter();
-    let alphabet = ops.map(|op| (op.name.clone(), op.precondition(), op.reads)).collect();
-    let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
-    known.entry(alphabet).or_insert_with_key(|alphabet| {
-        let ops = alphabet.iter().cloned();
-        let ops = ops.map(|(f, about, reads)| OpSpec { f: f.leak(), about: about.leak(), reads });
-        Box::leak(Box::new(Workload { ops: ops.collect::<Vec<_>>().leak(), ..custom::WORKLOAD }))
-    })
-}
-
 /// The bundled workload called `name`.
-pub(crate) fn workload(name: &str) -> Result<&'static Workload, LookupError> {
-    WORKLOADS.iter().copied().find(|w| w.name == name).ok_or_else(|| {
+pub(crate) fn workload(name: &str) -> Result<RunWorkload, LookupError> {
+    let found = danso_workloads::find(name);
+    found.map(|spec| RunWorkload::new(spec, WorkloadSource::Bundled)).ok_or_else(|| {
         let known = WORKLOADS.iter().map(|w| w.name.to_owned()).collect();
         LookupError::Unknown { what: "workload", name: name.to_owned(), known }
     })

@@ -10,7 +10,7 @@ use danso_engine::target::{Connect, Target};
 use danso_vocab::plan::WorkloadPlan;
 use danso_vocab::stored::RunPlan;
 use danso_vocab::workload::MakeGenerator;
-use danso_vocab::{ParamError, Params, Plan, Workload};
+use danso_vocab::{ParamError, Params, Plan};
 use danso_workloads::UsedKeys;
 use danso_workloads::custom::{self, Definition};
 use danso_workloads::late::{Repetition, Round};
@@ -19,6 +19,7 @@ use crate::common::error::usage;
 use crate::plan::lookup::{self, LookupError};
 use crate::plan::planner::Overrides;
 use crate::plan::saga;
+use crate::plan::workload::{RunWorkload, WorkloadSource};
 use crate::plan::{closing, inspection};
 
 /// The workload and parameters that a plan's history is checked with. They do not depend on the
@@ -26,7 +27,7 @@ use crate::plan::{closing, inspection};
 ///
 /// # Errors
 /// If its workload is unknown in this binary, because it belongs to a user's own program.
-pub(crate) fn stored_workload(plan: &Plan) -> anyhow::Result<(&'static Workload, Params)> {
+pub(crate) fn stored_workload(plan: &Plan) -> anyhow::Result<(RunWorkload, Params)> {
     let WorkloadPlan { name, params } = &plan.workload;
     let workload = lookup::workload_with(name, params).map_err(|error| match error {
         LookupError::Table(error) => usage(format!("the workload of the plan: {error}")),
@@ -40,29 +41,25 @@ pub(crate) fn stored_workload(plan: &Plan) -> anyhow::Result<(&'static Workload,
 
 /// Tries the parameters, which only generators validate.
 pub(crate) fn validate_params(
-    workload: &Workload,
+    workload: &RunWorkload,
     params: &Params,
     plan: &Plan,
 ) -> Result<(), ParamError> {
     let (workers, nodes) = (plan.load.workers(), plan.target.nodes());
     let info = danso_vocab::WorkerInfo { worker: 0, workers, nodes };
-    (workload.generator)(params, info)?;
-    (workload.closing)(params, info)?;
+    (workload.spec.generator)(params, info)?;
+    (workload.spec.closing)(params, info)?;
     Ok(())
 }
 
 /// The code that a plan's names refer to.
 pub(crate) struct Parts {
     pub(crate) target: Arc<dyn Target>,
-    pub(crate) workload: &'static Workload,
+    pub(crate) workload: RunWorkload,
     pub(crate) params: Params,
     pub(crate) inspection: Arc<Inspection>,
     /// The factory of clients, if it is not the target.
     pub(crate) connect: Option<Connect>,
-    /// The workload, if `[workload]` describes it.
-    custom: Option<Definition>,
-    /// Whether `[saga]` describes the workload.
-    is_saga: bool,
     /// How the closing operations are repeated; `None` if they run once.
     pub(crate) repetition: Option<Repetition>,
     /// Whether the closing reads leave out the keys that the load did not use.
@@ -97,36 +94,26 @@ impl Parts {
             None => lookup::build_target(plan).map_err(usage)?,
         };
         let (workload, params) = match own.workload {
-            Some(workload) => (workload, Params::stored(plan.workload.params.clone())),
+            Some(spec) => {
+                let workload = RunWorkload::new(spec, WorkloadSource::Supplied);
+                (workload, Params::stored(plan.workload.params.clone()))
+            }
             None => stored_workload(plan)?,
         };
         let inspection = inspection::build(plan, &*target);
         let inspection = Arc::new(inspection.map_err(|error| usage(error.to_string()))?);
-        let invalid = |e: ParamError| usage(format!("{}: {e}", workload.name));
-        validate_params(workload, &params, plan).map_err(invalid)?;
-        let is_custom = own.workload.is_none() && workload.name == custom::NAME;
-        let custom = is_custom.then(|| Definition::parse(params.all())).transpose()?;
-        let is_saga = own.workload.is_none() && workload.name == danso_workloads::saga::NAME;
+        let invalid = |e: ParamError| usage(format!("{}: {e}", workload.spec.name));
+        validate_params(&workload, &params, plan).map_err(invalid)?;
         let connect = own.connect.clone();
         let repetition = closing::repetition(plan).filter(|_| own.workload.is_none());
         let skips_unused_keys = own.workload.is_none() && plan.rules().is_some();
-        Ok(Parts {
-            target,
-            workload,
-            params,
-            inspection,
-            connect,
-            custom,
-            is_saga,
-            repetition,
-            skips_unused_keys,
-        })
+        Ok(Parts { target, workload, params, inspection, connect, repetition, skips_unused_keys })
     }
 
     /// The generators of one run.
     pub(crate) fn generators(&self, monitor: &Arc<Monitor>) -> RunGenerators {
         let all = self.of_workload(monitor);
-        let used = UsedKeys::new(self.workload.name, &self.params);
+        let used = UsedKeys::new(self.workload.spec.name, &self.params);
         let Some(used) = used.filter(|_| self.skips_unused_keys) else { return all };
         let restricted = |inner: Generators| -> Generators {
             let used = used.clone();
@@ -137,12 +124,12 @@ impl Parts {
     }
 
     fn of_workload(&self, monitor: &Arc<Monitor>) -> RunGenerators {
-        if self.is_saga {
+        if let WorkloadSource::Saga = self.workload.source {
             let (load, closing) = saga::generators(&self.params, monitor.clone());
             return RunGenerators { load, closing, again: None };
         }
-        if let Some(definition) = &self.custom {
-            let run = custom::Run::new(definition.clone());
+        if let WorkloadSource::Table(definition) = &self.workload.source {
+            let run = custom::Run::new(Definition::clone(definition));
             let closing =
                 |run: custom::Run| -> Generators { Box::new(move |info| run.closing(info)) };
             return RunGenerators {
@@ -154,9 +141,10 @@ impl Parts {
         let of_round = |round: Round| self.repetition.map(|_| round.params(&self.params));
         let first = of_round(Round::First).unwrap_or_else(|| self.params.clone());
         RunGenerators {
-            load: independent(self.workload.generator, self.params.clone()),
-            closing: independent(self.workload.closing, first),
-            again: of_round(Round::Later).map(|params| independent(self.workload.closing, params)),
+            load: independent(self.workload.spec.generator, self.params.clone()),
+            closing: independent(self.workload.spec.closing, first),
+            again: of_round(Round::Later)
+                .map(|params| independent(self.workload.spec.closing, params)),
         }
     }
 }

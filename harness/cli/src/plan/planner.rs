@@ -21,6 +21,7 @@ use danso_workloads::{WORKLOADS, standard_name};
 
 use crate::plan::lookup::{self, LookupError};
 use crate::plan::spec::{ErrorSubject, Spec, no_such};
+use crate::plan::workload::{RunWorkload, WorkloadSource};
 use crate::plan::{closing, inspection};
 
 /// The parameter of workloads whose objects or transactions have levels.
@@ -39,7 +40,7 @@ struct ResolvedTest {
     target: Arc<dyn Target>,
     nodes: u16,
     options: BTreeMap<String, Value>,
-    workload: &'static Workload,
+    workload: RunWorkload,
     params: BTreeMap<String, Value>,
     /// The network, if the user does not choose one.
     network: &'static str,
@@ -50,10 +51,10 @@ fn choose_workload(
     spec: &Spec,
     own: &Overrides,
     usual: Option<&'static str>,
-) -> anyhow::Result<&'static Workload> {
+) -> anyhow::Result<RunWorkload> {
     let about_workload = |e: String| spec.blame(Some(ErrorSubject::Workload), &e);
     if let Some(workload) = own.workload {
-        return Ok(workload);
+        return Ok(RunWorkload::new(workload, WorkloadSource::Supplied));
     }
     let name = spec.workload.as_deref().or(usual).ok_or_else(|| {
         let known: Vec<_> = WORKLOADS.iter().map(|w| w.name).collect();
@@ -66,11 +67,6 @@ fn choose_workload(
         LookupError::Table(error) => spec.blame_params(&error),
         error => about_workload(error.to_string()),
     })
-}
-
-/// Whether `[workload]` describes the workload.
-fn is_custom(workload: &Workload, own: &Overrides) -> bool {
-    own.workload.is_none() && workload.name == danso_workloads::custom::NAME
 }
 
 /// Resolves a target that the user supplies.
@@ -149,9 +145,10 @@ fn draw_filled(spec: &Spec, own: &Overrides, seed: u64) -> anyhow::Result<Plan> 
     if is_saga {
         saga::validate_roles(spec, &options)?;
     }
-    if is_custom(workload, own) {
+    if workload.is_custom() {
         params = custom::resolve_model(spec, params)?;
     }
+    let workload = workload.spec;
     spec.store_names(workload, &mut params)?;
     let given = params;
     let params =

@@ -28,7 +28,7 @@ pub(super) fn effects(
     budget: &Budget,
 ) -> Option<LateEffects> {
     let (repetition, again) = parts.repetition.zip(again)?;
-    let (make, params) = (parts.workload.checkers, measuring(&parts.params));
+    let (make, params) = (parts.workload.spec.checkers, measuring(&parts.params));
     let (folder, mut budget) = (run_dir.root().to_owned(), budget.clone());
     budget.observer = &Silent;
     let measure = move || {

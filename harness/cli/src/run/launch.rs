@@ -80,7 +80,7 @@ impl Launch<'_> {
     /// If there is no history to check.
     pub(crate) fn run(mut self, prepared: &Prepared) -> anyhow::Result<FinishedRun> {
         ensure_supported(self.plan, self.parts, prepared.backend)?;
-        program::rehearse(self.parts.workload, &self.parts.params)?;
+        program::rehearse(&self.parts.workload, &self.parts.params)?;
         self.parts.target.load_images(&|line| self.observer.message(line)).map_err(usage)?;
         let run_dir = run_dir(self.out, self.plan)?;
         let _lock =
@@ -168,7 +168,7 @@ impl Launch<'_> {
             closing_timeout: crate::plan::closing::timeout(&RunPlan::new(self.plan)),
             late: late::effects(self.parts, again, run_dir, self.budget),
             inspection: self.parts.inspection.clone(),
-            reads: workload.ops.iter().filter(|o| o.reads).map(|o| o.f).collect(),
+            reads: workload.reads().cloned().collect(),
             interrupt: self.interrupt.clone(),
             observer: None,
             stop_load: self.live_check.as_ref().map(LiveCheck::stop_load).unwrap_or_default(),
@@ -242,7 +242,7 @@ pub(crate) fn conclude(
         return Ok((loaded, results));
     }
     let results =
-        check_run(&loaded, parts.workload, &parts.params, budget, Trust::Granted, interrupted);
+        check_run(&loaded, &parts.workload, &parts.params, budget, Trust::Granted, interrupted);
     Ok((loaded, results))
 }
 

@@ -89,7 +89,7 @@ impl LiveCheck {
     /// # Errors
     /// As [`LiveCheck::new`].
     pub(crate) fn from_parts(parts: &Parts, budget: &Budget) -> anyhow::Result<LiveCheck> {
-        LiveCheck::new(program::checkers(parts.workload, &parts.params, Trust::Granted), budget)
+        LiveCheck::new(program::checkers(&parts.workload, &parts.params, Trust::Granted), budget)
     }
 
     /// Raised at the first violation.

@@ -115,7 +115,7 @@ impl Repeat<'_> {
 }
 
 /// A number of occurrences out of a number of runs.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub(crate) struct Frequency {
     pub(crate) found: u32,
     pub(crate) of: u32,

@@ -11,6 +11,7 @@ use danso_vocab::{Anomaly, History, Plan, Results, Value, Verdict};
 
 use super::schedule::{Recurrence, Steps, described, in_milliseconds, minimize};
 use super::settings::{Relevance, to_defaults};
+use super::summary::ShrinkSummary;
 use super::{deadline, sequence, test_file};
 use crate::check::load;
 use crate::common::clock::now;
@@ -38,6 +39,8 @@ pub(crate) struct RerunOptions {
     pub(crate) test: PathBuf,
     /// The parent of run folders.
     pub(crate) runs: PathBuf,
+    /// The file for the [`ShrinkSummary`].
+    pub(crate) summary: Option<PathBuf>,
 }
 
 /// Shrinks the plan of a run and writes a test file that draws this plan. Returns `unknown` if the
@@ -121,6 +124,7 @@ pub(crate) fn shrink(
     let why = runner.over().map_or_else(String::new, |why| format!(" ({why})"));
     observer.message(&format!("smallest    {}{why}", described(&smallest)));
     let mut confirmed = runner.confirm(smallest, options.confirm)?;
+    let mut summary = ShrinkSummary { rate: confirmed.rate, settings: None };
     // What the trials lacked may only have been late.
     if trial_rules.is_some() && confirmed.folder.is_none() {
         observer.message("no run with the whole deadline confirmed it: keeping the original plan");
@@ -131,7 +135,9 @@ pub(crate) fn shrink(
     relevance.disregard(&runner.too_rare);
     let shown = shown(folder.as_deref().or(runner.recurred.as_ref().map(|(f, _)| f.as_path())));
     let mut heading = heading(&original, &small, &wanted, shown.as_deref(), rate, run);
-    if let Some(settings) = relevance.described(&small) {
+    summary.settings = relevance.described(&small);
+    options.summary.iter().try_for_each(|file| summary.write(file))?;
+    if let Some(settings) = summary.settings {
         observer.message(&format!("settings    {settings}"));
         heading.push(format!("Settings {settings}."));
     }

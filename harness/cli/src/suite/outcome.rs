@@ -5,6 +5,7 @@ use std::path::Path;
 use danso_reports::suite::{Outcome, Try};
 use danso_vocab::{Verdict, codec};
 
+use crate::common::error::ERROR_LABEL;
 use crate::run::child::ChildResult;
 use crate::run::outcome::{anomalies, judged};
 
@@ -42,7 +43,7 @@ fn code(verdict: Verdict) -> i32 {
 /// Why there is no run to judge: the last output of the child.
 fn without_results(ended: &ChildResult) -> String {
     let output = ended.output.lines().rev();
-    let error = output.clone().find(|line| line.starts_with("error:"));
+    let error = output.clone().find(|line| line.starts_with(ERROR_LABEL));
     let last = error.or_else(|| output.clone().find(|line| !line.is_empty()));
     let last = last.unwrap_or("it printed nothing");
     match (ended.cut, ended.code) {

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use danso_vocab::{NodeId, Note, Value};
 
 use super::Cluster;
+use super::not_ready::NotReady;
 
 /// The note of a restarted node that runs, is idle and does not serve; its value has `waited`,
 /// `answer` and `output`.
@@ -30,8 +31,10 @@ impl Cluster {
             return Err(None);
         }
         let (before, since) = (self.runnable_times(node), Instant::now());
-        let Err(answer) = self.ready(node, timeout).await else {
-            return self.recover(node, timeout).await.map_err(|_| None);
+        let answer = match self.ready(node, timeout).await {
+            Ok(_) => return self.recover(node, timeout).await.map_err(|_| None),
+            Err(NotReady::TimedOut { answer, .. }) => answer,
+            Err(NotReady::Ended { .. } | NotReady::Invalid(_)) => return Err(None),
         };
         let after = self.runnable_times(node);
         let spent = after
@@ -44,7 +47,6 @@ impl Cluster {
         }
         let output =
             self.member(node).map(|member| member.printed.last_lines()).unwrap_or_default();
-        let answer = answer.split_once(": ").map_or(answer.as_str(), |(_, answer)| answer);
         let value = Value::from_entries([
             ("waited", format!("{:.0?}", timeout + since.elapsed()).into()),
             ("answer", answer.into()),

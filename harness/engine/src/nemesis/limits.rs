@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use danso_sandbox::process::{LimitedResource, LoweredLimit, open_files};
 use danso_sandbox::written::open_for_writing;
-use danso_vocab::results::FaultReport;
+use danso_vocab::stored::FaultStatus;
 use danso_vocab::{NodeId, Value};
 
 use super::active::{Active, Effect, Inject, inject, none_failed};
@@ -104,7 +104,7 @@ async fn lower(
         let mut effect = Effect::on(&nodes, &seen);
         // The kernel does not count refused calls, so a limit may have been reached unnoticed.
         if effect.observed && !reached? && restarted.is_empty() {
-            effect.words = format!("{}: {}", FaultReport::NOT_OBSERVED, effect.words);
+            effect.words = FaultStatus::Applied.effect(&effect.words);
         }
         Ok(effect.and(restarted))
     }))

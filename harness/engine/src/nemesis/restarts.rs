@@ -144,7 +144,7 @@ async fn roll(
         tokio::select! {
             served = cluster.ready(*node, READY_TIMEOUT.max(cluster.target.node_ready_timeout(*node))) => {
                 if let Err(reason) = served {
-                    tracing::info!(%node, reason, "not ready; restarting the next node");
+                    tracing::info!(%node, %reason, "not ready; restarting the next node");
                 }
             }
             () = over.wait_for_heal() => {}

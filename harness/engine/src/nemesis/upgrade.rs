@@ -192,7 +192,7 @@ impl Rollout {
                 nodes.iter().zip(served).filter(|(n, _)| !cluster.is_held(**n, Hold::Down));
             let errors: Vec<_> = failed.filter_map(|(_, served)| served.err()).collect();
             if !errors.is_empty() {
-                words.extend(errors.iter().map(|error| error.trim_end().to_owned()));
+                words.extend(errors.iter().map(|error| error.to_string().trim_end().to_owned()));
                 words.extend((left > 0).then(|| format!("so {left} more kept their version")));
                 break;
             }

@@ -49,7 +49,7 @@ pub(crate) struct WorkerContext {
     pub(crate) timeout: Duration,
     pub(crate) retry_policy: Arc<RetryPolicy>,
     /// Operations without side effects: indeterminate ones are recorded as `fail`.
-    pub(crate) reads: Arc<BTreeSet<&'static str>>,
+    pub(crate) reads: Arc<BTreeSet<Name>>,
 }
 
 /// The rate of operations, and when to stop.

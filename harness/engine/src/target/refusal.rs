@@ -4,9 +4,10 @@
 use std::cell::Cell;
 
 use danso_vocab::Outcome;
+use danso_vocab::stored::ErrorCode;
 
 /// The codes of errors that are refusals in every client. Details may follow a colon.
-const CODES: [&str; 3] = ["declined", "mismatch", "insufficient"];
+const CODES: [ErrorCode; 3] = [ErrorCode::Declined, ErrorCode::Mismatch, ErrorCode::Insufficient];
 
 tokio::task_local! {
     static DECLARED: Cell<bool>;
@@ -22,7 +23,7 @@ pub fn declare() {
 pub(crate) async fn scope(operation: impl Future<Output = Outcome>) -> (Outcome, bool) {
     let classified = async {
         let outcome = operation.await;
-        let has_code = |error: &str| error.split(':').next().is_some_and(|it| CODES.contains(&it));
+        let has_code = |error: &str| CODES.iter().any(|code| code.is_code_of(error));
         let is_refusal =
             matches!(&outcome, Outcome::Fail(error) if DECLARED.with(Cell::get) || has_code(error));
         (outcome, is_refusal)

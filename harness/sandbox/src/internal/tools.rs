@@ -27,8 +27,11 @@ pub fn binary() -> io::Result<PathBuf> {
 /// The arguments of a helper, after its name.
 pub(crate) type Args = Vec<OsString>;
 
+/// Begins the errors of helpers.
+pub(crate) const ERROR_LABEL: &str = "danso internal: ";
+
 /// Reports an error on a helper's stderr.
 pub(crate) fn print_error(words: &str) {
     // A closed stderr is not a reason to fail.
-    let _ = writeln!(io::stderr(), "danso internal: {words}");
+    let _ = writeln!(io::stderr(), "{ERROR_LABEL}{words}");
 }

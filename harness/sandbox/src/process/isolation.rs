@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::caps;
 use crate::Unavailable;
+use crate::internal::tools::ERROR_LABEL;
 
 /// The exit status of a trial that found that something is not available.
 pub(super) const EXIT_UNAVAILABLE: u8 = 3;
@@ -72,7 +73,7 @@ pub fn probe(exe: &Path) -> io::Result<(Isolation, Option<Unavailable>)> {
             _ => return Err(io::Error::other(format!("{} is not danso", exe.display()))),
         }
         let words = String::from_utf8_lossy(&event.stderr);
-        let words = words.trim().trim_start_matches("danso internal: ").to_owned();
+        let words = words.trim().trim_start_matches(ERROR_LABEL).to_owned();
         reason = if reason.is_empty() { words } else { format!("{reason}; {words}") };
     }
     let fix = "run as root, or allow user namespaces (sysctl user.max_user_namespaces; \

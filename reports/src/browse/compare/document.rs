@@ -9,7 +9,7 @@ use super::{Comparison, QUANTILES, Side, rows, settings};
 use crate::availability::{AccessStats, Availability, ClientGroup};
 
 pub(super) fn document(about: &Comparison<'_>) -> Value {
-    let differences = match settings::differences(about) {
+    let differences = match settings::differences(about, settings::Injections::Listed) {
         Ok(rows) => object(rows.into_iter().map(|row| (row.name, json!(row.cells)))),
         // The reason is part of the run.
         Err(_) => Value::Null,

@@ -20,12 +20,12 @@ pub(super) fn page(about: &Comparison<'_>) -> String {
     let both = |of: &dyn Fn(&Side<'_>) -> Markup| {
         html! { div .sides { @for side in &about.sides { div { (of(side)) } } } }
     };
-    let differences = match settings::differences(about) {
+    let differences = match settings::differences(about, settings::Injections::Listed) {
         Err(why) => html! { p .warning { (inert::clip(why, 300)) } },
         Ok(rows) if rows.is_empty() => html! { p .none { "The plans are identical." } },
         Ok(rows) => table("Differences between the plans", "Setting", &rows),
     };
-    let availability = rows::availability(about);
+    let availability = rows::availability(about).concat();
     let body = html! {
         h1 { "Two runs" }
         (section("verdicts", "Verdicts", both(&verdict)))

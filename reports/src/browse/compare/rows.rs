@@ -80,7 +80,8 @@ fn measured<'c, T>(
 }
 
 /// What clients could do while no fault was active, and during each kind of fault.
-pub(super) fn availability(about: &Comparison<'_>) -> Vec<ComparisonRow> {
+/// The first list is about the time without faults.
+pub(super) fn availability(about: &Comparison<'_>) -> [Vec<ComparisonRow>; 2] {
     let measured = measured(about, |measured| &measured.availability).map(|found| found?.as_ref());
     let group = |name: &str, of: &dyn Fn(&Availability) -> Option<ClientGroup>| {
         let groups = measured.map(|measured| measured.and_then(of));
@@ -92,7 +93,7 @@ pub(super) fn availability(about: &Comparison<'_>) -> Vec<ComparisonRow> {
         some.map(|(what, cells)| ComparisonRow::new(format!("{name}: {what}"), cells))
             .collect::<Vec<_>>()
     };
-    let mut rows = group("no fault", &|measured| measured.fault_free.clone());
+    let mut rows = Vec::new();
     let kinds = measured.into_iter().flatten().flat_map(|measured| measured.kinds.keys());
     for kind in kinds.collect::<BTreeSet<_>>() {
         let of = |measured: &Availability| measured.kinds.get(kind).map(|k| k.affected.clone());
@@ -100,7 +101,7 @@ pub(super) fn availability(about: &Comparison<'_>) -> Vec<ComparisonRow> {
         let of = |measured: &Availability| measured.kinds.get(kind).map(|k| k.others.clone());
         rows.extend(group(&format!("{kind}, others"), &of));
     }
-    rows
+    [group("no fault", &|measured| measured.fault_free.clone()), rows]
 }
 
 /// `98.2 % in 3.1 ms, pause 1.2 s, 3.2 s old`.

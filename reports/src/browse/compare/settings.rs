@@ -9,18 +9,24 @@ use super::Comparison;
 use super::rows::ComparisonRow;
 use crate::browse::span;
 
-/// The name of a fault among the settings begins with this.
-pub(super) const FAULT: &str = "fault ";
+/// Whether the injections of the plans are compared.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Injections {
+    Listed,
+    Omitted,
+}
 
 /// The settings in which the plans differ.
 ///
 /// # Errors
 /// If a plan cannot be read: the reason.
-pub(super) fn differences(about: &Comparison<'_>) -> Result<Vec<ComparisonRow>, String> {
+pub(super) fn differences(
+    about: &Comparison<'_>,
+    injections: Injections,
+) -> Result<Vec<ComparisonRow>, String> {
     let [one, other] = &about.sides;
     let [one, other] = [one.plan.as_ref(), other.plan.as_ref()];
-    let [one, other] =
-        [settings(one.map_err(String::clone)?), settings(other.map_err(String::clone)?)];
+    let [one, other] = [one?, other?].map(|plan| settings(plan, injections));
     let names: BTreeSet<&String> = one.keys().chain(other.keys()).collect();
     let differ = names.into_iter().filter(|name| one.get(*name) != other.get(*name));
     let row = |name: &String| ComparisonRow {
@@ -32,7 +38,7 @@ pub(super) fn differences(about: &Comparison<'_>) -> Result<Vec<ComparisonRow>, 
 
 /// A plan as names and values, without the seeds of workers and nodes: they are drawn from the
 /// plan's seed and add no information.
-fn settings(plan: &Plan) -> BTreeMap<String, String> {
+fn settings(plan: &Plan, injections: Injections) -> BTreeMap<String, String> {
     let mut out = BTreeMap::new();
     let mut put = |name: &str, value: String| drop(out.insert(name.to_owned(), value));
     let (load, expect) = (&plan.load, &plan.expect);
@@ -60,6 +66,9 @@ fn settings(plan: &Plan) -> BTreeMap<String, String> {
     for (kind, name, value) in options.chain(params) {
         put(&format!("{kind}.{name}"), value.to_string());
     }
+    if injections == Injections::Omitted {
+        return out;
+    }
     for injection in &plan.schedule.injections {
         let (fault, lasts) = (&injection.fault, span(injection.lasts));
         let when = match &injection.start {
@@ -67,7 +76,7 @@ fn settings(plan: &Plan) -> BTreeMap<String, String> {
             Start::OnLog { text, delay, .. } => format!("{delay:?} after a node logs {text:?}"),
         };
         let what = format!("{} of {} {when} for {lasts}: {}", fault.kind, fault.nodes, fault.args);
-        put(&format!("{FAULT}{:04}", injection.id.0), what);
+        put(&format!("fault {:04}", injection.id.0), what);
     }
     out
 }

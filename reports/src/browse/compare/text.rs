@@ -25,20 +25,19 @@ pub(super) fn text(about: &Comparison<'_>) -> String {
             let _ = writeln!(out, "{:8}its history is not compared: {}", "", inert::clip(why, 300));
         }
     }
-    let differences = match settings::differences(about) {
-        // The faults are summarized below.
-        Ok(mut rows) => {
-            rows.retain(|row| !row.name.starts_with(settings::FAULT));
-            rows
-        }
+    // The faults are summarized below.
+    let differences = match settings::differences(about, settings::Injections::Omitted) {
+        Ok(rows) => rows,
         Err(why) => {
             let _ = writeln!(out, "the plans are not compared: {}", inert::clip(why, 300));
             Vec::new()
         }
     };
     // Faults that only one run had cannot be compared.
-    let mut availability = rows::availability(about);
-    if availability.iter().any(|row| row.name.contains(", ") && in_both(row)) {
+    let [mut availability, under_faults] = rows::availability(about);
+    let has_common_fault = under_faults.iter().any(in_both);
+    availability.extend(under_faults);
+    if has_common_fault {
         availability.retain(in_both);
     }
     let tables = [

@@ -269,7 +269,7 @@ impl Client for ProgramClient {
                     outcome
                 }
                 Err(why) => {
-                    if why.starts_with(DIED) {
+                    if DIED.is_code_of(&why) {
                         self.shared.record_crash(&why);
                     }
                     tracing::warn!(process = %self.cluster.process, why, "a client's program");

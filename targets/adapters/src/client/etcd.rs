@@ -23,6 +23,7 @@ use std::time::Duration;
 
 use danso_engine::target::{Client, Fut};
 use danso_vocab::codec::json;
+use danso_vocab::stored::ErrorCode;
 use danso_vocab::{Call, Outcome, Value};
 use reqwest::{Method, Response};
 use schemars::JsonSchema;
@@ -185,7 +186,7 @@ impl Connection {
     }
 
     async fn post(&self, path: &str, body: String) -> Result<Response, Outcome> {
-        let unsent = |why: &str| Outcome::Fail(format!("no-connection: {why}").into());
+        let unsent = |why: &str| Outcome::Fail(ErrorCode::NoConnection.with(why).into());
         let http = self.http.as_ref().map_err(|why| unsent(why))?;
         let request = http.request(Method::POST, &format!("/v3/{path}"));
         let request = request.map_err(|why| unsent(&why))?.body(body);

@@ -24,6 +24,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use danso_engine::target::{Client, Fut};
+use danso_vocab::stored::ErrorCode;
 use danso_vocab::{Call, Outcome, Value};
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::Deserialize;
@@ -147,7 +148,7 @@ impl Client for Connection {
         Box::pin(async {
             let http = match &self.http {
                 Ok(http) => http,
-                Err(why) => return Outcome::Fail(format!("no-connection: {why}").into()),
+                Err(why) => return Outcome::Fail(ErrorCode::NoConnection.with(why).into()),
             };
             let (process, limit) = (self.cluster.process, self.max_response);
             if let Some(txn) = self.txn.as_ref().filter(|_| call.f == TXN) {

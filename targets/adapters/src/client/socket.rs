@@ -7,6 +7,7 @@
 use std::io;
 
 use danso_vocab::Outcome;
+use danso_vocab::stored::ErrorCode;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use crate::connect::limited;
@@ -40,10 +41,10 @@ pub(super) async fn connect<S, F: Future<Output = io::Result<S>>>(
     match limited(work).await {
         Ok(Ok(session)) => Ok(session),
         Ok(Err(error)) if error.kind() == io::ErrorKind::Other => {
-            Err(Outcome::Fail(format!("no-connection: {error}").into()))
+            Err(Outcome::Fail(ErrorCode::NoConnection.with(error).into()))
         }
         Ok(Err(_)) => Err(Outcome::Fail("no-connection".into())),
-        Err(late) => Err(Outcome::Fail(format!("no-connection: {late}").into())),
+        Err(late) => Err(Outcome::Fail(ErrorCode::NoConnection.with(late).into())),
     }
 }
 

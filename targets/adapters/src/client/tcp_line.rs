@@ -18,6 +18,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use danso_engine::target::{Client, Fut};
+use danso_vocab::stored::ErrorCode;
 use danso_vocab::{Call, Outcome, Value};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -240,7 +241,7 @@ impl Connection {
         let host = self.cluster.hosts.get(self.cluster.home);
         let address = host.map(|host| host.address(self.lines.port)).unwrap_or_default();
         let connected = connect::limited(TcpStream::connect(address)).await;
-        let late = |why| Outcome::Fail(format!("no-connection: {why}").into());
+        let late = |why| Outcome::Fail(ErrorCode::NoConnection.with(why).into());
         let Ok(stream) = connected.map_err(late)? else {
             return Err(Outcome::Fail("no-connection".into()));
         };

@@ -15,6 +15,7 @@
 //! An entry `txn` with `send` or `steps` is an operation like any other: the whole transaction is
 //! its `{value}`.
 
+use danso_vocab::stored::ErrorCode;
 use danso_vocab::{Call, Value};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 
@@ -91,7 +92,7 @@ pub(super) fn missing(example: &str) -> ConfigError {
 /// # Errors
 /// If one is invalid.
 pub(super) fn calls(txn: &Call) -> Result<Vec<Call>, String> {
-    let strange = |part: &Value| format!("unsupported: {part}");
+    let strange = |part: &Value| ErrorCode::Unsupported.with(part);
     let mops = txn.arg.list().ok_or_else(|| strange(&txn.arg))?;
     let call = |mop: &Value| {
         let [f, key, value] = mop.list()? else { return None };

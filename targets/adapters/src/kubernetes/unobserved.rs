@@ -9,7 +9,7 @@ use std::sync::Arc;
 use danso_engine::target::platform::{ActiveFault, PlatformFault};
 use danso_sandbox::network::{Link, Party};
 use danso_vocab::NodeId;
-use danso_vocab::results::FaultReport;
+use danso_vocab::stored::FaultStatus;
 use serde_json::Value as Json;
 
 use super::chaos::{self, IO, NETWORK, PodContext, Resource};
@@ -63,8 +63,8 @@ pub(super) async fn inject(
         } else if !still? {
             format!("at the end Chaos Mesh no longer reported {kind} as injected")
         } else {
-            let (how, took) = (FaultReport::NOT_OBSERVED, applied.took);
-            let evidence = format!("{how}: Chaos Mesh reported {kind} after {took:.1?}");
+            let reported = format!("Chaos Mesh reported {kind} after {:.1?}", applied.took);
+            let evidence = FaultStatus::Applied.effect(&reported);
             return Ok((true, limits.into_iter().fold(evidence, |all, one| all + "; " + one)));
         };
         Ok((false, why_not))

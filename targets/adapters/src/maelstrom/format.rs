@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use danso_vocab::stored::ErrorCode;
 use danso_vocab::{Call, Value};
 
 use super::{errors, logs};
@@ -113,7 +114,7 @@ impl MessageFormat {
                 say("list_committed_offsets", &[("keys", logs::to_message(arg()))])
             }
             (MessageFormat::Txn, "txn") => say("txn", &[("txn", arg())]),
-            _ => Err(format!("unsupported: {}", call.f)),
+            _ => Err(ErrorCode::Unsupported.with(&call.f)),
         }
     }
 

@@ -7,6 +7,7 @@ use std::mem::discriminant;
 
 use danso_vocab::Value;
 use danso_vocab::codec::json;
+use danso_vocab::stored::ErrorCode;
 
 use super::{Parse, ReadError, Values, literal};
 use crate::template::{Part, Template};
@@ -61,7 +62,9 @@ impl Expected {
             )));
         }
         Err(ReadError::Mismatch(
-            format!("mismatch: expected {shown_expected}, got {shown_got}").into(),
+            ErrorCode::Mismatch
+                .with(format_args!("expected {shown_expected}, got {shown_got}"))
+                .into(),
         ))
     }
 
@@ -70,7 +73,9 @@ impl Expected {
         match self.value(values)? {
             Value::Int(least) if got >= least => Ok(()),
             Value::Int(least) => Err(ReadError::Mismatch(
-                format!("mismatch: expected at least {least}, got {got}").into(),
+                ErrorCode::Mismatch
+                    .with(format_args!("expected at least {least}, got {got}"))
+                    .into(),
             )),
             other => {
                 Err(ReadError::BadResponse(format!("at-least {}: not an integer", shown(&other))))

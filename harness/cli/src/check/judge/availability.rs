@@ -1,11 +1,10 @@
 //! The share of operations that must succeed, where a test requires one.
 
+use danso_vocab::stored::ErrorCode;
 use danso_vocab::{Anomaly, Finding, History, Plan, Status};
 
 use crate::plan::planner::expect::UNAVAILABLE;
 
-/// Reasons with this prefix are danso's own: the operation cannot be expressed and was never sent.
-const UNSENT: &str = "unsupported";
 /// At most this many of the operations that did not succeed are shown.
 const MAX_SHOWN: usize = 10;
 
@@ -14,7 +13,8 @@ pub(super) fn judge(history: &History, plan: &Plan) -> Option<Finding> {
     let wanted = danso_adapters::find(&plan.target.name)
         .and_then(|_| plan.target.options.get("availability"))
         .and_then(|given| danso_adapters::availability(given).ok())?;
-    let sent = |reason: Option<&str>| !reason.is_some_and(|reason| reason.starts_with(UNSENT));
+    let sent =
+        |reason: Option<&str>| !reason.is_some_and(|it| ErrorCode::Unsupported.is_code_of(it));
     let (mut all, mut ok, mut others) = (0_u64, 0_u64, Vec::new());
     for op in history.ops().filter(|op| sent(op.reason())) {
         all += 1;

@@ -5,14 +5,15 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use danso_engine::nemesis;
 use danso_vocab::event::note;
-use danso_vocab::results::FaultReport;
 use danso_vocab::stored::RunPlan;
-use danso_vocab::{Finding, History, Note, Op, OpSpec, Time};
+use danso_vocab::{Finding, History, Note, Op, Time};
 use danso_workloads::{custom, saga};
 
 use super::errors::quoted;
 use super::faults::in_force;
+use super::status::JudgedFault;
 use super::{asked_for, effects, postponed, recovery, system};
+use crate::plan::workload::Operation;
 
 /// The name of the finding.
 pub(super) const NAME: &str = "coverage";
@@ -27,8 +28,8 @@ const NEVER_OK: [&str; 2] = ["crash", "debug-topic-partitions"];
 pub(super) fn coverage(
     history: &History,
     plan: Option<&RunPlan>,
-    ops: &[OpSpec],
-    faults: &[FaultReport],
+    ops: &[Operation],
+    faults: &[JudgedFault],
     interrupted: Option<&str>,
 ) -> Finding {
     let mut missing = Vec::new();
@@ -86,18 +87,17 @@ fn rarely_succeeded(history: &History) -> Vec<String> {
 }
 
 /// Kinds of operations in the load that never succeeded.
-fn never_succeeded(history: &History, plan: &RunPlan, ops: &[OpSpec]) -> Vec<String> {
+fn never_succeeded(history: &History, plan: &RunPlan, ops: &[Operation]) -> Vec<String> {
     let (counts, asked) = (history.counts(), asked_for(plan));
     let count = |f: &str| counts.get(f).copied().unwrap_or_default();
-    let asked = |op: &&OpSpec| asked.as_ref().is_none_or(|a| a.contains(op.f));
-    let failed = ops.iter().filter(asked).filter(|op| count(op.f).ok == 0);
+    let asked = |op: &&Operation| asked.as_ref().is_none_or(|a| a.contains(&*op.f));
+    let failed = ops.iter().filter(asked).filter(|op| count(&op.f).ok == 0);
     let failed = failed.filter(|op| op.reads || !sagas_ran(history, plan));
     let words = failed.map(|op| {
         let errors = quoted(history.ops().filter(|o| o.f() == op.f));
-        let tried = count(op.f).total();
-        // The description of such an operation says what it needs.
-        let explains = tried == 0 && plan.workload.name == custom::NAME && !op.about.is_empty();
-        let why = if explains { format!(": {}", op.about) } else { String::new() };
+        let tried = count(&op.f).total();
+        let why = op.precondition.as_ref().filter(|_| tried == 0);
+        let why = why.map(|why| format!(": {why}")).unwrap_or_default();
         format!("no {} ever succeeded, of {tried} tried{errors}{why}", op.f)
     });
     words.collect()
@@ -202,7 +202,7 @@ fn answered(history: &History, plan: &RunPlan, from: Time) -> bool {
 }
 
 /// Faults during which fewer operations succeeded than the test requires.
-fn during_faults(history: &History, plan: &RunPlan, faults: &[FaultReport]) -> Vec<String> {
+fn during_faults(history: &History, plan: &RunPlan, faults: &[JudgedFault]) -> Vec<String> {
     let missed = plan.schedule.injections.iter().zip(faults).filter_map(|(injection, fault)| {
         let least = nemesis::ok_rate(&injection.fault).filter(|least| *least > 0.0)?;
         let (start, stop) = in_force(history, fault)?;

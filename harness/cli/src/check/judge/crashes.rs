@@ -11,6 +11,8 @@ use danso_vocab::{Anomaly, FaultId, Finding, History, Injection, NodeId, Note, P
 
 use super::faults::time_before;
 use super::points;
+use super::status::JudgedFault;
+use super::subject::{Judged, Subject};
 use crate::plan::planner::expect::CRASHED;
 
 const NAME: &str = "nodes";
@@ -47,12 +49,13 @@ struct Run<'a> {
 pub(super) fn judge(
     history: &History,
     plan: Option<&Plan>,
-    faults: &[FaultReport],
-) -> Option<Finding> {
+    faults: &[JudgedFault],
+) -> Option<Judged> {
     let injections = history.notes().filter(|(_, _, n)| n.f != note::HEAL);
     let begun = injections.filter_map(|(_, time, n)| Some((n.fault?, time_before(time, n)?)));
     let planned = plan.iter().flat_map(|plan| &plan.schedule.injections);
-    let run = Run { history, faults: planned.zip(faults).collect(), begun: begun.collect() };
+    let faults = planned.zip(faults.iter().map(|fault| &fault.report)).collect();
+    let run = Run { history, faults, begun: begun.collect() };
     let can_restart =
         plan.is_some_and(|plan| ["process", "compose", "ssh"].contains(&&*plan.target.name));
     let (mut anomalies, mut doubts, mut excused) = (Vec::new(), Vec::new(), Vec::new());
@@ -77,7 +80,7 @@ pub(super) fn judge(
         let Some(node) = node.filter(|_| note.f == NOT_RECOVERED) else { continue };
         if run.must_recover(node, time) && !run.answers_again(node) {
             match run.not_recovered(node, time) {
-                Some(anomaly) => anomalies.push(anomaly),
+                Some(anomaly) => anomalies.push((None, anomaly)),
                 // A node that has exited has an anomaly or a finding of its own.
                 None if run.has_exited(node, time) => {}
                 None => doubts.push(format!(
@@ -90,9 +93,9 @@ pub(super) fn judge(
     doubts.dedup();
     excused.dedup();
     match (anomalies.is_empty(), doubts.is_empty(), excused.is_empty()) {
-        (false, _, _) => Some(Finding::invalid(NAME, anomalies)),
-        (true, false, _) => Some(Finding::unknown(NAME, doubts.join("; "))),
-        (true, true, false) => Some(Finding::valid(NAME, excused.join("; "))),
+        (false, _, _) => Some(Judged::invalid(NAME, anomalies)),
+        (true, false, _) => Some(Finding::unknown(NAME, doubts.join("; ")).into()),
+        (true, true, false) => Some(Finding::valid(NAME, excused.join("; ")).into()),
         (true, true, true) => None,
     }
 }
@@ -236,15 +239,20 @@ impl Run<'_> {
             Some(FaultReport { id, kind, .. }) => format!(", during fault {id} ({kind})"),
             None => String::new(),
         };
-        let at_point = points::injected(self.history).into_iter().rfind(|(at, _, note, _)| {
-            *at <= time && (note.nodes.contains(&node) || text(note, "source") == node.to_string())
-        });
+        let at_point = self.last_at_point(node, time);
         words.extend(at_point.map(|(_, id, _, began)| format!("; fault {id}: {began}")));
         words
     }
 
+    /// The last fault at a point that involved `node` before `time`.
+    fn last_at_point(&self, node: NodeId, time: Time) -> Option<(Time, FaultId, &Note, String)> {
+        points::injected(self.history).into_iter().rfind(|(at, _, note, _)| {
+            *at <= time && (note.nodes.contains(&node) || text(note, "source") == node.to_string())
+        })
+    }
+
     /// The anomaly of a node that terminated unexpectedly.
-    fn crashed(&self, time: Time, note: &Note, can_restart: bool) -> Anomaly {
+    fn crashed(&self, time: Time, note: &Note, can_restart: bool) -> (Subject, Anomaly) {
         let node = note.nodes.first().copied();
         let name = node.map_or_else(String::new, |node| node.to_string());
         let faults = node.map_or_else(String::new, |node| self.describe_faults(node, time));
@@ -259,7 +267,9 @@ impl Run<'_> {
                  again, set restart = \"always\""
             ),
         };
-        anomaly(CRASHED, because, &output(note, is_start))
+        let at_point = node.and_then(|node| self.last_at_point(node, time));
+        let point = at_point.map(|(_, _, note, _)| text(note, "point").to_owned());
+        (point, anomaly(CRASHED, because, &output(note, is_start)))
     }
 
     /// Whether `node` has crashed, and no fault may have damaged the data or changed the members

@@ -5,9 +5,10 @@ use std::time::Duration;
 
 use danso_engine::nemesis::{RequiredEffect, expects_failover, is_action};
 use danso_vocab::results::FaultReport;
+use danso_vocab::stored::FaultStatus;
 use danso_vocab::{Injection, Plan, Start};
 
-use super::points::{NOT_REACHED, SKIPPED};
+use super::status::JudgedFault;
 
 /// With this many kinds of faults in effect, a run has tested the system even if one more kind had
 /// no chance to take effect.
@@ -21,20 +22,20 @@ const MAX_NOT_REACHED: usize = 2;
 
 /// Whether an injection was left out because its point was not reached. The run still counts,
 /// since it cannot be known in advance which calls a node makes.
-fn is_left_out(fault: &FaultReport) -> bool {
-    fault.start.is_none() && [NOT_REACHED, SKIPPED].iter().any(|it| fault.effect.starts_with(it))
+fn is_left_out(fault: &JudgedFault) -> bool {
+    matches!(fault.status(), FaultStatus::NotReached | FaultStatus::Skipped)
 }
 
 /// Each planned injection that was not left out, with its result.
 fn planned<'a>(
     plan: &'a Plan,
-    faults: &'a [FaultReport],
-) -> impl Iterator<Item = (&'a Injection, &'a FaultReport)> + Clone {
+    faults: &'a [JudgedFault],
+) -> impl Iterator<Item = (&'a Injection, &'a JudgedFault)> + Clone {
     plan.schedule.injections.iter().zip(faults).filter(|(_, fault)| !is_left_out(fault))
 }
 
 /// Why the faults have not tested the system; empty if they have.
-pub(super) fn missing(plan: &Plan, faults: &[FaultReport]) -> Vec<String> {
+pub(super) fn missing(plan: &Plan, faults: &[JudgedFault]) -> Vec<String> {
     let mut missing = described(required_without_effect(plan, faults));
     // An action is expected to fail while a fault affects its node. The run has a warning about those
     // that never succeeded.
@@ -71,7 +72,7 @@ pub(super) fn missing(plan: &Plan, faults: &[FaultReport]) -> Vec<String> {
         missing.extend(described(without()));
         return missing;
     }
-    let mut named = BTreeMap::<&str, Vec<&FaultReport>>::new();
+    let mut named = BTreeMap::<&str, Vec<&JudgedFault>>::new();
     for (_, fault) in drawn.filter(|(required, _)| *required == RequiredEffect::Some) {
         named.entry(&fault.kind).or_default().push(fault);
     }
@@ -85,14 +86,14 @@ pub(super) fn missing(plan: &Plan, faults: &[FaultReport]) -> Vec<String> {
 }
 
 /// The effects of the faults of a valid run, as part of its reason.
-pub(super) fn summary(plan: &Plan, faults: &[FaultReport]) -> String {
+pub(super) fn summary(plan: &Plan, faults: &[JudgedFault]) -> String {
     let without = planned(plan, faults).map(|(_, fault)| fault);
     let without: Vec<_> = without.filter(|fault| !fault.took_effect()).collect();
     let left_out = faults.iter().filter(|fault| is_left_out(fault)).count();
     let unchecked =
         planned(plan, faults).filter(|(i, fault)| fault.took_effect() && i.fault.is_unchecked());
     let (total, unchecked) = (faults.len(), unchecked.count());
-    let applied = faults.iter().filter(|fault| fault.is_only_applied()).count();
+    let applied = faults.iter().filter(|fault| fault.status() == FaultStatus::Applied).count();
     let effective = total - unchecked - applied - without.len() - left_out;
     let mut summary = format!("{effective} of {total} faults took effect");
     let injected = "injected without a check of their effect";
@@ -116,8 +117,8 @@ pub(super) fn summary(plan: &Plan, faults: &[FaultReport]) -> String {
 }
 
 /// A sentence for each of the first points that were not reached.
-fn not_reached(faults: &[FaultReport]) -> Vec<String> {
-    let missed = faults.iter().filter(|it| is_left_out(it) && it.effect.starts_with(NOT_REACHED));
+fn not_reached(faults: &[JudgedFault]) -> Vec<String> {
+    let missed = faults.iter().filter(|it| it.status() == FaultStatus::NotReached);
     let mut seen = BTreeSet::new();
     let missed: Vec<_> = missed.filter(|fault| seen.insert(&fault.effect)).collect();
     let named = missed.iter().take(MAX_NOT_REACHED);
@@ -130,15 +131,15 @@ fn not_reached(faults: &[FaultReport]) -> Vec<String> {
 /// Scheduled faults without an observed effect, except those that another fault explains. Of faults
 /// that wait for the same log line one is enough: how often a node prints it cannot be known. A
 /// fault that began and was never healed always counts, even if danso drew it.
-fn required_without_effect<'a>(plan: &'a Plan, faults: &'a [FaultReport]) -> Vec<&'a FaultReport> {
-    let trigger = |(injection, fault): (&'a Injection, &'a FaultReport)| match &injection.start {
+fn required_without_effect<'a>(plan: &'a Plan, faults: &'a [JudgedFault]) -> Vec<&'a JudgedFault> {
+    let trigger = |(injection, fault): (&'a Injection, &'a JudgedFault)| match &injection.start {
         Start::At(_) => None,
         Start::OnLog { text, .. } => Some((&fault.kind, text)),
     };
     let effective = planned(plan, faults).filter(|(_, fault)| fault.took_effect());
     let triggered: BTreeSet<_> = effective.filter_map(trigger).collect();
     let without = planned(plan, faults).filter(|&(injection, fault)| {
-        let open = fault.start.is_some() && fault.stop.is_none();
+        let open = fault.status() == FaultStatus::NeverHealed;
         let excused = || {
             RequiredEffect::from_fault(&injection.fault) != RequiredEffect::Each
                 || trigger((injection, fault)).is_some_and(|it| triggered.contains(&it))
@@ -153,32 +154,31 @@ fn required_without_effect<'a>(plan: &'a Plan, faults: &'a [FaultReport]) -> Vec
 /// a partition could drop: one that took effect on the same node at the same time or just before. A
 /// fault of the same kind must have taken effect at another time, so that the run has tested this
 /// kind, unless it has tested many.
-pub(super) fn masked(fault: &FaultReport, faults: &[FaultReport]) -> bool {
+pub(super) fn masked(fault: &FaultReport, faults: &[JudgedFault]) -> bool {
     let Some((start, stop)) = fault.start.zip(fault.stop) else { return false };
-    let masks = |other: &&FaultReport| {
+    let masks = |other: &&JudgedFault| {
         other.nodes.iter().any(|node| fault.nodes.contains(node))
             && other.start.is_some_and(|began| began <= stop)
             && other.stop.is_some_and(|ended| ended + RECOVERY >= start)
     };
-    let is_harmless = |other: &FaultReport| other.kind.starts_with("action ");
-    let effective = || faults.iter().filter(|other| other.took_effect() && !is_harmless(other));
+    let effective = || faults.iter().filter(|other| other.took_effect() && !other.is_action);
     let kinds: BTreeSet<_> = effective().map(|other| &other.kind).collect();
     (kinds.contains(&fault.kind) || kinds.len() >= MANY_KINDS) && effective().any(|f| masks(&f))
 }
 
 /// A sentence for each of these faults without effect. Faults of one kind that failed in the same
 /// way are reported as one: an interrupted run has many.
-fn described<'a>(faults: impl IntoIterator<Item = &'a FaultReport>) -> Vec<String> {
-    let mut alike = Vec::<(&FaultReport, usize)>::new();
+fn described<'a>(faults: impl IntoIterator<Item = &'a JudgedFault>) -> Vec<String> {
+    let mut alike = Vec::<(&JudgedFault, usize)>::new();
     for fault in faults {
-        let same = |f: &FaultReport| f.kind == fault.kind && f.effect == fault.effect;
+        let same = |f: &JudgedFault| f.kind == fault.kind && f.effect == fault.effect;
         match alike.iter_mut().find(|(first, _)| same(first)) {
             Some((_, more)) => *more += 1,
             None => alike.push((fault, 0)),
         }
     }
     let words = alike.into_iter().map(|(first, more)| {
-        let FaultReport { id, kind, effect, .. } = first;
+        let FaultReport { id, kind, effect, .. } = &first.report;
         match more {
             0 => format!("fault {id} ({kind}) had no observed effect: {effect}"),
             n => format!("fault {id} ({kind}) and {n} more had no observed effect: {effect}"),

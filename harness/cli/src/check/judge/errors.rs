@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use danso_vocab::Op;
+use danso_vocab::stored::ErrorCode;
 
 /// The number of different errors that are quoted.
 const MAX_QUOTED: usize = 3;
@@ -20,7 +21,8 @@ pub(super) fn quoted_counts<'e>(errors: impl Iterator<Item = (&'e str, u64)>) ->
     let mut counts = BTreeMap::<&str, (&str, u64)>::new();
     for (reason, count) in errors.filter(|(reason, _)| !reason.is_empty()) {
         // Mismatches differ in their values; the first one is the example.
-        let class = if reason.starts_with("mismatch: ") { "mismatch: " } else { reason };
+        let code = ErrorCode::Mismatch;
+        let class = if code.is_code_of(reason) { code.word() } else { reason };
         counts.entry(class).or_insert((reason, 0)).1 += count;
     }
     let mut errors: Vec<_> = counts.into_values().collect();

@@ -8,12 +8,14 @@ use danso_engine::nemesis::{self, Trigger};
 use danso_vocab::event::note;
 use danso_vocab::point::{POINT_MISSED, PointTable};
 use danso_vocab::results::FaultReport;
+use danso_vocab::stored::FaultStatus;
 use danso_vocab::{FaultId, History, Injection, NodeId, Note, Plan, Start, Time, Value};
 
 use super::points;
+use super::status::JudgedFault;
 
 /// The result of each planned injection, according to the history.
-pub(super) fn reports(history: &History, plan: &Plan) -> Vec<FaultReport> {
+pub(super) fn reports(history: &History, plan: &Plan) -> Vec<JudgedFault> {
     let mut notes = BTreeMap::<FaultId, Vec<(Time, &Note)>>::new();
     for (_, time, note) in history.notes() {
         if let Some(id) = note.fault {
@@ -37,31 +39,35 @@ fn report(
     notes: &[(Time, &Note)],
     table: Option<&PointTable>,
     injected: &BTreeSet<&str>,
-) -> FaultReport {
+) -> JudgedFault {
     let trigger = Trigger::from_fault(&injection.fault);
     let mut at_point = None;
-    let mut report = FaultReport {
+    let report = FaultReport {
         id: injection.id,
         kind: nemesis::label(&injection.fault).into(),
         nodes: Vec::new(),
         start: None,
         stop: None,
         bit: false,
-        effect: points::never_began(&trigger, injected).unwrap_or_else(|| "never began".to_owned()),
+        effect: "never began".to_owned(),
     };
+    let mut fault = JudgedFault::new(report, nemesis::is_action(&injection.fault));
     if let Start::OnLog { text, .. } = &injection.start {
-        report.effect = format!("never began: no node printed `{text}`");
+        fault.omit(FaultStatus::NeverBegan, &format!("never began: no node printed `{text}`"));
+    } else if let Some((status, why)) = points::never_began(&trigger, injected) {
+        fault.omit(status, &why);
     }
     for (time, note) in notes {
+        let report = &mut fault.report;
         if note.f == note::HEAL {
             report.stop = Some(*time);
             report.bit = note.value.get("bit").and_then(Value::bool).unwrap_or(false);
             let effect = note.value.get("effect").and_then(Value::str);
             effect.unwrap_or_default().clone_into(&mut report.effect);
         } else if note.f == note::FAULT_FAILED {
-            note.value.str().unwrap_or_default().clone_into(&mut report.effect);
+            fault.omit(FaultStatus::NeverBegan, note.value.str().unwrap_or_default());
         } else if note.f == POINT_MISSED {
-            report.effect = points::missed(note, &trigger, table);
+            fault.omit(FaultStatus::NotReached, &points::missed(note, &trigger, table));
         } else {
             at_point = points::began(note);
             let requested =
@@ -71,6 +77,7 @@ fn report(
             "never healed".clone_into(&mut report.effect);
         }
     }
+    let report = &mut fault.report;
     if !report.bit
         && let Some(start) = report.start
     {
@@ -83,7 +90,7 @@ fn report(
     if let Some(at_point) = at_point {
         report.effect = format!("{at_point}; {}", report.effect);
     }
-    report
+    fault
 }
 
 /// Since when `node` had been down at `time`, if it had terminated unexpectedly.

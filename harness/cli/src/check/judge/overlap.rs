@@ -2,8 +2,10 @@
 //! a race. It takes one pass over the operations, and memory only for the keys that are in use.
 
 use danso_vocab::history::MicroOpKind;
-use danso_vocab::{History, Op, OpSpec, Plan, Value};
+use danso_vocab::{History, Op, Plan, Value};
 use fnv::FnvHashMap;
+
+use crate::plan::workload::Operation;
 
 /// Overlap is too rare if it concerns less than one in this many operations,
 const RARE_SHARE: u64 = 20;
@@ -55,7 +57,7 @@ impl Running {
 
 impl Overlap {
     /// Counts them. Operations that `ops` does not declare as reads count as writes.
-    pub(super) fn new(history: &History, plan: Option<&Plan>, ops: &[OpSpec]) -> Overlap {
+    pub(super) fn new(history: &History, plan: Option<&Plan>, ops: &[Operation]) -> Overlap {
         let is_write = |f| !ops.iter().any(|op| op.f == f && op.reads);
         let writes: Vec<bool> = history.fs().map(is_write).collect();
         // The key of a saga is its id, and not the data for which sagas compete.
@@ -117,7 +119,7 @@ mod tests {
 
     use super::*;
 
-    const OPS: &[OpSpec] = &[OpSpec { f: "r", about: "", reads: true }];
+    const OPS: &[Operation] = &[Operation::new("r", true)];
 
     fn random_history(rng: &mut Rng, events: u64, keys: u64) -> History {
         let mut open = vec![false; rng.between(1, 8) as usize];

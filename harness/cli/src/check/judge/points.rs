@@ -5,17 +5,13 @@ use std::collections::BTreeSet;
 use danso_engine::nemesis::{Trigger, When};
 use danso_vocab::event::note;
 use danso_vocab::point::{POINT_MISSED, Point, PointTable};
+use danso_vocab::stored::FaultStatus;
 use danso_vocab::{FaultId, Finding, History, NodeId, Note, Time, Value};
 
 /// The most recorded points that a message lists.
 const MAX_LISTED: usize = 8;
 /// The most faults that the explanation of an anomaly names.
 const MAX_EXPLAINED: usize = 3;
-
-/// The beginning of the effect of an injection whose point was missed.
-pub(super) const NOT_REACHED: &str = "not reached";
-/// The beginning of the effect of one that waited for another injection in vain.
-pub(super) const SKIPPED: &str = "skipped";
 
 /// Where the fault of this note began, if that was at a point: "n2 killed before `rename
 /// snapshot.new`, after `unlink log`".
@@ -46,16 +42,21 @@ pub(super) fn began(note: &Note) -> Option<String> {
 
 /// Why an injection with this trigger and no note of its own never began; `None` if it waits only
 /// for its time. `injected` has the labels of those that did.
-pub(super) fn never_began(trigger: &Trigger, injected: &BTreeSet<&str>) -> Option<String> {
+pub(super) fn never_began(
+    trigger: &Trigger,
+    injected: &BTreeSet<&str>,
+) -> Option<(FaultStatus, String)> {
     Some(match (&trigger.after, &trigger.point) {
         (Some((_, When::Finished)), _) => {
-            format!("{SKIPPED}: the load ended or a node crashed first")
+            (FaultStatus::Skipped, "the load ended or a node crashed first".to_owned())
         }
         (Some((label, _)), _) if injected.contains(label.as_str()) => {
-            format!("{SKIPPED}: it selects no node, or the load ended first")
+            (FaultStatus::Skipped, "it selects no node, or the load ended first".to_owned())
         }
-        (Some((label, _)), _) => format!("{SKIPPED}: `{label}` did not happen"),
-        (None, Some(at)) => format!("{NOT_REACHED}: the load ended before `{}`", at.point),
+        (Some((label, _)), _) => (FaultStatus::Skipped, format!("`{label}` did not happen")),
+        (None, Some(at)) => {
+            (FaultStatus::NotReached, format!("the load ended before `{}`", at.point))
+        }
         (None, None) => return None,
     })
 }
@@ -65,7 +66,7 @@ pub(super) fn missed(note: &Note, trigger: &Trigger, table: Option<&PointTable>)
     let number = |name| note.value.get(name).and_then(Value::int).unwrap_or_default();
     let wanted = note.value.get("point").and_then(Value::str).unwrap_or_default();
     let nodes: Vec<_> = note.nodes.iter().map(NodeId::to_string).collect();
-    let mut words = format!("{NOT_REACHED}: `{wanted}`");
+    let mut words = format!("`{wanted}`");
     let preceded_by = trigger.point.as_ref().and_then(|at| at.preceded_by.as_ref());
     words.extend(preceded_by.map(|point| format!(" after `{point}`")));
     let (nth, count) = (number("nth"), number("count"));

@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 
 use danso_engine::nemesis::{RequiredEffect, is_action};
 use danso_engine::schedule::FAULTS_SKIPPED;
-use danso_vocab::results::FaultReport;
+use danso_vocab::stored::FaultStatus;
 use danso_vocab::{FaultId, History, Plan};
 
-use super::points::SKIPPED;
+use super::status::JudgedFault;
 
 const ADVICE: &str = "raise load.time, and schedule.gap to the time that a node needs to restart";
 
@@ -18,21 +18,20 @@ fn skipped(history: &History) -> BTreeSet<FaultId> {
 }
 
 /// Says in their reports why they never began.
-pub(super) fn mark(history: &History, faults: &mut [FaultReport]) {
+pub(super) fn mark(history: &History, faults: &mut [JudgedFault]) {
     let skipped = skipped(history);
     for fault in faults.iter_mut().filter(|fault| skipped.contains(&fault.id)) {
-        fault.effect =
-            format!("{SKIPPED}: the load ended while faults waited for nodes to restart");
+        fault.omit(FaultStatus::Skipped, "the load ended while faults waited for nodes to restart");
     }
 }
 
 /// The kinds of which the test requires one that was skipped.
-pub(super) fn missing(history: &History, plan: &Plan, faults: &[FaultReport]) -> Vec<String> {
+pub(super) fn missing(history: &History, plan: &Plan, faults: &[JudgedFault]) -> Vec<String> {
     let skipped = skipped(history);
     let planned = plan.schedule.injections.iter().zip(faults);
     let required =
         planned.filter(|(_, fault)| skipped.contains(&fault.id)).filter(|(injection, fault)| {
-            let stands_in = |other: &FaultReport| other.kind == fault.kind && other.took_effect();
+            let stands_in = |other: &JudgedFault| other.kind == fault.kind && other.took_effect();
             match RequiredEffect::from_fault(&injection.fault) {
                 RequiredEffect::Each => true,
                 RequiredEffect::Some => {

@@ -1,14 +1,14 @@
 //! Whether each kind of operation worked again after the last fault.
 
 use danso_engine::record::recovery::{Attempts, Recovery};
-use danso_vocab::results::FaultReport;
 use danso_vocab::stored::{Rules, RunPlan};
 use danso_vocab::{FaultId, History, Op};
 
 use super::errors::quoted_counts;
+use super::status::JudgedFault;
 
 /// The kinds that ended in errors until the deadline.
-pub(super) fn missing(history: &History, plan: &RunPlan, faults: &[FaultReport]) -> Vec<String> {
+pub(super) fn missing(history: &History, plan: &RunPlan, faults: &[JudgedFault]) -> Vec<String> {
     let Some(Rules { deadline }) = plan.rules() else {
         return Vec::new();
     };

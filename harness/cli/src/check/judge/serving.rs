@@ -8,7 +8,9 @@ use std::time::Duration;
 use danso_engine::cluster::NODE_EXITED;
 use danso_engine::schedule::{NODE_READY, awaits_nodes};
 use danso_vocab::event::note;
-use danso_vocab::{History, NodeId, OpSpec, Plan, Status, Time};
+use danso_vocab::{History, NodeId, Plan, Status, Time};
+
+use crate::plan::workload::Operation;
 
 /// The reasons for which a node does not serve.
 #[derive(Clone, Copy)]
@@ -53,7 +55,7 @@ impl Outages {
 pub(super) fn mean_time(
     history: &History,
     plan: &Plan,
-    ops: &[OpSpec],
+    ops: &[Operation],
     load: (Time, Time),
 ) -> Duration {
     let mut nodes = vec![Outages::default(); usize::from(plan.target.nodes())];

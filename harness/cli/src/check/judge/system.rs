@@ -12,7 +12,7 @@ use danso_vocab::stored::RunPlan;
 use danso_vocab::{Anomaly, Finding, History};
 use danso_workloads::custom;
 
-use crate::plan::inspection::ANOMALIES;
+use super::subject::{Judged, Subject};
 
 /// The names of the findings.
 pub(super) const NAMES: [&str; 3] = [checks::NAME, logs::NAME, assertions::NAME];
@@ -20,7 +20,7 @@ pub(super) const NAMES: [&str; 3] = [checks::NAME, logs::NAME, assertions::NAME]
 const MAX_LISTED: usize = 8;
 
 /// One finding for each kind of inspection that the plan asks for.
-pub(super) fn findings(history: &History, plan: &RunPlan) -> Vec<Finding> {
+pub(super) fn findings(history: &History, plan: &RunPlan) -> Vec<Judged> {
     let request = plan.inspection();
     let deadline = plan.rules().unwrap_or_default().deadline;
     let judged = [
@@ -28,8 +28,8 @@ pub(super) fn findings(history: &History, plan: &RunPlan) -> Vec<Finding> {
         (!request.logs_lack.is_empty()).then(|| logs::judge(history, &request.logs_lack)),
         request.assertions.then(|| assertions::judge(history)),
     ];
-    let finding = |(judged, name): (Option<Result<Finding, DamagedNote>>, &'static str)| {
-        Some(judged?.unwrap_or_else(|damaged| Finding::unknown(name, damaged.to_string())))
+    let finding = |(judged, name): (Option<Result<Judged, DamagedNote>>, &'static str)| {
+        Some(judged?.unwrap_or_else(|damaged| Finding::unknown(name, damaged.to_string()).into()))
     };
     judged.into_iter().zip(NAMES).filter_map(finding).collect()
 }
@@ -47,12 +47,6 @@ pub(super) fn judges_results(plan: &RunPlan) -> bool {
     !request.checks.is_empty() || request.assertions
 }
 
-/// The check, pattern or assertion that an anomaly of these findings is about.
-pub(crate) fn subject(anomaly: &Anomaly) -> Option<&str> {
-    // Each of their sentences quotes it first.
-    anomaly.because.split('`').nth(1).filter(|_| ANOMALIES.contains(&&*anomaly.name))
-}
-
 fn anomaly(name: &'static str, because: String, explain: Vec<String>) -> Anomaly {
     Anomaly { name: name.into(), key: None, ops: Vec::new(), because, explain, figure: None }
 }
@@ -60,18 +54,18 @@ fn anomaly(name: &'static str, because: String, explain: Vec<String>) -> Anomaly
 /// The finding for these anomalies, reasons for `unknown`, and facts.
 fn finding(
     name: &'static str,
-    anomalies: Vec<Anomaly>,
+    anomalies: Vec<(Subject, Anomaly)>,
     gaps: Vec<String>,
     facts: Vec<String>,
-) -> Finding {
+) -> Judged {
     if !anomalies.is_empty() {
-        let mut finding = Finding::invalid(name, anomalies);
-        finding.reason.extend(gaps.iter().map(|gap| format!("; also, {gap}")));
-        return finding;
+        let mut judged = Judged::invalid(name, anomalies);
+        judged.finding.reason.extend(gaps.iter().map(|gap| format!("; also, {gap}")));
+        return judged;
     }
     match gaps.is_empty() {
-        true => Finding::valid(name, facts.join("; ")),
-        false => Finding::unknown(name, gaps.join("; ")),
+        true => Finding::valid(name, facts.join("; ")).into(),
+        false => Finding::unknown(name, gaps.join("; ")).into(),
     }
 }
 

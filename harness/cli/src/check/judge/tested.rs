@@ -3,21 +3,22 @@
 use danso_engine::record::recovery::Recovery;
 use danso_reports::tested::stat;
 use danso_vocab::event::note;
-use danso_vocab::results::FaultReport;
 use danso_vocab::stored::RunPlan;
-use danso_vocab::{Finding, History, OpSpec, Verdict};
+use danso_vocab::{Finding, History, Verdict};
 
 use super::coverage::phase;
 use super::overlap::Overlap;
 use super::serving;
+use super::status::JudgedFault;
+use crate::plan::workload::Operation;
 
 /// Adds the statistics, and a remark if almost no operations overlapped.
 pub(super) fn measure(
     mut finding: Finding,
     history: &History,
     plan: Option<&RunPlan>,
-    ops: &[OpSpec],
-    faults: &[FaultReport],
+    ops: &[Operation],
+    faults: &[JudgedFault],
 ) -> Finding {
     let overlap = Overlap::new(history, plan.map(|plan| &**plan), ops);
     let name = if ops.is_empty() { stat::OVERLAPPED } else { stat::OVERLAPPED_WRITE };

@@ -11,10 +11,10 @@ use danso_vocab::{
 
 use super::effects::masked;
 use super::expectation::{expectation, outcome};
+use super::status::JudgedFault;
 use super::*;
 
-const OPS: &[OpSpec] =
-    &[OpSpec { f: "read", about: "", reads: true }, OpSpec { f: "write", about: "", reads: false }];
+const OPS: &[Operation] = &[Operation::new("read", true), Operation::new("write", false)];
 
 pub(super) fn plan(starts: Vec<Start>) -> Plan {
     let fault = Fault {
@@ -289,13 +289,14 @@ fn half_of_the_drawn_faults_and_one_of_each_named_kind_must_take_effect() {
 
 #[test]
 fn a_fault_that_was_only_applied_is_counted_separately() {
-    let mut faults = with_drawn(&[("kill", false, true), ("partition", false, true)]).faults;
+    let faults = with_drawn(&[("kill", false, true), ("partition", false, true)]).faults;
+    let mut faults: Vec<_> = faults.into_iter().map(|it| JudgedFault::new(it, false)).collect();
     let plan = plan(vec![Start::At(Time(1)); 2]);
     for (i, summary) in [
         (1, "1 of 2 faults took effect, 1 more applied, not observed"),
         (0, "all faults were applied, not observed"),
     ] {
-        faults[i].effect = format!("{}: reported", FaultReport::NOT_OBSERVED);
+        faults[i].report.effect = format!("{}: reported", FaultReport::NOT_OBSERVED);
         assert_eq!(super::effects::summary(&plan, &faults), summary);
     }
 }
@@ -383,12 +384,15 @@ fn a_run_with_many_kinds_of_faults_may_miss_one() {
         bit,
         effect: String::new(),
     };
-    let mut faults = vec![fault(0, "loss", false)];
+    let mut faults = vec![JudgedFault::new(fault(0, "loss", false), false)];
     for (id, kind) in [(1, "pause"), (2, "kill"), (3, "delay")] {
-        faults.push(fault(id, kind, true));
+        faults.push(JudgedFault::new(fault(id, kind, true), false));
     }
     assert!(!masked(&faults[0], &faults));
-    faults.push(fault(4, "clock", true));
+    faults.push(JudgedFault::new(fault(4, "action compact", true), true));
+    assert!(!masked(&faults[0], &faults));
+    // A custom fault may have any name.
+    faults.push(JudgedFault::new(fault(5, "action replay", true), false));
     assert!(masked(&faults[0], &faults));
     // Its node may still be recovering from another fault, but not for long.
     let later = |ms: u64| {
@@ -544,10 +548,7 @@ fn nothing_is_expected_of_levels_that_were_not_required() {
 
 #[test]
 fn sagas_that_ran_count_although_no_start_was_answered() {
-    let ops = [
-        OpSpec { f: "start", about: "", reads: false },
-        OpSpec { f: "effects", about: "", reads: true },
-    ];
+    let ops = [Operation::new("start", false), Operation::new("effects", true)];
     let mut plan = plan(Vec::new());
     "saga".clone_into(&mut plan.workload.name);
     for (rows, verdict) in [(vec![1_i64], Verdict::Valid), (Vec::new(), Verdict::Unknown)] {

@@ -57,7 +57,7 @@ impl HuntedSystem {
             let mut why = String::new();
             for mode in 0..self.modes() {
                 let (workload, params) = stored_workload(&self.draw(mode, true, &Rng::new(0))?)?;
-                match planner::expect::reported_name(name, workload, &params) {
+                match planner::expect::reported_name(name, workload.spec, &params) {
                     Ok(name) => return Ok(name),
                     Err(reason) if mode == 0 => why = reason,
                     Err(_) => {}

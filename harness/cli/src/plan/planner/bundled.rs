@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use danso_vocab::{ParamSpec, Params, Value, Workload};
-use danso_workloads::is_optional;
+use danso_vocab::{ParamSpec, Params, Value};
 
-use super::{Overrides, ResolvedTest, choose_workload, is_custom};
+use super::{Overrides, ResolvedTest, choose_workload};
 use crate::plan::lookup;
 use crate::plan::spec::{ErrorSubject, Spec};
+use crate::plan::workload::RunWorkload;
 
 /// Resolves a bundled target.
 pub(super) fn resolve(spec: &Spec, own: &Overrides) -> anyhow::Result<ResolvedTest> {
@@ -26,16 +26,16 @@ pub(super) fn resolve(spec: &Spec, own: &Overrides) -> anyhow::Result<ResolvedTe
     let workload = choose_workload(spec, own, Some(target.workloads[0]))?;
     // A supplied workload or client is taken to fit the target.
     let vouched = own.workload.is_some() || own.connect.is_some();
-    let supported = match is_custom(workload, own) && !vouched {
-        true => with_operations(target.workloads, workload)
+    let supported = match workload.is_custom() && !vouched {
+        true => with_operations(target.workloads, &workload)
             .map_err(|why| about_workload(format!("{}: {why}", target.name)))?,
-        false => workload.name,
+        false => workload.spec.name,
     };
     if !vouched && !target.workloads.contains(&supported) {
         let (target, known) = (target.name, target.workloads.join(", "));
         return Err(about_workload(format!(
             "{target} does not support the workload `{}`; it supports {known}",
-            workload.name
+            workload.spec.name
         )));
     }
     let mut options = target.stored_options(&spec.options).map_err(about_target)?;
@@ -43,12 +43,12 @@ pub(super) fn resolve(spec: &Spec, own: &Overrides) -> anyhow::Result<ResolvedTe
     for (_, name, value) in target.params.iter().filter(|(of, ..)| *of == supported) {
         let (given, name) = match name.strip_prefix("options.") {
             Some(option) => (&mut options, option),
-            None if supported != workload.name => continue,
+            None if supported != workload.spec.name => continue,
             None => (&mut params, *name),
         };
         given.entry(name.to_owned()).or_insert_with(value);
     }
-    share_settings(target.options, workload.params, &mut options, &mut params)
+    share_settings(target.options, workload.spec.params, &mut options, &mut params)
         .map_err(about_target)?;
     let options = Params::complete(target.options, &options)
         .map_err(|e| about_target(format!("{}: {e}", target.name)))?;
@@ -61,15 +61,11 @@ pub(super) fn resolve(spec: &Spec, own: &Overrides) -> anyhow::Result<ResolvedTe
 ///
 /// # Errors
 /// If there is none: the operations of each.
-fn with_operations(workloads: &[&str], custom: &Workload) -> Result<&'static str, String> {
-    let names = |workload: &Workload| {
-        let names = workload.ops.iter().map(|op| op.f);
-        names.filter(|f| !is_optional(workload, f)).collect::<Vec<_>>()
-    };
-    let all = || workloads.iter().filter_map(|name| danso_workloads::find(name));
-    let found = all().find(|it| names(custom).iter().all(|op| names(it).contains(op)));
-    found.map(|workload| workload.name).ok_or_else(|| {
-        let known: Vec<_> = all().map(|workload| names(workload).join(", ")).collect();
+fn with_operations(workloads: &[&str], custom: &RunWorkload) -> Result<&'static str, String> {
+    let all = || workloads.iter().filter_map(|name| lookup::workload(name).ok());
+    let found = all().find(|it| custom.names().all(|op| it.required().contains(&op)));
+    found.map(|workload| workload.spec.name).ok_or_else(|| {
+        let known: Vec<_> = all().map(|workload| workload.required().join(", ")).collect();
         format!("its client does not have these operations; it has {}", known.join("; or "))
     })
 }

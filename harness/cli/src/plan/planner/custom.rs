@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 
 use danso_vocab::codec::json;
 use danso_vocab::suggest::similar;
-use danso_vocab::{Params, Value, Workload};
+use danso_vocab::{Params, Value};
 use danso_workloads::custom::{self, Definition, TableError};
 
 use crate::plan::model_program;
 use crate::plan::spec::{ErrorSubject, Spec};
+use crate::plan::workload::RunWorkload;
 
 /// The parameters as a plan stores them.
 ///
@@ -36,7 +37,7 @@ pub(super) fn resolve_model(
 /// If it lacks one, describes one that the workload lacks, or disagrees about keys.
 pub(super) fn validate_client(
     spec: &Spec,
-    workload: &Workload,
+    workload: &RunWorkload,
     supported: &[String],
 ) -> anyhow::Result<()> {
     let client = spec.options.get("client").unwrap_or(&Value::Nil);
@@ -46,7 +47,7 @@ pub(super) fn validate_client(
         let path = ["client", "ops"].iter().chain(within).map(ToString::to_string);
         spec.blame(Some(ErrorSubject::Setting(path.collect())), why)
     };
-    let ops: Vec<&str> = workload.ops.iter().map(|op| op.f).collect();
+    let ops: Vec<&str> = workload.names().collect();
     let is_declared = |name: &str| spec.params.get("ops").and_then(|it| it.get(name)).is_some();
     if let Some(odd) = described.iter().find(|name| !is_declared(name)) {
         let fix = match similar(odd, &ops).filter(|near| !described.contains(near)) {

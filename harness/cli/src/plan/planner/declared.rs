@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use danso_adapters::{TargetKind, WorkloadAlias};
 use danso_vocab::{Params, Rng, Step, Value, Workload};
 
-use super::{Overrides, ResolvedTest, choose_workload, custom, is_custom};
+use super::{Overrides, ResolvedTest, choose_workload, custom};
 use crate::plan::lookup;
 use crate::plan::spec::{ErrorSubject, Spec, no_such};
 
@@ -50,16 +50,16 @@ pub(super) fn resolve(
         return Err(spec.blame(Some(about), &why));
     }
     let workload = workload.map_or_else(|| choose_workload(spec, own, None), Ok)?;
-    let name = workload.name;
+    let name = workload.spec.name;
     let asked = |f: &str| match spec.params.get("mix").and_then(Value::map) {
         Some(mix) => mix.get(f).is_some_and(|weight| weight.int() != Some(0)),
-        None => !danso_workloads::is_optional(workload, f),
+        None => workload.required().contains(&f),
     };
     let supported_ops = built.supported_ops.as_ref().filter(|_| own.connect.is_none());
-    if let Some(supported_ops) = supported_ops.filter(|_| is_custom(workload, own)) {
-        custom::validate_client(spec, workload, supported_ops)?;
+    if let Some(supported_ops) = supported_ops.filter(|_| workload.is_custom()) {
+        custom::validate_client(spec, &workload, supported_ops)?;
     } else if let Some(supported_ops) = supported_ops {
-        let ops = workload.ops.iter().map(|op| op.f);
+        let ops = workload.names();
         let operations = supported_ops.iter().filter(|s| !s.contains(':'));
         if let Some(odd) = operations.clone().find(|s| ops.clone().all(|op| op != **s)) {
             let path = ["client", "ops", odd].map(str::to_owned);
@@ -72,16 +72,16 @@ pub(super) fn resolve(
         let missing: Vec<&str> = ops.filter(|op| !supported_ops.iter().any(|s| s == op)).collect();
         if let Some(op) = missing.iter().find(|op| asked(op)) {
             let about = ErrorSubject::Setting(["client", "ops"].map(str::to_owned).into());
-            return Err(spec.blame(Some(about), &missing_op(workload, &params, op, &missing)));
+            return Err(spec.blame(Some(about), &missing_op(workload.spec, &params, op, &missing)));
         }
-        if let Some(entry) = missing_entry(workload, &params, supported_ops) {
+        if let Some(entry) = missing_entry(workload.spec, &params, supported_ops) {
             let about = ErrorSubject::Setting(["client", "ops", "txn"].map(str::to_owned).into());
             let why = format!("{entry} is missing, which the workload {name} uses");
             return Err(spec.blame(Some(about), &why));
         }
     }
     if own.connect.is_none() {
-        routes::validate(spec, &options, workload, &params)?;
+        routes::validate(spec, &options, &workload, &params)?;
     }
     let (target, nodes) = (built.target, built.nodes);
     Ok(ResolvedTest { target, nodes, options, workload, params, network: kind.network })

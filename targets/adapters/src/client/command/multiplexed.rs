@@ -49,7 +49,7 @@ impl Program {
             let why = process.exchange(&mut requests, deliver).await;
             drop(process);
             tracing::warn!(why, "the clients' program");
-            if why.starts_with(DIED) {
+            if DIED.is_code_of(&why) {
                 shared.record_crash(&why);
             }
             requests.close();
@@ -130,11 +130,11 @@ impl Client for MultiplexedClient {
                 let (number, client) = (pending.last, Some(session.number));
                 let line = encode_request(number, client, call, &self.cluster, self.shared.port);
                 if program.lines.send(line).is_err() {
-                    return Outcome::Fail(format!("not sent after {DIED}").into());
+                    return Outcome::Fail(format!("not sent after {}", DIED.word()).into());
                 }
                 pending.waiting.insert(number, respond);
             }
-            let outcome = response.await.unwrap_or_else(|_| Outcome::Info(DIED.into()));
+            let outcome = response.await.unwrap_or_else(|_| Outcome::Info(DIED.word().into()));
             self.session = Some(session);
             outcome
         })

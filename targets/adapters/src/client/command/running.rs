@@ -7,6 +7,7 @@ use std::time::Duration;
 use danso_engine::target::Startup;
 use danso_sandbox::shell::KillOnDrop;
 use danso_sandbox::task;
+use danso_vocab::stored::ErrorCode;
 use danso_vocab::{Call, Outcome};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::process::{Child, ChildStdin, ChildStdout};
@@ -23,7 +24,7 @@ const MAX_RESPONSE: u64 = 1 << 20;
 const EXIT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The reason recorded if there is no response.
-pub(super) const DIED: &str = "client-died";
+pub(super) const DIED: ErrorCode = ErrorCode::ClientDied;
 
 /// Whether a program is still starting.
 #[derive(Clone)]
@@ -148,8 +149,8 @@ impl ClientProcess {
         let status = timeout(EXIT_TIMEOUT, self.child.wait()).await;
         self.guard = None;
         match status {
-            Ok(Ok(status)) => format!("{DIED}: {status}"),
-            _ => format!("{DIED}: it has closed its standard output"),
+            Ok(Ok(status)) => DIED.with(status),
+            _ => DIED.with("it has closed its standard output"),
         }
     }
 }

@@ -24,6 +24,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use danso_vocab::stored::ErrorCode;
 use danso_vocab::{Call, Outcome, Process, Value};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -211,7 +212,7 @@ fn joined<'a>(
 /// Performs a micro-operation on the copies; returns what it reads.
 fn perform(mop: &Call, copies: &mut [LocalCopy]) -> Result<Value, String> {
     let copy = copies.iter_mut().find(|copy| copy.call.key == mop.key);
-    let unsupported = || format!("unsupported: {}", mop.f);
+    let unsupported = || ErrorCode::Unsupported.with(&mop.f);
     let copy = copy.ok_or_else(unsupported)?;
     match &*mop.f {
         "read" => return Ok(copy.call.arg.clone()),

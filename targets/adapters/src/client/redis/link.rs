@@ -2,6 +2,7 @@
 
 use std::io::ErrorKind;
 
+use danso_vocab::stored::ErrorCode;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, BufReader};
 
 use super::resp::{self, Reply, code, encode};
@@ -46,7 +47,7 @@ impl Link {
         max_response: u64,
     ) -> Result<Link, String> {
         let opened = connect::limited(Link::open(server, handshake, max_response)).await;
-        opened.map_err(|late| format!("no-connection: {late}"))?
+        opened.map_err(|late| ErrorCode::NoConnection.with(late))?
     }
 
     async fn open(server: &str, handshake: &Handshake, max_response: u64) -> Result<Link, String> {
@@ -54,9 +55,9 @@ impl Link {
             Ok(stream) => stream,
             // Such as a certificate that is not trusted.
             Err(error) if error.kind() == ErrorKind::Other => {
-                return Err(format!("no-connection: {error}"));
+                return Err(ErrorCode::NoConnection.with(error));
             }
-            Err(_) => return Err("no-connection".to_owned()),
+            Err(_) => return Err(ErrorCode::NoConnection.word().to_owned()),
         };
         let mut link = Link {
             server: server.to_owned(),

@@ -4,6 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use danso_vocab::stored::ErrorCode;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use tokio::time::{Instant, timeout};
@@ -140,7 +141,8 @@ impl Sentinels {
     /// The primary that this sentinel names. The error is its reason if it rejects the query.
     async fn named(&self, sentinel: &str, max_response: u64) -> Result<String, Option<String>> {
         let link = Link::new(sentinel, &self.monitor.handshake, max_response).await;
-        let mut link = link.map_err(|why| (why != "no-connection").then_some(why))?;
+        let mut link =
+            link.map_err(|why| (why != ErrorCode::NoConnection.word()).then_some(why))?;
         let reply = link.request(&self.monitor.query, max_response).await.map_err(|_| None)?;
         if let Reply::Error(error) = &reply {
             return Err(Some(code(error).to_owned()));

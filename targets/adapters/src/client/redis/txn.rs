@@ -20,6 +20,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use danso_vocab::stored::ErrorCode;
 use danso_vocab::{Call, Outcome, Process, Value};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -123,8 +124,9 @@ impl RedisTxn {
         for mop in txn::calls(call)? {
             let value = |name: &str| op::value(name, &mop, process);
             let command = self.commands.get(&*mop.f);
-            let command =
-                command.ok_or_else(|| format!("unsupported: client.ops.txn has no {}", mop.f))?;
+            let command = command.ok_or_else(|| {
+                ErrorCode::Unsupported.with(format_args!("client.ops.txn has no {}", mop.f))
+            })?;
             let bytes = command.words(&value)?;
             keys.extend(self.watch.as_ref().map(|key| key.fill(None, &value)).transpose()?);
             requests.push(Request { command, bytes, reads: txn::reads(&mop.f), mop });

@@ -10,6 +10,7 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
+use danso_vocab::stored::ErrorCode;
 use danso_vocab::{Call, Value};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -138,7 +139,9 @@ impl SqlTxn {
         let reads = calls.iter().all(|mop| txn::reads(&mop.f));
         let step = |mop: Call| match self.steps.get(&*mop.f) {
             Some(step) => Ok((step, Cow::Owned(mop))),
-            None => Err(format!("unsupported: client.ops.txn has no {}", mop.f)),
+            None => {
+                Err(ErrorCode::Unsupported.with(format_args!("client.ops.txn has no {}", mop.f)))
+            }
         };
         let steps = calls.into_iter().map(step).collect::<Result<_, _>>()?;
         Ok(Transaction { steps, call, partial: self.partial, reads, result: Returns::Mops })

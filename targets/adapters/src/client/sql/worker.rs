@@ -20,6 +20,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use danso_engine::target::{Client, Destination, Fut};
+use danso_vocab::stored::ErrorCode;
 use danso_vocab::{Call, Outcome, Value};
 
 use super::login::{Routing, Shared};
@@ -114,7 +115,7 @@ impl<D: Database> Client for Worker<D> {
             };
             let session = match session {
                 Ok(session) => session,
-                Err(why) => return Outcome::Fail(format!("no-connection: {why}").into()),
+                Err(why) => return Outcome::Fail(ErrorCode::NoConnection.with(why).into()),
             };
             let (outcome, session) = match &work {
                 Work::Transaction(transaction) => self.transaction(session, transaction).await,

@@ -44,7 +44,7 @@ fn judged(kind: &'static str, later: &[(u64, &'static str)]) -> Option<Finding> 
         }
     }
     let history = History::from_events(events).unwrap();
-    judge(&history, Some(&plan), &faults::reports(&history, &plan))
+    judge(&history, Some(&plan), &faults::reports(&history, &plan)).map(|judged| judged.finding)
 }
 
 fn verdict(kind: &'static str, later: &[(u64, &'static str)]) -> Option<Verdict> {

@@ -2,15 +2,16 @@
 
 use danso_engine::nemesis::{expects_failover, is_action};
 use danso_vocab::event::note;
-use danso_vocab::results::FaultReport;
 use danso_vocab::{History, NodeId, Nodes, Plan, Time};
+
+use crate::check::judge::status::JudgedFault;
 
 /// Since when these nodes led.
 type Leaders<'a> = (Time, &'a [NodeId]);
 
 /// Adds the change of leader to the evidence of these faults, or that there was none. An election
 /// may end after the fault has healed, so it counts until the next fault begins.
-pub(super) fn require(history: &History, plan: &Plan, reports: &mut [FaultReport]) {
+pub(super) fn require(history: &History, plan: &Plan, reports: &mut [JudgedFault]) {
     let injections = || plan.schedule.injections.iter();
     let notes = history.notes().filter(|(_, _, it)| it.f == note::LEADER && !it.nodes.is_empty());
     let leaders: Vec<Leaders<'_>> = notes.map(|(_, time, it)| (time, &it.nodes[..])).collect();
@@ -19,7 +20,7 @@ pub(super) fn require(history: &History, plan: &Plan, reports: &mut [FaultReport
         .filter(|(it, _)| !is_action(&it.fault) || expects_failover(&it.fault))
         .filter_map(|(_, report)| report.start)
         .collect();
-    for (injection, report) in injections().zip(reports) {
+    for (injection, JudgedFault { report, .. }) in injections().zip(reports) {
         let applies = report.took_effect() && expects_failover(&injection.fault);
         let Some((start, stop)) = report.start.zip(report.stop).filter(|_| applies) else {
             continue;

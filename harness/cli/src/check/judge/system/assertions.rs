@@ -3,15 +3,16 @@
 use danso_engine::cluster::inspect::notes::{
     AssertionViolated, AssertionsRead, DamagedNote, Recorded,
 };
-use danso_vocab::{Anomaly, Finding, History};
+use danso_vocab::{Anomaly, History};
 
 use super::{anomaly, finding, listed};
+use crate::check::judge::subject::{Judged, Subject};
 use crate::common::text::count;
 use crate::plan::inspection::ASSERTION_VIOLATED;
 
 pub(super) const NAME: &str = "assertions";
 
-pub(super) fn judge(history: &History) -> Result<Finding, DamagedNote> {
+pub(super) fn judge(history: &History) -> Result<Judged, DamagedNote> {
     let anomalies = anomalies(history)?;
     let Some((.., read)) = AssertionsRead::all(history)?.pop() else {
         let gap = "the run ended before its assertions were read to their end".to_owned();
@@ -45,7 +46,7 @@ pub(super) fn judge(history: &History) -> Result<Finding, DamagedNote> {
 }
 
 /// One anomaly for each violated assertion, with a line for each node.
-fn anomalies(history: &History) -> Result<Vec<Anomaly>, DamagedNote> {
+fn anomalies(history: &History) -> Result<Vec<(Subject, Anomaly)>, DamagedNote> {
     let mut anomalies: Vec<(String, Anomaly)> = Vec::new();
     for (time, node, violated) in AssertionViolated::all(history)? {
         let AssertionViolated { message, kind, location, details, live } = violated;
@@ -65,5 +66,5 @@ fn anomalies(history: &History) -> Result<Vec<Anomaly>, DamagedNote> {
             None => anomalies[index].1.explain.extend(known.map(|_| format!("also on {place}"))),
         }
     }
-    Ok(anomalies.into_iter().map(|(_, anomaly)| anomaly).collect())
+    Ok(anomalies.into_iter().map(|(message, anomaly)| (Some(message), anomaly)).collect())
 }

@@ -4,10 +4,11 @@ use std::time::Duration;
 
 use danso_engine::cluster::inspect::notes::{CheckResult, DamagedNote, Recorded};
 use danso_engine::run::late::{AGREEING_ROUNDS, Ending, Wait};
-use danso_vocab::{Finding, History, Value};
+use danso_vocab::{History, Value};
 
 use super::{anomaly, finding, listed};
 use crate::check::judge::late;
+use crate::check::judge::subject::Judged;
 use crate::plan::inspection::CHECK_VIOLATED;
 
 pub(super) const NAME: &str = "checks";
@@ -16,7 +17,7 @@ pub(super) fn judge(
     history: &History,
     tables: &[Value],
     deadline: Duration,
-) -> Result<Finding, DamagedNote> {
+) -> Result<Judged, DamagedNote> {
     let results = CheckResult::all(history)?;
     let (mut anomalies, mut gaps, mut held) = (Vec::new(), Vec::new(), Vec::new());
     let mut facts = Vec::new();
@@ -55,7 +56,7 @@ pub(super) fn judge(
                          that if the system needs longer)"
                     )
                 }));
-                anomalies.push(anomaly(CHECK_VIOLATED, because, explain));
+                anomalies.push((Some(name), anomaly(CHECK_VIOLATED, because, explain)));
             }
         }
     }

@@ -1,15 +1,16 @@
 //! The finding on `expect.logs-lack`.
 
 use danso_engine::cluster::inspect::notes::{DamagedNote, LogExcerpt, LogsSearched, Recorded};
-use danso_vocab::{Finding, History, Time};
+use danso_vocab::{History, Time};
 
 use super::{anomaly, finding, listed};
+use crate::check::judge::subject::Judged;
 use crate::common::text::count;
 use crate::plan::inspection::LOG_MATCHED;
 
 pub(super) const NAME: &str = "logs";
 
-pub(super) fn judge(history: &History, patterns: &[String]) -> Result<Finding, DamagedNote> {
+pub(super) fn judge(history: &History, patterns: &[String]) -> Result<Judged, DamagedNote> {
     let searched = LogsSearched::all(history)?.pop().map(|(.., searched)| searched);
     let mut excerpts = LogExcerpt::all(history)?;
     excerpts.sort_by_key(|(.., excerpt)| excerpt.at.unwrap_or(u64::MAX));
@@ -28,7 +29,8 @@ pub(super) fn judge(history: &History, patterns: &[String]) -> Result<Finding, D
         );
         let context = |line: &String| format!("| {line}");
         let explain = before.iter().map(context).chain([format!("> {line}")]);
-        Some(anomaly(LOG_MATCHED, because, explain.chain(after.iter().map(context)).collect()))
+        let explain = explain.chain(after.iter().map(context)).collect();
+        Some((Some(pattern.to_owned()), anomaly(LOG_MATCHED, because, explain)))
     };
     let anomalies: Vec<_> = excerpts.iter().filter_map(anomaly).collect();
     let Some(LogsSearched { lines, files, matches, gaps, remarks }) = searched else {

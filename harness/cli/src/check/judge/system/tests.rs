@@ -2,26 +2,30 @@ use danso_engine::cluster::inspect::notes::{
     AssertionViolated, AssertionsRead, CheckResult, LogExcerpt, LogsSearched, Recorded,
 };
 use danso_vocab::stored::{InspectionRequest, RunOptions};
-use danso_vocab::{Event, NodeId, Note, Results, Value, Verdict};
+use danso_vocab::{Event, NodeId, Note, Plan, Results, Time, Value, Verdict};
 
 use super::super::tests::{good, judged, plan};
 use super::*;
+use crate::check::judge::subjects;
 
-/// The results of a run without other problems that has these notes.
-fn results(request: &InspectionRequest, notes: Vec<Note>) -> Results {
+fn plan_with(request: &InspectionRequest) -> Plan {
     let mut plan = plan(Vec::new());
     RunOptions::edit(&mut plan.target.options, |options| options.inspection = request.clone());
-    judged(good().into_iter().chain(notes.into_iter().map(Event::Note)).collect(), &plan)
+    plan
+}
+
+/// The results of a run without other problems that has these notes, and the subjects of its anomalies.
+fn results(request: &InspectionRequest, notes: Vec<Note>) -> (Results, Vec<String>) {
+    let plan = plan_with(request);
+    let events: Vec<_> = good().into_iter().chain(notes.into_iter().map(Event::Note)).collect();
+    let history = History::from_events((1..).map(Time).zip(events.clone())).unwrap();
+    (judged(events, &plan), subjects(&history, &plan).into_values().flatten().flatten().collect())
 }
 
 #[track_caller]
-fn assert_verdict(results: &Results, verdict: Verdict, reason: &str) {
+fn assert_verdict((results, _): &(Results, Vec<String>), verdict: Verdict, reason: &str) {
     assert_eq!(results.verdict, verdict, "{}", results.reason);
     assert!(results.reason.contains(reason), "{}", results.reason);
-}
-
-fn subjects(results: &Results) -> Vec<&str> {
-    results.findings.iter().flat_map(|finding| &finding.anomalies).filter_map(subject).collect()
 }
 
 #[test]
@@ -39,7 +43,7 @@ fn only_checks_that_all_held_are_valid() {
     assert_verdict(&results(&[None, Some(true)]), Verdict::Unknown, "`a` could not run: why");
     let violated = results(&[None, Some(false)]);
     assert_verdict(&violated, Verdict::Invalid, "`b` is violated: why; also, the check `a`");
-    assert_eq!(subjects(&violated), ["b"]);
+    assert_eq!(violated.1, ["b"]);
     let damaged = self::results(&request, vec![Note::new(CheckResult::NOTE, 7)]);
     assert_verdict(&damaged, Verdict::Unknown, "cannot be read");
 }
@@ -58,7 +62,7 @@ fn logs_are_valid_only_if_all_of_them_were_searched() {
     let matched = LogExcerpt { pattern: Some(0), at: Some(2_000_000_000), ..excerpt };
     let invalid = results(&request, vec![matched.note().nodes([NodeId(2)])]);
     assert_verdict(&invalid, Verdict::Invalid, "n2 wrote `a boom` to stderr at 2");
-    assert_eq!(subjects(&invalid), ["boom"]);
+    assert_eq!(invalid.1, ["boom"]);
 }
 
 #[test]
@@ -72,8 +76,8 @@ fn assertions_that_were_not_seen_are_not_success() {
     assert_verdict(&results(&request, read(1, 0)), Verdict::Unknown, "reached no assertion");
     assert_verdict(&results(&request, read(0, 0)), Verdict::Unknown, "no node reported");
     assert_verdict(&results(&request, Vec::new()), Verdict::Unknown, "before its assertions");
-    let violated = AssertionViolated { message: "m".into(), ..Default::default() };
+    let violated = AssertionViolated { message: "`m` is sorted".into(), ..Default::default() };
     let invalid = results(&request, [1, 2].map(|n| violated.note().nodes([NodeId(n)])).into());
     assert_verdict(&invalid, Verdict::Invalid, "was false on n1");
-    assert_eq!(subjects(&invalid), ["m"]);
+    assert_eq!(invalid.1, ["`m` is sorted"]);
 }

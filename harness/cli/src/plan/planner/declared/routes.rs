@@ -4,9 +4,10 @@
 use std::collections::BTreeMap;
 
 use danso_adapters::client::check_role;
-use danso_vocab::{Params, Rng, Step, Value, WorkerInfo, Workload};
+use danso_vocab::{Params, Rng, Step, Value, WorkerInfo};
 
 use crate::plan::spec::{ErrorSubject, Spec, no_such};
+use crate::plan::workload::RunWorkload;
 
 /// How many steps of the workload are tried.
 const SAMPLED_STEPS: usize = 200;
@@ -16,12 +17,12 @@ const SAMPLED_STEPS: usize = 200;
 pub(super) fn validate(
     spec: &Spec,
     options: &BTreeMap<String, Value>,
-    workload: &Workload,
+    workload: &RunWorkload,
     params: &BTreeMap<String, Value>,
 ) -> anyhow::Result<()> {
     let ops = options.get("client").and_then(|client| client.get("ops")?.map());
     let Some(ops) = ops else { return Ok(()) };
-    let known: Vec<_> = workload.ops.iter().map(|op| op.f).collect();
+    let known: Vec<_> = workload.names().collect();
     // An entry of `[workload.ops]` with the weight 0 is not among the operations.
     let is_declared = |f: &str| params.get("ops").and_then(|ops| ops.get(f)).is_some();
     if let Some(odd) = ops.keys().find(|f| !known.contains(&f.as_str()) && !is_declared(f)) {
@@ -33,8 +34,9 @@ pub(super) fn validate(
     }
     let info = WorkerInfo { worker: 0, workers: 1, nodes: 1 };
     // Invalid parameters are reported later.
-    let params = Params::complete(workload.params, params).ok();
-    let Some(mut load) = params.and_then(|params| (workload.generator)(&params, info).ok()) else {
+    let params = Params::complete(workload.spec.params, params).ok();
+    let Some(mut load) = params.and_then(|params| (workload.spec.generator)(&params, info).ok())
+    else {
         return Ok(());
     };
     let mut rng = Rng::new(0);

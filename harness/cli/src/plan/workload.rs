@@ -1,0 +1,91 @@
+//! [`RunWorkload`]: the workload of one test, with what a static [`Workload`] cannot hold.
+
+use danso_vocab::{Name, OpSpec, Workload};
+use danso_workloads::custom::{self, Definition};
+use danso_workloads::is_optional;
+
+/// The workload of one test.
+pub(crate) struct RunWorkload {
+    /// Its name, parameters, generators and checkers.
+    pub(crate) spec: &'static Workload,
+    /// Its operations. `spec` lacks those that a test file declares.
+    pub(crate) ops: Vec<Operation>,
+    pub(crate) source: WorkloadSource,
+}
+
+/// Where a workload is defined.
+pub(crate) enum WorkloadSource {
+    /// In danso.
+    Bundled,
+    /// In the program that uses danso as a library.
+    Supplied,
+    /// In the table `[workload]`.
+    Table(Box<Definition>),
+    /// In the table `[saga]`.
+    Saga,
+}
+
+/// A kind of operation of a workload.
+pub(crate) struct Operation {
+    pub(crate) f: Name,
+    /// Whether it has no effect.
+    pub(crate) reads: bool,
+    /// Whether it is called only if a parameter asks for it.
+    pub(crate) is_optional: bool,
+    /// What must happen before it can be called, in words.
+    pub(crate) precondition: Option<String>,
+}
+
+impl Operation {
+    /// An operation that can always be called.
+    pub(crate) const fn new(f: &'static str, reads: bool) -> Operation {
+        Operation { f: Name::Borrowed(f), reads, is_optional: false, precondition: None }
+    }
+}
+
+impl RunWorkload {
+    /// A workload that lists its operations.
+    pub(crate) fn new(spec: &'static Workload, source: WorkloadSource) -> RunWorkload {
+        let operation = |op: &OpSpec| Operation {
+            is_optional: is_optional(spec, op.f),
+            ..Operation::new(op.f, op.reads)
+        };
+        RunWorkload { spec, ops: spec.ops.iter().map(operation).collect(), source }
+    }
+
+    /// The workload that `[workload]` describes.
+    pub(crate) fn from_table(definition: Definition) -> RunWorkload {
+        let ops = definition.operations().iter().map(|op| Operation {
+            f: op.name.clone().into(),
+            reads: op.reads,
+            is_optional: false,
+            precondition: Some(op.precondition()).filter(|text| !text.is_empty()),
+        });
+        let ops = ops.collect();
+        RunWorkload {
+            spec: &custom::WORKLOAD,
+            ops,
+            source: WorkloadSource::Table(Box::new(definition)),
+        }
+    }
+
+    /// Whether `[workload]` describes it.
+    pub(crate) fn is_custom(&self) -> bool {
+        matches!(self.source, WorkloadSource::Table(_))
+    }
+
+    /// The names of its operations.
+    pub(crate) fn names(&self) -> impl Iterator<Item = &str> + Clone {
+        self.ops.iter().map(|op| &*op.f)
+    }
+
+    /// The names of the operations that a client must have, unless a test leaves them out.
+    pub(crate) fn required(&self) -> Vec<&str> {
+        self.ops.iter().filter(|op| !op.is_optional).map(|op| &*op.f).collect()
+    }
+
+    /// The names of the operations that have no effect.
+    pub(crate) fn reads(&self) -> impl Iterator<Item = &Name> {
+        self.ops.iter().filter(|op| op.reads).map(|op| &op.f)
+    }
+}
