@@ -9,6 +9,7 @@ mod graph;
 pub(crate) mod lattice;
 mod layered;
 mod orders;
+mod subgraph;
 
 use danso_vocab::{Anomaly, Figure};
 use maud::Markup;

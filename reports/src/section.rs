@@ -16,7 +16,7 @@ pub(crate) mod reproduce;
 pub(crate) mod system;
 mod tested;
 
-use maud::{Markup, html};
+use maud::Markup;
 
 use crate::{Record, explorer};
 
@@ -52,22 +52,6 @@ pub(crate) const SECTIONS: &[Section] = &[
     Section { id: "events", title: "Events", render: events::render },
     Section { id: "environment", title: "Environment", render: environment::render },
 ];
-
-/// Content wider than a phone: it scrolls separately, by touch and by keyboard.
-pub(crate) fn scroller(label: &str, content: &Markup) -> Markup {
-    html! { div .scroller tabindex="0" role="region" aria-label=(label) { (content) } }
-}
-
-/// A table of names and values.
-pub(crate) fn pairs(rows: &[(String, String)]) -> Markup {
-    html! {
-        dl .pairs {
-            @for (name, value) in rows {
-                div { dt { (name) } dd { (value) } }
-            }
-        }
-    }
-}
 
 #[cfg(test)]
 mod tests {

@@ -4,7 +4,7 @@ use danso_vocab::Value;
 use danso_vocab::results::FaultReport;
 
 use crate::label::percent;
-use crate::section::system::never_held;
+use crate::notes::never_held;
 use crate::{Record, inert};
 
 /// The names of the statistics of the finding `coverage`.

@@ -8,9 +8,9 @@ use danso_vocab::{Time, warning};
 
 use crate::anomaly_count::AnomalyCount;
 use crate::counts::op_stats;
+use crate::notes::never_held;
 use crate::saga::{self, SagaView};
 use crate::section::levels::sentences;
-use crate::section::system::never_held;
 use crate::windows::nodes;
 use crate::{Record, inert, tested};
 

@@ -6,6 +6,11 @@ pub(super) fn length(dx: f64, dy: f64) -> f64 {
     (dx * dx + dy * dy).sqrt().max(1e-9)
 }
 
+/// A length in the drawing.
+pub(super) fn px(length: f64) -> String {
+    format!("{length:.1}")
+}
+
 /// A box of the drawing.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Rect {

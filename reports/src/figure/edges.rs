@@ -3,8 +3,8 @@
 use danso_vocab::figure::Edge;
 use maud::{Markup, html};
 
-use super::bend::{Curve, Rect, length};
-use super::graph::{DrawnEdge, Subgraph, px};
+use super::bend::{Curve, Rect, length, px};
+use super::subgraph::{DrawnEdge, Subgraph};
 use crate::{Record, inert, link};
 
 /// With more edges than this only those in the cycle or violated are labelled; the legend explains

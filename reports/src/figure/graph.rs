@@ -1,18 +1,16 @@
 //! The dependency graph, with the cycle or the violated edge in it.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::BTreeSet;
 
-use danso_vocab::figure::{Edge, Graph, Vertex};
+use danso_vocab::figure::{Graph, Vertex};
 use maud::{Markup, html};
 
-use super::bend::{self, Rect};
+use super::bend::{self, Rect, px};
+use super::subgraph::{DrawnEdge, Subgraph, select_subgraph};
 use super::{circle, edges, layered};
-use crate::section::scroller;
+use crate::layout::scroller;
 use crate::{Record, inert, link};
 
-/// The maximum number of vertices: of a larger graph, only those near the cycle or the violated
-/// edge are drawn.
-const MAX_VERTICES: usize = 30;
 /// The maximum number of vertices of a ring.
 const MAX_RING_VERTICES: usize = 10;
 /// The maximum length of the text in a box.
@@ -83,54 +81,6 @@ pub(super) fn render(record: &Record<'_>, graph: &Graph, number: usize) -> Optio
             (edges::list(record, &subgraph))
         }
     })
-}
-
-/// The part of a graph that is drawn.
-pub(super) struct Subgraph<'g> {
-    pub(super) vertices: Vec<&'g Vertex>,
-    pub(super) edges: Vec<DrawnEdge<'g>>,
-}
-
-/// An edge, by indices of the drawn vertices.
-pub(super) struct DrawnEdge<'g> {
-    pub(super) from: usize,
-    pub(super) to: usize,
-    pub(super) edge: &'g Edge,
-}
-
-/// At most `MAX_VERTICES` vertices: those of edges in the cycle or violated, then their neighbours. An edge
-/// to a missing vertex is ignored.
-fn select_subgraph(graph: &Graph) -> Subgraph<'_> {
-    let n = graph.vertices.len();
-    let known = |edge: &&Edge| (edge.from as usize) < n && (edge.to as usize) < n;
-    let ends = |edge: &Edge| [edge.from as usize, edge.to as usize];
-    let mut kept = BTreeSet::new();
-    if n <= MAX_VERTICES {
-        kept.extend(0..n);
-    } else {
-        let mut next: VecDeque<usize> =
-            graph.edges.iter().filter(known).filter(|e| e.guilty).flat_map(ends).collect();
-        if next.is_empty() {
-            next.push_back(0);
-        }
-        while let Some(vertex) = next.pop_front() {
-            if kept.len() == MAX_VERTICES || !kept.insert(vertex) {
-                continue;
-            }
-            let touching = graph.edges.iter().filter(known).filter(|e| ends(e).contains(&vertex));
-            next.extend(touching.flat_map(ends).filter(|v| !kept.contains(v)));
-        }
-    }
-    let order: Vec<usize> = kept.into_iter().collect();
-    let at = |vertex: u32| order.binary_search(&(vertex as usize)).ok();
-    let drawn = |edge| -> Option<DrawnEdge<'_>> {
-        let edge: &Edge = edge;
-        Some(DrawnEdge { from: at(edge.from)?, to: at(edge.to)?, edge })
-    };
-    Subgraph {
-        vertices: order.iter().map(|i| &graph.vertices[*i]).collect(),
-        edges: graph.edges.iter().filter_map(drawn).collect(),
-    }
 }
 
 /// The places in order of appearance, if every vertex has one and lanes would distinguish them.
@@ -321,14 +271,12 @@ impl Bounds {
     }
 }
 
-/// A length in the drawing.
-pub(super) fn px(length: f64) -> String {
-    format!("{length:.1}")
-}
-
 #[cfg(test)]
 mod tests {
+    use danso_vocab::figure::Edge;
+
     use super::*;
+    use crate::figure::subgraph::MAX_VERTICES;
 
     fn graph(n: usize, edges: &[(u32, u32, bool)]) -> Graph {
         let vertex = |i| Vertex { words: format!("T{i}"), place: None, op: None };

@@ -4,9 +4,9 @@
 use danso_vocab::{IsolationLevels, LevelStatus};
 use maud::{Markup, html};
 
-use super::graph::px;
+use super::bend::px;
 use crate::inert;
-use crate::section::scroller;
+use crate::layout::scroller;
 
 /// The maximum number of levels that are drawn.
 const MAX_LEVELS: usize = 40;

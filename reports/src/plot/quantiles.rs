@@ -10,7 +10,7 @@ use super::tally::{Latencies, Tally, quantile};
 use super::{Backdrop, DrawResult, Plot, Q50, Q95, Q99, QMAX, logarithmic, render_svg};
 use crate::inert;
 use crate::label::number;
-use crate::section::scroller;
+use crate::layout::scroller;
 
 const HEIGHT: u32 = 190;
 /// The maximum number of panels, and how many of them are open.

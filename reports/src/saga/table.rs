@@ -4,7 +4,7 @@ use danso_vocab::codec::saga_row::{RowResult, SagaRow};
 use maud::{Markup, html};
 
 use super::{Entry, Event, SagaView, class};
-use crate::section::scroller;
+use crate::layout::scroller;
 use crate::{Record, inert, link};
 
 pub(super) fn render(record: &Record<'_>, view: &SagaView, number: usize) -> Markup {

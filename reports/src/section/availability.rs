@@ -6,7 +6,7 @@ use crate::availability::{
     AccessStats, Availability, ClientGroup, FaultAvailability, duration, measure,
 };
 use crate::label::{number, percent};
-use crate::section::scroller;
+use crate::layout::scroller;
 use crate::{Record, inert, link};
 
 /// The maximum number of faults that are described one by one.

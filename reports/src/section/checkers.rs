@@ -4,7 +4,7 @@ use danso_vocab::Verdict;
 use maud::{Markup, html};
 
 use crate::label::number;
-use crate::section::scroller;
+use crate::layout::scroller;
 use crate::{Record, inert};
 
 pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {

@@ -7,7 +7,7 @@ use maud::{Markup, html};
 
 use crate::counts::{OpStats, QUANTILES, op_stats, reasons};
 use crate::label::{number, percent};
-use crate::section::scroller;
+use crate::layout::scroller;
 use crate::{Record, inert};
 
 /// The maximum number of reasons; further ones are summarized.

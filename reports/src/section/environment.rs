@@ -2,7 +2,7 @@
 
 use maud::{Markup, html};
 
-use crate::section::pairs;
+use crate::layout::pairs;
 use crate::{Record, inert};
 
 pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {

@@ -4,7 +4,7 @@ use danso_vocab::event::note;
 use danso_vocab::point::POINTS;
 use maud::{Markup, html};
 
-use crate::section::scroller;
+use crate::layout::scroller;
 use crate::windows::nodes;
 use crate::{Record, inert};
 

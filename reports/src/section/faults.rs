@@ -7,7 +7,7 @@ use danso_vocab::{Note, Time, Value};
 use maud::{Markup, html};
 
 use crate::fault_count::FaultCount;
-use crate::section::scroller;
+use crate::layout::scroller;
 use crate::windows::{all, nodes};
 use crate::{Record, inert, link};
 

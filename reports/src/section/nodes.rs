@@ -14,7 +14,7 @@ use maud::{Markup, html};
 
 use crate::explorer::lanes::{self, Lane, NodeState};
 use crate::label::{number, percent};
-use crate::section::scroller;
+use crate::layout::scroller;
 use crate::{NODE_EXITED, Record, inert, link, windows};
 
 /// The maximum number of lines about one node; the events have all.

@@ -4,8 +4,8 @@
 use maud::{Markup, PreEscaped, html};
 
 use crate::Record;
+use crate::layout::scroller;
 use crate::plot::{self, Backdrop, Plot};
-use crate::section::scroller;
 
 pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
     if record.history.is_empty() {

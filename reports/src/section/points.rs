@@ -7,7 +7,7 @@ use danso_vocab::{FaultId, NodeId, Note, Time, Value};
 use maud::{Markup, html};
 
 use crate::label::number;
-use crate::section::scroller;
+use crate::layout::scroller;
 use crate::{Record, inert, link};
 
 /// The maximum numbers of rows, and of faults in one; the history has all.

@@ -8,7 +8,7 @@ use danso_vocab::time::human;
 use danso_vocab::{Fault, Injection, Plan, Start, Value};
 use maud::{Markup, html};
 
-use crate::section::{pairs, scroller};
+use crate::layout::{pairs, scroller};
 use crate::{NodeNames, Record, inert};
 
 /// The maximum number of injections; the plan's file has all.

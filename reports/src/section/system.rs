@@ -4,14 +4,14 @@
 use danso_vocab::{History, Note, Time, Value, Verdict};
 use maud::{Markup, html};
 
+use crate::layout::scroller;
+use crate::notes::{ASSERTIONS_READ, named, text, texts};
 use crate::section::checkers::badge;
-use crate::section::scroller;
 use crate::{NodeNames, Record, inert};
 
 /// The names of the notes, which the engine records.
 const CHECK: &str = "check";
 const LOG_EXCERPT: &str = "log-excerpt";
-const ASSERTIONS_READ: &str = "assertions-read";
 /// The maximum number of excerpts, and of messages in a list.
 const MAX_EXCERPTS: usize = 30;
 const MAX_MESSAGES: usize = 200;
@@ -25,24 +25,6 @@ pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
     let parts: Vec<_> =
         [checks(history), reports(record), assertions(history)].into_iter().flatten().collect();
     (!parts.is_empty()).then(|| html! { @for part in parts { (part) } })
-}
-
-/// The messages of the `sometimes` and `reachable` assertions that never held.
-pub(crate) fn never_held(history: &History) -> Vec<&str> {
-    named(history, ASSERTIONS_READ).flat_map(|note| texts(note, "never_held")).collect()
-}
-
-fn named<'h>(history: &'h History, name: &'static str) -> impl Iterator<Item = &'h Note> {
-    history.notes().map(|(_, _, note)| note).filter(move |note| note.f == name)
-}
-
-fn text<'n>(note: &'n Note, field: &str) -> Option<&'n str> {
-    note.value.get(field)?.str()
-}
-
-fn texts<'n>(note: &'n Note, field: &str) -> Vec<&'n str> {
-    let list = note.value.get(field).and_then(Value::list).unwrap_or_default();
-    list.iter().filter_map(Value::str).collect()
 }
 
 fn block(lines: &[&str]) -> Markup {

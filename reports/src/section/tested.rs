@@ -2,7 +2,7 @@
 
 use maud::{Markup, html};
 
-use crate::section::scroller;
+use crate::layout::scroller;
 use crate::{Record, tested};
 
 pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use danso_vocab::{NodeId, Value};
 use serde::{Deserialize, Serialize};
 
-use super::object::pairs;
+use super::pairs;
 use super::settings::Bug;
 
 /// The total that each replica has added and subtracted so far. A replica only increases its own

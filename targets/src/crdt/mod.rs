@@ -18,6 +18,7 @@ mod client;
 mod counter;
 mod node;
 mod object;
+mod pairs;
 mod set;
 mod settings;
 #[cfg(test)]

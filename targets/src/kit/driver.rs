@@ -4,38 +4,22 @@
 //! all of them.
 
 use std::collections::BTreeMap;
-use std::io::Write;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use danso_vocab::{NodeId, Value};
-use hyper::body::Bytes;
+use danso_vocab::NodeId;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
 
 use super::encoded::{Encoded, Output, list};
-use super::http::{Request, Response};
+use super::http::Response;
+use super::inbound::{Inbound, Reply};
 use super::journal::Journal;
+use super::log::log_line;
 use super::peers::Outbox;
 use super::{Now, Ticket};
 
 /// The maximum number of inputs in one step.
 const MAX_BATCH: usize = 1_024;
-
-/// The response to a peer: a JSON array of messages to it, or nothing; or why its own messages
-/// cannot be read.
-type Reply = oneshot::Sender<Result<Vec<u8>, String>>;
-
-/// Inputs from the shell's other tasks.
-pub(super) enum Inbound {
-    /// A client's request.
-    Request { request: Request, reply: oneshot::Sender<Response> },
-    /// A JSON array of messages from a peer, which may wait for a response.
-    Messages { from: NodeId, messages: Bytes, reply: Option<Reply> },
-    /// A health check: can the node serve requests?
-    Health(oneshot::Sender<Result<(), String>>),
-    /// A request for the node's status.
-    Status(oneshot::Sender<Value>),
-}
 
 /// A node with its disk and its peers.
 pub(super) struct Driver {
@@ -174,8 +158,3 @@ impl Clocks {
 }
 
 const DAY: Duration = Duration::from_secs(86_400);
-
-/// Writes one line to stderr, unbuffered and in one piece. Faults may be waiting for it.
-pub(super) fn log_line(line: &str) {
-    let _ = std::io::stderr().write_all(format!("{line}\n").as_bytes());
-}

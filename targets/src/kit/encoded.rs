@@ -3,8 +3,8 @@
 
 use danso_vocab::{NodeId, Value};
 
-use super::driver::log_line;
 use super::journal::Journal;
+use super::log::log_line;
 use super::{Input, Node, Now, Request, Response, Ticket};
 
 /// What is left to do when a node's records are durable.

@@ -7,7 +7,7 @@
 //! | --- | --- |
 //! | `options` | checked options; the option `bug` |
 //! | `args`, `shell` | the command line of a node, and its main function |
-//! | `driver` | the loop: collect, step, persist once, send and answer |
+//! | `driver`, `inbound`, `log` | the loop: collect, step, persist once, send and answer |
 //! | `encoded` | a node without its types, so that all this is compiled once |
 //! | `journal`, `record` | the disk: an append-only file, compacted |
 //! | `json` | values inside derived JSON |
@@ -46,9 +46,11 @@ mod driver;
 mod encoded;
 pub(crate) mod http;
 pub(crate) mod http_client;
+mod inbound;
 pub(crate) mod journal;
 pub(crate) mod json;
 pub(crate) mod listen;
+mod log;
 pub(crate) mod options;
 mod peers;
 mod record;

@@ -13,8 +13,8 @@ use danso_vocab::NodeId;
 use hyper::body::Bytes;
 use tokio::sync::mpsc;
 
-use super::driver::Inbound;
 use super::encoded::list;
+use super::inbound::Inbound;
 
 /// The maximum number of messages waiting for one peer; more are dropped.
 const MAX_QUEUED: usize = 1_024;

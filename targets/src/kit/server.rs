@@ -8,8 +8,8 @@ use hyper::body::Bytes;
 use hyper::{Request as HttpRequest, StatusCode, header};
 use tokio::sync::{mpsc, oneshot};
 
-use super::driver::Inbound;
 use super::http::{self, Method, Request, Response};
+use super::inbound::Inbound;
 use super::listen::{self, Reply};
 
 type Driver = mpsc::Sender<Inbound>;

@@ -7,9 +7,10 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::mpsc;
 
 use super::args::{self, NodeArgs};
-use super::driver::{Clocks, Driver, log_line};
+use super::driver::{Clocks, Driver};
 use super::encoded::{Encoded, Typed};
 use super::journal::Journal;
+use super::log::log_line;
 use super::peers::Outbox;
 use super::{Boot, Node, listen, server};
 

@@ -3,8 +3,9 @@
 use serde::{Deserialize, Serialize};
 
 use super::members::Members;
+use super::origin::Origin;
 use super::ring::Range;
-use super::state::{Origin, State};
+use super::state::State;
 
 /// A message.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

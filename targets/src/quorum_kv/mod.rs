@@ -8,7 +8,7 @@
 //! | file | what it is |
 //! | --- | --- |
 //! | `ring`, `members` | which nodes store a key |
-//! | `state`, `siblings` | the state of a key, and how two replicas' states are reconciled |
+//! | `state`, `siblings`, `origin` | the state of a key, and how two replicas' states are reconciled |
 //! | `store`, `message` | the data of a node in memory and on disk; the messages between nodes |
 //! | `detector` | the failure detector |
 //! | `merkle` | hash trees |
@@ -34,6 +34,7 @@ mod members;
 mod merkle;
 mod message;
 mod node;
+mod origin;
 mod ring;
 mod session;
 mod settings;

@@ -10,7 +10,7 @@
 use danso_vocab::Value;
 use serde::{Deserialize, Serialize};
 
-use super::state::Origin;
+use super::origin::Origin;
 use crate::kit::json;
 
 /// One write: the `count`-th of this actor under this key.

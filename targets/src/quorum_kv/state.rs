@@ -3,21 +3,10 @@
 use danso_vocab::Value;
 use serde::{Deserialize, Serialize};
 
+use super::origin::Origin;
 use super::ring::position;
 use super::siblings::Siblings;
 use crate::kit::json;
-
-/// Identifies the creation of something, for example of a write. Unique across all nodes and
-/// restarts.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(crate) struct Origin {
-    pub(crate) node: u16,
-    /// Identifies one run of that node: a different number at every start, even with an emptied
-    /// disk.
-    pub(crate) life: u32,
-    /// Counts the origins created in that run.
-    pub(crate) nth: u64,
-}
 
 /// The time of a write. The higher one wins; the origin decides between equal times.
 ///

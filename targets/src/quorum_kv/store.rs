@@ -7,8 +7,9 @@ use danso_vocab::NodeId;
 
 use super::merkle::Tree;
 use super::message::Record;
+use super::origin::Origin;
 use super::ring::{Range, position};
-use super::state::{Origin, State};
+use super::state::State;
 
 /// The entry of a key.
 #[derive(Clone, Debug, PartialEq)]

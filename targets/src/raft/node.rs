@@ -15,9 +15,10 @@ use super::core::{Change, ChangeError, Config, Content, Output, Position, Raft, 
 use super::disk::Record;
 use super::machine::Machine;
 use super::replica::{Op, Replica};
+use super::settings::Limits;
 use super::time::LogClock;
 pub(crate) use super::traffic::{
-    Envelope, Input, Limits, Protocol, Ready, RecordOf, Request, RequestOf, RestoredState, Status,
+    Envelope, Input, Protocol, Ready, RecordOf, Request, RequestOf, RestoredState, Status,
 };
 use super::waiters::{Failed, Origin, Waiters};
 use crate::kit::Now;

@@ -90,16 +90,3 @@ pub(crate) struct Status {
     pub(crate) snapshot: u64,
     pub(crate) members: Vec<NodeId>,
 }
-
-/// The configuration of a node besides the protocol's [`Config`].
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Limits {
-    /// Entries between snapshots; 0 for none.
-    pub(crate) snapshot_every: u64,
-    /// In ns.
-    pub(crate) request_timeout: u64,
-    /// The number of times this node was started. The numbers of forwarded requests begin with it,
-    /// so that an answer to a request from before a restart is not mistaken for an answer to a
-    /// current one.
-    pub(crate) boot: u32,
-}

@@ -16,8 +16,9 @@ use std::ops::Bound;
 
 use danso_vocab::{NodeId, Rng, Value};
 
-use super::group::{Command, Group, Query, Reply};
+use super::group::{Command, Group, Query};
 use super::oracle::{TxnId, first_id};
+use super::reply::Reply;
 use super::settings::{Bug, Level, ORACLE, Settings};
 use super::shard::{SubTransaction, stored};
 use crate::kit::json::Held;

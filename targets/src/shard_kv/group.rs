@@ -6,9 +6,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::oracle::{Oracle, TxnId};
+use super::range::Range;
+use super::reply::Reply;
 use super::settings::{Bug, Rules};
-use super::shard::{Range, Shard, SubTransaction, Versions};
-use crate::kit::json::Held;
+use super::shard::{Shard, SubTransaction, Versions};
 use crate::raft::{LogTime, Machine};
 
 /// The state of a group.
@@ -46,28 +47,6 @@ pub(crate) enum Query {
     Time,
     /// The values of these keys at this time.
     Read { keys: BTreeSet<String>, at: u64 },
-}
-
-/// A reply.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub(crate) enum Reply {
-    Done,
-    Time(u64),
-    /// When the transaction committed; `None` if it was aborted.
-    Decided(Option<u64>),
-    Values(BTreeMap<String, Held>),
-    /// Ask again soon.
-    Wait,
-    /// The transaction cannot continue because of another one; try it again.
-    Conflict,
-    /// The keys from this one on are in another group.
-    Moved {
-        from: String,
-        to: usize,
-    },
-    /// The transaction appends to something that is not a list.
-    NotAList,
 }
 
 impl Machine for Group {

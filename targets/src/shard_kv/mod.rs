@@ -22,8 +22,8 @@
 //! | file | what it is |
 //! | --- | --- |
 //! | `oracle` | timestamps, and the outcomes of transactions |
-//! | `shard`, `split` | versions, prepared transactions; how a shard splits |
-//! | `group` | the state machine of a Raft group |
+//! | `shard`, `range`, `split` | versions, prepared transactions; how a shard splits |
+//! | `group`, `reply` | the state machine of a Raft group |
 //! | `coordinator` | two-phase commit |
 //! | `resolver` | transactions without a coordinator, and splits |
 //! | `node` | all of them combined |
@@ -33,6 +33,8 @@ mod coordinator;
 mod group;
 mod node;
 mod oracle;
+mod range;
+mod reply;
 mod resolver;
 mod settings;
 mod shard;

@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use danso_vocab::{NodeId, Value};
 
 use super::coordinator::Coordinator;
-use super::group::{Group, Reply};
+use super::group::Group;
+use super::reply::Reply;
 use super::resolver::{self, Resolver};
 use super::settings::{Bug, ORACLE, Rules, Settings};
 use crate::kit::http::Method;
@@ -14,7 +15,8 @@ use crate::raft::Machine;
 use crate::raft::answer::Answer;
 use crate::raft::core::{Restored, Role};
 use crate::raft::host::line;
-use crate::raft::node::{self, Envelope, Input, Limits, Node, RecordOf, RequestOf};
+use crate::raft::node::{self, Envelope, Input, Node, RecordOf, RequestOf};
+use crate::raft::settings::Limits;
 
 /// A node.
 pub(crate) struct ShardKv {

@@ -4,8 +4,9 @@
 use std::collections::BTreeMap;
 
 use super::coordinator::Call;
-use super::group::{Command, Group, Reply};
+use super::group::{Command, Group};
 use super::oracle::TxnId;
+use super::reply::Reply;
 use super::settings::{Bug, ORACLE, Rules, Settings};
 use crate::raft::answer::Answer;
 use crate::raft::core::Role;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use danso_vocab::{ParamSpec, Value};
 
-use super::shard::Range;
+use super::range::Range;
 use crate::BugSpec;
 use crate::kit::options::{Options, specs};
 use crate::mode::Mode;

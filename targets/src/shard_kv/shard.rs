@@ -8,8 +8,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::group::Reply;
 use super::oracle::TxnId;
+use super::range::Range;
+use super::reply::Reply;
 use super::settings::{Bug, Level, Rules};
 use crate::kit::json::Held;
 use crate::kit::txn::MicroOp;
@@ -24,14 +25,6 @@ pub(super) fn stored(key: &str) -> String {
 
 /// The versions of a value by their timestamps, oldest first.
 pub(crate) type Versions = Vec<(u64, Held)>;
-
-/// A range of keys.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Range {
-    pub(super) start: String,
-    /// The first key after the range, and the group that has it; `None` if there are no later keys.
-    pub(super) end: Option<(String, usize)>,
-}
 
 /// The part of a transaction at one shard.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

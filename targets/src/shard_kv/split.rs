@@ -11,8 +11,9 @@
 use std::collections::BTreeMap;
 
 use super::group::Command;
+use super::range::Range;
 use super::settings::Rules;
-use super::shard::{Range, Shard, Versions};
+use super::shard::{Shard, Versions};
 
 impl Shard {
     /// The next step of a split, and the group for which it is; `None` if the shard need not split.

@@ -6,8 +6,8 @@ use maud::{Markup, html};
 
 use super::{NumberedAnomaly, logs, on};
 use crate::label::Roles;
+use crate::layout::scroller;
 use crate::saga::{self, SagaView};
-use crate::section::scroller;
 use crate::{Record, figure, inert, label, link, timeline};
 
 /// The maximum number of rows in one card.
