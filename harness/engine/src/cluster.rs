@@ -236,7 +236,8 @@ impl Cluster {
             (spec.users, spec.mounts) = (namespace.users(), Some(namespace.mounts()));
         }
         spec.group = self.network.group(node);
-        self.clocks.equip(node, &mut spec).map_err(|e| format!("{node}: {e}"))?;
+        let page = self.clocks.equip(node, &spec.program, &mut spec.env);
+        spec.clock = page.map_err(|e| format!("{node}: {e}"))?;
         let points = self.equip_points(node).map_err(|e| format!("{node}: its points: {e}"))?;
         spec.points = points.as_ref().map(|points| points.spec.clone());
         let party = Party::Node(node);

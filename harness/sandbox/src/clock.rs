@@ -21,6 +21,7 @@
 
 mod arch;
 mod elf;
+mod error;
 pub mod exec;
 pub(crate) mod helper;
 pub mod inside;
@@ -37,9 +38,9 @@ mod tracee;
 
 #[doc(hidden)]
 pub use elf::fuzz as fuzz_elf;
+pub use error::PatchError;
 pub use line::Line;
 pub use nodes::Clocks;
 pub use probe::{ClockMethod, probe, probe_exec, way, witness};
 pub use skew::{Clock, Layer, Skew};
-pub use tracee::PatchError;
 pub(crate) use tracee::process_of;

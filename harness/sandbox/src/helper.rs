@@ -1,6 +1,8 @@
 //! [`Helper`]: a process that answers the controller's questions, one line each, and ends with the
 //! controller. It runs on this machine, or on another one behind `ssh`.
 
+pub(crate) mod tools;
+
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Write};
 use std::net::Shutdown;
@@ -123,7 +125,7 @@ fn bind(command: &mut Command) {
         command.pre_exec(move || {
             // Ctrl-C in a terminal must reach the controller only.
             libc::setsid();
-            crate::process::keep_across_exec()?;
+            crate::caps::keep_across_exec()?;
             libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL);
             if libc::getppid() != parent {
                 libc::_exit(1);

@@ -3,11 +3,10 @@
 
 use std::process::ExitCode;
 
-pub(crate) mod tools;
 mod trial;
 
-use self::tools::{Args, print_error};
-pub use self::tools::{WORD, binary, set_binary};
+use crate::helper::tools::{Args, print_error};
+pub use crate::helper::tools::{WORD, binary, set_binary};
 
 /// The main function of a helper.
 type Helper = fn(Args) -> ExitCode;

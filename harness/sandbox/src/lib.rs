@@ -16,8 +16,10 @@
 //! | [`remote`] | the interface to nodes on other machines |
 //! | [`shell`], [`redact`] | runs the user's commands, and removes secrets from output |
 //! | [`internal`], `helper` | helper processes that danso starts from its own binary |
+//! | `procfs`, `caps` | the descendants, states and capabilities of processes |
 //! | [`task`] | starts tasks and threads |
 
+mod caps;
 pub mod clock;
 pub mod command;
 pub mod container;
@@ -30,6 +32,7 @@ pub mod mount_namespace;
 pub mod network;
 pub mod points;
 pub mod process;
+mod procfs;
 pub mod redact;
 pub mod remote;
 mod seccomp;

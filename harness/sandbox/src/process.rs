@@ -16,7 +16,6 @@
 //! ends, so no node outlives the controller, however the controller ends.
 
 pub mod access;
-mod caps;
 pub mod cgroup;
 mod event;
 pub(crate) mod exec;
@@ -31,7 +30,6 @@ mod output;
 mod spawn;
 mod state;
 mod supervisor;
-pub(crate) mod tree;
 
 /// Removes what killed controllers have left behind, as far as marks identify it: processes and
 /// control groups. Returns what was found; an error is something that could not be removed.
@@ -48,13 +46,10 @@ pub fn clean() -> Vec<Result<String, String>> {
     done
 }
 
-pub(crate) use caps::keep_across_exec;
 pub use isolation::{Isolation, probe};
 pub use launch_spec::{LaunchSpec, Limit, LimitedResource};
-pub use limits::open_files;
-pub use limits::{LoweredLimit, LoweredLimits};
+pub use limits::{LoweredLimit, LoweredLimits, open_files};
 pub use manager::ProcessManager;
-pub use node_events::{Listener, NodeEvent, NodeEventKind};
+pub use node_events::{Death, Listener, NodeEvent, NodeEventKind, words};
 pub use output::{LOG_CAP, LogLine};
-pub use state::words;
 pub(crate) use supervisor::supervisor;

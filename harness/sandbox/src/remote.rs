@@ -11,9 +11,9 @@ use nix::unistd::Pid;
 use crate::command::NodeCommand;
 use crate::task::Fut;
 
-/// The exit status of a [`Remote::stand_in`] only if its connection is lost: `ssh` reserves it for
+/// The exit code of a [`Remote::stand_in`] only if its connection is lost: `ssh` reserves it for
 /// its own errors.
-pub const LOST: &str = "exit status 255";
+pub const LOST: i32 = 255;
 
 /// Operations on all processes of a node at once.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -70,7 +70,7 @@ impl PrivateTmp {
     ) -> io::Result<PrivateTmp> {
         let run = run_dir.canonicalize()?;
         let mut command = Command::new(exe);
-        command.args([crate::internal::tools::WORD, "tmp"]);
+        command.args([crate::helper::tools::WORD, "tmp"]);
         let helper = Helper::start(command, &run.join(LOG))?;
         let mounts = run.join(".mounts");
         std::fs::create_dir(&mounts)?;

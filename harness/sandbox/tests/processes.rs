@@ -113,7 +113,7 @@ fn reported(news: &mut UnboundedReceiver<NodeEvent>) -> Vec<NodeEventKind> {
 async fn death(news: &mut UnboundedReceiver<NodeEvent>) -> (String, String) {
     loop {
         if let NodeEventKind::Died { status, stderr } = news.recv().await.unwrap().what {
-            return (status, stderr);
+            return (status.to_string(), stderr);
         }
     }
 }

@@ -61,7 +61,7 @@ pub(crate) fn start(run_dir: &RunDir, observer: &dyn Observer) -> anyhow::Result
     Ok(Log(number))
 }
 
-/// What is logged: `DANSO_LOG`, as in `debug` or `danso_engine=trace,info`.
+/// What is logged: `DANSO_LOG`, as in `debug` or `danso_sandbox=trace,info`.
 ///
 /// # Errors
 /// A note for the user if the variable cannot be parsed.

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use danso_sandbox::process::{Listener, LogLine, NodeEvent, NodeEventKind};
+use danso_sandbox::process::{Death, Listener, LogLine, NodeEvent, NodeEventKind};
 use danso_sandbox::task;
 use danso_vocab::event::note;
 use danso_vocab::point::VERSION;
@@ -42,8 +42,10 @@ pub(crate) fn nodes(cluster: &Arc<Cluster>, recorder: Arc<Recorder>) -> Listener
             NodeEventKind::Paused => Note::new(note::NODE_PAUSED, ()),
             NodeEventKind::Resumed => Note::new(note::NODE_RESUMED, ()),
             NodeEventKind::Died { status, stderr } => {
+                let is_lost = elsewhere && status.code() == Some(danso_sandbox::remote::LOST);
+                let status = status.to_string();
                 tracing::warn!(%node, status, "a node terminated without a fault");
-                let f = if elsewhere && status == danso_sandbox::remote::LOST {
+                let f = if is_lost {
                     remote::NODE_LOST
                 } else if cluster.restart_later(node, &status, &stderr, &runtime) {
                     NODE_EXITED
@@ -70,7 +72,9 @@ impl NodeObserver for PlatformNodes {
         let what = match change {
             NodeChange::Up => NodeEventKind::Up,
             NodeChange::Down(how) => NodeEventKind::Down(how),
-            NodeChange::Died { status, output } => NodeEventKind::Died { status, stderr: output },
+            NodeChange::Died { status, output } => {
+                NodeEventKind::Died { status: Death::Other(status), stderr: output }
+            }
             NodeChange::Paused => NodeEventKind::Paused,
             NodeChange::Resumed => NodeEventKind::Resumed,
         };

@@ -426,7 +426,7 @@ async fn less_processor_time_and_less_memory() {
         world.cluster.processes.listen(Some(Box::new(listener)));
         let active = world.inject("memory", &[on_n1(), ("max", 40.into())]).await;
         let died = tokio::time::timeout(TIMEOUT, news.recv()).await.unwrap().unwrap();
-        let killed = |what| matches!(what, NodeEventKind::Died { status, .. } if status == "signal 9 (SIGKILL)");
+        let killed = |what| matches!(what, NodeEventKind::Died { status, .. } if status.to_string() == "signal 9 (SIGKILL)");
         assert!(died.node == N1 && killed(died.what));
         let effect = world.heal(active).await;
         assert!(effect.observed && effect.words.contains("was restarted"), "{effect:?}");

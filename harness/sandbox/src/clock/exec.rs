@@ -17,8 +17,9 @@ use nix::sys::ptrace::{self, Options};
 use nix::sys::wait::{Id, WaitPidFlag, WaitStatus, waitid, waitpid};
 use nix::unistd::Pid;
 
+use super::error::PatchError;
 use super::patch::{Method, detach, patch};
-use super::tracee::{PatchError, process_of, stop};
+use super::tracee::{process_of, stop};
 use crate::seccomp::{Listener, Notification, Rule};
 
 /// The calls to report.

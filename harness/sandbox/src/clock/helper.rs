@@ -19,7 +19,7 @@ use nix::unistd::{ForkResult, Pid, execvp, fork};
 use super::exec::ExecFollower;
 use super::launch::{Launch, Launched};
 use super::patch::Method;
-use crate::internal::tools::{Args, print_error};
+use crate::helper::tools::{Args, print_error};
 
 /// Runs the helper. The process must have only one thread.
 pub(crate) fn clocked(args: Args) -> ExitCode {

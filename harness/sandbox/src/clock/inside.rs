@@ -50,7 +50,7 @@ impl ClockReadings {
             match read(*pid) {
                 Ok(reading) => seen.readings.push(reading),
                 // The process has exited in the meantime, or is about to.
-                Err(_) if matches!(crate::process::tree::state(*pid), None | Some('Z' | 'X')) => {}
+                Err(_) if matches!(crate::procfs::state(*pid), None | Some('Z' | 'X')) => {}
                 Err(reason) => seen.others.push(reason),
             }
         }

@@ -18,9 +18,10 @@ use nix::sys::signal::Signal;
 use nix::sys::wait::WaitStatus;
 use nix::unistd::Pid;
 
+use super::error::PatchError;
 use super::exec::{self, ExecFollower};
 use super::patch::{Method, detach, patch};
-use super::tracee::{PatchError, stop};
+use super::tracee::stop;
 use crate::seccomp::handover::{receive, send};
 use crate::seccomp::{Filter, Listener, Rule};
 

@@ -14,7 +14,6 @@ use super::probe::{ClockMethod, witness};
 use super::remote::RemoteClock;
 use super::skew::{Clock, Layer, Skew, now};
 use super::tracee::proc_dir;
-use crate::process::LaunchSpec;
 
 /// The clocks of all nodes. A run whose schedule has no clock faults has none, and traces no
 /// processes.
@@ -59,20 +58,22 @@ impl Clocks {
         self.clocks.is_empty() && self.remote.get().is_none()
     }
 
-    /// Prepares a start of `node` so that it uses its clock, if this run has clocks.
+    /// Prepares a start of `node` so that it uses its clock, if this run has clocks. Returns the
+    /// page with which its supervisor must patch it, or adds the preloaded library to `env`.
     ///
     /// # Errors
     /// If the program's clock cannot be changed: the reason, in one line.
-    pub fn equip(&self, node: NodeId, spec: &mut LaunchSpec) -> Result<(), String> {
-        let Some(clock) = self.clocks.get(&node) else { return Ok(()) };
-        match &self.library {
-            None => spec.clock = Some(clock.path()),
-            Some(library) => {
-                preload::check_compatible(&spec.program)?;
-                spec.env.extend(library.environment(&clock.path(), &spec.env));
-            }
-        }
-        Ok(())
+    pub fn equip(
+        &self,
+        node: NodeId,
+        program: &Path,
+        env: &mut Vec<(String, String)>,
+    ) -> Result<Option<PathBuf>, String> {
+        let Some(clock) = self.clocks.get(&node) else { return Ok(None) };
+        let Some(library) = &self.library else { return Ok(Some(clock.path())) };
+        preload::check_compatible(program)?;
+        env.extend(library.environment(&clock.path(), env));
+        Ok(None)
     }
 
     /// The clock of `node`.
@@ -182,17 +183,17 @@ mod tests {
             Ok(clocks) => clocks,
             Err(error) => return danso_testing::skip(&format!("clock faults: {error}")),
         };
-        let mut spec = LaunchSpec { program: "sleep".into(), ..LaunchSpec::default() };
-        if let Err(reason) = clocks.equip(node, &mut spec) {
-            return danso_testing::skip(&format!("clock faults: {reason}"));
+        let mut env = Vec::new();
+        match clocks.equip(node, Path::new("sleep"), &mut env) {
+            Ok(page) => assert_eq!(page, None),
+            Err(reason) => return danso_testing::skip(&format!("clock faults: {reason}")),
         }
-        assert_eq!(spec.clock, None);
         clocks.for_node(node).unwrap().apply(super::super::Skew::Bump(7_000_000_000)).unwrap();
         let start = |env: &[(String, String)]| {
             let env = env.iter().map(|(k, v)| (k, v));
             std::process::Command::new("sleep").arg("60").envs(env).spawn().unwrap()
         };
-        let (mut with, mut without) = (start(&spec.env), start(&[]));
+        let (mut with, mut without) = (start(&env), start(&[]));
         let pid = |child: &std::process::Child| Pid::from_raw(child.id().cast_signed());
         let deadline = std::time::Instant::now() + std::time::Duration::from_secs(60);
         let seen = loop {

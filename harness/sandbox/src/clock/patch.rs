@@ -19,9 +19,10 @@ use nix::unistd::Pid;
 
 use super::arch::{self, GADGET, Shim};
 use super::elf::{self, Function};
+use super::error::PatchError;
 use super::line::MAGIC;
 use super::skew::now;
-use super::tracee::{PatchError, Tracee};
+use super::tracee::Tracee;
 
 const PAGE: u64 = 4096;
 /// The offset in the shim's page that holds the path of the parameter page while it is being

@@ -14,11 +14,12 @@ use std::sync::OnceLock;
 
 use nix::unistd::Pid;
 
+use super::error::PatchError;
 use super::page::{Lines, Page};
 use super::patch::{self, Answer, Method};
 use super::preload::Library;
 use super::skew::now;
-use super::tracee::{PatchError, stop};
+use super::tracee::stop;
 use super::{arch, exec};
 use crate::Unavailable;
 use crate::seccomp::Filter;

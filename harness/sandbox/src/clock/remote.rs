@@ -13,8 +13,8 @@ use super::inside::{self, ClockReadings, Reading};
 use super::probe::witness;
 use super::skew::{Clock, Layer, Skew};
 use crate::helper::Helper;
-use crate::internal::tools::{Args, print_error};
-use crate::process::tree;
+use crate::helper::tools::{Args, print_error};
+use crate::procfs;
 
 /// A question to the helper, one line of JSON.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
@@ -154,7 +154,7 @@ fn marked(mark: &[u8]) -> Vec<Pid> {
         environment.split(|byte| *byte == 0).any(|variable| variable.starts_with(mark))
             && program(&pid.to_string()) != own
     };
-    tree::pids().into_iter().filter(has).collect()
+    procfs::pids().into_iter().filter(has).collect()
 }
 
 #[cfg(test)]

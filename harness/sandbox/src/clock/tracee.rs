@@ -15,46 +15,7 @@ use nix::sys::wait::{Id, WaitPidFlag, WaitStatus, waitid, waitpid};
 use nix::unistd::Pid;
 
 use super::arch::Registers;
-
-/// Why a process has no separate clock.
-#[derive(Debug, thiserror::Error)]
-pub enum PatchError {
-    /// The process exited in the meantime, which is not an error of the patch.
-    #[error("process {0} ended meanwhile")]
-    Gone(Pid),
-    /// The kernel refused a step.
-    #[error("{step}: {error}")]
-    Refused {
-        /// The step that failed.
-        step: &'static str,
-        /// The error of the kernel.
-        error: io::Error,
-    },
-    /// This process does not support patching.
-    #[error("{0}")]
-    Unfit(String),
-    /// The process is half patched, and must not continue.
-    #[error("process {pid} cannot be resumed: {reason}")]
-    Broken {
-        /// The process.
-        pid: Pid,
-        /// The reason.
-        reason: String,
-    },
-}
-
-impl PatchError {
-    pub(super) fn new(pid: Pid, step: &'static str, error: Errno) -> PatchError {
-        if error == Errno::ESRCH {
-            return PatchError::Gone(pid);
-        }
-        PatchError::Refused { step, error: error.into() }
-    }
-
-    pub(super) fn io(step: &'static str) -> impl FnOnce(io::Error) -> PatchError {
-        move |error| PatchError::Refused { step, error }
-    }
-}
+use super::error::PatchError;
 
 /// The directory of `pid` in /proc. `pid` is a process ID in the PID namespace of this process,
 /// which may differ from the one that /proc was mounted in.

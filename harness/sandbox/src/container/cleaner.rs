@@ -10,7 +10,7 @@ use std::process::{Child, Command, ExitCode, Stdio};
 
 use super::bind::Originals;
 use super::{EXEC_LINK, RootSpec, WRITABLE};
-use crate::internal::tools::{Args, WORD, print_error};
+use crate::helper::tools::{Args, WORD, print_error};
 
 /// The controller's handle of a cleaner, which does its work when this is dropped.
 #[derive(Debug)]

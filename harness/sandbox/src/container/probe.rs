@@ -12,7 +12,7 @@ use nix::unistd::{chdir, pivot_root};
 use super::mount::{Detached, FILES, overlay, tmpfs};
 use super::{about, ids};
 use crate::Unavailable;
-use crate::internal::tools::WORD;
+use crate::helper::tools::WORD;
 
 /// Docker's default seccomp profile forbids `pivot_root`, whatever the capabilities.
 pub(super) const FIX: &str = "in a container, run danso with --privileged, or add --security-opt \

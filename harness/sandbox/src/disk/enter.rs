@@ -11,7 +11,7 @@ use nix::sched::{CloneFlags, setns};
 use nix::unistd::execvp;
 
 use super::context::Context;
-use crate::internal::tools::{Args, print_error};
+use crate::helper::tools::{Args, print_error};
 
 /// Returns only if it fails. The process must have only one thread.
 pub(crate) fn enter(args: Args) -> ExitCode {

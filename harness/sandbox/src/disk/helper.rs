@@ -25,7 +25,7 @@ use super::image::Image;
 use super::message::{PARENT_PROCESS, Reply, Request, Response, Stats, receive, send};
 use super::mount::Mounted;
 use super::store::Store;
-use crate::internal::tools::{Args, print_error};
+use crate::helper::tools::{Args, print_error};
 
 /// Threads that answer requests of the kernel.
 const THREADS: usize = 4;

@@ -69,7 +69,7 @@ impl Disk {
     ) -> io::Result<Disk> {
         let data = data.canonicalize()?;
         let mut command = Command::new(exe);
-        command.args([crate::internal::tools::WORD, "disk"]);
+        command.args([crate::helper::tools::WORD, "disk"]);
         if let Some(parent) = parent {
             parent.enter_before(&mut command);
         }

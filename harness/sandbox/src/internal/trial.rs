@@ -6,7 +6,7 @@ use std::process::ExitCode;
 
 use crate::Unavailable;
 use crate::clock::{self, ClockMethod};
-use crate::internal::tools::{Args, print_error};
+use crate::helper::tools::{Args, print_error};
 
 /// The exit status if it is not available. The reason and the fix, one line each, are on the
 /// standard output.

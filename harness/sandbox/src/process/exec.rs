@@ -16,10 +16,11 @@ use nix::sys::signal::Signal;
 use nix::unistd::Pid;
 
 use super::launch_spec::LaunchSpec;
-use super::{caps, tree};
+use crate::caps;
 use crate::container::EXEC_LINK;
 use crate::container::user::User;
-use crate::internal::tools::{Args, print_error};
+use crate::helper::tools::{Args, print_error};
+use crate::procfs;
 
 /// The exit status if the program could not be started, as that of `env` and `docker exec`.
 const NOT_STARTED: u8 = 125;
@@ -34,7 +35,7 @@ type Entry = (i32, Option<u64>, LaunchSpec);
 /// Lets the helper find a node while the returned file is open. The file is in memory, because the
 /// environment may have secrets.
 pub(super) fn announce(init: Pid, spec: LaunchSpec, folder: &Path) -> io::Result<File> {
-    let entry: Entry = (init.as_raw(), tree::start_time(init), spec);
+    let entry: Entry = (init.as_raw(), procfs::start_time(init), spec);
     let mut file = File::from(memfd_create(c"danso-exec", MFdFlags::MFD_CLOEXEC)?);
     file.write_all(&serde_json::to_vec(&entry)?)?;
     let (link, fresh) = (folder.join(EXEC_LINK), folder.join(".exec"));
@@ -70,8 +71,8 @@ fn run(args: &Args) -> io::Result<i32> {
     let entry = fs::read(link).map_err(|_| down())?;
     let (init, start_time, spec): Entry = serde_json::from_slice(&entry).map_err(|_| down())?;
     let init = Pid::from_raw(init);
-    let inside = tree::below(init).first().copied();
-    let inside = inside.filter(|_| tree::start_time(init) == start_time).ok_or_else(down)?;
+    let inside = procfs::below(init).first().copied();
+    let inside = inside.filter(|_| procfs::start_time(init) == start_time).ok_or_else(down)?;
     enter(init, inside)?;
     set_dumpable(false)?;
     caps::restrict()?;

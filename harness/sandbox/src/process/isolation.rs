@@ -7,9 +7,9 @@ use std::process::{Command, Stdio};
 
 use serde::{Deserialize, Serialize};
 
-use super::caps;
 use crate::Unavailable;
-use crate::internal::tools::ERROR_LABEL;
+use crate::caps;
+use crate::helper::tools::ERROR_LABEL;
 
 /// The exit status of a trial that found that something is not available.
 pub(super) const EXIT_UNAVAILABLE: u8 = 3;
@@ -62,7 +62,7 @@ pub fn probe(exe: &Path) -> io::Result<(Isolation, Option<Unavailable>)> {
     let mut reason = String::new();
     for isolation in [Isolation::Namespace, Isolation::UserNamespace] {
         let mut trial = Command::new(exe);
-        trial.args([crate::internal::tools::WORD, "supervisor", "try", isolation.trial()]);
+        trial.args([crate::helper::tools::WORD, "supervisor", "try", isolation.trial()]);
         trial.stdin(Stdio::null()).stderr(Stdio::piped()).stdout(Stdio::null());
         // SAFETY: makes two system calls and allocates nothing.
         unsafe { trial.pre_exec(caps::keep_across_exec) };

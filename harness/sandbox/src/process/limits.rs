@@ -13,7 +13,7 @@ use nix::unistd::Pid;
 
 use super::launch_spec::{Limit, LimitedResource};
 use super::manager::ProcessManager;
-use super::tree;
+use crate::procfs;
 use crate::task::lock;
 
 /// Identifies a process by pid and start time, because pids are reused.
@@ -145,7 +145,7 @@ impl Lowered {
             let fresh: Vec<ProcessKey> = nodes
                 .processes(node)
                 .into_iter()
-                .map(|pid| (pid, tree::start_time(pid)))
+                .map(|pid| (pid, procfs::start_time(pid)))
                 .filter(|start_time| !seen.contains_key(start_time))
                 .collect();
             if fresh.is_empty() {

@@ -18,8 +18,9 @@ use super::node_events::{Listener, NodeEventKind, NodeEvents};
 use super::output::{LogFile, LogLine, Tail, pump};
 use super::spawn::{Spawner, Supervisor};
 use super::state::{ExitHandler, NodeProcess};
-use super::{exec, mark, tree};
+use super::{exec, mark};
 use crate::Unavailable;
+use crate::procfs;
 use crate::remote::Remote;
 use crate::task;
 use crate::task::lock;
@@ -57,7 +58,7 @@ impl Running {
     }
 
     fn processes(&self) -> Vec<Pid> {
-        lock(&self.state).init.map(tree::below).unwrap_or_default()
+        lock(&self.state).init.map(procfs::below).unwrap_or_default()
     }
 }
 

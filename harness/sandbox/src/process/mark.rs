@@ -6,7 +6,7 @@ use std::sync::OnceLock;
 use nix::sys::signal::Signal;
 use nix::unistd::{Pid, getpid};
 
-use super::tree;
+use crate::procfs;
 
 /// The environment variable that every process of a node has.
 pub(super) const VARIABLE: &str = "DANSO_NODE";
@@ -17,7 +17,7 @@ pub(super) fn ours() -> &'static str {
     static OURS: OnceLock<String> = OnceLock::new();
     OURS.get_or_init(|| {
         let pid = getpid();
-        format!("{}{pid}-{}", prefix(), tree::start_time(pid).unwrap_or_default())
+        format!("{}{pid}-{}", prefix(), procfs::start_time(pid).unwrap_or_default())
     })
 }
 
@@ -41,7 +41,7 @@ pub(super) fn is_orphaned(mark: &str) -> bool {
     ) else {
         return false;
     };
-    tree::start_time(Pid::from_raw(pid)) != Some(birth)
+    procfs::start_time(Pid::from_raw(pid)) != Some(birth)
 }
 
 /// The mark of a process, if it has one and its environment is readable.
@@ -58,13 +58,14 @@ fn read_mark(pid: Pid) -> Option<String> {
 pub(super) fn kill_marked(which: impl Fn(&str) -> bool) -> usize {
     let mut killed = 0;
     for _ in 0..1_000 {
-        let marked = tree::pids().into_iter().filter(|p| read_mark(*p).is_some_and(|m| which(&m)));
-        let marked: Vec<_> = marked.filter(|p| tree::is_alive(*p)).collect();
+        let marked =
+            procfs::pids().into_iter().filter(|p| read_mark(*p).is_some_and(|m| which(&m)));
+        let marked: Vec<_> = marked.filter(|p| procfs::is_alive(*p)).collect();
         if marked.is_empty() {
             break;
         }
         for pid in marked {
-            match tree::signal(pid, Signal::SIGKILL) {
+            match procfs::signal(pid, Signal::SIGKILL) {
                 Ok(()) => killed += 1,
                 Err(error) => tracing::warn!(%pid, %error, "a process may be left"),
             }

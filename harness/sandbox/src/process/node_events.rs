@@ -1,8 +1,12 @@
 //! [`NodeEvent`]: the events of nodes' processes, reported in the order in which they occur.
 
+use std::fmt;
+use std::os::unix::process::ExitStatusExt;
+use std::process::ExitStatus;
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use danso_vocab::NodeId;
+use nix::sys::signal::Signal;
 
 use crate::task::lock;
 
@@ -24,8 +28,8 @@ pub enum NodeEventKind {
     Down(String),
     /// It ended without a request.
     Died {
-        /// How, in words: `exit status 1`, `signal 11 (SIGSEGV)`.
-        status: String,
+        /// How.
+        status: Death,
         /// The last lines it printed to stderr.
         stderr: String,
     },
@@ -33,6 +37,47 @@ pub enum NodeEventKind {
     Paused,
     /// All its processes continue.
     Resumed,
+}
+
+/// How a node ended without a request. Displayed as in `exit status 1` or `signal 11 (SIGSEGV)`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Death {
+    /// Its process ended with this status.
+    Status(ExitStatus),
+    /// It could not be started, or another system reports its end in these words.
+    Other(String),
+}
+
+impl Death {
+    /// Its exit code, if it has one.
+    pub fn code(&self) -> Option<i32> {
+        match self {
+            Death::Status(status) => status.code(),
+            Death::Other(_) => None,
+        }
+    }
+}
+
+impl fmt::Display for Death {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Death::Status(status) => out.write_str(&words(*status)),
+            Death::Other(text) => out.write_str(text),
+        }
+    }
+}
+
+/// An exit status in words.
+pub fn words(status: ExitStatus) -> String {
+    match (status.code(), status.signal()) {
+        (Some(code), _) => format!("exit status {code}"),
+        (None, Some(number)) => match Signal::try_from(number) {
+            Ok(signal) => format!("signal {number} ({signal})"),
+            Err(_) => format!("signal {number}"),
+        },
+        (None, None) => "an unknown exit status".to_owned(),
+    }
 }
 
 /// Is called with every event as it occurs. Must return at once: the node's next event waits for

@@ -10,10 +10,10 @@ use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 use std::sync::mpsc;
 
-use super::caps;
 use super::event::{EventReceiver, pair};
 use super::isolation::Isolation;
 use super::launch_spec::{LaunchRequest, LaunchSpec};
+use crate::caps;
 use crate::task;
 
 /// A running supervisor.
@@ -89,7 +89,7 @@ fn spawn(exe: &PathBuf, spec: LaunchSpec, isolation: Isolation) -> io::Result<Su
     let mut command = Command::new(exe);
     command
         .args([
-            crate::internal::tools::WORD,
+            crate::helper::tools::WORD,
             "supervisor",
             &order_fd.to_string(),
             &mouth_fd.to_string(),

@@ -15,7 +15,7 @@ use tokio::sync::watch;
 use super::event::{EventReceiver, SupervisorEvent};
 use super::isolation::Isolation;
 use super::mark;
-use super::node_events::{NodeEventKind, NodeEvents};
+use super::node_events::{Death, NodeEventKind, NodeEvents, words};
 use super::output::Tail;
 use crate::task::lock;
 
@@ -141,22 +141,10 @@ impl ExitHandler {
         // First, so that a listener that learns of the end can start the node again.
         report.send_replace(Some(status));
         if !expected {
-            let status = state.failed.unwrap_or_else(|| words(status));
+            let status = state.failed.map_or(Death::Status(status), Death::Other);
             reporter.report(self.node, NodeEventKind::Died { status, stderr: self.stderr.text() });
         } else if state.started {
             reporter.report(self.node, NodeEventKind::Down(words(status)));
         }
-    }
-}
-
-/// An exit status in words.
-pub fn words(status: ExitStatus) -> String {
-    match (status.code(), status.signal()) {
-        (Some(code), _) => format!("exit status {code}"),
-        (None, Some(number)) => match Signal::try_from(number) {
-            Ok(signal) => format!("signal {number} ({signal})"),
-            Err(_) => format!("signal {number}"),
-        },
-        (None, None) => "an unknown exit status".to_owned(),
     }
 }

@@ -33,9 +33,9 @@ use self::intercept::PointFiles;
 use super::event::{EventSender, LaunchError, SupervisorEvent};
 use super::isolation::{EXIT_UNAVAILABLE, Isolation};
 use super::launch_spec::LaunchRequest;
-use super::tree;
 use crate::container::cleaner;
-use crate::internal::tools::{Args, print_error};
+use crate::helper::tools::{Args, print_error};
+use crate::procfs;
 
 /// `danso internal supervisor SPEC SOCKET`, two descriptors; or `… supervisor try ISOLATION`.
 pub(crate) fn supervisor(args: Args) -> ExitCode {
@@ -162,7 +162,7 @@ fn watch(init: Pid, sender: &EventSender, signals: &mut Signals) -> Result<(), L
         let state = signals.take();
         if !kill_requested && (ended || state.contains(&Signal::SIGTERM)) {
             kill_requested = true;
-            tree::signal(init, Signal::SIGKILL)
+            procfs::signal(init, Signal::SIGKILL)
                 .map_err(LaunchError::at_step("kill the init process"))?;
         }
         match waitpid(init, Some(WaitPidFlag::WNOHANG)) {

@@ -20,7 +20,7 @@ use nix::unistd::Pid;
 use tokio::runtime::{Handle, Id};
 
 use super::message::SOCKET_FLAG;
-use crate::internal::tools::{WORD, binary};
+use crate::helper::tools::{WORD, binary};
 use crate::mount_namespace::MountNamespace;
 use crate::task::lock;
 

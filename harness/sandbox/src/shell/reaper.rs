@@ -22,8 +22,8 @@ use nix::sys::signalfd::{SfdFlags, SignalFd};
 use nix::unistd::{Pid, dup2_stderr, dup2_stdin, dup2_stdout, getpid};
 
 use super::message::{self, Background, Failure, Reply, Request, SOCKET_FLAG};
-use crate::internal::tools::{Args, print_error};
-use crate::process::tree;
+use crate::helper::tools::{Args, print_error};
+use crate::procfs;
 
 /// The largest capacity of a pipe without privileges, so that one read empties it.
 const CHUNK_BYTES: usize = 1 << 20;
@@ -267,8 +267,8 @@ impl Job {
         }
         let began = Instant::now();
         while self.has_processes && began.elapsed() < KILL_TIMEOUT {
-            for pid in tree::below(getpid()) {
-                let _not_permitted = tree::signal(pid, Signal::SIGKILL);
+            for pid in procfs::below(getpid()) {
+                let _not_permitted = procfs::signal(pid, Signal::SIGKILL);
             }
             std::thread::sleep(Duration::from_millis(1));
             self.reap();

@@ -9,7 +9,7 @@ use std::os::unix::fs::{FileTypeExt, MetadataExt};
 use std::path::{Path, PathBuf};
 
 use super::files::{self, at, remove};
-use crate::internal::tools::print_error;
+use crate::helper::tools::print_error;
 
 /// One path in the folders of a node or of the machine.
 #[derive(Clone)]

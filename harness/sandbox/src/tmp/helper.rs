@@ -30,7 +30,7 @@ use super::changes::{Changes, Destination};
 use super::files::{self, below};
 use super::layout::{Layout, MACHINE, Mount};
 use super::tree::{NODES, Tree, bind, mount_tmpfs};
-use crate::internal::tools::{Args, print_error};
+use crate::helper::tools::{Args, print_error};
 use crate::mount_namespace;
 
 /// The folder of a command's [`Tree`].

@@ -9,7 +9,7 @@ use nix::mount::{MsFlags, mount};
 
 use super::files::{self, at, below, unless_removed};
 use super::layout::{Layout, MACHINE, Mount};
-use crate::internal::tools::print_error;
+use crate::helper::tools::print_error;
 
 /// The folder with the trees of all nodes.
 pub(super) const NODES: &str = "nodes";

@@ -3,7 +3,7 @@
 use nix::unistd::Pid;
 
 use super::Shim;
-use crate::clock::tracee::PatchError;
+use crate::clock::error::PatchError;
 
 pub(in crate::clock) const SUPPORTED: bool = false;
 

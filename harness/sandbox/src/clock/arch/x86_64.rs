@@ -4,7 +4,7 @@ use nix::sys::ptrace;
 use nix::unistd::Pid;
 
 use super::Shim;
-use crate::clock::tracee::PatchError;
+use crate::clock::error::PatchError;
 
 /// Whether processes can be patched on this processor.
 pub(in crate::clock) const SUPPORTED: bool = true;

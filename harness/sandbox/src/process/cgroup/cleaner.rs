@@ -11,9 +11,10 @@ use std::time::Duration;
 use nix::sys::signal::Signal;
 use nix::unistd::Pid;
 
-use super::super::{mark, tree};
+use super::super::mark;
 use super::{Controller, home, remove};
-use crate::internal::tools::{Args, WORD, print_error};
+use crate::helper::tools::{Args, WORD, print_error};
+use crate::procfs;
 
 /// The controller's handle of the cgroup cleaner.
 #[derive(Debug)]
@@ -93,7 +94,7 @@ fn empty(group: &Path) -> io::Result<()> {
             break;
         }
         for pid in pids {
-            tree::signal(pid, Signal::SIGKILL)?;
+            procfs::signal(pid, Signal::SIGKILL)?;
         }
         std::thread::sleep(Duration::from_millis(1));
     }

@@ -12,7 +12,7 @@ use nix::unistd::Pid;
 
 use super::{KILL_TIMEOUT, ProcessManager};
 use crate::process::node_events::NodeEventKind;
-use crate::process::tree;
+use crate::procfs;
 use crate::remote::RemoteAction;
 use crate::task::lock;
 
@@ -40,7 +40,7 @@ impl ProcessManager {
         if ended.is_none() {
             // The supervisor should have reacted. Killing it also kills its children.
             tracing::warn!(%node, "its supervisor does not answer");
-            tree::signal(supervisor, Signal::SIGKILL)?;
+            procfs::signal(supervisor, Signal::SIGKILL)?;
             ended = self.ended(node, KILL_TIMEOUT).await?;
         }
         let Some(status) = ended else {
@@ -91,11 +91,11 @@ impl ProcessManager {
         for process in
             processes.iter().filter(|it| self.remote.is_none() && (!only_main || **it == pid))
         {
-            tree::signal(*process, signal)?;
+            procfs::signal(*process, signal)?;
         }
         for process in &processes {
             // A stopped process does not handle the signal before it continues.
-            tree::signal(*process, Signal::SIGCONT)?;
+            procfs::signal(*process, Signal::SIGCONT)?;
         }
         if !processes.is_empty()
             && let Some(status) = self.ended(node, grace).await?
@@ -160,7 +160,7 @@ impl ProcessManager {
                 let again = self.processes(node);
                 if again.iter().all(|p| signalled.contains(p) && !runs(*p)) {
                     let mut still: Vec<_> =
-                        again.into_iter().filter(|p| tree::is_alive(*p)).collect();
+                        again.into_iter().filter(|p| procfs::is_alive(*p)).collect();
                     still.sort_by_key(|p| (*p != main, p.as_raw()));
                     if still.is_empty() {
                         return Ok(None);
@@ -172,7 +172,7 @@ impl ProcessManager {
                 return Err(io::Error::other(format!("{node}: {running:?} do not stop")));
             }
             for process in running {
-                tree::stop_threads(process)?;
+                procfs::stop_threads(process)?;
             }
             tokio::time::sleep(Duration::from_millis(1)).await;
         }
@@ -192,10 +192,10 @@ impl ProcessManager {
         loop {
             let processes = self.processes(node);
             for process in &processes {
-                tree::signal(*process, Signal::SIGCONT)?;
+                procfs::signal(*process, Signal::SIGCONT)?;
             }
             let stopped: Vec<_> =
-                processes.iter().filter(|p| tree::state(**p) == Some('T')).collect();
+                processes.iter().filter(|p| procfs::state(**p) == Some('T')).collect();
             if stopped.is_empty() {
                 self.is_paused(node, false);
                 return Ok(processes.len());
@@ -222,6 +222,7 @@ impl ProcessManager {
 /// Whether a process may use a processor, now or as soon as an event it waits for occurs. A thread
 /// in uninterruptible sleep (`D`) does not count: it stops before it returns from the kernel.
 fn runs(pid: Pid) -> bool {
-    let is_still = |thread| matches!(tree::state(thread), None | Some('T' | 't' | 'Z' | 'X' | 'D'));
-    !tree::threads(pid).into_iter().all(is_still)
+    let is_still =
+        |thread| matches!(procfs::state(thread), None | Some('T' | 't' | 'Z' | 'X' | 'D'));
+    !procfs::threads(pid).into_iter().all(is_still)
 }

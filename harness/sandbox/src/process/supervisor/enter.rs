@@ -97,10 +97,7 @@ pub(super) fn attempt(isolation: Isolation) -> Result<(), LaunchError> {
         ForkResult::Child => match own_proc() {
             Ok(()) => std::process::exit(0),
             Err(failure) => {
-                crate::internal::tools::print_error(&format!(
-                    "{}: {}",
-                    failure.step, failure.error
-                ));
+                crate::helper::tools::print_error(&format!("{}: {}", failure.step, failure.error));
                 std::process::exit(1);
             }
         },

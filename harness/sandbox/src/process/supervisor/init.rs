@@ -16,7 +16,7 @@ use super::launch::launch;
 use super::{Signals, is_readable};
 use crate::process::event::{EventSender, LaunchError, SupervisorEvent};
 use crate::process::launch_spec::LaunchSpec;
-use crate::process::tree;
+use crate::procfs;
 
 /// Where the init process runs, which decides which process kills which.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -135,7 +135,8 @@ impl Init<'_> {
                 (Signal::SIGCHLD, ..) | (_, _, None) => {}
                 // A signal to the first process of a namespace is meant for the node.
                 (signal, _, Some(main)) => {
-                    tree::signal(main, signal).map_err(LaunchError::at_step("forward a signal"))?;
+                    procfs::signal(main, signal)
+                        .map_err(LaunchError::at_step("forward a signal"))?;
                 }
             }
         }
@@ -205,7 +206,7 @@ fn raw(status: WaitStatus) -> Option<i32> {
 fn kill_all(user: Option<u32>, sender: &EventSender) {
     let mut state = false;
     loop {
-        for pid in tree::below(getpid()) {
+        for pid in procfs::below(getpid()) {
             if let Err(error) = kill_as(user, pid)
                 && !std::mem::replace(&mut state, true)
             {
@@ -230,13 +231,13 @@ fn kill_all(user: Option<u32>, sender: &EventSender) {
 
 /// Kills a process; as the node's own user if this process does not have the permission.
 fn kill_as(user: Option<u32>, pid: Pid) -> io::Result<()> {
-    let Err(error) = tree::signal(pid, Signal::SIGKILL) else { return Ok(()) };
+    let Err(error) = procfs::signal(pid, Signal::SIGKILL) else { return Ok(()) };
     let Some(user) = user else { return Err(error) };
     // SAFETY: this process has one thread, so the child may do anything.
     match unsafe { fork() }? {
         ForkResult::Child => {
             let killed = setuid(Uid::from_raw(user)).map_err(io::Error::from);
-            let killed = killed.and_then(|()| tree::signal(pid, Signal::SIGKILL));
+            let killed = killed.and_then(|()| procfs::signal(pid, Signal::SIGKILL));
             std::process::exit(i32::from(killed.is_err()));
         }
         ForkResult::Parent { child } => match waitpid(child, None)? {

@@ -17,6 +17,7 @@ use nix::unistd::{
 };
 
 use super::intercept::{Interceptor, PointFiles};
+use crate::caps;
 use crate::clock::exec::ExecFollower;
 use crate::clock::launch::Launch;
 use crate::clock::{self, PatchError};
@@ -24,8 +25,8 @@ use crate::container::root;
 use crate::container::user::User;
 use crate::points;
 use crate::process::event::{EventSender, LaunchError, SupervisorEvent};
+use crate::process::exec;
 use crate::process::launch_spec::{LaunchSpec, LimitedResource};
-use crate::process::{caps, exec};
 use crate::seccomp::{Filter, Listener, UNREPORTED, handover};
 
 /// The result of a launch.

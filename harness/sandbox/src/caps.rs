@@ -53,7 +53,7 @@ pub(crate) fn keep_across_exec() -> io::Result<()> {
 ///
 /// # Errors
 /// If the kernel refuses.
-pub(super) fn lose_across_exec() -> io::Result<()> {
+pub(crate) fn lose_across_exec() -> io::Result<()> {
     ambient(libc::PR_CAP_AMBIENT_CLEAR_ALL, 0)?;
     let mut sets = get()?;
     for set in &mut sets {
@@ -66,7 +66,7 @@ pub(super) fn lose_across_exec() -> io::Result<()> {
 ///
 /// # Errors
 /// If the kernel refuses.
-pub(super) fn restrict() -> io::Result<()> {
+pub(crate) fn restrict() -> io::Result<()> {
     // CHOWN, DAC_OVERRIDE, FOWNER, FSETID, KILL, SETGID, SETUID, SETPCAP, NET_BIND_SERVICE, NET_RAW,
     // SYS_CHROOT, MKNOD, AUDIT_WRITE and SETFCAP.
     const KEPT: u64 = 0xa804_25fb;
