@@ -1,9 +1,12 @@
-//! The modules of a crate have no cyclic dependencies. Only a parent and its children may.
+//! The modules of a crate have no cyclic dependencies. Only a parent and its children may. What
+//! a child imports counts for its parent too, so two folders do not depend on each other either.
 
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
+
+use danso_tidy::imports::paths;
 
 /// The crates without cycles.
 const CRATES: &[&str] = &[
@@ -13,13 +16,20 @@ const CRATES: &[&str] = &[
     "checkers/isolation",
     "checkers/linearizable",
     "harness/cli",
+    "harness/config",
     "harness/engine",
+    "harness/images",
     "harness/sandbox",
     "harness/vocab",
+    "reports",
+    "targets",
     "workloads",
 ];
 
-/// Modules by path, as in `["spec", "set"]`, with the modules of its crate that each one names.
+/// The one import that may close a cycle, in `harness/vocab`.
+const EXCEPTION: (&str, &str) = ("codec::history::records::detect", "format");
+
+/// Modules by path, as in `["spec", "set"]`, with the siblings that each one or its children name.
 type Graph = BTreeMap<Vec<String>, BTreeSet<Vec<String>>>;
 
 #[test]
@@ -29,7 +39,7 @@ fn modules_do_not_import_each_other_in_cycles() {
         let mut texts = BTreeMap::new();
         collect(&src, &[], &mut texts);
         let graph = graph(&texts);
-        assert!(graph.len() > 5, "{krate}: {graph:?}");
+        assert!(graph.len() > 2, "{krate}: {graph:?}");
         let cycle = cycle(&graph).map(|path| {
             let names: Vec<_> = path.iter().map(|module| module.join("::")).collect();
             names.join(" → ")
@@ -46,7 +56,7 @@ fn collect(folder: &Path, parent: &[String], texts: &mut BTreeMap<Vec<String>, S
         if ["lib", "main", "bin", "tests"].contains(&name.as_str()) {
             continue;
         }
-        let module = [parent, &[name]].concat();
+        let module = if name == "mod" { parent.to_vec() } else { [parent, &[name]].concat() };
         if path.is_dir() {
             collect(&path, &module, texts);
         } else if path.extension().is_some_and(|ending| ending == "rs") {
@@ -56,131 +66,44 @@ fn collect(folder: &Path, parent: &[String], texts: &mut BTreeMap<Vec<String>, S
     }
 }
 
-fn graph(texts: &BTreeMap<Vec<String>, String>) -> Graph {
-    let imports = |(module, text): (&Vec<String>, &String)| {
-        let paths = paths(&tokens(text)).into_iter();
-        let named = paths.filter_map(|path| {
-            let mut path = absolute(module, &path)?;
-            while !path.is_empty() && !texts.contains_key(&path) {
-                path.pop();
-            }
-            let related = path.starts_with(module) || module.starts_with(&path);
-            (!related).then_some(path)
-        });
-        (module.clone(), named.collect())
-    };
-    texts.iter().map(imports).collect()
+/// Whether the parent of this module, or of one around it, declares it only for tests.
+fn is_for_tests(module: &[String], texts: &BTreeMap<Vec<String>, String>) -> bool {
+    let Some((name, parent)) = module.split_last() else { return false };
+    let items = texts.get(parent).into_iter().flat_map(|text| text.split("#[cfg(test)]\n").skip(1));
+    items.filter_map(|item| item.lines().next()).any(|line| line.ends_with(&format!("mod {name};")))
+        || is_for_tests(parent, texts)
 }
 
-/// The absolute path within the crate, given one relative to a module; `None` if it belongs to
-/// another crate.
-fn absolute(module: &[String], path: &[String]) -> Option<Vec<String>> {
-    let mut base = match path.first()?.as_str() {
-        "crate" => Vec::new(),
-        "self" | "super" => module.to_vec(),
-        _ => return None,
-    };
+fn graph(texts: &BTreeMap<Vec<String>, String>) -> Graph {
+    let mut graph = Graph::new();
+    for (module, text) in texts.iter().filter(|(module, _)| !is_for_tests(module, texts)) {
+        graph.entry(module.clone()).or_default();
+        for path in paths(text, &["crate", "self", "super"]) {
+            let path = absolute(module, &path);
+            // The paths of a parent and its child never differ.
+            if let Some(fork) = module.iter().zip(&path).position(|(own, other)| own != other)
+                && texts.contains_key(&path[..=fork])
+                && (module.join("::").as_str(), path[fork].as_str()) != EXCEPTION
+            {
+                graph.entry(module[..=fork].to_vec()).or_default().insert(path[..=fork].to_vec());
+            }
+        }
+    }
+    graph
+}
+
+/// The absolute path within the crate, given one relative to a module.
+fn absolute(module: &[String], path: &[String]) -> Vec<String> {
+    let mut base = module.to_vec();
     for name in path {
         match name.as_str() {
-            "crate" | "self" => {}
+            "crate" => base.clear(),
+            "self" => {}
             "super" => drop(base.pop()),
             _ => base.push(name.clone()),
         }
     }
-    Some(base)
-}
-
-/// Names and punctuation, without comments and literals.
-fn tokens(text: &str) -> Vec<&str> {
-    let mut tokens = Vec::new();
-    let mut rest = text;
-    while let Some(first) = rest.chars().next() {
-        let name = |c: char| c.is_alphanumeric() || c == '_';
-        let length = if rest.starts_with("//") {
-            rest.find('\n').unwrap_or(rest.len())
-        } else if let Some(length) = literal(rest) {
-            length
-        } else if name(first) {
-            let length = rest.find(|c| !name(c)).unwrap_or(rest.len());
-            tokens.push(&rest[..length]);
-            length
-        } else {
-            let length = if rest.starts_with("::") { 2 } else { first.len_utf8() };
-            if !first.is_whitespace() {
-                tokens.push(&rest[..length]);
-            }
-            length
-        };
-        rest = &rest[length..];
-    }
-    tokens
-}
-
-/// The length of the string or character literal at the start of this text, if there is one.
-fn literal(rest: &str) -> Option<usize> {
-    let raw = rest.strip_prefix('b').unwrap_or(rest);
-    if let Some(raw) = raw.strip_prefix('r') {
-        let marks = raw.len() - raw.trim_start_matches('#').len();
-        if raw[marks..].starts_with('"') {
-            let end = format!("\"{}", "#".repeat(marks));
-            let start = rest.len() - raw.len() + marks + 1;
-            return Some(start + rest[start..].find(&end)? + end.len());
-        }
-    }
-    let quote = raw.chars().next().filter(|c| "\"'".contains(*c))?;
-    let start = rest.len() - raw.len() + 1;
-    let mut escaped = false;
-    for (i, c) in rest[start..].char_indices() {
-        match c {
-            _ if escaped => escaped = false,
-            '\\' => escaped = true,
-            _ if c == quote => return Some(start + i + 1),
-            // The name of a lifetime.
-            _ if quote == '\'' && i > 0 => return None,
-            _ => {}
-        }
-    }
-    None
-}
-
-/// All paths that are imported or begin with `crate`, `self` or `super`.
-fn paths(tokens: &[&str]) -> Vec<Vec<String>> {
-    let mut paths = Vec::new();
-    let mut at = 0;
-    while at < tokens.len() {
-        let local = ["crate", "self", "super"].contains(&tokens[at]);
-        if tokens[at] == "use" {
-            at = tree(tokens, at + 1, &[], &mut paths);
-        } else if local && tokens.get(at + 1) == Some(&"::") {
-            at = tree(tokens, at, &[], &mut paths);
-        } else {
-            at += 1;
-        }
-    }
-    paths
-}
-
-/// Reads one path, or the tree of an import; returns the index after its end.
-fn tree(tokens: &[&str], mut at: usize, before: &[String], paths: &mut Vec<Vec<String>>) -> usize {
-    let mut path = before.to_vec();
-    while let Some(token) = tokens.get(at) {
-        at += 1;
-        if *token == "{" {
-            while tokens.get(at).is_some_and(|token| *token != "}") {
-                at = tree(tokens, at, &path, paths);
-                at += usize::from(tokens.get(at) == Some(&","));
-            }
-            return at + 1;
-        }
-        path.push((*token).to_owned());
-        if tokens.get(at) != Some(&"::") {
-            break;
-        }
-        at += 1;
-    }
-    paths.push(path);
-    // An alias does not matter.
-    if tokens.get(at) == Some(&"as") { at + 2 } else { at }
+    base
 }
 
 /// A cycle, with its first module repeated at the end.
@@ -203,7 +126,8 @@ fn search(
         return None;
     }
     way.push(module.clone());
-    let found = graph[module].iter().find_map(|next| search(graph, next, way, done));
+    let found =
+        graph.get(module).into_iter().flatten().find_map(|next| search(graph, next, way, done));
     way.pop();
     done.insert(module.clone());
     found
@@ -223,4 +147,17 @@ fn a_cycle_is_found_through_imports_and_paths_in_code() {
     assert_eq!(cycle(&graph(&texts)), Some(["a", "b", "c", "a"].map(module).to_vec()));
     texts.insert(module("c"), String::new());
     assert_eq!(cycle(&graph(&texts)), None);
+}
+
+#[test]
+fn a_cycle_of_folders_is_found_unless_only_tests_close_it() {
+    let found = |parent: &str| {
+        let texts =
+            [("a", parent), ("a/x", "use crate::b::Y;"), ("b", ""), ("b/y", "use crate::a::X;")];
+        let module = |name: &str| name.split('/').map(str::to_owned).collect();
+        let texts = texts.map(|(name, text)| (module(name), text.to_owned()));
+        cycle(&graph(&texts.into())).map(|path| path.concat().join(" "))
+    };
+    assert_eq!(found("mod x;").as_deref(), Some("a b a"));
+    assert_eq!(found("#[cfg(test)]\nmod x;"), None);
 }

@@ -1,14 +1,16 @@
 //! The modules of `harness/cli` form layers: the stages below, commands and terminal output on top.
+//! So do those of `harness/engine`, and `harness/sandbox` below them knows nothing of runs.
 
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use danso_tidy::imports::paths;
 use danso_tidy::source::{Kind, pieces, product};
 
 /// The top-level modules, from the bottom up. A module imports only those of lower layers.
-const LAYERS: &[&[&str]] = &[
+const CLI_LAYERS: &[&[&str]] = &[
     &["common"],
     &["plan"],
     &["check"],
@@ -17,6 +19,26 @@ const LAYERS: &[&[&str]] = &[
     &["suite", "hunt", "serve", "testing"],
     &["terminal"],
     &["commands"],
+];
+
+const ENGINE_LAYERS: &[&[&str]] =
+    &[&["record"], &["target"], &["cluster"], &["nemesis"], &["schedule"], &["run"]];
+
+/// All that the sandbox may name of `danso_vocab`. Plans, histories and their parts do not belong here.
+const SANDBOX_VOCABULARY: &[&str] = &[
+    "NodeId",
+    "Rng",
+    "Time",
+    "Value",
+    "codec::traffic",
+    "fuzz",
+    "point::CallKind",
+    "point::Point",
+    "point::PointRow",
+    "point::PointTable",
+    "point::Sample",
+    "point::normalize",
+    "traffic",
 ];
 
 /// Names that only these modules use, outside of their tests.
@@ -30,9 +52,14 @@ const RESERVED: &[(&[&str], &[&str])] = &[
 
 #[test]
 fn modules_import_only_lower_layers() {
-    let layer = |module: &str| LAYERS.iter().position(|layer| layer.contains(&module));
+    assert_layers("cli", CLI_LAYERS);
+    assert_layers("engine", ENGINE_LAYERS);
+}
+
+fn assert_layers(krate: &str, layers: &[&[&str]]) {
+    let layer = |module: &str| layers.iter().position(|layer| layer.contains(&module));
     let mut problems = Vec::new();
-    for source in sources() {
+    for source in sources(krate) {
         let Some(own) = layer(&source.module) else {
             problems.push(format!("{}: move it into one of the layers", source.path.display()));
             continue;
@@ -47,9 +74,39 @@ fn modules_import_only_lower_layers() {
 }
 
 #[test]
+fn the_sandbox_knows_no_plan_target_or_history() {
+    for Source { path, text, .. } in sources("sandbox") {
+        let names = forbidden_in_sandbox(&text);
+        assert!(names.is_empty(), "{} names {names:?}: pass in what it needs", path.display());
+    }
+}
+
+fn forbidden_in_sandbox(text: &str) -> Vec<String> {
+    let paths =
+        paths(text, &["danso_vocab", "danso_engine"]).into_iter().map(|path| path.join("::"));
+    let is_within =
+        |path: &str, item| format!("{path}::").starts_with(&format!("danso_vocab::{item}::"));
+    paths.filter(|path| !SANDBOX_VOCABULARY.iter().any(|item| is_within(path, item))).collect()
+}
+
+#[test]
+fn forbidden_names_are_found_however_they_are_written() {
+    for text in [
+        "use danso_vocab::{NodeId, Plan};",
+        "use danso_vocab::*;",
+        "use danso_vocab as vocab;",
+        "use ::danso_vocab::Timestamp;",
+        "use danso_vocab::point::{self, Point};",
+        "fn f(_: danso_vocab::History) { danso_vocab::Rng::new(1); }",
+    ] {
+        assert_eq!(forbidden_in_sandbox(text).len(), 1, "{text}");
+    }
+}
+
+#[test]
 fn only_the_top_layers_parse_arguments_and_print() {
     let mut problems = Vec::new();
-    for source in sources().iter().filter(|source| !source.path.ends_with("tests.rs")) {
+    for source in sources("cli").iter().filter(|source| !source.path.ends_with("tests.rs")) {
         let code = code(product(&source.text));
         let words: BTreeSet<&str> = code.split(|c| !is_in_name(c) && c != '!').collect();
         for (names, modules) in RESERVED {
@@ -81,9 +138,9 @@ struct Source {
     text: String,
 }
 
-/// All files except the roots of the library and the binary.
-fn sources() -> Vec<Source> {
-    let src = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../harness/cli/src");
+/// All files of a crate in `harness`, except the roots of the library and the binaries.
+fn sources(krate: &str) -> Vec<Source> {
+    let src = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../../harness/{krate}/src"));
     let (mut folders, mut sources) = (vec![src.clone()], Vec::new());
     while let Some(folder) = folders.pop() {
         for entry in std::fs::read_dir(folder).unwrap() {
@@ -93,7 +150,7 @@ fn sources() -> Vec<Source> {
             if file.is_dir() {
                 folders.push(file);
             } else if path.extension().is_some_and(|e| e == "rs")
-                && !["lib", "main"].contains(&module)
+                && !["lib", "main", "bin"].contains(&module)
             {
                 let (module, depth) = (module.to_owned(), path.iter().count());
                 sources.push(Source {
