@@ -13,6 +13,7 @@ use danso_engine::target::{NodeCommand, Target};
 use danso_sandbox::network::{self, Backend, Choice, Spec};
 use danso_vocab::codec::jsonl;
 use danso_vocab::plan::{Expect, LoadPlan, TargetPlan, WorkloadPlan};
+use danso_vocab::stored::RunPlan;
 use danso_vocab::{Call, Generator, History, NodeId, Plan, Rng, Schedule, Step, Value};
 
 /// The command of a node that runs a script.
@@ -53,7 +54,7 @@ pub(crate) struct Run<'a> {
 }
 
 impl Run<'_> {
-    pub(crate) fn plan(&self) -> Plan {
+    pub(crate) fn plan(&self) -> RunPlan {
         let nodes = NodeId::all(3);
         let capabilities = Capabilities::new(Backend::None, true, Vec::new());
         let context = DrawContext { nodes: &nodes, capabilities: &capabilities, load: self.time };
@@ -63,7 +64,7 @@ impl Run<'_> {
             let request = Request { kind: (*kind).to_owned(), args };
             injections.extend(draw(&request, &context, &mut Rng::new(self.seed)).unwrap());
         }
-        Plan {
+        RunPlan::new(&Plan {
             name: self.name.to_owned(),
             seed: 1,
             target: TargetPlan {
@@ -84,7 +85,7 @@ impl Run<'_> {
             schedule: Schedule::new(injections),
             left_out: Vec::new(),
             expect: Expect::default(),
-        }
+        })
     }
 
     pub(crate) fn setup(&self, run_dir: &RunDir, target: impl Target + 'static) -> Setup {
@@ -101,7 +102,7 @@ impl Run<'_> {
             closing_timeout: danso_engine::run::CLOSING_TIMEOUT,
             late: None,
             inspection: Arc::default(),
-            reads: ["peek"].into_iter().collect(),
+            reads: ["peek".into()].into(),
             interrupt: Interrupt::default(),
             observer: None,
             stop_load: Interrupt::default(),

@@ -1,4 +1,4 @@
-//! [`enter`]: creates the root directory of a node, and makes it that of this process.
+//! `enter` creates the root directory of a node, and makes it that of this process.
 
 use std::fs::{self, DirBuilder};
 use std::io;
