@@ -23,6 +23,7 @@
 mod anomaly_count;
 mod availability;
 pub mod browse;
+pub mod catalog;
 mod counts;
 mod explorer;
 mod fault_count;

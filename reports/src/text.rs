@@ -1,5 +1,6 @@
 //! The report in a few lines, for a terminal or a log.
 
+use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
 use danso_vocab::codec::saga_row::SagaRow;
@@ -12,7 +13,7 @@ use crate::notes::never_held;
 use crate::saga::{self, SagaView};
 use crate::section::levels::sentences;
 use crate::windows::nodes;
-use crate::{Record, inert, tested};
+use crate::{Record, catalog, inert, tested};
 
 /// The maximum numbers of anomalies, explanations and operations; the page has more.
 const MAX_ANOMALIES: usize = 5;
@@ -42,6 +43,7 @@ pub fn text(record: &Record<'_>) -> String {
         out.field("seed", seed);
     }
     anomalies(record, &mut out);
+    definitions(record, &mut out);
     for (checker, levels) in &record.results.levels {
         let name = if checker == "consistency" { "consistency" } else { "isolation" };
         for (i, sentence) in sentences(levels).into_iter().enumerate() {
@@ -147,6 +149,20 @@ fn anomalies(record: &Record<'_>, out: &mut Lines) {
     let count = AnomalyCount::from_results(record.results).showing(MAX_ANOMALIES);
     if count.is_partial() {
         out.field("anomalies", count);
+    }
+}
+
+/// The commands that define the anomalies shown.
+fn definitions(record: &Record<'_>, out: &mut Lines) {
+    let findings = record.results.findings.iter();
+    let names: BTreeSet<_> = findings
+        .flat_map(|f| f.anomalies.iter().map(|anomaly| (&anomaly.name, &f.checker)))
+        .take(MAX_ANOMALIES)
+        .flat_map(|(name, checker)| catalog::meanings(name, Some(checker)))
+        .map(|entry| entry.name)
+        .collect();
+    for (i, name) in names.iter().enumerate() {
+        out.field(if i == 0 { "definition" } else { "" }, format!("danso help {name}"));
     }
 }
 

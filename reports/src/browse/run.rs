@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 
 use super::{File, Run, State, address, facts, files, page};
-use crate::inert;
+use crate::{catalog, inert};
 
 /// One run that is over.
 #[derive(Clone, Debug)]
@@ -51,7 +51,11 @@ pub fn run(about: &Overview<'_>) -> String {
             section aria-labelledby="anomalies" {
                 h2 #anomalies { "Anomalies" }
                 @for (name, explanation) in about.anomalies.iter().take(MAX_ANOMALIES) {
-                    article .card { h3 { span .name { (inert::clip(name, 80)) } } p .because { (inert::clip(explanation, 1000)) } }
+                    article .card {
+                        h3 { span .name { (inert::clip(name, 80)) } }
+                        (catalog::definition(name, None))
+                        p .because { (inert::clip(explanation, 1000)) }
+                    }
                 }
                 @let count = run.anomaly_count.showing(MAX_ANOMALIES);
                 @if count.is_partial() {

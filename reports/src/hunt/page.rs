@@ -1,5 +1,6 @@
 //! The page about a hunt: anomalies first, then what was tried.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use danso_vocab::Verdict;
@@ -7,7 +8,7 @@ use maud::{Markup, html};
 
 use super::{Found, Hunt, points};
 use crate::index::{frame, link};
-use crate::inert;
+use crate::{catalog, inert};
 
 /// The size of the plot.
 const WIDTH: u32 = 1000;
@@ -117,6 +118,10 @@ fn anomaly(found: &Found) -> Markup {
             h3 {
                 span .name { (inert::clip(names, 300)) }
                 small { "after " (seconds(found.after)) ", run " (found.lifetime) }
+            }
+            // A cause may follow the name.
+            @for name in found.anomalies.iter().filter_map(|it| it.split(':').next()).collect::<BTreeSet<_>>() {
+                (catalog::definition(name, None))
             }
             p .because { (inert::clip(&found.reason, 1000)) }
             @if let Some(trigger) = &found.trigger { p { "After: " (inert::clip(trigger, 400)) } }

@@ -1,4 +1,6 @@
-//! `danso help`: the help of a command, or a page of the manual.
+//! `danso help`: the help of a command, a page of the manual, or an anomaly.
+
+mod anomaly;
 
 use std::io::{IsTerminal, Write};
 use std::process::{Command, Stdio};
@@ -22,10 +24,12 @@ pub(crate) fn help(topic: &[String]) -> anyhow::Result<Exit> {
     let has_colours = console::colors_enabled();
     let width = usize::from(Term::stdout().size().1).min(WIDTH);
     let page = match topic {
-        [topic] => page(topic),
+        [topic] => page(topic).map(|page| page.text),
         _ => None,
     };
     let command = command_help(topic, has_colours);
+    let anomaly = anomaly::page(&topic.join(" ")).filter(|_| command.is_none());
+    let page = page.or(anomaly.as_deref());
     if command.is_none() && page.is_none() {
         let part = topics(|part| part.eq_ignore_ascii_case(&topic.join(" ")));
         if part.is_empty() {
@@ -38,8 +42,9 @@ pub(crate) fn help(topic: &[String]) -> anyhow::Result<Exit> {
     if topic.is_empty() {
         text += "\nTopics (danso help TOPIC):\n";
         text += &topics(|_| true);
+        text += "\nEach anomaly is a topic too, as in `danso help stale-read`.\n";
     }
-    if let Some(Page { text: markdown, .. }) = page {
+    if let Some(markdown) = page {
         if !text.is_empty() {
             text.push('\n');
         }
@@ -84,6 +89,9 @@ fn unknown(words: &[String]) -> anyhow::Error {
     let mut known: Vec<&str> = commands.chain(pages().iter().map(|page| page.topic)).collect();
     known.sort();
     known.dedup();
+    if let Some(name) = anomaly::similar(&word, &known) {
+        return usage(format!("there is no command or topic `{word}`; did you mean `{name}`?"));
+    }
     let sections = match similar(&word, &known) {
         Some(_) => Vec::new(),
         None => about(&word),

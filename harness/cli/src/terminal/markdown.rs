@@ -126,7 +126,7 @@ fn wrap(out: &mut String, text: &str, first: usize, rest: usize, width: usize) {
 /// A row of a table as a list: its first cell, and below it the others, each after the title of its
 /// column where there are several. Long cells stay readable that way.
 fn table_row(out: &mut String, header: &mut Option<Vec<String>>, row: &str, width: usize) {
-    let cells = cells(row);
+    let cells = cells(&row.replace("<br>", "; "));
     let Some(titles) = header else {
         *header = Some(cells);
         return;

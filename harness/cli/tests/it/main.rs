@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
 mod admin;
+mod anomalies;
 mod canaries;
 mod certificates;
 mod ci;

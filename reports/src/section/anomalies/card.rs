@@ -8,7 +8,7 @@ use super::{NumberedAnomaly, logs, on};
 use crate::label::Roles;
 use crate::layout::scroller;
 use crate::saga::{self, SagaView};
-use crate::{Record, figure, inert, label, link, timeline};
+use crate::{Record, catalog, figure, inert, label, link, timeline};
 
 /// The maximum number of rows in one card.
 const MAX_OPS: usize = 40;
@@ -28,6 +28,7 @@ pub(super) fn render(record: &Record<'_>, found: &NumberedAnomaly<'_>) -> Markup
                 (on(anomaly))
                 small { "checker: " (inert::clip(checker, 60)) }
             }
+            (catalog::definition(&anomaly.name, Some(checker)))
             p .because { (link::prose(record, &inert::clip(&anomaly.because, 1200))) }
             @if let Some(span) = in_timeline(&ops) { (span) }
             @if let Some(saga) = &saga { (saga.render(record, number)) }
