@@ -9,6 +9,7 @@
 //! show a race, and the closing operations must know which keys were used.
 
 mod closing;
+mod config;
 mod definition;
 mod earlier;
 mod error;
@@ -21,6 +22,7 @@ mod values;
 mod tests;
 
 use danso_vocab::{ParamError, ParamSpec, Params, Value, Workload};
+use schemars::{Schema, SchemaGenerator};
 
 pub use self::definition::{Definition, Operation};
 pub use self::error::TableError;
@@ -42,45 +44,26 @@ pub const WORKLOAD: Workload = Workload {
     checkers: model::checkers,
 };
 
+/// The keys of the table, with the defaults that a plan stores.
 const PARAMS: &[ParamSpec] = &[
-    ParamSpec {
-        name: "model",
-        about: "the sequential specification of one object: the name of a built-in model (`danso \
-                list models`), a Python file, or a command as a list. Paths begin at the folder of \
-                the test file. Without a model, the test needs a `[[check]]`",
-        default: || Value::Nil,
-    },
-    ParamSpec {
-        name: "params",
-        about: "the parameters of a built-in model",
-        default: || Value::Nil,
-    },
-    ParamSpec {
-        name: "keys",
-        about: "the number of independent objects in use at a time, or a list of keys that are \
-                never replaced. Without it there is one object, and operations have no key",
-        default: || Value::Nil,
-    },
-    ParamSpec {
-        name: "key-type",
-        about: "if `keys` is a number: `string` for k0, k1, …, or `integer` for 0, 1, …",
-        default: || "string".into(),
-    },
+    ParamSpec { name: "model", about: "the model of one object", default: || Value::Nil },
+    ParamSpec { name: "params", about: "the parameters of the model", default: || Value::Nil },
+    ParamSpec { name: "keys", about: "the objects in use at a time", default: || Value::Nil },
+    ParamSpec { name: "key-type", about: "string or integer", default: || "string".into() },
     ParamSpec {
         name: "ops-per-key",
-        about: "if `keys` is a number: operations on an object before a new one replaces it; 0 for \
-                never",
-        default: || 100.into(),
+        about: "operations on an object before a new one replaces it",
+        default: || i64::from(config::OPS_PER_KEY).into(),
     },
-    ParamSpec {
-        name: "settle",
-        about: "the pause between healing and the closing operations, at most 10s. Without it, \
-                the closing reads are repeated until `expect.deadline` if the model allows late \
-                effects",
-        default: || "0s".into(),
-    },
+    ParamSpec { name: "settle", about: "the pause after healing", default: || "0s".into() },
     ParamSpec { name: "ops", about: "the operations, by name", default: || Value::Nil },
 ];
+
+/// The schema of `[workload]`.
+#[doc(hidden)]
+pub fn schema(generator: &mut SchemaGenerator) -> Schema {
+    generator.subschema_for::<config::WorkloadConfig>()
+}
 
 fn run(params: &Params) -> Result<Run, ParamError> {
     let invalid = |error: TableError| {

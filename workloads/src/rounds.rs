@@ -10,6 +10,9 @@ use danso_vocab::{
 use crate::every_node::{self, EveryNode};
 use crate::mix::{self, bad};
 
+/// The most keys in use at a time.
+pub(crate) const MAX_KEYS: i64 = 100_000;
+
 /// The key with this number.
 pub(crate) fn key(number: u64) -> Value {
     Value::Str(format!("k{number}"))
@@ -25,7 +28,7 @@ pub(crate) fn read(number: u64) -> Call {
 /// # Errors
 /// If it is out of range.
 pub(crate) fn keys(params: &Params) -> Result<u64, ParamError> {
-    params.int("keys", 1..=100_000).map(|keys| keys as u64)
+    params.int("keys", 1..=MAX_KEYS).map(|keys| keys as u64)
 }
 
 /// The parameter for how often each key is used. Without it, all are used equally often.

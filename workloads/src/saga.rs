@@ -122,15 +122,9 @@ impl Settings {
     fn parse(params: &BTreeMap<String, Value>) -> Result<Settings, TableError> {
         let table = SagaTable::parse(params)
             .map_err(|error| TableError { at: error.path, why: error.why })?;
-        let given = |name: &str| params.get(name).filter(|value| !value.is_nil());
-        let start = given("start").map(|spec| ValueSpec::parse(spec, "start")).transpose();
-        let not_a_flag = || TableError::new("expected true or false").at(ASK_OUTCOME);
-        let asks_outcome = given(ASK_OUTCOME).map_or(Some(true), Value::bool);
-        Ok(Settings {
-            table,
-            start: start.map_err(|error| error.at("start"))?,
-            asks_outcome: asks_outcome.ok_or_else(not_a_flag)?,
-        })
+        let start = table.start().map(|spec| ValueSpec::parse(spec, "start")).transpose();
+        let start = start.map_err(|error| error.at("start"))?;
+        Ok(Settings { start, asks_outcome: table.asks_outcome(), table })
     }
 
     fn effects(&self) -> Vec<Call> {

@@ -113,9 +113,6 @@ const MESSAGE_READERS: &[(&str, &str)] = &[
     ("targets/adapters/src/ssh/hosts.rs", "the two lines that a script prints on a host"),
     ("harness/cli/src/plan/schema.rs", "descriptions, to capitalize them"),
     ("targets/src/kit/args.rs", "the errors of clap"),
-    ("harness/cli/src/plan/spec/places.rs", "the errors of serde"),
-    ("targets/adapters/src/client/routes.rs", "the errors of serde"),
-    ("targets/adapters/src/config.rs", "the errors of serde"),
 ];
 
 #[test]

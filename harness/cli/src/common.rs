@@ -7,3 +7,4 @@ pub(crate) mod manual;
 pub(crate) mod observer;
 pub(crate) mod shell;
 pub(crate) mod text;
+pub(crate) mod toml;

@@ -1,6 +1,8 @@
 //! The first stage: from a test file and options to a [`Plan`]. Nothing is started here.
 
 pub(crate) mod closing;
+#[cfg(test)]
+mod duration_tests;
 pub(crate) mod embedded;
 pub(crate) mod inspection;
 pub(crate) mod lookup;

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use danso_config::TimeSpan;
 use danso_engine::target::action::{Action, Lookup, Placeholder, Step};
 use danso_engine::target::script::CommandTemplate;
 use danso_engine::target::{Fut, Member};
@@ -13,7 +14,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use crate::probe::Probe;
-use crate::setting::{Strings, Text, Timeout};
+use crate::setting::{Strings, Text};
 use crate::template::Known;
 use crate::{ACTIONS, ConfigError, Settings, config, split_settings};
 
@@ -43,14 +44,14 @@ pub struct ActionConfig {
     nodes: Option<Strings>,
     /// The mean time from one to the next, if danso chooses the times.
     #[schemars(extend("default" = "5s", "examples" = ["2s"]))]
-    every: Option<Timeout>,
+    every: Option<TimeSpan>,
     /// The length of its window, if danso chooses the times.
     #[serde(rename = "for")]
     #[schemars(extend("default" = "1s", "examples" = ["3s"]))]
-    lasts: Option<Timeout>,
+    lasts: Option<TimeSpan>,
     /// How long the steps of `run` may take together, and those of `undo`.
     #[schemars(extend("default" = "10s", "examples" = ["30s"]))]
-    timeout: Option<Timeout>,
+    timeout: Option<TimeSpan>,
     /// Whether the test has this action. With a setting such as `"{reconfig}"`, only runs in which
     /// that is true have it.
     #[schemars(extend("default" = true, "examples" = [false]))]
@@ -125,7 +126,7 @@ fn action(
         let why = format!("an action needs from 1 to {MAX_COUNT} steps, such as \"run COMMAND\"");
         return Err(ConfigError::new(why).at("run"));
     }
-    let time = |given: Option<Timeout>, default: u64, key: &str| {
+    let time = |given: Option<TimeSpan>, default: u64, key: &str| {
         let time = given.map_or(Duration::from_secs(default), |time| time.0);
         let why = || ConfigError::new(format!("`{key}` must be from 100ms to 1h")).at(key);
         (MIN_TIME..=MAX_TIME).contains(&time).then_some(time).ok_or_else(why)

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use danso_config::TimeSpan;
 use danso_engine::cluster::inspect::{Check, CheckAction};
 use danso_vocab::Value;
 use danso_vocab::time::parse_duration;
@@ -15,7 +16,7 @@ use serde::Deserialize;
 
 use self::database::DatabaseConfig;
 use self::text::{CheckCommand, CheckText, Place};
-use crate::setting::{Text, Timeout};
+use crate::setting::Text;
 use crate::{ConfigError, Settings, config, split_settings};
 
 /// How long a check may take, unless the test file says otherwise.
@@ -52,7 +53,7 @@ pub struct CheckConfig {
     client: Option<serde::de::IgnoredAny>,
     /// How long the check may take.
     #[schemars(extend("default" = "60s", "examples" = ["5m"]))]
-    timeout: Option<Timeout>,
+    timeout: Option<TimeSpan>,
     /// Whether to repeat the check until it holds twice in a row, or until `expect.deadline`. Use it
     /// for background work, and only if the check changes nothing.
     #[serde(default)]

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use danso_config::TimeSpan;
 use danso_engine::target::action::Action;
 use danso_engine::target::script::CommandTemplate;
 use danso_engine::target::{Client, Fut, Member, NodeCommand, Target, probed_primaries};
@@ -24,7 +25,7 @@ use crate::keyspace::Keyspace;
 use crate::names;
 use crate::probe::Probe;
 use crate::process::READY_TIMEOUT;
-use crate::setting::{Strings, Timeout};
+use crate::setting::Strings;
 use crate::{ConfigError, DeclaredTarget, Settings, TargetKind, actions, split_settings};
 
 /// The registry's row.
@@ -83,7 +84,7 @@ struct ExternalConfig {
     /// How long a node may take to become ready.
     #[serde(alias = "patience")]
     #[schemars(extend("default" = "15s", "examples" = ["1m"]))]
-    ready_timeout: Option<Timeout>,
+    ready_timeout: Option<TimeSpan>,
     /// A shell command, or a list of them, that runs in the folder of the test file when all nodes
     /// are ready. If one fails, the run ends with an error.
     #[serde(default)]

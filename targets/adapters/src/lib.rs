@@ -56,7 +56,7 @@ use danso_engine::target::{RunNode, Target};
 use danso_vocab::Value;
 use schemars::{Schema, SchemaGenerator};
 
-pub use self::config::{ConfigError, remove_other_spelling, reword_serde_error};
+pub use self::config::{ConfigError, other_spelling};
 pub use self::kubernetes::clean as clean_cluster;
 pub use self::maelstrom::availability;
 pub use self::ssh::{clean as clean_hosts, disconnect as disconnect_hosts};

@@ -1,8 +1,5 @@
 //! Settings that can be written in more than one way.
 
-use std::time::Duration;
-
-use danso_vocab::time::parse_duration;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
@@ -52,19 +49,5 @@ impl Strings {
             Strings::One(one) => std::slice::from_ref(one),
             Strings::List(list) => list,
         }
-    }
-}
-
-/// A duration with its unit, such as `"1m 30s"`.
-#[derive(Clone, Copy, Debug, Deserialize, JsonSchema)]
-#[serde(try_from = "String")]
-#[schemars(inline)]
-pub(crate) struct Timeout(pub(crate) Duration);
-
-impl TryFrom<String> for Timeout {
-    type Error = String;
-
-    fn try_from(text: String) -> Result<Timeout, String> {
-        parse_duration(&text).map(Timeout)
     }
 }

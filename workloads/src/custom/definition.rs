@@ -3,11 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use danso_vocab::suggest::no_such;
-use danso_vocab::time::parse_duration;
-use danso_vocab::{ParamError, Params, Value};
+use danso_config::ConfigError;
+use danso_vocab::{Params, Value};
 
-use super::PARAMS;
+use super::config::{OperationConfig, WorkloadConfig};
 use super::earlier::{Reference, Source};
 use super::error::TableError;
 use super::keys::Keys;
@@ -19,8 +18,6 @@ const MAX_OPS: usize = 200;
 const MAX_WEIGHT: i64 = 1_000_000;
 /// The longest pause before the closing operations: half of the time that a run allows for them.
 const MAX_SETTLE: Duration = Duration::from_secs(10);
-/// The keys of an operation.
-const OP_KEYS: [&str; 4] = ["weight", "value", "reads", "closing"];
 
 /// A workload that a test file describes.
 #[derive(Clone, Debug)]
@@ -51,20 +48,16 @@ impl Definition {
     /// # Errors
     /// The first mistake.
     pub fn parse(table: &BTreeMap<String, Value>) -> Result<Definition, TableError> {
-        let params = Params::complete(PARAMS, table).map_err(|error| match &error {
-            ParamError::NoSuch { name, .. } => {
-                unknown_key(name, &PARAMS.iter().map(|param| param.name).collect::<Vec<_>>())
-            }
-            ParamError::Bad { .. } => error.into(),
-        })?;
-        let ops = operations(params.get("ops")).map_err(|error| error.at("ops"))?;
-        let settle = params.get("settle").str().and_then(|text| parse_duration(text).ok());
-        let settle = settle.filter(|settle| *settle <= MAX_SETTLE);
-        let settle = settle
-            .ok_or_else(|| params.bad("settle", "a duration of at most 10s, as in \"2s\""))?;
+        let config: WorkloadConfig = danso_config::parse(&Value::Map(table.clone()))?;
+        let params = Params::stored(table.clone());
+        let ops = operations(&config.ops).map_err(|error| error.at("ops"))?;
+        let settle = config.settle.0;
+        if settle > MAX_SETTLE {
+            return Err(params.bad("settle", "a duration of at most 10s, as in \"2s\"").into());
+        }
         let references = ops.iter().flat_map(|op| op.value.references());
         let sources = references.map(|reference| reference.source.clone()).collect();
-        Ok(Definition { ops, keys: Keys::parse(&params)?, settle, sources })
+        Ok(Definition { ops, keys: Keys::new(&config, &params)?, settle, sources })
     }
 
     /// The operations that are called, during the load or after it.
@@ -86,83 +79,64 @@ impl Operation {
         needed.map(|needed| format!("it needs {}", needed.describe())).unwrap_or_default()
     }
 
-    fn parse(name: &str, given: &Value, names: &[&str]) -> Result<Operation, TableError> {
+    fn new(name: &str, given: &OperationConfig, names: &[&str]) -> Result<Operation, ConfigError> {
         let is_name = name.starts_with(|c: char| c.is_alphabetic() || c == '_')
             && name.chars().all(|c| c.is_alphanumeric() || "-_".contains(c));
         if !is_name {
-            return Err(TableError::new(format!(
+            return Err(ConfigError::new(format!(
                 "invalid name {name:?}: begin with a letter, and use letters, digits, - and _"
             )));
         }
-        let table = given.map().ok_or_else(|| {
-            TableError::new(format!(
-                "{name} is {given}, but must be a table, as in {{ weight = 2 }}"
-            ))
-        })?;
-        if let Some(key) = table.keys().find(|key| !OP_KEYS.contains(&key.as_str())) {
-            return Err(unknown_key(key, &OP_KEYS));
+        let weight = given.weight.unwrap_or(1);
+        if !(0..=MAX_WEIGHT).contains(&weight) {
+            let why = format!("weight is {weight}, but must be an integer from 0 to {MAX_WEIGHT}");
+            return Err(ConfigError::new(why).at("weight"));
         }
-        let invalid = |key: &str, want: &str| {
-            TableError::new(format!("{key} is {}, but must be {want}", table[key])).at(key)
-        };
-        let flag = |key: &str, default: bool| match table.get(key) {
-            None => Ok(default),
-            Some(given) => given.bool().ok_or_else(|| invalid(key, "true or false")),
-        };
-        let weight = table.get("weight").map_or(Some(1), Value::int);
-        let weight = weight.filter(|weight| (0..=MAX_WEIGHT).contains(weight));
-        let weight = weight
-            .ok_or_else(|| invalid("weight", &format!("an integer from 0 to {MAX_WEIGHT}")))?;
-        let value = ValueSpec::parse_among(table.get("value").unwrap_or(&Value::Nil), name, names);
-        let reads = flag("reads", false)?;
+        let value = ValueSpec::parse_among(&given.value.0, name, names);
         Ok(Operation {
             name: name.to_owned(),
-            reads,
+            reads: given.reads,
             weight: weight as u64,
-            closing: flag("closing", reads)?,
+            closing: given.closing.unwrap_or(given.reads),
             value: value.map_err(|error| error.at("value"))?,
         })
     }
 
     /// A mistake in a reference of its value.
-    fn mistake(&self, reference: &Reference, why: String) -> TableError {
-        TableError { at: reference.at.clone(), why }.at("value").at(&self.name)
+    fn mistake(&self, reference: &Reference, why: String) -> ConfigError {
+        ConfigError::new(why).within(&reference.at).at("value").at(&self.name)
     }
-}
-
-fn unknown_key(name: &str, known: &[&str]) -> TableError {
-    TableError::new(no_such("key", name, known)).at(name)
 }
 
 /// The operations of `[workload.ops]` that are called.
-fn operations(given: &Value) -> Result<Vec<Operation>, TableError> {
-    let table = given.map().filter(|table| !table.is_empty()).ok_or_else(|| {
-        TableError::new(
+fn operations(table: &BTreeMap<String, OperationConfig>) -> Result<Vec<Operation>, ConfigError> {
+    if table.is_empty() {
+        return Err(ConfigError::new(
             "there are no operations: add the table [workload.ops], with entries such as \
              add = { weight = 2, value = { int = [1, 5] } }",
-        )
-    })?;
+        ));
+    }
     if table.len() > MAX_OPS {
         let why =
             format!("there are {} operations, but at most {MAX_OPS} can be used", table.len());
-        return Err(TableError::new(why));
+        return Err(ConfigError::new(why));
     }
     let names: Vec<&str> = table.keys().map(String::as_str).collect();
-    let parse = |(name, op): (&String, &Value)| {
-        Operation::parse(name, op, &names).map_err(|error| error.at(name))
+    let parse = |(name, op): (&String, &OperationConfig)| {
+        Operation::new(name, op, &names).map_err(|error| error.at(name))
     };
     let mut ops = table.iter().map(parse).collect::<Result<Vec<_>, _>>()?;
     validate_arguments(&ops)?;
     ops.retain(|op| op.weight > 0 || op.closing);
     if ops.iter().all(|op| op.weight == 0) {
-        return Err(TableError::new("all weights are 0, so there is no load: raise one"));
+        return Err(ConfigError::new("all weights are 0, so there is no load: raise one"));
     }
     validate_reachable(&ops)?;
     Ok(ops)
 }
 
 /// Fails if `again` refers to a part of an argument that does not exist.
-fn validate_arguments(ops: &[Operation]) -> Result<(), TableError> {
+fn validate_arguments(ops: &[Operation]) -> Result<(), ConfigError> {
     for op in ops {
         for reference in op.value.references().iter().filter(|reference| !reference.is_result) {
             let source = ops.iter().find(|source| source.name == reference.source.op);
@@ -179,7 +153,7 @@ fn validate_arguments(ops: &[Operation]) -> Result<(), TableError> {
 }
 
 /// Fails if an operation can never be called, because the calls that its value needs never happen.
-fn validate_reachable(ops: &[Operation]) -> Result<(), TableError> {
+fn validate_reachable(ops: &[Operation]) -> Result<(), ConfigError> {
     let mut called = BTreeSet::new();
     loop {
         let is_called = |name: &str| called.contains(name);

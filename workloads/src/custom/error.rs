@@ -1,7 +1,8 @@
-//! [`TableError`]: a mistake in a table that describes a workload.
+//! [`TableError`]: the released form of a [`ConfigError`], which only public functions return.
 
 use std::fmt;
 
+use danso_config::ConfigError;
 use danso_vocab::ParamError;
 
 /// A mistake in a table that describes a workload.
@@ -29,17 +30,25 @@ impl TableError {
 
 impl From<ParamError> for TableError {
     fn from(error: ParamError) -> TableError {
-        let (ParamError::NoSuch { name, .. } | ParamError::Bad { name, .. }) = &error;
-        TableError::new(error.to_string()).at(name)
+        ConfigError::from(error).into()
+    }
+}
+
+impl From<ConfigError> for TableError {
+    fn from(error: ConfigError) -> TableError {
+        TableError { at: error.at, why: error.why }
+    }
+}
+
+impl From<TableError> for ConfigError {
+    fn from(error: TableError) -> ConfigError {
+        ConfigError::new(error.why).within(&error.at)
     }
 }
 
 impl fmt::Display for TableError {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if !self.at.is_empty() {
-            write!(out, "{}: ", self.at.join("."))?;
-        }
-        out.write_str(&self.why)
+        ConfigError::from(self.clone()).fmt(out)
     }
 }
 

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use danso_config::ConfigError;
 use danso_vocab::{Params, Rng, Value};
 
-use super::error::TableError;
+use super::config::{Key, KeyType, KeysConfig, OPS_PER_KEY, WorkloadConfig};
 use crate::rounds;
 
 /// The fewest calls by which a worker must be behind to catch up; see [`Keys::catch_up`].
@@ -22,24 +23,34 @@ pub(super) enum Keys {
 }
 
 impl Keys {
-    /// From the parameters `keys`, `key-type` and `ops-per-key`.
-    pub(super) fn parse(params: &Params) -> Result<Keys, TableError> {
-        let ops_per_key = params.int("ops-per-key", 0..=i64::from(u32::MAX))? as u64;
-        let are_integers = params.word("key-type", &[("string", false), ("integer", true)])?;
-        match params.get("keys") {
-            Value::Nil => Ok(Keys::None),
-            Value::List(keys) => {
-                let is_key = |key: &Value| matches!(key, Value::Int(_) | Value::Str(_));
+    /// From `keys`, `key-type` and `ops-per-key`. `params` is the same table, for messages.
+    pub(super) fn new(config: &WorkloadConfig, params: &Params) -> Result<Keys, ConfigError> {
+        match &config.keys {
+            None => Ok(Keys::None),
+            Some(KeysConfig::List(keys)) => {
+                let value = |key: &Key| match key {
+                    Key::Text(text) => text.as_str().into(),
+                    Key::Number(number) => Value::Int(*number),
+                };
+                let keys: Vec<Value> = keys.iter().map(value).collect();
                 // The text "1" and the integer 1 are the same object in a URL.
                 let text = |key: &Value| key.str().map_or_else(|| key.to_string(), str::to_owned);
                 let distinct: BTreeSet<_> = keys.iter().map(text).collect();
-                if keys.is_empty() || distinct.len() < keys.len() || !keys.iter().all(is_key) {
+                if keys.is_empty() || distinct.len() < keys.len() {
                     let want = "a list of distinct strings or integers, at least one";
                     return Err(params.bad("keys", want).into());
                 }
-                Ok(Keys::Fixed(keys.clone()))
+                Ok(Keys::Fixed(keys))
             }
-            _ => Ok(Keys::Rounds { count: rounds::keys(params)?, ops_per_key, are_integers }),
+            Some(KeysConfig::Count(count @ 1..=rounds::MAX_KEYS)) => Ok(Keys::Rounds {
+                count: count.unsigned_abs(),
+                ops_per_key: config.ops_per_key.unwrap_or(OPS_PER_KEY).into(),
+                are_integers: config.key_type == Some(KeyType::Integer),
+            }),
+            Some(KeysConfig::Count(_)) => {
+                let want = format!("an integer from 1 to {}", rounds::MAX_KEYS);
+                Err(params.bad("keys", &want).into())
+            }
         }
     }
 

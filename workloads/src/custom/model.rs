@@ -10,6 +10,7 @@ use danso_vocab::{
     UnknownCause, Value, Verdict,
 };
 
+use super::config::WorkloadConfig;
 use super::definition::{Definition, Operation};
 use super::error::TableError;
 use super::keys::Keys;
@@ -64,13 +65,10 @@ impl Checker for NotStarted {
 /// # Errors
 /// If there is no such model, a parameter is invalid, or the model lacks an operation.
 pub fn validate_model(definition: &Definition, params: &Params) -> Result<(), TableError> {
-    let (model, given) = (params.get("model"), params.get("params"));
-    if !given.is_nil() && given.map().is_none() {
-        return Err(params.bad("params", "a table, as in { initial = 0 }").into());
-    }
-    let name = match model {
+    let config: WorkloadConfig = danso_config::parse(&Value::Map(params.all().clone()))?;
+    let name = match &config.model.0 {
         Value::Str(name) => name,
-        Value::Nil | Value::Map(_) if given.is_nil() => return Ok(()),
+        Value::Nil | Value::Map(_) if config.params.is_none() => return Ok(()),
         Value::Nil | Value::Map(_) => {
             let why = "only built-in models have parameters: remove params";
             return Err(TableError::new(why).at("params"));

@@ -229,10 +229,14 @@ fn mistake(text: &str) -> Option<String> {
 #[test]
 fn mistakes_have_a_position_and_a_fix() {
     for (op, want) in [
-        ("3", "ops.a: a is 3, but must be a table"),
-        ("{'wieght': 1}", "ops.a.wieght: there is no key `wieght`; did you mean `weight`?"),
+        ("3", "ops.a: invalid type: integer `3`, expected a table"),
+        (
+            "{'wieght': 1}",
+            "ops.a.wieght: unknown field `wieght`, expected one of `weight`, `value`, `reads`, \
+             `closing`; did you mean `weight`?",
+        ),
         ("{'weight': -1}", "ops.a.weight: weight is -1, but must be an integer from 0"),
-        ("{'reads': 1}", "ops.a.reads: reads is 1, but must be true or false"),
+        ("{'reads': 1}", "ops.a.reads: invalid type: integer `1`, expected true or false"),
         ("{'value': 'unique'}", "ops.a.value: \"unique\" would be sent as text"),
         (
             "{'value': {'x': {'int': [2, 1]}}}",
@@ -262,7 +266,11 @@ fn mistakes_have_a_position_and_a_fix() {
         assert!(error.starts_with(want), "{error}");
     }
     for (keys, want) in [
-        ("'kesy': 1", "kesy: there is no key `kesy`; did you mean `keys`?"),
+        (
+            "'kesy': 1",
+            "kesy: unknown field `kesy`, expected one of `model`, `params`, `keys`, `key-type`, \
+             `ops-per-key`, `settle`, `ops`; did you mean `keys`?",
+        ),
         ("'keys': 0", "keys: parameter `keys` is 0"),
         ("'keys': [1, '1']", "keys: parameter `keys` is [1 \"1\"]"),
         ("'settle': '1m'", "settle: parameter `settle` is \"1m\""),
@@ -318,4 +326,16 @@ fn built_in_models_accept_their_operations() {
     let causal = "{'model': 'register', 'params': {'consistency': 'causal'}, 'ops': {'read': {}}}";
     assert_eq!(mistake(causal), None);
     assert_eq!((WORKLOAD.checkers)(&Params::stored(table(causal)))[0].name(), "consistency");
+}
+
+#[test]
+fn plans_store_exactly_the_keys_of_the_tables() {
+    let mut generator = SchemaGenerator::default();
+    schema(&mut generator);
+    danso_checkers::saga::SagaTable::schema(&mut generator);
+    for (table, params) in [("Workload", PARAMS), ("Saga", crate::saga::PARAMS)] {
+        let keys = generator.definitions()[table]["properties"].as_object().unwrap();
+        assert_eq!(keys.len(), params.len(), "{table}");
+        assert!(params.iter().all(|param| keys.contains_key(param.name)), "{table}");
+    }
 }

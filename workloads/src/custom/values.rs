@@ -1,11 +1,14 @@
 //! [`ValueSpec`]: how the argument of an operation is drawn.
 
 mod parse;
+mod schema;
 
 use std::collections::BTreeMap;
 
+use danso_config::ConfigError;
 use danso_vocab::{Rng, Value, WorkerInfo};
 
+pub(super) use self::schema::Notation;
 use super::earlier::{EarlierCall, EarlierCalls, Reference, Source};
 use super::error::TableError;
 
@@ -66,7 +69,7 @@ impl ValueSpec {
         given: &Value,
         op: &str,
         ops: &[&str],
-    ) -> Result<ValueSpec, TableError> {
+    ) -> Result<ValueSpec, ConfigError> {
         parse::value(given, op, ops)
     }
 

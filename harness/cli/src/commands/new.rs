@@ -11,6 +11,7 @@ use clap::ValueEnum;
 
 use crate::commands::exit::Exit;
 use crate::common::error::usage;
+use crate::common::toml::as_toml;
 use crate::plan::embedded::{self, TestCopy};
 use crate::plan::spec::no_such;
 
@@ -115,7 +116,7 @@ fn workload(name: &str) -> anyhow::Result<()> {
     let built_in = env!("CARGO_MANIFEST_DIR");
     let has_source = Path::new(built_in).join("Cargo.toml").is_file();
     let source = if has_source { built_in } else { "../danso/harness/cli" };
-    let source = serde_json::to_string(source)?;
+    let source = as_toml(&source.into());
     let (constant, quoted) = (stem.to_uppercase(), format!("\"{name}\""));
     let values = [
         ("NAME", name.as_str()),

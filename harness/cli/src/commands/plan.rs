@@ -11,7 +11,7 @@ use danso_vocab::{Fault, NodeId, Nodes, Plan, Start, Value, codec};
 use crate::check::judge;
 use crate::commands::args::TestArgs;
 use crate::commands::exit::Exit;
-use crate::common::text::as_toml;
+use crate::common::toml::as_toml;
 use crate::plan::lookup;
 use crate::plan::spec::Spec;
 use crate::plan::{headline, planner};

@@ -11,12 +11,12 @@ mod settings;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use danso_config::ConfigError;
 use danso_engine::nemesis;
 use danso_engine::target::{Connect, Target};
 use danso_vocab::plan::{Expect, LoadPlan, TargetPlan, WorkloadPlan};
 use danso_vocab::stored::{RunOptions, RunPlan};
 use danso_vocab::{NodeId, ParamError, Params, Plan, Rng, Value, Workload};
-use danso_workloads::custom::TableError;
 use danso_workloads::{WORKLOADS, standard_name};
 
 use crate::plan::lookup::{self, LookupError};
@@ -64,7 +64,7 @@ fn choose_workload(
         ))
     })?;
     lookup::workload_with(name, &spec.params).map_err(|error| match error {
-        LookupError::Table(error) => spec.blame_params(&error),
+        LookupError::Table(error) => spec.blame_params(error),
         error => about_workload(error.to_string()),
     })
 }
@@ -106,7 +106,7 @@ fn blame_param(spec: &Spec, workload: &Workload, error: &ParamError) -> anyhow::
             (name, ParamError::Bad { name: name.to_owned(), got, want }.to_string())
         }
     };
-    spec.blame_params(&TableError::new(format!("{}: {why}", workload.name)).at(name))
+    spec.blame_params(ConfigError::new(format!("{}: {why}", workload.name)).at(name))
 }
 
 /// Draws the plan of `spec` from `seed`.
@@ -214,8 +214,7 @@ fn draw_filled(spec: &Spec, own: &Overrides, seed: u64) -> anyhow::Result<Plan> 
         left_out,
         expect,
     };
-    inspection::build(&RunPlan::new(&plan), &*target)
-        .map_err(|m| spec.blame(Some(ErrorSubject::Setting(m.at)), &m.why))?;
+    inspection::build(&RunPlan::new(&plan), &*target).map_err(|m| spec.report(&m))?;
     Ok(plan)
 }
 

@@ -6,9 +6,9 @@
 
 mod faults;
 mod parameters;
-mod saga;
-mod workload;
 
+use danso_checkers::saga::SagaTable;
+use danso_workloads::custom;
 use schemars::generate::SchemaSettings;
 use schemars::{Schema, SchemaGenerator, json_schema};
 use serde_json::{Map, Value as Json, json};
@@ -22,12 +22,13 @@ pub(crate) fn test_file() -> Schema {
     let declared = danso_adapters::schema::target(generator);
     let mut targets = declared.get("oneOf").and_then(Json::as_array).cloned().unwrap_or_default();
     targets.extend(parameters::bundled_targets(generator));
+    let names = parameters::workload_names();
     // The types of these keys say only that they are tables.
     let details = [
         ("target", json!({ "oneOf": targets })),
         ("client", danso_adapters::schema::client(generator).into()),
-        ("workload", workload::workload(generator)),
-        ("saga", json!({ "allOf": [generator.subschema_for::<saga::Saga>()] })),
+        ("workload", json!({ "anyOf": [{ "enum": names }, custom::schema(generator)] })),
+        ("saga", json!({ "allOf": [SagaTable::schema(generator)] })),
         ("schedule", faults::schedule(generator)),
         ("fault", json!({ "items": faults::scheduled(generator) })),
         ("faults", faults::chosen()),

@@ -8,7 +8,7 @@ use danso_vocab::stored::{ChosenSettings, RunOptions};
 use danso_vocab::{Plan, Value};
 
 use self::fill::Choice;
-use crate::common::text::as_toml;
+use crate::common::toml::as_toml;
 
 /// The first key in the path of a template in the options of the target.
 pub(crate) const OPTIONS: &str = "options";

@@ -2,6 +2,7 @@
 //! Errors name file, line, column and the most similar valid name.
 
 mod actions;
+mod assignment;
 mod extends;
 mod file;
 mod hunt;
@@ -14,6 +15,7 @@ mod set;
 mod settings;
 pub(crate) mod tables;
 pub(crate) mod text;
+mod tree;
 mod values;
 mod workload;
 
@@ -21,16 +23,17 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
-use danso_adapters::ConfigError;
+use danso_config::ConfigError;
 use danso_engine::nemesis::Request;
 use danso_vocab::plan::Resilience;
 use danso_vocab::stored::{InspectionRequest, Rules};
 use danso_vocab::time::parse_duration;
 use danso_vocab::{Value, Verdict};
 
-use self::places::Places;
+use self::places::Origins;
 use self::settings::Setting;
 use self::tables::HuntTable;
+use self::tree::Tree;
 use crate::common::error::usage;
 use crate::plan::embedded;
 use crate::plan::options::TestOptions;
@@ -75,22 +78,12 @@ pub(crate) struct Spec {
     target_file: Option<String>,
     /// The checks, and what to look for in logs and assertions.
     inspection: InspectionRequest,
-    /// The positions of settings in the test file, to report errors at the right line.
-    places: Option<Places>,
+    /// The positions of settings, to report errors at the right line.
+    origins: Origins,
     /// The position in the file of each requested fault.
     requested: Vec<Vec<String>>,
     /// Where the kinds of faults were requested, if in the file.
     chosen: Option<ErrorSubject>,
-    /// Settings from the command line.
-    given: Vec<Given>,
-}
-
-/// A setting from the command line.
-#[derive(Clone, Debug)]
-struct Given {
-    path: Vec<String>,
-    /// The text that was typed.
-    places: Places,
 }
 
 /// The requested faults.
@@ -134,71 +127,27 @@ impl Spec {
     /// # Errors
     /// If a file cannot be read or contains an invalid setting.
     pub(crate) fn from_options(options: &TestOptions) -> anyhow::Result<Spec> {
-        let mut spec = if is_test_file(&options.test) {
-            Spec::from_file(&options.test)?
+        let mut tree = if is_test_file(&options.test) {
+            Tree::read(&options.test)?
         } else if let Some(file) = embedded::unpacked(&options.test).map_err(usage)? {
-            Spec::from_file(&file.to_string_lossy())?
+            Tree::read(&file.to_string_lossy())?
         } else if Path::new(&options.test).is_file() && danso_targets::find(&options.test).is_err()
         {
             let file = &options.test;
             return Err(usage(format!("{file}: the names of test files end in .toml: rename it")));
         } else {
-            Spec::bundled(&options.test)
+            Tree::from_target(&options.test)
         };
+        // A file must be valid without the command line, which may also leave a setting unused.
+        Spec::from_tree(&tree)?.validate_setting_names(&tree.own_settings)?;
+        tree.override_with(options)?;
+        let mut spec = Spec::from_tree(&tree)?;
         spec.apply(options)?;
         Ok(spec)
     }
 
-    fn bundled(target: &str) -> Spec {
-        Spec {
-            name: target.to_owned(),
-            target: target.to_owned(),
-            nodes: None,
-            options: BTreeMap::new(),
-            declared: false,
-            workload: None,
-            params: BTreeMap::new(),
-            processes: 10,
-            rate: None,
-            time: Duration::from_secs(30),
-            timeout: Duration::from_secs(1),
-            resilience: Resilience::default(),
-            seed: None,
-            network: "auto".to_owned(),
-            ipv6: false,
-            faults: Faults::Auto,
-            more_faults: Vec::new(),
-            schedule: BTreeMap::new(),
-            verdict: Verdict::Valid,
-            anomalies: Vec::new(),
-            ok_rate: 0.8,
-            min_ops: 1,
-            rules: Rules::default(),
-            fault_ok_rate: None,
-            settings: BTreeMap::new(),
-            hunt: HuntTable::default(),
-            target_file: None,
-            inspection: InspectionRequest::default(),
-            places: None,
-            requested: Vec::new(),
-            chosen: None,
-            given: Vec::new(),
-        }
-    }
-
-    /// The command line overrides the file.
+    /// Applies the flags that replace one value. They override the file and `--set`.
     fn apply(&mut self, options: &TestOptions) -> anyhow::Result<()> {
-        for set in &options.set {
-            self.set(set)?;
-        }
-        self.take_target_assertions();
-        for param in &options.params {
-            self.set_param(param)?;
-        }
-        if let Some(level) = &options.consistency {
-            self.params.insert("consistency".to_owned(), level.as_str().into());
-            self.given(&["params", "consistency"], Places::typed("--consistency", level));
-        }
         if let Some(faults) = &options.faults {
             self.choose(faults, None);
         }
@@ -217,17 +166,10 @@ impl Spec {
         self.nodes = options.nodes.or(self.nodes);
         self.processes = options.processes.unwrap_or(self.processes);
         self.rate = options.rate.or(self.rate);
-        if let Some(workload) = &options.workload {
-            self.name_workload(workload);
-            if self.workload_table().is_none() {
-                self.given(&["workload"], Places::typed("--workload", workload));
-            }
-        }
-        self.pass_params_to_model();
         if let Some(ip) = &options.ip {
             self.ipv6 = ipv6(ip).map_err(usage)?;
         }
-        if let (Some(bug), None) = (&options.bug, &self.places) {
+        if let (Some(bug), None) = (&options.bug, &self.origins.file) {
             self.select_mode_of(bug);
         }
         self.network = options.network.clone().unwrap_or_else(|| self.network.clone());
@@ -290,34 +232,16 @@ impl Spec {
         }
     }
 
-    /// A mistake in a table of the file.
-    fn mistaken(&self, mut mistake: ConfigError, table: &[&str]) -> anyhow::Error {
-        mistake.at.splice(..0, table.iter().map(ToString::to_string));
-        self.blame(Some(ErrorSubject::Setting(mistake.at)), &mistake.why)
-    }
-
-    /// Records that the command line gave this setting.
-    fn given(&mut self, path: &[&str], places: Places) {
-        self.given.push(Given { path: path.iter().map(ToString::to_string).collect(), places });
+    /// An error about a setting, at its position.
+    pub(crate) fn report(&self, error: &ConfigError) -> anyhow::Error {
+        self.origins.report(error)
     }
 
     /// An error about a part of the test, at its position in the file if it has one, or in the text
     /// that was typed.
     pub(crate) fn blame(&self, about: Option<ErrorSubject>, message: &str) -> anyhow::Error {
         let path = about.map(|about| about.path(&self.requested)).unwrap_or_default();
-        let names: Vec<&str> = path.iter().map(String::as_str).collect();
-        let covers = |given: &&Given| {
-            !path.is_empty() && path.starts_with(&given.path)
-                || path.len() > 1 && given.path.starts_with(&path)
-        };
-        if let Some(given) = self.given.iter().rev().find(covers) {
-            return usage(format!("{}: {message}", given.places.blame(&names, message)));
-        }
-        match &self.places {
-            None => usage(message),
-            Some(places) if path.is_empty() => usage(format!("{}: {message}", places.file)),
-            Some(places) => usage(format!("{}: {message}", places.blame(&names, message))),
-        }
+        self.report(&ConfigError::new(message).within(&path))
     }
 }
 
@@ -337,11 +261,6 @@ fn ipv6(word: &str) -> Result<bool, String> {
         "v6" => Ok(true),
         _ => Err(format!("ip is `{word}`, but must be v4 or v6")),
     }
-}
-
-fn verdict(word: &str) -> Result<Verdict, String> {
-    Verdict::from_word(word)
-        .ok_or_else(|| format!("expect.verdict is `{word}`, but must be valid, unknown or invalid"))
 }
 
 /// The subject of an error about a setting.

@@ -13,8 +13,9 @@ use danso_engine::nemesis;
 use danso_vocab::plan::{Expect, Resilience};
 use danso_vocab::stored::{ChosenSettings, InspectionRequest, Rules, RunOptions};
 use danso_vocab::{Fault, Injection, Nodes, Plan, Start, Value, Verdict};
+use toml_edit::{DocumentMut, Item, Table};
 
-use crate::common::text::as_toml;
+use crate::common::toml;
 use crate::plan::options::TestOptions;
 use crate::plan::spec::Spec;
 use crate::plan::{lookup, model_program, planner};
@@ -24,8 +25,7 @@ use crate::plan::{lookup, model_program, planner};
 struct TestFile {
     /// The lines before the first table.
     top: Vec<(&'static str, Value)>,
-    /// The lines of `[settings]`.
-    settings: String,
+    settings: Table,
     params: BTreeMap<String, Value>,
     /// The table that has the parameters, if they describe the workload.
     workload_table: Option<&'static str>,
@@ -365,69 +365,44 @@ fn time(time: Duration) -> Value {
 }
 
 fn text(file: &TestFile) -> String {
-    let mut text = String::new();
-    let mut line = |name: &str, value: &Value| {
-        text += &format!("{} = {}\n", key(name), as_toml(value));
-    };
-    file.top.iter().for_each(|(name, value)| line(name, value));
+    let mut root = toml::table(file.top.iter().map(|(name, value)| (name, value)));
     for (name, table) in [("params", &file.params), ("load", &file.load)] {
         if !table.is_empty() && (name == "load" || file.workload_table.is_none()) {
-            line(name, &Value::Map(table.clone()));
+            root[name] = toml::inline(&Value::Map(table.clone())).into();
         }
     }
     if !file.settings.is_empty() {
-        text += &format!("\n[settings]\n{}", file.settings);
+        root["settings"] = file.settings.clone().into();
     }
     if let Some(name) = file.workload_table {
-        put_table(&mut text, name, &file.params);
+        root[name] = section(&file.params).into();
     }
-    put_table(&mut text, "target", &file.target);
-    put_table(&mut text, "client", &file.client);
-    for (name, action) in file.actions.iter().filter_map(|(name, it)| Some((name, it.map()?))) {
-        put_table(&mut text, &format!("actions.{name}"), action);
-    }
-    for (kind, args) in &file.faults {
-        text += &format!(
-            "\n[[fault]]\nkind = {}\nargs = {}\n",
-            as_toml(&kind.as_str().into()),
-            as_toml(&Value::Map(args.clone()))
-        );
-    }
-    for check in file.checks.iter().filter_map(Value::map) {
-        put_table(&mut text, "[check]", check);
-    }
-    put_table(&mut text, "expect", &file.expect);
+    root["target"] = section(&file.target).into();
+    root["client"] = section(&file.client).into();
+    let actions = file.actions.iter().filter_map(|(name, it)| Some((name, section(it.map()?))));
+    let mut actions: Table = actions.collect();
+    actions.set_implicit(true);
+    root["actions"] = actions.into();
+    let faults = file.faults.iter().cloned();
+    root["fault"] = toml::fault_tables(faults.map(|(kind, args)| (kind, Value::Map(args))));
+    let checks = file.checks.iter().filter_map(Value::map);
+    root["check"] = Item::ArrayOfTables(checks.map(section).collect());
+    root["expect"] = section(&file.expect).into();
     if let Some(rate) = file.ok_rate {
-        text += &format!("ok-rate = {rate:?}\n");
+        root["expect"]["ok-rate"] = rate.into();
     }
-    text
+    DocumentMut::from(root).to_string()
 }
 
 /// A table, with its most important setting first, and its operations as a table of their own.
-fn put_table(text: &mut String, name: &str, table: &BTreeMap<String, Value>) {
-    if table.is_empty() {
-        return;
+fn section(entries: &BTreeMap<String, Value>) -> Table {
+    let (first, rest): (Vec<_>, Vec<_>) =
+        entries.iter().partition(|(name, _)| matches!(name.as_str(), "kind" | "verdict"));
+    let mut table = toml::table(first.into_iter().chain(rest));
+    if let Some(ops) = entries.get("ops").and_then(Value::map).filter(|ops| !ops.is_empty()) {
+        table["ops"] = toml::table(ops).into();
     }
-    *text += &format!("\n[{name}]\n");
-    let first = |name: &str| name == "kind" || name == "verdict";
-    let ops = table.get("ops").and_then(Value::map).filter(|ops| !ops.is_empty());
-    let inline = table.iter().filter(|(name, _)| *name != "ops" || ops.is_none());
-    let (head, rest): (Vec<_>, Vec<_>) = inline.partition(|(name, _)| first(name));
-    for (name, value) in head.into_iter().chain(rest) {
-        *text += &format!("{} = {}\n", key(name), as_toml(value));
-    }
-    if let Some(ops) = ops {
-        put_table(text, &format!("{name}.ops"), ops);
-    }
-}
-
-/// A name as a TOML key.
-fn key(name: &str) -> String {
-    let bare = |c: char| c.is_ascii_alphanumeric() || "_-".contains(c);
-    match !name.is_empty() && name.chars().all(bare) {
-        true => name.to_owned(),
-        false => as_toml(&name.into()),
-    }
+    table
 }
 
 /// A comment in one line: text from a target must not end it.

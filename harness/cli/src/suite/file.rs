@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use danso_config::ConfigError;
 use serde::Deserialize;
 
 use crate::common::error::usage;
@@ -243,7 +244,7 @@ impl SuiteFile {
     /// An error about a part of the file.
     pub(super) fn blame(&self, path: &[&str], why: &str) -> anyhow::Error {
         match &self.places {
-            Some(places) => usage(format!("{}: {why}", places.blame(path, why))),
+            Some(places) => places.report(&ConfigError::new(why).within(path)),
             None => usage(why),
         }
     }

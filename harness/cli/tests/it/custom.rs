@@ -57,7 +57,9 @@ fn the_command_line_changes_the_table() {
     assert_eq!(params["ops"]["refund"]["weight"], 0);
     danso(dir.path(), &["plan", "t.toml"]).exits(0).says("workload.ops.spent = { reads = true }");
     let wrong = danso(dir.path(), &["plan", "t.toml", "--set", "workload.ops.pay.weight=x"]);
-    wrong.exits(254).says("--set workload.ops.pay.weight: weight is x, but must be an integer");
+    wrong
+        .exits(254)
+        .says("--set workload.ops.pay.weight: invalid type: string \"x\", expected an integer");
     let named = danso(dir.path(), &["plan", "raft-kv", "--set", "workload.keys=2"]);
     named.exits(254).says("the test has no table [workload]");
 }

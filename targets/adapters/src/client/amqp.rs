@@ -36,6 +36,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use danso_config::TimeSpan;
 use danso_engine::target::{Client, Fut};
 use danso_vocab::codec::json;
 use danso_vocab::{Call, Outcome, Value};
@@ -51,7 +52,6 @@ use super::{ClientKind, ClientProtocol};
 use crate::cluster_view::ClusterView;
 use crate::config;
 use crate::secret::Secret;
-use crate::setting::Timeout;
 use crate::tls::{Connector, Tls};
 use crate::{ConfigError, Settings, split_settings};
 
@@ -99,12 +99,12 @@ struct AmqpConfig {
     /// How long a client waits for a response. An operation without one is `info`.
     #[serde(alias = "patience")]
     #[schemars(extend("default" = "2s", "examples" = ["5s"]))]
-    response_timeout: Option<Timeout>,
+    response_timeout: Option<TimeSpan>,
     /// How long a queue must stay empty before it counts as drained. It must be longer than the
     /// server takes to detect a broken connection, about five seconds.
     #[serde(alias = "quiet")]
     #[schemars(extend("default" = "8s", "examples" = ["15s"]))]
-    drain_idle_timeout: Option<Timeout>,
+    drain_idle_timeout: Option<TimeSpan>,
     /// The arguments of the queues that danso declares.
     #[serde(default)]
     #[schemars(extend("examples" = [{ "x-queue-type": "quorum" }]))]

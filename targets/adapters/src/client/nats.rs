@@ -37,6 +37,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use danso_config::TimeSpan;
 use danso_engine::target::{Client, Fut};
 use danso_vocab::codec::json;
 use danso_vocab::{Call, Outcome, Value};
@@ -53,7 +54,6 @@ use super::{ClientKind, ClientProtocol};
 use crate::cluster_view::ClusterView;
 use crate::config;
 use crate::secret::Secret;
-use crate::setting::Timeout;
 use crate::tls::{Connector, Tls};
 use crate::{ConfigError, Settings, split_settings};
 
@@ -96,11 +96,11 @@ struct NatsConfig {
     stream: serde_json::Map<String, serde_json::Value>,
     /// The time after which a message that is not acknowledged is delivered again.
     #[schemars(extend("default" = "2s", "examples" = ["5s"]))]
-    ack_wait: Option<Timeout>,
+    ack_wait: Option<TimeSpan>,
     /// How long a client waits for a response. An operation without one is `info`.
     #[serde(alias = "patience")]
     #[schemars(extend("default" = "2s", "examples" = ["5s"]))]
-    response_timeout: Option<Timeout>,
+    response_timeout: Option<TimeSpan>,
     /// `confirmed` waits until the server confirms each acknowledgement; `sent` does not.
     #[serde(default)]
     #[schemars(extend("default" = "confirmed", "examples" = ["sent"]))]

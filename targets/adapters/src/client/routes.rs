@@ -16,6 +16,7 @@ mod tests;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use danso_config::ConfigErrorKind;
 use danso_vocab::{Call, Process, Value};
 use schemars::SchemaGenerator;
 
@@ -181,7 +182,7 @@ fn protocol(
             let error = match op.map().map(|op| op.keys().next()) {
                 Some(None) => continue,
                 Some(Some(key)) => {
-                    ConfigError::new(format!("unknown field `{key}`: {only}")).at(key)
+                    ConfigError::new(format!("unknown field `{key}`: {only}")).about_key().at(key)
                 }
                 None => ConfigError::new(format!("{op} is not a table: {only}")),
             };
@@ -194,14 +195,13 @@ fn protocol(
 /// Completes an error about an unknown key of an operation: its protocol does not know `role` and
 /// `client`.
 fn with_route_keys(mut error: ConfigError) -> ConfigError {
-    let key = error.why.strip_prefix("unknown field `").and_then(|rest| rest.split('`').next());
+    let key = error.at.last().filter(|_| error.kind == ConfigErrorKind::UnknownKey);
     match key.and_then(|key| Some((key, similar(key, &["role", "client"])?))) {
         Some((key, near)) if key == near => {
             error.why = format!("`{key}` applies to a whole operation: move it out of this step");
         }
         Some((key, near)) if key.starts_with(&near[..2]) => {
-            let problem = error.why.split("; did you mean").next().unwrap_or_default();
-            error.why = format!("{problem}; did you mean `{near}`?");
+            error.why = format!("unknown field `{key}`; did you mean `{near}`?");
         }
         _ => {}
     }

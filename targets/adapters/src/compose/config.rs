@@ -130,7 +130,5 @@ fn all_known<'a>(
     known: &Table,
 ) -> Result<(), ConfigError> {
     let Some(key) = keys.find(|key| !known.contains_key(*key)) else { return Ok(()) };
-    let known: Vec<_> = known.keys().map(|name| format!("`{name}`")).collect();
-    let why = format!("unknown field `{key}`, expected one of {}", known.join(", "));
-    Err(ConfigError::new(config::reword_serde_error(&why)).at(key))
+    Err(ConfigError::unknown_key(key, &known.keys().map(String::as_str).collect::<Vec<_>>()))
 }

@@ -96,9 +96,9 @@ pub(super) fn services(
 }
 
 /// Names the service in the text too, because the test file need not have a table for it.
-pub(super) fn in_service(error: ConfigError, name: &str) -> ConfigError {
-    let why = format!("service `{name}`: {}", error.why);
-    ConfigError { why, ..error }.at(name).at("services")
+pub(super) fn in_service(mut error: ConfigError, name: &str) -> ConfigError {
+    error.why = format!("service `{name}`: {}", error.why);
+    error.at(name).at("services")
 }
 
 impl Context<'_> {

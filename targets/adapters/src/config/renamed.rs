@@ -1,7 +1,6 @@
 //! Keys of test files that have a former name. Plans keep keys as they were written, so both names
 //! are read: each field has a serde `alias`, and its struct the schemars `transform` defined here.
 
-use danso_vocab::Value;
 use schemars::Schema;
 use schemars::transform::Transform;
 use serde_json::{Value as Json, json};
@@ -58,34 +57,17 @@ impl RenamedKey {
     }
 }
 
-/// Prepares the override of the setting at `path`, such as `["role", "0", "patience"]`: removes the
-/// same setting under its other name, so that the override replaces it.
-pub fn remove_other_spelling(settings: &mut Settings, path: &[&str]) {
-    let Some((name, parents)) = path.split_last() else { return };
-    let keys: &[RenamedKey] = match parents {
-        [] => &[READY_TIMEOUT, FIRST_ID, DEFINITE_ERRORS],
-        ["role", _] => &[READY_TIMEOUT],
-        ["lists", _] => &[LIST_NODES],
+/// The other name of the key at `path`, such as `["target", "role", "0", "patience"]`.
+pub fn other_spelling(path: &[&str]) -> Option<&'static str> {
+    let (name, table) = path.split_last()?;
+    let keys: &[RenamedKey] = match table {
+        ["target"] => &[READY_TIMEOUT, FIRST_ID, DEFINITE_ERRORS],
+        ["target", "role" | "services", _] => &[READY_TIMEOUT],
+        ["target", "lists", _] => &[LIST_NODES],
         ["client"] => &[RESPONSE_TIMEOUT, DRAIN_IDLE_TIMEOUT, LINE_ENDING],
         _ => &[],
     };
-    let other = keys.iter().find_map(|key| key.other(name));
-    if let (Some(other), Some(table)) = (other, table_at(settings, parents)) {
-        table.remove(other);
-    }
-}
-
-fn table_at<'a>(settings: &'a mut Settings, path: &[&str]) -> Option<&'a mut Settings> {
-    let Some((first, rest)) = path.split_first() else { return Some(settings) };
-    let value = rest.iter().try_fold(settings.get_mut(*first)?, |value, name| match value {
-        Value::Map(table) => table.get_mut(*name),
-        Value::List(list) => list.get_mut(name.parse::<usize>().ok()?),
-        _ => None,
-    });
-    match value? {
-        Value::Map(table) => Some(table),
-        _ => None,
-    }
+    keys.iter().find_map(|key| key.other(name))
 }
 
 #[cfg(test)]
@@ -123,24 +105,16 @@ mod tests {
     }
 
     #[test]
-    fn an_override_replaces_the_other_spelling_and_nothing_else() {
-        let mut all = settings(
-            r#"{"ready-timeout": 1, "role": [{"patience": 1}], "lists": {"l": {"nodes": 1}},
-                "client": {"response-timeout": 1, "quiet": 1}, "env": {"patience": 1}}"#,
-        );
-        for path in [
-            "patience",
-            "role.0.ready-timeout",
-            "role.7.ready-timeout",
-            "lists.l.of",
-            "client.patience",
-            "client.quiet",
-            "env.ready-timeout",
+    fn the_other_spelling_depends_on_the_table() {
+        for (path, other) in [
+            ("target.patience", Some("ready-timeout")),
+            ("target.role.0.ready-timeout", Some("patience")),
+            ("target.lists.l.of", Some("nodes")),
+            ("client.patience", Some("response-timeout")),
+            ("client.quiet", Some("drain-idle-timeout")),
+            ("target.env.ready-timeout", None),
         ] {
-            remove_other_spelling(&mut all, &path.split('.').collect::<Vec<_>>());
+            assert_eq!(other_spelling(&path.split('.').collect::<Vec<_>>()), other, "{path}");
         }
-        let left = r#"{"role": [{}], "lists": {"l": {}}, "client": {"quiet": 1},
-            "env": {"patience": 1}}"#;
-        assert_eq!(all, settings(left));
     }
 }

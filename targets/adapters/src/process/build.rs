@@ -18,7 +18,6 @@ use crate::client::ClientProtocol;
 use crate::config::{self, no_such};
 use crate::names::{self, Names, Roles};
 use crate::probe::Probe;
-use crate::setting::Timeout;
 use crate::template::Template;
 use crate::{ConfigError, DeclaredTarget, SEEDS, Settings, actions, split_settings};
 
@@ -306,7 +305,7 @@ fn recipe(
         ports: ports.cloned().unwrap_or_else(|| vec![7_000]),
         ready_timeout: role.ready_timeout.or(common.ready_timeout).map_or(READY_TIMEOUT, |t| t.0),
         stop: stop_policy(&role.stop, stop)?,
-        grace: role.stop.grace.or(common.stop.grace).map(|Timeout(grace)| grace),
+        grace: role.stop.grace.or(common.stop.grace).map(|grace| grace.0),
         user: or(&role.user, &common.user),
         logs: logs.iter().map(|text| template(text, "logs")).collect::<Result<_, _>>()?,
     })
@@ -341,7 +340,7 @@ fn stop_policy(stop: &StopConfig, mut policy: StopPolicy) -> Result<StopPolicy, 
         let why = format!("there is no signal `{name}`: write SIGTERM, SIGINT, SIGQUIT");
         policy.signal = signal.map_err(|_| ConfigError::new(why).at("signal").at("stop"))?;
     }
-    if let Some(Timeout(grace)) = stop.grace {
+    if let Some(grace) = stop.grace.map(|grace| grace.0) {
         policy.grace = grace;
     }
     Ok(policy)

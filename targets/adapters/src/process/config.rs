@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use danso_config::TimeSpan;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
 use crate::config;
-use crate::setting::{Strings, Text, Timeout};
+use crate::setting::{Strings, Text};
 
 /// `[target]` of kind `process`.
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -62,7 +63,7 @@ pub(super) struct ProcessConfig {
     /// How long a node may take to become ready.
     #[serde(alias = "patience")]
     #[schemars(extend("default" = "15s", "examples" = ["1m"]))]
-    pub(super) ready_timeout: Option<Timeout>,
+    pub(super) ready_timeout: Option<TimeSpan>,
     /// How nodes are stopped, by faults and at the end of the run.
     #[serde(default)]
     #[schemars(extend("examples" = [{ "signal": "SIGINT", "grace": "5s" }]))]
@@ -74,7 +75,7 @@ pub(super) struct ProcessConfig {
     /// How long after its exit a node is started again. While it keeps exiting, the delay doubles up
     /// to a second.
     #[schemars(extend("default" = "100ms", "examples" = ["2s"]))]
-    pub(super) restart_delay: Option<Timeout>,
+    pub(super) restart_delay: Option<TimeSpan>,
     /// Whether each node has its own `/tmp`, `/dev/shm` and `/run`.
     #[schemars(extend("default" = true, "examples" = [false]))]
     pub(super) private_tmp: Option<bool>,
@@ -230,7 +231,7 @@ pub(super) struct RoleConfig {
     /// How long these nodes may take to become ready.
     #[serde(alias = "patience")]
     #[schemars(extend("examples" = ["1m"]))]
-    pub(super) ready_timeout: Option<Timeout>,
+    pub(super) ready_timeout: Option<TimeSpan>,
     /// How these nodes are stopped, by faults and at the end of the run.
     #[serde(default)]
     #[schemars(extend("examples" = [{ "signal": "SIGINT" }]))]
@@ -240,7 +241,7 @@ pub(super) struct RoleConfig {
     pub(super) restart: Option<Restart>,
     /// How long after their exit these nodes are started again.
     #[schemars(extend("examples" = ["2s"]))]
-    pub(super) restart_delay: Option<Timeout>,
+    pub(super) restart_delay: Option<TimeSpan>,
     /// The program of these nodes and its arguments.
     #[schemars(extend("examples" = [["./front", "--store={store:1.addr}"]]))]
     pub(super) command: Option<Vec<String>>,
@@ -420,5 +421,5 @@ pub(super) struct StopConfig {
     /// How long a node may take to exit before it is killed. If it is not set, faults allow 5s, or
     /// 10s with an image.
     #[schemars(extend("default" = "700ms", "examples" = ["5s"]))]
-    pub(super) grace: Option<Timeout>,
+    pub(super) grace: Option<TimeSpan>,
 }

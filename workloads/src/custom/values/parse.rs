@@ -6,12 +6,12 @@
 
 use std::collections::BTreeMap;
 
+use danso_config::ConfigError;
 use danso_vocab::Value;
 use danso_vocab::suggest::{no_such, similar};
 
 use super::{MILLION, Node, ValueSpec};
 use crate::custom::earlier::{Reference, Source};
-use crate::custom::error::TableError;
 
 /// The words that draw a value. `again` can also stand beside one of them, or beside fields.
 const WORDS: [&str; 5] = ["const", "int", "one-of", "unique", "from"];
@@ -19,7 +19,7 @@ const WORDS: [&str; 5] = ["const", "int", "one-of", "unique", "from"];
 type Table<'v> = BTreeMap<&'v str, &'v Value>;
 
 /// The value of the operation `op`, one of `ops`.
-pub(super) fn value(given: &Value, op: &str, ops: &[&str]) -> Result<ValueSpec, TableError> {
+pub(super) fn value(given: &Value, op: &str, ops: &[&str]) -> Result<ValueSpec, ConfigError> {
     let mut parser = Parser { op, ops, at: Vec::new(), path: Vec::new(), references: Vec::new() };
     let root = parser.node(given, false)?;
     let mut references = parser.references;
@@ -43,7 +43,7 @@ struct Parser<'a> {
 }
 
 impl Parser<'_> {
-    fn node(&mut self, given: &Value, is_choice: bool) -> Result<Node, TableError> {
+    fn node(&mut self, given: &Value, is_choice: bool) -> Result<Node, ConfigError> {
         match given {
             Value::Str(word) if !is_choice && matches!(word.as_str(), "unique" | "again") => {
                 Err(self.error(
@@ -68,7 +68,7 @@ impl Parser<'_> {
     }
 
     /// A field of a table, or an item of a list.
-    fn part(&mut self, name: &str, given: &Value) -> Result<Node, TableError> {
+    fn part(&mut self, name: &str, given: &Value) -> Result<Node, ConfigError> {
         self.at.push(name.to_owned());
         self.path.push(name.to_owned());
         let node = self.node(given, false);
@@ -77,7 +77,7 @@ impl Parser<'_> {
         node
     }
 
-    fn table(&mut self, mut table: Table<'_>, is_choice: bool) -> Result<Node, TableError> {
+    fn table(&mut self, mut table: Table<'_>, is_choice: bool) -> Result<Node, ConfigError> {
         let Some(again) = table.get("again").copied().filter(|it| it.map().is_none()) else {
             return self.fresh(&table);
         };
@@ -110,7 +110,7 @@ impl Parser<'_> {
     }
 
     /// A table without `again`.
-    fn fresh(&mut self, table: &Table<'_>) -> Result<Node, TableError> {
+    fn fresh(&mut self, table: &Table<'_>) -> Result<Node, ConfigError> {
         let Some(word) = WORDS.into_iter().find(|word| self.is_word(word, table)) else {
             self.reject_misspelling(table)?;
             let fields = table
@@ -169,7 +169,7 @@ impl Parser<'_> {
     }
 
     /// Fails if a field looks like a misspelled word, which would be sent as a constant.
-    fn reject_misspelling(&self, table: &Table<'_>) -> Result<(), TableError> {
+    fn reject_misspelling(&self, table: &Table<'_>) -> Result<(), ConfigError> {
         for (name, value) in table {
             let plain = name.to_lowercase().replace('_', "-");
             let is = |words: &[&str]| table.len() == 1 && similar(&plain, words).is_some();
@@ -195,7 +195,7 @@ impl Parser<'_> {
         Ok(())
     }
 
-    fn choices(&mut self, choices: &[Value]) -> Result<Node, TableError> {
+    fn choices(&mut self, choices: &[Value]) -> Result<Node, ConfigError> {
         let choice = |(i, choice): (usize, &Value)| {
             self.at.extend(["one-of".to_owned(), i.to_string()]);
             let node = self.node(choice, true);
@@ -206,7 +206,7 @@ impl Parser<'_> {
     }
 
     /// Adds the reference `word = "OPERATION.FIELD…"`.
-    fn named(&mut self, word: &str, name: &str, except: Vec<Value>) -> Result<usize, TableError> {
+    fn named(&mut self, word: &str, name: &str, except: Vec<Value>) -> Result<usize, ConfigError> {
         let mut names = name.split('.');
         let op = names.next().unwrap_or_default();
         if !self.ops.contains(&op) {
@@ -231,11 +231,11 @@ impl Parser<'_> {
         self.at.iter().cloned().chain(within.iter().map(ToString::to_string)).collect()
     }
 
-    fn error(&self, within: &[&str], why: String) -> TableError {
-        TableError { at: self.position(within), why }
+    fn error(&self, within: &[&str], why: String) -> ConfigError {
+        ConfigError::new(why).within(&self.position(within))
     }
 
-    fn invalid(&self, word: &str, got: &Value, want: &str) -> TableError {
+    fn invalid(&self, word: &str, got: &Value, want: &str) -> ConfigError {
         self.error(&[word], format!("{word} is {got}, but must be {want}"))
     }
 }

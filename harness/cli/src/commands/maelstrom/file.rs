@@ -1,6 +1,15 @@
 //! The test file that corresponds to the flags of `maelstrom test`.
 
+use std::collections::BTreeMap;
+
+use danso_vocab::Value;
+use toml_edit::DocumentMut;
+
 use super::flags::MaelstromArgs;
+use crate::common::toml::{fault_tables, table};
+
+/// A key and its value.
+type Entry = (&'static str, Value);
 
 /// A test file, and notes for the user about flags that were not taken literally.
 #[derive(Debug)]
@@ -21,27 +30,27 @@ pub(super) fn write(args: &MaelstromArgs) -> Result<TestFile, String> {
     }
     let mut notes = args.ignored.notes();
     let words = [bin.to_string_lossy().into_owned()].into_iter().chain(args.args.iter().cloned());
-    let command: Vec<String> = words.map(|word| quoted(&word)).collect();
     let (count, naming) = nodes(args)?;
-    let mut text = format!(
-        "# Written by danso maelstrom test.\nworkload = {}\n{}\
-         load = {{ processes = {}, rate = {}, time = \"{}s\", timeout = \"5s\" }}\n\n\
-         [target]\nkind = \"maelstrom\"\nnodes = {count}\n{naming}command = [{}]\n",
-        quoted(&args.workload),
-        params(args, &mut notes),
-        processes(&args.concurrency, count)?,
-        rate(args.rate, &mut notes),
-        args.time_limit,
-        command.join(", "),
-    );
+    let time = Value::from(format!("{}s", args.time_limit));
+    let params = params(args, &mut notes);
+    let load = Value::from_entries([
+        ("processes", i64::from(processes(&args.concurrency, count)?).into()),
+        ("rate", i64::from(rate(args.rate, &mut notes)).into()),
+        ("time", time.clone()),
+        ("timeout", "5s".into()),
+    ]);
+    let mut target = vec![("kind", "maelstrom".into()), ("nodes", i64::from(count).into())];
+    target.extend(naming);
+    target.push(("command", words.collect::<Vec<_>>().into()));
     if args.workload == "broadcast" {
-        text += &format!("topology = {}\n", quoted(&args.topology));
+        target.push(("topology", args.topology.as_str().into()));
     }
     if let Some(share) = &args.availability {
         danso_adapters::availability(&share.as_str().into())
             .map_err(|why| format!("--availability: {why}"))?;
-        text += &format!("availability = {}\n", quoted(share));
+        target.push(("availability", share.as_str().into()));
     }
+    let mut faults = Vec::new();
     if args.latency > 0 && count > 1 {
         let late = args.latency;
         // The closest available approximation of an exponential distribution has a longer tail.
@@ -50,14 +59,23 @@ pub(super) fn write(args: &MaelstromArgs) -> Result<TestFile, String> {
             "uniform" => (late, "uniform"),
             _ => (late, "pareto"),
         };
-        let args = format!(
-            "nodes = \"all\", with = \"peers\", by = \"{late}ms\", jitter = \"{jitter}ms\", \
-             distribution = \"{shape}\", at = [\"0s\"], for = \"{}s\"",
-            args.time_limit
-        );
-        fault(&mut text, "delay", &args);
+        let args = Value::from_entries([
+            ("nodes", "all".into()),
+            ("with", "peers".into()),
+            ("by", format!("{late}ms").into()),
+            ("jitter", format!("{jitter}ms").into()),
+            ("distribution", shape.into()),
+            ("at", ["0s"].into()),
+            ("for", time),
+        ]);
+        faults.push(("delay".to_owned(), args));
     }
-    nemesis(args, count, &mut text, &mut notes);
+    faults.extend(nemesis(args, count, &mut notes));
+    let workload = args.workload.as_str().into();
+    let mut root = table([("workload", &workload), ("params", &params), ("load", &load)]);
+    root["target"] = table(target.iter().map(|(key, value)| (key, value))).into();
+    root["fault"] = fault_tables(faults);
+    let text = format!("# Written by danso maelstrom test.\n{}", DocumentMut::from(root));
     Ok(TestFile { text, notes })
 }
 
@@ -73,9 +91,9 @@ fn known(workload: &str) -> Result<(), String> {
 }
 
 /// How many nodes there are, and the setting that names them.
-fn nodes(args: &MaelstromArgs) -> Result<(u16, String), String> {
+fn nodes(args: &MaelstromArgs) -> Result<(u16, Option<Entry>), String> {
     if let Some(count) = args.node_count {
-        return Ok((count, "first-id = 0\n".to_owned()));
+        return Ok((count, Some(("first-id", 0.into()))));
     }
     let mut names = Vec::new();
     if let Some(file) = &args.nodes_file {
@@ -88,52 +106,41 @@ fn nodes(args: &MaelstromArgs) -> Result<(u16, String), String> {
     let names: Vec<_> = names.iter().map(|n| n.trim()).filter(|name| !name.is_empty()).collect();
     if names.is_empty() {
         let given = args.nodes_file.is_some() || args.nodes.is_some();
-        return if given {
-            Err("--nodes names no node".to_owned())
-        } else {
-            Ok((5, String::new()))
-        };
+        return if given { Err("--nodes names no node".to_owned()) } else { Ok((5, None)) };
     }
     let count = u16::try_from(names.len()).map_err(|_| "there are too many nodes".to_owned())?;
     let numbered =
         |first: usize| names.iter().enumerate().all(|(i, name)| *name == format!("n{}", i + first));
     let naming = match (numbered(1), numbered(0)) {
-        (true, _) => String::new(),
-        (_, true) => "first-id = 0\n".to_owned(),
-        _ => {
-            let names: Vec<_> = names.iter().map(|name| quoted(name)).collect();
-            format!("names = [{}]\n", names.join(", "))
-        }
+        (true, _) => None,
+        (_, true) => Some(("first-id", 0.into())),
+        _ => Some(("names", names.into())),
     };
     Ok((count, naming))
 }
 
-/// The workload's parameters, as a line; empty if none is given.
-fn params(args: &MaelstromArgs, notes: &mut Vec<String>) -> String {
-    let number = |number: Option<u32>| number.map(|number| number.to_string());
+/// The workload's parameters, or nil if none is given.
+fn params(args: &MaelstromArgs, notes: &mut Vec<String>) -> Value {
+    let number = |number: Option<u32>| number.map(|number| Value::Int(number.into()));
     let transactions = &["txn-list-append", "txn-rw-register"][..];
     let keys = &["txn-list-append", "txn-rw-register", "kafka"][..];
-    let levels = args.consistency_models.as_deref().map(quoted);
+    let levels = args.consistency_models.as_deref().map(Value::from);
     let flags = [
         ("--key-count", number(args.key_count), "keys", keys),
         ("--max-txn-length", number(args.max_txn_length), "length", transactions),
         ("--max-writes-per-key", number(args.max_writes_per_key), "writes-per-key", transactions),
         ("--consistency-models", levels, "consistency", transactions),
     ];
-    let mut params = Vec::new();
+    let mut params = BTreeMap::new();
     for (flag, value, param, workloads) in flags {
         let Some(value) = value else { continue };
         if workloads.contains(&args.workload.as_str()) {
-            params.push(format!("{param} = {value}"));
+            params.insert(param.to_owned(), value);
         } else {
             notes.push(format!("{flag} has no effect on the workload {}", args.workload));
         }
     }
-    if params.is_empty() {
-        String::new()
-    } else {
-        format!("params = {{ {} }}\n", params.join(", "))
-    }
+    if params.is_empty() { Value::Nil } else { Value::Map(params) }
 }
 
 /// A whole number of operations per second, at least one.
@@ -151,7 +158,8 @@ fn rate(rate: f64, notes: &mut Vec<String>) -> u32 {
 }
 
 /// The faults of `--nemesis`.
-fn nemesis(args: &MaelstromArgs, count: u16, text: &mut String, notes: &mut Vec<String>) {
+fn nemesis(args: &MaelstromArgs, count: u16, notes: &mut Vec<String>) -> Vec<(String, Value)> {
+    let mut faults = Vec::new();
     let kinds = args.nemesis.iter().flat_map(|kinds| kinds.split(','));
     for kind in kinds.map(str::trim).filter(|kind| !kind.is_empty()) {
         if kind == "partition" && count == 1 {
@@ -172,13 +180,10 @@ fn nemesis(args: &MaelstromArgs, count: u16, text: &mut String, notes: &mut Vec<
             true => format!("{seconds}s"),
             false => format!("{}ms", (seconds * 1e3).round().max(1.0)),
         };
-        let timing = format!("every = \"{}\", for = \"{}\"", time(2.0 * lasts), time(lasts));
-        fault(text, kind, &timing);
+        let timing = [("every", time(2.0 * lasts).into()), ("for", time(lasts).into())];
+        faults.push((kind.to_owned(), Value::from_entries(timing)));
     }
-}
-
-fn fault(text: &mut String, kind: &str, args: &str) {
-    *text += &format!("\n[[fault]]\nkind = {}\nargs = {{ {args} }}\n", quoted(kind));
+    faults
 }
 
 /// `10`, or `2n`: two for each node.
@@ -191,22 +196,6 @@ fn processes(text: &str, nodes: u16) -> Result<u32, String> {
     count
         .filter(|count| *count > 0)
         .ok_or_else(|| format!("invalid --concurrency {text}: expected 10, or 2n for two per node"))
-}
-
-/// A text as a TOML string.
-fn quoted(text: &str) -> String {
-    let mut quoted = String::from('"');
-    for c in text.chars() {
-        match c {
-            '"' | '\\' => quoted.extend(['\\', c]),
-            c if c.is_control() => {
-                quoted += &format!("\\u{:04X}", u32::from(c));
-            }
-            c => quoted.push(c),
-        }
-    }
-    quoted.push('"');
-    quoted
 }
 
 #[cfg(test)]

@@ -1,8 +1,10 @@
 //! The flags of `maelstrom test`, all of them, and what danso adds.
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 use clap::Args;
+use danso_vocab::time::parse_duration;
 
 /// The flags of `maelstrom test`. Of one given twice the last counts, as there.
 #[derive(Args)]
@@ -33,15 +35,16 @@ pub(crate) struct MaelstromArgs {
     /// Concurrent clients; 2n means two per node.
     #[arg(long, value_name = "N", default_value = "1n")]
     pub(super) concurrency: String,
-    /// Duration of the load in seconds.
+    /// Duration of the load in seconds, or with a unit.
     #[arg(long, value_name = "SECONDS", default_value_t = 60)]
-    #[arg(value_parser = clap::value_parser!(u32).range(1..))]
+    #[arg(value_parser = |text: &str| whole(text, Duration::from_secs(1), 1))]
     pub(super) time_limit: u32,
     /// Operations per second of all clients together.
     #[arg(long, value_name = "N", default_value_t = 5.0, value_parser = from_zero)]
     pub(super) rate: f64,
-    /// The mean latency of messages between nodes, in milliseconds.
+    /// The mean latency of messages between nodes, in milliseconds or with a unit.
     #[arg(long, value_name = "MS", default_value_t = 0)]
+    #[arg(value_parser = |text: &str| whole(text, Duration::from_millis(1), 0))]
     pub(super) latency: u32,
     /// The distribution of latencies: constant, uniform (up to twice the mean) or exponential
     /// (approximated by a Pareto distribution).
@@ -53,7 +56,7 @@ pub(crate) struct MaelstromArgs {
     pub(super) nemesis: Option<String>,
     /// Seconds from the start of a fault to its end, and from there to the next. Without it: 10,
     /// or a quarter of the time limit if that is less.
-    #[arg(long, value_name = "SECONDS", value_parser = from_zero)]
+    #[arg(long, value_name = "SECONDS", value_parser = seconds)]
     pub(super) nemesis_interval: Option<f64>,
     /// Which nodes are neighbours: grid, line, total, tree, tree3 or tree4.
     #[arg(long, value_name = "SHAPE", default_value = "grid")]
@@ -147,6 +150,22 @@ impl IgnoredArgs {
         let given = flags.into_iter().filter(|(given, ..)| *given);
         given.map(|(_, flag, why)| format!("{flag} has no effect: {why}")).collect()
     }
+}
+
+/// A number of `unit`, at least `min`; or a duration that is one.
+fn whole(text: &str, unit: Duration, min: u32) -> Result<u32, String> {
+    let nanos = parse_duration(text).ok().map(|time| time.as_nanos());
+    let count = match nanos.filter(|nanos| nanos.is_multiple_of(unit.as_nanos())) {
+        Some(nanos) => u32::try_from(nanos / unit.as_nanos()).ok(),
+        None => text.parse().ok(),
+    };
+    let wrong = || format!("expected an integer from {min}, or a duration in steps of {unit:?}");
+    count.filter(|count| *count >= min).ok_or_else(wrong)
+}
+
+/// A number of seconds, or a duration.
+fn seconds(text: &str) -> Result<f64, String> {
+    from_zero(text).or_else(|_| parse_duration(text).map(|time| time.as_secs_f64()))
 }
 
 /// A number that is not negative.

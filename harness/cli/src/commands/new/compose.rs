@@ -5,6 +5,7 @@ use std::path::Path;
 use danso_adapters::compose::{self, ServiceOutline};
 
 use crate::common::error::usage;
+use crate::common::toml::as_toml;
 
 const TEMPLATE: &str = include_str!("compose.toml.in");
 
@@ -46,8 +47,7 @@ fn text(name: &str, file: &str, services: &[ServiceOutline]) -> Option<String> {
 /// The table of a service, with the values of the Compose file as comments.
 fn table(service: &ServiceOutline) -> String {
     let ServiceOutline { name, image, ports, .. } = service;
-    let is_bare = name.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c));
-    let key = if is_bare { name.clone() } else { quoted(name) };
+    let key = toml_edit::Key::new(name);
     let mut lines =
         vec![format!("[target.services.{key}]"), format!("# image = {}", quoted(image))];
     match service.nodes {
@@ -64,7 +64,7 @@ fn table(service: &ServiceOutline) -> String {
 }
 
 fn quoted(text: &str) -> String {
-    serde_json::Value::from(text).to_string()
+    as_toml(&text.into())
 }
 
 #[cfg(test)]

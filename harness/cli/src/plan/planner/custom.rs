@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use danso_config::ConfigError;
 use danso_vocab::codec::json;
 use danso_vocab::suggest::similar;
 use danso_vocab::{Params, Value};
-use danso_workloads::custom::{self, Definition, TableError};
+use danso_workloads::custom::{self, Definition};
 
 use crate::plan::model_program;
 use crate::plan::spec::{ErrorSubject, Spec};
@@ -22,12 +23,12 @@ pub(super) fn resolve_model(
     if let Some(model) = params.get_mut("model").filter(|model| !model.is_nil()) {
         let program = model_program::resolve(model, &spec.dir().unwrap_or_default());
         let program =
-            program.map_err(|why| spec.blame_params(&TableError::new(why).at("model")))?;
+            program.map_err(|why| spec.blame_params(ConfigError::new(why).at("model")))?;
         *model = program.unwrap_or_else(|| model.clone());
     }
     let stored = Params::stored(params.clone());
     let valid = Definition::parse(&params).and_then(|it| custom::validate_model(&it, &stored));
-    valid.map_err(|error| spec.blame_params(&error))?;
+    valid.map_err(|error| spec.blame_params(error))?;
     Ok(params)
 }
 
@@ -63,7 +64,7 @@ pub(super) fn validate_client(
             }
             _ => format!("[client.ops] has no `{op}`: add it there, or set weight = 0"),
         };
-        return Err(spec.blame_params(&TableError::new(why).at(op).at("ops")));
+        return Err(spec.blame_params(ConfigError::new(why).at(op).at("ops")));
     }
     // Operations that a protocol has built in, or that another client performs, may use their key
     // without a template.
@@ -82,5 +83,5 @@ pub(super) fn validate_client(
         }
         _ => return Ok(()),
     };
-    Err(spec.blame_params(&TableError::new(why).at("keys")))
+    Err(spec.blame_params(ConfigError::new(why).at("keys")))
 }

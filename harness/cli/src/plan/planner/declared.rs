@@ -38,7 +38,7 @@ pub(super) fn resolve(
         Some(lookup::workload(found.workload).map_err(|e| about_workload(e.to_string()))?)
     };
     let built = (kind.build)(&options, spec.nodes);
-    let built = built.map_err(|m| spec.blame(Some(ErrorSubject::Setting(m.at)), &m.why))?;
+    let built = built.map_err(|m| spec.report(&m))?;
     danso_adapters::compose::record_roles(kind, &built, &mut options);
     // Clients in a network of danso's own could not reach it.
     if kind.network == "none" && !["auto", "none"].contains(&spec.network.as_str()) {

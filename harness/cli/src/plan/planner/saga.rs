@@ -30,7 +30,7 @@ pub(super) fn complete(spec: &Spec) -> anyhow::Result<Spec> {
             ops.remove(OUTCOME.f);
         }
     }
-    let workload = saga::workload(&spec.params).map_err(|error| spec.blame_params(&error))?;
+    let workload = saga::workload(&spec.params).map_err(|error| spec.blame_params(error))?;
     let Some(ops) = described.and_then(Value::map) else { return Ok(spec) };
     let about = |within: &[&str], why: &str| {
         let path = ["client", "ops"].iter().chain(within).map(ToString::to_string);
@@ -68,9 +68,9 @@ pub(super) fn validate_roles(
     spec: &Spec,
     options: &danso_adapters::Settings,
 ) -> anyhow::Result<()> {
-    for call in saga::service_reads(&spec.params).map_err(|error| spec.blame_params(&error))? {
+    for call in saga::service_reads(&spec.params).map_err(|error| spec.blame_params(error))? {
         let checked = danso_adapters::client::check_role(options, &call);
-        checked.map_err(|error| spec.blame(Some(ErrorSubject::Setting(error.at)), &error.why))?;
+        checked.map_err(|error| spec.report(&error))?;
     }
     Ok(())
 }

@@ -109,7 +109,7 @@ fn with_standard_names(workload: &Workload) -> Map<String, Json> {
     keys
 }
 
-pub(super) fn properties(specs: &[ParamSpec]) -> Map<String, Json> {
+fn properties(specs: &[ParamSpec]) -> Map<String, Json> {
     specs.iter().map(|spec| (spec.name.to_owned(), property(spec))).collect()
 }
 
@@ -117,14 +117,19 @@ pub(super) fn properties(specs: &[ParamSpec]) -> Map<String, Json> {
 fn property(spec: &ParamSpec) -> Json {
     let default = (spec.default)();
     let names = json!([{ "type": "string" }, { "type": "array", "items": { "type": "string" } }]);
+    let duration =
+        |example: String| json!({ "type": ["string", "integer"], "examples": [example] });
     let mut schema = match (spec.name, &default) {
         ("consistency", Value::Nil) => json!({ "anyOf": names, "examples": ["causal"] }),
         ("consistency", _) => json!({ "anyOf": names }),
         ("anomalies", _) => json!({ "anyOf": names, "examples": [["G-single"]] }),
         ("values", _) => json!({ "type": ["string", "integer"], "examples": [5] }),
         ("staleness", _) => json!({ "type": ["string", "integer"], "examples": ["500ms"] }),
-        ("settle" | "patience" | "recovery" | "lease-ms" | "ttl-ms" | "wait-ms", Value::Int(_)) => {
-            json!({ "type": ["string", "integer"] })
+        ("patience", Value::Int(seconds)) => duration(format!("{seconds}s")),
+        (name, Value::Int(ms))
+            if name.ends_with("-ms") || matches!(name, "settle" | "recovery") =>
+        {
+            duration(format!("{ms}ms"))
         }
         (_, Value::Bool(default)) => json!({ "type": "boolean", "examples": [!default] }),
         (_, Value::Int(_)) => json!({ "type": "integer" }),

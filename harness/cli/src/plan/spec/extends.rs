@@ -2,13 +2,13 @@
 
 use std::path::{Path, PathBuf};
 
-use serde::Deserialize;
-use toml::{Table, Value};
+use danso_config::ConfigError;
+use serde_json::{Value as Json, json};
 
-use super::places::Places;
+use super::places::Origins;
 use super::tables::TestFile;
-use super::{is_test_file, no_such, one_line, text};
-use crate::common::error::usage;
+use super::tree::{self, Tree, keys};
+use super::{is_test_file, no_such, text};
 use crate::plan::embedded;
 
 /// The greatest number of files in a chain of `extends`.
@@ -35,32 +35,29 @@ const ALTERNATIVES: [(&str, &str); 10] = [
 /// The tables whose entries are replaced as a whole.
 const WHOLE_ENTRIES: [&str; 5] = ["ops", "actions", "settings", "faults", "lists"];
 
-/// A test file with everything that it inherits.
-pub(super) struct MergedFile {
-    table: Table,
-    pub(super) places: Places,
-    /// The file that has `target.kind`. Paths are relative to its folder.
-    pub(super) target_file: String,
-    /// The names in its own `[settings]`.
-    pub(super) own_settings: Vec<String>,
-}
-
-impl MergedFile {
+impl Tree {
     /// Reads a test file and those that it extends.
     ///
     /// # Errors
     /// If one cannot be read or has a mistake: its position.
-    pub(super) fn read(path: &str) -> anyhow::Result<MergedFile> {
-        MergedFile::read_below(path, &[])
+    pub(super) fn read(path: &str) -> anyhow::Result<Tree> {
+        Tree::read_below(path, &[])
     }
 
     /// `above` are the files that extend this one.
-    fn read_below(path: &str, above: &[PathBuf]) -> anyhow::Result<MergedFile> {
+    fn read_below(path: &str, above: &[PathBuf]) -> anyhow::Result<Tree> {
         let places = text::read(path)?;
-        let TestFile { extends, without, settings, .. } = text::parse(&places)?;
-        let table: Table = text::parse(&places)?;
+        let root = text::tree(&places)?;
+        let own = json!({
+            "extends": root["extends"],
+            "without": root["without"],
+            "settings": root["settings"],
+        });
+        let TestFile { extends, without, settings, .. } =
+            danso_config::parse_tree(&own).map_err(|error| places.report(&error))?;
         let own_settings = settings.keys().cloned().collect();
-        let blame = |at: &[&str], why: &str| usage(format!("{}: {why}", places.blame(at, why)));
+        let target_file = Some(path.to_owned());
+        let blame = |at: &[&str], why: &str| places.report(&ConfigError::new(why).within(at));
         let Some(extends) = extends else {
             if !without.is_empty() {
                 return Err(blame(
@@ -68,7 +65,8 @@ impl MergedFile {
                     "`without` needs `extends`: add that, or remove it",
                 ));
             }
-            return Ok(MergedFile { table, places, target_file: path.to_owned(), own_settings });
+            let origins = Origins::from_file(places);
+            return Ok(Tree { root, origins, target_file, own_settings, ..Tree::default() });
         };
         let base = locate(&extends, path).map_err(|why| blame(&["extends"], &why))?;
         let chain = [above, &[identity(path)]].concat();
@@ -80,32 +78,24 @@ impl MergedFile {
             let why = format!("more than {MAX_FILES} files extend each other: merge some of them");
             return Err(blame(&["extends"], &why));
         }
-        let mut base = MergedFile::read_below(&base, &chain)?;
+        let mut base = Tree::read_below(&base, &chain)?;
         for (i, key) in without.iter().enumerate() {
-            if remove(&mut base.table, key).is_none() {
+            if remove(&mut base.root, key).is_none() {
                 let why = format!("{extends} has no `{key}`: remove it from `without`");
                 return Err(blame(&["without", &i.to_string()], &why));
             }
         }
-        let has_kind = get(&table, "target.kind").is_some();
-        Ok(MergedFile {
-            table: inherit(base.table, table),
-            places: places.extending(base.places),
-            target_file: if has_kind { path.to_owned() } else { base.target_file },
+        Ok(Tree {
+            target_file: if get(&root, "target.kind").is_some() {
+                target_file
+            } else {
+                base.target_file
+            },
+            root: inherit(base.root, root),
+            origins: Origins::from_file(places.extending(base.origins.file)),
             own_settings,
+            ..Tree::default()
         })
-    }
-
-    /// Its tables.
-    ///
-    /// # Errors
-    /// If the files do not fit together.
-    pub(super) fn tables(&self) -> anyhow::Result<TestFile> {
-        if self.table.get("extends").is_none() {
-            return text::parse(&self.places);
-        }
-        TestFile::deserialize(Value::Table(self.table.clone()))
-            .map_err(|e| usage(format!("{}: {}", self.places.file, one_line(e.message()))))
     }
 }
 
@@ -141,12 +131,12 @@ pub(super) fn identity(path: &str) -> PathBuf {
 }
 
 /// The tables of `own`, completed with those of `base` that still apply.
-fn inherit(mut base: Table, own: Table) -> Table {
+fn inherit(mut base: Json, own: Json) -> Json {
     let mut replaced = NOT_INHERITED.to_vec();
     let given = ALTERNATIVES.iter().filter(|(key, _)| get(&own, key).is_some());
     replaced.extend(given.map(|(_, other)| *other));
     let differs = |key: &str| get(&own, key).is_some_and(|own| get(&base, key) != Some(own));
-    let are_tables = [&own, &base].iter().all(|it| it.get("workload").is_some_and(Value::is_table));
+    let are_tables = [&own, &base].iter().all(|it| it["workload"].is_object());
     // Operations and parameters belong to their workload, the keys of a table to its kind.
     if differs("workload") && !are_tables {
         replaced.extend(["params", "client.ops"]);
@@ -164,28 +154,25 @@ fn inherit(mut base: Table, own: Table) -> Table {
 }
 
 /// Merges tables key by key. Any other value of `own` replaces that of `base`.
-fn merge(base: &mut Table, own: Table, replaces_entries: bool) {
-    for (key, value) in own {
-        match (base.get_mut(&key), value) {
-            (Some(Value::Table(base)), Value::Table(own)) if !replaces_entries => {
-                merge(base, own, WHOLE_ENTRIES.contains(&key.as_str()));
+fn merge(base: &mut Json, own: Json, replaces_entries: bool) {
+    match (base, own) {
+        (Json::Object(base), Json::Object(own)) if replaces_entries => base.extend(own),
+        (Json::Object(base), Json::Object(own)) => {
+            for (key, value) in own {
+                let replaces_entries = WHOLE_ENTRIES.contains(&key.as_str());
+                merge(base.entry(key).or_insert(Json::Null), value, replaces_entries);
             }
-            (_, value) => drop(base.insert(key, value)),
         }
+        (base, own) => *base = own,
     }
 }
 
-fn get<'t>(table: &'t Table, path: &str) -> Option<&'t Value> {
-    match path.split_once('.') {
-        Some((first, rest)) => get(table.get(first)?.as_table()?, rest),
-        None => table.get(path),
-    }
+fn get<'t>(root: &'t Json, path: &str) -> Option<&'t Json> {
+    tree::get(root, &keys(path))
 }
 
 /// Removes the value at a path. Its last key may contain dots, as the name of a file does.
-fn remove(table: &mut Table, path: &str) -> Option<Value> {
-    table.remove(path).or_else(|| {
-        let (first, rest) = path.split_once('.')?;
-        remove(table.get_mut(first)?.as_table_mut()?, rest)
-    })
+fn remove(root: &mut Json, path: &str) -> Option<Json> {
+    (1..=keys(path).len())
+        .find_map(|n| tree::remove(root, &path.splitn(n, '.').collect::<Vec<_>>()))
 }

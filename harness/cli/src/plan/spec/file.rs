@@ -1,74 +1,91 @@
-//! Converts the tables of a test file to a [`Spec`].
+//! Converts the tables of a test to a [`Spec`].
 
+use std::collections::BTreeMap;
 use std::path::Path;
+use std::time::Duration;
 
-use danso_adapters::{ConfigError, reword_serde_error};
+use danso_config::{ConfigError, TimeSpan};
 use danso_engine::nemesis::Request;
+use danso_vocab::Verdict;
 use danso_vocab::plan::Resilience;
-use danso_vocab::stored::Rules;
-use serde::Deserialize;
+use danso_vocab::stored::{InspectionRequest, Rules};
 
-use super::extends::MergedFile;
-use super::places::Places;
 use super::tables::{
-    ChosenFaults, ExpectTable, FaultTable, LoadTable, OneOrMore, ResilienceTable, TestFile,
+    AnyTable, BundledTarget, ChosenFaults, ExpectedVerdict, FaultTable, IpFamily, OneOrMore,
+    ResilienceTable, TargetTable, TestFile,
 };
+use super::tree::Tree;
 use super::values::values;
-use super::{Faults, Spec, duration, ipv6, no_such, one_line, setting, text, verdict};
-use crate::common::error::usage;
+use super::{Faults, Spec, no_such, setting};
 use crate::plan::lookup;
 
-impl ResilienceTable {
-    /// These settings, with missing ones from `usual`.
-    fn over(self, usual: &Resilience) -> Result<Resilience, ConfigError> {
-        let time = |name: &str, given: Option<String>| {
-            let read = given.map(|text| duration(&format!("load.client.{name}"), &text));
-            read.transpose().map_err(|e| ConfigError::new(e).at(name))
-        };
-        let (max, most) = (time("max", self.max)?, time("most", self.most)?);
-        if max.is_some() && most.is_some() {
-            return Err(
-                ConfigError::new("`most` is the former name of `max`: remove it").at("most")
-            );
-        }
-        Ok(Resilience {
-            attempt: time("attempt", self.attempt)?.or(usual.attempt),
-            retries: self.retries.unwrap_or(usual.retries),
-            backoff: time("backoff", self.backoff)?.unwrap_or(usual.backoff),
-            most: max.or(most).unwrap_or(usual.most),
-            breaker: self.breaker.unwrap_or(usual.breaker),
-            open: time("open", self.open)?.unwrap_or(usual.open),
-            bulkhead: self.bulkhead.unwrap_or(usual.bulkhead),
-        })
-    }
-}
-
 impl Spec {
-    /// The request in a test file.
+    /// The request in a tree.
     ///
     /// # Errors
-    /// If it cannot be read or contains an error.
-    pub(super) fn from_file(path: &str) -> anyhow::Result<Spec> {
-        let merged = MergedFile::read(path)?;
-        let mut file = merged.tables()?;
-        let MergedFile { places, target_file, own_settings, .. } = merged;
-        let settings = std::mem::take(&mut file.settings);
-        let hunt_settings = std::mem::take(&mut file.hunt.settings);
-        let stem = Path::new(path).file_stem().map(|s| s.to_string_lossy().into_owned());
-        let mut spec = Spec::bundled("");
-        spec.name = stem.unwrap_or_default();
-        let target = file.target.take().ok_or_else(|| {
-            usage(format!("{}: missing table [target]: it names the system to test", places.at(0)))
-        })?;
-        spec.places = Some(places);
-        spec.target_file = Some(target_file);
-        spec.describe(target, file.client.take())?;
-        // Without any, no fault is injected.
-        spec.faults = Faults::Requests(Vec::new());
-        spec.take_target_assertions();
-        spec.take(file)?;
-        spec.take_settings(&settings, &own_settings)?;
-        spec.take_hunt_settings(&hunt_settings)?;
+    /// The first mistake, with its position.
+    pub(super) fn from_tree(tree: &Tree) -> anyhow::Result<Spec> {
+        Spec::from_tables(tree.tables()?, tree).map_err(|error| tree.origins.report(&error))
+    }
+
+    fn from_tables(mut file: TestFile, tree: &Tree) -> Result<Spec, ConfigError> {
+        let missing = "missing table [target]: it names the system to test";
+        let TargetTable { kind, nodes, others } =
+            file.target.take().ok_or_else(|| ConfigError::new(missing).at("target"))?;
+        let missing = "missing field `kind`: a bundled target's name, or process or external";
+        let stem = tree.origins.file.as_ref().and_then(|it| Path::new(&it.file).file_stem());
+        let (load, expect) = (&file.load, &file.expect);
+        let mut spec = Spec {
+            name: file
+                .name
+                .take()
+                .unwrap_or_else(|| stem.unwrap_or_default().display().to_string()),
+            target: kind.ok_or_else(|| ConfigError::new(missing).at("target"))?,
+            nodes,
+            options: BTreeMap::new(),
+            declared: tree.is_declared(),
+            workload: None,
+            params: BTreeMap::new(),
+            processes: load.processes.unwrap_or(10),
+            rate: load.rate,
+            time: load.time.map_or(Duration::from_secs(30), |time| time.0),
+            timeout: load.timeout.map_or(Duration::from_secs(1), |time| time.0),
+            resilience: resilience(&load.client)?,
+            seed: file.seed,
+            network: file.network.take().unwrap_or_else(|| "auto".to_owned()),
+            ipv6: matches!(file.ip, Some(IpFamily::V6)),
+            faults: Faults::Requests(Vec::new()),
+            more_faults: Vec::new(),
+            schedule: BTreeMap::new(),
+            verdict: match expect.verdict {
+                None | Some(ExpectedVerdict::Valid) => Verdict::Valid,
+                Some(ExpectedVerdict::Unknown) => Verdict::Unknown,
+                Some(ExpectedVerdict::Invalid) => Verdict::Invalid,
+            },
+            anomalies: expect.anomaly.as_ref().map(OneOrMore::to_vec).unwrap_or_default(),
+            ok_rate: expect.ok_rate.unwrap_or(0.8),
+            min_ops: expect.min_ops.unwrap_or(1),
+            rules: rules(expect.deadline)?,
+            fault_ok_rate: expect.ok_rate_during_faults,
+            settings: BTreeMap::new(),
+            hunt: file.hunt.clone(),
+            target_file: tree.target_file.clone(),
+            inspection: InspectionRequest::default(),
+            origins: tree.origins.clone(),
+            requested: Vec::new(),
+            chosen: None,
+        };
+        match spec.declared {
+            true => spec.take_declared(others, file.client.take())?,
+            false => spec.take_bundled(others, file.client.is_some())?,
+        }
+        spec.take_inspection(&file)?;
+        spec.take_actions(&file.actions.unwrap_or_default())?;
+        spec.take_workload(file.workload, file.saga, &file.params)?;
+        spec.take_faults(file.fault.unwrap_or_default(), file.faults)?;
+        spec.schedule.extend(values(&file.schedule).map_err(|error| error.at("schedule"))?);
+        spec.take_settings(&file.settings, &tree.replaced_settings)?;
+        spec.take_hunt_settings(&file.hunt.settings)?;
         Ok(spec)
     }
 
@@ -79,76 +96,31 @@ impl Spec {
         Some(folder.to_string_lossy().into_owned())
     }
 
-    /// Applies the settings of `--set` as if they were in the test file.
-    ///
-    /// # Errors
-    /// If one is invalid: its position.
-    pub(super) fn take_typed(&mut self, typed: Places, path: &[&str]) -> anyhow::Result<()> {
-        let file: TestFile = text::parse(&typed)?;
-        if file.target.is_some() || file.client.is_some() {
-            let file = &typed.file;
-            return Err(usage(format!("{file}: set one field at a time, as in target.nodes=5")));
-        }
-        let has_settings = !file.settings.is_empty() || !file.hunt.settings.is_empty();
-        if file.extends.is_some() || !file.without.is_empty() || has_settings {
-            let why = "only a test file can say this; for a setting write settings.NAME=VALUE";
-            return Err(usage(format!("{}: {why}", typed.file)));
-        }
-        self.given(path, typed);
-        self.take(file)
-    }
-
-    /// Applies everything except `[target]`, `[client]` and `[settings]`.
-    fn take(&mut self, mut file: TestFile) -> anyhow::Result<()> {
-        self.take_inspection(&mut file)?;
-        self.take_actions(file.actions.take())?;
-        self.name = file.name.unwrap_or_else(|| std::mem::take(&mut self.name));
-        self.seed = file.seed.or(self.seed);
-        if let Some(network) = file.network {
-            self.network = network;
-        }
-        if let Some(ip) = &file.ip {
-            self.ipv6 = ipv6(ip).map_err(|e| self.blame(Some(setting(&["ip"])), &e))?;
-        }
-        self.take_workload(file.workload, &file.params)?;
-        self.take_saga(file.saga)?;
-        let schedule = values(&file.schedule).map_err(|m| self.mistaken(m, &["schedule"]))?;
-        self.take_faults(file.fault, file.faults)?;
-        self.schedule.extend(schedule);
-        self.take_load(file.load)?;
-        self.take_hunt(file.hunt);
-        self.take_expect(file.expect)
-    }
-
     fn take_faults(
         &mut self,
-        list: Option<Vec<FaultTable>>,
+        list: Vec<FaultTable>,
         chosen: Option<ChosenFaults>,
-    ) -> anyhow::Result<()> {
-        if list.is_none() && chosen.is_none() {
-            return Ok(());
-        }
+    ) -> Result<(), ConfigError> {
         let mut requests = Vec::new();
-        let mut places = Vec::new();
-        for (i, fault) in list.into_iter().flatten().enumerate() {
-            let i = i.to_string();
-            let args = values(&fault.args).map_err(|m| self.mistaken(m, &["fault", &i, "args"]))?;
+        for (i, fault) in list.into_iter().enumerate() {
+            let place = vec!["fault".to_owned(), i.to_string()];
+            let args = values(&fault.args).map_err(|error| error.at("args").within(&place))?;
             requests.push(Request { kind: fault.kind, args });
-            places.push(vec!["fault".to_owned(), i]);
+            self.requested.push(place);
         }
         if let Some(ChosenFaults::Custom(tables)) = &chosen {
             for (name, args) in tables {
-                let mut args = values(args).map_err(|m| self.mistaken(m, &["faults", name]))?;
+                let place = vec!["faults".to_owned(), name.clone()];
+                let mut args = values(args).map_err(|error| error.within(&place))?;
                 args.entry("name".to_owned()).or_insert_with(|| name.as_str().into());
                 requests.push(Request { kind: "custom".to_owned(), args });
-                places.push(vec!["faults".to_owned(), name.clone()]);
+                self.requested.push(place);
             }
         }
-        self.requested = places;
         match chosen {
             Some(ChosenFaults::Kinds(_)) if !requests.is_empty() => {
                 let why = "give either faults or [[fault]], not both";
-                return Err(self.blame(Some(setting(&["faults"])), why));
+                return Err(ConfigError::new(why).at("faults"));
             }
             Some(ChosenFaults::Kinds(kinds)) => self.choose(&kinds, Some(setting(&["faults"]))),
             _ => self.faults = Faults::Requests(requests),
@@ -156,128 +128,74 @@ impl Spec {
         Ok(())
     }
 
-    fn take_load(&mut self, load: LoadTable) -> anyhow::Result<()> {
-        self.processes = load.processes.unwrap_or(self.processes);
-        self.rate = load.rate.or(self.rate);
-        if let Some(time) = &load.time {
-            let read = duration("load.time", time);
-            self.time = read.map_err(|e| self.blame(Some(setting(&["load", "time"])), &e))?;
-        }
-        if let Some(timeout) = &load.timeout {
-            let read = duration("load.timeout", timeout);
-            self.timeout = read.map_err(|e| self.blame(Some(setting(&["load", "timeout"])), &e))?;
-        }
-        if let Some(client) = load.client {
-            let read = client.over(&self.resilience);
-            self.resilience = read.map_err(|m| self.mistaken(m, &["load", "client"]))?;
-        }
-        Ok(())
-    }
-
-    fn take_expect(&mut self, expect: ExpectTable) -> anyhow::Result<()> {
-        if let Some(word) = &expect.verdict {
-            let about = Some(setting(&["expect", "verdict"]));
-            self.verdict = verdict(word).map_err(|e| self.blame(about, &e))?;
-        }
-        match expect.anomaly {
-            None => {}
-            Some(OneOrMore::One(name)) => self.anomalies = vec![name],
-            Some(OneOrMore::More(names)) => self.anomalies = names,
-        }
-        self.ok_rate = expect.ok_rate.unwrap_or(self.ok_rate);
-        self.fault_ok_rate = expect.ok_rate_during_faults.or(self.fault_ok_rate);
-        self.min_ops = expect.min_ops.unwrap_or(self.min_ops);
-        if let Some(text) = &expect.deadline {
-            let blame = |why: String| self.blame(Some(setting(&["expect", "deadline"])), &why);
-            let deadline = duration("expect.deadline", text).map_err(blame)?;
-            if deadline.as_millis() == 0 || deadline > Rules::MAX_DEADLINE {
-                return Err(blame(format!(
-                    "expect.deadline is {text}, but must be from 1ms to 1h"
-                )));
-            }
-            self.rules.deadline = deadline;
-        }
-        Ok(())
-    }
-
-    /// Applies `[target]` and `[client]`. For a target that is described here, all their settings
-    /// are options.
-    fn describe(
+    /// Applies `[target]` and `[client]` of a target that is described here: all their settings are
+    /// options.
+    fn take_declared(
         &mut self,
-        mut target: toml::Table,
-        client: Option<toml::Table>,
-    ) -> anyhow::Result<()> {
-        let about = |name: &str| Some(setting(&["target", name]));
-        self.target = match target.remove("kind") {
-            Some(toml::Value::String(kind)) => kind,
-            Some(other) => {
-                let why = format!("invalid type: {}, expected a string", other.type_str());
-                return Err(self.blame(about("kind"), &why));
-            }
-            None => {
-                let why = "missing field `kind`: a bundled target's name, or process or external";
-                return Err(self.blame(about("kind"), why));
-            }
-        };
-        self.nodes = match target.remove("nodes").map(u16::deserialize).transpose() {
-            Ok(nodes) => nodes,
-            Err(error) => {
-                return Err(
-                    self.blame(about("nodes"), &reword_serde_error(&one_line(error.message())))
-                );
-            }
-        };
-        if danso_adapters::find(&self.target).is_some() {
-            self.declared = true;
-            // Names that danso reserves for values it already knows.
-            if let Some(own) =
-                ["dir", "client", "actions"].into_iter().find(|own| target.contains_key(*own))
-            {
-                let why = format!(
-                    "unknown field `{own}`: templates have {{dir}}, clients [client], actions [actions]"
-                );
-                return Err(self.blame(about(own), &why));
-            }
-            target.insert("dir".to_owned(), self.dir().unwrap_or_default().into());
-            if let Some(client) = client {
-                target.insert("client".to_owned(), client.into());
-            }
-            self.options = values(&target).map_err(|m| match m.at.first() {
-                Some(first) if first == "client" => self.mistaken(m, &[]),
-                _ => self.mistaken(m, &["target"]),
-            })?;
-            return Ok(());
+        mut target: AnyTable,
+        client: Option<AnyTable>,
+    ) -> Result<(), ConfigError> {
+        // Names that danso reserves for values it already knows.
+        let is_in_file =
+            |key: &&str| target.contains_key(*key) && !self.origins.is_typed(&["target", key]);
+        if let Some(own) = ["dir", "client", "actions"].into_iter().find(is_in_file) {
+            let why = format!(
+                "unknown field `{own}`: templates have {{dir}}, clients [client], actions [actions]"
+            );
+            return Err(ConfigError::new(why).about_key().within(&["target", own]));
         }
-        let known = lookup::target_names();
-        let known: Vec<_> = known.iter().map(String::as_str).collect();
-        if !known.contains(&self.target.as_str()) {
-            let why = no_such("target", &self.target, &known);
-            return Err(self.blame(about("kind"), &why));
-        }
-        if client.is_some() {
-            let why = format!("`{}` brings its own client: leave [client] out", self.target);
-            return Err(self.blame(Some(setting(&["client"])), &why));
-        }
-        for (name, value) in target {
-            match (name.as_str(), value) {
-                ("bug", toml::Value::String(bug)) => {
-                    self.options.insert("bug".to_owned(), bug.into());
-                }
-                ("options", toml::Value::Table(table)) => {
-                    let read = values(&table);
-                    let read = read.map_err(|m| self.mistaken(m, &["target", "options"]))?;
-                    self.options.extend(read);
-                }
-                ("bug", _) => return Err(self.blame(about("bug"), "expected a string")),
-                ("options", _) => return Err(self.blame(about("options"), "expected a table")),
-                _ => {
-                    let why = format!(
-                        "unknown field `{name}`, expected one of `kind`, `nodes`, `bug`, `options`"
-                    );
-                    return Err(self.blame(about(&name), &reword_serde_error(&why)));
-                }
-            }
-        }
+        target.entry("dir").or_insert(self.dir().unwrap_or_default().into());
+        target.extend(client.map(|client| ("client".to_owned(), client.into())));
+        self.options = values(&target).map_err(ConfigError::in_target)?;
         Ok(())
     }
+
+    /// Applies `[target]` of any other target.
+    fn take_bundled(&mut self, target: AnyTable, has_client: bool) -> Result<(), ConfigError> {
+        // Without a file, the name may be that of a target that a Rust test supplies.
+        if self.target_file.is_some() && danso_targets::find(&self.target).is_err() {
+            let known = lookup::target_names();
+            if !known.contains(&self.target) {
+                let known: Vec<_> = known.iter().map(String::as_str).collect();
+                let why = no_such("target", &self.target, &known);
+                return Err(ConfigError::new(why).within(&["target", "kind"]));
+            }
+        }
+        if has_client {
+            let why = format!("`{}` brings its own client: leave [client] out", self.target);
+            return Err(ConfigError::new(why).at("client"));
+        }
+        let BundledTarget { bug, options, .. } =
+            danso_config::parse_tree(&target.into()).map_err(|error| error.at("target"))?;
+        self.options.extend(bug.map(|bug| ("bug".to_owned(), bug.into())));
+        self.options.extend(values(&options).map_err(|it| it.within(&["target", "options"]))?);
+        Ok(())
+    }
+}
+
+fn resilience(table: &ResilienceTable) -> Result<Resilience, ConfigError> {
+    if table.max.is_some() && table.most.is_some() {
+        let why = "`most` is the former name of `max`: remove it";
+        return Err(ConfigError::new(why).within(&["load", "client", "most"]));
+    }
+    let usual = Resilience::default();
+    Ok(Resilience {
+        attempt: table.attempt.map(|time| time.0),
+        retries: table.retries.unwrap_or(usual.retries),
+        backoff: table.backoff.map_or(usual.backoff, |time| time.0),
+        most: table.max.or(table.most).map_or(usual.most, |time| time.0),
+        breaker: table.breaker.unwrap_or(usual.breaker),
+        open: table.open.map_or(usual.open, |time| time.0),
+        bulkhead: table.bulkhead.unwrap_or(usual.bulkhead),
+    })
+}
+
+fn rules(deadline: Option<TimeSpan>) -> Result<Rules, ConfigError> {
+    let mut rules = Rules::default();
+    rules.deadline = deadline.map_or(rules.deadline, |time| time.0);
+    if rules.deadline.as_millis() == 0 || rules.deadline > Rules::MAX_DEADLINE {
+        let why = format!("expect.deadline is {:?}, but must be from 1ms to 1h", rules.deadline);
+        return Err(ConfigError::new(why).within(&["expect", "deadline"]));
+    }
+    Ok(rules)
 }

@@ -5,17 +5,10 @@ use std::path::PathBuf;
 use danso_vocab::Verdict;
 
 use super::extends::{identity, locate};
-use super::tables::HuntTable;
 use super::{Spec, setting};
 use crate::plan::options::TestOptions;
 
 impl Spec {
-    /// Applies `[hunt]`.
-    pub(super) fn take_hunt(&mut self, hunt: HuntTable) {
-        self.hunt.also = hunt.also.or(self.hunt.also.take());
-        self.hunt.faults = hunt.faults.or(self.hunt.faults.take());
-    }
-
     /// Replaces the faults by those of `hunt.faults`. Returns whether the test has that key.
     pub(crate) fn choose_hunt_faults(&mut self) -> bool {
         let Some(faults) = self.hunt.faults.clone() else { return false };
@@ -28,7 +21,7 @@ impl Spec {
     /// # Errors
     /// If one cannot be read, has a mistake or is not expected to be valid.
     pub(crate) fn further_tests(&self) -> anyhow::Result<Vec<String>> {
-        let mut seen: Vec<_> = self.places.iter().map(|own| identity(&own.file)).collect();
+        let mut seen: Vec<_> = self.origins.file.iter().map(|own| identity(&own.file)).collect();
         let (mut names, mut paths) = (vec![self.name.clone()], Vec::new());
         self.collect_tests(&mut seen, &mut names, &mut paths)?;
         Ok(paths)
@@ -40,7 +33,7 @@ impl Spec {
         names: &mut Vec<String>,
         paths: &mut Vec<String>,
     ) -> anyhow::Result<()> {
-        let from = self.places.as_ref().map_or("", |places| places.file.as_str());
+        let from = self.origins.file.as_ref().map_or("", |places| places.file.as_str());
         for (i, name) in self.hunt.also.iter().flatten().enumerate() {
             let blame = |why: String| {
                 self.blame(Some(setting(&["hunt", "also", &i.to_string()])), why.as_str())

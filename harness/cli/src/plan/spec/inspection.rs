@@ -1,45 +1,35 @@
 //! Reads `[[check]]`, `expect.logs-lack` and `assertions`.
 
+use danso_config::ConfigError;
 use danso_vocab::Value;
 use danso_vocab::stored::InspectionRequest;
 
-use super::tables::{Patterns, TestFile};
+use super::Spec;
+use super::tables::{OneOrMore, TestFile};
 use super::values::values;
-use super::{Spec, setting};
 
 impl Spec {
     /// Applies these keys of a test file.
-    pub(super) fn take_inspection(&mut self, file: &mut TestFile) -> anyhow::Result<()> {
-        if let Some(tables) = file.check.take() {
-            let table = |(i, table): (usize, &toml::Table)| {
-                let mistaken = |mistake| self.mistaken(mistake, &["check", &i.to_string()]);
-                values(table).map(Value::Map).map_err(mistaken)
-            };
-            self.inspection.checks =
-                tables.iter().enumerate().map(table).collect::<Result<_, _>>()?;
+    pub(super) fn take_inspection(&mut self, file: &TestFile) -> Result<(), ConfigError> {
+        for (i, table) in file.check.iter().flatten().enumerate() {
+            let check = values(table).map_err(|error| error.at(&i.to_string()).at("check"))?;
+            self.inspection.checks.push(Value::Map(check));
         }
-        match file.expect.logs_lack.take() {
-            None => {}
-            Some(Patterns::One(pattern)) => self.inspection.logs_lack = vec![pattern],
-            Some(Patterns::More(patterns)) => self.inspection.logs_lack = patterns,
-        }
+        let patterns = file.expect.logs_lack.as_ref();
+        self.inspection.logs_lack = patterns.map(OneOrMore::to_vec).unwrap_or_default();
         if file.assertions.is_some() && file.expect.assertions.is_some() {
             let why = "`assertions` is also in [expect]: remove one";
-            return Err(self.blame(Some(setting(&["assertions"])), why));
+            return Err(ConfigError::new(why).at("assertions"));
         }
-        let assertions = file.expect.assertions.or(file.assertions);
-        self.inspection.assertions = assertions.unwrap_or(self.inspection.assertions);
-        Ok(())
-    }
-
-    /// Moves `assertions` from `[target]`, where it has the same meaning, to the inspection.
-    pub(super) fn take_target_assertions(&mut self) {
-        if self.declared
-            && let Some(assertions) = self.options.get("assertions").and_then(Value::bool)
-        {
+        // The key has the same meaning in `[target]`.
+        let of_target = self.options.get("assertions").and_then(Value::bool);
+        let of_target = of_target.filter(|_| self.declared);
+        if of_target.is_some() {
             self.options.remove("assertions");
-            self.inspection.assertions = assertions;
         }
+        let assertions = file.expect.assertions.or(file.assertions).or(of_target);
+        self.inspection.assertions = assertions.unwrap_or_default();
+        Ok(())
     }
 
     /// What the plan stores of these keys.

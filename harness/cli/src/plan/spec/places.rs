@@ -3,8 +3,56 @@
 use std::cmp::Reverse;
 use std::ops::Range;
 
+use danso_config::{ConfigError, ConfigErrorKind};
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
+
+use crate::common::error::usage;
+
+/// Where the settings of a test were written.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Origins {
+    pub(super) file: Option<Places>,
+    /// The paths of the settings from the command line, with the text that was typed.
+    typed: Vec<(Vec<String>, Places)>,
+}
+
+impl Origins {
+    pub(super) fn from_file(file: Places) -> Origins {
+        Origins { file: Some(file), typed: Vec::new() }
+    }
+
+    /// Records that the command line gave this setting.
+    pub(super) fn add(&mut self, path: &[&str], places: Places) {
+        self.typed.push((path.iter().map(ToString::to_string).collect(), places));
+    }
+
+    /// Whether the command line gave this setting, or a part of it.
+    pub(super) fn is_typed(&self, path: &[&str]) -> bool {
+        self.typed.iter().any(|(typed, _)| typed.get(..path.len()).is_some_and(|it| it == path))
+    }
+
+    /// The error for the user, at its position in the text that was typed, or else in the file.
+    pub(super) fn report(&self, error: &ConfigError) -> anyhow::Error {
+        let at = &error.at;
+        // A typed key causes a mistake in its whole table only if that has no other keys.
+        let has_others = match &at[..] {
+            [] => true,
+            [table] if error.kind == ConfigErrorKind::InvalidValue => {
+                self.typed.iter().filter(|(path, _)| path.starts_with(at)).count() > 1
+                    || self.file.as_ref().is_some_and(|file| file.nearest(&[table]).is_some())
+            }
+            _ => false,
+        };
+        let covers = |path: &[String]| at.starts_with(path) || !has_others && path.starts_with(at);
+        match (self.typed.iter().rev().find(|(path, _)| covers(path)), &self.file) {
+            (Some((_, typed)), _) => typed.report(error),
+            (None, Some(file)) if at.is_empty() => usage(format!("{}: {}", file.file, error.why)),
+            (None, Some(file)) => file.report(error),
+            (None, None) => usage(error.why.as_str()),
+        }
+    }
+}
 
 /// The text of a test file, or of a setting typed on the command line.
 #[derive(Clone, Debug)]
@@ -29,27 +77,34 @@ impl Places {
     }
 
     /// This file, which takes over the settings of `base`.
-    pub(super) fn extending(self, base: Places) -> Places {
-        Places { base: Some(Box::new(base)), ..self }
+    pub(super) fn extending(self, base: Option<Places>) -> Places {
+        Places { base: base.map(Box::new), ..self }
     }
 
-    /// `file:line:column` of a setting that this message is about. If it is not in the file, that
-    /// of the nearest enclosing one, or else the start of the file. The column is that of the name
-    /// if the name is unknown, otherwise that of the value.
-    pub(crate) fn blame(&self, path: &[&str], message: &str) -> String {
-        let unknown = message.strip_prefix("unknown field `").and_then(|m| m.split('`').next());
-        let mut path = path.to_vec();
-        if let Some(name) = unknown.filter(|name| path.last() != Some(name)) {
-            path.push(name);
-        }
-        // Of the files that have the longest part of the path, the first overrides the others.
-        let files = std::iter::successors(Some(self), |file| file.base.as_deref());
-        let found = files.filter_map(|file| Some((file, find(&file.text, &path)?)));
-        match found.min_by_key(|(_, found)| Reverse(found.depth)) {
-            Some((file, found)) if unknown.is_some() => file.at(found.key.start),
+    /// The error for the user, with `file:line:column`.
+    pub(crate) fn report(&self, error: &ConfigError) -> anyhow::Error {
+        usage(format!("{}: {}", self.position(error), error.why))
+    }
+
+    /// The position of the setting of an error. If it is not in the file, that of the nearest
+    /// enclosing one, or else the start of the file. The column is that of the name if the name is
+    /// unknown, otherwise that of the value.
+    fn position(&self, error: &ConfigError) -> String {
+        let path: Vec<&str> = error.at.iter().map(String::as_str).collect();
+        match self.nearest(&path) {
+            Some((file, found)) if error.kind == ConfigErrorKind::UnknownKey => {
+                file.at(found.key.start)
+            }
             Some((file, found)) => file.at(found.value.start),
             None => self.at(0),
         }
+    }
+
+    /// Of the files that have the longest part of a path, the first, which overrides the others.
+    fn nearest(&self, path: &[&str]) -> Option<(&Places, Found)> {
+        let files = std::iter::successors(Some(self), |file| file.base.as_deref());
+        let found = files.filter_map(|file| Some((file, find(&file.text, path)?)));
+        found.min_by_key(|(_, found)| Reverse(found.depth))
     }
 
     /// `file:line:column` of a byte; for typed text only the column, if it contains more than one
@@ -97,6 +152,8 @@ fn find(text: &str, path: &[&str]) -> Option<Found> {
         let (key, next) = match value.get_ref() {
             DeValue::Table(table) => match table.get_key_value(*name) {
                 Some((key, value)) => (key.span(), value),
+                // The only item of a list may be written without brackets.
+                None if *name == "0" => continue,
                 None => break,
             },
             DeValue::Array(list) => match name.parse().ok().and_then(|i: usize| list.get(i)) {
@@ -128,11 +185,13 @@ mod tests {
         let text = "workload = \"x\"\n[client.ops]\nread = { send = \"GET\",\n  ok = 3 }\n\
                     [[fault]]\nkind = \"a\"\n[[fault]]\nkind = \"b\"\n";
         let places = Places::new("t", text.to_owned());
-        assert_eq!(places.blame(&["workload"], ""), "t:1:12");
-        assert_eq!(places.blame(&["client", "ops", "read", "ok"], ""), "t:4:8");
-        assert_eq!(places.blame(&["client", "ops", "read", "fail"], ""), "t:3:1");
-        assert_eq!(places.blame(&["fault", "1", "kind"], ""), "t:8:8");
-        assert_eq!(places.blame(&["none"], ""), "t:1:1");
-        assert_eq!(places.blame(&["client", "ops"], "unknown field `read`, …"), "t:3:1");
+        let unknown = ConfigError::unknown_key("read", &[]).within(&["client", "ops"]);
+        let at = |path: &[&str]| places.position(&ConfigError::new("").within(path));
+        assert_eq!(at(&["workload"]), "t:1:12");
+        assert_eq!(at(&["client", "ops", "read", "ok"]), "t:4:8");
+        assert_eq!(at(&["client", "ops", "read", "fail"]), "t:3:1");
+        assert_eq!(at(&["fault", "1", "kind"]), "t:8:8");
+        assert_eq!(at(&["none"]), "t:1:1");
+        assert_eq!(places.position(&unknown), "t:3:1");
     }
 }

@@ -5,9 +5,10 @@ use std::path::PathBuf;
 
 use toml::{Table, Value};
 
-use super::extends::{MAX_FILES, MergedFile, identity, locate};
+use super::extends::{MAX_FILES, identity, locate};
 use super::tables::TestFile;
 use super::text;
+use super::tree::Tree;
 
 /// Keys of test files of which the file of another program rarely has two.
 const TYPICAL_KEYS: [&str; 8] =
@@ -77,8 +78,8 @@ fn begins_with_typical_key(line: &str) -> bool {
 
 /// Whether a test file leaves its target, client or workload to the files that extend it.
 pub(crate) fn is_partial(path: &str) -> bool {
-    let Ok(file) = MergedFile::read(path).and_then(|merged| merged.tables()) else { return false };
-    let kind = file.target.as_ref().and_then(|target| target.get("kind")?.as_str());
+    let Ok(file) = Tree::read(path).and_then(|tree| tree.tables()) else { return false };
+    let kind = file.target.as_ref().and_then(|target| target.kind.as_deref());
     let is_whole = file.client.is_some() && (file.workload.is_some() || file.saga.is_some());
     kind.is_none_or(|kind| danso_adapters::find(kind).is_some() && !is_whole)
 }

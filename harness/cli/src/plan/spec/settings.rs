@@ -3,12 +3,16 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use danso_adapters::{ConfigError, placeholder};
+use danso_adapters::placeholder;
+use danso_config::ConfigError;
 use danso_vocab::Value;
 use danso_vocab::stored::{ChosenSettings, OptionKind, RunOptions};
 use danso_vocab::suggest::similar;
+use serde_json::Value as Json;
 
-use super::{ErrorSubject, Faults, Spec, no_such, setting};
+use super::tables::AnyTable;
+use super::values::with_fractions;
+use super::{ErrorSubject, Faults, Spec, setting};
 use crate::plan::settings::fill::{self, Choice, NODES, placeholders, setting_of};
 use crate::plan::settings::{self, OPTIONS, PARAMS};
 
@@ -33,23 +37,30 @@ impl Setting {
 }
 
 impl Spec {
-    /// Applies `[settings]`, after all other tables. `own` are the names that the file itself
-    /// lists: the others are inherited, and it need not use them.
+    /// Applies `[settings]`. The `replaced` values of the file still give the defaults.
     pub(super) fn take_settings(
         &mut self,
-        table: &toml::Table,
-        own: &[String],
-    ) -> anyhow::Result<()> {
+        table: &AnyTable,
+        replaced: &BTreeMap<String, Json>,
+    ) -> Result<(), ConfigError> {
         for (name, values) in table {
-            let values = parse(name, values).map_err(|m| self.mistaken(m, &["settings", name]))?;
-            self.settings.insert(name.clone(), Setting::new(values));
+            let parse = |values| parse(name, values).map_err(|m| m.within(&["settings", name]));
+            let written = Setting::new(parse(replaced.get(name).unwrap_or(values))?);
+            self.settings.insert(name.clone(), Setting { values: parse(values)?, ..written });
         }
         if let Some(first) = self.settings.get(NODES).map(|nodes| nodes.default.clone())
+            && !self.origins.is_typed(&["target", NODES])
             && self.nodes.take().is_some_and(|nodes| first.int() != Some(nodes.into()))
         {
             let why = format!("settings.nodes begins with {first}: remove `nodes` from [target]");
-            return Err(self.blame(Some(setting(&["target", "nodes"])), &why));
+            return Err(ConfigError::new(why).within(&["target", NODES]));
         }
+        Ok(())
+    }
+
+    /// Fails if a setting has the name of another placeholder, or is not used. `own` are the names
+    /// that the file itself lists: the others are inherited, and it need not use them.
+    pub(super) fn validate_setting_names(mut self, own: &[String]) -> anyhow::Result<()> {
         self.inline_files();
         let (root, used) = (self.root(), self.used());
         for name in self.settings.keys().filter(|name| *name != NODES) {
@@ -66,13 +77,13 @@ impl Spec {
     }
 
     /// Applies `hunt.settings`, after `[settings]`.
-    pub(super) fn take_hunt_settings(&mut self, table: &toml::Table) -> anyhow::Result<()> {
+    pub(super) fn take_hunt_settings(&mut self, table: &AnyTable) -> Result<(), ConfigError> {
         for (name, values) in table {
             let path = ["hunt", "settings", name];
-            let values = parse(name, values).map_err(|m| self.mistaken(m, &path))?;
+            let values = parse(name, values).map_err(|m| m.within(&path))?;
             let Some(known) = self.settings.get_mut(name) else {
                 let why = format!("[settings] has no `{name}`: list its default there");
-                return Err(self.blame(Some(setting(&path)), &why));
+                return Err(ConfigError::new(why).within(&path));
             };
             known.of_hunts = Some(values);
         }
@@ -88,26 +99,6 @@ impl Spec {
                 self.nodes = node_count(&setting.default);
             }
         }
-    }
-
-    /// Applies `--set settings.NAME=VALUE`. A list replaces the values, as in the file.
-    ///
-    /// # Errors
-    /// If the test has no such setting, or the value does not fit: one line.
-    pub(super) fn set_setting(&mut self, name: &str, values: &toml::Value) -> Result<(), String> {
-        let values = parse(name, values).map_err(|mistake| mistake.why)?;
-        if name == NODES {
-            let default = self.nodes.take().map_or(values[0].clone(), |n| Value::Int(n.into()));
-            self.settings.entry(name.to_owned()).or_insert(Setting::new(vec![default]));
-        }
-        let known: Vec<&str> = self.settings.keys().map(String::as_str).collect();
-        let unknown = match known.is_empty() {
-            true => "the test has no table [settings]".to_owned(),
-            false => no_such("setting", name, &known),
-        };
-        let setting = self.settings.get_mut(name).ok_or(unknown)?;
-        (setting.values, setting.of_hunts) = (values, None);
-        Ok(())
     }
 
     /// Completes the settings after the command line was applied, and validates their placeholders.
@@ -289,7 +280,7 @@ fn node_count(value: &Value) -> Option<u16> {
 }
 
 /// The values of a setting: those of a list, or a single one.
-fn parse(name: &str, values: &toml::Value) -> Result<Vec<Value>, ConfigError> {
+fn parse(name: &str, values: &Json) -> Result<Vec<Value>, ConfigError> {
     let fits = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || "-_".contains(c);
     if !name.starts_with(|c: char| c.is_ascii_lowercase()) || !name.chars().all(fits) {
         return Err(ConfigError::new(format!(
@@ -298,7 +289,7 @@ fn parse(name: &str, values: &toml::Value) -> Result<Vec<Value>, ConfigError> {
         )));
     }
     let values = values.as_array().map_or(std::slice::from_ref(values), Vec::as_slice);
-    let values: Vec<Value> = values.iter().map(value).collect();
+    let values: Vec<Value> = values.iter().map(with_fractions).collect();
     let Some(default) = values.first() else {
         let why = format!("the setting `{name}` has no values: list at least its default");
         return Err(ConfigError::new(why));
@@ -315,19 +306,4 @@ fn parse(name: &str, values: &toml::Value) -> Result<Vec<Value>, ConfigError> {
         return Err(ConfigError::new(why).at(&i.to_string()));
     }
     Ok(values)
-}
-
-/// A value of a setting. Fractions and dates become text.
-fn value(written: &toml::Value) -> Value {
-    match written {
-        toml::Value::String(text) => text.as_str().into(),
-        toml::Value::Integer(number) => Value::Int(*number),
-        toml::Value::Boolean(flag) => Value::Bool(*flag),
-        toml::Value::Float(number) => format!("{number:?}").into(),
-        toml::Value::Datetime(date) => date.to_string().into(),
-        toml::Value::Array(list) => Value::List(list.iter().map(value).collect()),
-        toml::Value::Table(table) => {
-            Value::Map(table.iter().map(|(key, entry)| (key.clone(), value(entry))).collect())
-        }
-    }
 }

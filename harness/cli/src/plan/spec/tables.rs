@@ -3,12 +3,13 @@
 
 use std::collections::BTreeMap;
 
-use schemars::{JsonSchema, Schema};
-use serde::{Deserialize, Deserializer};
+use danso_config::TimeSpan;
+use schemars::JsonSchema;
+use serde::Deserialize;
 use serde_json::json;
 
 /// A table whose keys the schema adds from a registry.
-type AnyTable = serde_json::Map<String, serde_json::Value>;
+pub(super) type AnyTable = serde_json::Map<String, serde_json::Value>;
 
 /// A test of danso: a target, a workload, faults and the expected result.
 #[derive(Deserialize, JsonSchema)]
@@ -29,9 +30,8 @@ pub(crate) struct TestFile {
     /// A list of values for each setting. `{NAME}` stands for the first one in `danso run`, and for a
     /// random one in each run of a hunt. `nodes` is the number of nodes.
     #[serde(default)]
-    #[schemars(with = "AnyTable")]
     #[schemars(example = json!({ "nodes": [3, 1, 5], "snapshot-count": [100000, 10] }))]
-    pub(super) settings: toml::Table,
+    pub(super) settings: AnyTable,
     /// What `danso hunt` does differently from `danso run`.
     #[serde(default)]
     #[schemars(example = json!({ "faults": "kill,pause" }))]
@@ -44,21 +44,21 @@ pub(crate) struct TestFile {
     #[schemars(extend("enum" = ["auto", "switch", "nft", "proxy", "none", "hosts"]))]
     pub(super) network: Option<String>,
     /// The address family of the nodes.
-    #[schemars(example = &"v6", extend("default" = "v4", "enum" = ["v4", "v6"]))]
-    pub(super) ip: Option<String>,
+    #[schemars(example = &"v6", extend("default" = "v4"))]
+    pub(super) ip: Option<IpFamily>,
     /// The operations of the clients, and their checkers: the name of a bundled workload, or a table
     /// with your own. Maelstrom's names need a target of that kind. Default: the first workload that
     /// the target supports.
     #[schemars(with = "Option<serde_json::Value>", example = &"set")]
-    pub(super) workload: Option<toml::Value>,
+    pub(super) workload: Option<ChosenWorkload>,
     /// The parameters of the workload.
     #[serde(default)]
-    #[schemars(with = "AnyTable", example = json!({ "keys": 4 }))]
-    pub(super) params: toml::Table,
+    #[schemars(example = json!({ "keys": 4 }))]
+    pub(super) params: AnyTable,
     /// A saga of your own, in place of `workload`.
     #[schemars(with = "Option<serde_json::Value>")]
     #[schemars(example = json!({ "steps": [{ "do": "book", "undo": "cancel" }] }))]
-    pub(super) saga: Option<toml::Table>,
+    pub(super) saga: Option<AnyTable>,
     /// How many operations the clients perform, and for how long.
     #[serde(default)]
     #[schemars(example = json!({ "time": "1m", "rate": 200 }))]
@@ -66,20 +66,19 @@ pub(crate) struct TestFile {
     /// The system to test. Its `kind` is that of a system that you describe, or the name of a bundled
     /// target.
     #[schemars(with = "Option<AnyTable>", example = json!({ "kind": "raft-kv" }))]
-    pub(super) target: Option<toml::Table>,
+    pub(super) target: Option<TargetTable>,
     /// How to perform the operations on a system that you describe. Bundled targets have their own
     /// client.
-    #[schemars(with = "Option<AnyTable>")]
     #[schemars(example = json!({ "kind": "command", "command": ["./client"] }))]
-    pub(super) client: Option<toml::Table>,
+    pub(super) client: Option<AnyTable>,
     /// Faults with arguments. Each is a table `[[fault]]` with the `kind` of the fault and its `args`.
     #[schemars(with = "Option<Vec<AnyTable>>")]
     #[schemars(example = json!([{ "kind": "kill", "args": { "every": "5s" } }]))]
     pub(super) fault: Option<Vec<FaultTable>>,
     /// How the faults are arranged.
     #[serde(default)]
-    #[schemars(with = "AnyTable", example = json!({ "keep-quorum": true }))]
-    pub(super) schedule: toml::Table,
+    #[schemars(example = json!({ "keep-quorum": true }))]
+    pub(super) schedule: AnyTable,
     /// Kinds of faults, separated by commas, whose times and arguments danso chooses: `auto` is all
     /// that a correct system must tolerate, without clock faults, actions and upgrades, and
     /// `swarm` a random half of them. Or tables `[faults.NAME]` with the
@@ -91,11 +90,11 @@ pub(crate) struct TestFile {
     /// Each is a table `[actions.NAME]`.
     #[schemars(with = "Option<BTreeMap<String, danso_adapters::actions::ActionConfig>>")]
     #[schemars(example = json!({ "compact": { "run": "POST http://{addr}/compact" } }))]
-    pub(super) actions: Option<toml::Table>,
+    pub(super) actions: Option<AnyTable>,
     /// Commands and SQL queries that run after healing. Each is a table `[[check]]`.
     #[schemars(with = "Option<Vec<danso_adapters::check::CheckConfig>>")]
     #[schemars(example = json!([{ "name": "no orphans", "run": "./orphans.sh", "want": "" }]))]
-    pub(super) check: Option<Vec<toml::Table>>,
+    pub(super) check: Option<Vec<AnyTable>>,
     /// The same as `expect.assertions`.
     #[schemars(example = true)]
     pub(super) assertions: Option<bool>,
@@ -121,8 +120,8 @@ pub(super) struct HuntTable {
     /// Values that replace those of `[settings]` in a hunt, for a test that tolerates these faults
     /// only with other values than its default.
     #[serde(default)]
-    #[schemars(with = "AnyTable", example = json!({ "failover": [false] }))]
-    pub(super) settings: toml::Table,
+    #[schemars(example = json!({ "failover": [false] }))]
+    pub(super) settings: AnyTable,
 }
 
 /// The clients and their pace.
@@ -137,16 +136,15 @@ pub(super) struct LoadTable {
     #[schemars(example = 200)]
     pub(super) rate: Option<u32>,
     /// The duration of the load. Healing and the final reads follow it.
-    #[serde(default, deserialize_with = "time")]
     #[schemars(example = &"2m", extend("default" = "30s"))]
-    pub(super) time: Option<String>,
+    pub(super) time: Option<TimeSpan>,
     /// How long a client waits for an operation before its outcome is `info`.
-    #[serde(default, deserialize_with = "time")]
     #[schemars(example = &"500ms", extend("default" = "1s"))]
-    pub(super) timeout: Option<String>,
+    pub(super) timeout: Option<TimeSpan>,
     /// What clients do when a node does not respond.
     #[schemars(example = json!({ "retries": 3 }))]
-    pub(super) client: Option<ResilienceTable>,
+    #[serde(default)]
+    pub(super) client: ResilienceTable,
 }
 
 /// Retries, circuit breakers and bulkheads, as client libraries have them. By default there are none.
@@ -155,54 +153,77 @@ pub(super) struct LoadTable {
 #[schemars(rename = "Resilience", title = "`[load.client]`")]
 pub(super) struct ResilienceTable {
     /// The timeout of one attempt. Default: that of the operation.
-    #[serde(default, deserialize_with = "time")]
-    #[schemars(example = &"200ms", transform = without_default)]
-    pub(super) attempt: Option<String>,
+    #[schemars(example = &"200ms")]
+    pub(super) attempt: Option<TimeSpan>,
     /// How often an operation is retried. One that is not idempotent may then take effect twice.
     #[schemars(example = 3, extend("default" = 0))]
     pub(super) retries: Option<u32>,
     /// The delay before the first retry. It doubles with each further one, and the actual delay is
     /// random between half of it and all of it.
-    #[serde(default, deserialize_with = "time")]
     #[schemars(example = &"10ms", extend("default" = "50ms"))]
-    pub(super) backoff: Option<String>,
+    pub(super) backoff: Option<TimeSpan>,
     /// The longest delay before a retry.
-    #[serde(default, deserialize_with = "time")]
     #[schemars(example = &"200ms", extend("default" = "1s"))]
-    pub(super) max: Option<String>,
+    pub(super) max: Option<TimeSpan>,
     /// The former name of `max`.
-    #[serde(default, deserialize_with = "time")]
-    #[schemars(example = &"200ms", extend("deprecated" = true), transform = without_default)]
-    pub(super) most: Option<String>,
+    #[schemars(example = &"200ms", extend("deprecated" = true))]
+    pub(super) most: Option<TimeSpan>,
     /// After this many consecutive failures the circuit breaker of a node opens; 0 for never.
     #[schemars(example = 5, extend("default" = 0))]
     pub(super) breaker: Option<u32>,
     /// How long clients avoid a node whose circuit breaker has opened.
-    #[serde(default, deserialize_with = "time")]
     #[schemars(example = &"2s", extend("default" = "1s"))]
-    pub(super) open: Option<String>,
+    pub(super) open: Option<TimeSpan>,
     /// The greatest number of concurrent operations on one node; further ones fail. 0 for no limit.
     #[schemars(example = 8, extend("default" = 0))]
     pub(super) bulkhead: Option<u32>,
 }
 
-/// Removes the default that `#[serde(default)]` adds, which is null.
-fn without_default(schema: &mut Schema) {
-    schema.remove("default");
+#[derive(Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+#[schemars(inline)]
+pub(super) enum IpFamily {
+    V4,
+    V6,
 }
 
-/// A time, also one without a unit: the code that parses it reports the correct notation.
-fn time<'de, D: Deserializer<'de>>(value: D) -> Result<Option<String>, D::Error> {
-    #[derive(Deserialize)]
-    #[serde(untagged, expecting = "expected a time, as in \"30s\"")]
-    enum Time {
-        Text(String),
-        Number(i64),
-    }
-    Ok(Some(match Time::deserialize(value)? {
-        Time::Text(text) => text,
-        Time::Number(number) => number.to_string(),
-    }))
+#[derive(Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+#[schemars(inline)]
+pub(super) enum ExpectedVerdict {
+    Valid,
+    Unknown,
+    Invalid,
+}
+
+/// `[target]`.
+#[derive(Deserialize)]
+pub(super) struct TargetTable {
+    pub(super) kind: Option<String>,
+    pub(super) nodes: Option<u16>,
+    /// The keys that depend on the kind.
+    #[serde(flatten)]
+    pub(super) others: AnyTable,
+}
+
+/// `[target]` of a bundled target. It has the keys of [`TargetTable`] so that errors suggest them.
+#[derive(Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(super) struct BundledTarget {
+    #[serde(rename = "kind")]
+    _kind: (),
+    #[serde(rename = "nodes")]
+    _nodes: (),
+    pub(super) bug: Option<String>,
+    pub(super) options: AnyTable,
+}
+
+/// `workload = "set"`, or the table `[workload]`.
+#[derive(Deserialize)]
+#[serde(untagged, expecting = "expected a string or a table")]
+pub(super) enum ChosenWorkload {
+    Bundled(String),
+    Custom(AnyTable),
 }
 
 /// `faults = "kill,pause"`, or `[faults.NAME]` with the user's own commands.
@@ -210,7 +231,7 @@ fn time<'de, D: Deserializer<'de>>(value: D) -> Result<Option<String>, D::Error>
 #[serde(untagged, expecting = "faults needs kinds, as in \"kill,pause\", or [faults.NAME] tables")]
 pub(super) enum ChosenFaults {
     Kinds(String),
-    Custom(BTreeMap<String, toml::Table>),
+    Custom(BTreeMap<String, AnyTable>),
 }
 
 /// One `[[fault]]`.
@@ -219,7 +240,7 @@ pub(super) enum ChosenFaults {
 pub(super) struct FaultTable {
     pub(super) kind: String,
     #[serde(default)]
-    pub(super) args: toml::Table,
+    pub(super) args: AnyTable,
 }
 
 /// `verdict` and `anomaly` decide whether the test passes in a suite. `logs-lack` and `assertions`
@@ -230,8 +251,7 @@ pub(super) struct FaultTable {
 pub(super) struct ExpectTable {
     /// The expected verdict.
     #[schemars(example = &"invalid", extend("default" = "valid"))]
-    #[schemars(extend("enum" = ["valid", "unknown", "invalid"]))]
-    pub(super) verdict: Option<String>,
+    pub(super) verdict: Option<ExpectedVerdict>,
     /// With `verdict = "invalid"`: the expected anomaly, or several of which one must be found.
     /// Default: any.
     #[schemars(example = &"stale-read")]
@@ -247,33 +267,32 @@ pub(super) struct ExpectTable {
     pub(super) min_ops: Option<u64>,
     /// How long a run waits after healing for effects that may be late, and for each kind of operation
     /// to succeed again. At most an hour.
-    #[serde(default, deserialize_with = "time")]
     #[schemars(example = &"2m", extend("default" = "30s"))]
-    pub(super) deadline: Option<String>,
+    pub(super) deadline: Option<TimeSpan>,
     /// Regular expressions. A line in the output or the log files of a node that matches one is the
     /// anomaly `log-matched`.
     #[schemars(example = json!(["panicked", "DATA RACE"]))]
-    pub(super) logs_lack: Option<Patterns>,
+    pub(super) logs_lack: Option<OneOrMore>,
     /// Whether to read the assertions that nodes report through the Antithesis SDK. A false `always`
     /// is the anomaly `assertion-violated`.
     #[schemars(example = true, extend("default" = false))]
     pub(super) assertions: Option<bool>,
 }
 
-/// A pattern, or a list of them.
+/// A string, or a list of them.
 #[derive(Deserialize, JsonSchema)]
-#[serde(untagged, expecting = "logs-lack needs a pattern or a list of patterns")]
-#[schemars(inline)]
-pub(super) enum Patterns {
-    One(String),
-    More(Vec<String>),
-}
-
-/// A name, or a list of them.
-#[derive(Deserialize, JsonSchema)]
-#[serde(untagged, expecting = "anomaly needs a name or a list of names")]
+#[serde(untagged, expecting = "expected a string or a list of strings")]
 #[schemars(inline)]
 pub(super) enum OneOrMore {
     One(String),
     More(Vec<String>),
+}
+
+impl OneOrMore {
+    pub(super) fn to_vec(&self) -> Vec<String> {
+        match self {
+            OneOrMore::One(one) => vec![one.clone()],
+            OneOrMore::More(more) => more.clone(),
+        }
+    }
 }

@@ -54,7 +54,10 @@ fn mistakes_name_file_line_and_column() {
     refused("[target]\nkind = 3\n", &["t.toml:2:8", "string"]);
     refused("workload = \"register\"\n", &["target"]);
     refused("[target\n", &["t.toml:1:"]);
-    refused("load = { time = \"3\" }\n[target]\nkind = \"noop\"", &["t.toml", "load.time", "30s"]);
+    refused(
+        "load = { time = \"3\" }\n[target]\nkind = \"noop\"",
+        &["t.toml:1:17: `3` is not a time", "30s"],
+    );
     refused(
         "params = { p = 0.5 }\n[target]\nkind = \"noop\"",
         &["t.toml:1:16: 0.5 is not an integer"],
@@ -191,4 +194,50 @@ fn the_faults_of_a_file_can_be_changed_one_by_one() {
         (&requests[1].args["inject"], &requests[1].args["every"]),
         (&"a".into(), &"9s".into())
     );
+}
+
+/// A test of a process with these further lines before and after `[target]`, and `--set`.
+fn changed(before: &str, after: &str, set: &[&str]) -> anyhow::Result<Spec> {
+    let file = tempfile::NamedTempFile::with_suffix(".toml")?;
+    std::fs::write(&file, format!("name = 't'\n{before}\n[target]\nkind = 'process'\n{after}"))?;
+    let set = set.iter().map(ToString::to_string).collect();
+    let test = file.path().display().to_string();
+    Spec::from_options(&TestOptions { test, set, ..TestOptions::default() })
+}
+
+#[test]
+fn a_typed_setting_has_the_effect_of_editing_the_file() {
+    for (old, set, new) in [
+        (["", ""], r#"target.files."a.conf"={dir}/x"#, ["", "files.'a.conf' = '{dir}/x'"]),
+        (["", ""], "target.env.V=1.10", ["", "env.V = '1.10'"]),
+        (["", "env.A = 'a'"], "target.env={ B = 'b' }", ["", "env.B = 'b'"]),
+        (["", "patience = '1s'"], "target.ready-timeout=2s", ["", "ready-timeout = '2s'"]),
+        (["expect.assertions = true", ""], "target.assertions=false", ["", ""]),
+        (["load.rate = 5", ""], "load={ time = '1s' }", ["load = { rate = 5, time = '1s' }", ""]),
+        (["load.client.most = '3s'", ""], "load.client.max=2s", ["load.client.max = '2s'", ""]),
+        (["params.mix.a = 1", ""], "params.mix.b=2", ["params.mix = { a = 1, b = 2 }", ""]),
+        (["", ""], "params.my.size=2", ["params.'my.size' = 2", ""]),
+        (["workload.keys = 1", ""], "params.keys=2", ["workload.keys = 2", ""]),
+        (
+            ["workload.keys = 1", ""],
+            "params.initial=2",
+            ["workload = { keys = 1, params.initial = 2 }", ""],
+        ),
+        (["saga.recovery = '1s'", ""], "workload=set", ["workload = 'set'", ""]),
+        (["saga = {}", ""], "saga.effect.done./a=ok", ["saga.effect.done.'/a' = 'ok'", ""]),
+        (["fault = [{ kind = 'kill' }]", ""], "faults=pause", ["faults = 'pause'", ""]),
+        (["fault = [{ kind = 'a' }]", ""], "fault.0={kind='b'}", ["fault = [{ kind = 'b' }]", ""]),
+        (["settings.a = 1", "setup = '{a}'"], "target.setup=b", ["", "setup = 'b'"]),
+    ] {
+        let [typed, edited] = [changed(old[0], old[1], &[set]), changed(new[0], new[1], &[])]
+            .map(|spec| Spec { origins: Origins::default(), target_file: None, ..spec.unwrap() });
+        assert_eq!(format!("{typed:?}"), format!("{edited:?}"), "{set}");
+    }
+}
+
+#[test]
+fn an_unknown_table_is_reported_where_it_was_typed() {
+    let error = changed("", "", &["laod.time=1s", "seed=1"]).unwrap_err().to_string();
+    assert!(error.starts_with("--set laod.time: unknown field `laod`"), "{error}");
+    assert!(error.ends_with("did you mean `load`?"), "{error}");
 }

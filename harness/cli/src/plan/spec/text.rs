@@ -1,8 +1,10 @@
 //! Reads TOML files in the encodings that editors use: with a byte order mark, as UTF-16, with the
 //! line ends of any system.
 
-use danso_adapters::reword_serde_error;
 use serde::de::DeserializeOwned;
+use serde_json::{Number, Value as Json};
+use toml::Spanned;
+use toml::de::{DeTable, DeValue};
 
 use super::one_line;
 use super::places::{Places, place};
@@ -47,22 +49,49 @@ fn decoded(bytes: &[u8]) -> Result<String, String> {
     Ok(if text.contains('\n') { text } else { text.replace('\r', "\n") })
 }
 
-/// Reads TOML.
+/// Reads TOML into a type.
 ///
 /// # Errors
 /// The first error with its position.
 pub(crate) fn parse<T: DeserializeOwned>(places: &Places) -> anyhow::Result<T> {
-    toml::from_str(&places.text).map_err(|error| {
+    danso_config::parse_tree(&tree(places)?).map_err(|error| places.report(&error))
+}
+
+/// Reads TOML.
+///
+/// # Errors
+/// The first syntax error with its position.
+pub(super) fn tree(places: &Places) -> anyhow::Result<Json> {
+    let table = DeTable::parse(&places.text).map_err(|error| {
         let at = error.span().map_or(0, |span| span.start);
-        match typographic(&places.text, at) {
-            Some((at, why)) => usage(format!("{}: {why}", places.at(at))),
-            None => usage(format!(
-                "{}: {}",
-                places.at(at),
-                reword_serde_error(&one_line(error.message()))
-            )),
+        let (at, why) = typographic(&places.text, at).unwrap_or((at, one_line(error.message())));
+        usage(format!("{}: {why}", places.at(at)))
+    })?;
+    Ok(entries(table.get_ref(), &places.text))
+}
+
+fn entries(table: &DeTable<'_>, text: &str) -> Json {
+    table.iter().map(|(key, entry)| (key.get_ref().to_string(), value(entry, text))).collect()
+}
+
+/// A value of `text`. Dates, and numbers that are too large or not finite, become strings.
+fn value(written: &Spanned<DeValue<'_>>, text: &str) -> Json {
+    let as_written = || Json::from(&text[written.span()]);
+    match written.get_ref() {
+        DeValue::String(string) => string.to_string().into(),
+        DeValue::Boolean(flag) => (*flag).into(),
+        DeValue::Datetime(date) => date.to_string().into(),
+        DeValue::Integer(number) => {
+            let number = i128::from_str_radix(number.as_str(), number.radix()).ok();
+            number.and_then(Number::from_i128).map_or_else(as_written, Json::Number)
         }
-    })
+        DeValue::Float(number) => {
+            let number = number.as_str().parse().ok();
+            number.and_then(Number::from_f64).map_or_else(as_written, Json::Number)
+        }
+        DeValue::Array(list) => list.iter().map(|item| value(item, text)).collect(),
+        DeValue::Table(table) => entries(table, text),
+    }
 }
 
 /// The first character outside of quotes, in the line of this byte, that word processors and web
@@ -130,7 +159,7 @@ mod tests {
     fn typographic_characters_are_named_where_they_stand() {
         let error = |text: &str| {
             let places = Places::new("t", text.to_owned());
-            parse::<toml::Table>(&places).unwrap_err().to_string()
+            tree(&places).unwrap_err().to_string()
         };
         assert_eq!(error("a = 1\nb = “x”"), "t:2:5: `“` is not part of TOML: write a plain \"");
         assert_eq!(error("a = ’x’"), "t:1:5: `’` is not part of TOML: write a plain '");

@@ -1,53 +1,53 @@
 //! The key `workload`: the name of a bundled workload, or a table that describes the user's own.
-//! The table becomes the parameters of the workload `custom`.
+//! The table becomes the parameters of the workload `custom`, as `[saga]` those of `saga`.
 
 use std::collections::BTreeMap;
 
+use danso_config::ConfigError;
 use danso_vocab::{Value, Workload};
-use danso_workloads::custom::{self, TableError};
-use danso_workloads::standard_name;
+use danso_workloads::{custom, saga, standard_name};
 
+use super::tables::{AnyTable, ChosenWorkload};
 use super::values::values;
-use super::{ErrorSubject, Spec, setting};
+use super::{ErrorSubject, Spec};
 use crate::plan::lookup;
 
 impl Spec {
-    /// Applies the keys `workload` and `params`.
+    /// Applies the keys `workload`, `saga` and `params`.
     pub(super) fn take_workload(
         &mut self,
-        workload: Option<toml::Value>,
-        params: &toml::Table,
-    ) -> anyhow::Result<()> {
-        match workload {
-            None => {}
-            Some(toml::Value::String(name)) => self.name_workload(&name),
-            Some(toml::Value::Table(_)) if !params.is_empty() => {
-                let why = "with the table [workload], move params into it";
-                return Err(self.blame(Some(setting(&["params"])), why));
+        workload: Option<ChosenWorkload>,
+        saga: Option<AnyTable>,
+        params: &AnyTable,
+    ) -> Result<(), ConfigError> {
+        let is_named = matches!(workload, Some(ChosenWorkload::Bundled(_)));
+        let (name, table) = match (workload, saga) {
+            (None, None) => (None, None),
+            (None, table) => (Some(saga::NAME.to_owned()), table),
+            (Some(ChosenWorkload::Custom(own)), None) => (Some(custom::NAME.to_owned()), Some(own)),
+            (Some(ChosenWorkload::Bundled(name)), table)
+                if table.is_none() || name == saga::NAME =>
+            {
+                (Some(name), table)
             }
-            Some(toml::Value::Table(table)) => {
-                self.params = values(&table).map_err(|m| self.mistaken(m, &["workload"]))?;
-                self.workload = Some(custom::NAME.to_owned());
+            _ => {
+                let why = "[saga] is the workload of a test: remove it, or remove `workload`";
+                return Err(ConfigError::new(why).at("saga"));
             }
-            Some(other) => {
-                let kind = other.type_str();
-                let why = format!("invalid type: {kind}, expected a string or a table");
-                return Err(self.blame(Some(ErrorSubject::Workload), &why));
+        };
+        self.workload = name;
+        self.params = values(params).map_err(|error| error.at("params"))?;
+        if let Some((table, key)) = table.zip(self.workload_table()) {
+            if !is_named && !params.keys().all(|name| self.is_typed_param(name)) {
+                let why = format!("with the table [{key}], move params into it");
+                return Err(ConfigError::new(why).at("params"));
             }
+            let mut table = values(&table).map_err(|error| error.at(key))?;
+            table.retain(|name, _| !params.contains_key(name) || !self.is_typed_param(name));
+            self.params.extend(table);
         }
-        let params = values(params).map_err(|m| self.mistaken(m, &["params"]))?;
-        self.params.extend(params);
+        self.pass_params_to_model();
         Ok(())
-    }
-
-    /// Selects a workload by name. It replaces one that a table describes, and that table.
-    pub(super) fn name_workload(&mut self, name: &str) {
-        let before = self.workload.replace(name.to_owned());
-        if before.is_some_and(|before| before != name && lookup::table_of(&before).is_some()) {
-            let mut params = std::mem::take(&mut self.params);
-            params.retain(|name, _| self.is_typed_param(name));
-            self.params = params;
-        }
     }
 
     /// The table of the test file that describes the workload, if there is one.
@@ -57,7 +57,7 @@ impl Spec {
 
     /// Gives the model of `[workload]` those parameters from the command line, such as
     /// `--consistency`, that are not keys of the table.
-    pub(super) fn pass_params_to_model(&mut self) {
+    fn pass_params_to_model(&mut self) {
         if self.workload.as_deref() != Some(custom::NAME) {
             return;
         }
@@ -93,7 +93,7 @@ impl Spec {
             let is_twice = self.params.contains_key(stored);
             if is_twice && self.is_typed_param(stored) == self.is_typed_param(standard) {
                 let why = format!("`{stored}` is the former name of `{standard}`: remove it");
-                return Err(self.blame_params(&TableError::new(why).at(stored)));
+                return Err(self.blame_params(ConfigError::new(why).at(stored)));
             }
             if self.given_name(workload, stored) == standard {
                 params.insert(stored.to_owned(), value);
@@ -110,11 +110,12 @@ impl Spec {
     }
 
     fn is_typed_param(&self, name: &str) -> bool {
-        self.given.iter().any(|given| given.path == ["params", name])
+        self.origins.is_typed(&["params", name])
     }
 
     /// An error about the parameters of the workload, wherever they were given.
-    pub(crate) fn blame_params(&self, error: &TableError) -> anyhow::Error {
+    pub(crate) fn blame_params(&self, error: impl Into<ConfigError>) -> anyhow::Error {
+        let error: ConfigError = error.into();
         let (table, at) = match error.at.as_slice() {
             [table, at @ ..]
                 if table == "params" && at.iter().any(|it| self.is_typed_param(it)) =>

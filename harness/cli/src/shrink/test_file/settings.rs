@@ -3,8 +3,8 @@
 use danso_vocab::stored::RunOptions;
 use danso_vocab::{Plan, Value};
 
-use super::{TestFile, Trial, key, without_faults};
-use crate::common::text::as_toml;
+use super::{TestFile, Trial, without_faults};
+use crate::common::toml::{as_toml, inline};
 use crate::plan::embedded;
 use crate::plan::options::TestOptions;
 use crate::plan::settings::fill::{NODES, placeholders, setting_of};
@@ -28,7 +28,8 @@ pub(super) fn with_settings(plan: &Plan) -> TestFile {
     }
     for (name, value) in changed {
         let default = chosen.defaults.get(&name).map(as_toml).unwrap_or_default();
-        file.settings += &format!("{} = [{}] # default: {default}\n", key(&name), as_toml(&value));
+        let values = inline(&[value].into()).decorated(" ", format!(" # default: {default}"));
+        file.settings.insert(&name, values.into());
     }
     file
 }

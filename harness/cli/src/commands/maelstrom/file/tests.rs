@@ -53,6 +53,17 @@ fn faults_fit_into_the_time_limit() {
 }
 
 #[test]
+fn durations_may_have_units() {
+    let file = |flags: &str| of(&flags.split(' ').collect::<Vec<_>>());
+    let bare = file("--nemesis kill --time-limit 120 --latency 100 --nemesis-interval 2.5");
+    let units = file("--nemesis kill --time-limit 2m --latency 0.1s --nemesis-interval 2500ms");
+    assert_eq!(bare.unwrap(), units.unwrap());
+    for wrong in ["--time-limit 0", "--time-limit 0s", "--time-limit 1.5s", "--latency 1us"] {
+        assert!(file(wrong).unwrap_err().contains("in steps of"), "{wrong}");
+    }
+}
+
+#[test]
 fn nodes_are_called_as_there() {
     let dir = tempfile::tempdir().unwrap();
     let hosts = dir.path().join("hosts");

@@ -43,8 +43,7 @@ pub(super) fn validate(
     for _ in 0..SAMPLED_STEPS {
         if let Step::Invoke(call) = load.next(&mut rng) {
             let checked = check_role(options, &call);
-            checked
-                .map_err(|error| spec.blame(Some(ErrorSubject::Setting(error.at)), &error.why))?;
+            checked.map_err(|error| spec.report(&error))?;
         }
     }
     Ok(())

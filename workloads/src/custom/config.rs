@@ -1,0 +1,99 @@
+//! The keys of `[workload]`, as serde reads them. The comments of the fields are their descriptions
+//! in the schema and in the reference.
+
+use std::collections::BTreeMap;
+
+use danso_config::{AnyValue, TimeSpan};
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::json;
+
+use super::values::Notation;
+
+/// The default of `ops-per-key`.
+pub(super) const OPS_PER_KEY: u32 = 100;
+
+/// Your own operations, and the model that checks their results.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case")]
+#[schemars(rename = "Workload", title = "`[workload]`", extend("required" = ["ops"]))]
+pub(super) struct WorkloadConfig {
+    /// The sequential specification of one object: the name of a built-in model (`danso list
+    /// models`), a Python file, or a command as a list. Paths begin at the folder of the test file.
+    /// Without a model, the test needs a `[[check]]`.
+    #[serde(default)]
+    #[schemars(example = &"seat.py", extend("anyOf" = [
+        { "type": "string" },
+        { "type": "array", "items": { "type": "string" } },
+        { "type": "object" },
+    ]))]
+    pub(super) model: AnyValue,
+    /// The parameters of a built-in model.
+    #[schemars(with = "Option<serde_json::Map<String, serde_json::Value>>")]
+    #[schemars(example = json!({ "initial": 0 }))]
+    pub(super) params: Option<BTreeMap<String, AnyValue>>,
+    /// The number of independent objects in use at a time, or a list of keys that are never
+    /// replaced. Without it there is one object, and operations have no key.
+    #[schemars(example = 2)]
+    pub(super) keys: Option<KeysConfig>,
+    /// If `keys` is a number: `string` for k0, k1, …, or `integer` for 0, 1, ….
+    #[schemars(example = &"integer", extend("default" = "string"))]
+    pub(super) key_type: Option<KeyType>,
+    /// If `keys` is a number: operations on an object before a new one replaces it; 0 for never.
+    #[schemars(example = 50, extend("default" = OPS_PER_KEY))]
+    pub(super) ops_per_key: Option<u32>,
+    /// The pause between healing and the closing operations, at most 10s. Without it, the closing
+    /// reads are repeated until `expect.deadline` if the model allows late effects.
+    #[serde(default)]
+    #[schemars(example = &"2s")]
+    pub(super) settle: TimeSpan,
+    /// The operations, by name.
+    #[serde(default)]
+    #[schemars(example = json!({ "look": { "reads": true } }))]
+    pub(super) ops: BTreeMap<String, OperationConfig>,
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(untagged, expecting = "expected a number of keys, or a list of strings or integers")]
+#[schemars(inline)]
+pub(super) enum KeysConfig {
+    Count(#[schemars(range(min = 1))] i64),
+    List(Vec<Key>),
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(untagged)]
+#[schemars(inline)]
+pub(super) enum Key {
+    Text(String),
+    Number(i64),
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+#[schemars(inline)]
+pub(super) enum KeyType {
+    String,
+    Integer,
+}
+
+/// An entry of `[workload.ops]`.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(rename = "Operation", title = "Operation")]
+pub(super) struct OperationConfig {
+    /// How often the load calls it, relative to the others; 0 for never.
+    #[schemars(range(min = 0), example = 3, extend("default" = 1))]
+    pub(super) weight: Option<i64>,
+    /// Its argument: `{value}` in `[client.ops]`.
+    #[serde(default)]
+    #[schemars(with = "Notation", example = json!({ "int": [0, 2] }))]
+    pub(super) value: AnyValue,
+    /// Whether it has no effect. If its outcome is unknown, it is then recorded as failed.
+    #[serde(default)]
+    #[schemars(example = true)]
+    pub(super) reads: bool,
+    /// Whether it is called after healing, for each key at each node. Default: the value of `reads`.
+    #[schemars(example = false)]
+    pub(super) closing: Option<bool>,
+}
