@@ -1,12 +1,16 @@
-//! Support for the tests of all crates: what a test requires, how tests exclude each other, and
-//! where the reference histories are.
+//! Support for the tests of all crates: what a test requires, how tests wait, retry and exclude
+//! each other, and where the reference histories are.
 
 pub mod histories;
 pub mod lock;
+mod log;
+mod retry;
 mod skip;
+pub mod wait;
 
 use std::path::{Path, PathBuf};
 
+pub use retry::retry;
 pub use skip::{Requirement, skip};
 
 /// The root of the repository.

@@ -4,8 +4,7 @@
 //! that `DANSO_SKIP_LOG` names, and counted by `ci/test`. With `DANSO_NO_SKIPS=1` it fails the test,
 //! unless `ci/allowed-skips` lists the requirement.
 
-use std::fs::OpenOptions;
-use std::io::Write;
+use crate::log;
 
 const ALLOWED: &str = include_str!("../../allowed-skips");
 
@@ -68,19 +67,9 @@ pub fn skip(missing: &str) {
         !is_strict || is_listed(ALLOWED, &missing),
         "this test requires {missing}\nDANSO_NO_SKIPS=1 allows only the skips in ci/allowed-skips"
     );
-    let thread = std::thread::current();
-    let test = match thread.name() {
-        Some(name) if name != "main" => name.to_owned(),
-        _ => std::panic::Location::caller().to_string(),
-    };
-    // Unlike `eprintln!`, this is not captured, so it is shown although the test passes.
-    let line = format!("skipped {test}: requires {missing}\n");
-    std::io::stderr().write_all(line.as_bytes()).expect("standard error is open");
-    if let Some(log) = std::env::var_os("DANSO_SKIP_LOG") {
-        let file = OpenOptions::new().create(true).append(true).open(log);
-        let line = format!("{test}\t{missing}\n");
-        file.and_then(|mut file| file.write_all(line.as_bytes())).expect("the skip is recorded");
-    }
+    let test = log::test_name();
+    log::show(&format!("skipped {test}: requires {missing}"));
+    log::append("DANSO_SKIP_LOG", &test, &missing);
 }
 
 /// Whether a line of `list` that is not a comment is the beginning of `missing`.
@@ -124,5 +113,6 @@ mod tests {
         assert!(!run_example("etcd: install it", "1").0.status.success());
         let (output, log) = run_example("a kernel without netem", "1");
         assert!(output.status.success() && log.contains("netem"));
+        assert!(run_example("ci/nightly: it runs a command", "1").0.status.success());
     }
 }
