@@ -99,6 +99,8 @@ pub struct Setup {
     pub observer: Option<Observer>,
     /// How to end the load early, as if its time were up: the later phases run as usual.
     pub stop_load: Interrupt,
+    /// The load continues after its time until this many operations have succeeded.
+    pub load_ops: u64,
     /// Receives the progress of the run, for display.
     pub monitor: Arc<Monitor>,
 }

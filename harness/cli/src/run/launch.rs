@@ -172,6 +172,7 @@ impl Launch<'_> {
             interrupt: self.interrupt.clone(),
             observer: None,
             stop_load: self.live_check.as_ref().map(LiveCheck::stop_load).unwrap_or_default(),
+            load_ops: load_ops().map_err(RunError::Start)?,
             monitor: monitor.clone(),
         };
         let _activity = self.observer.begin(Activity::Running(monitor));
@@ -314,4 +315,12 @@ fn links(
         let text = format!("times count from {ahead} ns before time 0 of the history");
         environment.insert("traffic.jsonl".to_owned(), text);
     }
+}
+
+/// `DANSO_LOAD_OPS`, with which danso's own tests get enough operations on a machine of any speed. As a
+/// variable, it reaches the runs of hunts, replays and suites, and does not change their plans.
+fn load_ops() -> Result<u64, String> {
+    let Some(text) = std::env::var_os("DANSO_LOAD_OPS") else { return Ok(0) };
+    let count = text.to_string_lossy().parse();
+    count.map_err(|_| format!("DANSO_LOAD_OPS is {text:?}: expected a number of operations"))
 }

@@ -21,6 +21,9 @@ pub(super) const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long the closing operations of a run with points retry if a node did not start again. Hunts
 /// and their replays make many such runs.
 const FUTILE_CLOSING: Duration = Duration::from_secs(3);
+/// How long a load may continue to reach its number of operations, and how often that is compared.
+const COUNT_TIMEOUT: Duration = Duration::from_secs(60);
+const COUNT_INTERVAL: Duration = Duration::from_millis(10);
 
 impl Controller {
     /// Creates the workers of the plan.
@@ -59,7 +62,7 @@ impl Controller {
             let sequences = Arc::new(Sequences::new(&self.plan.schedule));
             let faults = self.inject_faults(sequences.clone(), over);
             tokio::select! {
-                () = sequences.end_of_load(self.plan.load.time) => {}
+                () = self.end_of_load(&sequences) => {}
                 () = self.setup.interrupt.wait() => {}
                 () = self.setup.stop_load.wait() => {}
             }
@@ -70,6 +73,19 @@ impl Controller {
         let (faults, workers) = tokio::join!(biased; timer, working);
         faults.map_err(|error| RunError::Internal(format!("the schedule panicked: {error}")))?;
         workers
+    }
+
+    /// Completes when the time of the load is over, and enough operations have succeeded.
+    async fn end_of_load(&self, sequences: &Sequences) {
+        sequences.end_of_load(self.plan.load.time).await;
+        let counted = async {
+            while self.setup.monitor.counts().ok < self.setup.load_ops {
+                tokio::time::sleep(COUNT_INTERVAL).await;
+            }
+        };
+        if tokio::time::timeout(COUNT_TIMEOUT, counted).await.is_err() {
+            tracing::warn!("the load ends before enough operations have succeeded");
+        }
     }
 
     /// Starts the client of each worker. Returns the workers, and the clients that are not ready.

@@ -106,6 +106,7 @@ impl Run<'_> {
             interrupt: Interrupt::default(),
             observer: None,
             stop_load: Interrupt::default(),
+            load_ops: 0,
             monitor: Arc::new(Monitor::default()),
         }
     }
