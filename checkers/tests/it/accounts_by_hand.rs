@@ -23,10 +23,11 @@ fn operations_of_other_names_are_asked_about() {
         assert_eq!(finding.verdict, Verdict::Unknown, "{history}: {}", finding.reason);
         assert!(finding.reason.contains(hint), "{history}: {}", finding.reason);
     }
-    for what in ["set", "set-full", "g-set"] {
-        assert_ne!(check("set-other-name", what).verdict, Verdict::Invalid, "{what}");
+    for what in ["set", "set-full"] {
+        assert_eq!(check("set-other-name", what).verdict, Verdict::Valid, "{what}");
     }
-    assert_eq!(check("set-other-name", "set").verdict, Verdict::Valid);
+    // One final read does not show that replicas agree.
+    assert_eq!(check("set-other-name", "g-set").verdict, Verdict::Unknown);
 }
 
 #[test]

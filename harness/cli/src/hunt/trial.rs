@@ -173,6 +173,32 @@ mod tests {
         kinds.iter().copied().map(injection).collect()
     }
 
+    /// What a hunt learns from a stored run, and the identities of its anomalies.
+    fn learned(name: &str) -> (TrialResult, Vec<String>) {
+        let folder = danso_testing::root().join("harness/cli/tests/it/stored").join(name);
+        let read = |file| std::fs::read(folder.join(file)).unwrap();
+        let plan = danso_vocab::codec::plan::read(&read("plan.json")).unwrap();
+        let results = danso_vocab::codec::results::read(&read("results.json")).unwrap();
+        let identities = crate::hunt::finding::identities(&results).into_iter().collect();
+        (seen(&folder, &plan, &results, true).unwrap(), identities)
+    }
+
+    #[test]
+    fn stored_runs_give_their_verdicts_anomalies_and_coverage() {
+        let cases = [
+            ("healthy", Verdict::Valid, &[][..]),
+            ("stale-read", Verdict::Invalid, &["stale-read"]),
+        ];
+        for (name, verdict, anomalies) in cases {
+            let (run, identities) = learned(name);
+            assert_eq!(run.verdict, verdict);
+            assert_eq!(identities, anomalies);
+            let partition = ("partition".to_owned(), crate::hunt::faults::FaultRole::Leader);
+            assert_eq!(run.observed.combinations, [partition].into());
+            assert!(run.observed.points.keys().any(|point| point.ends_with("during partition")));
+        }
+    }
+
     #[test]
     fn actions_do_not_stand_in_for_faults_without_effect() {
         let both = injections(&["kill", "action"]);

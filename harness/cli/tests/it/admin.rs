@@ -2,8 +2,8 @@
 
 use std::fs::{read_to_string, write};
 use std::path::Path;
-use std::time::{Duration, Instant};
 
+use danso_testing::wait::until;
 use serde_json::Value;
 
 use crate::harness::{danso, latest, project, results, start, turn};
@@ -101,19 +101,12 @@ fn an_action_ends_with_a_killed_controller() {
          timeout = '1h'\n[[fault]]\nkind = 'action'\nargs = { at = '0s', for = '1s' }\n",
     );
     let mut child = start(dir.path(), &["run", "t.toml", "--set", "target.role.1.nodes=0"]);
-    let until = |what: &str, is_done: &dyn Fn() -> bool| {
-        let deadline = Instant::now() + Duration::from_secs(120);
-        while !is_done() {
-            assert!(Instant::now() < deadline, "the action never {what}");
-            std::thread::sleep(Duration::from_millis(20));
-        }
-    };
-    until("began", &|| dir.path().join("began").exists());
+    until("the action begins", || dir.path().join("began").exists());
     let lock = std::fs::File::open(dir.path().join("lock")).unwrap();
     assert!(lock.try_lock().is_err());
     child.kill().unwrap();
     child.wait().unwrap();
-    until("ended", &|| lock.try_lock().is_ok());
+    until("the action ends", || lock.try_lock().is_ok());
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::harness::{DANSO, Ran, alone, danso, latest, project, quick, shell, turn};
+use crate::harness::{DANSO, Ran, alone, counted, danso, install, project, quick, shell, turn};
 
 /// A planted bug, `ci/canary/TARGET/BUG.toml`, or an unmodified system, `ci/modes/NAME.toml`.
 pub(crate) struct Canary {
@@ -90,18 +90,27 @@ fn canaries() {
 }
 
 #[test]
-fn a_canary_has_a_certificate() {
-    let _turn = turn();
-    let dir = tempfile::tempdir().unwrap();
+fn a_twin_keeps_the_expectations_of_its_file() {
+    let (_turn, dir) = (turn(), tempfile::tempdir().unwrap());
     let canary = project().join("ci/canary/raft-kv/stale-read.toml");
-    for bug in ["", "--bug none"] {
-        let ran = format!("$DANSO run {} {bug} --seed 1 || true", canary.display());
-        // The system without the bug still has the expectations of the file.
-        let expected = if bug.is_empty() { "expected    " } else { "expected    not met: " };
-        shell(dir.path(), &ran).says(expected);
-        let run = latest(dir.path()).display().to_string();
-        let said = danso(dir.path(), &["check", &run, "--certificate", "proof.json"]);
-        assert!(matches!(said.code, Some(0 | 1)), "{}\n{}", said.out, said.err);
-        danso(dir.path(), &["verify", "proof.json", &run]).exits(0).says("verified: ");
-    }
+    let args = ["run", canary.to_str().unwrap(), "--bug=none", "--faults=none", "--time=200ms"];
+    counted(dir.path(), 200, &args).exits(0).says("expected    not met: ");
+}
+
+#[test]
+fn a_missed_bug_is_retried_and_listed_but_an_error_fails() {
+    let dir = tempfile::tempdir().unwrap();
+    // The arguments are `run FILE --seed N --out FOLDER`. The second seed gives a stored run.
+    let stand_in = r#"#!/bin/sh
+        [ "$4" = 2 ] || exit "$FIRST"
+        mkdir "$6/test"; cp -R harness/cli/tests/it/stored/stale-read "$6/test"; exit 1"#;
+    std::fs::write(dir.path().join("script"), stand_in).unwrap();
+    install(&dir.path().join("script"), &dir.path().join("danso"));
+    let run = |first: u8| {
+        let variables = format!("FIRST={first} TMPDIR={0} DANSO={0}/danso", dir.path().display());
+        let canary = "ci/canary/run --quick --no-twins raft-kv/stale-read";
+        shell(&project(), &format!(". ci/count-skips; {variables} {canary}"))
+    };
+    run(0).exits(0).says("retried: 1\n  canary raft-kv/stale-read: attempt 1 of 6: seed 1: exit 0");
+    run(255).exits(1).says("FAILED");
 }

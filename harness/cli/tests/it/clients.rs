@@ -4,6 +4,8 @@
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
+use danso_testing::wait::until;
+
 use crate::harness::{DANSO, Ran, danso, free_port, has_programs, latest, project, turn};
 
 /// The variable with the password of all servers here. danso knows only its name.
@@ -214,9 +216,7 @@ fn redis_streams_are_drained_to_the_end() {
         let out = client.arg("-s").arg(&socket).args(words).output().unwrap();
         String::from_utf8(out.stdout).unwrap().trim().to_owned()
     };
-    while ask(&["ping"]) != "PONG" {
-        std::thread::sleep(std::time::Duration::from_millis(20));
-    }
+    until("Redis answers", || ask(&["ping"]) == "PONG");
     let file = project().join("targets/external/redis-streams.toml");
     let file: toml::Value = toml::from_str(&std::fs::read_to_string(file).unwrap()).unwrap();
     let script = file["client"]["ops"]["drain"]["send"][1].as_str().unwrap().to_owned();

@@ -3,9 +3,9 @@
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::Path;
 use std::process::{Command, Stdio};
-use std::time::{Duration, Instant};
 
 use danso_testing::require;
+use danso_testing::wait::until;
 use tempfile::TempDir;
 
 use crate::harness::{
@@ -170,7 +170,7 @@ fn a_job_runs_when_its_role_is_ready_and_must_succeed() {
     };
     run(dir.path(), ROOT, &test("store")).exits(0);
     let failed = run(dir.path(), ROOT, &test("nowhere"));
-    failed.exits_with_any(&[254, 255]).says("the job seed: it ended with exit status: 1");
+    failed.exits(255).says("the job seed: it ended with exit status: 1");
 }
 
 #[test]
@@ -342,11 +342,7 @@ fn nothing_of_an_image_outlives_a_killed_controller() {
     controller.kill().unwrap();
     controller.wait().unwrap();
     // The cleaner waits for the end of all processes, and opens the folder when it has finished.
-    let deadline = Instant::now() + Duration::from_secs(60);
-    while node.metadata().unwrap().mode() & 0o777 != 0o755 {
-        assert!(Instant::now() < deadline, "the folder of the node is never cleaned");
-        std::thread::sleep(Duration::from_millis(20));
-    }
+    until("the folder is cleaned", || node.metadata().unwrap().mode() & 0o777 == 0o755);
     assert!(!node.join("root").exists());
     assert_eq!(killed::processes(&marker), [] as [std::path::PathBuf; 0]);
     let mounts = std::fs::read_to_string("/proc/self/mountinfo").unwrap();
@@ -363,11 +359,8 @@ fn no_half_unpacked_layer_outlives_a_killed_controller() {
     let mut controller =
         controller.env("XDG_CACHE_HOME", dir.path().join("cache")).spawn().unwrap();
     let await_count = |pattern: &str, is_enough: fn(usize) -> bool| {
-        let (pattern, since) = (dir.path().join(pattern), Instant::now());
-        while !is_enough(glob::glob(pattern.to_str().unwrap()).unwrap().count()) {
-            assert!(since.elapsed() < Duration::from_secs(60), "{}", pattern.display());
-            std::thread::sleep(Duration::from_millis(1));
-        }
+        let path = dir.path().join(pattern);
+        until(pattern, || is_enough(glob::glob(path.to_str().unwrap()).unwrap().count()));
     };
     await_count("cache/**/tmp-*/**/jvm", |count| count > 0);
     controller.kill().unwrap();

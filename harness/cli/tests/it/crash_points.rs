@@ -192,7 +192,7 @@ fn shrinking_keeps_the_point() {
     run(dir.path()).exits(1);
     let folder = latest(dir.path());
     let args = ["shrink", folder.to_str().unwrap(), "--schedule", "--test", "small.toml"];
-    danso(dir.path(), &[&args[..], &["--tries", "1", "--confirm", "1"]].concat());
+    danso(dir.path(), &[&args[..], &["--tries", "1", "--confirm", "1"]].concat()).exits(1);
     let small = std::fs::read_to_string(dir.path().join("small.toml")).unwrap();
     let faults: Vec<_> = small.lines().filter(|line| line.starts_with("args")).collect();
     assert_eq!(

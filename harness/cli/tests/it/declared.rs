@@ -10,8 +10,8 @@ mod warnings;
 
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
-use std::time::{Duration, Instant};
 
+use danso_testing::wait::until;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::Value;
@@ -193,11 +193,7 @@ fn ctrl_c_still_tears_down() {
         "#,
     );
     let mut child = start(dir.path(), &["run", "t.toml", "--faults", "none", "--time", "60s"]);
-    let deadline = Instant::now() + Duration::from_secs(30);
-    while !dir.path().join("set-up").exists() {
-        assert!(Instant::now() < deadline, "it was never set up");
-        std::thread::sleep(Duration::from_millis(20));
-    }
+    until("the setup runs", || dir.path().join("set-up").exists());
     kill(Pid::from_raw(child.id().cast_signed()), Signal::SIGINT).unwrap();
     assert_eq!(child.wait().unwrap().code(), Some(2));
     assert_eq!(read(dir.path().join("log")), "teardown\n");
@@ -247,8 +243,8 @@ fn faults_find_the_primary() {
         args = { shape = "primaries", at = ["2s"], for = "1200ms" }
         "#,
     );
-    // Three independent stores are not a register; only the affected nodes matter here.
-    danso(dir.path(), &["run", "t.toml", "--time", "3500ms"]);
+    // Three independent stores are not a register.
+    danso(dir.path(), &["run", "t.toml", "--time", "3500ms"]).exits(1);
     let run = latest(dir.path());
     for f in ["pause", "partition"] {
         let injected = notes(&run, f);

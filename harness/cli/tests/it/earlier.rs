@@ -3,7 +3,8 @@
 use std::net::TcpStream;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
-use std::time::Duration;
+
+use danso_testing::wait::until;
 
 use crate::harness::{Ran, danso, free_port, latest, project, turn};
 
@@ -17,10 +18,10 @@ impl Store {
         let mut command = Command::new(program);
         command.arg(port.to_string()).args(more).stdout(Stdio::null()).stderr(Stdio::null());
         let mut store = Store(command.spawn().unwrap(), port);
-        while TcpStream::connect(("127.0.0.1", port)).is_err() {
+        until("the store listens", || {
             assert!(store.0.try_wait().unwrap().is_none(), "the store has ended");
-            std::thread::sleep(Duration::from_millis(50));
-        }
+            TcpStream::connect(("127.0.0.1", port)).is_ok()
+        });
         store
     }
 

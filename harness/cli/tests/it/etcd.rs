@@ -2,7 +2,7 @@
 
 use danso_testing::require;
 
-use crate::harness::{danso, latest, turn};
+use crate::harness::{counted, danso, latest, turn};
 use crate::systems::installed;
 
 #[test]
@@ -13,7 +13,8 @@ fn watches_deliver_every_kind_of_change() {
     // Without compactions, after which older versions omit deletions.
     let mix = "--param=mix={put=2,batch=2,delete=2,read=2,watch=1,poll=3}";
     let load = ["--nodes=1", "--faults=none", "--time=3s", "--rate=40", "--set=load.timeout=30s"];
-    let ran = danso(dir.path(), &[&["run", "etcd-watch", "--seed=1", mix], &load[..]].concat());
+    let ran =
+        counted(dir.path(), 60, &[&["run", "etcd-watch", "--seed=1", mix], &load[..]].concat());
     ran.exits(0).says("in order, once and without gaps");
 }
 

@@ -181,9 +181,10 @@ fn no_other_fault_adds_a_node_that_is_being_replaced() {
     });
     let hooks =
         "[target.hooks]\nleave = 'echo leave >>{dir}/calls'\njoin = 'echo join >>{dir}/calls'";
-    write_test(dir.path(), STORE, hooks, &faults.join("\n[[fault]]\n"));
-    // The only node loses its registers.
-    run(dir.path()).exits_with_any(&[0, 1]);
+    // The registers are outside of the data folder, which the replacement empties.
+    let store = format!("{STORE} {{dir}}/log");
+    write_test(dir.path(), &store, hooks, &faults.join("\n[[fault]]\n"));
+    run(dir.path()).exits(0);
     let calls = std::fs::read_to_string(dir.path().join("calls")).unwrap();
     assert_eq!(calls, "leave\njoin\nleave\njoin\n");
 }

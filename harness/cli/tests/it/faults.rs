@@ -6,7 +6,8 @@ use std::path::Path;
 use std::sync::Mutex;
 
 use danso_engine::nemesis::{NEMESES, Nemesis};
-use danso_testing::skip;
+use danso_testing::wait::until;
+use danso_testing::{retry, skip};
 use serde_json::Value;
 
 use crate::harness::{DANSO, Ran, alone, danso, latest, nightly, results};
@@ -20,13 +21,13 @@ struct Row {
     network: &'static str,
     /// The only target that has it, if it is not one of the others.
     target: Option<&'static str>,
-    /// The allowed exit codes of a run of `probe` and one of `raft-kv` with it.
-    exits: [&'static [i32]; 2],
+    /// The exit codes of a run of `probe` and one of `raft-kv` with it.
+    exits: [i32; 2],
     shows: fn(&Seen<'_>) -> Result<(), String>,
 }
 
 const fn row(kind: &'static str, args: &'static str) -> Row {
-    Row { kind, args, network: "auto", target: None, exits: [&[0], &[0]], shows: |_| Ok(()) }
+    Row { kind, args, network: "auto", target: None, exits: HARMLESS, shows: |_| Ok(()) }
 }
 
 /// All faults `danso list faults` knows, each at least once.
@@ -97,9 +98,10 @@ const MATRIX: &[&[Row]] = &[
     ],
     &[Row { exits: LOSES, ..row("fsync-lie", "nodes = 'n1'") }],
     &[Row { exits: LOSES, ..row("snapshot-restore", "nodes = 'n1'") }],
-    &[Row { exits: ANY, ..row("disk-corruption", "nodes = 'n1', op = 'write'") }],
-    &[Row { exits: ANY, ..row("bit-flip", "nodes = 'n1'") }],
-    &[Row { exits: ANY, ..row("truncate", "nodes = 'n1', bytes = 2000") }],
+    // The node keeps running, so it never reads what was damaged.
+    &[row("disk-corruption", "nodes = 'n1', op = 'write'")],
+    &[Row { exits: STAYS_DOWN, ..row("bit-flip", "nodes = 'n1'") }],
+    &[Row { exits: LOSES, ..row("truncate", "nodes = 'n1', bytes = 2000") }],
 ];
 
 /// `probe` as a test file describes it. Only n1 sends echoes, and only it has clients.
@@ -124,10 +126,11 @@ ops.read = { send = "GET /kv/{key}", ok = { 200 = "json | at /value" } }
 ops.write = { send = "PUT /kv/{key}", body = '{"value": {value|json}}', ok = { 200 = "nil" } }
 "#;
 
-/// A store on one disk loses writes with its disk; three copies may survive the loss of one disk.
-const LOSES: [&[i32]; 2] = [&[1], &[0, 1, 2]];
-/// Damage may be detected, or may affect data that is not needed.
-const ANY: [&[i32]; 2] = [&[0, 1, 2], &[0, 1, 2]];
+const HARMLESS: [i32; 2] = [0, 0];
+/// A store on one disk loses writes with its disk; three copies survive the loss of one disk.
+const LOSES: [i32; 2] = [1, 0];
+/// A store on one disk detects the damage and does not start, so nothing can be read back.
+const STAYS_DOWN: [i32; 2] = [2, 0];
 
 /// The faults that are available for nodes on other machines (`kind = "ssh"`).
 const ON_HOSTS: &[&str] = &[
@@ -302,10 +305,19 @@ fn observe(
         }
     }
     std::fs::write(dir.join("matrix.toml"), &test).unwrap();
-    let said = run("matrix.toml", "9");
-    let shown = format!("{target}:\n{test}\nstdout:\n{}\nstderr:\n{}", said.out, said.err);
-    let exits = rows[0].exits[usize::from(target != "probe")];
-    assert!(said.code.is_some_and(|code| exits.contains(&code)), "{shown}");
+    let expected = rows[0].exits[usize::from(target != "probe")];
+    let shown = retry(3, |_| {
+        let said = run("matrix.toml", "9");
+        let shown = format!("{} on {target}: {}\n{test}", rows[0].kind, said.describe());
+        match said.code {
+            Some(code) if code == expected => Ok(shown),
+            // A short fault may meet no request.
+            Some(2) => Err(shown),
+            // The effect of damage depends on what was written last, and is read first.
+            Some(0 | 1) if rows[0].exits != HARMLESS => Err(shown),
+            _ => panic!("{shown}"),
+        }
+    });
     let run = latest(dir);
     let results = results(&run);
     for fault in results["faults"].as_array().unwrap() {
@@ -577,16 +589,12 @@ fn what_a_killed_run_left_is_cleaned_and_a_running_one_left_alone() {
     let dir = tempfile::tempdir().unwrap();
     let flag = dir.path().join("flag");
     let test = format!(
-        "name = 'x'\nload = {{ rate = 20, time = '20s' }}\n[target]\nkind = 'probe'\n[[fault]]\nkind = 'custom'\nargs = {{ inject = 'touch {0}', heal = 'rm {0}', at = ['100ms'], for = '15s' }}\n",
+        "name = 'x'\nload = {{ rate = 20, time = '10m' }}\n[target]\nkind = 'probe'\n[[fault]]\nkind = 'custom'\nargs = {{ inject = 'touch {0}', heal = 'rm {0}', at = ['100ms'], for = '9m' }}\n",
         flag.display()
     );
     std::fs::write(dir.path().join("x.toml"), test).unwrap();
     let mut child = crate::harness::start(dir.path(), &["run", "x.toml", "--seed", "1"]);
-    let deadline = std::time::Instant::now() + std::time::Duration::from_secs(60);
-    while !flag.exists() {
-        assert!(std::time::Instant::now() < deadline, "the fault never began");
-        std::thread::sleep(std::time::Duration::from_millis(20));
-    }
+    until("the fault begins", || flag.exists());
     let said = danso(dir.path(), &["doctor", "--clean"]);
     said.exits(0).says("goes on, left alone");
     assert!(flag.exists());

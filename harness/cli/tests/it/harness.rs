@@ -2,10 +2,11 @@
 
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
-use std::time::{Duration, Instant};
 
 pub(crate) use danso_testing::is_nightly as nightly;
 pub(crate) use danso_testing::lock::{Turn, alone, turn};
+use danso_testing::retry;
+use danso_testing::wait::until;
 
 /// The binary under test.
 pub(crate) const DANSO: &str = env!("CARGO_BIN_EXE_danso");
@@ -68,16 +69,12 @@ impl Ran {
         self
     }
 
-    /// Fails unless danso ended with one of these exit codes.
-    #[track_caller]
-    pub(crate) fn exits_with_any(&self, codes: &[i32]) -> &Self {
-        let ended = self.code.is_some_and(|code| codes.contains(&code));
-        assert!(
-            ended,
-            "{:?}, not {codes:?}: stdout:\n{}\nstderr:\n{}",
-            self.code, self.out, self.err
-        );
-        self
+    /// The exit code and the verdict on one line, then both outputs.
+    pub(crate) fn describe(&self) -> String {
+        let Ran { code, out, err } = self;
+        let verdict = out.lines().chain(err.lines()).find_map(|line| line.strip_prefix("verdict"));
+        let verdict = verdict.or(out.lines().last()).unwrap_or_default().trim();
+        format!("exit {}, {verdict}\nstdout:\n{out}\nstderr:\n{err}", code.unwrap_or(-1))
     }
 
     /// Fails unless one of the outputs contains this text.
@@ -99,6 +96,33 @@ fn outside_of_github(program: &str) -> Command {
 /// Runs danso in `dir`.
 pub(crate) fn danso(dir: &Path, args: &[&str]) -> Ran {
     Ran::new(&outside_of_github(DANSO).args(args).current_dir(dir).output().unwrap())
+}
+
+/// Runs danso in `dir`. Each load continues after its time until `ops` operations have succeeded.
+pub(crate) fn counted(dir: &Path, ops: u32, args: &[&str]) -> Ran {
+    let mut command = outside_of_github(DANSO);
+    command.env("DANSO_LOAD_OPS", ops.to_string()).args(args).current_dir(dir);
+    Ran::new(&command.output().unwrap())
+}
+
+/// Retries a run while it is `unknown`: on a busy machine, a short fault may meet no request.
+#[track_caller]
+pub(crate) fn conclusive(mut run: impl FnMut() -> Ran) -> Ran {
+    retry(3, |_| match run() {
+        ran if ran.code == Some(2) => Err(ran.describe()),
+        ran => Ok(ran),
+    })
+}
+
+/// Retries a run with the seeds 1, 2, … until it is `invalid`.
+#[track_caller]
+pub(crate) fn finds_bug(attempts: u32, mut run: impl FnMut(&str) -> Ran) -> Ran {
+    let ran = retry(attempts, |seed| match run(&seed.to_string()) {
+        ran if matches!(ran.code, Some(0 | 2)) => Err(ran.describe()),
+        ran => Ok(ran),
+    });
+    ran.exits(1);
+    ran
 }
 
 /// Starts danso in `dir`.
@@ -140,11 +164,7 @@ pub(crate) fn latest(dir: &Path) -> PathBuf {
 #[track_caller]
 pub(crate) fn recorded(dir: &Path, enough: impl Fn(&str) -> bool) {
     let history = dir.join("danso-runs/latest/history.jsonl");
-    let deadline = Instant::now() + Duration::from_secs(120);
-    while !enough(&std::fs::read_to_string(&history).unwrap_or_default()) {
-        assert!(Instant::now() < deadline, "it is never recorded");
-        std::thread::sleep(Duration::from_millis(20));
-    }
+    until("enough is recorded", || enough(&std::fs::read_to_string(&history).unwrap_or_default()));
 }
 
 /// A run's results.

@@ -1,13 +1,14 @@
 //! `danso hunt`: finds a planted bug, keeps its corpus, and leaves nothing behind.
 
+use std::collections::BTreeSet;
 use std::path::Path;
-use std::time::{Duration, Instant};
 
+use danso_testing::wait::until;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::Value;
 
-use crate::harness::{Ran, alone, danso, start, turn};
+use crate::harness::{Ran, conclusive, counted, danso, start, turn};
 use crate::killed::processes;
 use crate::suite::nothing_runs;
 
@@ -69,11 +70,11 @@ fn a_window_between_two_calls_is_found() {
 
 #[test]
 #[ignore = "nightly"]
-fn the_window_is_found_within_a_minute_and_its_test_is_reliable() {
+fn the_window_is_found_within_ten_runs_and_its_test_is_reliable() {
     let (_turn, dir) = (turn(), store());
     danso(dir.path(), &["hunt", "store.toml", "--until-found", "--seed", "2"]).exits(1);
     let found = &stored(dir.path())["found"][0];
-    assert!(found["after_ms"].as_u64().unwrap() < 60_000, "{found:#}");
+    assert!(found["lifetime"].as_u64().unwrap() <= 10, "{found:#}");
     assert!(found["trigger"].as_str().unwrap().contains("`rename snapshot.new`"), "{found:#}");
     for _ in 0..5 {
         danso(dir.path(), &["run", found["test"].as_str().unwrap()]).exits(1).says("lost-element");
@@ -83,17 +84,24 @@ fn the_window_is_found_within_a_minute_and_its_test_is_reliable() {
 #[test]
 #[ignore = "nightly"]
 fn the_corrected_store_is_valid_at_every_point() {
-    // The budget must suffice for all points.
-    let (_turn, dir) = (alone(), store());
-    danso(dir.path(), &["hunt", "fixed.toml", "--budget", "90s", "--seed", "2"]).exits(0);
-    let hunt = stored(dir.path());
-    for point in hunt["crash_points"]["points"].as_array().unwrap() {
-        let trials = point["trials"].as_array().unwrap();
-        // Crashes while a temporary file is written have a low priority.
-        let can_wait = ["write snapshot.new", "fsync snapshot.new"].map(Value::from);
-        let is_tried = trials.iter().any(|trials| trials["injected"] != 0);
-        assert!(is_tried || can_wait.contains(&point["point"]), "{point:#}");
+    let (_turn, dir) = (turn(), store());
+    let mut untried: BTreeSet<_> =
+        ["write", "fsync", "rename"].map(|call| format!("{call} snapshot.new")).into();
+    let mut tried = BTreeSet::new();
+    // Each hunt continues the corpus, so a slower machine only needs more of them.
+    for seed in 2..30 {
+        let words = format!("hunt fixed.toml --budget 45s --corpus kept --seed {seed}");
+        danso(dir.path(), &words.split(' ').collect::<Vec<_>>()).exits(0);
+        for point in stored(dir.path())["crash_points"]["points"].as_array().unwrap() {
+            let is_tried = point["trials"].as_array().unwrap().iter().any(|it| it["injected"] != 0);
+            let set = if is_tried { &mut tried } else { &mut untried };
+            set.insert(point["point"].as_str().unwrap().to_owned());
+        }
+        if untried.is_subset(&tried) {
+            return;
+        }
     }
+    panic!("no fault was injected at {:?}", &untried - &tried);
 }
 
 #[test]
@@ -127,11 +135,10 @@ fn a_corpus_is_continued() {
     let _turn = turn();
     let dir = tempfile::tempdir().unwrap();
     let hunt = |seed| {
-        let words = "hunt raft-kv --time 1s --faults kill,pause --budget 8s --corpus kept --seed";
+        let words = "hunt raft-kv --time 3s --faults kill,pause --budget 8s --corpus kept --seed";
         let words: Vec<&str> = words.split(' ').chain([seed]).collect();
-        // On a busy machine no run may be long enough to test anything.
-        let said = danso(dir.path(), &words);
-        said.exits_with_any(&[0, 2]);
+        let said = counted(dir.path(), 50, &words);
+        said.exits(0);
         said
     };
     hunt("1");
@@ -147,20 +154,18 @@ fn a_corpus_is_continued() {
     assert!(corpus()["lifetimes"].as_u64() > first["lifetimes"].as_u64());
     // A kept schedule is a plan like any other.
     let plan = dir.path().join("kept/raft-kv/000001.json").display().to_string();
-    danso(dir.path(), &["run", &plan]).exits_with_any(&[0, 2]);
+    conclusive(|| counted(dir.path(), 50, &["run", &plan])).exits(0);
 }
 
 /// Starts a hunt and waits until its first cluster runs.
 fn begun(dir: &Path) -> std::process::Child {
     let child = start(dir, &["hunt", "raft-kv", "--budget", "5m", "--time", "30s"]);
-    let deadline = Instant::now() + Duration::from_secs(60);
     let marker = dir.display().to_string();
     // The run and its three nodes. Processes that exist before hunt.json only try what the machine
     // supports.
-    while !dir.join("danso-hunts/latest/hunt.json").exists() || processes(&marker).len() < 5 {
-        assert!(Instant::now() < deadline, "no cluster was started");
-        std::thread::sleep(Duration::from_millis(20));
-    }
+    until("a cluster runs", || {
+        dir.join("danso-hunts/latest/hunt.json").exists() && processes(&marker).len() >= 5
+    });
     child
 }
 

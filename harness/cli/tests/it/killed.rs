@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
 
+use danso_testing::wait::until_ok;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
@@ -73,25 +73,22 @@ fn a_killed_controller_leaves_nothing() {
     let before = traces(&marker);
     for round in 0..rounds {
         let mut child = start(dir.path(), &["run", "t.toml"]);
-        // During the partition, once it and some events were recorded.
+        // During the partition, and later in each round.
         const LINES: usize = 20;
         recorded(dir.path(), |history| {
-            history.contains("\"partition\"") && history.matches('\n').count() >= LINES
+            let after = history.split_once("\"partition\"").unwrap_or_default().1;
+            after.matches('\n').count() >= LINES + 3 * round
         });
-        std::thread::sleep(Duration::from_millis(100 + 7 * round));
         let own = std::fs::read_link("/proc/self/ns/net").unwrap();
         let mut made = namespaces(&processes(&marker));
         made.remove(&own);
         assert!(processes(&marker).len() >= 4, "the controller and three nodes");
         kill(Pid::from_raw(child.id() as i32), Signal::SIGKILL).unwrap();
         child.wait().unwrap();
-        let deadline = Instant::now() + Duration::from_secs(60);
-        let gone = || traces(&marker) == before && all_namespaces().is_disjoint(&made);
-        while !gone() && Instant::now() < deadline {
-            std::thread::sleep(Duration::from_millis(20));
-        }
-        assert_eq!(traces(&marker), before, "round {round}");
-        assert!(all_namespaces().is_disjoint(&made), "round {round}: {made:?} are left");
+        until_ok(|| match (traces(&marker), &all_namespaces() & &made) {
+            (now, left) if now == before && left.is_empty() => Ok(()),
+            (now, left) => Err(format!("round {round}: {left:?} and {now:?}, not {before:?}")),
+        });
         let said = danso(dir.path(), &["check", "danso-runs/latest"]);
         said.exits(2).says("the controller died");
         let run = latest(dir.path());

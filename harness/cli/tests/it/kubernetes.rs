@@ -8,8 +8,8 @@ mod real;
 
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
-use std::time::{Duration, Instant};
 
+use danso_testing::wait::{until, until_ok};
 use danso_testing::{require, skip};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
@@ -172,11 +172,8 @@ impl Cluster {
         let history = self.file("danso-runs/latest/history.jsonl");
         let read = || std::fs::read_to_string(&history).unwrap_or_default();
         let said = || std::fs::read_to_string(self.file("said")).unwrap_or_default();
-        let deadline = Instant::now() + Duration::from_secs(60);
-        while !read().contains(text) {
-            assert!(Instant::now() < deadline, "no {text}: {}\n{}", said(), self.log());
-            std::thread::sleep(Duration::from_millis(100));
-        }
+        let missing = || format!("no {text}: {}\n{}", said(), self.log());
+        until_ok(|| read().contains(text).then_some(()).ok_or_else(missing));
     }
 
     /// The names of all resources of Chaos Mesh.
@@ -215,15 +212,6 @@ impl Drop for Cluster {
     }
 }
 
-#[track_caller]
-fn until(what: &str, mut done: impl FnMut() -> bool) {
-    let deadline = Instant::now() + Duration::from_secs(60);
-    while !done() {
-        assert!(Instant::now() < deadline, "{what}: not after a minute");
-        std::thread::sleep(Duration::from_millis(100));
-    }
-}
-
 /// The faults of the latest run, all of which took effect.
 #[track_caller]
 fn effects(cluster: &Cluster, count: usize) -> Vec<String> {
@@ -255,7 +243,7 @@ fn every_command_shown_works_on_pods() {
     for command in shown {
         let said = cluster.here(&command);
         println!("{command}: {:?}\n{}", said.code, said.out);
-        said.exits_with_any(&expected(&command));
+        said.exits(expected(&command));
         if command.starts_with("./verify") {
             said.says("yes     kill").says("applied partition").says("removed NetworkChaos");
         }

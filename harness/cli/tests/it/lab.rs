@@ -6,8 +6,8 @@ use std::fs::write;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
-use std::time::{Duration, Instant};
 
+use danso_testing::wait::until;
 use danso_testing::{lock::Lock, require, skip};
 
 use crate::harness::{DANSO, Ran, Turn, project, turn};
@@ -246,15 +246,6 @@ fn within(namespace: &str, dir: &Path, script: &str) -> Ran {
     let mut command = Command::new("ip");
     command.args(["netns", "exec", namespace, "sh", "-c", script]).current_dir(dir);
     Ran::new(&command.output().unwrap())
-}
-
-#[track_caller]
-pub(crate) fn until(what: &str, mut done: impl FnMut() -> bool) {
-    let deadline = Instant::now() + Duration::from_secs(60);
-    while !done() {
-        assert!(Instant::now() < deadline, "{what}: not after a minute");
-        std::thread::sleep(Duration::from_millis(100));
-    }
 }
 
 /// Waits until a fault of this kind has begun.

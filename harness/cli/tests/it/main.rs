@@ -55,6 +55,7 @@ mod settings;
 mod shrink;
 mod sql;
 mod ssh;
+mod stored;
 mod suite;
 mod suite_folder;
 mod systems;

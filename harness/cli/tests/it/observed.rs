@@ -6,7 +6,7 @@ use std::path::Path;
 use danso_testing::skip;
 use serde_json::{Value, json};
 
-use crate::harness::{danso, latest, results, turn};
+use crate::harness::{conclusive, counted, danso, latest, results, turn};
 
 /// The nemesis' lines of a history, with the times of `load` and `end`.
 fn notes(run: &Path) -> Vec<Value> {
@@ -45,10 +45,11 @@ fn a_history_tells_what_became_of_the_nodes() {
         args = { nodes = "n1", mode = "bump", by = "90s", at = ["3s"], for = "3s" }
     "#;
     std::fs::write(dir.path().join("t.toml"), test).unwrap();
-    let said = danso(dir.path(), &["run", "t.toml", "--seed", "1"]);
+    let said = conclusive(|| counted(dir.path(), 100, &["run", "t.toml", "--seed", "1"]));
     if said.code == Some(254) && said.err.contains("clock") {
         return skip(&format!("clock faults: {}", said.err));
     }
+    said.exits(0);
     let run = latest(dir.path());
     let before = results(&run);
     let notes = notes(&run);

@@ -2,7 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::harness::{danso, latest, project, results, shell, turn};
+use danso_testing::retry;
+
+use crate::harness::{conclusive, counted, danso, latest, project, results, shell, turn};
 
 /// A plan of a healthy cluster that takes a moment.
 fn plan(dir: &Path) {
@@ -15,7 +17,7 @@ fn a_plan_runs_again_and_rates_are_reported() {
     let _turn = turn();
     let dir = tempfile::tempdir().unwrap();
     plan(dir.path());
-    let said = danso(dir.path(), &["replay", "plan.json", "-n", "2"]);
+    let said = counted(dir.path(), 50, &["replay", "plan.json", "-n", "2"]);
     said.exits(0).says("run 2 of 2").says("before: no results were stored");
     said.says("any anomaly in 0 of 2 runs (0 %, 95 % interval 0–66 %)");
     let reports = said.out.lines().filter_map(|line| line.split("  ").nth(1));
@@ -24,7 +26,7 @@ fn a_plan_runs_again_and_rates_are_reported() {
     assert!(reports.len() == 2 && reports.iter().all(|r| r.is_file()), "{}", said.out);
     // Replays a run folder, with its results; and prints JSON.
     let run = reports[0].parent().unwrap().display().to_string();
-    let said = danso(dir.path(), &["replay", &run, "-n", "1", "--until-found", "--json"]);
+    let said = counted(dir.path(), 50, &["replay", &run, "-n", "1", "--until-found", "--json"]);
     let reported: serde_json::Value = serde_json::from_str(&said.exits(0).out).unwrap();
     assert_eq!(reported["runs"][0]["verdict"], "valid");
     assert_eq!((&reported["any"]["runs"], &reported["any"]["of"]), (&0.into(), &1.into()));
@@ -72,22 +74,21 @@ fn every_regression_answers_what_its_file_says() {
         let dir = tempfile::tempdir().unwrap();
         let file = test.to_string_lossy().into_owned();
         let text = std::fs::read_to_string(&test).unwrap();
-        let expected = if text.contains("verdict = \"invalid\"") { 1 } else { 0 };
-        let answered = (0..ATTEMPTS).any(|_| {
-            let said = danso(dir.path(), &["run", &file]);
-            // On a busy machine a healthy run may have too few operations, but never an anomaly.
-            assert!(said.code <= Some(2), "{file}: {}{}", said.out, said.err);
-            assert!(expected == 1 || said.code != Some(1), "{file}: {}", said.out);
-            let found = said.code == Some(expected);
-            if found && expected == 1 {
-                let all = results(&latest(dir.path())).to_string();
-                let named = text.lines().find_map(|line| line.strip_prefix("anomaly = "));
-                let named = named.unwrap_or_else(|| panic!("{file} names no anomaly"));
-                let mut names = named.split('"').skip(1).step_by(2);
-                return names.any(|name| all.contains(&format!("\"{name}\"")));
-            }
-            found
+        let named = text.lines().find_map(|line| line.strip_prefix("anomaly = "));
+        let run = || danso(dir.path(), &["run", &file]);
+        if !text.contains("verdict = \"invalid\"") {
+            conclusive(run).exits(0);
+            continue;
+        }
+        let named = named.unwrap_or_else(|| panic!("{file} names no anomaly"));
+        retry(ATTEMPTS, |_| {
+            let said = run();
+            let described = format!("{}: {}", test.file_name().unwrap().display(), said.describe());
+            assert!(matches!(said.code, Some(0..=2)), "{described}");
+            let all = results(&latest(dir.path())).to_string();
+            let mut names = named.split('"').skip(1).step_by(2);
+            let is_named = names.any(|name| all.contains(&format!("\"{name}\"")));
+            (said.code == Some(1) && is_named).then_some(()).ok_or(described)
         });
-        assert!(answered, "{file} did not answer as expected in {ATTEMPTS} runs");
     }
 }

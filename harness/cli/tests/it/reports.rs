@@ -8,7 +8,7 @@ use danso_browser::{Browser, Page};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
-use crate::harness::{danso, latest, project, recorded, start, turn};
+use crate::harness::{danso, finds_bug, latest, project, recorded, start, turn};
 
 /// The report of a run with these arguments, which must end with this exit code.
 fn run(dir: &Path, args: &[&str], code: i32) -> PathBuf {
@@ -20,8 +20,7 @@ fn run(dir: &Path, args: &[&str], code: i32) -> PathBuf {
 /// The report of a run in which this canary's bug shows: not every run shows it.
 fn invalid(dir: &Path, canary: &str) -> PathBuf {
     let canary = project().join("ci/canary").join(canary).display().to_string();
-    let shows = |seed: u32| danso(dir, &["run", &canary, "--seed", &seed.to_string()]).code;
-    assert!((1..=5).any(|seed| shows(seed) == Some(1)), "{canary} never shows its bug");
+    finds_bug(5, |seed| danso(dir, &["run", &canary, "--seed", seed]));
     latest(dir).join("report.html")
 }
 

@@ -1,11 +1,9 @@
 //! Whole runs.
 
-use std::time::{Duration, Instant};
-
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
-use crate::harness::{Ran, alone, danso, latest, recorded, results, start, turn};
+use crate::harness::{Ran, counted, danso, latest, recorded, results, start, turn};
 
 #[test]
 fn a_run_leaves_a_complete_folder_that_can_be_checked_and_reported_again() {
@@ -47,7 +45,7 @@ fn a_stored_plan_runs_again() {
     let args = ["plan", "raft-kv", "--time", "2s", "--faults", "none", "--rate", "200", "--json"];
     let planned = danso(dir.path(), &args);
     std::fs::write(dir.path().join("p.json"), &planned.out).unwrap();
-    danso(dir.path(), &["run", "p.json"]).exits(0);
+    counted(dir.path(), 100, &["run", "p.json"]).exits(0);
     let stored = std::fs::read_to_string(latest(dir.path()).join("plan.json")).unwrap();
     assert_eq!(stored, planned.out);
     danso(dir.path(), &["run", "p.json", "--nodes", "5"]).exits(254).says("complete");
@@ -57,7 +55,7 @@ fn a_stored_plan_runs_again() {
 fn the_controller_alone_runs_without_nodes() {
     let _turn = turn();
     let dir = tempfile::tempdir().unwrap();
-    danso(dir.path(), &["run", "noop", "--time", "500ms"]).exits(0).says("left out: kill");
+    counted(dir.path(), 100, &["run", "noop", "--time", "500ms"]).exits(0).says("left out: kill");
 }
 
 #[test]
@@ -66,13 +64,13 @@ fn an_interrupted_run_heals_checks_and_reports() {
     let dir = tempfile::tempdir().unwrap();
     let child = start(dir.path(), &["run", "raft-kv", "--time", "300s", "--rate", "200"]);
     recorded(dir.path(), |history| history.matches("\"ok\"").count() > 200);
-    let since = Instant::now();
     kill(Pid::from_raw(child.id() as i32), Signal::SIGINT).unwrap();
     let said = Ran::new(&child.wait_with_output().unwrap());
-    assert!(since.elapsed() < Duration::from_secs(60), "{:?}", since.elapsed());
     said.exits(2).says("SIGINT").says("report.html");
     let run = latest(dir.path());
     assert_eq!(results(&run)["interrupted"], "SIGINT");
+    let faults = results(&run)["faults"].as_array().unwrap().clone();
+    assert!(faults.last().unwrap()["start_ns"].is_null(), "the load went on to its end");
     assert!(std::fs::read_to_string(run.join("report.html")).unwrap().contains("SIGINT"));
 }
 
@@ -130,17 +128,20 @@ fn two_runs_at_once_do_not_disturb_each_other() {
 }
 
 #[test]
-fn the_cluster_is_up_and_down_within_two_seconds() {
-    let _turn = alone();
+fn a_load_can_end_by_a_count_and_its_cluster_stops_in_good_order() {
+    let _turn = turn();
     let dir = tempfile::tempdir().unwrap();
-    danso(dir.path(), &["run", "raft-kv", "--time", "1s", "--faults", "none", "--rate", "100"])
-        .exits(0);
-    let environment = &results(&latest(dir.path()))["environment"];
-    // Not a benchmark: the bound is so wide that only a hang exceeds it.
+    let args = ["run", "raft-kv", "--time", "100ms", "--faults", "none", "--rate", "200"];
+    counted(dir.path(), 100, &args).exits(0);
+    let run = latest(dir.path());
+    let history = std::fs::read_to_string(run.join("history.jsonl")).unwrap();
+    let (load, _) = history.split_once(r#""value":"heal""#).unwrap();
+    assert!(load.matches(r#""type":"ok""#).count() >= 100, "{load}");
+    assert_eq!(history.matches("node-up").count(), 3, "each node starts once");
+    assert!(crate::killed::processes(run.to_str().unwrap()).is_empty());
+    let environment = &results(&run)["environment"];
     for what in ["cluster ready after", "teardown"] {
         let text = environment[what].as_str().unwrap();
-        let seconds: f64 = text.trim_end_matches(" s").parse().unwrap();
-        println!("{what}: {text}");
-        assert!(seconds < 6.0, "{what}: {text}");
+        assert!(text.trim_end_matches(" s").parse::<f64>().is_ok(), "{what}: {text}");
     }
 }

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 
-use crate::harness::{alone, danso, latest, project};
+use crate::harness::{alone, conclusive, counted, danso, latest, project};
 
 const BASE: &str = r#"workload = "register"
 params = { keys = "{keys}" }
@@ -184,6 +184,6 @@ fn shrinking_says_which_settings_matter_and_writes_them() {
         .says(" clients: gone, 0 of 3");
     let test = std::fs::read_to_string(dir.path().join("shrunk.toml")).unwrap();
     assert!(test.contains("[settings]\nreads = [\"local\"] # default: \"primary\"\n\n"), "{test}");
-    danso(dir.path(), &["run", "shrunk.toml", "--set", "settings.reads=primary"])
-        .exits_with_any(&[0, 2]);
+    let fixed = ["run", "shrunk.toml", "--set", "settings.reads=primary"];
+    conclusive(|| counted(dir.path(), 100, &fixed)).exits(0);
 }

@@ -2,9 +2,8 @@
 //! anomaly.
 
 use std::fmt::Write;
-use std::path::Path;
 
-use crate::harness::{danso, latest, project, results, turn};
+use crate::harness::{conclusive, danso, finds_bug, latest, project, results, turn};
 
 fn example(name: &str) -> String {
     project().join("ci/examples").join(name).to_string_lossy().into_owned()
@@ -92,31 +91,21 @@ fn what_cannot_be_shrunk_is_refused_with_the_reason() {
     assert!(!dir.path().join("shrunk.jsonl").exists());
 }
 
-/// A run of `test` in which its bug appears.
-fn invalid(dir: &Path, test: &str) {
-    let shows = (1..8)
-        .any(|seed: u32| danso(dir, &["run", test, "--seed", &seed.to_string()]).code == Some(1));
-    assert!(shows, "{test} never shows its bug");
-}
-
 #[test]
 #[ignore = "nightly"]
 fn a_planted_bug_becomes_a_small_test() {
     let _turn = turn();
     let dir = tempfile::tempdir().unwrap();
     let canary = project().join("ci/canary/raft-kv/stale-read.toml");
-    invalid(dir.path(), &canary.to_string_lossy());
+    finds_bug(3, |seed| danso(dir.path(), &["run", canary.to_str().unwrap(), "--seed", seed]));
     let run = latest(dir.path()).display().to_string();
     // The history of a run folder, which determines the model automatically.
     danso(dir.path(), &["shrink", &run]).exits(1).says("minimal");
     danso(dir.path(), &["check", "shrunk.jsonl", "--model", "cas-register"]).exits(1);
     let budget = ["--tries", "1", "--confirm", "1", "--budget", "40s", "--test", "small.toml"];
-    let said = danso(dir.path(), &[&["shrink", &run, "--schedule"], &budget[..]].concat());
-    said.exits_with_any(&[1, 2]);
-    if said.code == Some(2) {
-        said.says("did not show it again");
-        return;
-    }
+    let args = [&["shrink", &run, "--schedule"], &budget[..]].concat();
+    let said = conclusive(|| danso(dir.path(), &args));
+    said.exits(1);
     let before = results(&latest(dir.path()))["faults"].as_array().unwrap().len();
     let small = danso(dir.path(), &["plan", "small.toml", "--json"]);
     let plan: serde_json::Value = serde_json::from_str(&small.exits(0).out).unwrap();

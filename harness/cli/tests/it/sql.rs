@@ -213,7 +213,7 @@ fn an_upsert_that_updates_is_not_a_failure() {
     if galera() {
         let _turn = turn();
         let dir = tempfile::tempdir().unwrap();
-        run(dir.path(), "mariadb-upsert", 1).exits_with_any(&[0, 2]);
+        run(dir.path(), "mariadb-upsert", 1).exits(0);
         let history = latest(dir.path()).join("history.jsonl");
         let history = std::fs::read_to_string(history).unwrap();
         let writes = history.lines().filter(|line| line.contains(r#""f":"write""#));

@@ -4,13 +4,14 @@ use std::fs::write;
 use std::path::Path;
 
 use danso_testing::skip;
+use danso_testing::wait::until;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
 use crate::docs::{commands, expected};
 use crate::faults;
 use crate::harness::{DANSO, alone, latest, project, results};
-use crate::lab::{Lab, hosts_turn, run, until, wait_for_fault};
+use crate::lab::{Lab, hosts_turn, run, wait_for_fault};
 
 const CUT: &str = "[[fault]]
 kind = \"partition\"
@@ -28,7 +29,7 @@ fn every_command_shown_works_on_hosts() {
     for command in shown {
         let said = lab.here(&command);
         println!("{command}: {:?}\n{}", said.code, said.out);
-        said.exits_with_any(&expected(&command));
+        said.exits(expected(&command));
     }
     let run = latest(lab.path());
     let faults = results(&run)["faults"].as_array().unwrap().clone();

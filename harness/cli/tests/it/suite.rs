@@ -2,8 +2,9 @@
 //! them.
 
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
+use danso_testing::wait::{until, until_ok};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use quick_xml::Reader;
@@ -72,11 +73,10 @@ fn outcomes(folder: &Path) -> Vec<String> {
 
 /// Fails while any process of a folder is running.
 pub(crate) fn nothing_runs(marker: &str) {
-    let deadline = Instant::now() + Duration::from_secs(60);
-    while !processes(marker).is_empty() {
-        assert!(Instant::now() < deadline, "{:?} are left", processes(marker));
-        std::thread::sleep(Duration::from_millis(20));
-    }
+    until_ok(|| match processes(marker) {
+        left if left.is_empty() => Ok(()),
+        left => Err(format!("{left:?} are left")),
+    });
 }
 
 #[test]
@@ -239,15 +239,11 @@ fn a_killed_suite_leaves_what_had_finished_and_no_process() {
     for moment in 0..moments {
         let args = ["suite", "s.toml", "--jobs", "2", "--seed", "1"];
         let mut child = start(dir.path(), &args);
-        let deadline = Instant::now() + Duration::from_secs(120);
         let over = || {
             let text = std::fs::read_to_string(folder.join("suite.json")).unwrap_or_default();
             text.matches("\"verdict\": \"valid\"").count()
         };
-        while over() < moment {
-            assert!(Instant::now() < deadline, "moment {moment}: {} are over", over());
-            std::thread::sleep(Duration::from_millis(5));
-        }
+        until("enough tests are over", || over() >= moment);
         // Between two writes, or during one.
         std::thread::sleep(Duration::from_millis(37 * moment as u64));
         kill(Pid::from_raw(child.id() as i32), Signal::SIGKILL).unwrap();
@@ -270,23 +266,30 @@ fn a_killed_suite_leaves_what_had_finished_and_no_process() {
 fn an_interrupted_suite_ends_its_runs_and_says_what_was_not_run() {
     let _turn = turn();
     let dir = tempfile::tempdir().unwrap();
-    let test = "[defaults]\ntime = \"20m\"\nfaults = \"none\"\n[[test]]\ntarget = \"raft-kv\"\nseeds = 3\n";
-    std::fs::write(dir.path().join("s.toml"), test).unwrap();
+    // Once the file `hang` exists, the run cannot end in good order.
+    let test = r#"
+        load = { time = "20m", rate = 20 }
+        target = { kind = "raft-kv" }
+        [faults.wait]
+        nodes = "none"
+        inject = "touch {dir}/began"
+        heal = "if [ -e {dir}/hang ]; then touch {dir}/hangs; sleep 600; fi"
+        at = ["0s"]
+        for = "10m"
+    "#;
+    std::fs::write(dir.path().join("t.toml"), test).unwrap();
+    std::fs::write(dir.path().join("s.toml"), "[[test]]\nfile = 't.toml'\nseeds = 3\n").unwrap();
     let marker = dir.path().display().to_string();
     for twice in [false, true] {
         let child = start(dir.path(), &["suite", "s.toml"]);
         let pid = Pid::from_raw(child.id() as i32);
-        let deadline = Instant::now() + Duration::from_secs(60);
-        // The suite, the run and three nodes.
-        while processes(&marker).len() < 4 {
-            assert!(Instant::now() < deadline, "{:?}", processes(&marker));
-            std::thread::sleep(Duration::from_millis(20));
+        until("the fault begins", || std::fs::remove_file(dir.path().join("began")).is_ok());
+        if twice {
+            std::fs::write(dir.path().join("hang"), "").unwrap();
+            kill(pid, Signal::SIGINT).unwrap();
+            until("the fault heals", || dir.path().join("hangs").exists());
         }
         kill(pid, Signal::SIGINT).unwrap();
-        if twice {
-            std::thread::sleep(Duration::from_millis(300));
-            kill(pid, Signal::SIGINT).unwrap();
-        }
         let said = crate::harness::Ran::new(&child.wait_with_output().unwrap());
         if !twice {
             said.exits(2).says("cut short   SIGINT").says("2 not run");
@@ -294,8 +297,7 @@ fn an_interrupted_suite_ends_its_runs_and_says_what_was_not_run() {
             assert_eq!(outcomes(&folder), ["unknown", "not run", "not run"]);
             assert_eq!(junit(&folder.join("junit.xml")), [3, 0, 1, 2]);
         } else {
-            // The run may have ended before the second signal came.
-            said.exits_with_any(&[255, 2]);
+            said.exits(255);
         }
         nothing_runs(&marker);
     }

@@ -4,12 +4,16 @@
 mod scripted;
 mod verdicts;
 
-use std::path::Path;
-
 use danso_testing::{lock::Lock, skip};
 
-use crate::docs::{commands, expected};
-use crate::harness::{DANSO, project, shell, turn};
+use crate::docs::{commands, expected, run};
+use crate::harness::{project, turn};
+
+/// The pages that have a test here or in [`scripted`].
+pub(crate) fn pages() -> impl Iterator<Item = &'static str> {
+    let here = ["etcd", "mariadb", "nats", "postgres", "rabbitmq", "redis", "zookeeper"];
+    here.into_iter().chain(scripted::SYSTEMS.iter().copied())
+}
 
 /// Whether a program is installed.
 pub(crate) fn installed(program: &str) -> bool {
@@ -43,18 +47,17 @@ fn works(system: &str, programs: &[&str]) {
     for folder in ["ci", "targets"] {
         std::os::unix::fs::symlink(project().join(folder), dir.path().join(folder)).unwrap();
     }
-    let bin = Path::new(DANSO).parent().unwrap().display().to_string();
     let document = project().join(format!("docs/systems/{system}.md"));
     let shown = commands(&std::fs::read_to_string(document).unwrap());
     assert!(!shown.is_empty(), "docs/systems/{system}.md shows no command");
     for command in shown {
-        let said = shell(dir.path(), &format!("PATH={bin}:$PATH\n{command}"));
+        let said = run(dir.path(), &command);
         println!("{command}: {:?}", said.code);
         if said.code == Some(254) && said.err.contains(scripted::INSTALL) {
             skip(&format!("{system}: ci/external/install {system}"));
             return;
         }
-        said.exits_with_any(&expected(&command));
+        said.exits(expected(&command));
     }
 }
 

@@ -1,9 +1,7 @@
 //! `docs/start/tutorial.md`: its commands work in an empty folder, and print what it quotes.
 
-use std::path::Path;
-
-use crate::docs::expected;
-use crate::harness::{DANSO, Ran, latest, project, quick, results, shell, turn};
+use crate::docs::{expected, run};
+use crate::harness::{Ran, project, quick, turn};
 
 /// Every client begins with the same deposit, so one operation of each shows the bug.
 const SHORT: &str = "--faults none --time 2s --set load.timeout=30s --set workload.keys=1 \
@@ -30,7 +28,6 @@ fn the_whole_tutorial_works_as_it_is_written() {
 /// Runs the commands. `short` leaves out faults and the commands that repeat a run many times.
 fn follow(short: bool) {
     let page = std::fs::read_to_string(project().join("docs/start/tutorial.md")).unwrap();
-    let bin = Path::new(DANSO).parent().unwrap().display();
     let dir = tempfile::tempdir().unwrap();
     let _turn = turn();
     let (mut last, mut quotes): (Option<Ran>, _) = (None, 0);
@@ -53,19 +50,8 @@ fn follow(short: bool) {
             Some(rest) => format!("danso run {SHORT} {rest}"),
             None => text.to_owned(),
         };
-        let ran = shell(dir.path(), &format!("PATH={bin}:$PATH\n{command}"));
-        if ran.code == Some(2) && expected(text) == [0] && text.starts_with("danso run ") {
-            // A busy machine may process too few requests to test anything during some fault.
-            let findings = results(&latest(dir.path()))["checkers"].clone();
-            for finding in findings.as_array().unwrap() {
-                assert!(
-                    finding["name"] == "coverage" || finding["verdict"] == "valid",
-                    "{finding}"
-                );
-            }
-            continue;
-        }
-        ran.exits_with_any(&expected(text));
+        let ran = run(dir.path(), &command);
+        ran.exits(expected(text));
         last = Some(ran);
     }
     assert!(quotes >= 3, "only {quotes} outputs were compared");

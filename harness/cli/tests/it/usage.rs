@@ -441,8 +441,10 @@ fn accounts_are_checked_by_name() {
 fn a_closed_pipe_is_not_a_defect() {
     let dir = tempfile::tempdir().unwrap();
     let check = format!("{DANSO} check {}", project().join("ci/examples/queue.jsonl").display());
-    let said = shell(dir.path(), &format!("{check} --model queue | true; exit ${{PIPESTATUS[0]}}"));
-    assert!(matches!(said.code, Some(1 | 141)), "{:?} {}", said.code, said.err);
+    // The reader has ended before danso starts.
+    let said =
+        shell(dir.path(), &format!("exec 3> >(true); wait $!; {check} --model queue >&3 || exit"));
+    said.exits(141);
     assert!(!said.err.contains("panicked"), "{}", said.err);
 }
 

@@ -5,14 +5,14 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use crate::harness::{Ran, danso, latest, project, results, turn};
+use crate::harness::{Ran, counted, danso, latest, project, results, turn};
 
 /// Runs a test of the example store with this planted bug.
 fn run(dir: &Path, workload: &str, bug: &str, more: &[&str]) -> Ran {
     let file = project().join(format!("docs/examples/watch/{workload}.toml"));
     let bug = format!("target.env.BUG={bug}");
     let args = ["run", file.to_str().unwrap(), "--set", &bug, "--set", "load.timeout=60s"];
-    danso(dir, &[&args, more].concat())
+    counted(dir, 100, &[&args, more].concat())
 }
 
 /// Each node of the store knows only its own watches, so a poll succeeds only if it goes to the node
@@ -20,8 +20,7 @@ fn run(dir: &Path, workload: &str, bug: &str, more: &[&str]) -> Ran {
 #[test]
 fn the_calls_of_a_watcher_go_to_the_nodes_that_it_chooses() {
     let (_turn, dir) = (turn(), tempfile::tempdir().unwrap());
-    // On a slow machine the load may end before every kind of operation has been called.
-    run(dir.path(), "watch", "none", &["--time", "2s", "--seed", "1"]).exits_with_any(&[0, 2]);
+    run(dir.path(), "watch", "none", &["--time", "2s", "--seed", "1"]).exits(0);
     let results = results(&latest(dir.path()));
     assert!(results["checkers"][0]["stats"]["events"].as_u64() > Some(0), "{results}");
     let history = std::fs::read_to_string(latest(dir.path()).join("history.jsonl")).unwrap();

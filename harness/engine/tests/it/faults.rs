@@ -322,18 +322,18 @@ fn operations_without_an_answer_do_not_hold_up_the_end() {
 
 #[test]
 fn an_interrupt_heals_stops_and_leaves_a_whole_history() {
-    let args = vec![("nodes", "n1".into()), ("at", ["200ms"].into()), ("for", "20s".into())];
+    let args = vec![("nodes", "n1".into()), ("at", ["200ms"].into()), ("for", "20m".into())];
     let case = Case {
         faults: vec![("pause", args)],
-        time: Duration::from_secs(30),
+        time: Duration::from_secs(1800),
         interrupt_at: Some("pause"),
         ..Case::default()
     };
-    let since = std::time::Instant::now();
-    let (facts, history, _, _dir) = go(case);
-    assert!(since.elapsed() < Duration::from_secs(15));
+    let run = std::thread::spawn(|| go(case));
+    danso_testing::wait::until("the run ends before its fault would", || run.is_finished());
+    let (facts, history, _, _dir) = run.join().unwrap();
     assert_eq!(facts.unwrap().interrupted.as_deref(), Some("test"));
-    assert_eq!(bits(&history), [true], "healed at once, not after 20 s");
+    assert_eq!(bits(&history), [true], "healed at once, not after 20 minutes");
     assert_eq!(notes(&history, note::INTERRUPTED).len(), 1);
     assert!(history.ops().all(|o| o.res_time().is_some()), "nobody was left hanging");
 }

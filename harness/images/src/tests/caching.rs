@@ -3,21 +3,13 @@
 use std::os::unix::fs::MetadataExt;
 use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
-use std::time::Duration;
 
 use danso_testing::require;
+use danso_testing::wait::until;
 use nix::sys::signal::{Signal, killpg};
 
 use super::*;
 use crate::{CacheUsage, cache_usage, empty_cache, temporary};
-
-/// Waits for at most ten seconds.
-fn eventually(condition: impl Fn() -> bool) -> bool {
-    (0..1000).any(|_| {
-        std::thread::sleep(Duration::from_millis(10));
-        condition()
-    })
-}
 
 #[test]
 fn concurrent_loads_unpack_each_layer_once() {
@@ -47,7 +39,7 @@ fn the_cache_is_emptied_only_if_no_image_is_in_use() {
     assert_eq!(cache_usage(&cache).unwrap(), CacheUsage { layers: 1, bytes: 5 });
     drop(image);
     // The child of another test has the lock too, until it executes its program.
-    assert!(eventually(|| empty_cache(&cache).is_ok()));
+    until("the cache can be emptied", || empty_cache(&cache).is_ok());
     assert_eq!(children(&cache), [] as [PathBuf; 0]);
 }
 
@@ -78,5 +70,5 @@ fn a_killed_process_leaves_no_temporary_folder() {
     let mut command = Command::new(std::env::current_exe().unwrap());
     command.arg("a_killed_process_leaves_no_temporary_folder").env(PARENT, fixture.dir.path());
     assert_eq!(command.process_group(0).stdout(Stdio::null()).status().unwrap().code(), None);
-    assert!(eventually(|| children(fixture.dir.path()) == [fixture.path("started")]));
+    until("the folder is removed", || children(fixture.dir.path()) == [fixture.path("started")]);
 }

@@ -88,11 +88,8 @@ fn a_killed_controller_leaves_no_helper_and_no_mount() {
         }
     }
     let [helper, node] = pids[..] else { panic!("the controller did not start: {pids:?}") };
-    let since = Instant::now();
-    while !data.join("busy").exists() && since.elapsed() < Duration::from_secs(30) {
-        std::thread::sleep(Duration::from_millis(5));
-    }
-    assert!(alive(helper) && data.join("busy").exists());
+    danso_testing::wait::until("the node writes", || data.join("busy").exists());
+    assert!(alive(helper));
     controller.kill().unwrap();
     controller.wait().unwrap();
     assert!(gone(helper), "the helper ends with its controller");

@@ -171,14 +171,9 @@ fn reach_over(net: &Net) {
             if net.backend() != Backend::None && from != node(to) {
                 // A packet is counted after it is forwarded: possibly after it has arrived.
                 let is_counted = |a, b| stats(net, a, b).0 > 0;
-                for _ in 0..500 {
-                    if is_counted(from, node(to)) && is_counted(node(to), from) {
-                        break;
-                    }
-                    std::thread::sleep(Duration::from_millis(10));
-                }
-                assert!(stats(net, from, node(to)).0 > 0, "{from} to {to} is not counted");
-                assert!(stats(net, node(to), from).0 > 0, "{to} to {from} is not counted");
+                danso_testing::wait::until(&format!("{from} to {to} and back is counted"), || {
+                    is_counted(from, node(to)) && is_counted(node(to), from)
+                });
                 assert_eq!(stats(net, from, node(to)).1, 0);
             }
         }

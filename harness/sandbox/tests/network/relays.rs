@@ -8,6 +8,7 @@ use danso_sandbox::network::{
     Ability, Backend, Block, Chance, Choice, Delay, Distribution, Http, HttpFault, Link, LinkStats,
     Party, Policy, prepare,
 };
+use danso_testing::wait::until;
 
 use super::cases::{Case, open};
 use super::peers::*;
@@ -83,8 +84,7 @@ fn late_by_the_delay(setup: Setup) {
     assert!(stats(&net, node(1), node(2)).touched >= 200);
     assert_eq!(stats(&net, node(2), node(1)).touched, 0);
     set(&net, node(1), node(2), Policy::default());
-    let healed = (0..50).map(|_| round_trip(&near, &far)).min().unwrap();
-    assert!(healed < Duration::from_millis(16), "{healed:?}");
+    until("a round trip is not delayed", || round_trip(&near, &far) < Duration::from_millis(16));
     assert_eq!(stats(&net, node(1), node(2)).stopped, 0);
 }
 
@@ -353,12 +353,8 @@ fn late_answer(setup: Setup) {
     }
     assert_eq!(stats(&net, from, to).touched, 2);
     set(&net, from, to, Policy::default());
-    let quickest = (0..10).map(|_| {
-        let start = Instant::now();
-        get(&mut stream, "/");
-        start.elapsed()
-    });
-    assert!(quickest.min().unwrap() < late);
+    get(&mut stream, "/");
+    assert_eq!(stats(&net, from, to).touched, 2, "no response is delayed after healing");
 }
 
 fn body_cut_short(setup: Setup) {

@@ -39,6 +39,10 @@ fn change(
         let verdicts = (register(&before), register(&after));
         seen[verdicts.0 as usize] += 1;
         if verdicts.0 == Verdict::Unknown || verdicts.1 == Verdict::Unknown {
+            for (history, verdict) in [(&before, verdicts.0), (&after, verdicts.1)] {
+                let is_untested = !history.ops().any(|op| op.is_ok());
+                assert!(verdict != Verdict::Unknown || is_untested, "{name}\n{}", show(history));
+            }
             continue;
         }
         assert!(

@@ -1,6 +1,6 @@
 //! `[[check]]`, `expect.logs-lack` and `expect.assertions`.
 
-use std::time::{Duration, Instant};
+use danso_testing::wait::until;
 
 use super::{read, scripted};
 use crate::harness::{danso, latest, results, shell, start, turn};
@@ -96,18 +96,11 @@ fn a_check_ends_with_a_killed_controller_and_counts_as_never_run() {
     let _turn = turn();
     let check = "[[check]]\nrun = 'setsid sleep 600 & touch began; sleep 600 | cat'";
     let dir = scripted(&format!("{NODE}{check}"));
-    let until = |what: &str, is_so: &dyn Fn() -> bool| {
-        let deadline = Instant::now() + Duration::from_secs(120);
-        while !is_so() {
-            assert!(Instant::now() < deadline, "{what}");
-            std::thread::sleep(Duration::from_millis(50));
-        }
-    };
     let mut controller = start(dir.path(), &["run", "t.toml"]);
-    until("the check never begins", &|| dir.path().join("began").exists());
+    until("the check begins", || dir.path().join("began").exists());
     controller.kill().unwrap();
     controller.wait().unwrap();
-    until("processes remain", &|| processes(dir.path().to_str().unwrap()).is_empty());
+    until("all processes end", || processes(dir.path().to_str().unwrap()).is_empty());
     let said = danso(dir.path(), &["check", "danso-runs/latest"]);
     said.exits(2).says("the check `check 1` never ran").says("before its logs were searched");
 }
@@ -153,7 +146,9 @@ fn the_smallest_test_keeps_the_checks() {
     let dir = scripted(&format!("{NODE}[[check]]\nname = 'never'\nrun = 'exit 1'"));
     danso(dir.path(), &["run", "t.toml"]).exits(1);
     let flags = ["--schedule", "--tries", "1", "--confirm", "1", "--test", "small.toml"];
-    danso(dir.path(), &[&["shrink", "danso-runs/latest"], &flags[..]].concat()).says("test file");
+    danso(dir.path(), &[&["shrink", "danso-runs/latest"], &flags[..]].concat())
+        .exits(1)
+        .says("test file");
     let small = read(dir.path().join("small.toml"));
     assert!(small.contains("logs-lack = [\"cor+upt\"]") && small.contains("assertions = true"));
     danso(dir.path(), &["run", "small.toml"]).exits(1).says("the check `never` is violated");

@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-use std::time::{Duration, Instant};
+
+use danso_testing::wait::until;
 
 use super::{read, warnings};
 use crate::harness::{DANSO, Ran, danso, latest, turn};
@@ -105,15 +106,6 @@ impl Test {
     }
 }
 
-#[track_caller]
-fn until(what: &str, mut is_so: impl FnMut() -> bool) {
-    let deadline = Instant::now() + Duration::from_secs(120);
-    while !is_so() {
-        assert!(Instant::now() < deadline, "{what}");
-        std::thread::sleep(Duration::from_millis(10));
-    }
-}
-
 fn any_file(dir: &Path, matches: &dyn Fn(&Path) -> bool) -> bool {
     let mut paths = std::fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path());
     paths.any(|path| if path.is_dir() { any_file(&path, matches) } else { matches(&path) })
@@ -209,8 +201,8 @@ fn what_heal_starts_on_an_external_system_survives() {
     let test = Test::new(&format!("EXTERNAL\n{HEAL}\n{check}"), server);
     test.kill("heal");
     std::fs::write(test.dir.join("go"), "").unwrap();
-    until("the server was killed", || test.dir.join("served").exists());
-    until("processes remain", || !test.has_processes());
+    until("the server survives", || test.dir.join("served").exists());
+    until("all processes end", || !test.has_processes());
 }
 
 #[test]
@@ -219,7 +211,7 @@ fn doctor_heals_in_the_folder_of_the_run_with_its_secrets() {
     let fault = "fault = [{ kind = 'custom', args = { inject = 'touch began; sleep 600', heal = 'CMD', NOW } }]";
     let test = Test::new(fault, "rm -f began; printf %s {env:PW} >{dir}/said");
     test.kill("inject");
-    until("processes remain", || !test.has_processes());
+    until("all processes end", || !test.has_processes());
     let out = test.dir.join("danso-runs");
     let clean = ["doctor", "--clean", "--out", out.to_str().unwrap()];
     danso(test.parent.path(), &clean).exits(255).says("PW is not set");

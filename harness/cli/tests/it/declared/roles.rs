@@ -6,7 +6,7 @@ use std::path::Path;
 use serde_json::{Value, json};
 
 use super::{notes, read, scripted};
-use crate::harness::{danso, latest, project, recorded, start, turn};
+use crate::harness::{counted, danso, latest, project, recorded, start, turn};
 
 /// One node without clients and two with clients, which record their arguments and signals.
 const ROLES: &str = r#"
@@ -67,7 +67,7 @@ fn final_reads_go_once_to_each_node_of_the_role() {
     let client = r#"while read -r l; do o=${l#*\"op\":}; printf '{"op":%s,"type":"ok","value":[]}\n' ${o%%[!0-9]*}; done"#;
     std::fs::write(dir.path().join("ids.sh"), client).unwrap();
     let set = ["--set", "client.role=web", "--set", "workload=set", "--set", "params.settle=1"];
-    danso(dir.path(), &[&["run", "t.toml"][..], &set].concat());
+    danso(dir.path(), &[&["run", "t.toml"][..], &set].concat()).exits(1);
     let history = lines(latest(dir.path()).join("history.jsonl"));
     let closing = history.iter().skip_while(|event| event["value"] != "closing");
     let reads = closing.filter(|event| event["type"] == "invoke");
@@ -179,7 +179,7 @@ fn so_do_those_of_other_kinds_of_targets() {
     danso(dir.path(), &["run", "t.toml"]).exits(0);
     assert_eq!(read(dir.path().join("filled")), "n2 127.0.0.1:1 127.0.0.1:1,127.0.0.1:2\n");
     std::fs::write(dir.path().join("t.toml"), format!("target.kind = 'raft-kv'{fault}")).unwrap();
-    danso(dir.path(), &["run", "t.toml", "--time", "500ms", "--rate", "20"]);
+    counted(dir.path(), 100, &["run", "t.toml", "--time", "500ms", "--rate", "300"]).exits(0);
     let filled = read(dir.path().join("filled"));
     let words: Vec<_> = filled.split([' ', ',']).collect();
     assert_eq!((words.len(), words[0], words[1]), (5, "n2", words[2]), "{filled}");

@@ -142,11 +142,11 @@ fn is_root() -> bool {
     root
 }
 
-/// Faults for which nodes have their own disks and clocks.
+/// Faults for which nodes have their own disks and clocks. The nodes use their disks only to start.
 const DISK_AND_CLOCK: &str = r#"
     [[fault]]
     kind = "disk-slow"
-    args = { nodes = "all", at = ["300ms"], for = "100ms" }
+    args = { nodes = "all", at = ["300ms"], for = "100ms", effect = "optional" }
     [[fault]]
     kind = "clock"
     args = { nodes = ["n1"], at = ["300ms"], for = "100ms" }
@@ -171,7 +171,7 @@ fn so_do_nodes_of_another_user_with_disks_and_clocks() {
     let _turn = turn();
     if is_root() {
         let run = "$DANSO run t.toml --time 2s --set target.user=nobody \
-            --set target.env.PATH=/usr/bin:/bin || [ $? = 2 ]";
+            --set target.env.PATH=/usr/bin:/bin";
         isolated(DISK_AND_CLOCK, SYSTEMD, run).exits(0).says("clock n1");
     }
 }

@@ -1,5 +1,5 @@
 //! Tables of histories and their known verdicts. A row has a file, the arguments after
-//! `danso check FILE`, the acceptable results, and the reason.
+//! `danso check FILE`, the result, and the reason.
 
 use std::path::Path;
 
@@ -13,7 +13,7 @@ fn check_rows(folder: &Path, more: &[&str], wanted: impl Fn(u64) -> bool) {
     let table = std::fs::read_to_string(folder.join("EXPECTED.tsv")).unwrap();
     let (mut checked, mut wrong) = (0, Vec::new());
     for row in table.lines().skip(1) {
-        let [file, args, may, why] = row.split('\t').collect::<Vec<_>>()[..] else {
+        let [file, args, expected, why] = row.split('\t').collect::<Vec<_>>()[..] else {
             panic!("{row}")
         };
         if !wanted(folder.join(file).metadata().unwrap().len()) {
@@ -28,9 +28,9 @@ fn check_rows(folder: &Path, more: &[&str], wanted: impl Fn(u64) -> bool) {
             code => code.unwrap_or(-1).to_string(),
         };
         checked += 1;
-        if !may.split(' ').any(|acceptable| acceptable == result) {
+        if result != expected {
             wrong.push(format!(
-                "{file} {args}: {result}, not {may} ({why})\n{}{}",
+                "{file} {args}: {result}, not {expected} ({why})\n{}{}",
                 ran.out, ran.err
             ));
         }

@@ -1,8 +1,8 @@
 //! Client programs that misbehave.
 
 use std::path::Path;
-use std::time::{Duration, Instant};
 
+use danso_testing::wait::until;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
@@ -65,11 +65,7 @@ fn programs_die_with_a_killed_controller() {
     write(dir.path(), "read line; while :; do sleep 0.1; done", "60s");
     let mut child = start(dir.path(), &["run", "t.toml", "--set", "load.timeout=30s"]);
     let script = dir.path().join("client.sh").display().to_string();
-    let deadline = Instant::now() + Duration::from_secs(30);
-    while processes(&script).len() < 3 {
-        assert!(Instant::now() < deadline, "three programs have not been started");
-        std::thread::sleep(Duration::from_millis(20));
-    }
+    until("three programs run", || processes(&script).len() >= 3);
     kill(Pid::from_raw(child.id().cast_signed()), Signal::SIGKILL).unwrap();
     child.wait().unwrap();
     nothing_runs(&script);

@@ -122,6 +122,8 @@ fn what_does_not_come_up_is_one_clear_line() {
             &[
                 "target.ready=GET http://{addr}/x => json",
                 "target.env.MODE=huge",
+                // On a busy machine the switch drops packets of such a burst, and the probe times out.
+                "network=none",
                 "target.patience=5s",
             ],
             255,

@@ -5,12 +5,13 @@ use std::net::{TcpListener, UdpSocket};
 use std::path::PathBuf;
 use std::process::Command;
 use std::sync::mpsc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use danso_sandbox::command::NodeCommand;
 use danso_sandbox::points::{Arm, Armed, Hit, Peers, Points};
 use danso_sandbox::process::{Isolation, LaunchSpec, ProcessManager, probe};
 use danso_testing::require;
+use danso_testing::wait::until;
 use danso_vocab::NodeId;
 
 use super::{compile, source};
@@ -57,7 +58,7 @@ impl Node {
     /// Runs a command to its end, and returns the count of each point.
     fn run(&self, command: &[&str]) -> Vec<String> {
         self.start(command).unwrap();
-        wait_until("the node ends", || self.processes.pid(N1).is_none());
+        until("the node ends", || self.processes.pid(N1).is_none());
         assert_eq!(self.processes.stderr(N1), "");
         self.counts().iter().map(|(point, count)| format!("{point}: {count}")).collect()
     }
@@ -80,16 +81,7 @@ impl Node {
     /// Waits until the second thread of `held.c` has sent ten more signals.
     fn others_continue(&self) {
         let before = self.read("other").len();
-        wait_until("the other thread continues", || self.read("other").len() > before + 10);
-    }
-}
-
-#[track_caller]
-fn wait_until(what: &str, is_true: impl Fn() -> bool) {
-    let deadline = Instant::now() + TIMEOUT;
-    while !is_true() {
-        assert!(Instant::now() < deadline, "never: {what}");
-        std::thread::sleep(Duration::from_millis(5));
+        until("the other thread continues", || self.read("other").len() > before + 10);
     }
 }
 
@@ -180,7 +172,7 @@ async fn a_held_call_waits_through_signals_and_pauses_and_then_continues_or_fail
 
     node.processes.pause(N1).await.unwrap().unwrap();
     let threads = format!("/proc/{}/task", node.processes.pid(N1).unwrap());
-    wait_until("the other thread stops", || {
+    until("the other thread stops", || {
         let mut threads = std::fs::read_dir(&threads).unwrap().flatten();
         threads.any(|t| std::fs::read_to_string(t.path().join("stat")).unwrap().contains(") T "))
     });
@@ -192,7 +184,7 @@ async fn a_held_call_waits_through_signals_and_pauses_and_then_continues_or_fail
     let (third, failed) = tokio::join!(biased; hit(&mut armed), async { second.fail(28) });
     assert!(failed && third.nth == 3);
     drop(third);
-    wait_until("the last write returns", || node.read("../results") == "ok 28 ok ");
+    until("the last write returns", || node.read("../results") == "ok 28 ok ");
     assert_eq!(node.read("log"), "xx");
 }
 

@@ -1,7 +1,6 @@
 //! Points in whole runs: with clocks and disks, without root, and where they are unavailable.
 
 use std::path::Path;
-use std::time::{Duration, Instant};
 
 use danso_testing::require;
 
@@ -72,11 +71,7 @@ fn a_held_call_ends_with_a_killed_controller() {
     assert!(processes(marker).len() > 1);
     controller.kill().unwrap();
     controller.wait().unwrap();
-    let deadline = Instant::now() + Duration::from_secs(60);
-    while !processes(marker).is_empty() {
-        assert!(Instant::now() < deadline, "{:?} are left", processes(marker));
-        std::thread::sleep(Duration::from_millis(20));
-    }
+    crate::suite::nothing_runs(marker);
     assert!(latest(dir.path()).join("nodes/n1/data/snapshot.new").exists());
 }
 

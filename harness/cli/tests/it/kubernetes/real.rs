@@ -6,9 +6,10 @@ use std::process::Command;
 
 use danso_testing::lock::Lock;
 use danso_testing::require;
+use danso_testing::wait::until;
 use serde_json::{Value, json};
 
-use super::{Cluster, Server, effects, examples, is_installed, notes, until};
+use super::{Cluster, Server, effects, examples, is_installed, notes};
 use crate::harness::{DANSO, Ran, latest, project, turn};
 
 /// Programs that `cluster-up` requires.

@@ -1,7 +1,8 @@
 //! Models that throw, hang, exit, are not pure or do not follow the protocol.
 
 use std::path::Path;
-use std::time::{Duration, Instant};
+
+use danso_testing::wait::until;
 
 use super::{check, check_with, class, write_history};
 use crate::harness::{danso, project, start};
@@ -84,19 +85,10 @@ fn hanging(dir: &Path) -> [&'static str; 4] {
     ["check", "history.jsonl", "--model", "classes.py:Broken"]
 }
 
-#[track_caller]
-fn eventually(what: &str, is_done: impl Fn() -> bool) {
-    let deadline = Instant::now() + Duration::from_secs(120);
-    while !is_done() {
-        assert!(Instant::now() < deadline, "{what}");
-        std::thread::sleep(Duration::from_millis(20));
-    }
-}
-
 fn assert_ended(dir: &Path) {
     for pid in std::fs::read_to_string(dir.join("pids")).unwrap().split_whitespace() {
         let stat = || std::fs::read_to_string(format!("/proc/{pid}/stat"));
-        eventually("a process is left", || stat().ok().is_none_or(|stat| stat.contains(") Z ")));
+        until("the process ends", || stat().ok().is_none_or(|stat| stat.contains(") Z ")));
     }
 }
 
@@ -113,7 +105,7 @@ fn no_process_of_a_model_outlives_a_killed_danso() {
     let dir = tempfile::tempdir().unwrap();
     let args = [&hanging(dir.path())[..], &["--param", "timeout=10m", "--timeout", "10m"]].concat();
     let mut danso = start(dir.path(), &args);
-    eventually("the model does not start", || dir.path().join("pids").exists());
+    until("the model starts", || dir.path().join("pids").exists());
     danso.kill().unwrap();
     danso.wait().unwrap();
     assert_ended(dir.path());

@@ -1,6 +1,6 @@
 //! Runs whose model is a program, and which commands start it.
 
-use crate::harness::{danso, latest, quick, results, turn};
+use crate::harness::{counted, danso, latest, quick, results, turn};
 
 const TEST: &str = r#"
 load   = { processes = 1, rate = 40, time = "500ms", timeout = "60s" }
@@ -36,7 +36,7 @@ fn a_wrong_declaration_of_a_read_is_not_blamed_on_the_system() {
     write("client.sh", &format!("type=info{client}"));
     write("model.py", &model("next(self): return 7"));
     let _turn = turn();
-    danso(dir.path(), &["run", "t.toml", "--time", "1s"]);
+    counted(dir.path(), 3, &["run", "t.toml", "--time", "1s"]).exits(0);
     let run = latest(dir.path());
     let check = |method: &str| {
         write("model.py", &model(method));

@@ -8,7 +8,7 @@ use danso::vocab::Verdict;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::harness::{danso, project, quick, results, shell, turn};
+use crate::harness::{conclusive, counted, danso, project, quick, results, shell, turn};
 
 /// The commits, and the numbers of their run folders.
 const RELEASES: [(&str, usize); 2] = [("61b86b71", 10), ("35cfd464", 16)];
@@ -80,8 +80,7 @@ fn phases(run: &Path) -> Vec<(Value, Vec<Value>)> {
 fn replay(release: &str, name: &str) {
     println!("{release}/{name}");
     let (_turn, dir) = (turn(), copy(release));
-    // A busy machine may perform too few operations for a verdict.
-    danso(dir.path(), &["replay", name, "-n", "1"]).exits_with_any(&[0, 2]);
+    counted(dir.path(), 10, &["replay", name, "-n", "1"]).exits(0);
     let replayed = shell(dir.path(), "find danso-runs -name history.jsonl -printf %h").out;
     let runs = [name, replayed.as_str()].map(|run| dir.path().join(run));
     let [stored, new] = runs.each_ref().map(|run| read_json(&run.join("plan.json")));
@@ -140,7 +139,8 @@ fn a_hunt_continues_from_a_stored_corpus() {
         };
         let before = known();
         let hunt = "hunt probe --faults kill,pause --time 2s --rate 20 --budget 3s --corpus corpus";
-        shell(dir.path(), &format!("$DANSO {hunt} --seed 3")).exits_with_any(&[0, 2]);
+        let hunt = format!("DANSO_LOAD_OPS=30 $DANSO {hunt} --seed 3");
+        conclusive(|| shell(dir.path(), &hunt)).exits(0);
         let after = known();
         assert!(!before.is_empty() && before.keys().all(|point| after.contains_key(point)));
     }

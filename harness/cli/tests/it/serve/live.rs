@@ -1,8 +1,7 @@
 //! A run in progress, and one that was killed.
 
-use std::time::{Duration, Instant};
-
 use danso_browser::Browser;
+use danso_testing::wait::until;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
@@ -32,11 +31,7 @@ fn a_run_is_seen_while_it_goes_on_and_turns_into_its_report() {
     let server = Server::start(dir.path());
     let mut page = browser.open(&server.url("/"));
     let mut run = start(dir.path(), &ARGS);
-    let since = Instant::now();
-    while server.get("/latest").status == 404 {
-        assert!(since.elapsed() < Duration::from_secs(60), "there is no run folder");
-        std::thread::sleep(Duration::from_millis(20));
-    }
+    until("there is a run folder", || server.get("/latest").status != 404);
     let found = "fetch('/latest').then(r => r.ok && r.url)";
     let address = page.wait_for(found).as_str().unwrap().to_owned();
     page.go(&address);
@@ -63,21 +58,11 @@ fn a_killed_run_is_not_taken_for_one_under_way() {
     let dir = tempfile::tempdir().unwrap();
     let mut run = start(dir.path(), &ARGS);
     let server = Server::start(dir.path());
-    let since = Instant::now();
-    let until = |text: &str| {
-        while !server.get("/").body.contains(text) {
-            assert!(
-                since.elapsed() < Duration::from_secs(120),
-                "no {text} in {}",
-                server.get("/").body
-            );
-            std::thread::sleep(Duration::from_millis(50));
-        }
-    };
-    until("badge running");
+    let shows = |text: &str| until(text, || server.get("/").body.contains(text));
+    shows("badge running");
     run.kill().unwrap();
     run.wait().unwrap();
-    until("badge killed");
+    shows("badge killed");
     let folder = std::fs::read_link(dir.path().join("danso-runs/latest")).unwrap();
     let page = server.get(&format!("/run/danso-runs/{}", folder.display())).body;
     assert!(page.contains("danso report"), "the page does not say what to do: {page}");

@@ -9,6 +9,7 @@ use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
 use danso_testing::skip;
+use danso_testing::wait::until_ok;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::Value;
@@ -61,16 +62,15 @@ impl Server {
         command.env("PORT", port.to_string()).env("TMPDIR", dir.path());
         let process = command.stdout(log.try_clone().unwrap()).stderr(log).spawn().unwrap();
         let mut server = Server { port, dir, process };
-        let deadline = Instant::now() + Duration::from_secs(300);
-        loop {
+        until_ok(|| {
             let printed = std::fs::read_to_string(&path).unwrap();
             if printed.contains(&ready.replace("$PORT", &port.to_string())) {
-                return server;
+                return Ok(());
             }
-            let runs = server.process.try_wait().unwrap().is_none();
-            assert!(runs && Instant::now() < deadline, "it does not start:\n{printed}");
-            std::thread::sleep(Duration::from_millis(50));
-        }
+            assert!(server.process.try_wait().unwrap().is_none(), "it has ended:\n{printed}");
+            Err(format!("it does not start:\n{printed}"))
+        });
+        server
     }
 }
 

@@ -11,7 +11,7 @@ pub(super) const INSTALL: &str = "; to install, run: ";
 
 macro_rules! systems {
     ($($test:ident = $system:literal,)*) => {
-        const SYSTEMS: &[&str] = &[$($system),*];
+        pub(super) const SYSTEMS: &[&str] = &[$($system),*];
         $(
             #[test]
             #[ignore = "nightly"]

@@ -1,0 +1,86 @@
+//! One test for each page of the manual that shows commands.
+
+use std::path::{Path, PathBuf};
+
+use super::commands::{Runs, commands, expected, works};
+use crate::harness::project;
+
+macro_rules! pages {
+    ($($name:ident: $runs:ident,)*) => {
+        const PAGES: &[&str] = &[$(stringify!($name)),*];
+        $(
+            #[test]
+            fn $name() {
+                works(&page(stringify!($name)), Runs::$runs);
+            }
+        )*
+    };
+}
+
+// The name of each page, in any part of the manual, and when its runs are tested.
+pages! {
+    administration: Always,
+    certificates: Always,
+    checks: Always,
+    ci: Always,
+    clients: Nightly,
+    consistency: Always,
+    crash_points: Nightly,
+    faults: Nightly,
+    histories: Always,
+    hunting: Nightly,
+    installation: Always,
+    invariants: Always,
+    isolation: Always,
+    json: Always,
+    linearizability: Always,
+    maelstrom: Nightly,
+    models: Always,
+    replay_and_shrink: Always,
+    reports: Always,
+    rust: Always,
+    sagas: Always,
+    services: Nightly,
+    settings: Always,
+    targets: Always,
+    test_file: Always,
+    testing_your_system: Nightly,
+    traces: Always,
+    watches_and_leases: Nightly,
+    writing_workloads: Nightly,
+}
+
+/// These pages are tested by the modules of the same names.
+const ELSEWHERE: &[&str] = &["kubernetes", "ssh", "tutorial"];
+
+#[test]
+fn readme() {
+    works(&project().join("README.md"), Runs::Always);
+}
+
+#[test]
+fn every_command_has_a_test_and_one_exit_code() {
+    let systems: Vec<_> = crate::systems::pages().map(|name| name.replace('-', "_")).collect();
+    for page in manual() {
+        let name = test_name(&page);
+        let is_tested = [PAGES, ELSEWHERE].concat().contains(&&*name) || systems.contains(&name);
+        for command in commands(&std::fs::read_to_string(&page).unwrap()) {
+            assert!(is_tested, "{}: add `{name}: Always,` to {}", page.display(), file!());
+            assert!((0..=255).contains(&expected(&command)), "{command}");
+        }
+    }
+}
+
+fn manual() -> impl Iterator<Item = PathBuf> {
+    glob::glob(project().join("docs/**/*.md").to_str().unwrap()).unwrap().map(Result::unwrap)
+}
+
+fn test_name(page: &Path) -> String {
+    page.file_stem().unwrap().to_str().unwrap().replace('-', "_")
+}
+
+fn page(name: &str) -> PathBuf {
+    let mut found: Vec<_> = manual().filter(|page| test_name(page) == name).collect();
+    assert_eq!(found.len(), 1, "the pages with the name {name}: {found:?}");
+    found.remove(0)
+}
