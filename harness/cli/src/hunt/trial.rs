@@ -179,8 +179,9 @@ mod tests {
         let read = |file| std::fs::read(folder.join(file)).unwrap();
         let plan = danso_vocab::codec::plan::read(&read("plan.json")).unwrap();
         let results = danso_vocab::codec::results::read(&read("results.json")).unwrap();
-        let identities = crate::hunt::finding::identities(&results).into_iter().collect();
-        (seen(&folder, &plan, &results, true).unwrap(), identities)
+        let run = seen(&folder, &plan, &results, true).unwrap();
+        let identities = crate::hunt::finding::identities(&results, &run.subjects);
+        (run, identities.into_iter().collect())
     }
 
     #[test]

@@ -59,7 +59,7 @@ fn redis_with_tls_and_a_password_refuses_transactions() {
     certificate(dir.path());
     let test = r#"
         workload = "set"
-        load = { processes = 6, rate = 400, time = "2s" }
+        load = { processes = 6, rate = 400, time = "2s", timeout = "30s" }
         [target]
         kind = "process"
         nodes = 1
@@ -162,7 +162,7 @@ fn https_with_a_token_that_a_login_saves() {
     let test = format!(
         r#"
         workload = "set"
-        load = {{ processes = 3, rate = 100, time = "1s" }}
+        load = {{ processes = 3, rate = 100, time = "1s", timeout = "30s" }}
         [target]
         kind = "external"
         addresses = ["127.0.0.1:{port}"]

@@ -48,7 +48,8 @@ fn check_with(model: &str, steps: &[&str], more: &[&str]) -> Ran {
 }
 
 fn check(name: &str, steps: &[&str]) -> Ran {
-    check_with(&class(name), steps, &[])
+    // The verdict must not depend on the speed of the machine.
+    check_with(&class(name), steps, &["--timeout", "10m"])
 }
 
 #[test]

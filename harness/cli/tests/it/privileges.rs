@@ -50,7 +50,7 @@ pub(crate) fn confined(args: &str) -> Option<Ran> {
         skip("a limit on the number of user namespaces");
         return None;
     }
-    Some(confined(&format!("\"$DANSO\" {args}")))
+    Some(confined(&format!("env DANSO_LOAD_OPS=100 \"$DANSO\" {args}")))
 }
 
 #[test]

@@ -1,9 +1,11 @@
 //! Whole runs.
 
+use std::sync::atomic::{AtomicUsize, Ordering};
+
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
-use crate::harness::{Ran, counted, danso, latest, recorded, results, start, turn};
+use crate::harness::{Ran, conclusive, counted, danso, latest, recorded, results, start, turn};
 
 #[test]
 fn a_run_leaves_a_complete_folder_that_can_be_checked_and_reported_again() {
@@ -118,12 +120,18 @@ fn two_runs_at_once_do_not_disturb_each_other() {
         let args = [&args[..], &[faults, "--network", network]].concat();
         // With these seeds every partition cuts the leader off from another node, so that packets
         // are dropped.
-        let run = |seed| start(dir.path(), &[&args[..], &["--seed", seed]].concat());
-        let (a, b) = (run("6"), run("11"));
-        Ran::new(&a.wait_with_output().unwrap()).exits(0);
-        Ran::new(&b.wait_with_output().unwrap()).exits(0);
+        let started = AtomicUsize::new(0);
+        let run = |seed| {
+            started.fetch_add(1, Ordering::Relaxed);
+            counted(dir.path(), 100, &[&args[..], &["--seed", seed]].concat())
+        };
+        std::thread::scope(|scope| {
+            let other = scope.spawn(|| conclusive(|| run("6")));
+            conclusive(|| run("11")).exits(0);
+            other.join().unwrap().exits(0);
+        });
         let runs = std::fs::read_dir(dir.path().join("danso-runs/raft-kv")).unwrap().count();
-        assert_eq!(runs, 2, "a folder each");
+        assert_eq!(runs, started.into_inner(), "a folder each");
     }
 }
 

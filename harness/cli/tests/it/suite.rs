@@ -10,7 +10,7 @@ use nix::unistd::Pid;
 use quick_xml::Reader;
 use quick_xml::events::Event;
 
-use crate::harness::{danso, latest, nightly, project, shell, start, turn};
+use crate::harness::{counted, danso, latest, nightly, project, shell, start, turn};
 use crate::killed::processes;
 
 /// Two tests that pass in a second, one that is expected to be invalid and is not.
@@ -166,7 +166,7 @@ fn a_test_that_takes_too_long_is_ended_in_good_order() {
     let test = "[[test]]\nname = \"long\"\ntarget = \"noop\"\ntime = \"10m\"\ntimeout = \"1s\"\n\
                 [[test]]\nname = \"short\"\ntarget = \"noop\"\ntime = \"300ms\"\n";
     std::fs::write(dir.path().join("s.toml"), test).unwrap();
-    let said = danso(dir.path(), &["suite", "s.toml"]);
+    let said = counted(dir.path(), 100, &["suite", "s.toml"]);
     said.exits(2).says("timeout").says("1 unknown, 1 passed");
     let said = danso(dir.path(), &["suite", "s.toml", "--fail-fast"]);
     said.exits(2).says("--fail-fast").says("1 unknown, 1 not run");

@@ -5,7 +5,7 @@ use std::net::{TcpListener, UdpSocket};
 use std::path::PathBuf;
 use std::process::Command;
 use std::sync::mpsc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use danso_sandbox::command::NodeCommand;
 use danso_sandbox::points::{Arm, Armed, Hit, Peers, Points};

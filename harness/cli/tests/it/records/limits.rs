@@ -11,7 +11,8 @@ fn rows_without_an_end_are_rejected() {
         ("0,write,1,1,2", ",", "this row has more than 16384 cells"),
     ] {
         let input = format!("printf '{header}{start}'; tr '\\0' '{byte}' < /dev/zero");
-        let script = format!("ulimit -v 4000000; ({input}) | '{DANSO}' check - --model register");
+        let check = "check - --model register --timeout 10m";
+        let script = format!("ulimit -v 4000000; ({input}) | '{DANSO}' {check}");
         shell(dir.path(), &script).exits(254).says("-:2:1:").says(message);
     }
 }
