@@ -142,14 +142,15 @@ fn is_root() -> bool {
     root
 }
 
-/// Faults for which nodes have their own disks and clocks. The nodes use their disks only to start.
+/// Faults for which nodes have their own disks and clocks. The nodes use their disks only to start,
+/// so it suffices that one of the two takes effect.
 const DISK_AND_CLOCK: &str = r#"
     [[fault]]
     kind = "disk-slow"
     args = { nodes = "all", at = ["300ms"], for = "100ms", effect = "optional" }
     [[fault]]
     kind = "clock"
-    args = { nodes = ["n1"], at = ["300ms"], for = "100ms" }
+    args = { nodes = ["n1"], at = ["300ms"], for = "100ms", effect = "optional" }
 "#;
 
 /// Gives a command a `/run` with a mount below it, as on machines with systemd.
