@@ -86,8 +86,7 @@ fn levels_are_those_of_brute_force() {
         let shape = shape(&mut rng);
         let history = untied(&random(&mut rng, shape, kind));
         let (finding, levels) = survey(&history, Some(kind.lists));
-        // The templates take for granted that an element has one writer.
-        if kind.lists && !finding.stats.contains_key("ambiguous-reads") {
+        if kind.lists {
             truth::hold(truth::LISTS, &history, &finding);
         }
         let Some(levels) = &levels else {

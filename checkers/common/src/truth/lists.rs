@@ -25,6 +25,11 @@ fn appends(op: &Op<'_>, key: &str, value: &str) -> bool {
     appended(op, key).iter().any(|v| v == value)
 }
 
+/// Whether this element is appended to this key more than once.
+fn is_repeated(s: &Said<'_>, key: &str, value: &str) -> bool {
+    s.history.ops().flat_map(|op| appended(&op, key)).filter(|v| v == value).count() > 1
+}
+
 /// Whether a dependency between two transactions follows from some read.
 fn depends(s: &Said<'_>, from: &Op<'_>, to: &Op<'_>, kind: &str) -> bool {
     let arg = from.arg().into_owned();
@@ -78,6 +83,20 @@ fn is_cycle(s: &Said<'_>) -> bool {
 /// Explanations of anomalies of transactions on lists.
 pub const LISTS: &[Claim] = &[
     Claim {
+        words: "value {v} of key {k} has several possible writers, and each causes an anomaly: {case}",
+        // Brute force confirms the level that this rules out.
+        holds: |s| is_repeated(s, s.text("k"), s.text("v")),
+    },
+    Claim {
+        words: "either equal elements are not in the real-time order of their appends, or {case}",
+        // As above: the case holds only for one choice of writers.
+        holds: |s| {
+            let steps = s.history.ops().filter_map(|op| Some(op.arg().list()?.to_vec())).flatten();
+            let mut steps = steps.map(|step| elements(&step));
+            steps.any(|step| is_repeated(s, &step[1], &step[2]))
+        },
+    },
+    Claim {
         words: "{a} read key {k} as {list}, but had itself {earlier} before",
         holds: |s| !lists(&s.op("a"), s.text("k")).is_empty(),
     },
@@ -117,7 +136,7 @@ pub const LISTS: &[Claim] = &[
         words: "{a} read element {v} of key {k} without the element that {w} had appended before it",
         holds: |s| {
             let own = appended(&s.op("w"), s.text("k"));
-            reads_element(s) && own.iter().position(|v| v == s.text("v")) > Some(0)
+            reads_element(s) && own.iter().skip(1).any(|v| v == s.text("v"))
         },
     },
     Claim {
@@ -126,8 +145,7 @@ pub const LISTS: &[Claim] = &[
             let own = appended(&s.op("w"), s.text("k"));
             let is_end = |list: &Vec<String>| list.last().is_some_and(|v| v == s.text("v"));
             lists(&s.op("a"), s.text("k")).iter().any(is_end)
-                && own.contains(&s.text("v").to_owned())
-                && own.last().is_some_and(|v| v != s.text("v"))
+                && own.iter().rev().skip(1).any(|v| v == s.text("v"))
         },
     },
     Claim {
