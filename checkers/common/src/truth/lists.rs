@@ -25,9 +25,14 @@ fn appends(op: &Op<'_>, key: &str, value: &str) -> bool {
     appended(op, key).iter().any(|v| v == value)
 }
 
-/// Whether this element is appended to this key more than once.
-fn is_repeated(s: &Said<'_>, key: &str, value: &str) -> bool {
-    s.history.ops().flat_map(|op| appended(&op, key)).filter(|v| v == value).count() > 1
+/// How often this element is appended to this key.
+fn appends_of(s: &Said<'_>, key: &str, value: &str) -> usize {
+    s.history.ops().flat_map(|op| appended(&op, key)).filter(|v| v == value).count()
+}
+
+/// Whether a list of this key lacks some append of this element.
+fn misses(s: &Said<'_>, key: &str, list: &[String], value: &str) -> bool {
+    list.iter().filter(|v| *v == value).count() < appends_of(s, key, value)
 }
 
 /// Whether a dependency between two transactions follows from some read.
@@ -36,27 +41,25 @@ fn depends(s: &Said<'_>, from: &Op<'_>, to: &Op<'_>, kind: &str) -> bool {
     let other = to.arg().into_owned();
     let steps = [&arg, &other].into_iter().filter_map(|arg| arg.list()).flatten();
     let mut keys = steps.filter_map(|step| Some(step.list()?.get(1)?.to_string()));
-    let has = |list: &[String], v: &String| list.contains(v);
     keys.any(|key| match kind {
         "wr" => {
             let own = appended(from, &key);
-            let later = appended(to, &key);
+            let mut later = appended(to, &key);
+            later.retain(|v| !own.contains(v));
             let last = |list: &[String]| list.iter().rfind(|v| !later.contains(v)).cloned();
             lists(to, &key).iter().any(|list| last(list).is_some_and(|last| own.contains(&last)))
         }
         "rw" => {
             let later = appended(to, &key);
-            lists(from, &key).iter().any(|list| later.iter().any(|v| !has(list, v)))
+            lists(from, &key).iter().any(|list| later.iter().any(|v| misses(s, &key, list, v)))
         }
         _ => {
             let (first, second) = (appended(from, &key), appended(to, &key));
             let ordered = |list: &[String]| {
                 let at = |values: &[String]| list.iter().position(|v| values.contains(v));
                 // What the list does not show was appended later.
-                let later = |a: usize| {
-                    second.iter().any(|v| list.iter().position(|e| e == v).is_none_or(|b| a < b))
-                };
-                at(&first).is_some_and(|a| later(a) || list.len() > a + 1)
+                let is_later = second.iter().any(|v| misses(s, &key, list, v));
+                at(&first).is_some_and(|a| is_later || list.len() > a + 1)
             };
             s.history.ops().any(|op| lists(&op, &key).iter().any(|list| ordered(list)))
         }
@@ -85,7 +88,7 @@ pub const LISTS: &[Claim] = &[
     Claim {
         words: "value {v} of key {k} has several possible writers, and each causes an anomaly: {case}",
         // Brute force confirms the level that this rules out.
-        holds: |s| is_repeated(s, s.text("k"), s.text("v")),
+        holds: |s| appends_of(s, s.text("k"), s.text("v")) > 1,
     },
     Claim {
         words: "either equal elements are not in the real-time order of their appends, or {case}",
@@ -93,7 +96,7 @@ pub const LISTS: &[Claim] = &[
         holds: |s| {
             let steps = s.history.ops().filter_map(|op| Some(op.arg().list()?.to_vec())).flatten();
             let mut steps = steps.map(|step| elements(&step));
-            steps.any(|step| is_repeated(s, &step[1], &step[2]))
+            steps.any(|step| appends_of(s, &step[1], &step[2]) > 1)
         },
     },
     Claim {
@@ -159,7 +162,7 @@ pub const LISTS: &[Claim] = &[
     Claim {
         words: "{a} read key {k} as {list} and then appended {v}, so it missed element {x}, which {w} appended",
         holds: |s| {
-            let lacks = |list: &Vec<String>| !list.iter().any(|v| v == s.text("x"));
+            let lacks = |list: &Vec<String>| misses(s, s.text("k"), list, s.text("x"));
             lists(&s.op("a"), s.text("k")).iter().any(lacks)
                 && appends(&s.op("a"), s.text("k"), s.text("v"))
                 && appends(&s.op("w"), s.text("k"), s.text("x"))
