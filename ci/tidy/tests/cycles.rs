@@ -23,6 +23,7 @@ const CRATES: &[&str] = &[
     "harness/vocab",
     "reports",
     "targets",
+    "targets/adapters",
     "workloads",
 ];
 

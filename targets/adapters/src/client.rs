@@ -80,6 +80,17 @@ pub const CLIENTS: &[ClientKind] = &[
     zookeeper::KIND,
 ];
 
+/// The kind of database of this name.
+pub(crate) fn find_database(name: &str) -> Option<&'static query::DatabaseKind> {
+    const KINDS: &[query::DatabaseKind] = &[
+        #[cfg(feature = "postgres")]
+        postgres::DATABASE,
+        #[cfg(feature = "mysql")]
+        mysql::DATABASE,
+    ];
+    KINDS.iter().find(|kind| kind.name == name)
+}
+
 /// The client that is not defined here, but supplied in Rust.
 pub const RUST: &str = "rust";
 

@@ -12,6 +12,7 @@ mod names;
 mod project;
 mod read;
 mod storage;
+mod table;
 #[cfg(test)]
 mod tests;
 mod translate;
@@ -24,8 +25,10 @@ use danso_vocab::codec::json;
 use serde_json::Value as Json;
 
 use self::config::{ComposeConfig, RoleSize};
+use self::image::Inspect;
 use self::project::Project;
-use self::translate::{Inspect, Table, Translation, in_service};
+use self::table::{Table, in_service};
+use self::translate::Translation;
 use crate::{ConfigError, DeclaredTarget, Settings, TargetKind, client, process, split_settings};
 
 /// The registry's row.

@@ -9,7 +9,8 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use super::text::{CheckText, Place};
-use crate::client::query::{self, Credentials, DatabaseKind, RowSource};
+use crate::client::find_database;
+use crate::client::query::{Credentials, DatabaseKind, RowSource};
 use crate::secret::Secret;
 use crate::tls::Tls;
 use crate::{ConfigError, Settings, config, split_settings};
@@ -58,7 +59,7 @@ pub(super) fn query(
     client: Option<&Value>,
     settings: &Settings,
 ) -> Result<Box<dyn Query>, ConfigError> {
-    let kind_of = |table: &Value| query::find(table.get("kind")?.str()?).map(|kind| kind.name);
+    let kind_of = |table: &Value| find_database(table.get("kind")?.str()?).map(|kind| kind.name);
     let own_kind = client.and_then(|client| client.get("kind")).and_then(Value::str);
     let usual = settings
         .get("client")
@@ -77,7 +78,7 @@ pub(super) fn query(
     }
     let build = || -> Result<Box<dyn Query>, ConfigError> {
         let config: DatabaseConfig = config::parse(&Value::Map(table))?;
-        let kind = config.kind.as_deref().and_then(query::find);
+        let kind = config.kind.as_deref().and_then(find_database);
         let kind =
             kind.ok_or_else(|| ConfigError::new("kind must be postgres or mysql").at("kind"))?;
         let missing = || ConfigError::new("user is missing: the user that logs in");

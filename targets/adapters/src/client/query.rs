@@ -15,17 +15,6 @@ pub(crate) struct DatabaseKind {
     pub(crate) open: fn(Credentials) -> Box<dyn RowSource>,
 }
 
-/// The kind of this name.
-pub(crate) fn find(name: &str) -> Option<&'static DatabaseKind> {
-    const KINDS: &[DatabaseKind] = &[
-        #[cfg(feature = "postgres")]
-        super::postgres::DATABASE,
-        #[cfg(feature = "mysql")]
-        super::mysql::DATABASE,
-    ];
-    KINDS.iter().find(|kind| kind.name == name)
-}
-
 /// What a login needs.
 #[cfg_attr(not(any(feature = "mysql", feature = "postgres")), allow(dead_code))]
 pub(crate) struct Credentials {

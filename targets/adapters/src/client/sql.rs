@@ -55,11 +55,10 @@ use danso_vocab::Value;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::Deserialize;
 
-use self::login::{Routing, Shared};
+use self::login::Shared;
 pub(super) use self::rows::row_source;
-pub(super) use self::session::{Database, Login, Session, SqlError};
-pub(super) use self::statement::SqlResponse;
-use self::statement::{SqlOp, SqlOpConfig};
+pub(super) use self::session::{Database, Login, Session, SqlError, SqlResponse};
+use self::statement::{Routing, SqlOp, SqlOpConfig};
 use self::transaction::SqlTxn;
 use self::worker::Worker;
 use super::{ClientProtocol, txn};

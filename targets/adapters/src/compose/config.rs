@@ -7,7 +7,7 @@ use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::Deserialize;
 use serde_json::Value as Json;
 
-use super::translate::Table;
+use super::table::Table;
 use crate::setting::Strings;
 use crate::{ConfigError, Settings, config, process, schema, split_settings};
 

@@ -5,8 +5,11 @@ use serde_json::Value as Json;
 
 use super::config::Overrides;
 use super::project::Service;
-use super::translate::{Inspect, Table, put};
+use super::table::{Table, put};
 use crate::{ConfigError, Settings};
+
+/// Reads the settings of an image.
+pub(super) type Inspect<'a> = &'a dyn Fn(&str) -> Result<danso_images::Config, String>;
 
 /// Completes a role and validates it. `common` has the keys of `[target]`. The image is read only
 /// if it is needed.

@@ -3,7 +3,7 @@
 use serde_json::Value as Json;
 
 use super::project::{Project, Service};
-use super::translate::Table;
+use super::table::{Table, is_set};
 use crate::ConfigError;
 
 /// Keys for Compose and the engine themselves, and restrictions that danso does not enforce.
@@ -39,17 +39,6 @@ pub(super) fn unsupported(key: &str, reason: &str) -> ConfigError {
         "`{key}` of the Compose file is not supported: {reason}; write ignore = [\"{top}\"] to run \
          the service without it, or nodes = 0 to leave the service out"
     ))
-}
-
-/// Whether a value differs from that of a missing key.
-pub(super) fn is_set(value: &Json) -> bool {
-    match value {
-        Json::Null | Json::Bool(false) => false,
-        Json::String(text) => !text.is_empty(),
-        Json::Array(items) => !items.is_empty(),
-        Json::Object(entries) => !entries.is_empty(),
-        _ => true,
-    }
 }
 
 /// # Errors

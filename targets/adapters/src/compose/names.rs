@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::project::{Project, Service};
-use super::translate::{Table, in_service};
+use super::table::{Table, in_service};
 use crate::ConfigError;
 
 /// The longest host name.

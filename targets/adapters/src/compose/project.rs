@@ -7,7 +7,7 @@ use serde::Deserialize;
 use serde_json::Value as Json;
 
 use super::config::Overrides;
-use super::translate::Table;
+use super::table::Table;
 use crate::ConfigError;
 use crate::config::no_such;
 

@@ -6,9 +6,9 @@ use std::path::Path;
 use serde_json::Value as Json;
 
 use super::config::Overrides;
-use super::keys::{is_set, unsupported};
+use super::keys::unsupported;
 use super::project::{Mount, Project, Service};
-use super::translate::Table;
+use super::table::{Table, is_set};
 use crate::ConfigError;
 
 /// Folders of the host with sockets, devices and the state of the kernel.

@@ -8,19 +8,15 @@ use nix::sys::signal::Signal;
 use serde_json::{Value as Json, json};
 
 use super::config::Overrides;
+use super::image::{self, Inspect};
 use super::keys::{self, unsupported};
+use super::names;
 use super::project::{Healthcheck, Project, Service, is_awaited};
 use super::storage::{self, VolumeUsers};
-use super::{image, names};
+use super::table::{Table, in_service, put};
 use crate::process::MAX_NODES;
 use crate::template::escape;
 use crate::{ConfigError, Settings};
-
-/// A table of settings.
-pub(super) type Table = serde_json::Map<String, Json>;
-
-/// Reads the settings of an image.
-pub(super) type Inspect<'a> = &'a dyn Fn(&str) -> Result<danso_images::Config, String>;
 
 /// How long a service may take to become ready, unless its health check allows more. Images of
 /// databases create their files at the first start.
@@ -95,12 +91,6 @@ pub(super) fn services(
     Ok(translation)
 }
 
-/// Names the service in the text too, because the test file need not have a table for it.
-pub(super) fn in_service(mut error: ConfigError, name: &str) -> ConfigError {
-    error.why = format!("service `{name}`: {}", error.why);
-    error.at(name).at("services")
-}
-
 impl Context<'_> {
     /// The keys that roles and jobs have in common.
     fn container(
@@ -165,14 +155,6 @@ fn job(service: &Service, mut table: Table, own: &Table) -> Result<Table, Config
     table.remove("volumes");
     apply(own, &mut table);
     Ok(table)
-}
-
-/// Sets a key, unless the value is empty.
-pub(super) fn put(table: &mut Table, key: &str, value: impl Into<Json>) {
-    let value = value.into();
-    if keys::is_set(&value) {
-        table.insert(key.to_owned(), value);
-    }
 }
 
 /// Applies the table of the test file, except for the keys that are translated together with those

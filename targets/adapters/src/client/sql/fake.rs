@@ -4,8 +4,7 @@ use std::sync::{Arc, Mutex as Slot};
 
 use danso_vocab::Value;
 
-use super::session::{Database, Login, Session, SqlError};
-use super::statement::SqlResponse;
+use super::session::{Database, Login, Session, SqlError, SqlResponse};
 
 /// The behaviour of a server: a response to each statement, by its text.
 pub(super) type Server = dyn Fn(&str) -> Result<SqlResponse, SqlError> + Send + Sync;

@@ -7,32 +7,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
-use schemars::JsonSchema;
-use serde::Deserialize;
-
 use super::Isolation;
 use super::session::{Database, Session, SqlError};
-use super::statement::SqlOp;
+use super::statement::{Routing, SqlOp};
 use super::transaction::SqlTxn;
 use crate::cluster_view::ClusterView;
 use crate::connect;
 
 /// How long the search for the primary waits for a node before it also asks the next one.
 const ATTEMPT_DELAY: Duration = Duration::from_millis(700);
-
-/// The choice of the node.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, JsonSchema)]
-#[serde(rename_all = "kebab-case")]
-#[schemars(inline)]
-pub(super) enum Routing {
-    /// Only the client's own node.
-    #[default]
-    Home,
-    /// The first node that reports that it accepts writes, queried in turn from the client's own
-    /// node on. It is used until the session breaks or it rejects a write. If several nodes report
-    /// this, different clients may use different ones: as applications would.
-    Primary,
-}
 
 /// The data that all clients share.
 pub(super) struct Shared<D> {

@@ -2,7 +2,6 @@
 
 use danso_vocab::Value;
 
-use super::statement::SqlResponse;
 use crate::secret::Secret;
 use crate::tls::Connector;
 
@@ -89,6 +88,17 @@ pub(in crate::client) trait Session: Send + Sync {
 
     /// Why the last request may not be committed as required although the server reported success.
     fn uncertainty(&self) -> Option<String>;
+}
+
+/// A server's response to a statement.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(in crate::client) struct SqlResponse {
+    /// The names of its columns, if it has rows.
+    pub(in crate::client) columns: Vec<String>,
+    /// Its rows.
+    pub(in crate::client) rows: Vec<Vec<Value>>,
+    /// The number of rows it found, inserted, changed or deleted.
+    pub(in crate::client) affected: u64,
 }
 
 /// Why a request did not succeed.

@@ -7,8 +7,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use super::keyword;
-use super::login::Routing;
-use super::session::Database;
+use super::session::{Database, SqlResponse};
 use super::writes::Writes;
 use crate::ConfigError;
 use crate::client::op;
@@ -40,6 +39,20 @@ pub(super) struct SqlOpConfig {
     /// The node that receives this operation, if it differs from `to` of `[client]`.
     #[schemars(extend("examples" = ["home"]))]
     to: Option<Routing>,
+}
+
+/// The choice of the node.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+#[schemars(inline)]
+pub(super) enum Routing {
+    /// Only the client's own node.
+    #[default]
+    Home,
+    /// The first node that reports that it accepts writes, queried in turn from the client's own
+    /// node on. It is used until the session breaks or it rejects a write. If several nodes report
+    /// this, different clients may use different ones: as applications would.
+    Primary,
 }
 
 /// One statement, or those of a transaction.
@@ -97,17 +110,6 @@ pub(super) struct Statement {
     pub(super) ok: Option<ResultReader>,
     /// The values that later steps can refer to.
     pub(super) save: Vec<(String, ResultReader)>,
-}
-
-/// A server's response to a statement.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(in crate::client) struct SqlResponse {
-    /// The names of its columns, if it has rows.
-    pub(in crate::client) columns: Vec<String>,
-    /// Its rows.
-    pub(in crate::client) rows: Vec<Vec<Value>>,
-    /// The number of rows it found, inserted, changed or deleted.
-    pub(in crate::client) affected: u64,
 }
 
 /// The part of a response to use, and the steps to apply to it.

@@ -15,9 +15,8 @@ use danso_vocab::{Call, Value};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::login::Routing;
-use super::session::Database;
-use super::statement::{ResultReader, SqlOp, SqlResponse, Statement};
+use super::session::{Database, SqlResponse};
+use super::statement::{ResultReader, Routing, SqlOp, Statement};
 use crate::ConfigError;
 use crate::client::txn;
 use crate::config;

@@ -23,9 +23,9 @@ use danso_engine::target::{Client, Destination, Fut};
 use danso_vocab::stored::ErrorCode;
 use danso_vocab::{Call, Outcome, Value};
 
-use super::login::{Routing, Shared};
-use super::session::{Database, Session, SqlError};
-use super::statement::{SqlOp, SqlResponse, values};
+use super::login::Shared;
+use super::session::{Database, Session, SqlError, SqlResponse};
+use super::statement::{Routing, SqlOp, values};
 use super::transaction::Transaction;
 use crate::client::txn::TXN;
 use crate::cluster_view::ClusterView;

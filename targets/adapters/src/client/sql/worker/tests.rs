@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use super::super::Isolation;
 use super::super::fake::{DOUBTED, Fake, Handle};
-use super::super::statement::{SqlOpConfig, SqlResponse};
+use super::super::statement::SqlOpConfig;
 use super::super::transaction::SqlTxn;
 use super::*;
 use crate::cluster_view::Host;
