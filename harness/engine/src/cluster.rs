@@ -43,8 +43,9 @@ use self::versions::Versions;
 use self::writes::Writes;
 use crate::record::run_dir::RunDir;
 use crate::target::action::ActionLog;
+use crate::target::parts::TargetParts;
 use crate::target::roles::Roles;
-use crate::target::{Fut, Member, StopPolicy, Target};
+use crate::target::{Fut, Member, StopPolicy};
 
 /// How often a starting node is checked for readiness.
 const READY_POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -56,7 +57,7 @@ const HOOK_TIMEOUT: Duration = Duration::from_secs(15);
 /// A running target: members, their processes, their network. Nemeses act on it.
 pub struct Cluster {
     /// The definition of the system under test.
-    pub target: Arc<dyn Target>,
+    pub target: Arc<TargetParts>,
     /// The members, in order.
     pub members: Vec<Member>,
     /// Their roles.
@@ -112,7 +113,7 @@ impl Cluster {
     /// # Errors
     /// If it has no members, or the manager thread cannot be created.
     pub fn new(
-        target: Arc<dyn Target>,
+        target: Arc<TargetParts>,
         members: Vec<Member>,
         network: Arc<dyn Network>,
         run_dir: RunDir,
@@ -122,10 +123,10 @@ impl Cluster {
         let shaped = network.clone();
         let shaper = Shaper::new(Box::new(move |policies| shaped.set(policies)));
         Ok(Cluster {
-            roles: Roles::new(target.roles()),
+            roles: Roles::new(target.roles.clone()),
             rules: None,
             actions: ActionLog::default(),
-            versions: Versions::new(target.versions()),
+            versions: Versions::new(target.versions.clone()),
             target,
             members,
             processes: ProcessManager::new(exe)?.elsewhere(network.remote()),
@@ -157,7 +158,7 @@ impl Cluster {
     /// The nodes that clients send their requests to; at least one.
     pub fn homes(&self) -> Vec<NodeId> {
         let homes: Vec<_> =
-            self.nodes().into_iter().filter(|n| self.target.has_clients(*n)).collect();
+            self.nodes().into_iter().filter(|n| self.target.clients.has_clients(*n)).collect();
         if homes.is_empty() { self.nodes() } else { homes }
     }
 
@@ -201,11 +202,11 @@ impl Cluster {
     /// As [`Cluster::start`].
     pub fn start_delayed(&self, node: NodeId, delay: Duration) -> Result<bool, String> {
         let member = self.member(node)?;
-        let program = self.next_program(node);
+        let TargetParts { program, config, .. } = &**self.next_program(node);
         let Some(command) = program.command(member)? else { return Ok(false) };
         let (data, logs) = (self.run_dir.data(node), self.run_dir.node(node));
         std::fs::create_dir_all(&data).map_err(|e| format!("{}: {e}", data.display()))?;
-        for (path, text) in program.files(member)? {
+        for (path, text) in config.files(member)? {
             let unwritable = |e: io::Error| format!("{}: {e}", path.display());
             path.parent().map_or(Ok(()), std::fs::create_dir_all).map_err(unwritable)?;
             std::fs::write(&path, text).map_err(unwritable)?;
@@ -280,8 +281,8 @@ impl Cluster {
                 Ok(Err(reason)) => last = Some(reason),
                 Err(_) => {}
             }
-            let ours = self.target.command(member).map_err(NotReady::Invalid)?.is_some();
-            let restarts = self.target.restart_delay(node).is_some();
+            let ours = self.target.program.command(member).map_err(NotReady::Invalid)?.is_some();
+            let restarts = self.target.nodes.restart_delay(node).is_some();
             if ours && !restarts && self.processes.pid(node).is_none() {
                 let stderr = self.processes.stderr(node);
                 let words = stderr.lines().last().unwrap_or("no error message");
@@ -303,8 +304,9 @@ impl Cluster {
     /// # Errors
     /// Why one is not, followed by the last lines of its output.
     pub(crate) async fn started(&self, nodes: &[NodeId]) -> Result<(), String> {
-        let ready =
-            nodes.iter().map(|node| self.ready(*node, self.target.node_ready_timeout(*node)));
+        let ready = nodes
+            .iter()
+            .map(|node| self.ready(*node, self.target.timeouts.node_ready_timeout(*node)));
         let failed = nodes.iter().zip(join_all(ready).await);
         let failed = failed.filter_map(|(node, ready)| Some((*node, ready.err()?.to_string())));
         // A node that has ended may be the reason why the others are not ready.
@@ -321,8 +323,10 @@ impl Cluster {
     /// The current leaders; `None` if they cannot be determined in time.
     pub(crate) async fn leaders(&self) -> Option<Vec<NodeId>> {
         let probes = self.members.iter().filter_map(|member| {
-            let probe =
-                self.for_nodes(std::slice::from_ref(&member.id), self.target.is_primary(member)?);
+            let probe = self.for_nodes(
+                std::slice::from_ref(&member.id),
+                self.target.leaders.is_primary(member)?,
+            );
             Some((member.id, Box::pin(probe) as Fut<'_, _>))
         });
         let mut probes: Vec<_> = probes.collect();
@@ -331,8 +335,9 @@ impl Cluster {
             probes.retain(|(node, _)| !self.is_held(*node, Hold::Paused) && !is_down(*node));
             return self.leaders.find(probes).await;
         }
-        let ask =
-            |members| tokio::time::timeout(leaders::USUAL_TIMEOUT, self.target.primaries(members));
+        let ask = |members| {
+            tokio::time::timeout(leaders::USUAL_TIMEOUT, self.target.leaders.primaries(members))
+        };
         let running = self.members.iter().filter(|m| !self.is_held(m.id, Hold::Paused));
         let running: Vec<_> = running.cloned().collect();
         let found = match ask(&self.members).await {
@@ -362,7 +367,7 @@ impl Cluster {
     /// # Errors
     /// One line: the target's error, or that it took too long.
     pub async fn hook(&self, hook: &str, node: NodeId) -> Result<String, String> {
-        let done = self.target.hook(hook, self.member(node)?, &self.members);
+        let done = self.target.commands.hook(hook, self.member(node)?, &self.members);
         let done = tokio::time::timeout(HOOK_TIMEOUT, self.for_nodes(&[node], done)).await;
         let done = done.unwrap_or_else(|_| Err(format!("no answer within {HOOK_TIMEOUT:?}")));
         done.map_err(|e| format!("{hook} {node}: {e}"))
@@ -443,7 +448,7 @@ impl Cluster {
             // Waits for a restart in progress.
             let starts = self.starts(m.id);
             let _none = starts.read().await;
-            let StopPolicy { signal, grace } = self.target.stop_policy(m.id);
+            let StopPolicy { signal, grace } = self.target.nodes.stop_policy(m.id);
             if let Err(error) = self.processes.stop(m.id, signal, grace).await {
                 tracing::warn!(%error, node = %m.id, "could not be stopped");
             }

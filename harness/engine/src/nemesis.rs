@@ -147,6 +147,11 @@ impl Nemesis {
         arg::rename(self.args, args, |arg| arg.name)
     }
 
+    /// Whether the platform of a target injects it. danso itself runs the user's commands.
+    pub(crate) fn needs_platform(&self, args: &BTreeMap<String, Value>) -> bool {
+        self.needs(args).iter().any(|need| *need != Need::Actions)
+    }
+
     /// These arguments as plans and histories store them, and as platforms get them.
     fn stored_names(&self, args: &BTreeMap<String, Value>) -> BTreeMap<String, Value> {
         arg::rename(self.args, args, Arg::stored_name)
@@ -191,7 +196,7 @@ impl Nemesis {
     ) -> Result<Fault, String> {
         let mut fault = self.draw_once(args, context, rng)?;
         let platform = context.capabilities.platform.as_ref();
-        let Some(platform) = platform.filter(|_| !self.needs(args).is_empty()) else {
+        let Some(platform) = platform.filter(|_| self.needs_platform(args)) else {
             return Ok(fault);
         };
         for _ in 0..MAX_REDRAWS {
@@ -405,7 +410,7 @@ pub fn available(
         return Err(DrawError::TooFewNodes { kind });
     }
     let capabilities = context.capabilities;
-    let supported = match capabilities.platform.as_ref().filter(|_| !needs.is_empty()) {
+    let supported = match capabilities.platform.as_ref().filter(|_| nemesis.needs_platform(args)) {
         Some(platform) => platform.can(kind, &nemesis.stored_names(args)),
         None => needs.into_iter().try_for_each(|need| capabilities.have(need)),
     };

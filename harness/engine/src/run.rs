@@ -36,7 +36,7 @@ use danso_sandbox::shell::Session;
 use danso_sandbox::task;
 use danso_vocab::event::note;
 use danso_vocab::stored::RunPlan;
-use danso_vocab::{Event, Generator, Name, NodeId, Note, Plan, WorkerInfo};
+use danso_vocab::{Event, Generator, Name, NodeId, Note, Plan, WorkerInfo, warning};
 
 use self::late::Backlog;
 use self::resilience::RetryPolicy;
@@ -49,7 +49,8 @@ use crate::record::recorder::{Observer, Recorder};
 use crate::record::run_dir::RunDir;
 use crate::record::undo::UndoLog;
 use crate::schedule::LastFault;
-use crate::target::{Connect, Member, Printed, Target};
+use crate::target::parts::TargetParts;
+use crate::target::{Connect, Member, Printed};
 
 /// The usual [`Setup::closing_timeout`].
 pub const CLOSING_TIMEOUT: Duration = Duration::from_secs(20);
@@ -72,7 +73,7 @@ pub struct LateEffects {
 /// What a run needs in addition to its plan.
 pub struct Setup {
     /// The definition of the system under test.
-    pub target: Arc<dyn Target>,
+    pub target: Arc<TargetParts>,
     /// The network, already open.
     pub network: Arc<dyn Network>,
     /// The run folder.
@@ -182,6 +183,7 @@ pub fn run(plan: &RunPlan, mut setup: Setup) -> Result<RunStats, RunError> {
     let runtimes = [Party::Control, Party::Clients].map(|party| setup.network.runtime(party).id());
     let _commands = Session::new(&setup.exe, runtimes);
     warnings.extend(cluster.prepare(&plan.schedule).map_err(|e| RunError::Start(e.to_string()))?);
+    warnings.extend(setup.target.warnings.iter().map(|text| warning::note(text)));
     warnings.extend(cluster.prepare_points(plan, &recorder).map_err(RunError::Start)?);
     if setup.inspection.assertions {
         cluster.assertions.insert(Assertions::new(recorder.clone())).follow().map_err(internal)?;

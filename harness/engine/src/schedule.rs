@@ -186,8 +186,7 @@ impl InjectionContext {
     /// What injects this fault in place of danso, if anything does.
     fn platform(&self, fault: &Fault) -> Option<Arc<dyn Platform>> {
         let args = fault.args.map().cloned().unwrap_or_default();
-        // The user's own commands need nothing of it.
-        let needs = |nemesis: &nemesis::Nemesis| !nemesis.needs(&args).is_empty();
+        let needs = |nemesis: &nemesis::Nemesis| nemesis.needs_platform(&args);
         self.cluster.target.platform().filter(|_| nemesis::find(&fault.kind).is_some_and(needs))
     }
 
@@ -202,7 +201,7 @@ impl InjectionContext {
         // Before the undo log is written: `heal` may have to run without this cluster.
         if let Ok(member) = self.cluster.member(nodes.first().copied().unwrap_or(NodeId(1))) {
             nemesis::fill_commands(&mut fault, |name| {
-                self.cluster.target.placeholder(name, member)
+                self.cluster.target.commands.placeholder(name, member)
             })?;
         }
         let fault = &fault;

@@ -2,6 +2,7 @@
 //!
 //! | module | content |
 //! | --- | --- |
+//! | [`parts`] | a target as the engine uses it |
 //! | `member`, [`roles`] | a node as its target sees it; which service each node is |
 //! | [`template`], [`secret`], [`names`] | the syntax of placeholders, and their values |
 //! | [`script`], [`action`] | the user's commands and administrative actions |
@@ -15,6 +16,7 @@ pub mod deadline;
 mod member;
 pub mod names;
 pub(crate) mod need;
+pub mod parts;
 pub mod platform;
 pub mod refusal;
 pub mod remote;
@@ -40,7 +42,6 @@ use self::action::Action;
 pub use self::member::{Member, Printed};
 use self::platform::Platform;
 use self::remote::Hosts;
-use self::script::CommandTemplate;
 pub use self::startup::Startup;
 
 /// Runs one node with the arguments of its command line until it is asked to stop.
@@ -271,12 +272,6 @@ pub trait Target: Send + Sync {
     /// names none.
     #[doc(hidden)]
     fn versions(&self) -> Vec<Version> {
-        Vec::new()
-    }
-
-    /// The commands that its test file defines, except those of actions and later versions.
-    #[doc(hidden)]
-    fn command_templates(&self) -> Vec<CommandTemplate> {
         Vec::new()
     }
 

@@ -58,6 +58,8 @@ pub struct Container {
     pub mounts: Vec<(PathBuf, PathBuf)>,
     /// Paths inside that are empty at every start.
     pub tmpfs: Vec<PathBuf>,
+    /// Paths inside, and the files of danso itself that are mounted there without a copy.
+    pub read_only: Vec<(PathBuf, PathBuf)>,
 }
 
 /// A program of an image that runs once, before some nodes start.

@@ -105,7 +105,7 @@ pub fn record_roles(kind: &TargetKind, built: &DeclaredTarget, settings: &mut Se
     if kind.name != KIND.name {
         return;
     }
-    let of_nodes = built.target.roles();
+    let of_nodes = &built.target.roles;
     let role = |nodes: &[String]| {
         let count = Value::Int(nodes.len() as i64);
         Value::from_entries([("name", nodes[0].as_str().into()), ("nodes", count)])

@@ -8,8 +8,13 @@ use std::time::Duration;
 
 use danso_config::TimeSpan;
 use danso_engine::target::action::Action;
+use danso_engine::target::parts::{
+    Clients, Commands, ConfigFiles, LeaderProbe, NodeSettings, Placement, Program, ReadyProbe,
+    ReadyTimeouts, TargetParts,
+};
 use danso_engine::target::script::CommandTemplate;
-use danso_engine::target::{Client, Fut, Member, NodeCommand, Target, probed_primaries};
+use danso_engine::target::{Client, Fut, Member, NodeCommand, StopPolicy};
+use danso_sandbox::container::Container;
 use danso_sandbox::shell;
 use danso_vocab::codec::json;
 use danso_vocab::{Call, NodeId, Outcome, Process, Value};
@@ -213,10 +218,35 @@ pub(crate) fn build_with(
         one_queue: one_queue(&settings),
         more: more.clone(),
     };
-    Ok(DeclaredTarget { target: Arc::new(target), nodes: count, supported_ops })
+    Ok(DeclaredTarget { target: target.into_parts(), nodes: count, supported_ops })
 }
 
 impl External {
+    fn into_parts(self) -> Arc<TargetParts> {
+        let target = Arc::new(self);
+        Arc::new(TargetParts {
+            placement: Placement::External,
+            ports: Vec::new(),
+            roles: Vec::new(),
+            expects_peer_traffic: true,
+            failure_timeout: None,
+            private_tmp: None,
+            actions: target.actions.clone(),
+            versions: Vec::new(),
+            warnings: Vec::new(),
+            images: None,
+            requirements: Vec::new(),
+            program: target.clone(),
+            config: target.clone(),
+            nodes: target.clone(),
+            ready_probes: vec![target.clone()],
+            timeouts: target.clone(),
+            leaders: target.clone(),
+            commands: target.clone(),
+            clients: target,
+        })
+    }
+
     fn value(&self, name: &str, node: NodeId) -> Result<Value, String> {
         if let Some(value) = names::of_running(name, node, &self.addresses) {
             return Ok(value);
@@ -269,33 +299,82 @@ impl External {
     }
 }
 
-impl Target for External {
-    fn name(&self) -> &str {
-        KIND.name
-    }
-
-    fn ports(&self) -> &[u16] {
-        &[]
-    }
-
-    fn fits(&self) -> Result<(), String> {
-        self.protocol.fits()
-    }
-
-    fn actions(&self) -> &[Action] {
-        &self.actions
-    }
-
-    fn starts(&self) -> bool {
-        false
-    }
-
+impl Program for External {
     fn command(&self, _: &Member) -> Result<Option<NodeCommand>, String> {
         Ok(None)
     }
 
+    fn container(&self, _: &Member) -> Result<Option<Container>, String> {
+        Ok(None)
+    }
+}
+
+impl ConfigFiles for External {
+    fn files(&self, _: &Member) -> Result<Vec<(PathBuf, String)>, String> {
+        Ok(Vec::new())
+    }
+}
+
+impl NodeSettings for External {
+    fn stages(&self, nodes: &[NodeId]) -> Vec<Vec<NodeId>> {
+        vec![nodes.to_vec()]
+    }
+
+    fn restart_delay(&self, _: NodeId) -> Option<Duration> {
+        None
+    }
+
+    fn stop_policy(&self, _: NodeId) -> StopPolicy {
+        StopPolicy::default()
+    }
+
+    fn grace_period(&self, _: NodeId) -> Option<Duration> {
+        None
+    }
+
+    fn host_names(&self, _: NodeId) -> Vec<String> {
+        Vec::new()
+    }
+
+    fn logs(&self, _: &Member) -> Vec<String> {
+        Vec::new()
+    }
+}
+
+impl ReadyProbe for External {
+    fn ready<'a>(&'a self, node: &'a Member) -> Fut<'a, Result<(), String>> {
+        Box::pin(async {
+            match &self.ready {
+                Some(probe) => self.probe(probe, node.id).await,
+                None => Ok(()),
+            }
+        })
+    }
+}
+
+impl ReadyTimeouts for External {
     fn ready_timeout(&self) -> Duration {
         self.ready_timeout
+    }
+
+    fn node_ready_timeout(&self, _: NodeId) -> Duration {
+        self.ready_timeout
+    }
+}
+
+impl LeaderProbe for External {
+    fn is_primary<'a>(&'a self, node: &'a Member) -> Option<Fut<'a, Result<(), String>>> {
+        Some(Box::pin(self.probe(self.primary.as_ref()?, node.id)))
+    }
+
+    fn primaries<'a>(&'a self, _: &'a [Member]) -> Fut<'a, Vec<NodeId>> {
+        Box::pin(async { Vec::new() })
+    }
+}
+
+impl Commands for External {
+    fn placeholder(&self, name: &str, node: &Member) -> Option<String> {
+        names::placeholder(name, &|_| Ok(()), &|name| self.value(name, node.id))
     }
 
     fn setup<'a>(&'a self, _: &'a [Member]) -> Fut<'a, Result<(), String>> {
@@ -304,6 +383,35 @@ impl Target for External {
             tracing::info!(prefix = self.keyspace.prefix(), "keys of this run");
             self.run(&self.setup).await
         })
+    }
+
+    fn teardown<'a>(&'a self, _: &'a [Member]) -> Fut<'a, Result<(), String>> {
+        Box::pin(self.run(&self.teardown))
+    }
+
+    fn hooks(&self) -> Vec<&'static str> {
+        Vec::new()
+    }
+
+    fn hook<'a>(
+        &'a self,
+        hook: &'a str,
+        _: &'a Member,
+        _: &'a [Member],
+    ) -> Fut<'a, Result<String, String>> {
+        Box::pin(async move { Err(format!("this target has no hook `{hook}`")) })
+    }
+
+    fn command_templates(&self) -> Vec<CommandTemplate> {
+        let probes = self.ready.iter().chain(&self.primary).filter_map(Probe::command);
+        let own = self.setup.iter().chain(&self.teardown).chain(probes);
+        own.cloned().chain(self.protocol.command_templates()).collect()
+    }
+}
+
+impl Clients for External {
+    fn fits(&self) -> Result<(), String> {
+        self.protocol.fits()
     }
 
     fn opening<'a>(
@@ -343,35 +451,8 @@ impl Target for External {
         })
     }
 
-    fn teardown<'a>(&'a self, _: &'a [Member]) -> Fut<'a, Result<(), String>> {
-        Box::pin(self.run(&self.teardown))
-    }
-
-    fn ready<'a>(&'a self, node: &'a Member) -> Fut<'a, Result<(), String>> {
-        Box::pin(async {
-            match &self.ready {
-                Some(probe) => self.probe(probe, node.id).await,
-                None => Ok(()),
-            }
-        })
-    }
-
-    fn primaries<'a>(&'a self, nodes: &'a [Member]) -> Fut<'a, Vec<NodeId>> {
-        probed_primaries(self, nodes)
-    }
-
-    fn is_primary<'a>(&'a self, node: &'a Member) -> Option<Fut<'a, Result<(), String>>> {
-        Some(Box::pin(self.probe(self.primary.as_ref()?, node.id)))
-    }
-
-    fn command_templates(&self) -> Vec<CommandTemplate> {
-        let probes = self.ready.iter().chain(&self.primary).filter_map(Probe::command);
-        let own = self.setup.iter().chain(&self.teardown).chain(probes);
-        own.cloned().chain(self.protocol.command_templates()).collect()
-    }
-
-    fn placeholder(&self, name: &str, node: &Member) -> Option<String> {
-        names::placeholder(name, &|_| Ok(()), &|name| self.value(name, node.id))
+    fn has_clients(&self, _: NodeId) -> bool {
+        true
     }
 
     fn connect(&self, _: &[Member], node: NodeId, process: Process) -> Box<dyn Client> {

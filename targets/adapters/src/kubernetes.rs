@@ -34,15 +34,12 @@ mod stop;
 mod unobserved;
 mod watch;
 
-use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
-use std::time::Duration;
 
-use danso_engine::target::platform::Platform;
-use danso_engine::target::script::CommandTemplate;
-use danso_engine::target::{Client, Fut, Member, NodeCommand, Target};
-use danso_vocab::{Call, NodeId, Process, Value};
+use danso_engine::target::parts::{Placement, ReadyProbe};
+use danso_engine::target::{Fut, Member};
+use danso_vocab::Value;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::Deserialize;
 
@@ -122,12 +119,6 @@ fn json_schema(generator: &mut SchemaGenerator) -> Schema {
     schema::merge(inherited, KubernetesConfig::json_schema(generator))
 }
 
-struct Kubernetes {
-    /// The target as clients see it.
-    inner: Arc<dyn Target>,
-    pods: Arc<Pods>,
-}
-
 fn build(settings: &Settings, nodes: Option<u16>) -> Result<DeclaredTarget, ConfigError> {
     let (mine, mut others): (Settings, Settings) =
         settings.clone().into_iter().partition(|(name, _)| KEYS.contains(&name.as_str()));
@@ -161,7 +152,16 @@ fn build(settings: &Settings, nodes: Option<u16>) -> Result<DeclaredTarget, Conf
     };
     let inner =
         external::build_with(&others, Some(count), names).map_err(ConfigError::in_target)?;
-    Ok(DeclaredTarget { target: Arc::new(Kubernetes { inner: inner.target, pods }), ..inner })
+    let target = inner.target.wrap(&|mut parts| {
+        parts.placement = Placement::Platform(pods.clone());
+        parts.requirements.push(Arc::new(access::installed));
+        parts.ready_probes.insert(0, pods.clone());
+        for probe in &mut parts.ready_probes {
+            *probe = Arc::new(PodProbe { pods: pods.clone(), probe: probe.clone() });
+        }
+        parts
+    });
+    Ok(DeclaredTarget { target, ..inner })
 }
 
 fn selection(table: &KubernetesConfig) -> Result<Selection, ConfigError> {
@@ -229,77 +229,22 @@ fn addresses(
     }
 }
 
-impl Target for Kubernetes {
-    fn name(&self) -> &str {
-        KIND.name
-    }
+/// A probe whose error includes what `kubectl port-forward` has reported.
+struct PodProbe {
+    pods: Arc<Pods>,
+    probe: Arc<dyn ReadyProbe>,
+}
 
-    fn ports(&self) -> &[u16] {
-        self.inner.ports()
-    }
-
-    fn fits(&self) -> Result<(), String> {
-        access::installed()?;
-        self.inner.fits()
-    }
-
-    fn starts(&self) -> bool {
-        false
-    }
-
-    fn platform(&self) -> Option<Arc<dyn Platform>> {
-        Some(self.pods.clone())
-    }
-
-    fn command(&self, _: &Member) -> Result<Option<NodeCommand>, String> {
-        Ok(None)
-    }
-
-    fn ready_timeout(&self) -> Duration {
-        self.inner.ready_timeout()
-    }
-
-    fn setup<'a>(&'a self, nodes: &'a [Member]) -> Fut<'a, Result<(), String>> {
-        self.inner.setup(nodes)
-    }
-
-    fn opening<'a>(
-        &'a self,
-        question: Option<&'a Call>,
-    ) -> Fut<'a, Result<BTreeMap<String, Value>, String>> {
-        self.inner.opening(question)
-    }
-
-    fn teardown<'a>(&'a self, nodes: &'a [Member]) -> Fut<'a, Result<(), String>> {
-        self.inner.teardown(nodes)
-    }
-
+impl ReadyProbe for PodProbe {
     fn ready<'a>(&'a self, node: &'a Member) -> Fut<'a, Result<(), String>> {
-        Box::pin(async {
-            let explain = |why| self.pods.with_forward_error(node.id, why);
-            self.pods.ready(node.id).await.map_err(explain)?;
-            self.inner.ready(node).await.map_err(explain)
-        })
+        let explain = |why| self.pods.with_forward_error(node.id, why);
+        Box::pin(async move { self.probe.ready(node).await.map_err(explain) })
     }
+}
 
-    fn primaries<'a>(&'a self, nodes: &'a [Member]) -> Fut<'a, Vec<NodeId>> {
-        self.inner.primaries(nodes)
-    }
-
-    fn is_primary<'a>(&'a self, node: &'a Member) -> Option<Fut<'a, Result<(), String>>> {
-        self.inner.is_primary(node)
-    }
-
-    fn command_templates(&self) -> Vec<CommandTemplate> {
-        self.inner.command_templates()
-    }
-
-    fn placeholder(&self, name: &str, node: &Member) -> Option<String> {
-        self.inner.placeholder(name, node)
-    }
-
-    fn connect(&self, nodes: &[Member], node: NodeId, process: Process) -> Box<dyn Client> {
-        self.inner.connect(nodes, node, process)
+impl ReadyProbe for Pods {
+    fn ready<'a>(&'a self, node: &'a Member) -> Fut<'a, Result<(), String>> {
+        Box::pin(Pods::ready(self, node.id))
     }
 }
 

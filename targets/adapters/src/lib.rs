@@ -9,6 +9,7 @@
 //! | [`check`] | commands and queries that run after healing: `[[check]]` |
 //! | [`actions`] | administrative actions: `[actions]` |
 //! | `config`, [`schema`] | how keys are read, and their JSON Schema |
+//! | `ignored` | warnings about keys that cannot apply |
 //! | `names`, [`placeholder`] | the values of placeholders, such as `{ip}` and those of `[settings]` |
 //! | `pipeline` | `json | at /value | int`: the meaning of a response |
 //! | `tls`, `secret` | how connections are secured, `{env:PASSWORD}`: what plans do not contain |
@@ -29,6 +30,7 @@ mod connect;
 mod external;
 #[doc(hidden)]
 pub mod fuzz;
+mod ignored;
 mod keyspace;
 mod kubernetes;
 mod maelstrom;
@@ -44,6 +46,8 @@ mod setting;
 mod ssh;
 #[cfg(test)]
 mod test_helpers;
+#[cfg(test)]
+mod tests;
 mod tls;
 mod transport;
 
@@ -51,8 +55,9 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use danso_engine::target::RunNode;
+use danso_engine::target::parts::TargetParts;
 use danso_engine::target::template;
-use danso_engine::target::{RunNode, Target};
 use danso_vocab::Value;
 use schemars::{Schema, SchemaGenerator};
 
@@ -90,7 +95,7 @@ pub const ACTIONS: &str = "actions";
 #[derive(Clone)]
 pub struct DeclaredTarget {
     /// The recipe.
-    pub target: Arc<dyn Target>,
+    pub target: Arc<TargetParts>,
     /// How many nodes it has.
     pub nodes: u16,
     /// The operations its client supports; `None` if only the client program knows them.

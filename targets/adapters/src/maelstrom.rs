@@ -8,6 +8,7 @@
 //! | part | what it does |
 //! | --- | --- |
 //! | [`node`] | the stand-in: routes the messages of its program |
+//! | [`parts`], [`image`] | start the stand-in, also in a container image |
 //! | [`link`] | messages to other nodes, one datagram each |
 //! | [`client`] | clients: a call is a message, its response another |
 //! | [`format`](mod@format) | the workloads, as messages |
@@ -18,6 +19,7 @@ mod client;
 mod errors;
 mod format;
 pub(crate) mod fuzz;
+mod image;
 mod json;
 mod lines;
 mod link;
@@ -26,28 +28,25 @@ mod message;
 mod naming;
 pub(crate) mod node;
 mod pace;
+mod parts;
 mod services;
 mod topology;
 
 use std::collections::BTreeSet;
-use std::path::PathBuf;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
-use danso_engine::target::script::CommandTemplate;
-use danso_engine::target::{Client, Fut, Member, NodeCommand, StopPolicy, Target};
-use danso_sandbox::network::{Backend, Party};
-use danso_vocab::{NodeId, Process, Value};
+use danso_vocab::Value;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
 use self::format::MessageFormat;
 use self::naming::Naming;
-use self::services::Services;
 use crate::config;
 use crate::schema;
-use crate::{ConfigError, DeclaredTarget, Settings, TargetKind, process};
+use crate::setting::Timeout;
+use crate::{ConfigError, DeclaredTarget, Settings, TargetKind, ignored, process};
 
 pub(crate) use self::format::WORKLOADS;
 
@@ -170,19 +169,28 @@ fn build(settings: &Settings, nodes: Option<u16>) -> Result<DeclaredTarget, Conf
     if roles.iter().any(|role| role.get("ports").is_some()) {
         return Err(of("all nodes use one port: leave `ports` out of the roles".into(), "role"));
     }
-    let inner = process::build_with(&others, nodes, Vec::new(), |_| Ok((Arc::new(codec), None)))?;
+    let warnings = warnings(settings, format);
+    let inner = process::build_with(&others, nodes, warnings, |_| Ok((Arc::new(codec), None)))?;
     if let Some(named) = named.filter(|named| *named != usize::from(inner.nodes)) {
         return Err(of(format!("{named} names, but {} nodes", inner.nodes), "names"));
     }
-    let target = Maelstrom {
-        inner: inner.target,
-        format,
-        naming,
-        topology: table.topology,
-        services: Arc::default(),
-        served: Mutex::default(),
-    };
-    Ok(DeclaredTarget { target: Arc::new(target), nodes: inner.nodes, supported_ops: None })
+    let target = parts::wrap(&inner.target, format, naming, table.topology);
+    Ok(DeclaredTarget { target, ..inner })
+}
+
+/// A warning for each key that cannot apply.
+fn warnings(settings: &Settings, format: MessageFormat) -> Vec<String> {
+    let is_short =
+        |value: &Value| config::parse(value).is_ok_and(|Timeout(time)| time < MIN_READY_TIMEOUT);
+    ignored::remove(&mut settings.clone(), &|key, value| match key {
+        "topology" if format != MessageFormat::Broadcast => {
+            Some("only the workload `broadcast` has a topology".to_owned())
+        }
+        "ready-timeout" | "patience" if is_short(value) => {
+            Some(format!("a Maelstrom node always has at least {MIN_READY_TIMEOUT:?} to start"))
+        }
+        _ => None,
+    })
 }
 
 /// The share of operations that must succeed, from 0 to 1, from the setting `availability`.
@@ -201,152 +209,4 @@ pub fn availability(given: &Value) -> Result<f64, ConfigError> {
             "invalid availability {given}: expected \"total\", or a share such as \"0.95\""
         ))
     })
-}
-
-struct Maelstrom {
-    /// How the user's program is started.
-    inner: Arc<dyn Target>,
-    format: MessageFormat,
-    naming: Naming,
-    topology: topology::Topology,
-    services: Arc<Mutex<Services>>,
-    /// The nodes that are connected to the services.
-    served: Mutex<BTreeSet<NodeId>>,
-}
-
-impl Maelstrom {
-    fn port(&self) -> u16 {
-        self.inner.ports().first().copied().unwrap_or_default()
-    }
-
-    /// The stand-in's own arguments.
-    fn flags(&self, node: &Member) -> Vec<String> {
-        let port = self.port();
-        let called = |id: &NodeId| self.naming.name_of(*id);
-        let names: Vec<String> = node.all.iter().map(called).collect();
-        let peers: Vec<String> = (node.all.iter().filter(|id| **id != node.id))
-            .map(|id| format!("{}={}", called(id), node.peer(*id, port)))
-            .collect();
-        // Relays forward only streams.
-        let transport = if node.network.backend() == Backend::Proxy { "tcp" } else { "udp" };
-        let mut flags: Vec<String> = ["--name", &called(&node.id), "--nodes", &names.join(",")]
-            .map(ToOwned::to_owned)
-            .into();
-        let listen = node.listen(port).to_string();
-        let more = ["--listen", &listen, "--peers", &peers.join(","), "--transport", transport];
-        flags.extend(more.map(ToOwned::to_owned));
-        if self.format == MessageFormat::Broadcast {
-            let topology = self.topology.neighbours(&names);
-            flags.extend(["--topology".to_owned(), topology.to_string()]);
-        }
-        flags
-    }
-}
-
-impl Target for Maelstrom {
-    fn name(&self) -> &str {
-        KIND.name
-    }
-
-    fn ports(&self) -> &[u16] {
-        self.inner.ports()
-    }
-
-    /// All messages pass through the stand-ins, so a network without traffic proves that there are
-    /// none.
-    fn expects_peer_traffic(&self) -> bool {
-        false
-    }
-
-    fn command(&self, node: &Member) -> Result<Option<NodeCommand>, String> {
-        let Some(theirs) = self.inner.command(node)? else { return Ok(None) };
-        let mut args = vec!["node".to_owned(), KIND.name.to_owned()];
-        args.extend(self.flags(node));
-        args.push("--".to_owned());
-        args.push(theirs.program.to_string_lossy().into_owned());
-        args.extend(theirs.args);
-        Ok(Some(NodeCommand { program: node.exe.clone(), args, ..theirs }))
-    }
-
-    fn files(&self, node: &Member) -> Result<Vec<(PathBuf, String)>, String> {
-        self.inner.files(node)
-    }
-
-    fn roles(&self) -> Vec<String> {
-        self.inner.roles()
-    }
-
-    fn restart_delay(&self, node: NodeId) -> Option<Duration> {
-        self.inner.restart_delay(node)
-    }
-
-    fn stages(&self, nodes: &[NodeId]) -> Vec<Vec<NodeId>> {
-        self.inner.stages(nodes)
-    }
-
-    fn ready_timeout(&self) -> Duration {
-        self.inner.ready_timeout().max(MIN_READY_TIMEOUT)
-    }
-
-    fn node_ready_timeout(&self, node: NodeId) -> Duration {
-        self.inner.node_ready_timeout(node).max(MIN_READY_TIMEOUT)
-    }
-
-    fn grace_period(&self, node: NodeId) -> Option<Duration> {
-        self.inner.grace_period(node)
-    }
-
-    fn stop_policy(&self, node: NodeId) -> StopPolicy {
-        self.inner.stop_policy(node)
-    }
-
-    fn private_tmp(&self) -> Option<Vec<PathBuf>> {
-        self.inner.private_tmp()
-    }
-
-    fn setup<'a>(&'a self, nodes: &'a [Member]) -> Fut<'a, Result<(), String>> {
-        self.inner.setup(nodes)
-    }
-
-    fn teardown<'a>(&'a self, nodes: &'a [Member]) -> Fut<'a, Result<(), String>> {
-        self.inner.teardown(nodes)
-    }
-
-    fn logs(&self, node: &Member) -> Vec<String> {
-        self.inner.logs(node)
-    }
-
-    fn ready<'a>(&'a self, node: &'a Member) -> Fut<'a, Result<(), String>> {
-        let at = node.reached_from(Party::Control, self.port());
-        // A node may use services before it serves, so they are available from the first readiness
-        // check on; they run on the runtime of the controller's own network, and end with it.
-        let first = self.served.lock().unwrap_or_else(PoisonError::into_inner).insert(node.id);
-        if first {
-            services::serve(self.services.clone(), at, node.seed);
-        }
-        Box::pin(async move {
-            client::ready(at).await?;
-            self.inner.ready(node).await
-        })
-    }
-
-    fn primaries<'a>(&'a self, nodes: &'a [Member]) -> Fut<'a, Vec<NodeId>> {
-        self.inner.primaries(nodes)
-    }
-
-    fn is_primary<'a>(&'a self, node: &'a Member) -> Option<Fut<'a, Result<(), String>>> {
-        self.inner.is_primary(node)
-    }
-
-    fn command_templates(&self) -> Vec<CommandTemplate> {
-        self.inner.command_templates()
-    }
-
-    fn placeholder(&self, name: &str, node: &Member) -> Option<String> {
-        self.inner.placeholder(name, node)
-    }
-
-    fn connect(&self, nodes: &[Member], node: NodeId, process: Process) -> Box<dyn Client> {
-        self.inner.connect(nodes, node, process)
-    }
 }

@@ -28,16 +28,12 @@ mod session;
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::Duration;
 
-use danso_engine::target::action::Action;
-use danso_engine::target::remote::Hosts;
-use danso_engine::target::script::CommandTemplate;
-use danso_engine::target::{
-    Client, Fut, Member, NodeCommand, StopPolicy, Target, Version, probed_primaries,
-};
+use danso_engine::target::parts::{ConfigFiles, Placement, Program, TargetParts};
+use danso_engine::target::{Member, NodeCommand};
+use danso_sandbox::container::Container;
 use danso_sandbox::remote::Remote;
-use danso_vocab::{NodeId, Process, Value};
+use danso_vocab::Value;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::Deserialize;
 
@@ -46,7 +42,7 @@ pub use self::hosts::{clean, disconnect};
 use self::login::Login;
 use crate::config;
 use crate::schema;
-use crate::{ConfigError, DeclaredTarget, Settings, TargetKind, process};
+use crate::{ConfigError, DeclaredTarget, Settings, TargetKind, client, ignored, process};
 
 /// The registry's row.
 pub(crate) const KIND: TargetKind = TargetKind {
@@ -85,16 +81,8 @@ fn json_schema(generator: &mut SchemaGenerator) -> Schema {
     schema::merge(inherited, SshConfig::json_schema(generator))
 }
 
-struct Ssh {
-    /// The target whose commands run on the hosts, as if it were local.
-    inner: Arc<dyn Target>,
-    host_list: Arc<HostList>,
-    /// The folder of the test file.
-    dir: PathBuf,
-}
-
 fn build(settings: &Settings, nodes: Option<u16>) -> Result<DeclaredTarget, ConfigError> {
-    let (own, others): (Settings, Settings) =
+    let (own, mut others): (Settings, Settings) =
         settings.clone().into_iter().partition(|(name, _)| KEYS.contains(&name.as_str()));
     let table: SshConfig = config::parse(&Value::Map(own)).map_err(ConfigError::in_target)?;
     let host_list = host_list(&table).map_err(ConfigError::in_target)?;
@@ -108,10 +96,58 @@ fn build(settings: &Settings, nodes: Option<u16>) -> Result<DeclaredTarget, Conf
         let why = "programs run as the user who is logged in: name that one in `hosts`";
         return Err(ConfigError::new(why).at("user").in_target());
     }
-    let inner = (process::KIND.build)(&others, Some(count))?;
-    let dir = others.get("dir").and_then(Value::str).unwrap_or_default().into();
-    let target = Ssh { inner: inner.target, host_list: host_list.shared(), dir };
-    Ok(DeclaredTarget { target: Arc::new(target), ..inner })
+    let has_image = others.contains_key("image")
+        || ["role", "upgrade"]
+            .into_iter()
+            .filter_map(|key| others.get(key)?.list())
+            .flatten()
+            .any(|table| table.get("image").is_some());
+    let mut warnings = ignored::remove(&mut others, &|key, _| why_ignored(key).map(str::to_owned));
+    // Jobs stay in the settings, because `depends-on` may name them.
+    warnings.extend(others.contains_key("job").then(|| ignored::warning("job", NO_IMAGES)));
+    let explain = |error: ConfigError| match has_image {
+        true => ConfigError { why: format!("{} ({NO_IMAGES})", error.why), ..error },
+        false => error,
+    };
+    let inner =
+        process::build_with(&others, Some(count), warnings, client::build).map_err(explain)?;
+    let dir = Path::new(others.get("dir").and_then(Value::str).unwrap_or_default());
+    let hosts = host_list.shared();
+    let target = inner.target.wrap(&|parts| {
+        let remote = Arc::new(RemoteProgram {
+            program: parts.program,
+            config: parts.config,
+            dir: dir.to_owned(),
+        });
+        TargetParts {
+            placement: Placement::Hosts(hosts.clone()),
+            program: remote.clone(),
+            config: remote,
+            // The programs are on the hosts, whose own files may name the other nodes.
+            requirements: Vec::new(),
+            expects_peer_traffic: true,
+            private_tmp: None,
+            images: None,
+            ..parts
+        }
+    });
+    Ok(DeclaredTarget { target, ..inner })
+}
+
+const NO_IMAGES: &str = "danso does not run images on other machines";
+
+/// Why this key of kind `process` cannot apply on other machines.
+fn why_ignored(key: &str) -> Option<&'static str> {
+    match key {
+        "image" | "args" | "volumes" | "mounts" | "tmpfs" | "unset-env" | "healthcheck"
+        | "publish" => Some(NO_IMAGES),
+        "requires" => {
+            Some("its checks would run on this machine; install the software on the hosts")
+        }
+        "private-tmp" => Some("each node uses the folders of its host"),
+        "hostname" | "aliases" => Some("danso does not change how the hosts resolve names"),
+        _ => None,
+    }
 }
 
 fn host_list(table: &SshConfig) -> Result<HostList, ConfigError> {
@@ -142,23 +178,23 @@ fn host_list(table: &SshConfig) -> Result<HostList, ConfigError> {
     Ok(HostList::new(logins, table.addresses.clone(), folder))
 }
 
-impl Ssh {
-    /// The member as seen on its host.
-    fn on_host(&self, node: &Member) -> Result<(Member, Arc<dyn Remote>), String> {
-        let remote = node.network.remote().ok_or("its host is not connected")?;
-        let folder = remote.folder(node.id);
-        let (data, conf) = (folder.join("data"), folder.join("conf"));
-        Ok((Member { data, conf, ..node.clone() }, remote))
-    }
+/// Starts a program on the host of its node, by a script that also writes its files.
+struct RemoteProgram {
+    program: Arc<dyn Program>,
+    config: Arc<dyn ConfigFiles>,
+    /// The folder of the test file.
+    dir: PathBuf,
+}
 
-    fn all(&self, nodes: &[Member]) -> Result<Vec<Member>, String> {
-        nodes.iter().map(|node| Ok(self.on_host(node)?.0)).collect()
+impl RemoteProgram {
+    fn remote(node: &Member) -> Result<Arc<dyn Remote>, String> {
+        Ok(node.network.remote().ok_or("its host is not connected")?)
     }
 
     /// The command that runs on the host. A program or folder with a path relative to the test
     /// file's folder is searched in the node's folder.
     fn remote_command(&self, on_host: &Member) -> Result<Option<NodeCommand>, String> {
-        let Some(mut command) = self.inner.command(on_host)? else { return Ok(None) };
+        let Some(mut command) = self.program.command(on_host)? else { return Ok(None) };
         if let Ok(rest) = command.program.strip_prefix(&self.dir) {
             command.program = Path::new(".").join(rest);
         }
@@ -173,130 +209,25 @@ impl Ssh {
     }
 }
 
-impl Target for Ssh {
-    fn name(&self) -> &str {
-        KIND.name
-    }
-
-    fn ports(&self) -> &[u16] {
-        self.inner.ports()
-    }
-
-    fn hosts(&self) -> Option<Arc<dyn Hosts>> {
-        Some(self.host_list.clone())
-    }
-
+impl Program for RemoteProgram {
     fn command(&self, node: &Member) -> Result<Option<NodeCommand>, String> {
-        let (_, remote) = self.on_host(node)?;
-        Ok(Some(remote.stand_in(node.id, &Self::script(node))))
+        Ok(Some(Self::remote(node)?.stand_in(node.id, &Self::script(node))))
     }
 
+    fn container(&self, _: &Member) -> Result<Option<Container>, String> {
+        Ok(None)
+    }
+}
+
+impl ConfigFiles for RemoteProgram {
     fn files(&self, node: &Member) -> Result<Vec<(PathBuf, String)>, String> {
-        let (on_host, remote) = self.on_host(node)?;
+        let (on_host, remote) = (process::on_host(node), Self::remote(node)?);
         let Some(mut command) = self.remote_command(&on_host)? else { return Ok(Vec::new()) };
         command.env.extend(danso_engine::cluster::inspect::remote_sdk_output(&on_host));
-        let files = self.inner.files(&on_host)?.into_iter();
+        let files = self.config.files(&on_host)?.into_iter();
         let files: Vec<_> = files.map(|(p, t)| (p.to_string_lossy().into_owned(), t)).collect();
         let script = script::node(&remote.folder(node.id), &command, &files);
         Ok(vec![(Self::script(node), script)])
-    }
-
-    fn roles(&self) -> Vec<String> {
-        self.inner.roles()
-    }
-
-    fn restart_delay(&self, node: NodeId) -> Option<Duration> {
-        self.inner.restart_delay(node)
-    }
-
-    fn stages(&self, nodes: &[NodeId]) -> Vec<Vec<NodeId>> {
-        self.inner.stages(nodes)
-    }
-
-    fn ready_timeout(&self) -> Duration {
-        self.inner.ready_timeout()
-    }
-
-    fn node_ready_timeout(&self, node: NodeId) -> Duration {
-        self.inner.node_ready_timeout(node)
-    }
-
-    fn grace_period(&self, node: NodeId) -> Option<Duration> {
-        self.inner.grace_period(node)
-    }
-
-    fn stop_policy(&self, node: NodeId) -> StopPolicy {
-        self.inner.stop_policy(node)
-    }
-
-    fn command_templates(&self) -> Vec<CommandTemplate> {
-        self.inner.command_templates()
-    }
-
-    fn placeholder(&self, name: &str, node: &Member) -> Option<String> {
-        self.inner.placeholder(name, &self.on_host(node).ok()?.0)
-    }
-
-    fn logs(&self, node: &Member) -> Vec<String> {
-        self.on_host(node).map(|(on_host, _)| self.inner.logs(&on_host)).unwrap_or_default()
-    }
-
-    fn setup<'a>(&'a self, nodes: &'a [Member]) -> Fut<'a, Result<(), String>> {
-        Box::pin(async { self.inner.setup(&self.all(nodes)?).await })
-    }
-
-    fn teardown<'a>(&'a self, nodes: &'a [Member]) -> Fut<'a, Result<(), String>> {
-        Box::pin(async { self.inner.teardown(&self.all(nodes)?).await })
-    }
-
-    fn ready<'a>(&'a self, node: &'a Member) -> Fut<'a, Result<(), String>> {
-        Box::pin(async { self.inner.ready(&self.on_host(node)?.0).await })
-    }
-
-    fn primaries<'a>(&'a self, nodes: &'a [Member]) -> Fut<'a, Vec<NodeId>> {
-        probed_primaries(self, nodes)
-    }
-
-    fn is_primary<'a>(&'a self, node: &'a Member) -> Option<Fut<'a, Result<(), String>>> {
-        // Whether the node has a probe does not depend on its folders.
-        drop(self.inner.is_primary(node)?);
-        Some(Box::pin(async {
-            let (on_host, _) = self.on_host(node)?;
-            self.inner.is_primary(&on_host).ok_or("it has no probe")?.await
-        }))
-    }
-
-    fn hooks(&self) -> &'static [&'static str] {
-        self.inner.hooks()
-    }
-
-    fn hook<'a>(
-        &'a self,
-        hook: &'a str,
-        node: &'a Member,
-        all: &'a [Member],
-    ) -> Fut<'a, Result<String, String>> {
-        Box::pin(async { self.inner.hook(hook, &self.on_host(node)?.0, &self.all(all)?).await })
-    }
-
-    fn actions(&self) -> &[Action] {
-        self.inner.actions()
-    }
-
-    fn versions(&self) -> Vec<Version> {
-        let on_hosts = |version: Version| {
-            let (host_list, dir) = (self.host_list.clone(), self.dir.clone());
-            Version { target: Arc::new(Ssh { inner: version.target, host_list, dir }), ..version }
-        };
-        self.inner.versions().into_iter().map(on_hosts).collect()
-    }
-
-    fn has_clients(&self, node: NodeId) -> bool {
-        self.inner.has_clients(node)
-    }
-
-    fn connect(&self, nodes: &[Member], node: NodeId, process: Process) -> Box<dyn Client> {
-        self.inner.connect(nodes, node, process)
     }
 }
 

@@ -48,7 +48,7 @@ pub(crate) fn bench(args: &BenchArgs) -> anyhow::Result<Exit> {
         let run_dir = RunDir::create(&out, target, "bench")?;
         std::fs::write(run_dir.plan(), danso_vocab::codec::plan::write(&plan))?;
         let nodes = NodeId::all(plan.target.nodes());
-        let network = prepared.open(&NetworkSpec::new(nodes, parts.target.ports().to_vec()))?;
+        let network = prepared.open(&NetworkSpec::new(nodes, parts.target.ports.clone()))?;
         let launch = Launch {
             plan: &plan,
             parts: &parts,

@@ -111,7 +111,7 @@ fn seen(
         false => (results.verdict, results.reason.clone()),
     };
     let sometimes = Sometimes::from_history(&loaded.history)?;
-    let mut services = Parts::new(plan)?.target.roles();
+    let mut services = Parts::new(plan)?.target.roles.clone();
     services.resize(usize::from(nodes), String::new());
     let points = Observation::new(&loaded.history, plan, results, services);
     let subjects = judge::subjects(&loaded.history, plan);

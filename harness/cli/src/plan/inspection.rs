@@ -6,7 +6,7 @@ use std::time::Duration;
 use danso_adapters::ConfigError;
 use danso_engine::cluster::inspect::{Inspection, LogPattern};
 use danso_engine::run::late::max_wait;
-use danso_engine::target::Target;
+use danso_engine::target::parts::TargetParts;
 use danso_vocab::Value;
 use danso_vocab::stored::RunPlan;
 
@@ -34,7 +34,7 @@ pub(crate) fn max_time(plan: &RunPlan) -> Duration {
 ///
 /// # Errors
 /// If a setting is invalid, or does not fit the target.
-pub(crate) fn build(plan: &RunPlan, target: &dyn Target) -> Result<Inspection, ConfigError> {
+pub(crate) fn build(plan: &RunPlan, target: &TargetParts) -> Result<Inspection, ConfigError> {
     let request = plan.inspection();
     let unfit = |why: &str, key: &str| Err(ConfigError::new(why).at(key).at("expect"));
     if !request.logs_lack.is_empty() && !target.starts() && target.platform().is_none() {

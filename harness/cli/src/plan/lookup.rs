@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
-use danso_engine::target::Target;
+use danso_engine::target::parts::TargetParts;
 use danso_targets::{TARGETS, TargetSpec};
 use danso_vocab::Value;
 use danso_vocab::stored::RunPlan;
@@ -66,10 +66,12 @@ pub(crate) fn target(name: &str) -> Result<&'static TargetSpec, LookupError> {
 ///
 /// # Errors
 /// If there is no such target, or its options are invalid.
-pub(crate) fn build_target(plan: &RunPlan) -> Result<Arc<dyn Target>, LookupError> {
+pub(crate) fn build_target(plan: &RunPlan) -> Result<Arc<TargetParts>, LookupError> {
     let (mut settings, plan) = (plan.target_options().clone(), &plan.target);
     let Some(kind) = danso_adapters::find(&plan.name) else {
-        return (target(&plan.name)?.build)(&settings).map_err(invalid_options);
+        return (target(&plan.name)?.build)(&settings)
+            .map(TargetParts::from_target)
+            .map_err(invalid_options);
     };
     if let Some(dir) = settings.get("dir").and_then(Value::str) {
         embedded::restore(Path::new(dir))?;

@@ -6,7 +6,8 @@ use std::sync::Arc;
 use danso_engine::cluster::inspect::Inspection;
 use danso_engine::record::progress::Monitor;
 use danso_engine::run::Generators;
-use danso_engine::target::{Connect, Target};
+use danso_engine::target::Connect;
+use danso_engine::target::parts::TargetParts;
 use danso_vocab::plan::WorkloadPlan;
 use danso_vocab::stored::RunPlan;
 use danso_vocab::workload::MakeGenerator;
@@ -54,7 +55,7 @@ pub(crate) fn validate_params(
 
 /// The code that a plan's names refer to.
 pub(crate) struct Parts {
-    pub(crate) target: Arc<dyn Target>,
+    pub(crate) target: Arc<TargetParts>,
     pub(crate) workload: RunWorkload,
     pub(crate) params: Params,
     pub(crate) inspection: Arc<Inspection>,

@@ -13,7 +13,8 @@ use std::sync::Arc;
 
 use danso_config::ConfigError;
 use danso_engine::nemesis;
-use danso_engine::target::{Connect, Target};
+use danso_engine::target::Connect;
+use danso_engine::target::parts::TargetParts;
 use danso_vocab::plan::{Expect, LoadPlan, TargetPlan, WorkloadPlan};
 use danso_vocab::stored::{RunOptions, RunPlan};
 use danso_vocab::{NodeId, ParamError, Params, Plan, Rng, Value, Workload};
@@ -30,14 +31,14 @@ const CONSISTENCY_PARAM: &str = "consistency";
 /// Parts that the user supplies as code instead of a name.
 #[derive(Clone, Default)]
 pub(crate) struct Overrides {
-    pub(crate) target: Option<Arc<dyn Target>>,
+    pub(crate) target: Option<Arc<TargetParts>>,
     pub(crate) workload: Option<&'static Workload>,
     pub(crate) connect: Option<Connect>,
 }
 
 /// The parts of a run, with complete settings.
 struct ResolvedTest {
-    target: Arc<dyn Target>,
+    target: Arc<TargetParts>,
     nodes: u16,
     options: BTreeMap<String, Value>,
     workload: RunWorkload,
@@ -73,7 +74,7 @@ fn choose_workload(
 fn supplied(
     spec: &Spec,
     own: &Overrides,
-    target: &Arc<dyn Target>,
+    target: &Arc<TargetParts>,
 ) -> anyhow::Result<ResolvedTest> {
     Ok(ResolvedTest {
         target: target.clone(),

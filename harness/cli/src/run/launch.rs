@@ -182,7 +182,7 @@ impl Launch<'_> {
     /// The network that the run requires.
     fn network_spec(&self, run_dir: &RunDir) -> NetworkSpec {
         let nodes = NodeId::all(self.plan.target.nodes());
-        let mut spec = NetworkSpec::new(nodes, self.parts.target.ports().to_vec());
+        let mut spec = NetworkSpec::new(nodes, self.parts.target.ports.clone());
         if self.plan.ipv6 {
             spec.ip = Ip::V6;
         }

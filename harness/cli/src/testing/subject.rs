@@ -4,6 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use danso_engine::target::Target;
+use danso_engine::target::parts::TargetParts;
 use danso_vocab::Workload;
 
 /// A system to test: a bundled target's name, the path of a test file, or an `Arc` of a
@@ -11,7 +12,7 @@ use danso_vocab::Workload;
 #[derive(Clone)]
 pub struct Subject {
     pub(super) name: String,
-    pub(super) own: Option<Arc<dyn Target>>,
+    pub(super) own: Option<Arc<TargetParts>>,
 }
 
 impl From<&str> for Subject {
@@ -34,7 +35,7 @@ impl From<&Path> for Subject {
 
 impl<T: Target + 'static> From<Arc<T>> for Subject {
     fn from(own: Arc<T>) -> Subject {
-        Subject { name: own.name().to_owned(), own: Some(own) }
+        Subject { name: own.name().to_owned(), own: Some(TargetParts::from_target(own)) }
     }
 }
 

@@ -394,3 +394,26 @@ fn every_fault_shows_inside_an_image_of_an_ordinary_user() {
     // The user has no control groups.
     matrix(ORDINARY, &["byzantine", "cpu", "memory"]);
 }
+
+#[test]
+#[ignore = "nightly"]
+fn a_maelstrom_node_runs_in_its_image() {
+    let _turn = turn();
+    let test = r#"
+        workload = "echo"
+        load = { time = "3s", rate = 50 }
+        fault = [{ kind = "kill", args = { nodes = "n1", at = ["500ms"], for = "200ms" } }]
+        [target]
+        kind = "maelstrom"
+        image = "python.tar"
+        user = "999:999"
+        mounts = { "/nodes" = "nodes" }
+        command = ["python3", "/nodes/echo.py"]
+    "#;
+    let nodes = project().join("docs/examples/maelstrom");
+    for danso in [ROOT, ORDINARY] {
+        let Some(dir) = with_images("python") else { return };
+        shell(dir.path(), &format!("cp -r '{}' nodes", nodes.display())).exits(0);
+        run(dir.path(), danso, test).exits(0).says("kill n1");
+    }
+}

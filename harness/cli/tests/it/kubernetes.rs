@@ -398,3 +398,13 @@ fn every_fault_of_chaos_mesh_is_accepted() {
     assert_eq!([0, 1].map(|i| stored["faults"][i]["only_applied"] == true), [false, true]);
     assert_eq!(cluster.resources(), "");
 }
+
+#[test]
+#[ignore = "nightly"]
+fn an_action_is_performed_for_a_pod() {
+    let _turn = turn();
+    let Some(cluster) = Cluster::new(&json!({"chaos": []})) else { return };
+    cluster.edit("[target]", "[actions.name]\nrun = 'run echo {pod}'\n[target]");
+    cluster.run(3, &[("action", "nodes=['n2'], at=['500ms'], for='500ms'")]).exits(0);
+    assert_eq!(effects(&cluster, 1), ["succeeded on n2: db-1"]);
+}

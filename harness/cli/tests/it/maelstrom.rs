@@ -297,3 +297,31 @@ fn a_test_is_repeated_until_it_fails() {
     said.exits(1).says("test 1 of 2, seed 7");
     assert!(!said.out.contains("test 2 of 2"), "{}", said.out);
 }
+
+#[test]
+fn missing_software_is_reported_before_the_run() {
+    let dir = tempfile::tempdir().unwrap();
+    let file = project().join("docs/examples/maelstrom/echo.toml");
+    let run = |set: &str| danso(dir.path(), &["run", file.to_str().unwrap(), "--set", set]);
+    let requires = r#"target.requires=[{what="Ruby", check="false", install="get ruby"}]"#;
+    run(requires).exits(254).says("Ruby is not installed");
+    run("target.image=none.tar").exits(254).says("none.tar");
+}
+
+#[test]
+#[ignore = "nightly"]
+fn nodes_have_upgrades_hooks_and_actions() {
+    let _turn = turn();
+    let settings = [
+        r#"target.upgrade=[{version="2", env={NEW="1"}}]"#,
+        r#"target.hooks={leave="true", join="true"}"#,
+        r#"actions.compact.run="run true""#,
+        r#"fault=[{kind="action", args={at=["200ms"], for="200ms"}},
+            {kind="membership", args={mode="leave", at=["500ms"], for="300ms"}},
+            {kind="upgrade", args={nodes="n1", at=["1s"], for="1s"}}]"#,
+    ];
+    let (said, results) = example("echo", None, &settings.map(|set| ["--set", set]).concat());
+    said.exits(0);
+    let faults = results["faults"].as_array().unwrap();
+    assert_eq!(faults.iter().filter(|fault| fault["bit"] == true).count(), 3, "{faults:?}");
+}

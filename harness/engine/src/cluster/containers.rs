@@ -42,7 +42,8 @@ impl Cluster {
         }
         let mut folders = Vec::new();
         for member in &self.members {
-            let has_image = self.target.container(member).map_err(io::Error::other)?.is_some();
+            let has_image =
+                self.target.program.container(member).map_err(io::Error::other)?.is_some();
             folders.extend(has_image.then(|| self.run_dir.node(member.id)));
         }
         self.cleaner = Some(Cleaner::start(&first.exe, &folders)?);
@@ -127,8 +128,10 @@ impl Cluster {
     /// # Errors
     /// Which job did not exit with 0, and the end of its output.
     pub(crate) async fn run_jobs(&self, stage: usize) -> Result<(), String> {
-        let Some(first) = self.members.first() else { return Ok(()) };
-        for job in self.target.jobs(stage, first)? {
+        let (Some(first), Some(images)) = (self.members.first(), &self.target.images) else {
+            return Ok(());
+        };
+        for job in images.jobs(stage, first)? {
             let name = job.name.clone();
             self.run_job(job, &first.exe).await.map_err(|e| format!("the job {name}: {e}"))?;
         }
@@ -147,7 +150,7 @@ impl Cluster {
         let (processes, id) =
             (ProcessManager::with(exe.to_owned(), Isolation::Namespace)?, NodeId(1));
         processes.start(id, spec, &folder)?;
-        let limit = self.target.ready_timeout().max(JOB_TIMEOUT);
+        let limit = self.target.timeouts.ready_timeout().max(JOB_TIMEOUT);
         let why = match processes.ended(id, limit).await? {
             Some(status) if status.success() => return Ok(()),
             Some(status) => format!("it ended with {status}"),

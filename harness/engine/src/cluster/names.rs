@@ -18,9 +18,9 @@ use super::Cluster;
 impl Cluster {
     /// The address at which `party` reaches each node, and the names of that node.
     fn names(&self, party: Party) -> Vec<(IpAddr, Vec<String>)> {
-        let Some(port) = self.target.ports().first() else { return Vec::new() };
+        let Some(port) = self.target.ports.first() else { return Vec::new() };
         let entry = |to| {
-            let names = [self.roles.host_names(to), self.target.host_names(to)].concat();
+            let names = [self.roles.host_names(to), self.target.nodes.host_names(to)].concat();
             (self.network.address(party, to, *port).ip(), names)
         };
         self.nodes().into_iter().map(entry).collect()
@@ -82,9 +82,7 @@ impl Cluster {
     /// # Errors
     /// What could not be created.
     pub(crate) async fn serve_names(&self) -> io::Result<()> {
-        if !self.target.has_images() {
-            return Ok(());
-        }
+        let Some(images) = &self.target.images else { return Ok(()) };
         fs::write(self.run_dir.hosts(), self.hosts(Party::Clients, |_, _| true))?;
         let zone = Arc::new(self.zone());
         dns::serve(dns::bind()?, zone.clone())?;
@@ -97,7 +95,7 @@ impl Cluster {
             });
             let socket = binding?.join().map_err(|_| io::Error::other("a thread panicked"))?;
             dns::serve(socket?, zone.clone())?;
-            for (port, inside) in self.target.published(node) {
+            for (port, inside) in images.published(node) {
                 for party in [Party::Clients, Party::Control] {
                     let forward =
                         published::forward(port, self.network.address(party, node, inside));

@@ -43,7 +43,7 @@ impl Cluster {
         if !self.points.are_recorded() {
             return Ok(None);
         }
-        let mut peers = Peers { addresses: Vec::new(), ports: self.target.ports().to_vec() };
+        let mut peers = Peers { addresses: Vec::new(), ports: self.target.ports.clone() };
         let port = peers.ports.first().copied().unwrap_or_default();
         for peer in self.nodes().into_iter().filter(|peer| *peer != node) {
             let role = self.roles.of(peer).unwrap_or(point::PEER);

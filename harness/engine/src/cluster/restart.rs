@@ -134,7 +134,7 @@ impl Cluster {
         stderr: &str,
         runtime: &Handle,
     ) -> bool {
-        let Some(delay) = self.target.restart_delay(node) else { return false };
+        let Some(delay) = self.target.nodes.restart_delay(node) else { return false };
         let delay = self.exits(node, |exits| {
             let line = stderr.lines().rfind(|line| !line.trim().is_empty());
             exits.last_words = line.map_or(status.to_owned(), |line| format!("{status}: {line}"));
@@ -168,7 +168,9 @@ impl Cluster {
         self.processes.pid(node).is_none()
             && !self.is_held(node, Hold::Down)
             && self.exits(node, |exits| exits.starts > 0 && !exits.pending)
-            && self.member(node).is_ok_and(|it| matches!(self.target.command(it), Ok(Some(_))))
+            && self
+                .member(node)
+                .is_ok_and(|it| matches!(self.target.program.command(it), Ok(Some(_))))
     }
 
     /// Whether more time cannot make a run valid: a node has crashed that no fault allows to, or

@@ -8,11 +8,11 @@ use danso_sandbox::task::lock;
 use danso_vocab::NodeId;
 
 use super::Cluster;
-use crate::target::{Target, Version};
+use crate::target::parts::{ProgramVersion, TargetParts};
 
 /// The versions of a cluster.
 pub(super) struct Versions {
-    all: Vec<Version>,
+    all: Vec<ProgramVersion>,
     nodes: Mutex<BTreeMap<NodeId, NodeVersion>>,
 }
 
@@ -28,7 +28,7 @@ struct NodeVersion {
 }
 
 impl Versions {
-    pub(super) fn new(all: Vec<Version>) -> Versions {
+    pub(super) fn new(all: Vec<ProgramVersion>) -> Versions {
         Versions { all, nodes: Mutex::default() }
     }
 
@@ -39,7 +39,7 @@ impl Versions {
 
 impl Cluster {
     /// The versions of the target, the first one first.
-    pub(crate) fn versions(&self) -> &[Version] {
+    pub(crate) fn versions(&self) -> &[ProgramVersion] {
         &self.versions.all
     }
 
@@ -54,13 +54,13 @@ impl Cluster {
     }
 
     /// The target that describes the program with which `node` was last started.
-    pub(super) fn program(&self, node: NodeId) -> &Arc<dyn Target> {
+    pub(super) fn program(&self, node: NodeId) -> &Arc<TargetParts> {
         let started = self.versions.update(node, |version| version.started);
         self.versions.all.get(started).map_or(&self.target, |version| &version.target)
     }
 
     /// The target that describes the program with which `node` is about to start.
-    pub(super) fn next_program(&self, node: NodeId) -> &Arc<dyn Target> {
+    pub(super) fn next_program(&self, node: NodeId) -> &Arc<TargetParts> {
         self.versions.update(node, |version| version.started = version.current);
         self.program(node)
     }

@@ -37,9 +37,9 @@ impl Cluster {
         let now = SystemTime::now();
         let is_here = self.network.remote().is_none() && self.target.platform().is_none();
         lock(&self.writes).since = is_here.then_some(now);
-        let shared = self.target.private_tmp().unwrap_or_default();
+        let shared = self.target.private_tmp.clone().unwrap_or_default();
         for member in self.members.iter().filter(|it| is_here && self.disks.get(it.id).is_some()) {
-            if let Ok(None) = self.target.container(member)
+            if let Ok(None) = self.target.program.container(member)
                 && let Some(pid) = self.processes.processes(member.id).first()
             {
                 match ClosedFiles::watch(*pid, &shared) {
@@ -127,7 +127,8 @@ impl Cluster {
     /// The largest file of data that `node` has written outside of its disk. Without an image, only
     /// its private `/tmp` and the files that it has opened are known to be its own.
     fn largest_outside(&self, node: NodeId, since: SystemTime) -> io::Result<Option<PathBuf>> {
-        let container = self.member(node).and_then(|member| self.program(node).container(member));
+        let container =
+            self.member(node).and_then(|member| self.program(node).program.container(member));
         let mut found = Vec::new();
         if let Some(container) = container.map_err(io::Error::other)? {
             for (changes, inside) in root::changes(&container, &self.run_dir.node(node)) {

@@ -130,7 +130,7 @@ async fn perform(
     rng: Rng,
     over: HealSignal,
 ) -> Result<Effect, String> {
-    let actions = cluster.target.actions();
+    let actions = &cluster.target.actions;
     let action = actions.iter().find(|action| action.name == name);
     let action = action.ok_or_else(|| format!("the test has no [actions.{name}]"))?;
     let reverts = !action.undo.is_empty();
@@ -249,7 +249,7 @@ impl Attempt<'_> {
     /// The value of a placeholder in the step with this number.
     fn value(&self, name: &str, step: usize) -> Result<Value, String> {
         let of = |node: NodeId, name: &str| {
-            let value = self.cluster.target.placeholder(name, self.cluster.member(node)?);
+            let value = self.cluster.target.commands.placeholder(name, self.cluster.member(node)?);
             value.map(Value::Str).ok_or_else(|| format!("there is no `{{{name}}}`"))
         };
         let result = |number: usize| {

@@ -15,7 +15,7 @@ use crate::cluster::Cluster;
 /// The `effect` of a fault on these links, which counts as observed if nodes that need not contact
 /// each other never did.
 pub(super) fn allow(effect: Effect, cluster: &Cluster, links: &[Link]) -> Effect {
-    if effect.observed || cluster.target.expects_peer_traffic() {
+    if effect.observed || cluster.target.expects_peer_traffic {
         return effect;
     }
     let nodes = cluster.nodes();

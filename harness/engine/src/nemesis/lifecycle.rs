@@ -54,8 +54,8 @@ pub(super) async fn end(
     let ended = match termination {
         Termination::Kill => cluster.processes.kill(node).await,
         Termination::Stop(grace) => {
-            let signal = cluster.target.stop_policy(node).signal;
-            let own = cluster.rules.and(cluster.target.grace_period(node));
+            let signal = cluster.target.nodes.stop_policy(node).signal;
+            let own = cluster.rules.and(cluster.target.nodes.grace_period(node));
             let grace = grace.or(own).unwrap_or(GRACE);
             killed_after = (signal != Signal::SIGKILL).then_some(grace);
             cluster.processes.stop(node, signal, grace).await

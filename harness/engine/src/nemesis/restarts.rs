@@ -142,7 +142,7 @@ async fn roll(
         ended.extend(take_down(&cluster, &[*node], termination).await);
         bring_up(&cluster, &[*node]).await?;
         tokio::select! {
-            served = cluster.ready(*node, READY_TIMEOUT.max(cluster.target.node_ready_timeout(*node))) => {
+            served = cluster.ready(*node, READY_TIMEOUT.max(cluster.target.timeouts.node_ready_timeout(*node))) => {
                 if let Err(reason) = served {
                     tracing::info!(%node, %reason, "not ready; restarting the next node");
                 }

@@ -16,6 +16,7 @@ use super::{Arg, ArgDefault, ArgKind, Nemesis, select::NODES};
 use crate::cluster::{Cluster, Hold};
 use crate::target::Version;
 use crate::target::need::Need;
+use crate::target::parts::ProgramVersion;
 
 /// The mode in which all nodes are down at the same time.
 pub(super) const ALL_AT_ONCE: &str = "all-at-once";
@@ -95,7 +96,7 @@ fn read(args: &mut Choices<'_>) -> Result<Inject, String> {
 }
 
 /// The position of the version that `to` names; `None` for the next one.
-fn position(versions: &[Version], to: &str) -> Result<Option<usize>, String> {
+fn position(versions: &[ProgramVersion], to: &str) -> Result<Option<usize>, String> {
     let mut names: Vec<_> = versions.iter().map(|version| version.name.as_str()).collect();
     match names.iter().position(|name| *name == to) {
         None if to == Version::NEXT => Ok(None),
@@ -181,8 +182,9 @@ impl Rollout {
             }
             bring_up(cluster, &nodes).await.and(down)?;
             left -= batch.len();
-            let ready =
-                nodes.iter().map(|n| cluster.ready(*n, cluster.target.node_ready_timeout(*n)));
+            let ready = nodes
+                .iter()
+                .map(|n| cluster.ready(*n, cluster.target.timeouts.node_ready_timeout(*n)));
             let served = tokio::select! {
                 served = join_all(ready) => served,
                 () = over.wait_for_heal(), if left == 0 && !awaits_last => break,

@@ -22,7 +22,7 @@ pub(crate) async fn collect(cluster: &Cluster, run_dir: &RunDir) {
         return;
     }
     for member in &cluster.members {
-        for pattern in cluster.target.logs(member) {
+        for pattern in cluster.target.nodes.logs(member) {
             let pattern = local_pattern(cluster, member, &pattern);
             let found = match glob::glob(&pattern) {
                 Ok(found) => found.flatten().filter(|path| path.is_file()),
@@ -42,7 +42,7 @@ pub(crate) async fn collect(cluster: &Cluster, run_dir: &RunDir) {
 
 /// Whether a log file may be read: the links of an image must not lead to files of this machine.
 pub(crate) fn may_read(cluster: &Cluster, member: &Member, path: &Path) -> bool {
-    matches!(cluster.target.container(member), Ok(None))
+    matches!(cluster.target.program.container(member), Ok(None))
         || path.canonicalize().is_ok_and(|path| path.starts_with(&member.data))
 }
 
@@ -58,7 +58,7 @@ pub(crate) fn local_pattern(cluster: &Cluster, member: &Member, pattern: &str) -
 
 /// Copies the log files of a node on another machine.
 async fn fetch(remote: &dyn Remote, cluster: &Cluster, member: &Member, run_dir: &RunDir) {
-    for pattern in cluster.target.logs(member) {
+    for pattern in cluster.target.nodes.logs(member) {
         match remote.fetch(member.id, &pattern, &run_dir.node(member.id), LOG_CAP).await {
             Ok(files) => tracing::info!(node = %member.id, pattern, files, "logs kept"),
             Err(error) => {

@@ -30,19 +30,20 @@ pub(super) fn review(
         warnings.extend(command.problems().iter().map(|problem| about(&problem.why)));
         command.fill(value).map(drop).map_err(|why| about(&why))
     };
-    let mut commands = target.command_templates();
-    commands
-        .extend(target.versions().iter().flat_map(|version| version.target.command_templates()));
-    let steps = target.actions().iter().flat_map(|action| action.run.iter().chain(&action.undo));
+    let mut commands = target.commands.command_templates();
+    commands.extend(
+        target.versions.iter().flat_map(|version| version.target.commands.command_templates()),
+    );
+    let steps = target.actions.iter().flat_map(|action| action.run.iter().chain(&action.undo));
     commands.extend(steps.filter_map(|step| step.command().cloned()));
     for injection in &schedule.injections {
-        let value = |name: &str| target.placeholder(name, node);
+        let value = |name: &str| target.commands.placeholder(name, node);
         commands.extend(nemesis::custom_commands(&injection.fault, &value));
     }
     // The values of operations and the results of steps are not known yet.
     let sample = |name: &str| {
         let name = name.trim_start_matches("other.").trim_start_matches("leader.");
-        Ok(target.placeholder(name, node).unwrap_or_else(|| "0".to_owned()).into())
+        Ok(target.commands.placeholder(name, node).unwrap_or_else(|| "0".to_owned()).into())
     };
     commands.iter().try_for_each(|command| review(command, &sample))?;
     let mut mistakes = Vec::new();

@@ -113,7 +113,7 @@ impl Controller {
     /// Searches copies of the log files of a node on another machine.
     async fn search_remote(&self, remote: &dyn Remote, node: NodeId, search: &Arc<LogSearch>) {
         let limit = log_files::limit(search);
-        for pattern in self.setup.target.logs(&self.cluster.members[node.index()]) {
+        for pattern in self.setup.target.nodes.logs(&self.cluster.members[node.index()]) {
             let all = log_files::with_rotated(&pattern).join(" ");
             let read = |path: &Path| {
                 log_files::search(search, node, path, limit, &EarlierContent::default());
@@ -173,7 +173,7 @@ type LocalLog = (NodeId, String, Result<Vec<PathBuf>, String>);
 fn local_logs(cluster: &Cluster) -> Vec<LocalLog> {
     let mut logs = Vec::new();
     for member in &cluster.members {
-        for pattern in cluster.target.logs(member) {
+        for pattern in cluster.target.nodes.logs(member) {
             let files = log_files::find(&local_pattern(cluster, member, &pattern));
             let allowed = |path: &PathBuf| may_read(cluster, member, path);
             let files = files.map(|files| files.into_iter().filter(allowed).collect());

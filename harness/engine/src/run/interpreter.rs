@@ -160,7 +160,7 @@ impl Worker {
         let (cluster, node, process) = (&self.context.cluster, self.node, self.process);
         let connect = || match &self.context.connect {
             Some(connect) => connect(&cluster.members, node, process),
-            None => cluster.target.connect(&cluster.members, node, process),
+            None => cluster.target.clients.connect(&cluster.members, node, process),
         };
         &mut **self.clients.entry(node).or_insert_with(connect)
     }
@@ -252,7 +252,7 @@ impl Worker {
             return true;
         };
         // If it is not ready in time, the next call records that.
-        let ready = timeout(self.context.cluster.target.ready_timeout(), startup.finished);
+        let ready = timeout(self.context.cluster.target.timeouts.ready_timeout(), startup.finished);
         tokio::select! {
             biased;
             _ = over.wait_for(|over| *over) => false,
@@ -283,7 +283,7 @@ impl Worker {
 
     async fn perform(&mut self, call: &Call, chance: &mut Rng, pace: &Pace) -> Outcome {
         let (limit, retry_policy) = (self.context.timeout, self.context.retry_policy.clone());
-        let ready_timeout = self.context.cluster.target.ready_timeout();
+        let ready_timeout = self.context.cluster.target.timeouts.ready_timeout();
         let expired = expiry(self.client().startup_for(call), ready_timeout, limit);
         let destination = self.client().destination(call);
         let node = if let Destination::Always(other) = destination { other } else { self.node };

@@ -44,7 +44,7 @@ impl Controller {
         }
         if self.set_up.load(Ordering::Relaxed)
             && let Err(error) =
-                self.for_cluster(self.setup.target.teardown(&self.cluster.members)).await
+                self.for_cluster(self.setup.target.commands.teardown(&self.cluster.members)).await
         {
             tracing::warn!(error, "teardown");
             let warning = warning::teardown_failed(&error);
@@ -134,7 +134,7 @@ impl Controller {
         let since = Instant::now();
         let target = &self.setup.target;
         self.cluster.serve_names().await.map_err(|e| format!("the names of nodes: {e}"))?;
-        let stages = target.stages(&self.cluster.nodes());
+        let stages = target.nodes.stages(&self.cluster.nodes());
         for (position, stage) in stages.iter().enumerate() {
             self.cluster.run_jobs(position).await?;
             let mut elsewhere = Vec::new();
@@ -153,7 +153,7 @@ impl Controller {
         let took = since.elapsed();
         tracing::info!(after = ?took, "all nodes serve");
         self.set_up.store(true, Ordering::Relaxed);
-        let setup = self.for_cluster(target.setup(&self.cluster.members)).await;
+        let setup = self.for_cluster(target.commands.setup(&self.cluster.members)).await;
         setup.map_err(|e| format!("setup: {e}"))?;
         // A power failure must lose what the load wrote, not the files of a new database.
         let disks = self.cluster.disks.clone();
@@ -177,7 +177,7 @@ impl Controller {
         let probe = probe.filter(|call| {
             call.key.is_none() && call.arg.is_nil() && self.setup.reads.contains(&*call.f)
         });
-        let found = self.setup.target.opening(probe.as_ref()).await?;
+        let found = self.setup.target.clients.opening(probe.as_ref()).await?;
         if !found.is_empty() {
             self.note(Note::new(note::OPENING, Value::Map(found)));
         }
@@ -218,7 +218,8 @@ impl Controller {
     /// the time between retransmissions, up to two minutes.
     fn recovery(&self, node: NodeId) -> Duration {
         let lasted = self.plan.schedule.injections.iter().map(|i| i.lasts).max();
-        self.setup.target.node_ready_timeout(node) + lasted.unwrap_or_default().min(TCP_RTO_MAX)
+        self.setup.target.timeouts.node_ready_timeout(node)
+            + lasted.unwrap_or_default().min(TCP_RTO_MAX)
     }
 }
 

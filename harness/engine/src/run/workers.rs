@@ -54,7 +54,7 @@ impl Controller {
             if !startups.is_empty() {
                 let first = select_all(startups.into_iter().map(|startup| startup.finished));
                 tokio::select! {
-                    _ = tokio::time::timeout(self.setup.target.ready_timeout(), first) => {}
+                    _ = tokio::time::timeout(self.setup.target.timeouts.ready_timeout(), first) => {}
                     () = self.setup.interrupt.wait() => {}
                 }
             }

@@ -59,13 +59,13 @@ impl Cluster {
         {
             self.groups = Some(Groups::new(&first.exe, &self.nodes(), &controllers)?);
         }
-        Ok(warnings.iter().chain(self.target.warnings()).map(|text| warning::note(text)).collect())
+        Ok(warnings.iter().map(|text| warning::note(text)).collect())
     }
 
     /// Gives the nodes private temporary folders if the target asks for them. Returns a warning.
     fn prepare_tmp(&mut self, schedule: &Schedule) -> Option<String> {
         let (first, nodes) = (self.members.first()?, self.members.len() as u16);
-        let mut shared = self.target.private_tmp().filter(|_| nodes > 1)?;
+        let mut shared = self.target.private_tmp.clone().filter(|_| nodes > 1)?;
         let misplaced = shared.iter().find(|folder| tmp::is_private(folder)).map(|folder| {
             format!(
                 "the folder of the test is {}, of which each node has a private copy, so what \
@@ -78,7 +78,7 @@ impl Cluster {
             shared.extend(std::env::current_dir());
         }
         let one_user = self.members.iter().all(|member| {
-            let user = self.target.command(member).ok().flatten().and_then(|c| c.user);
+            let user = self.target.program.command(member).ok().flatten().and_then(|c| c.user);
             user.is_none() && self.network.group(member.id).is_none()
         });
         match PrivateTmp::create(&first.exe, self.run_dir.root(), nodes, shared, one_user) {

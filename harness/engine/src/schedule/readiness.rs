@@ -67,7 +67,7 @@ impl Readiness<'_> {
 
     /// Waits until `node` is ready.
     async fn probe(&self, node: NodeId, number: u32) {
-        let timeout = self.cluster.target.node_ready_timeout(node);
+        let timeout = self.cluster.target.timeouts.node_ready_timeout(node);
         while self.cluster.ready(node, timeout).await.is_err() {
             lock(&self.nodes)[node.index()] = LastStart { number, ready_at: None };
             sleep(RETRY_DELAY).await;

@@ -109,7 +109,8 @@ fn planned_start(injection: &Injection) -> Duration {
 /// a node has crashed, the others may lack a quorum, and the wait ends.
 async fn await_nodes(context: &InjectionContext, readiness: &Readiness<'_>, time: Duration) {
     let cluster = &*context.cluster;
-    let timeouts = cluster.nodes().into_iter().map(|node| cluster.target.node_ready_timeout(node));
+    let timeouts =
+        cluster.nodes().into_iter().map(|node| cluster.target.timeouts.node_ready_timeout(node));
     let limit = timeouts.max().unwrap_or_default().saturating_add(time);
     let waiting = async {
         while let Some(node) = readiness.awaited(time)

@@ -9,10 +9,10 @@ use danso_sandbox::network::Backend;
 
 use crate::target::action::Action;
 pub use crate::target::need::{Need, Packets};
+use crate::target::parts::{ProgramVersion, TargetParts};
 use crate::target::platform::Platform;
 use crate::target::remote::Hosts;
 use crate::target::roles::Roles;
-use crate::target::{Target, Version};
 
 /// The available capabilities, as far as they were requested.
 #[derive(Debug)]
@@ -26,8 +26,8 @@ pub struct Capabilities {
     /// The administrative actions of the test.
     pub actions: Vec<Action>,
     /// The versions of the target's program.
-    pub versions: Vec<Version>,
-    /// See [`Target::failure_timeout`].
+    pub versions: Vec<ProgramVersion>,
+    /// See [`TargetParts::failure_timeout`].
     pub failure_timeout: Option<Duration>,
     /// The roles by which faults can select nodes.
     pub roles: Roles,
@@ -66,15 +66,15 @@ impl Capabilities {
     }
 
     /// The capabilities of this network and this target.
-    pub fn for_target(backend: Backend, target: &dyn Target) -> Capabilities {
-        let capabilities = Capabilities::new(backend, target.starts(), target.hooks().to_vec());
+    pub fn for_target(backend: Backend, target: &TargetParts) -> Capabilities {
+        let capabilities = Capabilities::new(backend, target.starts(), target.commands.hooks());
         Capabilities {
             hosts: target.hosts(),
-            actions: target.actions().to_vec(),
-            versions: target.versions(),
+            actions: target.actions.clone(),
+            versions: target.versions.clone(),
             platform: target.platform(),
-            failure_timeout: target.failure_timeout(),
-            roles: Roles::new(target.roles()),
+            failure_timeout: target.failure_timeout,
+            roles: Roles::new(target.roles.clone()),
             ..capabilities
         }
     }

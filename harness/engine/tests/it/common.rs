@@ -9,6 +9,7 @@ use danso_engine::nemesis::{DrawContext, Request, draw};
 use danso_engine::record::progress::{Interrupt, Monitor};
 use danso_engine::record::run_dir::RunDir;
 use danso_engine::target::capabilities::Capabilities;
+use danso_engine::target::parts::TargetParts;
 use danso_engine::target::{NodeCommand, Target};
 use danso_sandbox::network::{self, Backend, Choice, Spec};
 use danso_vocab::codec::jsonl;
@@ -93,7 +94,7 @@ impl Run<'_> {
         let ((f, count), (last, closing)) = (self.load, self.closing);
         Setup {
             connect: None,
-            target: Arc::new(target),
+            target: TargetParts::from_target(Arc::new(target)),
             network: network::prepare(Choice::None).unwrap().open(&spec).unwrap(),
             run_dir: run_dir.clone(),
             exe: env!("CARGO_BIN_EXE_danso-engine-internal").into(),

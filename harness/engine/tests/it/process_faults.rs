@@ -9,6 +9,7 @@ use danso_engine::cluster::Cluster;
 use danso_engine::nemesis::{Active, DrawContext, Effect, available, find};
 use danso_engine::record::run_dir::RunDir;
 use danso_engine::target::capabilities::{Capabilities, Need};
+use danso_engine::target::parts::TargetParts;
 use danso_engine::target::{Client, Fut, Member, NodeCommand, Printed, Target};
 use danso_sandbox::network::{self, Backend, Choice, Spec};
 use danso_sandbox::process::NodeEventKind;
@@ -85,8 +86,13 @@ impl World {
             network: network.clone(),
         };
         let members = ids.iter().map(member).collect();
-        let mut cluster =
-            Cluster::new(Arc::new(Script(script)), members, network, run_dir.clone()).unwrap();
+        let mut cluster = Cluster::new(
+            TargetParts::from_target(Arc::new(Script(script))),
+            members,
+            network,
+            run_dir.clone(),
+        )
+        .unwrap();
         let fault = Fault {
             kind: kind.into(),
             nodes: Nodes::These(vec![N1]),

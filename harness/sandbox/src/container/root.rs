@@ -78,7 +78,7 @@ fn sources(spec: &RootSpec, writable: &Path) -> io::Result<Vec<(PathBuf, Source)
     for path in spec.writable.iter().chain([&spec.data]) {
         sources.push((path.clone(), Source::Bind(Detached::new(path, FILES)?)));
     }
-    for (inside, outside) in &spec.readable {
+    for (inside, outside) in spec.readable.iter().chain(&spec.container.read_only) {
         sources.push((inside.clone(), Source::Bind(Detached::new(outside, FILES | READ_ONLY)?)));
     }
     for (inside, name) in &spec.container.volumes {

@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use danso_engine::cluster::inspect::Query;
-use danso_engine::target::{Fut, Member, Target};
+use danso_engine::target::parts::TargetParts;
+use danso_engine::target::{Fut, Member};
 use danso_vocab::{NodeId, Value};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -106,9 +107,9 @@ struct SqlCheck {
 }
 
 impl SqlCheck {
-    fn address(&self, target: &dyn Target, node: &Member) -> Option<String> {
-        let usual = self.kind.map(|kind| kind.port).filter(|port| target.ports().contains(port));
-        let value = |name: &str| target.placeholder(name, node);
+    fn address(&self, target: &TargetParts, node: &Member) -> Option<String> {
+        let usual = self.kind.map(|kind| kind.port).filter(|port| target.ports.contains(port));
+        let value = |name: &str| target.commands.placeholder(name, node);
         match self.port.or(usual) {
             None => value("addr"),
             // A system that is already running has only one address for each node.
@@ -122,7 +123,7 @@ impl SqlCheck {
 impl Query for SqlCheck {
     fn rows<'a>(
         &'a self,
-        target: &'a dyn Target,
+        target: &'a TargetParts,
         all: &'a [Member],
     ) -> Fut<'a, Result<(NodeId, Vec<String>), String>> {
         Box::pin(async move {

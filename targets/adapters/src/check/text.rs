@@ -4,9 +4,10 @@ use std::cell::RefCell;
 use std::path::{Path, PathBuf};
 
 use danso_engine::cluster::inspect::{CommandText, ParsedCommand};
+use danso_engine::target::Member;
+use danso_engine::target::parts::TargetParts;
 use danso_engine::target::script::{self, CommandTemplate, is_of_node};
 use danso_engine::target::secret;
-use danso_engine::target::{Member, Target};
 use danso_vocab::Value;
 
 use crate::config::no_such;
@@ -38,16 +39,16 @@ impl CheckText {
     ///
     /// # Errors
     /// If a name of a node has no value.
-    pub(super) fn fill(&self, target: &dyn Target, node: &Member) -> Result<String, String> {
+    pub(super) fn fill(&self, target: &TargetParts, node: &Member) -> Result<String, String> {
         fill_or_fail(&self.text, |name| {
             let missing = || is_of_node(name).then(|| Err(format!("there is no `{{{name}}}`")));
             variable(name).or_else(|| self.value(name, target, node).map(Ok)).or_else(missing)
         })
     }
 
-    fn value(&self, name: &str, target: &dyn Target, node: &Member) -> Option<String> {
+    fn value(&self, name: &str, target: &TargetParts, node: &Member) -> Option<String> {
         let dir = || (name == "dir").then(|| self.dir.to_string_lossy().into_owned());
-        target.placeholder(name, node).or_else(dir)
+        target.commands.placeholder(name, node).or_else(dir)
     }
 }
 
@@ -60,7 +61,7 @@ pub(super) struct CheckCommand {
 impl CommandText for CheckCommand {
     fn parse<'a>(
         &'a self,
-        target: &'a dyn Target,
+        target: &'a TargetParts,
         nodes: &'a [Member],
     ) -> Result<ParsedCommand<'a>, String> {
         let node = self.place.nodes(target, nodes)?[0];
@@ -123,11 +124,12 @@ impl Place {
     /// If it has none.
     pub(super) fn nodes<'a>(
         &self,
-        target: &dyn Target,
+        target: &TargetParts,
         all: &'a [Member],
     ) -> Result<Vec<&'a Member>, String> {
-        let is_here =
-            |node: &&Member| self.0.is_none() || target.placeholder("role", node) == self.0;
+        let is_here = |node: &&Member| {
+            self.0.is_none() || target.commands.placeholder("role", node) == self.0
+        };
         let nodes: Vec<_> = all.iter().filter(is_here).collect();
         if nodes.is_empty() { Err("its role has no node".to_owned()) } else { Ok(nodes) }
     }

@@ -97,7 +97,11 @@ mod tests {
                 ("kubernetes", r#""statefulset": "db", "address": "127.0.0.1:1""#),
             ] {
                 let target = build(kind, keys, "7s").unwrap().target;
-                assert_eq!(target.node_ready_timeout(NodeId(1)), Duration::from_secs(7), "{kind}");
+                assert_eq!(
+                    target.timeouts.node_ready_timeout(NodeId(1)),
+                    Duration::from_secs(7),
+                    "{kind}"
+                );
                 // An error points to the key as it is written.
                 assert_eq!(build(kind, keys, "soon").err().unwrap().at, ["target", key]);
             }

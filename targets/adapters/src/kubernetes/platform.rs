@@ -72,7 +72,13 @@ pub(super) struct Pods {
 
 impl fmt::Debug for Pods {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        out.debug_struct("Pods").field("selection", &self.selection).finish_non_exhaustive()
+        out.debug_struct("Pods")
+            .field("access", &self.access)
+            .field("selection", &self.selection)
+            .field("container", &self.container)
+            .field("volume", &self.volume)
+            .field("port", &self.forwards.first().map(|ports| ports.remote))
+            .finish_non_exhaustive()
     }
 }
 

@@ -13,7 +13,7 @@ use nix::sys::signal::Signal;
 use super::config::{ListNodes, ProcessConfig, Restart, RoleConfig, StopConfig};
 use super::file::FileTemplate;
 use super::image::ImageSpec;
-use super::{ProcessTarget, READY_TIMEOUT, RoleSpec, order, requires, versions};
+use super::{ProcessTarget, READY_TIMEOUT, RoleSpec, order, requires, unused, versions};
 use crate::client::ClientProtocol;
 use crate::config::{self, no_such};
 use crate::names::{self, Names, Roles};
@@ -37,12 +37,13 @@ pub(crate) const MAX_NODES: u32 = 100;
 pub(crate) fn build_with(
     settings: &Settings,
     nodes: Option<u16>,
-    warnings: Vec<String>,
+    mut warnings: Vec<String>,
     client: impl FnOnce(&Settings) -> Result<(Arc<dyn ClientProtocol>, Option<String>), ConfigError>,
 ) -> Result<DeclaredTarget, ConfigError> {
     let (_, own) = split_settings(settings);
     let table: ProcessConfig = config::parse(&own).map_err(|error| error.in_target())?;
     let roster = roster(&table, nodes).map_err(ConfigError::in_target)?;
+    warnings.extend(unused::warnings(&table));
     // The settings of a client may name nodes.
     let mut with_nodes = settings.clone();
     with_nodes.insert("nodes".to_owned(), Value::Int(roster.count().into()));
@@ -54,7 +55,7 @@ pub(crate) fn build_with(
         describe(table, settings, roster, protocol, clients_of).map_err(ConfigError::in_target)?;
     let nodes = target.names.roster.count();
     Ok(DeclaredTarget {
-        target: Arc::new(ProcessTarget { warnings, ..target }),
+        target: ProcessTarget { warnings, ..target }.into_parts(),
         nodes,
         supported_ops,
     })
@@ -207,8 +208,6 @@ fn describe(
         has_roles: !table.role.is_empty(),
         setup: commands(table.setup.as_slice(), "setup")?,
         teardown: commands(table.teardown.as_slice(), "teardown")?,
-        // Targets are built a few times and exist until the end.
-        hook_names: hooks.iter().map(|(name, _)| *name).collect::<Vec<_>>().leak(),
         hooks,
         private_tmp: table.private_tmp.unwrap_or(true),
         names: Arc::new(Names { dir, roster: roster.clone(), first_ports, seeds, lists }),

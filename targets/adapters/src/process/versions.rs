@@ -1,9 +1,8 @@
 //! `[[target.upgrade]]`: later versions of the program. Each is a copy of the target in which some
 //! roles have other settings.
 
-use std::sync::Arc;
-
 use danso_engine::target::Version;
+use danso_engine::target::parts::ProgramVersion;
 use danso_vocab::NodeId;
 
 use super::config::{RoleConfig, UpgradeConfig};
@@ -25,7 +24,7 @@ pub(super) fn build(
     upgrades: &[UpgradeConfig],
     (roles, command): (&[RoleConfig], Option<&Vec<String>>),
     recipe: &dyn Fn(&RoleConfig) -> Result<RoleSpec, ConfigError>,
-) -> Result<Vec<Version>, ConfigError> {
+) -> Result<Vec<ProgramVersion>, ConfigError> {
     if upgrades.len() > MAX_UPGRADES {
         let why = format!("{} upgrades: at most {MAX_UPGRADES} can be declared", upgrades.len());
         return Err(ConfigError::new(why).at("upgrade"));
@@ -64,11 +63,11 @@ pub(super) fn build(
         };
         add().map_err(|error: ConfigError| error.at(&i.to_string()).at("upgrade"))?;
     }
-    let versions = versions.into_iter().map(|(name, target, nodes, reversible)| Version {
+    let versions = versions.into_iter().map(|(name, target, nodes, reversible)| ProgramVersion {
         name: name.to_owned(),
         nodes,
         reversible,
-        target: Arc::new(target),
+        target: target.into_parts(),
     });
     Ok(versions.collect())
 }

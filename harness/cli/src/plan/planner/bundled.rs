@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use danso_engine::target::parts::TargetParts;
 use danso_vocab::{ParamSpec, Params, Value};
 
 use super::{Overrides, ResolvedTest, choose_workload};
@@ -52,7 +53,8 @@ pub(super) fn resolve(spec: &Spec, own: &Overrides) -> anyhow::Result<ResolvedTe
         .map_err(about_target)?;
     let options = Params::complete(target.options, &options)
         .map_err(|e| about_target(format!("{}: {e}", target.name)))?;
-    let recipe = (target.build)(options.all()).map_err(about_target)?;
+    let recipe =
+        (target.build)(options.all()).map(TargetParts::from_target).map_err(about_target)?;
     let options = options.all().clone();
     Ok(ResolvedTest { target: recipe, nodes, options, workload, params, network: "auto" })
 }

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use danso_engine::nemesis::{
     self, DrawContext, DrawError, NEMESES, Nemesis, RequiredEffect, Style,
 };
-use danso_engine::target::Target;
 use danso_engine::target::capabilities::{Capabilities, Need};
+use danso_engine::target::parts::TargetParts;
 use danso_sandbox::network::{self, Ability, Choice, NetworkError};
 use danso_vocab::{NodeId, Rng, Schedule};
 
@@ -18,7 +18,7 @@ pub(super) fn draw(
     spec: &Spec,
     network: &str,
     nodes: &[NodeId],
-    target: &dyn Target,
+    target: &TargetParts,
     rng: &Rng,
 ) -> anyhow::Result<(Schedule, Vec<String>)> {
     let choice: Choice =
@@ -101,7 +101,7 @@ pub(super) fn draw(
 }
 
 /// What the target's platform leaves out of the scheduled faults, and why.
-pub(super) fn left_out_by_platform(schedule: &Schedule, target: &dyn Target) -> Vec<String> {
+pub(super) fn left_out_by_platform(schedule: &Schedule, target: &TargetParts) -> Vec<String> {
     let Some(platform) = target.platform() else { return Vec::new() };
     let kinds: BTreeSet<&str> = schedule.injections.iter().map(|i| &*i.fault.kind).collect();
     kinds.into_iter().filter_map(|kind| platform.left_out(kind)).collect()

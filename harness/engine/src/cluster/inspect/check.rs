@@ -15,8 +15,9 @@ use danso_vocab::{NodeId, Value};
 
 use super::command::{Finished, INTERRUPTED, SIGNALED, Shell, timed_out};
 use super::notes::{CheckResult, clipped};
+use crate::target::parts::TargetParts;
 use crate::target::script::CommandTemplate;
-use crate::target::{Fut, Member, Target};
+use crate::target::{Fut, Member};
 
 /// The maximum numbers of lines that are recorded of the output, and of standard error.
 const MAX_OUTPUT_LINES: usize = 40;
@@ -47,7 +48,7 @@ pub trait CommandText: Send + Sync {
     /// If a placeholder is misspelt.
     fn parse<'a>(
         &'a self,
-        target: &'a dyn Target,
+        target: &'a TargetParts,
         nodes: &'a [Member],
     ) -> Result<ParsedCommand<'a>, String>;
 }
@@ -65,7 +66,7 @@ pub trait Query: Send + Sync {
     /// The node that answered and its rows, one line each. The error is one line.
     fn rows<'a>(
         &'a self,
-        target: &'a dyn Target,
+        target: &'a TargetParts,
         nodes: &'a [Member],
     ) -> Fut<'a, Result<(NodeId, Vec<String>), String>>;
 }
@@ -76,7 +77,7 @@ impl Check {
         &self,
         position: usize,
         shell: &Shell<'_>,
-        target: &dyn Target,
+        target: &TargetParts,
         nodes: &[Member],
     ) -> (CheckResult, Option<NodeId>) {
         let want = self.want.as_deref();
@@ -109,7 +110,7 @@ impl Check {
 /// A command without and with its values. Only the first may affect how its result is read.
 fn fill(
     text: &dyn CommandText,
-    target: &dyn Target,
+    target: &TargetParts,
     nodes: &[Member],
 ) -> Result<(String, String), String> {
     let (command, value) = text.parse(target, nodes)?;
