@@ -315,7 +315,7 @@ fn nodes_have_upgrades_hooks_and_actions() {
     let settings = [
         r#"target.upgrade=[{version="2", env={NEW="1"}}]"#,
         r#"target.hooks={leave="true", join="true"}"#,
-        r#"actions.compact.run="run true""#,
+        r#"actions={compact={run="run true"}}"#,
         r#"fault=[{kind="action", args={at=["200ms"], for="200ms"}},
             {kind="membership", args={mode="leave", at=["500ms"], for="300ms"}},
             {kind="upgrade", args={nodes="n1", at=["1s"], for="1s"}}]"#,

@@ -8,19 +8,16 @@ use super::Spec;
 use super::tables::AnyTable;
 use super::values::values;
 
-/// The kinds of targets that can have actions.
-const KINDS: [&str; 4] = ["process", "compose", "ssh", "external"];
-
 impl Spec {
     /// Applies the tables `[actions.NAME]`.
     pub(super) fn take_actions(&mut self, tables: &AnyTable) -> Result<(), ConfigError> {
         if tables.is_empty() {
             return Ok(());
         }
-        if !KINDS.contains(&self.target.as_str()) {
+        if danso_adapters::find(&self.target).is_none() {
             let why = format!(
                 "only targets of kind {} have actions: remove [actions], or use [faults.NAME]",
-                KINDS.join(", ")
+                danso_adapters::KINDS.iter().map(|kind| kind.name).collect::<Vec<_>>().join(", ")
             );
             return Err(ConfigError::new(why).at(ACTIONS));
         }
