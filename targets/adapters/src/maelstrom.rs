@@ -36,6 +36,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use danso_config::TimeSpan;
 use danso_vocab::Value;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::Deserialize;
@@ -45,7 +46,6 @@ use self::format::MessageFormat;
 use self::naming::Naming;
 use crate::config;
 use crate::schema;
-use crate::setting::Timeout;
 use crate::{ConfigError, DeclaredTarget, Settings, TargetKind, ignored, process};
 
 pub(crate) use self::format::WORKLOADS;
@@ -181,7 +181,7 @@ fn build(settings: &Settings, nodes: Option<u16>) -> Result<DeclaredTarget, Conf
 /// A warning for each key that cannot apply.
 fn warnings(settings: &Settings, format: MessageFormat) -> Vec<String> {
     let is_short =
-        |value: &Value| config::parse(value).is_ok_and(|Timeout(time)| time < MIN_READY_TIMEOUT);
+        |value: &Value| config::parse(value).is_ok_and(|time: TimeSpan| time.0 < MIN_READY_TIMEOUT);
     ignored::remove(&mut settings.clone(), &|key, value| match key {
         "topology" if format != MessageFormat::Broadcast => {
             Some("only the workload `broadcast` has a topology".to_owned())

@@ -105,9 +105,9 @@ fn build(settings: &Settings, nodes: Option<u16>) -> Result<DeclaredTarget, Conf
     let mut warnings = ignored::remove(&mut others, &|key, _| why_ignored(key).map(str::to_owned));
     // Jobs stay in the settings, because `depends-on` may name them.
     warnings.extend(others.contains_key("job").then(|| ignored::warning("job", NO_IMAGES)));
-    let explain = |error: ConfigError| match has_image {
-        true => ConfigError { why: format!("{} ({NO_IMAGES})", error.why), ..error },
-        false => error,
+    let explain = |mut error: ConfigError| {
+        error.why.extend(has_image.then(|| format!(" ({NO_IMAGES})")));
+        error
     };
     let inner =
         process::build_with(&others, Some(count), warnings, client::build).map_err(explain)?;
