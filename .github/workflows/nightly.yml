@@ -15,7 +15,7 @@ jobs:
       fail-fast: false
       matrix:
         # Not `kubernetes`: it needs cgroup v1, which hosted runners do not have.
-        part: [tests, systems, docs, canaries, hunts, real-bugs, models, levels]
+        part: [tests, systems, minimal, docs, canaries, hunts, real-bugs, models, levels]
     runs-on: ubuntu-24.04
     timeout-minutes: 330
     steps:

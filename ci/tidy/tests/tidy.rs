@@ -55,6 +55,7 @@ const IMPORTS: &[(&str, &[&str])] = &[
         ],
     ),
     ("danso-browser", &["danso-testing"]),
+    ("danso-features", &["danso", "danso-adapters", "danso-checkers-common"]),
     ("danso-testing", &[]),
     ("danso-tidy", &[]),
 ];
