@@ -27,9 +27,6 @@ const CRATES: &[&str] = &[
     "workloads",
 ];
 
-/// The one import that may close a cycle, in `harness/vocab`.
-const EXCEPTION: (&str, &str) = ("codec::history::records::detect", "format");
-
 /// Modules by path, as in `["spec", "set"]`, with the siblings that each one or its children name.
 type Graph = BTreeMap<Vec<String>, BTreeSet<Vec<String>>>;
 
@@ -84,7 +81,6 @@ fn graph(texts: &BTreeMap<Vec<String>, String>) -> Graph {
             // The paths of a parent and its child never differ.
             if let Some(fork) = module.iter().zip(&path).position(|(own, other)| own != other)
                 && texts.contains_key(&path[..=fork])
-                && (module.join("::").as_str(), path[fork].as_str()) != EXCEPTION
             {
                 graph.entry(module[..=fork].to_vec()).or_default().insert(path[..=fork].to_vec());
             }

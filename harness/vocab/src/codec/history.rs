@@ -19,6 +19,7 @@
 mod assemble;
 mod comment;
 mod decoded;
+mod detection;
 mod edn;
 mod fields;
 mod format;
@@ -43,10 +44,11 @@ mod unused;
 mod written_time;
 
 pub use decoded::{CsvRow, Decoded, RowSink, RowsEnd, split_row};
+pub use detection::sniff;
 pub use fields::FieldRole;
 #[doc(hidden)]
 pub use fields::words;
-pub use format::{FileFormat, Format, sniff};
+pub use format::{FileFormat, Format};
 pub use options::{Order, ReadOptions, TimeUnit};
 pub use order::Disorder;
 pub use records::{MergeError, read_merged};
@@ -294,7 +296,7 @@ fn complete(history: &mut History, notices: &mut Vec<String>, options: &ReadOpti
 /// of records.
 fn detect(source: &mut Source<'_>, options: &ReadOptions) -> Result<FileFormat, ReadError> {
     source.stop = options.stop.clone();
-    if let Some(format) = records::detect(source.peek()?, options) {
+    if let Some(format) = records::detect(source.peek()?, options, detection::detect) {
         return Ok(format);
     }
     match options.format {
@@ -310,7 +312,7 @@ fn detect(source: &mut Source<'_>, options: &ReadOptions) -> Result<FileFormat, 
 
 fn guess(source: &mut Source<'_>) -> Result<FileFormat, ReadError> {
     let bytes = source.peek()?;
-    match format::detect(bytes) {
+    match detection::detect(bytes) {
         Some(format) => Ok(format),
         None if bytes.trim_ascii().is_empty() => Ok(Format::Jsonl.into()),
         None => {

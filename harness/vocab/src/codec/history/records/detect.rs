@@ -4,10 +4,15 @@ use super::peek::Shape;
 use super::table::layout;
 use super::wrapper;
 use crate::codec::history::framing::preamble;
-use crate::codec::history::{FileFormat, Format, ReadOptions, format};
+use crate::codec::history::{FileFormat, Format, ReadOptions};
 
 /// The format of records that these bytes begin with, unless the user asked for another one.
-pub(in super::super) fn detect(bytes: &[u8], options: &ReadOptions) -> Option<FileFormat> {
+/// `by_content` detects a format without the options.
+pub(in super::super) fn detect(
+    bytes: &[u8],
+    options: &ReadOptions,
+    by_content: fn(&[u8]) -> Option<FileFormat>,
+) -> Option<FileFormat> {
     let json =
         matches!(options.format, None | Some(FileFormat::Events(Format::Json | Format::Jsonl)));
     let bytes = &bytes[..bytes.len().min(64 << 10)];
@@ -19,10 +24,10 @@ pub(in super::super) fn detect(bytes: &[u8], options: &ReadOptions) -> Option<Fi
             || wrapper::is_wrapper(body, options)
             || shape.lacks_times()
             || options.process_order && shape.operation && !shape.event;
-        let is_log = format::detect(body) == Some(Format::Log.into()) && !shape.is_record();
+        let is_log = by_content(body) == Some(Format::Log.into()) && !shape.is_record();
         return (json && records && !is_log).then_some(FileFormat::Records);
     }
-    let open = match format::detect(body) {
+    let open = match by_content(body) {
         None | Some(FileFormat::Csv) => options.format.is_none(),
         // The first column may be a log level.
         Some(FileFormat::Events(Format::Log)) => {
