@@ -32,12 +32,15 @@ pub(crate) fn quick() -> bool {
     quick
 }
 
+/// Debian installs some servers in `/usr/sbin`, which the `$PATH` of an ordinary user lacks.
+fn search_path() -> String {
+    std::env::var("PATH").unwrap_or_default() + ":/usr/sbin"
+}
+
 /// Whether all of these programs are in `$PATH` or `/usr/sbin`. Records a skip for each that is not.
 #[track_caller]
 pub(crate) fn has_programs(names: &[&str]) -> bool {
-    let path = std::env::var_os("PATH").unwrap_or_default();
-    let folders: Vec<_> =
-        std::env::split_paths(&path).chain([PathBuf::from("/usr/sbin")]).collect();
+    let folders: Vec<_> = std::env::split_paths(&search_path()).collect();
     let mut has_all = true;
     for name in names.iter().filter(|name| !folders.iter().any(|it| it.join(name).is_file())) {
         danso_testing::skip(&format!("{name}: install it, as .ci/run or ci/external/install does"));
@@ -69,6 +72,20 @@ impl Ran {
         self
     }
 
+    /// Whether danso rejected a fault that this machine does not allow this user. Records the skip.
+    pub(crate) fn lacks_fault(&self) -> bool {
+        let mut kinds = danso_engine::nemesis::NEMESES.iter().map(|nemesis| nemesis.kind());
+        let lacking = kinds.find(|kind| {
+            self.code == Some(254)
+                && self.err.contains(&format!(" {kind}: "))
+                && danso(&project(), &["plan", "probe", "--faults", kind]).code == Some(254)
+        });
+        if let Some(kind) = lacking {
+            danso_testing::skip(&format!("the fault {kind}: `danso doctor` says how to enable it"));
+        }
+        lacking.is_some()
+    }
+
     /// The exit code and the verdict on one line, then both outputs.
     pub(crate) fn describe(&self) -> String {
         let Ran { code, out, err } = self;
@@ -90,6 +107,7 @@ impl Ran {
 fn outside_of_github(program: &str) -> Command {
     let mut command = Command::new(program);
     command.env_remove("GITHUB_ACTIONS").env_remove("GITHUB_STEP_SUMMARY");
+    command.env("PATH", search_path());
     command
 }
 

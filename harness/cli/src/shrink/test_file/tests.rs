@@ -66,6 +66,8 @@ fn what_is_written_draws_to_the_same_plan() {
 
 #[test]
 fn partitions_are_identified_by_their_links() {
+    // A process with threads cannot enter a user namespace, and proxies cannot cut single links.
+    danso_testing::require!(nix::unistd::geteuid().is_root(), "root: run the tests with sudo");
     let dir = tempfile::tempdir().unwrap();
     let test = "workload = \"register\"\nload = { time = \"40s\" }\n\
          [target]\nkind = \"raft-kv\"\nnodes = 5\n\
