@@ -130,7 +130,8 @@ fn anomalies(record: &Record<'_>, out: &mut Lines) {
             continue;
         }
         let ops = anomaly.ops.iter().filter_map(|id| record.history.op(*id));
-        for op in ops.take(MAX_OPS) {
+        let ops: Vec<String> = ops.take(MAX_OPS).map(|op| op.to_string()).collect();
+        for op in &ops {
             out.continuation(format!("  {}", inert::clip(op, 200)));
         }
         if anomaly.ops.len() > MAX_OPS {
@@ -138,7 +139,9 @@ fn anomalies(record: &Record<'_>, out: &mut Lines) {
         }
         // These have the output of a node, whose last lines often say why it ended.
         let is_output = ["node-crashed", "not-recovered"].contains(&&*anomaly.name);
-        let (first, rest) = anomaly.explain.split_at(anomaly.explain.len().min(MAX_LINES));
+        // Some explanations begin with the same operations.
+        let lines = anomaly.explain.strip_prefix(&ops[..]).unwrap_or(&anomaly.explain);
+        let (first, rest) = lines.split_at(lines.len().min(MAX_LINES));
         let last = if is_output { rest.len().min(MAX_LINES) } else { 0 };
         let (omitted, last) = rest.split_at(rest.len() - last);
         let omitted = (!omitted.is_empty()).then(|| format!("… and {} more lines", omitted.len()));

@@ -50,7 +50,7 @@ pub(crate) fn sentences(levels: &IsolationLevels) -> Vec<String> {
     }
     match possible.is_empty() {
         true if out.is_empty() => {}
-        true => sentences.push("No level allows this history.".to_owned()),
+        true => sentences.push("None of the checked levels allows this history.".to_owned()),
         false => sentences.push(format!("Strongest possible: {}.", possible.join(", "))),
     }
     sentences
@@ -85,7 +85,7 @@ mod tests {
             ]
         );
         levels.levels.iter_mut().for_each(|level| level.status = out("G0"));
-        assert_eq!(sentences(&levels)[1], "No level allows this history.");
+        assert_eq!(sentences(&levels)[1], "None of the checked levels allows this history.");
         assert!(sentences(&IsolationLevels::default()).is_empty());
     }
 }

@@ -25,6 +25,8 @@ const ALIASES: &[(&str, &str)] = &[
     ("install", "installation"),
     ("requirements", "installation"),
     ("track-record", "measurements"),
+    ("workload", "writing-workloads"),
+    ("workloads", "writing-workloads"),
 ];
 
 /// A page of the manual.
@@ -52,8 +54,9 @@ pub(crate) fn pages() -> Vec<Page> {
     CONTENTS.lines().filter_map(page).collect()
 }
 
-/// The page with this topic or alias, in any letter case.
+/// The page with this topic or alias, in any letter case, or with the path that a link shows.
 pub(crate) fn page(name: &str) -> Option<Page> {
+    let name = name.split('#').next().and_then(topic_of).unwrap_or(name);
     let alias = ALIASES.iter().find(|(alias, _)| alias.eq_ignore_ascii_case(name));
     let topic = alias.map_or(name, |(_, topic)| topic);
     pages().into_iter().find(|page| page.topic.eq_ignore_ascii_case(topic))

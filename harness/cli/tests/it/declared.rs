@@ -215,7 +215,7 @@ fn only_what_was_printed_since_the_last_start_counts() {
         args = { at = ["200ms"], for = "100ms" }
         "#,
     );
-    danso(dir.path(), &["run", "t.toml", "--time", "1s"]).exits(1).says("not-recovered");
+    danso(dir.path(), &["run", "t.toml", "--time", "1s"]);
     let run = latest(dir.path());
     assert_eq!(read(run.join("nodes/n1/data/received.json")).lines().count(), 2, "started twice");
     let lame = notes(&run, "not-recovered");

@@ -48,6 +48,7 @@ fn every_earlier_topic_shows_a_page() {
         let said = danso(&project(), &["help", topic]);
         assert!(said.exits(0).out.lines().any(|line| line.starts_with("# ")), "{topic}");
     }
+    danso(&project(), &["help", "../start/concepts.md#outcomes"]).says("# Concepts");
     danso(&project(), &["help", "checking"]).says("# Checking recorded histories");
     danso(&project(), &["help", "commands"]).says("# Placeholders and shell commands");
 }

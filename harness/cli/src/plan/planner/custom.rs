@@ -62,7 +62,11 @@ pub(super) fn validate_client(
             true if !supported.is_empty() => {
                 format!("the client has no `{op}`; it has: {}", supported.join(", "))
             }
-            _ => format!("[client.ops] has no `{op}`: add it there, or set weight = 0"),
+            _ => {
+                let near = similar(op, &described).map(|near| format!("; did you mean `{near}`?"));
+                let near = near.unwrap_or_default();
+                format!("[client.ops] has no `{op}`: add it there, or set weight = 0{near}")
+            }
         };
         return Err(spec.blame_params(ConfigError::new(why).at(op).at("ops")));
     }

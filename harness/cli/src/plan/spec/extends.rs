@@ -81,7 +81,8 @@ impl Tree {
         let mut base = Tree::read_below(&base, &chain)?;
         for (i, key) in without.iter().enumerate() {
             if remove(&mut base.root, key).is_none() {
-                let why = format!("{extends} has no `{key}`: remove it from `without`");
+                let why =
+                    format!("{extends} has no `{key}`: correct it, or remove it from `without`");
                 return Err(blame(&["without", &i.to_string()], &why));
             }
         }
@@ -108,8 +109,10 @@ pub(super) fn locate(name: &str, from: &str) -> Result<String, String> {
     let known: Vec<&str> = tests.iter().map(|test| test.name.as_str()).collect();
     if !is_test_file(name) {
         let file = embedded::unpacked(name).map_err(|error| error.to_string())?;
-        let unknown =
-            || format!("files end in .toml, and {}", no_such("bundled test", name, &known));
+        let unknown = || match Path::new(from).with_file_name(format!("{name}.toml")).is_file() {
+            true => format!("files end in .toml; did you mean `{name}.toml`?"),
+            false => format!("files end in .toml, and {}", no_such("bundled test", name, &known)),
+        };
         return Ok(file.ok_or_else(unknown)?.to_string_lossy().into_owned());
     }
     let file = Path::new(from).with_file_name("").join(name);
