@@ -74,7 +74,7 @@ pub(crate) fn run(args: &RunArgs) -> anyhow::Result<Exit> {
     let prepared = network::prepare(choice).map_err(usage)?;
     if args.points {
         // Points do not depend on the network.
-        let capabilities = Capabilities::for_target(Backend::None, &*parts.target);
+        let capabilities = Capabilities::for_target(Backend::None, &parts.target);
         capabilities.have(Need::Points).map_err(|why| usage(format!("--points: {why}")))?;
     }
     let live_check = args.check_live.then(|| LiveCheck::from_parts(&parts, &budget)).transpose()?;

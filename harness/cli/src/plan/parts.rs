@@ -101,7 +101,7 @@ impl Parts {
             }
             None => stored_workload(plan)?,
         };
-        let inspection = inspection::build(plan, &*target);
+        let inspection = inspection::build(plan, &target);
         let inspection = Arc::new(inspection.map_err(|error| usage(error.to_string()))?);
         let invalid = |e: ParamError| usage(format!("{}: {e}", workload.spec.name));
         validate_params(&workload, &params, plan).map_err(invalid)?;

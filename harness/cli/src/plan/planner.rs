@@ -179,8 +179,8 @@ fn draw_filled(spec: &Spec, own: &Overrides, seed: u64) -> anyhow::Result<Plan> 
     };
     let nodes = NodeId::all(count);
     let network = if spec.network == "auto" { network } else { spec.network.as_str() };
-    let (mut schedule, mut left_out) = faults::draw(spec, network, &nodes, &*target, &rng)?;
-    left_out.extend(faults::left_out_by_platform(&schedule, &*target));
+    let (mut schedule, mut left_out) = faults::draw(spec, network, &nodes, &target, &rng)?;
+    left_out.extend(faults::left_out_by_platform(&schedule, &target));
     // Only a target that the file describes knows its folder.
     if let Some(dir) = spec.dir().filter(|_| !spec.declared) {
         let value = |name: &str| (name == "dir").then(|| dir.clone());
@@ -215,7 +215,7 @@ fn draw_filled(spec: &Spec, own: &Overrides, seed: u64) -> anyhow::Result<Plan> 
         left_out,
         expect,
     };
-    inspection::build(&RunPlan::new(&plan), &*target).map_err(|m| spec.report(&m))?;
+    inspection::build(&RunPlan::new(&plan), &target).map_err(|m| spec.report(&m))?;
     Ok(plan)
 }
 

@@ -196,7 +196,7 @@ impl Launch<'_> {
 
 /// Fails if this machine cannot run a plan, which may have been drawn on another one.
 fn ensure_supported(plan: &Plan, parts: &Parts, backend: Backend) -> anyhow::Result<()> {
-    let capabilities = Capabilities::for_target(backend, &*parts.target);
+    let capabilities = Capabilities::for_target(backend, &parts.target);
     if plan.ipv6 {
         let have = capabilities.have(Need::Link(Ability::Ipv6));
         have.map_err(|e| usage(format!("ip = v6: {e}")))?;

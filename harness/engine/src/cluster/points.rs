@@ -24,7 +24,7 @@ impl Cluster {
         if !point::are_recorded(plan) {
             return Ok(None);
         }
-        let capabilities = Capabilities::for_target(self.network.backend(), &*self.target);
+        let capabilities = Capabilities::for_target(self.network.backend(), &self.target);
         let Err(unavailable) = capabilities.have(Need::Points) else {
             let recorder = recorder.clone();
             self.points = Points::new(recorder.base(), move |node, text| {

@@ -74,7 +74,7 @@ impl Controller {
         let since = Instant::now();
         loop {
             let began = if wait.rounds.is_empty() { Duration::ZERO } else { since.elapsed() };
-            let run = check.run(position, shell, &*self.setup.target, &self.cluster.members);
+            let run = check.run(position, shell, &self.setup.target, &self.cluster.members);
             let (result, node) = self.cluster.for_nodes(&[], Box::pin(run)).await;
             if !check.repeat {
                 return (result, node);

@@ -115,7 +115,7 @@ impl Sequencer {
     pub(super) fn new(plan: &Plan, spec: &Spec, kinds: &[String]) -> anyhow::Result<Sequencer> {
         let choice: Choice = plan.network.parse().map_err(usage)?;
         let backend = network::choose(choice).map_err(usage)?;
-        let capabilities = Capabilities::for_target(backend, &*Parts::new(plan)?.target);
+        let capabilities = Capabilities::for_target(backend, &Parts::new(plan)?.target);
         let known: Vec<_> = NEMESES.iter().map(|nemesis| nemesis.kind()).collect();
         let style = Style::parse(&spec.schedule, &known).map_err(usage)?;
         let nodes = NodeId::all(plan.target.nodes());
