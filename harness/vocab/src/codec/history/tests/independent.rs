@@ -19,7 +19,7 @@ const KEYED: &str = "{:process 0, :type :invoke, :f :write, :value [7 1]}
 fn arity_decides_and_can_be_overruled() {
     let keyed = [
         "#0 p0 write 7 1 -> 1",
-        "#2 p0 cas a [1 2] -> fail ()",
+        "#2 p0 cas a [1 2] -> fail",
         "#4 p0 read 7 -> info",
         "#5 p1 read 7 -> 1",
     ];

@@ -85,8 +85,8 @@ fn formats_of_each_kind_mean_what_they_meant() {
             strings(&[
                 "#0 p1 write 3 -> 3",
                 "#1 p2 write 0 -> 0",
-                "#2 p4 cas [1 2] -> fail ()",
-                "#3 p0 cas [4 3] -> fail ()"
+                "#2 p4 cas [1 2] -> fail",
+                "#3 p0 cas [4 3] -> fail"
             ])
         )
     );

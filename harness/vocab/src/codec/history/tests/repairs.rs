@@ -17,7 +17,7 @@ fn repairs_allow_more_and_say_so() {
                 ":process 0 :type :ok :f :read :value 1",
                 ":process 7 :type :invoke :f :read",
             ],
-            &["#0 p0 write 1 -> info ()", "#2 p8 read -> 1", "#4 p7 read -> info"],
+            &["#0 p0 write 1 -> info", "#2 p8 read -> 1", "#4 p7 read -> info"],
             "1×, first in line 3: operations of a process that had an `info`",
         ),
         (
@@ -35,7 +35,7 @@ fn repairs_allow_more_and_say_so() {
                 ":process 0 :type :info :f :write :value 1",
                 ":process 0 :type :ok :f :write :value 1",
             ],
-            &["#0 p0 write 1 -> info ()"],
+            &["#0 p0 write 1 -> info"],
             "1×, first in line 3: ends of operations that had ended",
         ),
         (
@@ -49,8 +49,8 @@ fn repairs_allow_more_and_say_so() {
             &[
                 "#1 p0 write 1 -> 1",
                 "#2 p2 read -> 1",
-                "#3 p3 write 5 -> fail ()",
-                "#4 p4 write 6 -> info ()",
+                "#3 p3 write 5 -> fail",
+                "#4 p4 write 6 -> info",
                 "#0 p1 read -> info",
             ],
             "4×, first in line 2: ends without an invocation",
@@ -123,9 +123,9 @@ fn completions_alone_keep_the_order_of_their_process() {
             "#1 p1 write 2 -> 2 1 5",
             // After an `info`, the client is another process.
             "#6 p2 read -> 4 2 11",
-            "#3 p0 write 3 -> fail () 4 7",
+            "#3 p0 write 3 -> fail 4 7",
             "#2 p1 read -> 2 6 9",
-            "#5 p0 write 4 -> info () 8 -1",
+            "#5 p0 write 4 -> info 8 -1",
             "#7 p1 read -> 4 10 12",
         ];
         assert_eq!(history.ops().map(ranked).collect::<Vec<_>>(), wanted, "{text}");

@@ -80,7 +80,7 @@ fn a_field_that_carries_meaning_needs_a_role() {
             ]),
             4,
             "timed_out:true=info",
-            "#2 p0 write 1 -> info ()",
+            "#2 p0 write 1 -> info",
         ),
         (
             lines(&[
@@ -89,7 +89,7 @@ fn a_field_that_carries_meaning_needs_a_role() {
             ]),
             4,
             "outcome=status",
-            "#2 p0 write 1 -> fail ()",
+            "#2 p0 write 1 -> fail",
         ),
     ];
     for (text, line, role, last) in cases {

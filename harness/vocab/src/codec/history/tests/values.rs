@@ -57,7 +57,7 @@ fn a_value_that_is_nowhere_may_be_any() {
     // The `info` may contain the value.
     let body = lost.replace(":info :f :write", ":info :f :write :value 8");
     let loaded = strict(&format!("{chosen}{body}")).unwrap();
-    assert_eq!(shown(&loaded.history)[1], "#2 p1 write 8 -> info ()");
+    assert_eq!(shown(&loaded.history)[1], "#2 p1 write 8 -> info");
     assert_eq!(loaded.history.unrecorded().count(), 0);
     // An update that has its value elsewhere can mean nil.
     let nil = "{:process 2 :type :invoke :f :write :value 3}\n";
