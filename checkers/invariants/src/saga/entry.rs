@@ -26,7 +26,7 @@ pub(super) struct Entry<'h> {
     pub(super) saga: &'h str,
     pub(super) kind: EntryKind,
     pub(super) step: Option<&'h str>,
-    pub(super) key: Option<&'h str>,
+    pub(super) key: Option<&'h Value>,
     pub(super) after: u32,
     /// Its timestamp.
     pub(super) at: Option<&'h Value>,
@@ -45,7 +45,7 @@ impl<'h> Entry<'h> {
                 "saga" => saga = value.str(),
                 "kind" => kind = value.str(),
                 "step" => step = value.str(),
-                "key" => key = value.str(),
+                "key" => key = Some(value).filter(|key| !key.is_nil()),
                 "outcome" => outcome = value.str(),
                 "action" => action = value.str(),
                 "after" => {

@@ -59,7 +59,7 @@ pub(super) struct Effects<'h> {
     pub(super) object: IndexVec<EffectIdx, OptionIdx<ObjectIdx>>,
     /// [`NO_AMOUNT`] if the entry has none.
     pub(super) measure: IndexVec<EffectIdx, i64>,
-    pub(super) key: IndexVec<EffectIdx, Option<&'h str>>,
+    pub(super) key: IndexVec<EffectIdx, Option<&'h Value>>,
     /// The read that first showed it.
     pub(super) row: IndexVec<EffectIdx, Row>,
 }
@@ -229,7 +229,7 @@ impl<'h> Evidence<'h> {
             + e.act.raw.capacity()
             + e.is_refusal.raw.capacity()
             + (e.measure.raw.capacity() + e.at.raw.capacity()) * 8
-            + e.key.raw.capacity() * 16;
+            + e.key.raw.capacity() * 8;
         let d = &self.decisions;
         let records =
             d.saga.raw.capacity() * 4 + d.record.raw.capacity() * 3 + d.row.raw.capacity() * 4;

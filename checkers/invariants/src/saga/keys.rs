@@ -11,7 +11,7 @@ use super::tally::AnomalyTally;
 /// for a repetition of the other. O(n) expected, 24 bytes an effect.
 pub(super) fn reused_keys(history: &History, evidence: &Evidence<'_>, tally: &mut AnomalyTally) {
     let effects = &evidence.effects;
-    let mut seen: FxHashMap<&str, EffectIdx> = FxHashMap::default();
+    let mut seen: FxHashMap<&Value, EffectIdx> = FxHashMap::default();
     let identity = |at: EffectIdx| (effects.saga[at], effects.step[at], effects.act[at]);
     for (at, key) in effects.key.iter_enumerated() {
         let Some(key) = *key else { continue };
@@ -37,7 +37,7 @@ pub(super) fn reused_keys(history: &History, evidence: &Evidence<'_>, tally: &mu
                 saga(at)
             );
             let ops = [first, at].map(|at| effects.row[at].op(history));
-            anomaly(Some(Value::from(key)), ops, because)
+            anomaly(Some(key.clone()), ops, because)
         });
     }
 }

@@ -272,6 +272,13 @@ fn idempotency_key_reused() {
         entry.insert("key".to_owned(), "s1/reserve/do".into());
     }
     shows(story, &["idempotency-key-reused"]);
+    let mut story = business();
+    for entry in &mut story.journals[0] {
+        if let Value::Map(entry) = entry {
+            entry.insert("key".to_owned(), Value::Int(7));
+        }
+    }
+    shows(story, &["idempotency-key-reused"]);
 }
 
 #[test]

@@ -61,7 +61,7 @@ impl Journal for Entries<'_> {
     }
 
     fn key(&self, entry: Place) -> Option<&str> {
-        self.all.evidence.effects.key[self.all.effect_at(entry)?]
+        self.all.evidence.effects.key[self.all.effect_at(entry)?]?.str()
     }
 
     fn rows(&self) -> Vec<(Place, SagaRow)> {
