@@ -21,6 +21,18 @@ fn an_ordinary_user_gets_the_switch_where_user_namespaces_are_allowed() {
     }
 }
 
+#[test]
+fn the_hunts_of_an_ordinary_user_have_the_faults_of_the_switch() {
+    let _turn = turn();
+    require!(nix::unistd::geteuid().is_root(), "root: run the tests with sudo");
+    let dir = tempfile::Builder::new().prefix("danso-nobody").tempdir_in("/tmp").unwrap();
+    let hunt =
+        "hunt queue --bug phantom --faults duplicate --until-found --shrink 0s --time 2s --seed 1";
+    let Some(said) = unprivileged(dir.path(), hunt) else { return };
+    said.exits(1).says("unexpected-message");
+    shell(dir.path(), r#"grep -rq --include plan.json '"duplicate"' danso-hunts"#).exits(0);
+}
+
 /// Runs danso in `dir` as an ordinary user who can create user namespaces.
 pub(crate) fn unprivileged(dir: &Path, args: &str) -> Option<Ran> {
     let unprivileged = "setpriv --reuid 65534 --regid 65534 --clear-groups --no-new-privs";

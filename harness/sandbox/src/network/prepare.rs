@@ -1,6 +1,7 @@
 //! [`prepare`]: selects a backend and puts the process into the state that the backend needs.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::loopback::Loopback;
 use super::nft::Nft;
@@ -92,13 +93,22 @@ pub fn choose(choice: Choice) -> Result<Backend, NetworkError> {
         Choice::Proxy => Backend::Proxy,
         Choice::None => Backend::None,
         Choice::Hosts => Backend::Hosts,
-        Choice::Auto if VARIANTS.iter().any(|(_, v)| attempt(*v).is_ok()) => Backend::Switch,
+        Choice::Auto if has_switch() => Backend::Switch,
         Choice::Auto if attempt_nft().is_ok() => Backend::Nft,
         Choice::Auto => Backend::Proxy,
         // `prepare` reports whether they are available.
         Choice::Switch => Backend::Switch,
         Choice::Nft => Backend::Nft,
     })
+}
+
+/// Whether the switch is available. A success is remembered: a process with threads cannot try the
+/// rootless switch, but hunts and suites then still draw plans for new processes that get it.
+fn has_switch() -> bool {
+    static WORKED: AtomicBool = AtomicBool::new(false);
+    let works = WORKED.load(Ordering::Relaxed) || VARIANTS.iter().any(|(_, v)| attempt(*v).is_ok());
+    WORKED.fetch_or(works, Ordering::Relaxed);
+    works
 }
 
 fn lines(notes: Vec<(Variant, String)>) -> Vec<String> {
