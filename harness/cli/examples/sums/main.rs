@@ -25,7 +25,8 @@ pub(crate) fn survives_pauses() -> Result<(), danso::Error> {
 
 /// The sum is kept in memory only.
 pub(crate) fn forgets_when_killed() -> Result<(), danso::Error> {
-    let test = Test::new(Arc::new(target::Sumd), &SUMS).nodes(1).faults("kill");
+    // Through a proxy, every request to the dead node would have an unknown outcome.
+    let test = Test::new(Arc::new(target::Sumd), &SUMS).nodes(1).network("none").faults("kill");
     test.rate(200).time(Duration::from_secs(5)).run()?.assert_finds("non-linearizable");
     Ok(())
 }

@@ -22,7 +22,9 @@ fn stored(dir: &Path) -> Value {
 fn a_planted_bug_is_found_and_becomes_a_test() {
     let _turn = turn();
     let dir = tempfile::tempdir().unwrap();
-    let words = "hunt queue --bug phantom --until-found --budget 2m --shrink 1s --time 2s --seed 1";
+    // With all faults, the schedule of this seed would depend on the user's privileges.
+    let words = "hunt queue --bug phantom --faults kill,pause,partition --until-found --budget 2m \
+                 --shrink 1s --time 2s --seed 1";
     let said = danso(dir.path(), &words.split(' ').collect::<Vec<_>>());
     said.exits(1).says("found ").says("unexpected-message").says("verdict     invalid");
     let hunt = stored(dir.path());
