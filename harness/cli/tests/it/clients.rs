@@ -316,6 +316,7 @@ fn nats_with_tls_and_a_key() {
     std::fs::write(dir.path().join("t.toml"), test.replace("PUBLIC", PUBLIC)).unwrap();
     let run = |seed: &str| {
         let mut command = Command::new(DANSO);
+        command.env("PATH", crate::harness::search_path());
         command.args(["run", "t.toml"]).current_dir(dir.path()).env(PASSWORD, seed);
         Ran::new(&command.output().unwrap())
     };

@@ -33,7 +33,7 @@ pub(crate) fn quick() -> bool {
 }
 
 /// Debian installs some servers in `/usr/sbin`, which the `$PATH` of an ordinary user lacks.
-fn search_path() -> String {
+pub(crate) fn search_path() -> String {
     std::env::var("PATH").unwrap_or_default() + ":/usr/sbin"
 }
 
