@@ -52,7 +52,8 @@ impl Enumeration {
         rng: &mut Rng,
     ) -> anyhow::Result<Option<(Plan, Purpose)>> {
         let mut kinds = ChainKind::ALL;
-        kinds.sort_by_key(|kind| self.used(*kind).time / kind.share(self.has_cluster()));
+        let points = tally.rows().count();
+        kinds.sort_by_key(|kind| self.used(*kind).time / kind.share(self.has_cluster(), points));
         for kind in kinds {
             let first = self.first_experiment(kind, tally, rng);
             if kind == ChainKind::NewPoints {
@@ -126,7 +127,7 @@ impl Enumeration {
         let mut actions = kind.actions(&setup.sequencer.actions);
         actions.retain(|action| has_disk || !action.needs_disk());
         // Even a hunt of one minute is to try every kind.
-        let is_short = number == 0 && setup.is_single();
+        let is_short = number == 0 && (setup.is_single() || kind == ChainKind::NewPoints);
         let time = (setup.chain_time(kind) / if is_short { 2 } else { 1 }).min(left);
         let length = (time.as_millis() / setup.pace(kind).as_millis().max(1)) as u32;
         let length = match kind {
@@ -141,6 +142,8 @@ impl Enumeration {
         for position in 0..length {
             let mut best = |aim: Aim| choose(setup, tally, (kind, aim), &actions, rng);
             let aim = match (position, AIMS[number % AIMS.len()]) {
+                // A short hunt of a cluster should at least try the rare points.
+                _ if number == 0 && !setup.is_single() => Aim::EverySite,
                 // Even a short chain serves both aims.
                 (1, Aim::EverySite) => Aim::EveryTest,
                 (1, _) => Aim::EverySite,

@@ -3,6 +3,9 @@
 
 use crate::hunt::site::{PointAction, Situation};
 
+/// Up to this many points, a hunt of ten minutes has time for follow-ups at the important ones.
+const FEW_POINTS: usize = 100;
+
 /// What a chain tries. The first chains of a hunt have these kinds, in this order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum ChainKind {
@@ -33,10 +36,11 @@ impl ChainKind {
     ];
 
     /// Its part of the time, relative to the others. Replicas repair most damage of a single disk.
-    pub(super) fn share(self, has_cluster: bool) -> u32 {
+    pub(super) fn share(self, has_cluster: bool, points: usize) -> u32 {
         match (self, has_cluster) {
             (ChainKind::Crashes, _) => 24,
-            (ChainKind::NewPoints, _) => 36,
+            (ChainKind::NewPoints, _) if points > FEW_POINTS => 36,
+            (ChainKind::NewPoints, _) => 4,
             (ChainKind::Posix, false) => 8,
             (ChainKind::FailedWrites, false) => 4,
             (ChainKind::Elections, _) | (ChainKind::FirstStart, false) => 3,
