@@ -7,6 +7,7 @@ use danso_config::{ConfigError, ConfigErrorKind};
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
+use super::tables::TestFile;
 use crate::common::error::usage;
 
 /// Where the settings of a test were written.
@@ -83,7 +84,11 @@ impl Places {
 
     /// The error for the user, with `file:line:column`.
     pub(crate) fn report(&self, error: &ConfigError) -> anyhow::Error {
-        usage(format!("{}: {}", self.position(error), error.why))
+        let misplaced = misplaced_key(error).filter(|_| !self.typed);
+        let hint = misplaced.map(|key| {
+            format!(" (if you mean the top-level key `{key}`, move it above the first [table])")
+        });
+        usage(format!("{}: {}{}", self.position(error), error.why, hint.unwrap_or_default()))
     }
 
     /// The position of the setting of an error. If it is not in the file, that of the nearest
@@ -121,6 +126,16 @@ impl Places {
         }
         format!("{}:{line}:{column}", self.file)
     }
+}
+
+/// The key of an error in a table, if the top level has one of that name. In TOML, a line that is
+/// appended to a file belongs to its last table.
+fn misplaced_key(error: &ConfigError) -> Option<&str> {
+    let [.., table, key] = &error.at[..] else { return None };
+    let is_foreign = error.kind == ConfigErrorKind::UnknownKey || table == "ops";
+    let alone = danso_config::parse_tree::<TestFile>(&serde_json::json!({ key: 0 }));
+    let is_known = !alone.is_err_and(|error| error.kind == ConfigErrorKind::UnknownKey);
+    (is_foreign && is_known).then_some(key)
 }
 
 /// The position of a setting.
