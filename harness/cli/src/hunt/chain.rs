@@ -83,6 +83,15 @@ pub(super) fn link(sequences: Vec<Vec<Injection>>, start: Duration) -> Vec<Injec
     chain
 }
 
+/// One round with only the injection of `round` whose label ends with `part`.
+pub(super) fn only_part(round: &Plan, part: &str) -> Option<Plan> {
+    let has_part = |injection: &&Injection| {
+        Trigger::from_fault(&injection.fault).label.is_some_and(|label| label.ends_with(part))
+    };
+    let alone = vec![round.schedule.injections.iter().find(has_part)?.clone()];
+    Some(Plan { schedule: Schedule::new(link(vec![alone], WARM_UP)), ..round.clone() })
+}
+
 /// The plan with only the sequences with these names, and at most this much time for them.
 pub(super) fn select(plan: &Plan, names: &[&str], time: Duration) -> Plan {
     let all = &plan.schedule.injections;
@@ -112,7 +121,13 @@ pub(super) fn prefix(plan: &Plan, name: &str, times: u32, time: Duration) -> Pla
 /// times as long. An anomaly that one round shows by chance is then likely.
 pub(super) fn repeat(plan: &Plan, times: u32) -> Plan {
     let times = if is_repeatable(plan) { times } else { 1 };
-    let all = &plan.schedule.injections;
+    let mut all = plan.schedule.injections.clone();
+    // Shrinking removes a label to which nothing refers, but the next round has to.
+    for injection in all.iter_mut().filter(|it| Trigger::from_fault(&it.fault).ends_load) {
+        edit(injection, |trigger| {
+            trigger.label.get_or_insert_with(|| "1-last".to_owned());
+        });
+    }
     let mut triggers = all.iter().map(|injection| Trigger::from_fault(&injection.fault));
     let last = triggers.find(|trigger| trigger.ends_load).and_then(|trigger| trigger.label);
     let numbered = |label: &str, round: u32| match round {
@@ -189,5 +204,14 @@ mod tests {
         let rounds = ["1 1-x", "1 1-b after 1-x", "1 1-x.2 after 1-x!", "1 1-b.2 after 1-x.2"];
         assert_eq!(described(&twice), [&rounds[..], &["2 ", "7 "]].concat());
         assert_eq!(twice.load.time, Duration::from_secs(10));
+        assert_eq!(described(&only_part(&whole, "b").unwrap()), ["1 1-b!"]);
+    }
+
+    #[test]
+    fn rounds_follow_each_other_also_without_a_label() {
+        let mut alone = injection(None, None);
+        edit(&mut alone, |trigger| trigger.ends_load = true);
+        let round = Plan { schedule: Schedule::new(vec![alone]), ..plan("a") };
+        assert_eq!(described(&repeat(&round, 2)), ["2 1-last", "2 1-last.2 after 1-last!"]);
     }
 }

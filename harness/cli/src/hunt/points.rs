@@ -29,6 +29,7 @@ use self::kind::ChainKind;
 pub(super) use self::observe::Observation;
 use self::observe::coverage_name;
 pub(super) use self::purpose::{Purpose, Suspect};
+pub(super) use self::sequence::AGAIN;
 use self::setup::Setup;
 use super::chain;
 use super::corpus::Corpus;
@@ -314,7 +315,7 @@ impl Enumeration {
             let first = purpose.suspects(observed, &names).into_iter().next();
             if let Some(Suspect { experiment: Some(experiment), has_evidence, .. }) = first {
                 let cell = tally.cell(&experiment, plan);
-                match has_evidence {
+                match has_evidence && experiment.followed_by.is_none() {
                     true => cell.anomalies.extend(names),
                     false if observed.is_dated(&names) => cell.suspected.extend(names),
                     false => {}
@@ -342,7 +343,8 @@ impl Enumeration {
         let Some(setup) = purpose.setup.map(|index| &mut self.setups[index]) else { return };
         if let Some(site) = setup.sequencer.commit.clone() {
             let again = Experiment::new(site, Reach::default(), PointAction::PowerFailure);
-            let count = observed.sequences.values().filter(|run| run.has_second_point).count();
+            let count =
+                observed.sequences.values().filter(|run| run.second_point.is_some()).count();
             tally.cell(&Experiment { is_brief: true, ..again }, plan).injected += count as u32;
         }
         if !anomalies.is_empty() || made == 0 && purpose.survey.is_none() {

@@ -192,12 +192,14 @@ pub(super) struct Experiment {
     pub(super) turn: usize,
     /// Whether it has no follow-ups.
     pub(super) is_brief: bool,
+    /// The point of a power failure that followed it, and that may be the cause as well.
+    pub(super) followed_by: Option<Point>,
 }
 
 impl Experiment {
     /// The first one of this action at a site.
     pub(super) fn new(site: Site, reach: Reach, action: PointAction) -> Experiment {
-        Experiment { site, reach, action, nth: 1, turn: 0, is_brief: false }
+        Experiment { site, reach, action, nth: 1, turn: 0, is_brief: false, followed_by: None }
     }
 }
 
@@ -220,8 +222,11 @@ impl fmt::Display for Experiment {
             write!(out, ", in {service}")?;
         }
         match role {
-            Role::Any => write!(out, ", during {situation}"),
-            role => write!(out, ", during {situation} ({})", role.word()),
+            Role::Any => write!(out, ", during {situation}")?,
+            role => write!(out, ", during {situation} ({})", role.word())?,
         }
+        self.followed_by
+            .iter()
+            .try_for_each(|point| write!(out, ", then power-failure at `{point}`"))
     }
 }

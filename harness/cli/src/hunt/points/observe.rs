@@ -60,8 +60,8 @@ pub(super) struct SequenceRun {
     pub(super) is_injected: Option<bool>,
     /// When that was, and on which node.
     injection: Option<(Time, NodeId)>,
-    /// Whether its second restart began at a point.
-    pub(super) has_second_point: bool,
+    /// The point at which its second restart began, if there was one.
+    pub(super) second_point: Option<Point>,
 }
 
 impl Observation {
@@ -114,14 +114,16 @@ impl Observation {
                 subject,
                 is_injected: None,
                 injection: None,
-                has_second_point: false,
+                second_point: None,
             };
             let sequence = seen.sequences.entry(name).or_insert(new);
             sequence.period.1 = time;
             let trigger = Trigger::from_fault(fault);
             let is_part =
                 |part| is_injection && trigger.label.as_ref().is_some_and(|it| it.ends_with(part));
-            sequence.has_second_point |= is_part(AGAIN) && trigger.point.is_some();
+            if let Some(at) = trigger.point.as_ref().filter(|_| is_part(AGAIN)) {
+                sequence.second_point = at.point.parse().ok();
+            }
             if is_missed && trigger.point.is_some() {
                 sequence.is_injected.get_or_insert(false);
             } else if is_part(POINT) {

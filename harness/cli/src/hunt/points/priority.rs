@@ -203,7 +203,8 @@ impl<'a> Priorities<'a> {
         let is_brief = aim == Aim::NewPoint;
         let cells = self.tally.row(site).into_iter().flat_map(|row| &row.cells);
         let turn = if is_brief { cells.map(|cell| cell.missed).sum() } else { tries } as usize;
-        Some((best.0, Experiment { site: site.clone(), reach, action, nth, turn, is_brief }))
+        let first = Experiment::new(site.clone(), reach, action);
+        Some((best.0, Experiment { nth, turn, is_brief, ..first }))
     }
 
     /// Whether an action adds anything to the other `actions` at a site.

@@ -56,7 +56,10 @@ impl Purpose {
             Some(Suspect {
                 name: name.to_owned(),
                 took: run.period.1 - run.period.0,
-                experiment: experiment.map(|(_, experiment)| experiment.clone()),
+                experiment: experiment.map(|(_, experiment)| Experiment {
+                    followed_by: run.second_point.clone(),
+                    ..experiment.clone()
+                }),
                 has_evidence: cause == Some(name),
             })
         };

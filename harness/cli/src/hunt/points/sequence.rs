@@ -31,7 +31,7 @@ const OTHERS: &str = "others";
 const OPEN: &str = "open";
 /// The labels of the follow-ups of a crash.
 const QUORUM: &str = "quorum";
-pub(super) const AGAIN: &str = "again";
+pub(in crate::hunt) const AGAIN: &str = "again";
 
 /// The operations that are acknowledged between two faults: of a service with one node, of one with
 /// several, and after a crash of the first start, when they are most of the load.

@@ -6,7 +6,8 @@ use danso_vocab::{Plan, Schedule};
 
 use super::{CHAIN_CONFIRMATIONS, Effort, ROUNDS, Regression, is_reliable, round_time};
 use crate::hunt::finding::Reproducer;
-use crate::hunt::points::Suspect;
+use crate::hunt::points::{AGAIN, Suspect};
+use crate::hunt::site::{Experiment, PointAction, Reach, Role, Site, Situation};
 use crate::hunt::{chain, conditions};
 use crate::run::repeat::Frequency;
 use crate::shrink::schedule::Recurrence;
@@ -19,6 +20,15 @@ const QUICK: Duration = Duration::from_secs(1);
 
 fn rounds(suspect: &Suspect) -> u32 {
     ROUNDS[usize::from(suspect.took <= QUICK)]
+}
+
+/// The round with only the power failure that followed the fault of a suspect, and its experiment.
+fn second_fault(round: &Plan, suspect: &Suspect) -> Option<(Plan, Experiment)> {
+    let first = suspect.experiment.as_ref()?;
+    let (point, situation) = (first.followed_by.clone()?, Situation::Load);
+    let site = Site { point, situation, role: Role::Any, opened_by: None, ..first.site.clone() };
+    let second = Experiment::new(site, Reach::default(), PointAction::PowerFailure);
+    Some((chain::only_part(round, AGAIN)?, second))
 }
 
 impl Regression {
@@ -61,6 +71,12 @@ impl Regression {
         effort: &Effort<'_>,
     ) -> anyhow::Result<Option<Reproducer>> {
         let (mut round, mut rounds) = (self.round(std::slice::from_ref(suspect)), rounds(suspect));
+        let mut cause = suspect.experiment.clone();
+        if let Some((alone, second)) = second_fault(&round, suspect)
+            && self.recurs(&chain::repeat(&alone, rounds), effort)? == Recurrence::Recurs
+        {
+            (round, cause) = (alone, Some(second));
+        }
         let mut milder = round.clone();
         milder.schedule.injections.iter_mut().for_each(|it| conditions::use_journal(&mut it.fault));
         if milder != round
@@ -95,7 +111,7 @@ impl Regression {
         }
         let settings = relevance.described(&round);
         let test = self.write(&chain::repeat(&round, rounds), Some(rate), settings)?;
-        let cause = suspect.experiment.clone().filter(|_| is_cause);
+        let cause = cause.filter(|_| is_cause);
         Ok(Some(Reproducer { cause: cause.map(|experiment| (experiment, round)), ..test }))
     }
 }
