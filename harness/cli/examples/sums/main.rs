@@ -19,7 +19,7 @@ pub(crate) fn survives_pauses() -> Result<(), danso::Error> {
     // The file says how to start the system; the client is defined here.
     let test =
         Test::new(FILE, &SUMS).client(|all, node, _| Lines(target::reached(all, node), None));
-    test.rate(200).time(Duration::from_secs(5)).faults("pause").run()?.assert_valid();
+    test.processes(3).rate(200).time(Duration::from_secs(5)).faults("pause").run()?.assert_valid();
     Ok(())
 }
 
@@ -27,7 +27,9 @@ pub(crate) fn survives_pauses() -> Result<(), danso::Error> {
 pub(crate) fn forgets_when_killed() -> Result<(), danso::Error> {
     // Through a proxy, every request to the dead node would have an unknown outcome.
     let test = Test::new(Arc::new(target::Sumd), &SUMS).nodes(1).network("none").faults("kill");
-    test.rate(200).time(Duration::from_secs(5)).run()?.assert_finds("non-linearizable");
+    // Each kill leaves up to one unknown outcome for each client, and each doubles the search.
+    let test = test.processes(2).rate(200).time(Duration::from_secs(5));
+    test.run()?.assert_finds("non-linearizable");
     Ok(())
 }
 
