@@ -1,6 +1,8 @@
 //! Stored formats. They are defined here and not derived on core types, so that a type can change
 //! without changing its files. Every stored file starts with its format version.
 
+pub mod call_row;
+pub mod calls;
 pub mod certificate;
 mod digits;
 mod edn;

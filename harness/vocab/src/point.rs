@@ -1,12 +1,15 @@
 //! [`Point`]: a kind of system call and the name of its file or peer, such as `fsync wal/#.wal`. A
-//! fault can begin at a point, before the call takes effect. [`PointTable`]: the points of a run.
+//! fault can begin at a point, before the call takes effect. A call from one service to another is a
+//! point too: `app -> db COMMIT (INSERT orders)`. [`PointTable`]: the points of a run.
 
+mod calls;
 mod name;
 mod table;
 
 use std::fmt;
 use std::str::FromStr;
 
+pub use self::calls::{Effects, LoggedCall, Message};
 pub use self::name::normalize;
 pub use self::table::{PointRow, PointTable, Sample};
 use crate::{Plan, Value, suggest};
@@ -21,8 +24,10 @@ pub const VERSION: &str = "version";
 pub const ARG: &str = "point";
 /// The option of a plan's target that records points even if no fault begins at one.
 pub const OPTION: &str = "record-points";
-/// In the name of a `send` point: the role of a node that has none.
+/// In the name of a `send` point or of a request: the role of a node that has none.
 pub const PEER: &str = "peer";
+/// Separates the roles of a request.
+const ARROW: &str = " -> ";
 
 /// Makes a run of `plan` record its points.
 pub fn record(plan: &mut Plan) {
@@ -59,10 +64,12 @@ pub enum CallKind {
     Fallocate,
     /// A write to a socket that is connected to another node.
     Send,
+    /// Not a system call: a request from one node to another, as the network sees it.
+    Request,
 }
 
 impl CallKind {
-    /// All kinds.
+    /// All kinds of system calls.
     pub const ALL: [CallKind; 10] = [
         CallKind::Create,
         CallKind::Write,
@@ -94,6 +101,7 @@ impl CallKind {
             CallKind::Truncate => &["truncate", "ftruncate"],
             CallKind::Fallocate => &["fallocate", "allocate"],
             CallKind::Send => &["send", "sendto", "sendmsg"],
+            CallKind::Request => &["request"],
         }
     }
 }
@@ -104,7 +112,7 @@ impl fmt::Display for CallKind {
     }
 }
 
-/// A kind of call and what it acts on. Its text is `CALL NAME`.
+/// A kind of call and what it acts on. Its text is `CALL NAME`, or `CALLER -> CALLEE NAME`.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Point {
     call: CallKind,
@@ -124,19 +132,51 @@ impl Point {
         Point { call: CallKind::Send, name: format!("{role}:{port}") }
     }
 
+    /// The point of the request with this name, from a node of one role to a node of another.
+    pub fn request(caller: &str, callee: &str, name: &str) -> Point {
+        let role = |role: &str| role.replace(char::is_whitespace, "_");
+        let name = Vec::from_iter(name.split_whitespace()).join(" ");
+        let name = format!("{}{ARROW}{} {name}", role(caller), role(callee));
+        Point { call: CallKind::Request, name }
+    }
+
+    /// Whether it is a call between services.
+    pub fn is_request(&self) -> bool {
+        self.call == CallKind::Request
+    }
+
+    /// The role of the caller, that of the callee, and the name, if it is a request.
+    pub fn as_request(&self) -> Option<(&str, &str, &str)> {
+        let (caller, rest) = self.name.split_once(ARROW).filter(|_| self.is_request())?;
+        let (callee, name) = rest.split_once(' ')?;
+        Some((caller, callee, name))
+    }
+
     /// The kind of call.
     pub fn call(&self) -> CallKind {
         self.call
     }
 
-    /// The file without its numbers, `.` for the data directory, or `ROLE:PORT`.
+    /// The file without its numbers, `.` for the data directory, `ROLE:PORT`, or the whole
+    /// text of a request.
     pub fn name(&self) -> &str {
         &self.name
     }
 
     /// Whether a fault at this point begins at the `recorded` one. Leading directories may be left
     /// out, unless the name begins with `./`; `*` stands for any characters but `/`.
+    ///
+    /// In a request, `*` stands only for a whole role, or for the rest of the name: SQL has others.
     pub fn matches(&self, recorded: &Point) -> bool {
+        if let Some((caller, callee, name)) = self.as_request() {
+            let fits = |pattern: &str, text: &str| match pattern.strip_suffix('*') {
+                Some(start) => text.starts_with(start),
+                None => pattern == text,
+            };
+            return recorded.as_request().is_some_and(|recorded| {
+                fits(caller, recorded.0) && fits(callee, recorded.1) && fits(name, recorded.2)
+            });
+        }
         let anchored = self.name.strip_prefix("./");
         let mut components = recorded.name.rsplit('/');
         let mut patterns = anchored.unwrap_or(&self.name).rsplit('/');
@@ -149,7 +189,7 @@ impl Point {
     /// subdirectory has a file of the same name.
     #[must_use]
     pub fn distinct_from(&self, others: &[Point]) -> Point {
-        if others.iter().any(|other| other != self && self.matches(other)) {
+        if !self.is_request() && others.iter().any(|other| other != self && self.matches(other)) {
             return Point { call: self.call, name: format!("./{}", self.name) };
         }
         self.clone()
@@ -168,7 +208,10 @@ fn glob(pattern: &str, text: &str) -> bool {
 
 impl fmt::Display for Point {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(out, "{} {}", self.call, self.name)
+        match self.call {
+            CallKind::Request => out.write_str(&self.name),
+            call => write!(out, "{call} {}", self.name),
+        }
     }
 }
 
@@ -183,6 +226,15 @@ impl FromStr for Point {
             return Err(format!("the point is empty: {FORM}"));
         }
         let (word, name) = text.split_once(char::is_whitespace).unwrap_or((text, ""));
+        if let Some(rest) = name.trim_start().strip_prefix("-> ") {
+            return match rest.trim_start().split_once(char::is_whitespace) {
+                Some((callee, name)) => Ok(Point::request(word, callee, name)),
+                None => Err(format!(
+                    "the point `{text}` names no call: write \"{text} *\" for any, or copy one from \
+                     `danso run --points`"
+                )),
+            };
+        }
         let Some(call) = CallKind::ALL.into_iter().find(|call| call.words().contains(&word)) else {
             return Err(suggest::no_such("kind of call", word, &CallKind::ALL.map(CallKind::word)));
         };
@@ -236,6 +288,8 @@ mod tests {
             ("fsync ./", "fsync ."),
             ("write ./log", "write ./log"),
             ("send db:5432", "send db:5432"),
+            ("app  ->  db SELECT  1", "app -> db SELECT 1"),
+            ("send -> db GET a -> b", "send -> db GET a -> b"),
         ] {
             assert_eq!(point(written).to_string(), read);
             assert_eq!(point(read), point(written));
@@ -252,6 +306,7 @@ mod tests {
             ("fsync /var/lib/log", "relative to the node's data directory"),
             ("fsync ../log", "relative to the node's data directory"),
             ("send n2", "role and port"),
+            ("app -> db", "names no call"),
             ("send peer:99999", "role and port"),
         ] {
             let error = text.parse::<Point>().unwrap_err();
@@ -273,6 +328,11 @@ mod tests {
             ("write l*o*g", "write long", true),
             ("write lo*og", "write log", false),
             ("send *:2380", "send peer:2380", true),
+            ("* -> db COMMIT*", "app -> db COMMIT (INSERT orders)", true),
+            ("app -> db SELECT * FROM t", "app -> db SELECT a FROM t", false),
+            ("app -> db *", "web -> db COMMIT", false),
+            ("app -> db *", "send db:5432", false),
+            ("send *", "app -> db COMMIT", false),
             ("send peer:238", "send peer:2380", false),
         ] {
             assert_eq!(point(armed).matches(&point(recorded)), matches, "{armed}, {recorded}");

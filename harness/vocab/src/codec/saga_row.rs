@@ -85,8 +85,7 @@ impl SagaRow {
 
     /// The row that a line stores, if it is one.
     pub fn from_line(line: &str) -> Option<SagaRow> {
-        let mut fields =
-            line.strip_prefix("step: ")?.split(SEPARATOR).map(|it| it.replace("||", "|"));
+        let mut fields = fields(line.strip_prefix("step: ")?);
         let (step, result) = (fields.next()?, fields.next()?);
         let word = result.strip_prefix("result: ")?;
         let mut row = SagaRow::new("", &step, RowResult::WORDS.iter().find(|it| it.1 == word)?.0);
@@ -118,11 +117,19 @@ impl fmt::Display for SagaRow {
             ("problem", &self.problem),
             ("op", &op),
         ];
-        let mut known = fields.iter().filter(|(_, text)| !text.is_empty());
-        known.try_for_each(|(name, text)| {
-            write!(out, "{SEPARATOR}{name}: {}", text.replace('|', "||"))
-        })
+        write_fields(out, &fields)
     }
+}
+
+/// The fields of a line.
+pub(super) fn fields(line: &str) -> impl Iterator<Item = String> {
+    line.split(SEPARATOR).map(|field| field.replace("||", "|"))
+}
+
+/// Appends the fields that are not empty.
+pub(super) fn write_fields(out: &mut fmt::Formatter<'_>, fields: &[(&str, &str)]) -> fmt::Result {
+    let mut known = fields.iter().filter(|(_, text)| !text.is_empty());
+    known.try_for_each(|(name, text)| write!(out, "{SEPARATOR}{name}: {}", text.replace('|', "||")))
 }
 
 #[cfg(test)]

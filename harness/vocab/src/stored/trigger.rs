@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::point::Point;
+use crate::point::{Message, Point};
 use crate::{Fault, Nodes, Value};
 
 use super::args::{Args, time};
@@ -24,6 +24,10 @@ pub const PRECEDED_BY: &str = "preceded-by";
 pub const REACHED_BY: &str = "reached-by";
 /// The argument `armed-for`.
 pub const ARMED_FOR: &str = "armed-for";
+/// The argument `message`.
+pub const MESSAGE: &str = "message";
+/// The argument `once-per-op`.
+pub const ONCE_PER_OP: &str = "once-per-op";
 /// The argument `label`.
 pub const LABEL: &str = "label";
 /// The argument `after`.
@@ -78,6 +82,12 @@ pub struct AtPoint {
     pub reached_by: Option<Value>,
     /// How long it stays armed, if not the default.
     pub armed_for: Option<Duration>,
+    /// Whether the point is a call between services.
+    pub is_request: bool,
+    /// The message of that call that is held.
+    pub message: Message,
+    /// Whether calls do not count whose operation has had a fault at a call.
+    pub once_per_op: bool,
 }
 
 /// How far an injection has come.
@@ -107,6 +117,8 @@ pub enum Relative {
     QuorumPeers,
     /// The rest of them.
     OutsideQuorum,
+    /// The node to which it has sent the request of the point.
+    Callee,
 }
 
 impl When {
@@ -131,12 +143,17 @@ impl When {
 }
 
 impl Relative {
-    const ALL: [Relative; 4] =
-        [Relative::Source, Relative::Others, Relative::QuorumPeers, Relative::OutsideQuorum];
+    const ALL: [Relative; 5] = [
+        Relative::Source,
+        Relative::Others,
+        Relative::QuorumPeers,
+        Relative::OutsideQuorum,
+        Relative::Callee,
+    ];
 
     /// Its selector in test files.
     pub fn word(self) -> &'static str {
-        ["source", "others", "quorum-peers", "outside-quorum"][self as usize]
+        ["source", "others", "quorum-peers", "outside-quorum", "callee"][self as usize]
     }
 
     /// The one that this selector names, if any.
@@ -149,7 +166,7 @@ impl Relative {
 impl AtPoint {
     fn read(args: Args<'_>) -> Result<Option<AtPoint>, String> {
         let Some(point) = read_point(args, POINT)? else {
-            let names = [NTH, HOLD, PRECEDED_BY, REACHED_BY, ARMED_FOR];
+            let names = [NTH, HOLD, PRECEDED_BY, REACHED_BY, ARMED_FOR, MESSAGE, ONCE_PER_OP];
             return match names.iter().find(|name| args.get(name).is_some()) {
                 Some(name) => Err(format!("{name} needs a point: add point = \"fsync FILE\"")),
                 None => Ok(None),
@@ -159,7 +176,19 @@ impl AtPoint {
         if armed_for == Some(Duration::ZERO) {
             return Err(format!("{ARMED_FOR} must be longer than 0"));
         }
+        let is_request = point.parse::<Point>().is_ok_and(|point| point.is_request());
+        let (foreign, kind): (&[&str], _) = match is_request {
+            true => (&[PRECEDED_BY], "system calls"),
+            false => (&[MESSAGE, ONCE_PER_OP], "calls between services"),
+        };
+        if let Some(name) = foreign.iter().find(|name| args.get(name).is_some()) {
+            return Err(format!("{name} applies only to {kind}, not to `{point}`: remove it"));
+        }
+        let is_reply = args.word(MESSAGE, &Message::WORDS)? == Some(Message::Reply.word());
         Ok(Some(AtPoint {
+            is_request,
+            message: if is_reply { Message::Reply } else { Message::Request },
+            once_per_op: args.flag(ONCE_PER_OP)?,
             point,
             nth: args.number(NTH, 1, MAX_NTH)?.unwrap_or(1),
             hold: args.duration(HOLD)?.unwrap_or_default(),
@@ -235,9 +264,20 @@ impl Trigger {
             return Err(format!("give either on or {other}"));
         }
         if trigger.has_source() {
-            trigger.relative = Relative::from_selector(args.get("nodes")).unwrap_or_default();
+            trigger.relative = trigger.relative_in(args.get("nodes")).unwrap_or_default();
         }
         Ok(trigger)
+    }
+
+    /// Whether it begins at a call between services.
+    pub fn is_at_request(&self) -> bool {
+        self.point.as_ref().is_some_and(|at| at.is_request)
+    }
+
+    /// What this selector of its fault names. Without a request, `callee` can only be a role.
+    pub fn relative_in(&self, selector: Option<&Value>) -> Option<Relative> {
+        Relative::from_selector(selector)
+            .filter(|it| *it != Relative::Callee || self.is_at_request())
     }
 
     /// Whether it begins and ends at times that are known in advance, and no other injection
@@ -273,6 +313,11 @@ impl Trigger {
             (PRECEDED_BY, at.and_then(|at| at.preceded_by.as_ref().map(text))),
             (REACHED_BY, at.and_then(|at| at.reached_by.clone())),
             (ARMED_FOR, at.and_then(|at| at.armed_for.map(time))),
+            (
+                MESSAGE,
+                at.filter(|at| at.message == Message::Reply).map(|at| at.message.word().into()),
+            ),
+            (ONCE_PER_OP, at.filter(|at| at.once_per_op).map(|_| true.into())),
             (LABEL, self.label.as_ref().map(text)),
             (after, label(&self.after)),
             (WHEN, when(&self.after)),
