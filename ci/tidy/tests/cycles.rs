@@ -19,6 +19,7 @@ const CRATES: &[&str] = &[
     "harness/config",
     "harness/engine",
     "harness/images",
+    "harness/protocols",
     "harness/sandbox",
     "harness/vocab",
     "reports",

@@ -12,7 +12,8 @@ use cargo_metadata::{DependencyKind, Metadata, MetadataCommand, Package, Package
 const IMPORTS: &[(&str, &[&str])] = &[
     ("danso-vocab", &[]),
     ("danso-config", &["danso-vocab"]),
-    ("danso-sandbox", &["danso-vocab"]),
+    ("danso-protocols", &["danso-vocab"]),
+    ("danso-sandbox", &["danso-vocab", "danso-protocols"]),
     ("danso-engine", &["danso-vocab", "danso-sandbox"]),
     ("danso-checkers-common", &["danso-vocab"]),
     ("danso-linearizable", &["danso-vocab", "danso-checkers-common"]),
@@ -62,7 +63,8 @@ const IMPORTS: &[(&str, &[&str])] = &[
 
 /// Crates that must not be reachable from the pure crates, directly or indirectly.
 const IMPURE: &[&str] = &["tokio", "reqwest", "hyper", "nix", "socket2", "mio", "axum", "rand"];
-const PURE: &[&str] = &["danso-vocab", "danso-checkers", "danso-workloads", "danso-reports"];
+const PURE: &[&str] =
+    &["danso-vocab", "danso-protocols", "danso-checkers", "danso-workloads", "danso-reports"];
 
 /// The maximum number of lines of a source file. A table or a test may be long, a concept may not.
 const FILE_LINES: usize = 600;

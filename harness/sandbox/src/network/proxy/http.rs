@@ -1,16 +1,15 @@
 //! [`HttpConnection`]: the HTTP/1 messages of one connection, and the faults in its responses. Data
 //! that is not HTTP, or that the parser does not support, passes unchanged.
 
-mod framing;
 pub(super) mod fuzz;
-mod head;
 #[cfg(test)]
 mod tests;
 
 use std::time::Duration;
 
-use self::framing::{Framing, PendingRequests, Side, SpanKind};
-use self::head::{Body, Head};
+use danso_protocols::http::framing::{Framing, PendingRequests, Side, SpanKind};
+use danso_protocols::http::head::{Body, Head};
+
 use crate::network::{Http, HttpFault};
 
 /// Both directions of a connection.

@@ -7,21 +7,21 @@ const MAX_HEADERS: usize = 256;
 
 /// The relevant information in the head of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Head {
+pub struct Head {
     /// The body that follows the head.
-    pub(super) body: Body,
+    pub body: Body,
     /// The minor version: 1 for HTTP/1.1, 0 for HTTP/1.0.
-    pub(super) minor: u8,
+    pub minor: u8,
     /// Whether this is not the final response: status 1xx, or a switch to another protocol.
-    pub(super) interim: bool,
+    pub interim: bool,
     /// Whether the connection ends with this message.
-    pub(super) closes: bool,
+    pub closes: bool,
 }
 
 /// How the end of a message is determined.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Body {
-    /// There is no body.
+pub enum Body {
+    /// The message ends with its head.
     None,
     /// This many bytes, at least one.
     Counted(u64),
@@ -35,7 +35,7 @@ pub(super) enum Body {
 
 /// The effect of a request's method on the parsing of its response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Method {
+pub enum Method {
     /// The response has no body, regardless of its head.
     Head,
     /// A successful response turns the connection into a tunnel.
@@ -45,7 +45,7 @@ pub(super) enum Method {
 }
 
 /// Parses a complete request head; `None` if it is invalid.
-pub(super) fn request(bytes: &[u8]) -> Option<(Head, Method)> {
+pub fn request(bytes: &[u8]) -> Option<(Head, Method)> {
     let mut headers = [EMPTY_HEADER; MAX_HEADERS];
     let mut request = Request::new(&mut headers);
     let Ok(Status::Complete(_)) = request.parse(bytes) else { return None };
@@ -61,7 +61,7 @@ pub(super) fn request(bytes: &[u8]) -> Option<(Head, Method)> {
 }
 
 /// Parses a complete response head, given the method of the request; `None` if it is invalid.
-pub(super) fn response(bytes: &[u8], pending: Method) -> Option<Head> {
+pub fn response(bytes: &[u8], pending: Method) -> Option<Head> {
     let mut headers = [EMPTY_HEADER; MAX_HEADERS];
     let mut response = Response::new(&mut headers);
     let Ok(Status::Complete(_)) = response.parse(bytes) else { return None };
@@ -78,12 +78,12 @@ pub(super) fn response(bytes: &[u8], pending: Method) -> Option<Head> {
 }
 
 /// Whether these bytes can be the start of a request's head.
-pub(super) fn may_be_request(bytes: &[u8]) -> bool {
+pub fn may_be_request(bytes: &[u8]) -> bool {
     Request::new(&mut [EMPTY_HEADER; MAX_HEADERS]).parse(bytes).is_ok()
 }
 
 /// Whether these bytes can be the start of a response's head.
-pub(super) fn may_be_response(bytes: &[u8]) -> bool {
+pub fn may_be_response(bytes: &[u8]) -> bool {
     Response::new(&mut [EMPTY_HEADER; MAX_HEADERS]).parse(bytes).is_ok()
 }
 

@@ -22,7 +22,7 @@ const MAX_PENDING: usize = 1024;
 
 /// The kind of the next bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum SpanKind {
+pub enum SpanKind {
     /// Part of the head of a message.
     Head,
     /// Part of its body.
@@ -35,20 +35,20 @@ pub(super) enum SpanKind {
 
 /// The next bytes of the same kind.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Span {
+pub struct Span {
     /// The number of bytes.
-    pub(super) length: usize,
+    pub length: usize,
     /// Their kind.
-    pub(super) kind: SpanKind,
+    pub kind: SpanKind,
     /// The head that ends with these bytes.
-    pub(super) head: Option<Head>,
+    pub head: Option<Head>,
     /// Whether the message ends with these bytes.
-    pub(super) end: bool,
+    pub end: bool,
 }
 
 /// The requests that have no response yet.
 #[derive(Debug, Default)]
-pub(super) struct PendingRequests {
+pub struct PendingRequests {
     waiting: VecDeque<Method>,
     /// Whether there were other requests that could not be parsed.
     lost: bool,
@@ -56,7 +56,7 @@ pub(super) struct PendingRequests {
 
 /// The kind of messages in a stream.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Side {
+pub enum Side {
     /// Requests.
     Requests,
     /// Responses.
@@ -65,7 +65,7 @@ pub(super) enum Side {
 
 /// One direction of an HTTP connection.
 #[derive(Debug)]
-pub(super) struct Framing {
+pub struct Framing {
     side: Side,
     state: State,
     /// The received part of an incomplete head or line.
@@ -86,22 +86,27 @@ enum State {
 
 impl Framing {
     /// The state at the start of a connection.
-    pub(super) fn new(side: Side) -> Framing {
+    pub fn new(side: Side) -> Framing {
         Framing { side, state: State::Head, partial: Vec::new() }
     }
 
     /// Whether the next byte starts a message.
-    pub(super) fn at_start(&self) -> bool {
+    pub fn at_start(&self) -> bool {
         self.state == State::Head && self.partial.is_empty()
     }
 
     /// Whether all further data is not HTTP.
-    pub(super) fn is_foreign(&self) -> bool {
+    pub fn is_foreign(&self) -> bool {
         self.state == State::Foreign
     }
 
+    /// Whether the next byte is part of a body.
+    pub(crate) fn is_in_payload(&self) -> bool {
+        matches!(self.state, State::Counted(_) | State::ChunkData(_) | State::UntilClose)
+    }
+
     /// Consumes bytes of one kind from the start of `bytes`, which must not be empty.
-    pub(super) fn next(&mut self, bytes: &[u8], pending: &mut PendingRequests) -> Span {
+    pub fn next(&mut self, bytes: &[u8], pending: &mut PendingRequests) -> Span {
         let all = bytes.len();
         match self.state {
             State::Head => self.head(bytes, pending),

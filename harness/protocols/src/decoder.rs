@@ -1,0 +1,94 @@
+//! [`Decoder`]: detects the protocol of a connection, and replaces a decoder that fails.
+
+use crate::bursts::Bursts;
+use crate::event::{Event, Side};
+use crate::protocol::{Ids, Match, Protocol, Stop};
+use crate::values::first;
+use crate::{http, postgres, redis, tls};
+
+/// The number of bytes after which every detector has decided.
+const DETECTION_BYTES: usize = 32;
+
+struct Detector {
+    /// The side that sends first.
+    side: Side,
+    detect: fn(&[u8]) -> Match,
+    start: fn() -> Box<dyn Protocol>,
+}
+
+/// One row for each protocol. No bytes may match two of them.
+const DETECTORS: [Detector; 4] = [
+    Detector { side: Side::Client, detect: http::calls::detect, start: start::<http::calls::Http> },
+    Detector { side: Side::Client, detect: postgres::detect, start: start::<postgres::Postgres> },
+    Detector { side: Side::Client, detect: redis::detect, start: start::<redis::Redis> },
+    Detector { side: Side::Client, detect: tls::detect, start: start::<tls::Tls> },
+];
+
+fn start<P: Protocol + Default + 'static>() -> Box<dyn Protocol> {
+    Box::<P>::default()
+}
+
+/// Decodes both directions of one connection, from its first byte.
+#[derive(Debug, Default)]
+pub struct Decoder {
+    /// `None` until it is detected.
+    protocol: Option<Box<dyn Protocol>>,
+    /// The first bytes and their sender, while they are too few for the detection.
+    undecided: Option<(Side, Vec<u8>)>,
+    ids: Ids,
+}
+
+impl Decoder {
+    /// Consumes bytes that `side` has sent, up to the end of the first event, or all of them if they
+    /// complete none. Returns their number, which is at least one unless `bytes` is empty.
+    pub fn feed(&mut self, side: Side, bytes: &[u8]) -> (usize, Option<Event>) {
+        if self.protocol.is_none() && !bytes.is_empty() {
+            self.detect(side, bytes);
+        }
+        let mut used = 0;
+        while used < bytes.len()
+            && let Some(protocol) = &mut self.protocol
+        {
+            match protocol.step(side, &bytes[used..], &mut self.ids) {
+                Ok((length, None)) => used += length,
+                Ok((length, event)) => return (used + length, event),
+                Err(Stop::Lost) => self.give_up(),
+                Err(Stop::Tls) => {
+                    self.protocol = Some(start::<tls::Tls>());
+                    break;
+                }
+            }
+        }
+        (bytes.len(), None)
+    }
+
+    /// Continues with bursts, because some bytes are missing. Earlier requests get no replies.
+    pub fn give_up(&mut self) {
+        self.undecided = None;
+        self.protocol = Some(Box::new(Bursts::named_by_size()));
+    }
+
+    /// Whether its calls are bursts: the protocol is encrypted or unknown, or could not be followed.
+    pub fn is_opaque(&self) -> bool {
+        self.protocol.as_ref().is_some_and(|protocol| protocol.is_opaque())
+    }
+
+    /// Chooses the protocol and passes it the earlier bytes, or else keeps `bytes`.
+    fn detect(&mut self, side: Side, bytes: &[u8]) {
+        let (sender, earlier) = self.undecided.take().unwrap_or((side, Vec::new()));
+        let seen = [&earlier, first(bytes, DETECTION_BYTES)].concat();
+        let rows = DETECTORS.iter().filter(|row| row.side == side && side == sender);
+        let find = |answer| rows.clone().find(|row| (row.detect)(&seen) == answer);
+        if let Some(row) = find(Match::Yes) {
+            self.protocol = Some((row.start)());
+            if self.feed(side, &earlier).1.is_some() {
+                // The decoder has failed already, and this unreported burst must get no reply.
+                self.give_up();
+            }
+        } else if seen.len() < DETECTION_BYTES && find(Match::Undecided).is_some() {
+            self.undecided = Some((side, seen));
+        } else {
+            self.protocol = Some(start::<Bursts>());
+        }
+    }
+}

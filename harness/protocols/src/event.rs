@@ -1,0 +1,49 @@
+//! What a decoder reports.
+
+/// An end of a connection.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Side {
+    /// The one that opened it.
+    Client,
+    /// The one that accepted it.
+    Server,
+}
+
+/// A request, or the reply to one.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Event {
+    /// The side that sent it is the caller.
+    Request(Request),
+    /// The other side has answered.
+    Reply(Reply),
+}
+
+/// A complete request.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Request {
+    /// Its number on the connection.
+    pub id: u64,
+    /// The same for all requests that differ only in their values: one line, never empty.
+    pub name: String,
+    /// Whether it may change anything durably on its own, unlike a read or a statement in a
+    /// transaction.
+    pub has_effect: bool,
+    /// The number of its transaction on the connection.
+    pub transaction: Option<u64>,
+    /// The first of its values, as text with separators, by which its operation is found. They must
+    /// not be stored.
+    pub values: Vec<u8>,
+}
+
+/// The part of a reply that tells the caller the result.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Reply {
+    /// That of its request.
+    pub id: u64,
+    /// The result without any values, as in `200` or `UPDATE 1`.
+    pub status: String,
+    /// Whether a request that can have an effect had none, such as a pop from an empty list.
+    pub is_idle: bool,
+    /// As [`Request::values`].
+    pub values: Vec<u8>,
+}

@@ -1,0 +1,5 @@
+//! HTTP/1.
+
+pub(crate) mod calls;
+pub mod framing;
+pub mod head;

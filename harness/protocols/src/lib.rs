@@ -1,0 +1,22 @@
+//! Finds and names the calls in the bytes of a TCP connection.
+//!
+//! A [`Decoder`] does no I/O, and its memory is bounded. To add a protocol, implement the trait in
+//! `protocol.rs`, and add a row to the table in `decoder.rs`.
+
+mod bursts;
+mod decoder;
+mod event;
+mod fuzzing;
+pub mod http;
+mod name;
+mod postgres;
+mod protocol;
+mod redis;
+mod sql;
+mod tls;
+mod values;
+
+pub use decoder::Decoder;
+pub use event::{Event, Reply, Request, Side};
+#[doc(hidden)]
+pub use fuzzing::fuzz;

@@ -1,0 +1,9 @@
+//! Names SQL statements and follows transactions, independently of the protocol that carries them.
+
+mod steps;
+mod text;
+mod tokens;
+mod transaction;
+
+pub(crate) use tokens::Dialect;
+pub(crate) use transaction::{Statement, Transactions};

@@ -1,0 +1,116 @@
+//! [`Transactions`]: turns each [`Statement`] of a connection into a request.
+
+use super::steps::{Step, steps};
+use super::text::text;
+use super::tokens::{Dialect, Token, tokens};
+use crate::event::Request;
+use crate::name::{Members, bounded};
+
+/// The text of a query, which may consist of several statements, without its values.
+#[derive(Debug)]
+pub(crate) struct Statement {
+    name: String,
+    steps: Vec<Step>,
+}
+
+impl Statement {
+    /// `is_complete` is false if `sql` is only the start of the text.
+    pub(crate) fn new(sql: &[u8], is_complete: bool, dialect: Dialect) -> Statement {
+        let sql = String::from_utf8_lossy(sql);
+        let tokens = tokens(&sql, dialect);
+        let tokens = if is_complete { &tokens } else { without_incomplete_end(&tokens) };
+        let (mut texts, mut all) = (Vec::new(), Vec::new());
+        for part in tokens.split(|token| token.is(";")).filter(|part| !part.is_empty()) {
+            texts.push(text(part));
+            all.extend(steps(part));
+        }
+        // A batch repeats one statement for each of its rows.
+        texts.dedup();
+        all.dedup();
+        if all.is_empty() && !is_complete {
+            return Statement::unknown();
+        }
+        let mut name = texts.join("; ");
+        name.push_str(if is_complete { "" } else { " …" });
+        Statement { name: bounded(name), steps: all }
+    }
+
+    /// A statement whose text is unavailable, and which may therefore be a write.
+    pub(crate) fn unknown() -> Statement {
+        let name = "unknown statement";
+        Statement { name: name.to_owned(), steps: vec![Step::Write(name.to_owned())] }
+    }
+
+    pub(crate) fn name(&self) -> &str {
+        &self.name
+    }
+
+    /// The approximate number of bytes that it occupies.
+    pub(crate) fn size(&self) -> usize {
+        let label = |step: &Step| if let Step::Write(label) = step { label.capacity() } else { 0 };
+        let labels: usize = self.steps.iter().map(label).sum();
+        size_of::<Self>()
+            + self.name.capacity()
+            + self.steps.capacity() * size_of::<Step>()
+            + labels
+    }
+}
+
+/// Removes what depends on where the text was cut: its last statement, or else its last list.
+fn without_incomplete_end<'a, 'b>(tokens: &'a [Token<'b>]) -> &'a [Token<'b>] {
+    if let Some(end) = tokens.iter().rposition(|token| token.is(";")) {
+        return &tokens[..end];
+    }
+    let (mut depth, mut end) = (0, 0);
+    for (at, token) in tokens.iter().enumerate() {
+        depth += token.nesting();
+        if depth == 0 && !token.is(",") {
+            end = at + 1;
+        }
+    }
+    &tokens[..end]
+}
+
+/// The explicit transactions of a connection.
+#[derive(Debug, Default)]
+pub(crate) struct Transactions {
+    count: u64,
+    /// The writes of the current transaction.
+    open: Option<Members>,
+}
+
+impl Transactions {
+    /// Starts or ends a transaction, unless the state is already as given.
+    pub(crate) fn set_open(&mut self, is_open: bool) {
+        if is_open != self.open.is_some() {
+            self.count += u64::from(is_open);
+            self.open = is_open.then(Members::default);
+        }
+    }
+
+    /// The request that runs `statement`, without its id and values; `None` if it makes no call.
+    pub(crate) fn run(&mut self, statement: &Statement) -> Option<Request> {
+        let mut request = Request::default();
+        let (mut commit, mut uses_data) = (None, false);
+        for step in &statement.steps {
+            if self.open.is_some() && !matches!(step, Step::Begin | Step::Rollback) {
+                request.transaction = Some(self.count);
+            }
+            uses_data |= matches!(step, Step::Read | Step::Write(_));
+            match (step, &mut self.open) {
+                (Step::Begin, _) => self.set_open(true),
+                (Step::Rollback, _) => self.set_open(false),
+                (Step::Read, _) => {}
+                (Step::Write(label), Some(writes)) => writes.add(label),
+                (Step::Write(_), None) => request.has_effect = true,
+                (Step::Commit, open) => {
+                    let writes = open.take().unwrap_or_default();
+                    request.has_effect |= !writes.is_empty();
+                    commit = Some(writes.name("COMMIT"));
+                }
+            }
+        }
+        request.name = if uses_data { statement.name.clone() } else { commit? };
+        Some(request)
+    }
+}

@@ -1,0 +1,48 @@
+//! The events do not depend on how a stream is divided, and are well-formed for any stream.
+
+use danso_protocols::{Decoder, Event, Side};
+use proptest::prelude::*;
+
+/// The corpus of the fuzz target, which starts with HTTP, PostgreSQL and Redis.
+fn seeds() -> Vec<Vec<u8>> {
+    let read =
+        |n| std::fs::read(danso_testing::root().join(format!("ci/fuzz/corpus/calls/seed-{n}")));
+    (0..5).map(|n| read(n).expect("a seed")).collect()
+}
+
+fn events(seed: &[u8], sizes: &[usize]) -> Vec<Event> {
+    let (mut decoder, mut events, mut sizes) =
+        (Decoder::default(), Vec::new(), sizes.iter().cycle());
+    let sides = [Side::Client, Side::Server].into_iter().cycle();
+    for (mut turn, side) in seed.split(|byte| *byte == 0xfe).zip(sides) {
+        while let Some(size) = sizes.next().filter(|_| !turn.is_empty()) {
+            let (used, mut event) = decoder.feed(side, &turn[..turn.len().min(*size)]);
+            turn = &turn[used..];
+            // The values of an HTTP reply are those that have arrived with its head.
+            if let (Some(Event::Reply(reply)), b'P') = (&mut event, seed[0]) {
+                reply.values.clear();
+            }
+            events.extend(event.filter(|_| !decoder.is_opaque()));
+        }
+    }
+    events
+}
+
+proptest! {
+    #[test]
+    fn any_division_gives_the_same_events(
+        seed in prop::sample::select(seeds()[..3].to_vec()),
+        sizes in prop::collection::vec(1..40_usize, 1..20),
+    ) {
+        let whole = events(&seed, &[usize::MAX]);
+        prop_assert_eq!(whole.len(), 6);
+        prop_assert_eq!(events(&seed, &sizes), whole);
+    }
+}
+
+#[test]
+fn mutated_streams_are_decoded() {
+    let seeds = seeds();
+    let seeds: Vec<&[u8]> = seeds.iter().map(Vec::as_slice).collect();
+    danso_vocab::fuzz::mutate(&seeds, 10_000, danso_protocols::fuzz);
+}

@@ -1,0 +1,10 @@
+//! Tests of each decoder, with streams that are written by hand.
+
+mod bursts;
+mod division;
+mod http;
+mod memory;
+mod postgres;
+mod redis;
+mod sql;
+mod talk;

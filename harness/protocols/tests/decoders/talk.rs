@@ -1,0 +1,47 @@
+//! [`Talk`]: feeds a decoder, and describes its events.
+
+use danso_protocols::{Decoder, Event, Side};
+
+#[derive(Default)]
+pub(crate) struct Talk {
+    pub(crate) decoder: Decoder,
+    /// Those of the latest event.
+    pub(crate) values: String,
+}
+
+impl Talk {
+    /// Each request as `ID NAME`, with `!` after the id for an effect, and `[TRANSACTION]` at the end.
+    pub(crate) fn client(&mut self, bytes: impl AsRef<[u8]>) -> Vec<String> {
+        self.send(Side::Client, bytes.as_ref())
+    }
+
+    /// Each reply as `ID STATUS`, with `idle` at the end if it is.
+    pub(crate) fn server(&mut self, bytes: impl AsRef<[u8]>) -> Vec<String> {
+        self.send(Side::Server, bytes.as_ref())
+    }
+
+    fn send(&mut self, side: Side, mut bytes: &[u8]) -> Vec<String> {
+        let mut lines = Vec::new();
+        while !bytes.is_empty() {
+            let (used, event) = self.decoder.feed(side, bytes);
+            bytes = &bytes[used..];
+            let (line, values) = match event {
+                None => continue,
+                Some(Event::Request(it)) => {
+                    let effect = if it.has_effect { "!" } else { "" };
+                    let transaction = it.transaction.map(|n| format!(" [{n}]")).unwrap_or_default();
+                    (format!("{}{effect} {}{transaction}", it.id, it.name), it.values)
+                }
+                Some(Event::Reply(it)) => {
+                    let idle = if it.is_idle { " idle" } else { "" };
+                    (format!("{} {}{idle}", it.id, it.status), it.values)
+                }
+            };
+            self.values = String::from_utf8_lossy(&values).into_owned();
+            lines.push(line);
+        }
+        lines
+    }
+}
+
+pub(crate) const NONE: [&str; 0] = [];
