@@ -12,11 +12,15 @@ mod peers;
 use std::io::{Read, Write};
 use std::net::{TcpStream, UdpSocket};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::mpsc::{Receiver, channel};
 use std::time::{Duration, Instant};
 
-use danso_sandbox::network::{Choice, Delay, Link, Party, Policy, Prepared, Spec, prepare};
+use danso_protocols::Event;
+use danso_sandbox::network::{
+    CallObserver, Choice, Decision, Delay, HeldMessage, Link, Party, Policy, Prepared, Route, Spec,
+    prepare,
+};
 use danso_vocab::NodeId;
 use nix::sched::{CpuSet, sched_getaffinity, sched_setaffinity};
 use nix::time::{ClockId, clock_gettime};
@@ -33,6 +37,7 @@ fn main() {
     println!("{:<44} {:>12} {:>12}  target", "", "measured", "");
     round_trips(&prepared);
     throughput(&prepared);
+    decoding(&prepared);
     cuts(&prepared);
     delays(&prepared);
     idle(&prepared);
@@ -160,6 +165,77 @@ fn flow(ends: &Ends, to: u16) -> f64 {
     }
     drop(near);
     reader.join().unwrap()
+}
+
+/// Counts the decoded messages, and lets them pass.
+struct Counter(Arc<AtomicU64>);
+
+impl CallObserver for Counter {
+    fn message(&mut self, _: Route, _: Event, _: &dyn Fn() -> HeldMessage) -> Decision {
+        self.0.fetch_add(1, Ordering::Relaxed);
+        Decision::Pass
+    }
+
+    fn resumed(&mut self, _: u64, _: NodeId) {}
+
+    fn ended(&mut self, _: u64, _: bool) {}
+}
+
+/// HTTP through a switch that decodes it, beside one that does not.
+fn decoding(prepared: &Prepared) {
+    let (plain, decoded) = (Ends::open(&open(prepared)), Ends::open(&open(prepared)));
+    let messages = Arc::new(AtomicU64::new(0));
+    decoded.net.observe_calls(Box::new(Counter(Arc::clone(&messages)))).unwrap();
+    let before = peak_kib();
+    for (what, body, calls) in [("1 GB", 1 << 30, 1), ("200 bytes", 200, 10_000)] {
+        let (mut without, mut with) = (f64::MAX, f64::MAX);
+        for _ in 0..5 {
+            without = without.min(post(plain.pair(2), body, calls).0);
+            with = with.min(post(decoded.pair(2), body, calls).0);
+        }
+        assert_eq!(messages.swap(0, Ordering::Relaxed), 2 * 5 * calls, "all calls are decoded");
+        let share = 100.0 * without / with;
+        let what = format!("throughput with decoding, bodies of {what}");
+        line(&what, format!("{share:.0} %"), String::new(), ">= 90 %", share >= 90.0);
+    }
+    let open: Vec<_> = (0..1000).map(|_| post(decoded.pair(2), 200, 1).1).collect();
+    let grown = (peak_kib() - before) as f64 / 1024.0;
+    let what = format!("  memory, also for {} connections", open.len());
+    line(&what, format!("{grown:.1} MB"), String::new(), "<= 32 MB", grown <= 32.0);
+}
+
+/// Makes `calls` requests, each with `body` bytes. Returns their seconds, and the connection.
+fn post((near, far): (TcpStream, TcpStream), body: u64, calls: u64) -> (f64, [TcpStream; 2]) {
+    const REPLY: &[u8] = b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok";
+    let head = format!("POST /orders/17 HTTP/1.1\r\nHost: n2\r\nContent-Length: {body}\r\n\r\n");
+    let length = head.len() as u64 + body;
+    let mut chunk = head.into_bytes();
+    chunk.resize(length.min(256 << 10) as usize, b'a');
+    let filler = vec![b'a'; chunk.len()];
+    let sizes = (0..length).step_by(chunk.len()).map(|at| (length - at).min(256 << 10) as usize);
+    let start = Instant::now();
+    std::thread::scope(|scope| {
+        scope.spawn(|| {
+            let mut bytes = filler.clone();
+            for _ in 0..calls {
+                sizes.clone().for_each(|size| (&far).read_exact(&mut bytes[..size]).unwrap());
+                (&far).write_all(REPLY).unwrap();
+            }
+        });
+        for _ in 0..calls {
+            (&near).write_all(&chunk).unwrap();
+            sizes.clone().skip(1).for_each(|size| (&near).write_all(&filler[..size]).unwrap());
+            (&near).read_exact(&mut [0; REPLY.len()]).unwrap();
+        }
+    });
+    (start.elapsed().as_secs_f64(), [near, far])
+}
+
+/// The most memory that this process has used.
+fn peak_kib() -> u64 {
+    let status = std::fs::read_to_string("/proc/self/status").unwrap();
+    let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).unwrap();
+    peak.trim().trim_end_matches("kB").trim().parse().unwrap()
 }
 
 /// A datagram that has arrived: its number, and when it was sent and came.

@@ -8,7 +8,7 @@
 //! | [`process`], [`command`] | starts, watches, pauses, limits and kills the processes of nodes |
 //! | [`network`] | addresses, and links that can be cut |
 //! | [`clock`], [`disk`] | separate clocks and disks for nodes |
-//! | [`points`] | counts the system calls at which faults can begin, and holds them |
+//! | [`points`] | counts the system calls and the calls between nodes at which faults can begin, and holds them |
 //! | `seccomp` | stops system calls of nodes, for clocks and points |
 //! | [`tmp`], [`mount_namespace`] | a private `/tmp`, `/dev/shm` and `/run` for each node |
 //! | [`written`] | finds the files that a node has written |

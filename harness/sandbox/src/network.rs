@@ -14,6 +14,7 @@
 //! available only to targets whose nodes run on such machines ([`crate::remote`]).
 
 mod ability;
+mod calls;
 mod choice;
 mod connection;
 mod draw;
@@ -40,6 +41,7 @@ use danso_vocab::NodeId;
 use tokio::runtime::Handle;
 
 pub use self::ability::{Ability, table, table_text};
+pub use self::calls::{CallObserver, Close, Decision, HeldMessage, Route};
 pub use self::choice::Choice;
 pub use self::connection::{ConnectionFilter, Endpoint, HeldConnection, ReleaseConnection};
 pub use self::policy::{Block, Chance, Delay, Distribution, Http, HttpFault, Policy};
@@ -231,6 +233,15 @@ pub trait Network: Send + Sync {
         _filter: ConnectionFilter,
     ) -> Result<ReleaseConnection, NetworkError> {
         let (backend, ability) = (self.backend().word(), Ability::HoldConnection);
+        Err(NetworkError(format!("the network `{backend}` cannot do `{ability}`")))
+    }
+
+    /// Decodes the TCP connections that nodes open to each other from now on.
+    ///
+    /// # Errors
+    /// If this backend does not support [`Ability::Calls`].
+    fn observe_calls(&self, _observer: Box<dyn CallObserver>) -> Result<(), NetworkError> {
+        let (backend, ability) = (self.backend().word(), Ability::Calls);
         Err(NetworkError(format!("the network `{backend}` cannot do `{ability}`")))
     }
 

@@ -13,9 +13,12 @@
 //! | `command_line`, `serving` | both, controller | name that process |
 //! | `message` | | what the two processes exchange |
 //! | `state`, `arm` | controller | the table of points; arms and held calls |
+//! | `requests`, `request_table`, `attribution`, `call_log` | controller | the calls between nodes, which the network reports |
 //! | `probe` | controller | whether this machine supports it |
 
 mod arm;
+mod attribution;
+mod call_log;
 mod caller;
 mod calls;
 mod catalog;
@@ -26,6 +29,8 @@ mod message;
 mod naming;
 mod probe;
 mod refused;
+mod request_table;
+mod requests;
 mod serving;
 mod sockets;
 mod state;
@@ -45,12 +50,14 @@ use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use nix::sys::socket::{AddressFamily, SockFlag, SockType, socketpair};
 
 use self::arm::ArmState;
-pub use self::arm::{Arm, Hit};
+pub use self::arm::{Arm, HeldRequest, Hit, RequestFilter};
+pub use self::attribution::Operation;
 pub use self::message::PointSpec;
 use self::message::{Channel, Command, Counters, MAX_NAME_BYTES};
 pub use self::naming::{can_fail, syncs_all_files};
 pub use self::probe::probe;
 pub use self::probe::probe_sockets;
+pub use self::requests::{Contention, Requests};
 pub use self::serving::ServingProcess;
 pub use self::sockets::Peers;
 use self::state::{NodePoints, State};
@@ -69,6 +76,7 @@ const REPORTS_AT_ONCE: usize = 16;
 pub struct Points {
     state: Option<Arc<Mutex<State>>>,
     syncs_only: bool,
+    requests: Option<Requests>,
 }
 
 /// What one start of a node needs to record points. It must be kept until the start has returned.
@@ -84,13 +92,24 @@ impl Points {
     /// problem, with a node and a sentence about it.
     pub fn new(base: Instant, warn: impl Fn(NodeId, &str) + Send + 'static) -> Points {
         let state = Some(Arc::new(Mutex::new(State::new(base, Box::new(warn)))));
-        Points { state, syncs_only: false }
+        Points { state, syncs_only: false, requests: None }
     }
 
     /// Intercepts only `sync` and `syncfs`, for the disks of a run that records no points.
     #[must_use]
     pub fn syncs_only(self) -> Points {
         Points { syncs_only: true, ..self }
+    }
+
+    /// Also has the calls between nodes as points.
+    #[must_use]
+    pub fn with_requests(self, requests: Requests) -> Points {
+        Points { requests: Some(requests), ..self }
+    }
+
+    /// The calls between nodes, if they are recorded.
+    pub fn requests(&self) -> Option<&Requests> {
+        self.requests.as_ref()
     }
 
     /// Sets the disk that the calls of `node` sync.
@@ -105,8 +124,13 @@ impl Points {
         self.state.is_some()
     }
 
-    /// Whether points are recorded.
+    /// Whether any points are recorded.
     pub fn are_recorded(&self) -> bool {
+        self.has_system_calls() || self.requests.is_some()
+    }
+
+    /// Whether system calls are recorded.
+    pub fn has_system_calls(&self) -> bool {
         self.state.is_some() && !self.syncs_only
     }
 
@@ -116,6 +140,7 @@ impl Points {
     /// # Errors
     /// If `data` does not exist, or no descriptors or threads are left.
     pub fn equip(&self, node: NodeId, data: &Path, peers: Peers) -> io::Result<Option<Equipment>> {
+        self.requests.iter().for_each(|requests| requests.set_serving(node, false));
         let Some(shared) = &self.state else { return Ok(None) };
         let mut data =
             vec![data.canonicalize()?, std::path::absolute(data)?.components().collect()];
@@ -154,6 +179,7 @@ impl Points {
 
     /// Notes that `node` serves: its later points are not part of its start.
     pub fn ready(&self, node: NodeId) {
+        self.requests.iter().for_each(|requests| requests.set_serving(node, true));
         if let Some(state) = &self.state {
             lock(state).send(&[node], &Command::Ready);
         }
@@ -175,19 +201,37 @@ impl Points {
         if arm.first_start.as_ref().is_some_and(|name| name.len() > command_line::MAX_BYTES) {
             return Err("the name of the process is too long: replace its end by `*`".to_owned());
         }
-        let arm = Arc::new(ArmState::new(arm));
+        let arm = Arc::new(ArmState::new(arm, RequestFilter::default()));
         let mut state = lock(&shared);
         state.armed += 1;
         let number = state.armed;
         state.arms.insert(number, arm.clone());
         state.send(&arm.arm.nodes, &arm.command(number));
         drop(state);
-        Ok(Armed { shared, number, arm })
+        Ok(Armed { place: Place::Supervisors(shared, number), arm })
+    }
+
+    /// As [`Points::arm`], for a call between services.
+    ///
+    /// # Errors
+    /// If those are not recorded.
+    pub fn arm_request(&self, arm: Arm, filter: RequestFilter) -> Result<Armed, String> {
+        let requests = self.requests.clone().ok_or("this run does not record calls")?;
+        let arm = Arc::new(ArmState::new(arm, filter));
+        requests.arm(arm.clone());
+        Ok(Armed { place: Place::Network(requests), arm })
     }
 
     /// The points that nodes have reached so far.
     pub fn seen(&self) -> PointTable {
-        self.state.as_ref().map(|state| lock(state).table()).unwrap_or_default()
+        let mut table = self.state.as_ref().map(|state| lock(state).table()).unwrap_or_default();
+        if let Some(requests) = &self.requests {
+            let mut rows = requests.rows();
+            rows.sort_by_key(|row| row.first());
+            table.rows.extend(rows);
+            table.rows.sort_by_key(|row| row.node);
+        }
+        table
     }
 
     /// The serving processes of first starts, as far as they were known at [`Points::seen`].
@@ -213,9 +257,15 @@ fn follow(state: &Weak<Mutex<State>>, node: NodeId, channel: &Arc<Channel>) {
 
 /// An [`Arm`] in force. Dropping it disarms the point.
 pub struct Armed {
-    shared: Arc<Mutex<State>>,
-    number: u64,
+    place: Place,
     arm: Arc<ArmState>,
+}
+
+/// What holds the calls for an arm.
+enum Place {
+    /// They know it by this number.
+    Supervisors(Arc<Mutex<State>>, u64),
+    Network(Requests),
 }
 
 impl Armed {
@@ -234,8 +284,13 @@ impl Armed {
 
 impl Drop for Armed {
     fn drop(&mut self) {
-        let mut state = lock(&self.shared);
-        state.arms.remove(&self.number);
-        state.send(&self.arm.arm.nodes, &Command::Disarm { arm: self.number });
+        match &self.place {
+            Place::Supervisors(shared, number) => {
+                let mut state = lock(shared);
+                state.arms.remove(number);
+                state.send(&self.arm.arm.nodes, &Command::Disarm { arm: *number });
+            }
+            Place::Network(requests) => requests.disarm(&self.arm),
+        }
     }
 }

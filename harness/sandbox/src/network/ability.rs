@@ -44,11 +44,13 @@ pub enum Ability {
     Ipv6,
     /// Traffic can be written to a file.
     Capture,
+    /// The calls between nodes are decoded, and can be held or dropped.
+    Calls,
 }
 
 impl Ability {
     /// All abilities, in the order of the tables.
-    pub const ALL: [Ability; 18] = [
+    pub const ALL: [Ability; 19] = [
         Ability::Cut,
         Ability::OneWay,
         Ability::Reject,
@@ -67,6 +69,7 @@ impl Ability {
         Ability::Udp,
         Ability::Ipv6,
         Ability::Capture,
+        Ability::Calls,
     ];
 
     /// The name in tables and errors.
@@ -90,6 +93,7 @@ impl Ability {
             Ability::Udp => "UDP",
             Ability::Ipv6 => "IPv6",
             Ability::Capture => "capture",
+            Ability::Calls => "calls between services",
         }
     }
 }

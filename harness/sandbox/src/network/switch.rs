@@ -10,6 +10,8 @@ mod close;
 mod connections;
 mod corrupt;
 pub(super) mod failure;
+mod flow;
+mod flows;
 mod forward;
 pub(super) mod fuzz;
 mod gate;
@@ -47,8 +49,8 @@ use self::tap::Files;
 use super::roster::Roster;
 use super::runtime::PartyRuntime;
 use super::{
-    Backend, ConnectionFilter, Ip, Link, LinkStats, Network, NetworkError, Party, Policy,
-    ReleaseConnection, Shortfall, Spec,
+    Backend, CallObserver, ConnectionFilter, Ip, Link, LinkStats, Network, NetworkError, Party,
+    Policy, ReleaseConnection, Shortfall, Spec,
 };
 
 const INTERFACE: &str = "eth0";
@@ -276,6 +278,10 @@ impl Network for Switch {
         self.forwarder.wake()?;
         let guard = self.forwarder.guard(Arc::clone(&self.connections), filter);
         Ok(Box::new(move || guard.release()))
+    }
+
+    fn observe_calls(&self, observer: Box<dyn CallObserver>) -> Result<(), NetworkError> {
+        self.forwarder.observe_calls(self.roster.parties(), self.variant.wire.offset(), observer)
     }
 
     fn stats(&self, link: Link) -> LinkStats {

@@ -4,12 +4,13 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 
-use danso_vocab::NodeId;
-use danso_vocab::point::Point;
+use danso_vocab::point::{Message, Point};
+use danso_vocab::{NodeId, Time};
 use nix::sys::socket::MsgFlags;
 use tokio::sync::Notify;
 
 use super::message::{Channel, Command};
+use crate::network::HeldMessage;
 use crate::task::lock;
 
 /// The call to hold.
@@ -29,9 +30,21 @@ pub struct Arm {
     pub first_start: Option<String>,
 }
 
+/// Which calls between services count for an [`Arm`].
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct RequestFilter {
+    /// The message to hold.
+    pub message: Message,
+    /// Not those whose operation has had a call held.
+    pub once_per_op: bool,
+    /// Not those of a node that is starting.
+    pub skips_starts: bool,
+}
+
 /// What the controller knows of an [`Arm`].
 pub(super) struct ArmState {
     pub(super) arm: Arm,
+    pub(super) filter: RequestFilter,
     progress: Mutex<Progress>,
     changed: Notify,
 }
@@ -44,9 +57,9 @@ struct Progress {
 }
 
 impl ArmState {
-    pub(super) fn new(arm: Arm) -> ArmState {
+    pub(super) fn new(arm: Arm, filter: RequestFilter) -> ArmState {
         let progress = Progress { counts: BTreeMap::new(), is_waiting: true, hit: None };
-        ArmState { arm, progress: Mutex::new(progress), changed: Notify::new() }
+        ArmState { arm, filter, progress: Mutex::new(progress), changed: Notify::new() }
     }
 
     /// The command that arms it under this number.
@@ -56,16 +69,18 @@ impl ArmState {
         Command::Arm { arm, point: self.arm.point.to_string(), preceded_by, first_start }
     }
 
-    /// Counts a matching call, and keeps it if it is due.
-    pub(super) fn offer(&self, mut hit: Hit) {
+    /// Counts a matching call of a node. Returns its number if it is due; it must then be kept.
+    pub(super) fn count_call(&self, node: NodeId) -> Option<u64> {
         let mut progress = lock(&self.progress);
-        let count = progress.counts.entry(hit.node).or_default();
+        let count = progress.counts.entry(node).or_default();
         *count += 1;
-        hit.nth = *count;
-        if progress.is_waiting && hit.nth >= self.arm.nth {
-            (progress.is_waiting, progress.hit) = (false, Some(hit));
-            self.changed.notify_one();
-        }
+        Some(*count).filter(|nth| progress.is_waiting && *nth >= self.arm.nth)
+    }
+
+    pub(super) fn keep(&self, hit: Hit) {
+        let mut progress = lock(&self.progress);
+        (progress.is_waiting, progress.hit) = (false, Some(hit));
+        self.changed.notify_one();
     }
 
     pub(super) async fn hit(&self) -> Hit {
@@ -100,24 +115,62 @@ pub struct Hit {
     pub preceding: Vec<Point>,
     /// Whether the node was starting.
     pub during_start: bool,
-    pub(super) call: Arc<HeldCall>,
+    pub(super) call: Held,
+}
+
+#[derive(Debug)]
+pub(super) enum Held {
+    System(Arc<HeldCall>),
+    Request(HeldRequest),
+}
+
+/// A call between services, of which one message waits in the network.
+#[derive(Debug)]
+pub struct HeldRequest {
+    /// Its number in the log of calls.
+    pub number: u64,
+    /// The node that it is for.
+    pub callee: NodeId,
+    /// Which message waits.
+    pub message: Message,
+    /// That message.
+    pub segments: HeldMessage,
+    pub(super) ops: Vec<Time>,
+    pub(super) key_seed: Option<u64>,
 }
 
 impl Hit {
+    /// The call, if it is one between services.
+    pub fn request(&self) -> Option<&HeldRequest> {
+        match &self.call {
+            Held::Request(request) => Some(request),
+            Held::System(_) => None,
+        }
+    }
+
+    /// As [`Hit::request`].
+    pub fn into_request(self) -> Option<HeldRequest> {
+        match self.call {
+            Held::Request(request) => Some(request),
+            Held::System(_) => None,
+        }
+    }
+
     /// Lets the call take effect, unless another arm holds it too. Returns whether it was still
     /// waiting.
     pub fn resume(self) -> bool {
-        match Arc::try_unwrap(self.call) {
+        let Held::System(call) = self.call else { return true };
+        match Arc::try_unwrap(call) {
             Ok(call) => call.answer(&Command::Resume { call: call.id }),
             Err(shared) => shared.is_waiting(),
         }
     }
 
-    /// Makes the call fail with this error, without any effect. Returns whether it was still
+    /// Makes a system call fail with this error, without any effect. Returns whether it was still
     /// waiting.
     pub fn fail(self, errno: i32) -> bool {
         // A call that returned 0 would appear to have succeeded.
-        self.call.finish(errno.max(1))
+        matches!(&self.call, Held::System(call) if call.finish(errno.max(1)))
     }
 }
 

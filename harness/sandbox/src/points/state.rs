@@ -9,7 +9,7 @@ use danso_vocab::NodeId;
 use danso_vocab::point::{Point, PointRow, PointTable, Sample};
 use nix::sys::socket::MsgFlags;
 
-use super::arm::{ArmState, HeldCall, Hit};
+use super::arm::{ArmState, Held, HeldCall, Hit};
 use super::message::{Channel, Command, Counters, Report};
 use super::serving::FirstStarts;
 use crate::disk::{Disk, DiskKind};
@@ -94,11 +94,7 @@ impl State {
             Report::New { point } => points.push((point.parse()?, Vec::new())),
             Report::Sample { counter, nth, during_start } => {
                 let (_, samples) = points.get_mut(counter).ok_or("a sample has no point")?;
-                if samples.len() >= MAX_SAMPLES {
-                    let mut keep = (0..).map(|index| index < KEPT_SAMPLES || index % 2 == 1);
-                    samples.retain(|_| keep.next() == Some(true));
-                }
-                samples.push(Sample { nth, time: self.base.elapsed().into(), during_start });
+                add_sample(samples, Sample { nth, time: self.base.elapsed().into(), during_start });
             }
             Report::Held { call, arms, point, preceding, during_start } => {
                 // First, so that the call is resumed on every path.
@@ -107,8 +103,10 @@ impl State {
                 let preceding = preceding.iter().map(|point| point.parse());
                 let preceding: Vec<Point> = preceding.collect::<Result<_, _>>()?;
                 for arm in arms.iter().filter_map(|arm| self.arms.get(arm)) {
-                    let (point, preceding, call) = (point.clone(), preceding.clone(), call.clone());
-                    arm.offer(Hit { node, point, nth: 0, preceding, during_start, call });
+                    let Some(nth) = arm.count_call(node) else { continue };
+                    let (point, preceding) = (point.clone(), preceding.clone());
+                    let call = Held::System(call.clone());
+                    arm.keep(Hit { node, point, nth, preceding, during_start, call });
                 }
             }
             Report::Refused { call, name } => {
@@ -165,6 +163,14 @@ impl State {
         }
         table
     }
+}
+
+pub(super) fn add_sample(samples: &mut Vec<Sample>, sample: Sample) {
+    if samples.len() >= MAX_SAMPLES {
+        let mut keep = (0..).map(|index| index < KEPT_SAMPLES || index % 2 == 1);
+        samples.retain(|_| keep.next() == Some(true));
+    }
+    samples.push(sample);
 }
 
 /// Performs a node's `sync` or `syncfs` in place of the kernel, which would sync the whole machine.

@@ -2,8 +2,8 @@
 //! to another port. One thread serves all ports: with few processors that is faster than one thread
 //! per port.
 
-use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::sync::{Arc, mpsc};
 use std::time::Duration;
 
 use danso_vocab::Rng;
@@ -16,6 +16,8 @@ use nix::unistd::read;
 
 use super::connections::{ConnectionHolds, Waiting};
 use super::failure::{Failure, Step};
+use super::flow::Outgoing;
+use super::flows::Flows;
 use super::gate::{EgressQueue, Port};
 use super::lanes::Lanes;
 use super::meta::{Exit, PacketMeta};
@@ -23,7 +25,8 @@ use super::packet::MAX_FRAME_BYTES;
 use super::table::{Changes, LinkTable, Mode, View};
 use super::tap::Tap;
 use super::{PortKind, address, now, segment};
-use crate::network::{Block, ConnectionFilter, HeldConnection, NetworkError};
+use crate::network::calls::{Order, Ticket};
+use crate::network::{Block, CallObserver, ConnectionFilter, HeldConnection, NetworkError, Party};
 use crate::task;
 
 /// The maximum number of packets read from one port before the others are served.
@@ -35,14 +38,46 @@ const STOP: u64 = u64::MAX;
 const TABLE_CHANGED: u64 = u64::MAX - 1;
 const ALARM: u64 = u64::MAX - 2;
 
+/// What other threads ask of the flows.
+enum FlowCommand {
+    Begin(Box<Flows>),
+    Apply(Ticket, Order),
+}
+
 /// Stops the thread when dropped, without waiting for it: closing its ports takes tens of
 /// milliseconds each.
 pub(super) struct Forwarder {
     stop: Arc<EventFd>,
     node_events: Arc<EventFd>,
+    flow_commands: mpsc::Sender<FlowCommand>,
 }
 
 impl Forwarder {
+    /// Passes the calls between the nodes among `parties` to `observer`.
+    ///
+    /// # Errors
+    /// If the thread has ended.
+    pub(super) fn observe_calls(
+        &self,
+        parties: &[Party],
+        offset: usize,
+        observer: Box<dyn CallObserver>,
+    ) -> Result<(), NetworkError> {
+        let (commands, wake) = (self.flow_commands.clone(), Arc::clone(&self.node_events));
+        let orders = Arc::new(move |ticket, order| {
+            // If the thread has ended, so have all connections.
+            if commands.send(FlowCommand::Apply(ticket, order)).is_ok()
+                && let Err(error) = wake.write(1)
+            {
+                tracing::warn!(%error, "a held message is handled only with the next change");
+            }
+        });
+        let flows = Flows::new(parties, offset, observer, orders);
+        // `wake` reports that the thread has ended.
+        let _ = self.flow_commands.send(FlowCommand::Begin(Box::new(flows)));
+        self.wake()
+    }
+
     /// Makes the thread read the table now, and not when the next packet arrives.
     ///
     /// # Errors
@@ -122,6 +157,7 @@ pub(super) fn start(
         hosts[usize::from(port.host)] = Some(number);
     }
     let links = ports.len() * ports.len();
+    let (flow_commands, received) = mpsc::channel();
     let worker = Worker {
         _stop: Arc::clone(&stop),
         node_events: Arc::clone(&node_events),
@@ -134,6 +170,8 @@ pub(super) fn start(
         turns: vec![0; ports.len()],
         view: View::new(links),
         connections,
+        flows: None,
+        flow_commands: received,
         lanes: Lanes::new(links, wire.offset(), rng),
         offset: wire.offset(),
         gate: EgressQueue { offset: wire.offset(), ports, table, waiting: 0, tap },
@@ -141,7 +179,7 @@ pub(super) fn start(
     };
     task::spawn_thread("danso-switch", move || worker.run())
         .map_err(|e| Step::Ordinary.failed_io(&e))?;
-    Ok(Forwarder { stop, node_events })
+    Ok(Forwarder { stop, node_events, flow_commands })
 }
 
 struct Worker {
@@ -161,6 +199,9 @@ struct Worker {
     turns: Vec<u64>,
     view: View,
     connections: Arc<ConnectionHolds>,
+    /// Only in runs that record calls.
+    flows: Option<Box<Flows>>,
+    flow_commands: mpsc::Receiver<FlowCommand>,
     lanes: Lanes,
     /// The offset of the IP packet in a frame.
     offset: usize,
@@ -189,6 +230,7 @@ impl Worker {
                     TABLE_CHANGED => {
                         // The event only signals that there are changes; the table contains them.
                         let _ = self.node_events.read();
+                        self.command_flows();
                     }
                     ALARM => {
                         // Resets the alarm; the timers determine whether a packet is due.
@@ -274,10 +316,34 @@ impl Worker {
             return;
         };
         self.renew();
+        if self.flows.as_mut().is_some_and(|flows| !flows.pass(from, to, frame)) {
+            return self.send_for_flows();
+        }
         let clean = self.view.mode(from * self.gate.ports.len() + to) == Mode::Clean
             && !self.connections.is_active();
         let now = now.unwrap_or_else(|| if clean { 0 } else { super::now() });
         self.admit(from, to, now, frame, PacketMeta { since: now, ..PacketMeta::default() });
+    }
+
+    fn command_flows(&mut self) {
+        while let Ok(command) = self.flow_commands.try_recv() {
+            match (command, &mut self.flows) {
+                (FlowCommand::Begin(flows), _) => self.flows = Some(flows),
+                (FlowCommand::Apply(ticket, order), Some(flows)) => flows.apply(ticket, order),
+                (FlowCommand::Apply(..), None) => {}
+            }
+        }
+        self.renew();
+        self.send_for_flows();
+    }
+
+    /// Sends the frames that the flows have released or forged.
+    fn send_for_flows(&mut self) {
+        let outgoing = self.flows.as_mut().map(|flows| flows.take_outgoing());
+        for Outgoing { from, to, frame } in outgoing.into_iter().flatten() {
+            let now = now();
+            self.admit(from, to, now, &frame, PacketMeta { since: now, ..PacketMeta::default() });
+        }
     }
 
     /// Sends a frame, unless its connection is held. A cut link has no connections to hold.

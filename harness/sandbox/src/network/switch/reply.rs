@@ -57,6 +57,24 @@ pub(super) fn abort(frame: &[u8], offset: usize, layout: Layout) -> Vec<u8> {
     build(frame, offset, layout.version, TCP, &addresses[..width], &segment)
 }
 
+/// A segment without data in the direction of the one in `frame`.
+pub(super) fn like(
+    frame: &[u8],
+    offset: usize,
+    layout: Layout,
+    (sequence, acknowledged): (u32, u32),
+    flags: u8,
+) -> Vec<u8> {
+    let packet = &frame[offset..];
+    let mut segment = [0; 20];
+    segment[..4].copy_from_slice(&packet[layout.transport..layout.transport + 4]);
+    put_long(&mut segment, 4, sequence);
+    put_long(&mut segment, 8, acknowledged);
+    (segment[12], segment[13]) = (5 << 4, flags);
+    segment[14..16].copy_from_slice(&packet[layout.transport + 14..layout.transport + 16]);
+    build(frame, offset, layout.version, TCP, layout.addresses(packet), &segment)
+}
+
 fn unreachable(frame: &[u8], offset: usize, layout: Layout) -> Option<Vec<u8>> {
     let packet = &frame[offset..offset + layout.end];
     let kind = packet.get(layout.transport).copied();

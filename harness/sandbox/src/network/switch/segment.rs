@@ -153,6 +153,44 @@ fn split(
     }
 }
 
+/// The packets of a TCP frame before the sequence number `at`, and those from there on.
+pub(super) fn divide(frame: &[u8], offset: usize, at: u32) -> [Vec<Vec<u8>>; 2] {
+    let mut parts = [Vec::new(), Vec::new()];
+    each(frame, offset, &mut Vec::new(), |frame| {
+        let Some(layout) = Layout::parse(&frame[offset..]) else { return };
+        let before = at.wrapping_sub(long(frame, offset + layout.transport + 4)).cast_signed();
+        match usize::try_from(before) {
+            Ok(0) | Err(_) => parts[1].push(frame.to_vec()),
+            Ok(before) if before >= layout.length() => parts[0].push(frame.to_vec()),
+            Ok(before) => {
+                parts[0].push(slice(frame, offset, layout, 0..before));
+                parts[1].push(slice(frame, offset, layout, before..layout.length()));
+            }
+        }
+    });
+    parts
+}
+
+/// A TCP packet with only a part of its data.
+fn slice(frame: &[u8], offset: usize, layout: Layout, part: std::ops::Range<usize>) -> Vec<u8> {
+    let (headers, data) = frame.split_at(offset + layout.payload);
+    let mut frame = [headers, &data[part.clone()]].concat();
+    let packet = &mut frame[offset..];
+    let (end, sequence) = (packet.len(), long(packet, layout.transport + 4));
+    put_long(packet, layout.transport + 4, sequence.wrapping_add(part.start as u32));
+    if part.end < layout.length() {
+        packet[layout.transport + 13] &= !FIN;
+    }
+    if layout.version == 4 {
+        put_word(packet, 2, end as u16);
+        set_header_checksum(packet, layout.transport);
+    } else {
+        put_word(packet, 4, (end - 40) as u16);
+    }
+    set_checksum(packet, Layout { end, ..layout });
+    frame
+}
+
 /// Fills in the checksum of an IPv4 header.
 pub(super) fn set_header_checksum(packet: &mut [u8], length: usize) {
     put_word(packet, 10, 0);

@@ -1,0 +1,110 @@
+//! [`CallObserver`]: receives the calls that the switch decodes, and may hold their messages.
+
+use std::fmt;
+use std::sync::Arc;
+
+use danso_protocols::{Event, Side};
+use danso_vocab::NodeId;
+
+/// The TCP connection and the direction of a message.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Route {
+    /// The number of the connection in the run.
+    pub connection: u64,
+    /// Its sender.
+    pub from: NodeId,
+    /// Its receiver.
+    pub to: NodeId,
+    /// Whether the protocol is encrypted or unknown.
+    pub is_opaque: bool,
+}
+
+/// What an observer decides about a message.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Decision {
+    /// It continues.
+    Pass,
+    /// It waits, with all that its sender sends after it, for an order of its [`HeldMessage`].
+    Hold,
+    /// It continues, and its connection is no longer decoded.
+    Ignore,
+}
+
+/// Runs on the forwarding thread, so it must not block.
+pub trait CallObserver: Send {
+    /// A message is about to pass. To hold it, call `hold` and return [`Decision::Hold`].
+    fn message(&mut self, route: Route, event: Event, hold: &dyn Fn() -> HeldMessage) -> Decision;
+
+    /// The messages that `sender` has sent on this connection are no longer held.
+    fn resumed(&mut self, connection: u64, sender: NodeId);
+
+    /// The requests of a connection get no more replies; with `is_cut`, because of a fault.
+    fn ended(&mut self, connection: u64, is_cut: bool);
+}
+
+/// How the receiver of a dropped message learns that its connection has ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Close {
+    /// By an RST.
+    Reset,
+    /// By a FIN, as if its peer had closed the connection.
+    Fin,
+}
+
+/// What happens to a held message.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Order {
+    Resume,
+    /// It is dropped, and its sender is reset.
+    Cut(Close),
+    /// Its sender is reset. The receiver does not notice that, and nothing reaches the sender again.
+    ResetSender,
+}
+
+/// The place of a held message in the switch.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Ticket {
+    pub(super) key: u64,
+    pub(super) connection: u64,
+    pub(super) side: Side,
+    /// Distinguishes successive holds of one direction.
+    pub(super) hold: u64,
+}
+
+/// Passes an order to the forwarding thread.
+pub(super) type Orders = Arc<dyn Fn(Ticket, Order) + Send + Sync>;
+
+/// A message that has not reached its receiver. It continues when this is dropped.
+pub struct HeldMessage {
+    pub(super) ticket: Ticket,
+    pub(super) orders: Orders,
+}
+
+impl HeldMessage {
+    /// Lets it continue, unless it was dropped.
+    pub fn resume(&self) {
+        (self.orders)(self.ticket, Order::Resume);
+    }
+
+    /// Ends the connection, and drops the message if it is still held.
+    pub fn cut(&self, close: Close) {
+        (self.orders)(self.ticket, Order::Cut(close));
+    }
+
+    /// Ends the connection for the sender only. The message can still be resumed.
+    pub fn reset_sender(&self) {
+        (self.orders)(self.ticket, Order::ResetSender);
+    }
+}
+
+impl Drop for HeldMessage {
+    fn drop(&mut self) {
+        self.resume();
+    }
+}
+
+impl fmt::Debug for HeldMessage {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.ticket.fmt(out)
+    }
+}

@@ -1,0 +1,260 @@
+//! [`Operations`]: finds the operation of a client to which a call between services belongs.
+//!
+//! A call belongs to the operations whose unique values it contains. Otherwise its operation is
+//! guessed: by an id that an earlier call of it had, such as that of a trace, or by its key and time.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
+
+use danso_vocab::Time;
+use danso_vocab::point::Point;
+
+/// How many words are remembered.
+const MAX_WORDS: usize = 200_000;
+/// How many words of one operation count, and how many operations of one call.
+const MAX_WORDS_OF_OPERATION: usize = 32;
+const MAX_OPERATIONS: usize = 8;
+/// Shorter numbers occur in calls by chance.
+const MIN_NUMBER_LENGTH: usize = 4;
+/// A word of this length with a digit is taken for a generated id.
+const MIN_ID_LENGTH: usize = 16;
+
+/// An operation of a client.
+#[derive(Clone, Debug)]
+pub struct Operation {
+    /// When it was invoked, which identifies it.
+    pub invoked: Time,
+    /// Its name.
+    pub kind: String,
+    /// Its key as text.
+    pub key: Option<String>,
+    /// The texts and numbers of its argument.
+    pub values: Vec<String>,
+    /// The seed from which its key was drawn.
+    pub key_seed: Option<u64>,
+}
+
+/// The operations of a call.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Attribution {
+    pub(super) ops: Vec<Time>,
+    pub(super) is_guess: bool,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Owner {
+    /// Only the argument of this operation has the word.
+    Unique(Time),
+    /// So far, only calls of this operation have it.
+    Derived(Time),
+    Shared,
+}
+
+/// See the [module](self).
+#[derive(Default)]
+pub(super) struct Operations {
+    open: BTreeMap<Time, Operation>,
+    owners: HashMap<Box<[u8]>, Owner>,
+    /// The keys of `owners`, the oldest first.
+    words: VecDeque<Box<[u8]>>,
+    /// The kinds of operations that are known to make each call.
+    kinds: BTreeMap<Point, BTreeSet<String>>,
+    /// Keys that would stay in names, because they have no digit.
+    plain_keys: BTreeSet<String>,
+}
+
+fn words(text: &[u8]) -> impl Iterator<Item = &[u8]> {
+    text.split(|byte| !byte.is_ascii_alphanumeric() && *byte != b'-').filter(|it| !it.is_empty())
+}
+
+/// The words, and their ends after a hyphen: `job-op-7` may be made of the value `op-7`.
+fn words_and_ends(text: &[u8]) -> impl Iterator<Item = &[u8]> {
+    words(text).flat_map(|word| {
+        std::iter::successors(Some(word), |word| {
+            Some(&word[word.iter().position(|byte| *byte == b'-')? + 1..])
+                .filter(|it| !it.is_empty())
+        })
+    })
+}
+
+fn has_digit(word: &[u8]) -> bool {
+    word.iter().any(u8::is_ascii_digit)
+}
+
+/// Whether a word can identify an operation.
+fn is_distinctive(word: &[u8]) -> bool {
+    let is_number = word.iter().all(|byte| byte.is_ascii_digit() || *byte == b'-');
+    has_digit(word) && (!is_number || word.len() >= MIN_NUMBER_LENGTH)
+}
+
+impl Operations {
+    pub(super) fn begin(&mut self, operation: Operation) {
+        let all = operation.values.iter().flat_map(|value| words(value.as_bytes()));
+        for word in all.filter(|word| is_distinctive(word)).take(MAX_WORDS_OF_OPERATION) {
+            self.claim(word, Owner::Unique(operation.invoked));
+        }
+        if let Some(key) = &operation.key {
+            words(key.as_bytes()).for_each(|word| self.claim(word, Owner::Shared));
+            if !has_digit(key.as_bytes()) && self.plain_keys.len() < MAX_WORDS {
+                self.plain_keys.insert(key.clone());
+            }
+        }
+        self.open.insert(operation.invoked, operation);
+    }
+
+    pub(super) fn end(&mut self, invoked: Time) {
+        self.open.remove(&invoked);
+    }
+
+    /// The operation, if it has not completed.
+    pub(super) fn open(&self, invoked: Time) -> Option<&Operation> {
+        self.open.get(&invoked)
+    }
+
+    fn claim(&mut self, word: &[u8], owner: Owner) {
+        match self.owners.get_mut(word) {
+            Some(known) if *known == owner => {}
+            Some(known) => *known = Owner::Shared,
+            None => {
+                if self.words.len() >= MAX_WORDS
+                    && let Some(oldest) = self.words.pop_front()
+                {
+                    self.owners.remove(&oldest);
+                }
+                self.words.push_back(word.into());
+                self.owners.insert(word.into(), owner);
+            }
+        }
+    }
+
+    /// The name of a call with `#` for the keys of the workload in its path or key.
+    pub(super) fn without_keys(&self, name: String) -> String {
+        let Some((verb, rest)) = name.split_once(' ').filter(|_| !self.plain_keys.is_empty())
+        else {
+            return name;
+        };
+        if rest.contains(' ') {
+            // SQL, whose literals are gone already.
+            return name;
+        }
+        let parts = rest.split_inclusive(['/', ':']).map(|part| {
+            let word = part.trim_end_matches(['/', ':']);
+            if self.plain_keys.contains(word) {
+                part.replacen(word, "#", 1)
+            } else {
+                part.to_owned()
+            }
+        });
+        format!("{verb} {}", parts.collect::<String>())
+    }
+
+    /// The operations whose unique values are among these; none if there are very many.
+    pub(super) fn by_values(&self, values: &[u8]) -> Attribution {
+        let (mut unique, mut derived) = (Vec::new(), Vec::new());
+        for word in words_and_ends(values).filter(|word| is_distinctive(word)) {
+            match self.owners.get(word) {
+                Some(Owner::Unique(op)) if !unique.contains(op) => unique.push(*op),
+                Some(Owner::Derived(op)) if !derived.contains(op) => derived.push(*op),
+                _ => {}
+            }
+        }
+        let is_guess = unique.is_empty() && !derived.is_empty();
+        let ops = if is_guess { derived } else { unique };
+        if ops.len() > MAX_OPERATIONS {
+            Attribution::default()
+        } else {
+            Attribution { ops, is_guess }
+        }
+    }
+
+    /// The operations of a request. `is_waiting` says whether one has a call without a reply.
+    pub(super) fn of_request(
+        &mut self,
+        point: &Point,
+        values: &[u8],
+        is_waiting: impl Fn(Time) -> bool,
+    ) -> Attribution {
+        let found = self.by_values(values);
+        if let ([op], false) = (&found.ops[..], found.is_guess) {
+            for id in words_and_ends(values).filter(|it| it.len() >= MIN_ID_LENGTH && has_digit(it))
+            {
+                if self.owners.get(id) != Some(&Owner::Unique(*op)) {
+                    self.claim(id, Owner::Derived(*op));
+                }
+            }
+            self.learn(point, *op);
+        }
+        if found.ops.is_empty() { self.by_key(point, values, is_waiting) } else { found }
+    }
+
+    /// Of the open operations whose key the call has, the one that fits best.
+    fn by_key(
+        &mut self,
+        point: &Point,
+        values: &[u8],
+        is_waiting: impl Fn(Time) -> bool,
+    ) -> Attribution {
+        if self.open.is_empty() {
+            return Attribution::default();
+        }
+        let all: Vec<&[u8]> = words_and_ends(values).collect();
+        let has =
+            |text: &String| !text.is_empty() && words(text.as_bytes()).all(|it| all.contains(&it));
+        let open = self.open.values().filter(|op| op.key.as_ref().is_some_and(has));
+        let open: Vec<&Operation> = open.collect();
+        let kinds = self.kinds.get(point);
+        let best = open.iter().max_by_key(|op| {
+            let is_usual = kinds.is_some_and(|kinds| kinds.contains(&op.kind));
+            let equal = op.values.iter().filter(|value| has(value)).count();
+            (is_usual, !is_waiting(op.invoked), equal, op.invoked)
+        });
+        let ops = Vec::from_iter(best.map(|op| op.invoked));
+        if let ([op], 1) = (&ops[..], open.len()) {
+            self.learn(point, *op);
+        }
+        Attribution { is_guess: !ops.is_empty(), ops }
+    }
+
+    fn learn(&mut self, point: &Point, op: Time) {
+        let Some(Operation { kind, .. }) = self.open.get(&op) else { return };
+        if !self.kinds.get(point).is_some_and(|kinds| kinds.contains(kind)) {
+            self.kinds.entry(point.clone()).or_default().insert(kind.clone());
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn operation(invoked: u64, kind: &str, key: &str, values: &[&str]) -> Operation {
+        let values = values.iter().map(ToString::to_string).collect();
+        let (kind, key) = (kind.to_owned(), Some(key.to_owned()));
+        Operation { invoked: Time(invoked), kind, key, values, key_seed: None }
+    }
+
+    #[test]
+    fn only_unique_values_are_evidence() {
+        let mut all = Operations::default();
+        let mut found = |operation: Option<Operation>, name: &str, values: &str| {
+            operation.into_iter().for_each(|operation| all.begin(operation));
+            let found =
+                all.of_request(&Point::request("a", "b", name), values.as_bytes(), |_| false);
+            (found.ops.iter().map(|op| op.0).collect::<Vec<_>>(), found.is_guess)
+        };
+        let (exact, guess) = (|op| (vec![op], false), |op| (vec![op], true));
+        assert_eq!(found(Some(operation(1, "get", "k0", &[])), "GET", "price:k0"), guess(1));
+        let put = operation(2, "put", "k0", &["op-7", "57", "user-1"]);
+        assert_eq!(found(Some(put), "SET", "job-op-7 0af7651916cd43dd8448"), exact(2));
+        assert_eq!(found(None, "ACK", "00-0af7651916cd43dd8448"), guess(2));
+        assert_eq!(found(None, "GET", "price:k0"), guess(1));
+        let other = operation(3, "put", "k1", &["op-77", "user-1"]);
+        assert_eq!(found(Some(other), "SET", "user-1 57 op-777"), (vec![], false));
+    }
+
+    #[test]
+    fn keys_leave_names() {
+        let mut all = Operations::default();
+        all.begin(operation(1, "get", "alice", &[]));
+        assert_eq!(all.without_keys("GET /users/alice/cart".to_owned()), "GET /users/#/cart");
+    }
+}

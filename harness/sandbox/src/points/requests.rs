@@ -1,0 +1,295 @@
+//! [`Requests`]: the calls between nodes as points. The switch reports each message, and those that
+//! an arm waits for are held.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::path::Path;
+use std::sync::{Arc, Mutex};
+use std::time::Instant;
+
+use danso_protocols::{Event, Reply, Request};
+use danso_vocab::point::{Effects, LoggedCall, Message, PEER, PointRow};
+use danso_vocab::{NodeId, Time};
+
+use super::arm::{ArmState, Held, HeldRequest, Hit};
+use super::attribution::{Attribution, Operation, Operations};
+use super::call_log::CallLog;
+use super::request_table::RequestTable;
+use crate::network::{CallObserver, Decision, HeldMessage, Network, Route};
+use crate::redact::{Search, with_secrets};
+use crate::task::lock;
+
+/// The most calls that wait for their replies. Further ones are logged without.
+const MAX_PENDING: usize = 65_536;
+
+/// See the [module](self).
+#[derive(Clone)]
+pub struct Requests(Arc<Mutex<State>>);
+
+struct State {
+    base: Instant,
+    roles: BTreeMap<NodeId, String>,
+    /// The nodes that have been ready since their last start.
+    serving: BTreeSet<NodeId>,
+    table: RequestTable,
+    arms: Vec<Arc<ArmState>>,
+    operations: Operations,
+    /// The operations that have had a fault at a call.
+    disturbed: BTreeSet<Time>,
+    /// The seeds of the keys of held calls, by their numbers.
+    contended: BTreeMap<u64, u64>,
+    /// The number of calls so far.
+    calls: u64,
+    /// The calls without a reply, by connection and id, each with whether it is held.
+    pending: BTreeMap<(u64, u64), (Box<LoggedCall>, bool)>,
+    /// The last transaction of each connection, and its operations.
+    transactions: BTreeMap<u64, (u64, Attribution)>,
+    log: Option<CallLog>,
+}
+
+/// Keeps other clients on the key of a held call until it is dropped.
+pub struct Contention(Requests, u64);
+
+impl Drop for Contention {
+    fn drop(&mut self) {
+        lock(&self.0.0).contended.remove(&self.1);
+    }
+}
+
+impl Requests {
+    /// Records the calls that pass through `network` in the file `log`, with their times since
+    /// `base`. Nodes that `roles` lacks are peers.
+    ///
+    /// # Errors
+    /// If the network cannot decode calls, or the log cannot be created.
+    pub fn record(
+        network: &dyn Network,
+        roles: BTreeMap<NodeId, String>,
+        base: Instant,
+        log: &Path,
+    ) -> io::Result<Requests> {
+        let requests = Requests(Arc::new(Mutex::new(State {
+            base,
+            roles,
+            serving: BTreeSet::new(),
+            table: RequestTable::default(),
+            arms: Vec::new(),
+            operations: Operations::default(),
+            disturbed: BTreeSet::new(),
+            contended: BTreeMap::new(),
+            calls: 0,
+            pending: BTreeMap::new(),
+            transactions: BTreeMap::new(),
+            log: Some(CallLog::create(log)?),
+        })));
+        network.observe_calls(Box::new(requests.clone())).map_err(io::Error::other)?;
+        Ok(requests)
+    }
+
+    /// Notes that a client has invoked an operation.
+    pub fn begin(&self, operation: Operation) {
+        lock(&self.0).operations.begin(operation);
+    }
+
+    /// Notes that the operation which was invoked at this time has completed.
+    pub fn end(&self, invoked: Time) {
+        lock(&self.0).operations.end(invoked);
+    }
+
+    /// Whether a client still waits for an operation of this call.
+    pub fn has_open_operation(&self, held: &HeldRequest) -> bool {
+        let state = lock(&self.0);
+        held.ops.iter().any(|op| state.operations.open(*op).is_some())
+    }
+
+    /// Whether the callee has not replied to this call, and its connection still exists.
+    pub fn is_pending(&self, held: &HeldRequest) -> bool {
+        lock(&self.0).pending.values().any(|(call, _)| call.number == held.number)
+    }
+
+    /// Makes [`Requests::contended_key`] return the seed of the key of this call.
+    pub fn contend(&self, held: &HeldRequest) -> Contention {
+        lock(&self.0).contended.extend(held.key_seed.map(|seed| (held.number, seed)));
+        Contention(self.clone(), held.number)
+    }
+
+    /// The seed from which clients should draw their keys, while a call is held.
+    pub fn contended_key(&self) -> Option<u64> {
+        lock(&self.0).contended.values().next_back().copied()
+    }
+
+    /// What the calls so far can do.
+    pub fn effects(&self) -> Effects {
+        lock(&self.0).table.effects.clone()
+    }
+
+    /// Completes the log. Returns the number of calls that it lacks.
+    ///
+    /// # Errors
+    /// If it could not be written.
+    pub fn finish(&self) -> io::Result<u64> {
+        let mut state = lock(&self.0);
+        for (call, _) in std::mem::take(&mut state.pending).into_values() {
+            state.write(call);
+        }
+        let log = state.log.take();
+        drop(state);
+        log.map_or(Ok(0), CallLog::finish)
+    }
+
+    pub(super) fn set_serving(&self, node: NodeId, is_serving: bool) {
+        let serving = &mut lock(&self.0).serving;
+        let _ = if is_serving { serving.insert(node) } else { serving.remove(&node) };
+    }
+
+    pub(super) fn arm(&self, arm: Arc<ArmState>) {
+        lock(&self.0).arms.push(arm);
+    }
+
+    pub(super) fn disarm(&self, arm: &Arc<ArmState>) {
+        lock(&self.0).arms.retain(|other| !Arc::ptr_eq(other, arm));
+    }
+
+    pub(super) fn rows(&self) -> Vec<PointRow> {
+        lock(&self.0).table.rows().cloned().collect()
+    }
+}
+
+impl CallObserver for Requests {
+    fn message(&mut self, route: Route, event: Event, hold: &dyn Fn() -> HeldMessage) -> Decision {
+        let mut state = lock(&self.0);
+        // The bursts of a replication protocol have no useful names, and `send` points cover them.
+        if route.is_opaque && state.roles.get(&route.from) == state.roles.get(&route.to) {
+            return Decision::Ignore;
+        }
+        let is_held = match event {
+            Event::Request(request) => state.request(route, request, hold),
+            Event::Reply(reply) => state.reply(route, reply, hold),
+        };
+        if is_held { Decision::Hold } else { Decision::Pass }
+    }
+
+    fn resumed(&mut self, connection: u64, sender: NodeId) {
+        let mut state = lock(&self.0);
+        let now = state.base.elapsed().into();
+        for (_, (call, is_held)) in state.pending.range_mut((connection, 0)..(connection + 1, 0)) {
+            if call.caller == sender && std::mem::take(is_held) {
+                call.delivered = Some(now);
+            }
+        }
+    }
+
+    fn ended(&mut self, connection: u64, is_cut: bool) {
+        let mut state = lock(&self.0);
+        state.transactions.remove(&connection);
+        let range = (connection, 0)..(connection + 1, 0);
+        for (_, (mut call, _)) in state.pending.extract_if(range, |_, _| true).collect::<Vec<_>>() {
+            call.is_cut = is_cut;
+            state.write(call);
+        }
+    }
+}
+
+fn without_secrets(text: String) -> String {
+    with_secrets(|secrets| secrets.text(&text, Search::All).into_owned()).unwrap_or(text)
+}
+
+impl State {
+    /// Returns whether it is held.
+    fn request(&mut self, route: Route, request: Request, hold: &dyn Fn() -> HeldMessage) -> bool {
+        let Request { id, name, has_effect, transaction, values } = request;
+        let name = without_secrets(self.operations.without_keys(name));
+        let role = |node| self.roles.get(&node).map_or(PEER, String::as_str);
+        let point = self.table.point(role(route.from), role(route.to), &name);
+        let mut call =
+            Box::new(LoggedCall::new(point, route.from, route.to, self.base.elapsed().into()));
+        self.table.count(call.caller, &call.point, call.sent, !self.serving.contains(&call.caller));
+        if has_effect && !self.table.effects.writes.contains(&call.point) {
+            self.table.effects.writes.insert(call.point.clone());
+        }
+        self.calls += 1;
+        (call.number, call.connection) = (self.calls, route.connection);
+        (call.transaction, call.has_effect) = (transaction, has_effect);
+        Attribution { ops: call.ops, is_guess: call.is_guess } = self.attribute(&call, &values);
+        let is_held = self.offer(&call, Message::Request, hold);
+        if self.pending.len() >= MAX_PENDING {
+            self.write(call);
+        } else if let Some((earlier, _)) =
+            self.pending.insert((route.connection, id), (call, is_held))
+        {
+            self.write(earlier);
+        }
+        is_held
+    }
+
+    /// The operations of a request. One without unique values has those of its transaction.
+    fn attribute(&mut self, call: &LoggedCall, values: &[u8]) -> Attribution {
+        let is_waiting = |op| {
+            let mut others = self.pending.values().map(|(other, _)| other);
+            others.any(|other| other.caller == call.caller && other.ops.contains(&op))
+        };
+        let own = self.operations.of_request(&call.point, values, is_waiting);
+        let Some(number) = call.transaction else { return own };
+        let is_exact = !own.ops.is_empty() && !own.is_guess;
+        let (known, shared) = self.transactions.entry(call.connection).or_default();
+        if *known != number || is_exact || shared.ops.is_empty() {
+            (*known, *shared) = (number, own);
+        }
+        shared.clone()
+    }
+
+    /// Returns whether it is held.
+    fn reply(&mut self, route: Route, reply: Reply, hold: &dyn Fn() -> HeldMessage) -> bool {
+        let Some((mut call, _)) = self.pending.remove(&(route.connection, reply.id)) else {
+            return false;
+        };
+        (call.replied, call.status) =
+            (Some(self.base.elapsed().into()), without_secrets(reply.status));
+        if call.ops.is_empty() {
+            // A worker learns its job from a reply.
+            Attribution { ops: call.ops, is_guess: call.is_guess } =
+                self.operations.by_values(&reply.values);
+        }
+        if !reply.is_idle && !self.table.effects.answered.contains(&call.point) {
+            self.table.effects.answered.insert(call.point.clone());
+        }
+        let is_held = !reply.is_idle && self.offer(&call, Message::Reply, hold);
+        self.write(call);
+        is_held
+    }
+
+    /// Counts a message for the arms that match it, up to the first one that holds it.
+    fn offer(
+        &mut self,
+        call: &LoggedCall,
+        message: Message,
+        hold: &dyn Fn() -> HeldMessage,
+    ) -> bool {
+        let during_start = !self.serving.contains(&call.caller);
+        let is_disturbed = || call.ops.iter().any(|op| self.disturbed.contains(op));
+        let due = self.arms.iter().find_map(|armed| {
+            let filter = &armed.filter;
+            let counts = filter.message == message
+                && !(filter.skips_starts && during_start)
+                && armed.arm.nodes.contains(&call.caller)
+                && armed.arm.point.matches(&call.point)
+                && !(filter.once_per_op && is_disturbed());
+            counts.then(|| armed.count_call(call.caller)).flatten().map(|nth| (armed, nth))
+        });
+        let Some((armed, nth)) = due else { return false };
+        let key_seed = call.ops.iter().find_map(|op| self.operations.open(*op)?.key_seed);
+        let (number, callee, ops) = (call.number, call.callee, call.ops.clone());
+        let held = HeldRequest { number, callee, message, segments: hold(), ops, key_seed };
+        let (node, point, call_ops) = (call.caller, call.point.clone(), call.ops.iter());
+        let call = Held::Request(held);
+        armed.keep(Hit { node, point, nth, preceding: Vec::new(), during_start, call });
+        self.disturbed.extend(call_ops);
+        true
+    }
+
+    fn write(&mut self, call: Box<LoggedCall>) {
+        if let Some(log) = &mut self.log {
+            log.add(call);
+        }
+    }
+}
