@@ -85,6 +85,8 @@ pub struct Cluster {
     pub clocks: Clocks,
     /// Their points, if this run records them.
     pub points: Points,
+    /// Whether faults begin at calls between services.
+    pub(crate) holds_requests: bool,
     /// The limits of their resources, as lowered by faults.
     pub lowered_limits: LoweredLimits,
     /// Their control groups, if any fault needs them.
@@ -149,6 +151,7 @@ impl Cluster {
             disks: Disks::default(),
             clocks: Clocks::default(),
             points: Points::default(),
+            holds_requests: false,
             lowered_limits: LoweredLimits::default(),
             groups: None,
             tmp: None,

@@ -29,6 +29,7 @@ mod lifecycle;
 mod limits;
 mod links;
 mod membership;
+mod message;
 mod outage;
 mod packets;
 mod partition;
@@ -346,6 +347,9 @@ pub static NEMESES: &[&Nemesis] = &[
     &storage::CORRUPTION,
     &call::STALL,
     &call::FAIL_CALL,
+    &message::LOSE_REQUEST,
+    &message::LOSE_REPLY,
+    &message::DELIVER_LATE,
     &damage::FLIP,
     &damage::TRUNCATE,
     &snapshot::SNAPSHOT_RESTORE,
@@ -406,8 +410,15 @@ pub fn available(
     let kind = nemesis.kind();
     let given_once = arg::check_given_once(nemesis.args, args);
     given_once.map_err(|message| DrawError::InvalidArg { kind, message })?;
-    if args.contains_key(trigger::POINT) {
-        let points = context.capabilities.have(Need::Points);
+    let is_at_request = call::is_at_request(Args(args));
+    if nemesis.message().is_some() && !is_at_request {
+        return Err(DrawError::InvalidArg { kind, message: message::NO_REQUEST.to_owned() });
+    } else if is_at_request && kind == call::FAIL_CALL.kind {
+        let message = "it fails only system calls: use lose-request or lose-reply".to_owned();
+        return Err(DrawError::InvalidArg { kind, message });
+    } else if args.contains_key(trigger::POINT) {
+        let mut needs = call::point_needs(Args(args)).into_iter();
+        let points = needs.try_for_each(|need| context.capabilities.have(need));
         points.map_err(|cause| DrawError::Unavailable { kind, cause })?;
     } else if nemesis.needs_point() {
         return Err(DrawError::InvalidArg { kind, message: call::NO_POINT.to_owned() });

@@ -120,7 +120,7 @@ async fn carry_out<'a>(
         if !at.hold.is_zero() && until(over(), sleep(at.hold)).await.is_none() {
             return Ok(());
         }
-        source = Some(Arc::new(Source::new(reached.hit.node)));
+        source = Some(Arc::new(Source::from_hit(&reached.hit)));
         (hit, nodes) = (Some(reached.hit), reached.nodes);
     }
     let mut end = Instant::now() + injection.lasts;

@@ -4,8 +4,10 @@ use std::io;
 use std::sync::Arc;
 
 use danso_sandbox::disk::DiskKind;
-use danso_sandbox::network::Party;
-use danso_sandbox::points::{Equipment, Peers, Points};
+use danso_sandbox::network::{Ability, Party};
+use danso_sandbox::points::{Equipment, Peers, Points, Requests};
+use danso_vocab::stored::RunOptions;
+use danso_vocab::stored::trigger::Trigger;
 use danso_vocab::{Event, NodeId, Note, Plan, point, warning};
 
 use super::{Cluster, FirstStart};
@@ -23,7 +25,33 @@ impl Cluster {
         plan: &Plan,
         recorder: &Arc<Recorder>,
     ) -> Result<Option<Note>, String> {
-        let is_wanted = point::are_recorded(plan);
+        let triggers = plan.schedule.injections.iter().map(|it| Trigger::from_fault(&it.fault));
+        let (at_requests, at_system_calls): (Vec<_>, Vec<_>) =
+            triggers.filter_map(|trigger| trigger.point).partition(|at| at.is_request);
+        let records_all = RunOptions::from_plan(plan).records_points;
+        let warning = self.intercept(records_all, !at_system_calls.is_empty(), recorder)?;
+        let is_visible = self.network.backend().can(Ability::Calls) && self.members.len() > 1;
+        if records_all && is_visible || !at_requests.is_empty() {
+            let role = |node| Some((node, self.roles.of(node)?.to_owned()));
+            let roles = self.nodes().into_iter().filter_map(role).collect();
+            let requests =
+                Requests::record(&*self.network, roles, recorder.base(), &self.run_dir.calls());
+            let requests =
+                requests.map_err(|error| format!("calls cannot be recorded: {error}"))?;
+            self.points = self.points.clone().with_requests(requests);
+            self.holds_requests = !at_requests.is_empty();
+        }
+        Ok(warning)
+    }
+
+    /// Intercepts the system calls of nodes, as far as the plan and the disks need that.
+    fn intercept(
+        &mut self,
+        records_all: bool,
+        has_faults: bool,
+        recorder: &Arc<Recorder>,
+    ) -> Result<Option<Note>, String> {
+        let is_wanted = records_all || has_faults;
         let disks = self.members.iter().filter_map(|it| Some((it.id, self.disks.get(it.id)?)));
         if !is_wanted && !disks.clone().any(|(_, disk)| disk.way() == DiskKind::Fuse) {
             return Ok(None);
@@ -38,7 +66,7 @@ impl Cluster {
             self.points = if is_wanted { points } else { points.syncs_only() };
             return Ok(None);
         };
-        if plan.schedule.injections.iter().any(|i| i.fault.args.get(point::ARG).is_some()) {
+        if has_faults {
             return Err(format!("faults cannot begin at points: {unavailable}"));
         }
         Ok(is_wanted.then(|| warning::note(&format!("no points were recorded: {unavailable}"))))
@@ -49,13 +77,23 @@ impl Cluster {
         self.points.are_recorded().then(|| {
             let mut table = self.points.seen().to_value();
             FirstStart::store(&self.points.serving_processes(), &mut table);
+            self.points.requests().into_iter().for_each(|it| it.effects().store(&mut table));
             Note::new(point::POINTS, table)
         })
     }
 
+    /// Completes the log of calls. Returns a warning if it is incomplete.
+    pub(crate) fn finish_calls(&self) -> Option<String> {
+        match self.points.requests()?.finish() {
+            Ok(0) => None,
+            Ok(omitted) => Some(format!("calls.jsonl lacks {omitted} calls, and so may diagrams")),
+            Err(error) => Some(format!("calls.jsonl could not be written: {error}")),
+        }
+    }
+
     /// Prepares the next start of `node`, if its calls are intercepted.
     pub(super) fn equip_points(&self, node: NodeId) -> io::Result<Option<Equipment>> {
-        if !self.points.are_recorded() {
+        if !self.points.has_system_calls() {
             return self.points.equip(node, &self.run_dir.data(node), Peers::default());
         }
         let mut peers = Peers { addresses: Vec::new(), ports: self.target.ports.clone() };

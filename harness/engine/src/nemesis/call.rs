@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use danso_sandbox::disk::{DiskFault, Op, Rule};
+use danso_sandbox::network::{Ability, Close};
 use danso_sandbox::points::{Hit, syncs_all_files};
 use danso_sandbox::task;
 use danso_vocab::point::{self, CallKind, Point};
@@ -13,12 +14,13 @@ use danso_vocab::{Fault, NodeId, Value};
 use tokio::time::{Instant, sleep};
 
 use super::active::{Active, Effect, inject};
+use super::args::Args;
 use super::choices::Choices;
 use super::lifecycle::restart_crashed;
 use super::outage::run_blocking;
 use super::storage::{DROP_PAGES, ERRNO, errno};
-use super::{Arg, ArgKind, Nemesis, select::NODES};
-use crate::cluster::Cluster;
+use super::{Arg, ArgKind, Nemesis, select::CALLERS};
+use crate::cluster::{Cluster, Hold};
 use crate::target::need::Need;
 
 /// How long a call is held while its node is asked to stop, which it cannot do without that thread.
@@ -39,14 +41,9 @@ const SHORT: Arg = Arg::new(
 .default("false")
 .example("true");
 
-const CALLERS: Arg =
-    Arg { about: "the nodes of which the first to reach the point is affected", ..NODES }
-        .computed("all")
-        .example(r#""followers""#);
-
 /// A call that takes long.
 pub(super) static STALL: Nemesis = Nemesis {
-    needs: |_| vec![Need::Points],
+    needs: point_needs,
     chosen_by_auto: false,
     ..Nemesis::new(
         "stall",
@@ -54,10 +51,13 @@ pub(super) static STALL: Nemesis = Nemesis {
         &[CALLERS],
         |args| {
             let hit = args.hit.take();
-            inject(async move |_, _| {
+            inject(async move |cluster: Arc<Cluster>, _| {
                 let (hit, since) = (hit.ok_or(NO_POINT)?, Instant::now());
                 let node = hit.node;
+                let request = cluster.points.requests().zip(hit.request());
+                let contention = request.map(|(requests, held)| requests.contend(held));
                 Ok(Active::new(vec![node], Value::Nil, async move {
+                    drop(contention);
                     let long = human(since.elapsed());
                     // The call was held in both cases.
                     let words = match hit.resume() {
@@ -118,6 +118,20 @@ pub(super) static FAIL_CALL: Nemesis = Nemesis {
     )
 };
 
+/// Whether these arguments have a call between services as their point.
+pub(super) fn is_at_request(args: Args<'_>) -> bool {
+    let point = args.get(point::ARG).and_then(|point| point.str()?.parse::<Point>().ok());
+    point.is_some_and(|point| point.is_request())
+}
+
+/// What it takes to hold the call at the point of these arguments.
+pub(super) fn point_needs(args: Args<'_>) -> Vec<Need> {
+    match is_at_request(args) {
+        true => vec![Need::Here, Need::Link(Ability::Calls)],
+        false => vec![Need::Points],
+    }
+}
+
 /// Reads an option that applies only to one kind of call.
 fn option_at(args: &mut Choices<'_>, arg: Arg, call: CallKind) -> Result<bool, String> {
     let is_set = args.option(arg.name, false)?;
@@ -173,7 +187,7 @@ pub(super) const NO_POINT: &str =
 impl Nemesis {
     /// Whether it affects the call at a point, so that it cannot begin without one.
     pub fn needs_point(&self) -> bool {
-        [STALL.kind, FAIL_CALL.kind].contains(&self.kind)
+        [STALL.kind, FAIL_CALL.kind].contains(&self.kind) || self.message().is_some()
     }
 
     /// As [`Nemesis::inject`], while the call of `hit` is held.
@@ -193,6 +207,16 @@ impl Nemesis {
             choices.hit = Some(hit);
             ((self.read)(&mut choices)?, choices.hit.take())
         };
+        if let Some(held) = hit.as_ref().and_then(Hit::request) {
+            let active = inject(cluster.clone(), nodes).await?;
+            // The message was still on its way when its connection lost an end.
+            let is_down =
+                |node: NodeId| active.nodes.contains(&node) && cluster.is_held(node, Hold::Down);
+            if is_down(source) || is_down(held.callee) {
+                held.segments.cut(Close::Reset);
+            }
+            return Ok(active);
+        }
         let is_affected = nodes.contains(&source);
         let stops = self.kind == "stop" || fault.args.get("how") == Some(&"stop".into());
         let kills_later = ["crash-loop", "kill-on-start", "restart-rolling"].contains(&self.kind);

@@ -53,7 +53,7 @@ pub(super) fn read<'a>(
         format!("= {value} is not a command line: write \"python3 store.py *\"")
     } else if !KINDS.contains(&kind) {
         format!("works only with {}", KINDS.join(" and "))
-    } else if point.is_none_or(|point| point.call() == CallKind::Send) {
+    } else if point.is_none_or(|point| matches!(point.call(), CallKind::Send | CallKind::Request)) {
         "needs a point on a file: add point = \"write FILE\"".to_owned()
     } else if let Some(name) = EXCLUDED.iter().find(|name| args.contains_key(**name)) {
         format!("happens once, before the load: remove {name}")
@@ -61,7 +61,10 @@ pub(super) fn read<'a>(
         "happens once, before the load: remove at".to_owned()
     } else if args.get("restart") == Some(&false.into()) {
         "starts the node again: remove restart".to_owned()
-    } else if Relative::from_selector(args.get("nodes")).is_some_and(|it| it != Relative::Source) {
+    } else if super::Trigger::default()
+        .relative_in(args.get("nodes"))
+        .is_some_and(|it| it != Relative::Source)
+    {
         "affects only the node that reaches the point: remove nodes".to_owned()
     } else if let Some(name) = ["nodes", REACHED_BY].into_iter().find(needs_leader) {
         format!("happens before there is a leader: name nodes or a role in {name}")

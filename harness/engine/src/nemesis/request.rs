@@ -7,7 +7,7 @@ use danso_vocab::{Fault, Injection, NodeId, Nodes, Rng, Value};
 
 use super::call::STALL;
 use super::select::{Pool, list};
-use super::trigger::{AFTER, REACHED_BY, Relative, Trigger};
+use super::trigger::{AFTER, MESSAGE, REACHED_BY, Relative, Trigger};
 use super::{DrawContext, Nemesis};
 use crate::target::roles::Roles;
 
@@ -24,7 +24,12 @@ pub(super) fn draw_fault(
 ) -> Result<Fault, String> {
     let (mut args, mut trigger) = (args.clone(), trigger.clone());
     args.remove(AFTER);
-    let relative = Relative::from_selector(args.get("nodes"));
+    if let Some(message) = nemesis.message()
+        && args.get(MESSAGE).is_some_and(|given| given.str() != Some(message.word()))
+    {
+        return Err(format!("it always affects the {}: remove {MESSAGE}", message.word()));
+    }
+    let relative = trigger.relative_in(args.get("nodes"));
     let is_role = |relative: &Relative| context.capabilities.roles.nodes(relative.word()).is_ok();
     if let Some(word) = relative.filter(|it| !trigger.has_source() && !is_role(it)) {
         return Err(format!(
@@ -71,7 +76,7 @@ fn draw_watched(
     rng: &mut Rng,
 ) -> Result<Value, String> {
     let needs_source = || format!("{selector} needs after, with when = \"injected\" or later");
-    if Relative::from_selector(Some(selector)).is_some() {
+    if Trigger::default().relative_in(Some(selector)).is_some() {
         return if inherits_source { Ok(selector.clone()) } else { Err(needs_source()) };
     }
     match Pool::new(context.nodes, &context.capabilities.roles).select(
@@ -96,7 +101,7 @@ pub(crate) fn selecting(
 ) -> Result<Fault, String> {
     let mut fault =
         Fault { kind: REACHED_BY.into(), nodes: Nodes::Speaker, args: Value::from_entries([]) };
-    if let Some(relative) = Relative::from_selector(Some(selector)) {
+    if let Some(relative) = Trigger::default().relative_in(Some(selector)) {
         Trigger { relative, ..Trigger::default() }.store(&mut fault);
     } else {
         let mut pool = Pool::new(members, roles);

@@ -21,6 +21,12 @@ pub(super) const NODES: Arg = Arg::new("nodes", ArgKind::Selector, "the nodes to
     .default(r#""one""#)
     .example(r#""minority""#);
 
+/// The argument `nodes` of a fault that affects the call at a point.
+pub(super) const CALLERS: Arg =
+    Arg { about: "the nodes of which the first to reach the point is affected", ..NODES }
+        .computed("all")
+        .example(r#""followers""#);
+
 /// The argument with the nodes that a fault never selects.
 pub(super) const SPARE: &str = "spare";
 /// The argument with the number of the only primary to affect.

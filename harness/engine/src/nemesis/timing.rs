@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use danso_vocab::point::Message;
 use danso_vocab::{Rng, Start, Time, Value};
 
 use super::after_ops::AFTER_OPS;
@@ -14,8 +15,8 @@ use super::first_start::FIRST_START;
 use super::required::{EFFECT, FAILOVER};
 use super::select::{PRIMARY, SPARE};
 use super::trigger::{
-    AFTER, ARMED_FOR, ENDS_LOAD, HOLD, LABEL, MAX_NTH, NTH, POINT, PRECEDED_BY, REACHED_BY, UNTIL,
-    UNTIL_WHEN, WHEN, When,
+    AFTER, ARMED_FOR, ENDS_LOAD, HOLD, LABEL, MAX_NTH, MESSAGE, NTH, ONCE_PER_OP, POINT,
+    PRECEDED_BY, REACHED_BY, UNTIL, UNTIL_WHEN, WHEN, When,
 };
 
 /// The argument for the share of operations that must succeed during a fault.
@@ -115,6 +116,20 @@ pub const ARGS: &[Arg] = &[
     Arg::new(ARMED_FOR, ArgKind::Duration, "with point: how long to wait for it")
         .computed("until the next start or the end of the load; 10s in a follow-up")
         .example(r#""5s""#),
+    Arg::new(
+        MESSAGE,
+        ArgKind::Word(&Message::WORDS),
+        "with a call between services as point: which of its messages is held",
+    )
+        .default(r#""request""#)
+        .example(r#""reply""#),
+    Arg::new(
+        ONCE_PER_OP,
+        ArgKind::Boolean,
+        "with a call between services as point: skip the calls of operations that have had a fault at one",
+    )
+        .default("false")
+        .example("true"),
     Arg::new(
         FIRST_START,
         ArgKind::Text,

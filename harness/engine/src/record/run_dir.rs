@@ -69,6 +69,11 @@ impl RunDir {
         self.root.join("history.jsonl")
     }
 
+    /// The calls between nodes, if the run records points.
+    pub fn calls(&self) -> PathBuf {
+        self.root.join("calls.jsonl")
+    }
+
     /// The verdict.
     pub fn results(&self) -> PathBuf {
         self.root.join("results.json")

@@ -4,6 +4,7 @@
 //! new process with new clients takes its place.
 
 mod slots;
+mod values;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -90,11 +91,15 @@ pub(crate) struct Calls {
     retries: Rng,
     /// A call that is drawn, and not invoked yet.
     next: Option<Call>,
+    /// The source of the seeds of keys, and the seed of the key of the last call.
+    keys: Rng,
+    key_seed: Option<u64>,
 }
 
 impl Calls {
     pub(crate) fn new(generator: Box<dyn Generator>, rng: Rng) -> Calls {
-        Calls { generator, retries: rng.split("retries"), rng, next: None }
+        let (retries, keys) = (rng.split("retries"), rng.split("keys"));
+        Calls { generator, retries, keys, rng, next: None, key_seed: None }
     }
 }
 
@@ -175,7 +180,7 @@ impl Worker {
     pub(crate) async fn work(mut self, mut calls: Calls, mut pace: Pace) -> Worker {
         let mut slots = pace.rate.map(|rate| Slots::new(rate, self.context.workers, self.index));
         while let Some(call) = self.next_call(&mut calls, &mut slots, &mut pace).await {
-            let outcome = self.invoke(&call, &mut calls.retries, &pace).await;
+            let outcome = self.invoke(&call, &mut calls, &pace).await;
             calls.generator.observe(&call, &outcome);
         }
         self.load.get_or_insert(calls);
@@ -219,7 +224,8 @@ impl Worker {
         while !*pace.over.borrow() {
             let Some(call) = &calls.next else {
                 let slot = slots.as_mut().map(|slots| slots.peek(pace.began.elapsed()));
-                calls.rng.set_burst(slot.and_then(|slot| slot.burst));
+                calls.key_seed = self.key_seed(slot.and_then(|slot| slot.burst), &mut calls.keys);
+                calls.rng.set_burst(calls.key_seed);
                 match calls.generator.next(&mut calls.rng) {
                     Step::Invoke(call) => calls.next = Some(call),
                     Step::Wait(time) => {
@@ -245,6 +251,16 @@ impl Worker {
         None
     }
 
+    /// The seed of the key of the next call, if others may share it. In a load with faults at calls
+    /// between services every key has one, so that all clients can use that of a held call.
+    fn key_seed(&self, burst: Option<u64>, keys: &mut Rng) -> Option<u64> {
+        let cluster = &self.context.cluster;
+        match cluster.points.requests().filter(|_| cluster.holds_requests && self.load.is_none()) {
+            Some(requests) => requests.contended_key().or(burst).or(Some(keys.bits())),
+            None => burst,
+        }
+    }
+
     /// Waits for a client that will report when it is ready; returns false if time is over first.
     async fn await_client(&mut self, call: &Call, over: &mut watch::Receiver<bool>) -> bool {
         let Some(startup) = self.client().startup_for(call).filter(|startup| startup.announced)
@@ -261,12 +277,15 @@ impl Worker {
     }
 
     /// Performs a call, and records it.
-    async fn invoke(&mut self, call: &Call, chance: &mut Rng, pace: &Pace) -> Outcome {
+    async fn invoke(&mut self, call: &Call, calls: &mut Calls, pace: &Pace) -> Outcome {
         let (process, may_retry) = (self.process, self.context.retry_policy.may_retry());
         let node = recorded_node(self.client().destination(call), self.node, may_retry);
         let start =
             self.context.recorder.record(&Event::Invoke { process, node, call: call.clone() });
-        let outcome = self.perform(call, chance, pace).await;
+        let requests = self.context.cluster.points.requests().cloned();
+        requests.iter().for_each(|it| it.begin(values::operation(call, start, calls.key_seed)));
+        let outcome = self.perform(call, &mut calls.retries, pace).await;
+        requests.iter().for_each(|it| it.end(start));
         let answered_by = self.client().answered_by(call).filter(|_| node.is_none());
         let outcome = self.conclude(call, outcome);
         let complete = Event::Complete { process, outcome: outcome.clone() };

@@ -39,7 +39,8 @@ impl Controller {
         }
         let of_platform = self.setup.target.platform().map(|platform| platform.warnings());
         let of_leaders = self.cluster.leaders.warning().into_iter();
-        let texts = of_leaders.chain(self.cluster.actions.warnings());
+        let texts =
+            of_leaders.chain(self.cluster.actions.warnings()).chain(self.cluster.finish_calls());
         for text in texts.chain(of_platform.unwrap_or_default()) {
             self.note(warning::note(&text));
         }

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use danso_sandbox::points::{Arm, Armed, Hit, can_fail};
-use danso_vocab::point::{POINT_MISSED, Point};
+use danso_sandbox::points::{Arm, Armed, Hit, RequestFilter, can_fail};
+use danso_vocab::point::{PEER, POINT_MISSED, Point};
 use danso_vocab::{Event, Fault, Injection, NodeId, Nodes, Note, Value};
 use tokio::time::{Instant, sleep};
 
@@ -68,13 +68,17 @@ impl InjectionContext {
                     sleep(LEADER_POLL_INTERVAL).await;
                 }
             };
-            let mut armed = self.cluster.points.arm(Arm {
+            let arm = Arm {
                 point: point.clone(),
                 nodes: watched.clone(),
                 nth: at.nth,
                 preceded_by: preceded_by.clone(),
                 first_start: None,
-            })?;
+            };
+            let mut armed = match at.is_request {
+                true => self.cluster.points.arm_request(arm, request_filter(&injection.fault, at)),
+                false => self.cluster.points.arm(arm),
+            }?;
             step.reach(When::Armed);
             let has_expired = tokio::select! {
                 biased;
@@ -133,7 +137,13 @@ impl InjectionContext {
             selected.by_leaders |= by_leaders(&watching);
             selected.watched = resolve_nodes(&watching, source, cluster, end).await?;
         } else {
-            let some = |nodes: &Vec<NodeId>| !nodes.is_empty();
+            // Only the role in the name of a call can make it.
+            let point = at.point.parse::<Point>()?;
+            let caller = point.as_request().map(|it| it.0).filter(|role| !role.contains('*'));
+            let role = |node| cluster.roles.of(node).unwrap_or(PEER).replace(' ', "_");
+            let some = |nodes: &Vec<NodeId>| {
+                nodes.iter().any(|node| caller.is_none_or(|caller| caller == role(*node)))
+            };
             let own = selected.nodes.clone().filter(some);
             selected.watched = own.or(earlier.filter(some)).unwrap_or_else(|| cluster.nodes());
         }
@@ -145,16 +155,32 @@ impl InjectionContext {
     }
 
     /// What the note of a fault says about the point at which it began.
-    pub(super) fn describe(&self, hit: &Hit) -> [(&'static str, Value); 5] {
+    pub(super) fn describe(&self, hit: &Hit) -> Vec<(&'static str, Value)> {
         let leader = self.cluster.last_leader(&peers(hit.node, &self.cluster));
-        [
+        let mut entries = vec![
             ("point", hit.point.to_string().into()),
             ("nth", hit.nth.cast_signed().into()),
             ("after", hit.preceding.last().map_or(Value::Nil, |point| point.to_string().into())),
             ("source", hit.node.to_string().into()),
             ("led", (leader == Some(hit.node)).into()),
-        ]
+        ];
+        if let Some(held) = hit.request() {
+            entries.extend([
+                ("call", held.number.cast_signed().into()),
+                ("message", held.message.word().into()),
+                ("callee", held.callee.to_string().into()),
+            ]);
+        }
+        entries
     }
+}
+
+/// The messages that count for a fault at a call between services. A program may exit if a connection
+/// breaks while it starts, so faults that break one wait until it serves.
+fn request_filter(fault: &Fault, at: &AtPoint) -> RequestFilter {
+    let own = nemesis::find(&fault.kind).and_then(|nemesis| nemesis.message());
+    let (message, once_per_op) = (own.unwrap_or(at.message), at.once_per_op);
+    RequestFilter { message, once_per_op, skips_starts: own.is_some() }
 }
 
 /// The next call that is due, and that `fault` can affect.

@@ -3,6 +3,7 @@
 use std::sync::OnceLock;
 use std::time::Duration;
 
+use danso_sandbox::points::Hit;
 use danso_vocab::{Fault, NodeId, Nodes};
 use tokio::time::{Instant, sleep, timeout_at};
 
@@ -15,6 +16,8 @@ const LEADER_POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// The node that reached a point or printed a line, for an injection and its follow-ups.
 pub(super) struct Source {
     pub(super) node: NodeId,
+    /// The node that it called, if the point is a request.
+    callee: Option<NodeId>,
     /// The other nodes of its role, the last leader last. Fixed when first needed, so that the
     /// selectors of different injections complement each other.
     others: OnceLock<Vec<NodeId>>,
@@ -22,12 +25,18 @@ pub(super) struct Source {
 
 impl Source {
     pub(super) fn new(node: NodeId) -> Source {
-        Source { node, others: OnceLock::new() }
+        Source { node, callee: None, others: OnceLock::new() }
+    }
+
+    pub(super) fn from_hit(hit: &Hit) -> Source {
+        Source { callee: hit.request().map(|held| held.callee), ..Source::new(hit.node) }
     }
 
     fn select(&self, relative: Relative, cluster: &Cluster) -> Vec<NodeId> {
-        if relative == Relative::Source {
-            return vec![self.node];
+        match relative {
+            Relative::Source => return vec![self.node],
+            Relative::Callee => return Vec::from_iter(self.callee),
+            _ => {}
         }
         let others = self.others.get_or_init(|| {
             let mut others = peers(self.node, cluster);
@@ -40,7 +49,7 @@ impl Source {
         let mut nodes = match relative {
             Relative::QuorumPeers => quorum.to_vec(),
             Relative::OutsideQuorum => outside.to_vec(),
-            Relative::Source | Relative::Others => others.clone(),
+            Relative::Source | Relative::Callee | Relative::Others => others.clone(),
         };
         nodes.sort();
         nodes

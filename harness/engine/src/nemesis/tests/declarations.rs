@@ -22,6 +22,7 @@ fn companions(kind: &str, name: &str) -> Vec<(&'static str, Value)> {
         (_, "nth" | "hold" | "preceded-by" | "reached-by" | "armed-for" | "first-start") => {
             vec![("point", "write log".into())]
         }
+        (_, "message" | "once-per-op") => vec![("point", "app -> db COMMIT".into())],
         (_, "when") => vec![("after", "crash".into())],
         (_, "until-when") => vec![("until", "crash".into())],
         (_, "delay") => vec![("on", "ready".into())],
