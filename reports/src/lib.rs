@@ -23,6 +23,7 @@
 mod anomaly_count;
 mod availability;
 pub mod browse;
+pub mod calls;
 pub mod catalog;
 mod counts;
 mod explorer;

@@ -5,6 +5,7 @@ mod table;
 
 use std::time::Duration;
 
+use danso_vocab::codec::call_row::CallRow;
 use danso_vocab::codec::saga_row::{RowResult, SagaRow};
 use danso_vocab::stored::RunFacts;
 use danso_vocab::time::human;
@@ -79,9 +80,10 @@ pub(crate) fn time(history: &History, results: &Results, row: &SagaRow) -> Optio
     Some(since_1970(&row.time)?.checked_sub(zero)?.into()).filter(|time| *time <= history.end())
 }
 
-/// The lines of an explanation that are not rows.
+/// The lines of an explanation that are not rows of a saga or of calls.
 pub(crate) fn other_lines(anomaly: &Anomaly) -> Vec<&String> {
-    anomaly.explain.iter().filter(|line| SagaRow::from_line(line).is_none()).collect()
+    let is_row = |line| SagaRow::from_line(line).is_some() || CallRow::from_line(line).is_some();
+    anomaly.explain.iter().filter(|line| !is_row(line.as_str())).collect()
 }
 
 /// How long before or after a period a fault was active.

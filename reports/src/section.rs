@@ -3,6 +3,7 @@
 pub(crate) mod anomalies;
 pub(crate) mod availability;
 pub(crate) mod banner;
+mod calls;
 pub(crate) mod checkers;
 pub(crate) mod counts;
 pub(crate) mod environment;
@@ -46,6 +47,7 @@ pub(crate) const SECTIONS: &[Section] = &[
         render: availability::render,
     },
     Section { id: "faults", title: "Faults", render: faults::render },
+    Section { id: "calls", title: "Calls between services", render: calls::render },
     Section { id: "points", title: "Crash points", render: points::render },
     Section { id: "nodes", title: "Nodes", render: nodes::render },
     Section { id: "checkers", title: "Checkers", render: checkers::render },

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
+use danso_vocab::codec::call_row::CallRow;
 use danso_vocab::codec::saga_row::SagaRow;
 use danso_vocab::time::human;
 use danso_vocab::{Time, warning};
@@ -13,7 +14,7 @@ use crate::notes::never_held;
 use crate::saga::{self, SagaView};
 use crate::section::levels::sentences;
 use crate::windows::nodes;
-use crate::{Record, catalog, inert, tested};
+use crate::{Record, calls, catalog, inert, tested};
 
 /// The maximum numbers of anomalies, explanations and operations; the page has more.
 const MAX_ANOMALIES: usize = 5;
@@ -108,7 +109,7 @@ pub fn saga_lines(record: &Record<'_>, anomaly: &danso_vocab::Anomaly) -> Option
     let rows = SagaView::new(record, anomaly)?.lines();
     let first_row = anomaly.explain.iter().position(|line| SagaRow::from_line(line).is_some());
     let others = saga::other_lines(anomaly);
-    let (before, after) = others.split_at(first_row.unwrap_or(0));
+    let (before, after) = others.split_at(first_row.unwrap_or(0).min(others.len()));
     let after = if after.len() > saga::MAX_REMARKS { &[] } else { after };
     let lines = before.iter().copied().take(MAX_LINES).chain(&rows).chain(after.iter().copied());
     Some(lines.cloned().collect())
@@ -127,6 +128,7 @@ fn anomalies(record: &Record<'_>, out: &mut Lines) {
             for line in &lines {
                 out.continuation(format!("  {}", inert::clip(line, 400)));
             }
+            diagram(anomaly, out);
             continue;
         }
         let ops = anomaly.ops.iter().filter_map(|id| record.history.op(*id));
@@ -140,7 +142,8 @@ fn anomalies(record: &Record<'_>, out: &mut Lines) {
         // These have the output of a node, whose last lines often say why it ended.
         let is_output = ["node-crashed", "not-recovered"].contains(&&*anomaly.name);
         // Some explanations begin with the same operations.
-        let lines = anomaly.explain.strip_prefix(&ops[..]).unwrap_or(&anomaly.explain);
+        let lines: Vec<String> = saga::other_lines(anomaly).into_iter().cloned().collect();
+        let lines = lines.strip_prefix(&ops[..]).unwrap_or(&lines);
         let (first, rest) = lines.split_at(lines.len().min(MAX_LINES));
         let last = if is_output { rest.len().min(MAX_LINES) } else { 0 };
         let (omitted, last) = rest.split_at(rest.len() - last);
@@ -148,10 +151,18 @@ fn anomalies(record: &Record<'_>, out: &mut Lines) {
         for line in first.iter().chain(&omitted).chain(last) {
             out.continuation(format!("  {}", inert::clip(line, 240)));
         }
+        diagram(anomaly, out);
     }
     let count = AnomalyCount::from_results(record.results).showing(MAX_ANOMALIES);
     if count.is_partial() {
         out.field("anomalies", count);
+    }
+}
+
+/// The calls behind an anomaly, if they were recorded.
+fn diagram(anomaly: &danso_vocab::Anomaly, out: &mut Lines) {
+    for line in calls::lines(&CallRow::from_anomaly(anomaly)) {
+        out.continuation(format!("  {line}"));
     }
 }
 

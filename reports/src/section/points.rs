@@ -25,13 +25,14 @@ struct Row<'r> {
 }
 
 pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
-    let table = PointTable::from_history(record.history)?;
+    let mut table = PointTable::from_history(record.history)?;
+    let has_requests = table.rows.iter().any(|row| row.point.is_request());
+    table.rows.retain(|row| !row.point.is_request());
     let mut rows: Vec<_> = rows(record, &table).into_iter().collect();
     rows.sort_by_key(|(_, row)| (row.faults.is_empty(), row.count));
     if rows.is_empty() {
-        return Some(
-            html! { p .none { "No node changed a file of its data directory or wrote to a peer." } },
-        );
+        let none = "No node changed a file of its data directory or wrote to a peer.";
+        return (!has_requests).then(|| html! { p .none { (none) } });
     }
     let reached = rows.iter().filter(|(_, row)| row.count > 0).count();
     let has_begun = |row: &Row<'_>| row.faults.iter().any(|(.., n)| n.f != point::POINT_MISSED);
@@ -78,6 +79,9 @@ fn rows<'r>(record: &Record<'r>, table: &PointTable) -> BTreeMap<String, Row<'r>
     let recorded = table.points();
     for (_, time, note) in record.history.notes() {
         let (Some(id), Some(written)) = (note.fault, text(note, point::ARG)) else { continue };
+        if written.parse().is_ok_and(|point: point::Point| point.is_request()) {
+            continue;
+        }
         // A point that was missed has the name from the plan, which may leave out directories.
         let named = written.parse::<point::Point>().ok().filter(|_| !rows.contains_key(written));
         let matching = named.and_then(|named| recorded.iter().find(|point| named.matches(point)));

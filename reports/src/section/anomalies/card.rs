@@ -1,5 +1,6 @@
 //! One anomaly: its description, its figure, its operations, and the reasoning.
 
+use danso_vocab::codec::call_row::CallRow;
 use danso_vocab::time::human;
 use danso_vocab::{Anomaly, Figure, Op};
 use maud::{Markup, html};
@@ -8,7 +9,7 @@ use super::{NumberedAnomaly, logs, on};
 use crate::label::Roles;
 use crate::layout::scroller;
 use crate::saga::{self, SagaView};
-use crate::{Record, catalog, figure, inert, label, link, timeline};
+use crate::{Record, calls, catalog, figure, inert, label, link, timeline};
 
 /// The maximum number of rows in one card.
 const MAX_OPS: usize = 40;
@@ -31,6 +32,7 @@ pub(super) fn render(record: &Record<'_>, found: &NumberedAnomaly<'_>) -> Markup
             (catalog::definition(&anomaly.name, Some(checker)))
             p .because { (link::prose(record, &inert::clip(&anomaly.because, 1200))) }
             @if let Some(span) = in_timeline(&ops) { (span) }
+            (calls::figure(&CallRow::from_anomaly(anomaly), &format!("calls-{number}")))
             @if let Some(saga) = &saga { (saga.render(record, number)) }
             // A graph explains more than the overlaps in the timeline; orders are easier to read
             // after it.
