@@ -1,6 +1,7 @@
 //! [`Hunt`]: a search for anomalies, with its results so far. It is the source of its report.html and
 //! hunt.json.
 
+mod calls;
 mod page;
 mod points;
 mod stored;
@@ -9,6 +10,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use danso_vocab::Verdict;
+use danso_vocab::codec::call_row::CallRow;
 
 pub use page::html;
 pub use points::{CrashPoint, CrashPoints, PointTrials};
@@ -45,6 +47,8 @@ pub struct Hunt {
     pub faults: Vec<FaultCoverage>,
     /// The points that nodes reached, and what was tried at them.
     pub crash_points: CrashPoints,
+    /// The same for the calls between services.
+    pub calls: CrashPoints,
     /// The values of `hunt.exclude` in its tests.
     pub excluded: Vec<String>,
     /// The administrative actions that succeeded in no run, each with its last error.
@@ -141,6 +145,8 @@ pub struct Found {
     pub needs: Vec<Condition>,
     /// The state of the disk after the closest power failure.
     pub writes: Option<UnsyncedWrites>,
+    /// The calls behind it.
+    pub diagram: Vec<CallRow>,
     /// Other anomalies with the same cause.
     pub related: Vec<Found>,
     /// Time since the start of the hunt.
@@ -162,11 +168,20 @@ pub struct Found {
 }
 
 impl Found {
+    /// Why its suspect is one.
+    fn guess(&self) -> &'static str {
+        if self.diagram.iter().any(|row| row.fault.is_some()) {
+            "most likely"
+        } else {
+            "closest in time"
+        }
+    }
+
     /// What is known about its cause: lines, each with a title.
     pub fn circumstances(&self) -> Vec<(&'static str, String)> {
         let mut lines = vec![match (&self.trigger, &self.suspect) {
             (Some(trigger), _) => ("after", trigger.clone()),
-            (None, Some(guess)) => ("cause", format!("unknown; closest in time: {guess}")),
+            (None, Some(guess)) => ("cause", format!("unknown; {}: {guess}", self.guess())),
             (None, None) if self.test.is_some() => ("cause", "see the test".to_owned()),
             (None, None) => ("cause", "unknown; the report lists the faults of the run".to_owned()),
         }];

@@ -1,5 +1,6 @@
 //! What a planned injection waits for besides its time, in words: a point, or another injection.
 
+use danso_vocab::point::Message;
 use danso_vocab::stored::args::time;
 use danso_vocab::stored::trigger::{Relative, Trigger, When};
 use danso_vocab::{Fault, Value};
@@ -43,16 +44,19 @@ pub fn awaited(fault: &Fault) -> Option<String> {
     });
     let point = point.map(|at| {
         let point = clip(&at.point);
+        let word = if at.is_request { "at" } else { "before" };
         let details = [
             (at.nth > 1).then(|| format!("occurrence {}", at.nth)),
             at.preceded_by.map(|point| format!("directly after `{}`", clip(&point))),
             at.reached_by.map(|nodes| format!("reached by {}", shown(&nodes))),
             at.armed_for.map(|long| format!("armed for {}", shown(&time(long)))),
+            (at.message == Message::Reply).then(|| "at its reply".to_owned()),
+            at.once_per_op.then(|| "once per operation".to_owned()),
             (!at.hold.is_zero()).then(|| format!("held for {}", shown(&time(at.hold)))),
         ];
         match &details.into_iter().flatten().collect::<Vec<_>>()[..] {
-            [] => format!("before `{point}`"),
-            details => format!("before `{point}` ({})", details.join(", ")),
+            [] => format!("{word} `{point}`"),
+            details => format!("{word} `{point}` ({})", details.join(", ")),
         }
     });
     let process = fault.args.get(FIRST_START);
@@ -81,6 +85,7 @@ pub(crate) fn relative_nodes(fault: &Fault) -> Option<String> {
         Relative::Others => format!("all peers of {source}"),
         Relative::QuorumPeers => format!("the quorum peers of {source}"),
         Relative::OutsideQuorum => format!("the nodes outside the quorum of {source}"),
+        Relative::Callee => "the callee".to_owned(),
         Relative::Source => source,
     })
 }

@@ -1,6 +1,7 @@
 //! From a history to its [`Results`]: reading, checking, and the verdict of a whole run.
 
 pub(crate) mod budget;
+mod calls;
 pub(crate) mod certificate;
 pub(crate) mod checkers;
 mod clockless;
@@ -33,7 +34,8 @@ pub(crate) fn check_run(
     let own = program::checkers(workload, params, trust);
     let (findings, levels) = checkers::check(&loaded.history, &own, budget);
     let plan = loaded.plan.as_ref();
-    let results = judge::judge(&loaded.history, plan, &workload.ops, findings, interrupted);
+    let mut results = judge::judge(&loaded.history, plan, &workload.ops, findings, interrupted);
+    calls::explain(loaded, &mut results);
     Results { levels, ..results }
 }
 

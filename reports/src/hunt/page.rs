@@ -6,7 +6,7 @@ use std::time::Duration;
 use danso_vocab::Verdict;
 use maud::{Markup, html};
 
-use super::{Found, Hunt, points};
+use super::{Found, Hunt, calls, points};
 use crate::index::{frame, link};
 use crate::{catalog, inert};
 
@@ -40,6 +40,7 @@ pub fn html(hunt: &Hunt) -> String {
                     }
                 }
             }
+            (calls::section(&hunt.calls))
             section #points aria-labelledby="points-title" {
                 h2 #points-title { "Crash points" }
                 (points::section(&hunt.crash_points))
@@ -124,6 +125,9 @@ fn anomaly(found: &Found) -> Markup {
                 (catalog::definition(name, None))
             }
             p .because { (inert::clip(&found.reason, 1000)) }
+            @if !found.diagram.is_empty() {
+                (crate::calls::figure(&found.diagram, &format!("calls-{}", found.lifetime)))
+            }
             table { tbody {
                 @for lines in found.circumstances().chunk_by(|a, b| a.0 == b.0) {
                     tr {

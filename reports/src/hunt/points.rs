@@ -37,6 +37,9 @@ pub struct CrashPoint {
     pub first_start: bool,
     /// What was tried at it.
     pub trials: Vec<PointTrials>,
+    /// For a call between services, the actions that apply to it.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub possible: Vec<String>,
 }
 
 /// The trials of one action at a point.
@@ -62,7 +65,8 @@ impl CrashPoint {
     /// The point, with its service if it has one.
     pub fn name(&self) -> String {
         match self.service.as_str() {
-            "" => self.point.clone(),
+            // The name of a call has its service.
+            service if service.is_empty() || !self.possible.is_empty() => self.point.clone(),
             service => format!("{service}: {}", self.point),
         }
     }
@@ -82,7 +86,7 @@ impl CrashPoint {
     }
 
     fn is_reachable(&self) -> bool {
-        self.during_load || self.first_start || self.is_tried()
+        self.during_load || self.first_start || self.is_tried() || !self.possible.is_empty()
     }
 
     fn has_anomaly(&self) -> bool {
@@ -200,46 +204,53 @@ impl CrashPoints {
 
 /// The section of the page.
 pub(super) fn section(table: &CrashPoints) -> Markup {
-    let mut points: Vec<&CrashPoint> = table.points.iter().collect();
-    points.sort_by_key(|point| (!point.has_anomaly(), !point.is_reachable()));
     html! {
         p { strong { (inert::clip(table.summary(), 600)) } }
         @for line in table.service_summaries() { p { (inert::clip(line, 200)) } }
-        @if !points.is_empty() {
+        @if !table.points.is_empty() {
             p {
                 "A crash point is a kind of call and its file or peer. A fault begins there before \
                  the call takes effect. The columns count the runs that reached it, and the \
                  injections of each action."
             }
-            div .scroller tabindex="0" role="region" aria-labelledby="points-title" {
-                table {
-                    thead { tr {
-                        th scope="col" { "Point" }
-                        th scope="col" { "Result" }
-                        th .num scope="col" { "Runs" }
-                        @for action in &table.actions {
-                            th .num scope="col" { (inert::clip(action, 40)) }
-                        }
-                    } }
-                    tbody {
-                        @for point in points {
-                            @let result = inert::clip(point.result(&table.actions), 300);
-                            tr {
-                                th scope="row" { code { (inert::clip(point.name(), 200)) } }
-                                td .how {
-                                    @if point.has_anomaly() { strong { (result) } }
-                                    @else if point.is_tried() { (result) }
-                                    @else { small { (result) } }
-                                    @if point.is_tried() {
-                                        @let tried = inert::clip(point.circumstances(), 400);
-                                        br; small { "tried during " (tried) }
-                                    }
+            (rows(table, "points-title"))
+        }
+    }
+}
+
+/// The table, which the element with the id `title` names.
+pub(super) fn rows(table: &CrashPoints, title: &str) -> Markup {
+    let mut points: Vec<&CrashPoint> = table.points.iter().collect();
+    points.sort_by_key(|point| (!point.has_anomaly(), !point.is_reachable()));
+    html! {
+        div .scroller tabindex="0" role="region" aria-labelledby=(title) {
+            table {
+                thead { tr {
+                    th scope="col" { "Point" }
+                    th scope="col" { "Result" }
+                    th .num scope="col" { "Runs" }
+                    @for action in &table.actions {
+                        th .num scope="col" { (inert::clip(action, 40)) }
+                    }
+                } }
+                tbody {
+                    @for point in points {
+                        @let result = inert::clip(point.result(&table.actions), 300);
+                        tr {
+                            th scope="row" { code { (inert::clip(point.name(), 200)) } }
+                            td .how {
+                                @if point.has_anomaly() { strong { (result) } }
+                                @else if point.is_tried() { (result) }
+                                @else { small { (result) } }
+                                @if point.is_tried() {
+                                    @let tried = inert::clip(point.circumstances(), 400);
+                                    br; small { "tried during " (tried) }
                                 }
-                                td .num { (point.runs) }
-                                @for action in &table.actions {
-                                    @let count = point.injected(action);
-                                    td .num { @if count == 0 { small { "–" } } @else { (count) } }
-                                }
+                            }
+                            td .num { (point.runs) }
+                            @for action in &table.actions {
+                                @let count = point.injected(action);
+                                td .num { @if count == 0 { small { "–" } } @else { (count) } }
                             }
                         }
                     }

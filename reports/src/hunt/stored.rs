@@ -24,6 +24,7 @@ struct StoredHunt<'a> {
     roles: &'a [String],
     faults: Vec<StoredFault<'a>>,
     crash_points: &'a CrashPoints,
+    calls: &'a CrashPoints,
     excluded: &'a [String],
     failed_actions: &'a BTreeMap<String, String>,
     undecided: &'a [Undecided],
@@ -60,6 +61,7 @@ struct StoredFound<'a> {
     suspect: Option<&'a str>,
     needs: &'a [Condition],
     writes: Option<&'a UnsyncedWrites>,
+    diagram: Vec<String>,
     related: Vec<StoredFound<'a>>,
     after_ms: u128,
     lifetime: u32,
@@ -80,6 +82,11 @@ fn stored_found(found: &Found) -> StoredFound<'_> {
         suspect: found.suspect.as_deref(),
         needs: &found.needs,
         writes: found.writes.as_ref(),
+        diagram: if found.diagram.is_empty() {
+            Vec::new()
+        } else {
+            crate::calls::lines(&found.diagram)
+        },
         related: found.related.iter().map(stored_found).collect(),
         after_ms: found.after.as_millis(),
         lifetime: found.lifetime,
@@ -125,6 +132,7 @@ pub fn write(hunt: &Hunt) -> Vec<u8> {
         roles: &hunt.roles,
         faults: faults.collect(),
         crash_points: &hunt.crash_points,
+        calls: &hunt.calls,
         excluded: &hunt.excluded,
         failed_actions: &hunt.failed_actions,
         undecided: &hunt.undecided,

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use danso_engine::record::run_dir::RunDir;
 use danso_engine::target::capabilities::{Capabilities, Need};
-use danso_sandbox::network::{self, Backend, Choice};
+use danso_sandbox::network::{self, Ability, Choice};
 use danso_vocab::point::{self, PointTable};
 use danso_vocab::{NodeId, Plan, Verdict, codec};
 
@@ -13,6 +13,7 @@ use crate::commands::args::{LimitArgs, TestArgs};
 use crate::commands::exit::Exit;
 use crate::commands::{command_line, signals};
 use crate::common::error::usage;
+use crate::common::observer::Observer;
 use crate::common::shell;
 use crate::plan::options::TestOptions;
 use crate::plan::parts::Parts;
@@ -73,9 +74,13 @@ pub(crate) fn run(args: &RunArgs) -> anyhow::Result<Exit> {
     }
     let prepared = network::prepare(choice).map_err(usage)?;
     if args.points {
-        // Points do not depend on the network.
-        let capabilities = Capabilities::for_target(Backend::None, &parts.target);
+        let capabilities = Capabilities::for_target(prepared.backend, &parts.target);
         capabilities.have(Need::Points).map_err(|why| usage(format!("--points: {why}")))?;
+        if let Err(why) = capabilities.have(Need::Link(Ability::Calls))
+            && plan.target.nodes() > 1
+        {
+            Terminal.message(&format!("left out: calls between services: {why}"));
+        }
     }
     let live_check = args.check_live.then(|| LiveCheck::from_parts(&parts, &budget)).transpose()?;
     let interrupt = signals::listen()?;

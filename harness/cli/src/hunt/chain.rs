@@ -83,6 +83,22 @@ pub(super) fn link(sequences: Vec<Vec<Injection>>, start: Duration) -> Vec<Injec
     chain
 }
 
+/// Several chains that run at the same time, from `start` on. Their sequences are numbered through,
+/// and none ends the load.
+pub(super) fn in_parallel(chains: Vec<Vec<Vec<Injection>>>, start: Duration) -> Vec<Injection> {
+    let is_first = chains.iter().flat_map(|chain| (0..chain.len()).map(|i| i == 0));
+    let first: Vec<String> = is_first.zip(0..).filter(|it| it.0).map(|(_, i)| name(i)).collect();
+    let mut injections = link(chains.concat(), start);
+    for injection in &mut injections {
+        let is_first = sequence_of(&injection.fault).is_some_and(|name| first.contains(&name));
+        edit(injection, |trigger| {
+            trigger.after.take_if(|(_, when)| is_first && *when == When::Finished);
+            trigger.ends_load = false;
+        });
+    }
+    injections
+}
+
 /// One round with only the injection of `round` whose label ends with `part`.
 pub(super) fn only_part(round: &Plan, part: &str) -> Option<Plan> {
     let has_part = |injection: &&Injection| {

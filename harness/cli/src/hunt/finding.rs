@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use danso_engine::record::progress::Interrupt;
 use danso_reports::hunt::UnsyncedWrites;
+use danso_vocab::codec::call_row::CallRow;
 use danso_vocab::{Anomaly, Plan, Results};
 
 use super::conditions::Conditions;
@@ -55,6 +56,13 @@ pub(super) fn reason(results: &Results, names: &BTreeSet<String>) -> String {
         Some(anomaly) => anomaly.because.clone(),
         None => results.reason.clone(),
     }
+}
+
+/// The sequence diagram of the first anomaly with one of these names that has one.
+pub(super) fn diagram(results: &Results, names: &BTreeSet<String>) -> Vec<CallRow> {
+    let all = results.findings.iter().flat_map(|finding| &finding.anomalies);
+    let named = all.filter(|anomaly| names.contains(&*anomaly.name));
+    named.map(CallRow::from_anomaly).find(|rows| !rows.is_empty()).unwrap_or_default()
 }
 
 /// Whether an anomaly with one of these names shares an operation or a key with one of the `others`.

@@ -120,9 +120,14 @@ fn never_tried(hunt: &Hunt) -> String {
     let kinds = hunt.faults.iter().filter(|kind| kind.lifetimes.iter().all(|runs| *runs == 0));
     let pending =
         Some(hunt.crash_points.pending()).filter(|count| *count > 0).map(|it| it.to_string());
+    let calls =
+        Some(hunt.calls.untried_pairs()).filter(|count| *count > 0).map(|it| it.to_string());
+    let unseen = hunt.calls.unavailable.iter().map(|_| "calls between services");
     let lists = [
         ("crash points not tried yet", Vec::from_iter(pending.as_deref())),
         ("never tried at a point", hunt.crash_points.untried_actions()),
+        ("actions at calls not tried yet", Vec::from_iter(calls.as_deref())),
+        ("not seen", unseen.collect()),
         ("never took effect", kinds.map(|kind| &*kind.kind).collect()),
         ("excluded", hunt.excluded.iter().map(String::as_str).collect()),
     ];

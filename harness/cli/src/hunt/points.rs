@@ -7,6 +7,7 @@
 //! tried in the schedule that first reached it.
 
 mod actions;
+mod calls;
 mod chains;
 mod kind;
 mod observe;
@@ -24,6 +25,7 @@ use danso_reports::hunt::{CrashPoint, CrashPoints};
 use danso_vocab::point::{CallKind, Point};
 use danso_vocab::{Plan, Rng, Schedule};
 
+pub(super) use self::calls::CallSearch;
 use self::chains::KindUse;
 use self::kind::ChainKind;
 pub(super) use self::observe::Observation;
@@ -291,7 +293,9 @@ impl Enumeration {
                 tally.add_reached(service, point.to_string(), during_load);
             }
         }
-        for setup in self.setups.iter_mut().filter(|setup| setup.plan.name == plan.name) {
+        let has_recorded =
+            |setup: &&mut Setup| setup.plan.name == plan.name && !purpose.is_at_calls;
+        for setup in self.setups.iter_mut().filter(has_recorded) {
             setup.add_run(observed);
         }
         // Those that share the survey of the run's setup.
@@ -304,7 +308,7 @@ impl Enumeration {
             }
             self.surveying -= 1;
             self.spent.0 = (self.spent.0 + took).saturating_sub(RUN_TIME);
-        } else if purpose.is_enumeration() {
+        } else if purpose.is_enumeration() && !purpose.is_at_calls {
             self.spent.1 = (self.spent.1 + took).saturating_sub(RUN_TIME);
         }
         if let Some(used) = purpose.kind.and_then(|kind| self.kinds.get_mut(&kind)) {

@@ -210,6 +210,11 @@ impl HuntState<'_> {
         if let Some(why) = &self.search.enumeration.unavailable {
             self.observer.message(&format!("left out: crash points: {why}"));
         }
+        if let Some(why) =
+            self.search.calls.unavailable.as_ref().filter(|_| system.may_have_calls())
+        {
+            self.observer.message(&format!("left out: calls between services: {why}"));
+        }
         if self.hunt.known > 0 {
             let (known, kept) = (self.hunt.known, self.search.corpus.kept.len());
             self.observer
@@ -266,7 +271,7 @@ impl HuntState<'_> {
         let nothing = Observation::default();
         let points = seen.as_ref().map_or(&nothing, |seen| &seen.points);
         let live = self.search.is_live(&plan);
-        self.search.learn_points((&plan, &purpose), points, &names, ended.took);
+        self.search.learn_points((&plan, &purpose), points, &names, ended.took)?;
         let Some(TrialResult { verdict, reason, observed, points, sometimes, subjects }) = seen
         else {
             return self.failed(&plan.name, &ended.output, ended.code, &out);
@@ -385,6 +390,9 @@ impl HuntState<'_> {
         let tried = &self.search.corpus.combinations;
         self.hunt.faults = combinations::table(&self.search.system, tried, self.has_leader);
         self.hunt.crash_points = self.search.enumeration.report(&self.search.corpus.crash_points);
+        if self.search.system.may_have_calls() {
+            self.hunt.calls = self.search.calls.report(&self.search.corpus.crash_points);
+        }
         self.hunt.failed_actions = self.actions.never_succeeded();
         let root = self.run_dir.root();
         write_whole(&root.join("report.html"), html(&self.hunt).as_bytes())?;

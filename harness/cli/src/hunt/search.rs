@@ -15,7 +15,7 @@ use super::corpus::Corpus;
 use super::coverage::Coverage;
 use super::mutate::{MutationInput, mutate};
 use super::novelty::Novelty;
-use super::points::{Enumeration, Observation, Purpose};
+use super::points::{CallSearch, Enumeration, Observation, Purpose};
 use super::system::HuntedSystem;
 
 /// How many schedules are drawn for one that is used.
@@ -39,6 +39,7 @@ pub(super) struct PlanSearch {
     pub(super) system: HuntedSystem,
     pub(super) corpus: Corpus,
     pub(super) enumeration: Enumeration,
+    pub(super) calls: CallSearch,
     novelty: Novelty,
     guided: bool,
     rng: Rng,
@@ -72,6 +73,7 @@ impl PlanSearch {
         let novelty = Novelty::new(corpus.kept.iter().map(|kept| &kept.plan));
         PlanSearch {
             enumeration: Enumeration::new(&system, guided),
+            calls: CallSearch::new(&system, guided),
             system,
             corpus,
             novelty,
@@ -106,9 +108,15 @@ impl PlanSearch {
         if let Some(mode) = self.cut_short.pop() {
             let rng = self.rng.split(&format!("again-{mode}"));
             run = Some((self.system.draw(mode, false, &rng)?, Purpose::default()));
-        } else if self.enumeration.awaits_first_chain()
-            || self.proposed >= head_start && self.spent.0 < advance + self.spent.1.mul_f64(ratio)
-        {
+        } else if self.calls.is_due(&self.corpus.crash_points, self.spent.0 + self.spent.1) {
+            let mut rng = self.rng.split(&format!("calls-{}-{}", self.next, self.asked));
+            self.asked += 1;
+            run =
+                self.calls.propose(&self.system, &mut self.corpus.crash_points, left, &mut rng)?;
+        }
+        let is_due =
+            self.proposed >= head_start && self.spent.0 < advance + self.spent.1.mul_f64(ratio);
+        if run.is_none() && (self.enumeration.awaits_first_chain() || is_due) {
             let mut rng = self.rng.split(&format!("points-{}-{}", self.next, self.asked));
             self.asked += 1;
             run = self.enumeration.propose(&self.system, &mut self.corpus, left, &mut rng)?;
@@ -119,7 +127,9 @@ impl PlanSearch {
         };
         let expected = self.system.load();
         *self.account(&proposal.purpose) += expected;
-        if self.enumeration.unavailable.is_none() {
+        let has_points = self.enumeration.unavailable.is_none() || self.calls.unavailable.is_none();
+        // Faults at calls record these anyway, and nodes are faster without the other points.
+        if has_points && !proposal.purpose.is_at_calls {
             point::record(&mut proposal.plan);
         }
         Ok(proposal)
@@ -134,7 +144,11 @@ impl PlanSearch {
 
     /// The time of the runs with this purpose.
     fn account(&mut self, purpose: &Purpose) -> &mut Duration {
-        if purpose.is_enumeration() { &mut self.spent.0 } else { &mut self.spent.1 }
+        match (purpose.is_at_calls, purpose.is_enumeration()) {
+            (true, _) => &mut self.calls.spent,
+            (false, true) => &mut self.spent.0,
+            (false, false) => &mut self.spent.1,
+        }
     }
 
     /// The plan of the next run with a schedule of timed faults. It depends on the seed and the
@@ -247,13 +261,16 @@ impl PlanSearch {
     }
 
     /// Adds what a run of this length showed about points, and the names of its anomalies.
+    ///
+    /// # Errors
+    /// If its plan is invalid.
     pub(super) fn learn_points(
         &mut self,
         run: (&Plan, &Purpose),
         observed: &Observation,
         anomalies: &BTreeSet<String>,
         took: Duration,
-    ) {
+    ) -> anyhow::Result<()> {
         let expected = self.system.load();
         let spent = self.account(run.1);
         *spent = (*spent + took).saturating_sub(expected);
@@ -268,6 +285,7 @@ impl PlanSearch {
             *known.entry(name.clone()).or_default() += u32::from(!run.1.has_experiments());
         }
         self.enumeration.learn(&mut self.corpus.crash_points, run, observed, &caused, took);
+        self.calls.learn(&self.system, &mut self.corpus.crash_points, run.0, observed)
     }
 
     /// Adds what a run showed. Returns the number of new coverage points.

@@ -92,9 +92,39 @@ pub(super) enum PointAction {
     FailedFsync,
     /// Successive leaders are isolated or killed at their first messages.
     CutOff,
+    /// This and the following ones are for calls between services.
+    HoldRequest,
+    HoldReply,
+    LoseRequest,
+    /// The reply is lost, and the caller gets an RST, a FIN, or nothing.
+    ReplyReset,
+    ReplyFin,
+    ReplySilence,
+    DeliverLate,
+    /// An end is killed before the callee has the request, or after it has replied.
+    KillCallerBefore,
+    KillCallerAfter,
+    KillCalleeBefore,
+    KillCalleeAfter,
 }
 
 impl PointAction {
+    /// Those for calls between services, in the order in which they are tried.
+    pub(super) const AT_CALLS: [PointAction; 11] = [
+        PointAction::ReplyReset,
+        PointAction::DeliverLate,
+        PointAction::HoldRequest,
+        PointAction::ReplyFin,
+        PointAction::LoseRequest,
+        PointAction::HoldReply,
+        PointAction::ReplySilence,
+        PointAction::KillCallerBefore,
+        PointAction::KillCallerAfter,
+        PointAction::KillCalleeAfter,
+        PointAction::KillCalleeBefore,
+    ];
+
+    /// Those for system calls.
     pub(super) const ALL: [PointAction; 10] = [
         PointAction::Kill,
         PointAction::HoldThenKill,
@@ -121,6 +151,17 @@ impl PointAction {
             PointAction::ShortWrite => ("short-write", "fail-call"),
             PointAction::FailedFsync => ("failed-fsync", "fail-call"),
             PointAction::CutOff => ("cut-off", "partition"),
+            PointAction::HoldRequest => ("hold-request", "stall"),
+            PointAction::HoldReply => ("hold-reply", "stall"),
+            PointAction::LoseRequest => ("lose-request", "lose-request"),
+            PointAction::ReplyReset => ("reply-reset", "lose-reply"),
+            PointAction::ReplyFin => ("reply-fin", "lose-reply"),
+            PointAction::ReplySilence => ("reply-silence", "lose-reply"),
+            PointAction::DeliverLate => ("deliver-late", "deliver-late"),
+            PointAction::KillCallerBefore => ("kill-caller-before", "kill"),
+            PointAction::KillCallerAfter => ("kill-caller-after", "kill"),
+            PointAction::KillCalleeBefore => ("kill-callee-before", "kill"),
+            PointAction::KillCalleeAfter => ("kill-callee-after", "kill"),
         }
     }
 
@@ -143,6 +184,17 @@ impl PointAction {
     /// Whether it ends the node.
     pub(super) fn is_crash(self) -> bool {
         self.kind() == PointAction::Kill.kind() || self.is_power_failure()
+    }
+
+    /// Whether it waits for the reply of a call between services.
+    pub(super) fn is_at_reply(self) -> bool {
+        use PointAction::{HoldReply, KillCalleeAfter, KillCallerAfter, ReplyReset};
+        matches!(self, HoldReply | KillCallerAfter | KillCalleeAfter)
+            || self.kind() == ReplyReset.kind()
+    }
+
+    pub(super) fn kills_callee(self) -> bool {
+        matches!(self, PointAction::KillCalleeBefore | PointAction::KillCalleeAfter)
     }
 
     /// Whether the node needs a disk of its own.
@@ -209,9 +261,13 @@ impl fmt::Display for Experiment {
         let (word, kind) = self.action.names();
         match self.action {
             PointAction::TornWrites | PointAction::Posix => write!(out, "{kind} ({word})")?,
+            _ if kind == PointAction::ReplyReset.kind() => write!(out, "{kind} ({word})")?,
             _ => out.write_str(word)?,
         }
         write!(out, " at `{point}`")?;
+        if point.is_request() && *situation == Situation::Load {
+            return Ok(());
+        }
         if let Some(opened_by) = opened_by {
             write!(out, " after `{opened_by}`")?;
         }

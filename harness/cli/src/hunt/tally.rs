@@ -25,6 +25,29 @@ pub(super) struct Row {
     /// Whether one of them did during its load.
     pub(super) during_load: bool,
     pub(super) cells: Vec<Cell>,
+    /// Only for a call between services.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) call: Option<CallFacts>,
+}
+
+/// What is known about a call between services.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(super) struct CallFacts {
+    pub(super) has_effect: bool,
+    pub(super) is_answered: bool,
+    /// Whether a node makes it while it starts.
+    pub(super) during_start: bool,
+    /// By the name of a test, how often the recent loads made it per minute.
+    pub(super) rates: BTreeMap<String, u64>,
+}
+
+impl Row {
+    /// How often this action was tried, will be, or has waited for the point in vain.
+    pub(super) fn attempts(&self, action: PointAction) -> u32 {
+        let cells = self.cells.iter().filter(|cell| cell.action == action);
+        cells.map(|cell| cell.tries() + cell.missed).sum()
+    }
 }
 
 /// The experiments at a point that differ only in their occurrence and their settings.
@@ -69,21 +92,52 @@ pub(super) fn situation_name(site: &Site) -> String {
 
 impl PointTally {
     pub(super) fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.rows().next().is_none()
     }
 
     /// Counts a run that reached a point.
     pub(super) fn add_reached(&mut self, service: &str, point: String, during_load: bool) {
-        let rows = self.0.entry(service.to_owned()).or_default();
-        if rows.len() < MAX_POINTS || rows.contains_key(&point) {
-            let row = rows.entry(point).or_default();
-            row.runs += 1;
-            row.during_load |= during_load;
-        }
+        self.reach(service, point, during_load);
     }
 
-    /// All rows, with their service and point.
+    /// The same for a call between services. Returns its facts, unless there are too many points.
+    pub(super) fn add_call(
+        &mut self,
+        service: &str,
+        point: &Point,
+        during_load: bool,
+    ) -> Option<&mut CallFacts> {
+        Some(self.reach(service, point.to_string(), during_load)?.call.get_or_insert_default())
+    }
+
+    fn reach(&mut self, service: &str, point: String, during_load: bool) -> Option<&mut Row> {
+        let rows = self.0.entry(service.to_owned()).or_default();
+        if rows.len() >= MAX_POINTS && !rows.contains_key(&point) {
+            return None;
+        }
+        let row = rows.entry(point).or_default();
+        row.runs += 1;
+        row.during_load |= during_load;
+        Some(row)
+    }
+
+    /// Halves the rates of all calls in a test, before those of its latest run are added.
+    pub(super) fn age_rates(&mut self, test: &str) {
+        let calls = self.0.values_mut().flat_map(BTreeMap::values_mut);
+        calls.filter_map(|row| row.call.as_mut()?.rates.get_mut(test)).for_each(|rate| *rate /= 2);
+    }
+
+    /// The rows of system calls, with their service and point.
     pub(super) fn rows(&self) -> impl Iterator<Item = (&str, &str, &Row)> {
+        self.all_rows().filter(|(.., row)| row.call.is_none())
+    }
+
+    /// Those of calls between services.
+    pub(super) fn calls(&self) -> impl Iterator<Item = (&str, &str, &Row)> {
+        self.all_rows().filter(|(.., row)| row.call.is_some())
+    }
+
+    fn all_rows(&self) -> impl Iterator<Item = (&str, &str, &Row)> {
         self.0.iter().flat_map(|(service, rows)| {
             rows.iter().map(move |(point, row)| (service.as_str(), point.as_str(), row))
         })
@@ -97,6 +151,7 @@ impl PointTally {
     /// The number of experiments on a service, whether or not they reached their points.
     pub(super) fn attempts(&self, service: &str) -> u32 {
         let rows = self.0.get(service).into_iter().flat_map(BTreeMap::values);
+        let rows = rows.filter(|row| row.call.is_none());
         rows.flat_map(|row| &row.cells).map(|cell| cell.tries() + cell.missed).sum()
     }
 
@@ -145,19 +200,23 @@ impl PointTally {
 
     /// The table as reports show it.
     pub(super) fn report(&self) -> Vec<CrashPoint> {
-        let point = |(service, point, row): (&str, &str, &Row)| CrashPoint {
-            service: service.to_owned(),
-            point: point.to_owned(),
-            runs: row.runs,
-            during_load: row.during_load,
-            first_start: false,
-            trials: trials(&row.cells),
-        };
-        let mut points: Vec<CrashPoint> = self.rows().map(point).collect();
+        let mut points: Vec<CrashPoint> = self.rows().map(reported).collect();
         // The calls on one file belong together.
         let file = |point: &str| point.split_once(' ').map(|(_, file)| file.to_owned());
         points.sort_by_cached_key(|row| (row.service.clone(), file(&row.point)));
         points
+    }
+}
+
+/// A row as reports show it.
+pub(super) fn reported((service, point, row): (&str, &str, &Row)) -> CrashPoint {
+    CrashPoint {
+        service: service.to_owned(),
+        point: point.to_owned(),
+        runs: row.runs,
+        during_load: row.during_load,
+        trials: trials(&row.cells),
+        ..CrashPoint::default()
     }
 }
 

@@ -63,8 +63,12 @@ fn progress(hunt: &Hunt, doing: &str) -> String {
         0 => String::new(),
         all => format!("{} of {all} crash points  ", hunt.crash_points.tried()),
     };
+    let calls = match hunt.calls.points.len() {
+        0 => String::new(),
+        all => format!("{} of {all} calls  ", hunt.calls.tried()),
+    };
     format!(
-        "{:>5.0} s  {} runs, {doing}  {points}coverage: {}  {tried} of {of} faults × roles  \
+        "{:>5.0} s  {} runs, {doing}  {points}{calls}coverage: {}  {tried} of {of} faults × roles  \
          {} found",
         hunt.took.as_secs_f64(),
         hunt.lifetimes.total(),
@@ -87,10 +91,16 @@ fn coverage(hunt: &Hunt) -> String {
 pub(crate) fn summary(hunt: &Hunt, root: &Path) {
     super::print("");
     point_table(&hunt.crash_points);
+    call_table(&hunt.calls);
     for found in &hunt.found {
         let names = inert_line(&found.anomalies.join(", "), MAX_REASON_CHARS);
         say!("anomaly     {names}, in {} of {} runs", found.times, hunt.lifetimes.total());
         say!("            {}", inert_line(&found.reason, MAX_REASON_CHARS));
+        if !found.diagram.is_empty() {
+            danso_reports::calls::lines(&found.diagram)
+                .iter()
+                .for_each(|line| say!("              {line}"));
+        }
         circumstances(found).for_each(|line| say!("{line}"));
         if let Some(test) = &found.test {
             say!("            test       {test}");
@@ -130,6 +140,9 @@ pub(crate) fn summary(hunt: &Hunt, root: &Path) {
     for line in hunt.crash_points.service_summaries() {
         say!("            {}", inert_line(&line, MAX_REASON_CHARS));
     }
+    for (i, line) in hunt.calls.pair_summaries().iter().enumerate() {
+        say!("{:<12}{}", if i == 0 { "calls" } else { "" }, inert_line(line, MAX_REASON_CHARS));
+    }
     say!("coverage    {}", coverage(hunt));
     let (tried, of) = hunt.combinations();
     say!(
@@ -165,6 +178,25 @@ fn point_table(table: &CrashPoints) {
         let cells: String = table.actions.iter().map(cell).collect();
         let result = inert_line(&point.result(&table.actions), MAX_REASON_CHARS);
         say!("{name:<width$}  {:>4}{cells}  {result}", point.runs);
+    }
+    if table.points.len() > shown.len() {
+        say!("and {} more in the report", table.points.len() - shown.len());
+    }
+    super::print("");
+}
+
+/// A line for each call between services. The report has the injections of each action.
+fn call_table(table: &CrashPoints) {
+    if table.points.is_empty() {
+        return;
+    }
+    let shown = table.excerpt(MAX_POINTS);
+    say!("actions  faults  call");
+    for call in &shown {
+        let actions = format!("{} of {}", call.tried_actions(), call.possible.len());
+        let name = inert_line(&call.name(), 2 * MAX_POINT_CHARS);
+        let result = inert_line(&call.result(&table.actions), MAX_REASON_CHARS);
+        say!("{actions:>7}  {:>6}  {name}: {result}", call.faults());
     }
     if table.points.len() > shown.len() {
         say!("and {} more in the report", table.points.len() - shown.len());

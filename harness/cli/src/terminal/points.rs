@@ -1,5 +1,6 @@
 //! The table of the points that a run has recorded.
 
+use danso_reports::inert_line;
 use danso_vocab::point::{PointRow, PointTable};
 
 use super::say;
@@ -26,7 +27,10 @@ pub(crate) fn print(table: &PointTable) {
         let calls: u64 = rows.iter().map(|row| row.count).sum();
         let starting: u64 = rows.iter().map(|row| row.during_start).sum();
         let (first, nodes) = (first(rows).to_string(), nodes(rows));
-        say!("{first:>10} {calls:>9} {starting:>9}  {nodes:width$}  {}", rows[0].point);
+        say!(
+            "{first:>10} {calls:>9} {starting:>9}  {nodes:width$}  {}",
+            inert_line(&rows[0].point.to_string(), usize::MAX)
+        );
     }
 }
 

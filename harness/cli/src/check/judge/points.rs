@@ -21,6 +21,9 @@ pub(super) fn began(note: &Note) -> Option<String> {
     let (point, source) = (text("point")?, text("source")?);
     let is_affected = note.nodes.iter().any(|node| node.to_string() == source);
     let mut words = match (&*note.f, is_affected) {
+        _ if text("callee").is_some() => {
+            format!("at the {} of `{point}` from {source}", text("message")?)
+        }
         ("fail-call", _) if note.value.get("short") == Some(&true.into()) => {
             format!("{source} got a short write from `{point}`")
         }
@@ -92,6 +95,11 @@ pub(super) fn missed(note: &Note, trigger: &Trigger, table: Option<&PointTable>)
         };
     }
     let mut recorded = table.points();
+    let is_request = point.as_ref().is_some_and(Point::is_request);
+    recorded.retain(|recorded| recorded.is_request() == is_request);
+    if recorded.is_empty() && is_request {
+        return words + "; no call was recorded: do the nodes connect to each other by TCP?";
+    }
     if recorded.is_empty() {
         return words + "; no point was recorded: do the nodes write to {data}?";
     }
@@ -136,6 +144,9 @@ fn times(count: u64) -> String {
 /// How different two points are: the edit distance of their names, without the directories that
 /// `wanted` leaves out, and a little for another kind of call.
 fn distance(wanted: &Point, recorded: &Point) -> usize {
+    if wanted.is_request() {
+        return strsim::damerau_levenshtein(wanted.name(), recorded.name());
+    }
     let depth = wanted.name().split('/').count();
     let start = recorded.name().rmatch_indices('/').nth(depth - 1).map_or(0, |(at, _)| at + 1);
     let names = strsim::damerau_levenshtein(wanted.name(), &recorded.name()[start..]);
@@ -163,7 +174,9 @@ pub(super) fn writes(note: &Note) -> Vec<String> {
 /// Adds faults at points to the explanation of each anomaly of operations: the first ones after its
 /// first operation, and if these are few, the last ones before it.
 pub(super) fn explain(history: &History, findings: &mut [Finding]) {
-    let injected = injected(history);
+    let mut injected = injected(history);
+    // Those at calls between services affect single operations, which their diagram shows.
+    injected.retain(|(_, _, note, _)| note.value.get("callee").is_none());
     for anomaly in findings.iter_mut().flat_map(|finding| &mut finding.anomalies) {
         let ops = || anomaly.ops.iter().filter_map(|id| history.op(*id));
         let until = |time: Option<Time>| {

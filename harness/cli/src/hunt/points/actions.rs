@@ -24,8 +24,22 @@ pub(super) fn allowed(spec: &Spec, kinds: &[String], nodes: u16) -> Vec<PointAct
             may_fail && loses_power && !spec.excludes(Exclusion::FailedFsync)
         }
         PointAction::CutOff => nodes >= 3 && has(&["partition", "kill"]),
+        _ => false,
     };
     PointAction::ALL.into_iter().filter(allows).collect()
+}
+
+/// Those for calls between services that go with these kinds of faults.
+pub(super) fn allowed_at_calls(kinds: &[String]) -> Vec<PointAction> {
+    let has = |name: &str| kinds.iter().any(|kind| kind == name);
+    let may_hold = has("hold") || has("delay");
+    let allows = |action: &PointAction| match action {
+        PointAction::HoldRequest | PointAction::HoldReply => may_hold,
+        PointAction::DeliverLate => may_hold && has("reset"),
+        action if action.is_crash() => has("kill"),
+        _ => has("reset"),
+    };
+    PointAction::AT_CALLS.into_iter().filter(allows).collect()
 }
 
 /// Whether this machine can perform an allowed action. A disk on a loop device can only lose power.

@@ -172,7 +172,8 @@ impl Enumeration {
         plan.load.time = chain::WARM_UP * 2 + Duration::from_secs(limit.as_secs());
         let warm_up = if setup.is_single() { chain::WARM_UP / 5 } else { chain::WARM_UP };
         let schedule = Schedule::new(chain::link(sequences, warm_up));
-        let purpose = Purpose { setup: Some(index), kind: Some(kind), survey: None, experiments };
+        let purpose =
+            Purpose { setup: Some(index), kind: Some(kind), experiments, ..Purpose::default() };
         Ok((Plan { schedule, left_out: Vec::new(), ..plan }, purpose))
     }
 }

@@ -10,7 +10,7 @@ use danso_engine::cluster::{FirstStart, NOT_RECOVERED};
 use danso_engine::nemesis::{CrashState, Trigger};
 use danso_reports::hunt::UnsyncedWrites;
 use danso_vocab::event::note;
-use danso_vocab::point::{CallKind, POINT_MISSED, Point, PointRow, PointTable, Sample};
+use danso_vocab::point::{CallKind, Effects, POINT_MISSED, Point, PointRow, PointTable, Sample};
 use danso_vocab::{Fault, History, NodeId, Note, Plan, Results, Time};
 
 use self::cause::Dating;
@@ -30,7 +30,11 @@ const END_OF_LOAD: Duration = Duration::from_millis(500);
 /// What a run showed.
 #[derive(Clone, Debug, Default)]
 pub(in crate::hunt) struct Observation {
+    /// The system calls.
     pub(super) table: PointTable,
+    /// The calls between services.
+    requests: Vec<PointRow>,
+    pub(super) effects: Effects,
     /// The service of each node.
     services: Vec<String>,
     /// When the load began and ended.
@@ -43,6 +47,8 @@ pub(in crate::hunt) struct Observation {
     pub(super) sequences: BTreeMap<String, SequenceRun>,
     /// When the first anomaly of each name happened.
     anomalies: BTreeMap<String, Dating>,
+    /// For those that have a diagram, the sequence of its fault, and whether that is evidence.
+    drawn: BTreeMap<String, (String, bool)>,
     conditions: Vec<(Time, Exclusion)>,
     /// The power failures that lost something.
     crash_states: Vec<(Time, UnsyncedWrites)>,
@@ -77,8 +83,17 @@ impl Observation {
             phases.find(|(_, _, noted)| noted.value.str() == Some(name)).map(|(_, time, _)| time)
         };
         let [load, heal] = ["load", "heal"].map(|name| phase(name).unwrap_or(history.end()));
-        let table = PointTable::from_history(history).unwrap_or_default();
-        let mut seen = Observation { table, services, load: (load, heal), ..Default::default() };
+        let mut table = PointTable::from_history(history).unwrap_or_default();
+        let requests = table.rows.extract_if(.., |row| row.point.is_request()).collect();
+        let (effects, load_period) = (Effects::from_history(history), (load, heal));
+        let mut seen = Observation {
+            table,
+            requests,
+            effects,
+            services,
+            load: load_period,
+            ..Default::default()
+        };
         seen.first_starts = FirstStart::all(history);
         // The nodes that may exit, because a call of their process has failed.
         let mut may_exit: Vec<NodeId> = Vec::new();
@@ -135,6 +150,9 @@ impl Observation {
             if let Some(dating) = Dating::new(anomaly, history, heal) {
                 seen.anomalies.entry(anomaly.name.to_string()).or_insert(dating);
             }
+            if let Some(drawn) = cause::in_diagram(anomaly, plan) {
+                seen.drawn.entry(anomaly.name.to_string()).or_insert(drawn);
+            }
         }
         seen
     }
@@ -170,6 +188,20 @@ impl Observation {
             *reached.entry((self.service_of(row.node), &row.point)).or_default() |= during_load;
         }
         reached
+    }
+
+    /// The calls between services, each with the service of its caller: about how often the load made
+    /// it, and whether a start did.
+    pub(super) fn calls(&self) -> BTreeMap<(&str, &Point), (u64, bool)> {
+        let mut calls = BTreeMap::<_, (u64, bool)>::new();
+        for row in &self.requests {
+            let call = calls.entry((self.service_of(row.node), &row.point)).or_default();
+            if within(row, self.load).any(|sample| !sample.during_start) {
+                call.0 += row.count.saturating_sub(row.during_start);
+            }
+            call.1 |= row.during_start > 0;
+        }
+        calls
     }
 
     /// The coverage points of the load, each with the time of an occurrence since its beginning.

@@ -18,6 +18,8 @@ pub(in crate::hunt) struct Purpose {
     pub(super) survey: Option<Vec<Situation>>,
     /// The experiments, each with the name of its sequence.
     pub(super) experiments: Vec<(String, Experiment)>,
+    /// Whether these are at calls between services.
+    pub(in crate::hunt) is_at_calls: bool,
 }
 
 /// A sequence of a chain that may have caused an anomaly.
@@ -63,7 +65,10 @@ impl Purpose {
                 has_evidence: cause == Some(name),
             })
         };
-        let suspects = observed.suspects(anomalies).into_iter().filter(|_| self.setup.is_some());
+        let suspects = observed
+            .suspects(anomalies)
+            .into_iter()
+            .filter(|_| self.setup.is_some() || self.is_at_calls);
         suspects.filter_map(suspect).collect()
     }
 }

@@ -2,6 +2,7 @@
 //! after a crash reveal the damage: the node becomes part of the only quorum, and is restarted again.
 //! They wait for events rather than for times, so they work at any speed of the machine.
 
+mod calls;
 mod elections;
 mod fault;
 mod step;
@@ -75,6 +76,8 @@ pub(super) struct Sequencer {
     spared: Vec<NodeId>,
     /// The actions that the test allows at a point.
     pub(super) actions: Vec<PointAction>,
+    /// Those that it allows at a call between services.
+    pub(super) call_actions: Vec<PointAction>,
     /// The kind of fault by which nodes are ended, if the test allows one.
     outage: Option<&'static str>,
     partitions: bool,
@@ -114,6 +117,7 @@ impl Sequencer {
         actions.retain(|action| actions::is_supported(*action, &capabilities));
         Ok(Sequencer {
             actions,
+            call_actions: actions::allowed_at_calls(&kinds),
             has_setup: plan.target.options.contains_key("setup")
                 || !capabilities.roles.names().is_empty(),
             partitions: is_allowed(&"partition"),

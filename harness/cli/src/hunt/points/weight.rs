@@ -26,6 +26,8 @@ pub(super) fn at_site(action: PointAction, call: CallKind) -> f64 {
         (HoldThenKill | PowerFailure, _) | (TornWrites | Posix, Rename | Unlink) => 0.2,
         (Stall | FailCall, _) => 0.15,
         (TornWrites | Posix, _) => 0.1,
+        // Those for calls between services.
+        _ => 0.0,
     }
 }
 
@@ -41,6 +43,7 @@ pub(super) fn in_test(action: PointAction, call: CallKind) -> f64 {
         (FailCall, _) => 0.4,
         (HoldThenKill | PowerFailure, _) => 0.3,
         (Kill, _) => 0.2,
+        _ => 0.0,
     }
 }
 

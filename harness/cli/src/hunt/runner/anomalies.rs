@@ -105,6 +105,7 @@ impl HuntState<'_> {
             suspect: guess.and_then(|it| it.experiment).map(|it| it.to_string()),
             needs: conditions::described(&origin.conditions),
             writes: observed.writes(&names),
+            diagram: finding::diagram(results, &names),
             anomalies: new,
             after: self.hunt.took,
             lifetime: number,

@@ -73,6 +73,22 @@ impl HuntedSystem {
         (0..self.modes()).find_map(|mode| have(mode).err()).map(|why| why.to_string())
     }
 
+    /// Why calls between services cannot be seen, if they cannot.
+    pub(in crate::hunt) fn calls_unavailable(&self) -> Option<String> {
+        let capabilities = self.capabilities(0, self.usual_nodes(0));
+        if capabilities.have(Need::Here).is_err() || capabilities.platform.is_some() {
+            return Some(
+                "danso sees only those of nodes that it starts on this machine".to_owned(),
+            );
+        }
+        capabilities.have(Need::Link(Ability::Calls)).err().map(|why| why.to_string())
+    }
+
+    /// Whether calls between services are worth mentioning.
+    pub(in crate::hunt) fn may_have_calls(&self) -> bool {
+        !self.is_bundled() && self.usual_nodes(0) > 1
+    }
+
     /// These names of anomalies as results have them.
     ///
     /// # Errors

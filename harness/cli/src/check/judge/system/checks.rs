@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use danso_engine::cluster::inspect::notes::{CheckResult, DamagedNote, Recorded};
 use danso_engine::run::late::{AGREEING_ROUNDS, Ending, Wait};
-use danso_vocab::{History, Value};
+use danso_vocab::{Anomaly, History, Value};
 
 use super::{anomaly, finding, listed};
 use crate::check::judge::late;
@@ -45,6 +45,7 @@ pub(super) fn judge(
                     let words: Vec<_> = table.get(key)?.str()?.split_whitespace().collect();
                     Some(format!("{key}: {}", words.join(" ")))
                 });
+                let (ops, key) = danso_reports::calls::named_operations(history, output);
                 let label = if node.is_some() { "row" } else { "stdout" };
                 let output = output.iter().map(|line| format!("{label}: {line}"));
                 let errors = errors.iter().map(|line| format!("stderr: {line}"));
@@ -56,7 +57,8 @@ pub(super) fn judge(
                          that if the system needs longer)"
                     )
                 }));
-                anomalies.push((Some(name), anomaly(CHECK_VIOLATED, because, explain)));
+                let found = Anomaly { ops, key, ..anomaly(CHECK_VIOLATED, because, explain) };
+                anomalies.push((Some(name), found));
             }
         }
     }

@@ -4,15 +4,18 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use danso_reports::hunt::UnsyncedWrites;
-use danso_vocab::{Anomaly, History, NodeId, Time};
+use danso_vocab::codec::call_row::CallRow;
+use danso_vocab::{Anomaly, History, NodeId, Plan, Time};
 
 use super::{Observation, SequenceRun};
+use crate::hunt::chain;
 use crate::hunt::conditions::Conditions;
+use crate::plan::inspection::CHECK_VIOLATED;
 
 /// A node that crashes this soon after a sequence has not recovered from it.
 const RECOVERY: Duration = Duration::from_secs(10);
 
-/// When an anomaly happened. A violated check has no such time.
+/// When an anomaly happened. A violated check has such a time only if it names operations.
 #[derive(Clone, Debug)]
 pub(super) enum Dating {
     Crash(Time, Vec<NodeId>),
@@ -34,7 +37,9 @@ impl Dating {
         // precedes it closely. Closing operations say nothing about the time.
         let during_load = || ops().filter_map(|op| op.res_time()).filter(|time| *time < heal);
         let times = during_load().max().into_iter().chain(during_load().min()).collect();
-        Some(Dating::Operations { period: (first, ends.max()?), times })
+        // A check also sees what a system did for an operation after it had acknowledged that.
+        let end = if anomaly.name == CHECK_VIOLATED { history.end() } else { ends.max()? };
+        Some(Dating::Operations { period: (first, end), times })
     }
 
     fn end(&self) -> Time {
@@ -48,6 +53,19 @@ impl Dating {
             Dating::Operations { times, .. } => times,
         }
     }
+}
+
+/// The sequence of the fault at a call that the diagram of an anomaly shows. That is evidence if it
+/// has certainly affected the only operation of the anomaly.
+pub(super) fn in_diagram(anomaly: &Anomaly, plan: &Plan) -> Option<(String, bool)> {
+    let rows = CallRow::from_anomaly(anomaly);
+    let faults =
+        || rows.iter().filter(|row| row.op.is_some()).filter_map(|row| Some((row, row.fault?)));
+    let (row, fault) = faults().next()?;
+    let is_certain = !row.is_guess
+        && row.op.is_some_and(|op| anomaly.ops == [op])
+        && faults().all(|(_, other)| other == fault);
+    Some((chain::sequence_of(&plan.schedule.injections.get(fault.0 as usize)?.fault)?, is_certain))
 }
 
 impl Observation {
@@ -68,6 +86,9 @@ impl Observation {
     /// operation of an anomaly.
     pub(in crate::hunt) fn cause(&self, names: &BTreeSet<String>) -> Option<&str> {
         names.iter().find_map(|anomaly| {
+            if let Some((name, is_certain)) = self.drawn.get(anomaly) {
+                return is_certain.then_some(name.as_str());
+            }
             let mut earlier = self.earlier(&[anomaly.clone()].into());
             let (name, run) = earlier.pop()?;
             let (dating, (injected, node)) = (self.anomalies.get(anomaly)?, run.injection?);
@@ -86,6 +107,7 @@ impl Observation {
     /// Whether the time of one of these anomalies says anything about its cause.
     pub(in crate::hunt) fn is_dated(&self, names: &BTreeSet<String>) -> bool {
         names.iter().filter_map(|name| self.anomalies.get(name)).any(|it| !it.times().is_empty())
+            || names.iter().any(|name| self.drawn.contains_key(name))
     }
 
     /// The sequences that may have caused the anomalies with these names, the most likely one first.
@@ -98,6 +120,7 @@ impl Observation {
             false => time - run.period.1.min(time),
         };
         let mut suspects = Vec::from_iter(self.cause(names));
+        suspects.extend(names.iter().filter_map(|name| Some(self.drawn.get(name)?.0.as_str())));
         for dating in datings() {
             // A write is most often lost by the next crash, even if it is read much later.
             if let (Dating::Operations { .. }, Some(first)) = (dating, dating.times().last()) {
