@@ -35,7 +35,8 @@ const fn row(kind: &'static str, args: &'static str) -> Row {
     Row { kind, args, network: "auto", target: None, exits: HARMLESS, shows: |_| Ok(()) }
 }
 
-/// All faults `danso list faults` knows, each at least once.
+/// All faults `danso list faults` knows, each at least once, except those that need a call between
+/// services: `probe` makes none, so [`crate::calls`] observes them.
 const MATRIX: &[&[Row]] = &[
     &[
         Row { shows: silence, ..row("partition", "nodes = 'n1'") },
@@ -189,7 +190,8 @@ fn every_fault_meets_every_target() {
         .filter(|l| !l.starts_with(' '))
         .filter_map(|l| l.split_whitespace().next())
         .collect();
-    let here: BTreeSet<&str> = MATRIX.iter().copied().flatten().map(|r| r.kind).collect();
+    let here: BTreeSet<&str> =
+        MATRIX.iter().copied().flatten().map(|r| r.kind).chain(crate::calls::kinds()).collect();
     assert_eq!(known, here, "the matrix has every fault there is");
     let doctor = danso(Path::new("."), &["doctor"]);
     let targets = if nightly() { &["probe", "raft-kv"][..] } else { &["probe"] };

@@ -212,11 +212,17 @@ fn a_hunt_prints_what_it_found() {
     let hunt = "hunt t.toml --until-found --shrink 0s --jobs 1 --guide behaviour --json";
     let ran = danso(dir.path(), &hunt.split(' ').collect::<Vec<_>>());
     let hunt = stored(document(&ran, 1), "hunt.json");
-    let mut unseen = documented(&hunt, &table("hunt.json"));
+    let mut fields = table("hunt.json");
+    let of_calls = |(field, kind): (String, String)| {
+        Some((format!("calls.{}", field.strip_prefix("crash_points.")?), kind))
+    };
+    fields.extend(table("hunt.json").into_iter().filter_map(of_calls));
+    let mut unseen = documented(&hunt, &fields);
     // This test has no faults, files or actions, and its only run has a verdict.
     let empty = [
         "faults[]",
         "crash_points.points[]",
+        "calls.points[]",
         "failed_actions.",
         "undecided[]",
         "found[].needs[]",

@@ -4,6 +4,7 @@
 
 mod admin;
 mod anomalies;
+mod calls;
 mod canaries;
 mod certificates;
 mod ci;

@@ -1,11 +1,17 @@
 //! `docs/start/tutorial.md`: its commands work in an empty folder, and print what it quotes.
 
+use danso_testing::skip;
+
+use crate::calls::has_switch;
 use crate::docs::{expected, run};
 use crate::harness::{Ran, project, quick, turn};
 
 /// Every client begins with the same deposit, so one operation of each shows the bug.
 const SHORT: &str = "--faults none --time 2s --set load.timeout=30s --set workload.keys=1 \
     --set workload.ops.deposit.value.id=1 --set workload.ops.balance.weight=0";
+
+/// The heading of the last chapter, which needs the network `switch`.
+const CALLS: &str = "\n## 8. ";
 
 /// The language and the text of each code block of a page.
 pub(crate) fn blocks(page: &str) -> Vec<(&str, &str)> {
@@ -28,10 +34,15 @@ fn the_whole_tutorial_works_as_it_is_written() {
 /// Runs the commands. `short` leaves out faults and the commands that repeat a run many times.
 fn follow(short: bool) {
     let page = std::fs::read_to_string(project().join("docs/start/tutorial.md")).unwrap();
+    let mut end = page.len();
+    if !has_switch() {
+        skip("the network switch, for the last chapter of the tutorial");
+        end = page.find(CALLS).unwrap();
+    }
     let dir = tempfile::tempdir().unwrap();
     let _turn = turn();
     let (mut last, mut quotes): (Option<Ran>, _) = (None, 0);
-    for (language, text) in blocks(&page) {
+    for (language, text) in blocks(&page[..end]) {
         if language == "text" {
             if let Some(ran) = last.take() {
                 assert_quoted(text, &ran);
@@ -41,12 +52,16 @@ fn follow(short: bool) {
         }
         assert_eq!(language, "sh");
         last = None;
-        let is_long =
-            ["--schedule", "repeated-deposit.toml"].iter().any(|word| text.contains(word));
+        let is_long = ["--schedule", "repeated-deposit.toml", "danso hunt"]
+            .iter()
+            .any(|word| text.contains(word));
         if short && is_long {
             continue;
         }
-        let command = match text.strip_prefix("danso run ").filter(|_| short) {
+        let command = match text
+            .strip_prefix("danso run ")
+            .filter(|rest| short && rest.starts_with("bank.toml"))
+        {
             Some(rest) => format!("danso run {SHORT} {rest}"),
             None => text.to_owned(),
         };

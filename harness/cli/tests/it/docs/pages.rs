@@ -20,6 +20,7 @@ macro_rules! pages {
 // The name of each page, in any part of the manual, and when its runs are tested.
 pages! {
     administration: Always,
+    calls: Nightly,
     certificates: Always,
     checks: Always,
     ci: Always,
