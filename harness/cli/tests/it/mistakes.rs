@@ -44,7 +44,7 @@ const WRONG: &[(&str, &str, &str, &[&str])] = &[
     ("kind = \"process\"", "kind = 3", "6:8", &["integer", "expected a string"]),
     ("nodes = 3", "nods = 3", "7:1", &["did you mean `nodes`?"]),
     ("nodes = 3", "seed = 3", "7:1", &["unknown field `seed`", "above the first [table]"]),
-    ("[client.ops]", "[client.ops]\nseed = 3", "23:8", &["top-level key `seed`"]),
+    ("[client.ops]", "[client.ops]\nseed = 3", "22:8", &["top-level key `seed`"]),
     ("nodes = 3", "nodes = 0", "7:9", &["from 1 to 100"]),
     ("nodes = 3", "nodes = \"3\"", "7:9", &["string \"3\"", "a number from 0"]),
     ("command", "comand", "8:1", &["did you mean `command`?"]),
