@@ -121,19 +121,21 @@ impl Framing {
     }
 
     fn head(&mut self, bytes: &[u8], pending: &mut PendingRequests) -> Span {
-        let mut taken = 0;
+        let (mut taken, early) = (0, self.partial.len() < DETECTION_BYTES);
         while taken < bytes.len() {
             let (line, ended) = first_line(&bytes[taken..]);
-            let early = self.partial.len() < DETECTION_BYTES;
             self.partial.extend_from_slice(line);
             taken += line.len();
-            if self.partial.len() > MAX_HEAD_BYTES || (early && !self.may_be_head()) {
+            if self.partial.len() > MAX_HEAD_BYTES {
                 return self.foreign(taken, pending);
             }
             let text = self.partial.trim_ascii_start();
             if ended && !text.is_empty() && ends_with_blank_line(text) {
                 return self.head_complete(taken, pending);
             }
+        }
+        if early && !self.may_be_head() {
+            return self.foreign(taken, pending);
         }
         Span::new(taken, SpanKind::Head)
     }
@@ -287,7 +289,7 @@ impl PendingRequests {
 
 /// The start of `bytes` up to and including the first line feed, and whether there is one.
 fn first_line(bytes: &[u8]) -> (&[u8], bool) {
-    match bytes.iter().position(|byte| *byte == b'\n') {
+    match memchr::memchr(b'\n', bytes) {
         Some(at) => (&bytes[..=at], true),
         None => (bytes, false),
     }

@@ -1,6 +1,8 @@
 //! [`Head`]: the parts of an HTTP/1 head that determine where the message ends.
 
-use httparse::{EMPTY_HEADER, Header, Request, Response, Status};
+use std::mem::MaybeUninit;
+
+use httparse::{EMPTY_HEADER, Header, ParserConfig, Request, Response, Status};
 
 /// The maximum number of header lines. Connections with more pass unchanged.
 const MAX_HEADERS: usize = 256;
@@ -46,9 +48,11 @@ pub enum Method {
 
 /// Parses a complete request head; `None` if it is invalid.
 pub fn request(bytes: &[u8]) -> Option<(Head, Method)> {
-    let mut headers = [EMPTY_HEADER; MAX_HEADERS];
-    let mut request = Request::new(&mut headers);
-    let Ok(Status::Complete(_)) = request.parse(bytes) else { return None };
+    let mut headers = [const { MaybeUninit::uninit() }; MAX_HEADERS];
+    let mut request = Request::new(&mut []);
+    let Ok(Status::Complete(_)) = request.parse_with_uninit_headers(bytes, &mut headers) else {
+        return None;
+    };
     let method = match request.method? {
         "HEAD" => Method::Head,
         "CONNECT" => Method::Connect,
@@ -62,9 +66,14 @@ pub fn request(bytes: &[u8]) -> Option<(Head, Method)> {
 
 /// Parses a complete response head, given the method of the request; `None` if it is invalid.
 pub fn response(bytes: &[u8], pending: Method) -> Option<Head> {
-    let mut headers = [EMPTY_HEADER; MAX_HEADERS];
-    let mut response = Response::new(&mut headers);
-    let Ok(Status::Complete(_)) = response.parse(bytes) else { return None };
+    let mut headers = [const { MaybeUninit::uninit() }; MAX_HEADERS];
+    let mut response = Response::new(&mut []);
+    let parsed = ParserConfig::default().parse_response_with_uninit_headers(
+        &mut response,
+        bytes,
+        &mut headers,
+    );
+    let Ok(Status::Complete(_)) = parsed else { return None };
     let (minor, code) = (response.version?, response.code?);
     let length = length(response.headers)?;
     let (body, interim) = match (code, pending) {
@@ -89,8 +98,8 @@ pub fn may_be_response(bytes: &[u8]) -> bool {
 
 fn values<'a>(headers: &'a [Header<'a>], name: &str) -> impl Iterator<Item = &'a [u8]> {
     let named = move |header: &&Header<'_>| header.name.eq_ignore_ascii_case(name);
-    let named: Vec<_> = headers.iter().filter(named).map(|header| header.value).collect();
-    named.into_iter().flat_map(|value| value.split(|byte| *byte == b',')).map(<[u8]>::trim_ascii)
+    let named = headers.iter().filter(named).map(|header| header.value);
+    named.flat_map(|value| value.split(|byte| *byte == b',')).map(<[u8]>::trim_ascii)
 }
 
 /// The body according to the headers: `None` if they are invalid or contradict each other,
