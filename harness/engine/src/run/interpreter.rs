@@ -283,7 +283,9 @@ impl Worker {
         let start =
             self.context.recorder.record(&Event::Invoke { process, node, call: call.clone() });
         let requests = self.context.cluster.points.requests().cloned();
-        requests.iter().for_each(|it| it.begin(values::operation(call, start, calls.key_seed)));
+        requests
+            .iter()
+            .for_each(|it| it.begin(values::operation(call, node, start, calls.key_seed)));
         let outcome = self.perform(call, &mut calls.retries, pace).await;
         requests.iter().for_each(|it| it.end(start));
         let answered_by = self.client().answered_by(call).filter(|_| node.is_none());

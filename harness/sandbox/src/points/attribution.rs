@@ -1,12 +1,13 @@
 //! [`Operations`]: finds the operation of a client to which a call between services belongs.
 //!
 //! A call belongs to the operations whose unique values it contains. Otherwise its operation is
-//! guessed: by an id that an earlier call of it had, such as that of a trace, or by its key and time.
+//! guessed: by an id that an earlier call of it had, such as that of a trace, or by its key and time. Without
+//! the key, by a small number such as the element of a set, or by the node that is serving it.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 
-use danso_vocab::Time;
 use danso_vocab::point::Point;
+use danso_vocab::{NodeId, Time};
 
 /// How many words are remembered.
 const MAX_WORDS: usize = 200_000;
@@ -15,6 +16,8 @@ const MAX_WORDS_OF_OPERATION: usize = 32;
 const MAX_OPERATIONS: usize = 8;
 /// Shorter numbers occur in calls by chance.
 const MIN_NUMBER_LENGTH: usize = 4;
+/// How many calls a shorter number leads to its operation. It may also be a constant in all of them.
+const MAX_USES: u8 = 8;
 /// A word of this length with a digit is taken for a generated id.
 const MIN_ID_LENGTH: usize = 16;
 
@@ -23,6 +26,8 @@ const MIN_ID_LENGTH: usize = 16;
 pub struct Operation {
     /// When it was invoked, which identifies it.
     pub invoked: Time,
+    /// The node that it was sent to.
+    pub node: Option<NodeId>,
     /// Its name.
     pub kind: String,
     /// Its key as text.
@@ -40,12 +45,20 @@ pub(super) struct Attribution {
     pub(super) is_guess: bool,
 }
 
+impl Attribution {
+    fn guess(op: Option<Time>) -> Attribution {
+        Attribution { is_guess: op.is_some(), ops: Vec::from_iter(op) }
+    }
+}
+
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Owner {
     /// Only the argument of this operation has the word.
     Unique(Time),
     /// So far, only calls of this operation have it.
     Derived(Time),
+    /// A small number that is the whole argument of only this operation, with its uses so far.
+    Number(Time, u8),
     Shared,
 }
 
@@ -86,11 +99,26 @@ fn is_distinctive(word: &[u8]) -> bool {
     has_digit(word) && (!is_number || word.len() >= MIN_NUMBER_LENGTH)
 }
 
+/// The words that look like generated ids.
+fn ids(values: &[u8]) -> impl Iterator<Item = &[u8]> {
+    words_and_ends(values).filter(|word| word.len() >= MIN_ID_LENGTH && has_digit(word))
+}
+
+/// Whether it is a number of two or three digits.
+fn is_small_number(word: &[u8]) -> bool {
+    (2..MIN_NUMBER_LENGTH).contains(&word.len()) && word.iter().all(u8::is_ascii_digit)
+}
+
 impl Operations {
     pub(super) fn begin(&mut self, operation: Operation) {
         let all = operation.values.iter().flat_map(|value| words(value.as_bytes()));
         for word in all.filter(|word| is_distinctive(word)).take(MAX_WORDS_OF_OPERATION) {
             self.claim(word, Owner::Unique(operation.invoked));
+        }
+        if let [value] = &operation.values[..]
+            && is_small_number(value.as_bytes())
+        {
+            self.claim(value.as_bytes(), Owner::Number(operation.invoked, 0));
         }
         if let Some(key) = &operation.key {
             words(key.as_bytes()).for_each(|word| self.claim(word, Owner::Shared));
@@ -148,7 +176,7 @@ impl Operations {
     }
 
     /// The operations whose unique values are among these; none if there are very many.
-    pub(super) fn by_values(&self, values: &[u8]) -> Attribution {
+    fn by_values(&self, values: &[u8]) -> Attribution {
         let (mut unique, mut derived) = (Vec::new(), Vec::new());
         for word in words_and_ends(values).filter(|word| is_distinctive(word)) {
             match self.owners.get(word) {
@@ -166,24 +194,74 @@ impl Operations {
         }
     }
 
+    /// The operations of a reply, from which a worker learns its job.
+    pub(super) fn of_reply(&mut self, values: &[u8]) -> Attribution {
+        let found = self.by_values(values);
+        if found.ops.is_empty() { Attribution::guess(self.by_number(values)) } else { found }
+    }
+
     /// The operations of a request. `is_waiting` says whether one has a call without a reply.
     pub(super) fn of_request(
         &mut self,
-        point: &Point,
+        (caller, point): (NodeId, &Point),
         values: &[u8],
         is_waiting: impl Fn(Time) -> bool,
     ) -> Attribution {
         let found = self.by_values(values);
-        if let ([op], false) = (&found.ops[..], found.is_guess) {
-            for id in words_and_ends(values).filter(|it| it.len() >= MIN_ID_LENGTH && has_digit(it))
-            {
-                if self.owners.get(id) != Some(&Owner::Unique(*op)) {
-                    self.claim(id, Owner::Derived(*op));
-                }
+        if !found.ops.is_empty() && !found.is_guess {
+            if let [op] = found.ops[..] {
+                self.derive(values, op);
+                self.learn(point, op);
             }
-            self.learn(point, *op);
+            return found;
         }
-        if found.ops.is_empty() { self.by_key(point, values, is_waiting) } else { found }
+        // This comes first, because an id of an earlier call may be that of the caller itself.
+        if let Some(op) = self.creator(caller, values, &is_waiting) {
+            self.derive(values, op);
+            return Attribution::guess(Some(op));
+        }
+        let found =
+            if found.ops.is_empty() { self.by_key(point, values, is_waiting) } else { found };
+        if found.ops.is_empty() { Attribution::guess(self.by_number(values)) } else { found }
+    }
+
+    /// Notes that the ids among these values belong to `op`.
+    fn derive(&mut self, values: &[u8], op: Time) {
+        for id in ids(values) {
+            if self.owners.get(id) != Some(&Owner::Unique(op)) {
+                self.claim(id, Owner::Derived(op));
+            }
+        }
+    }
+
+    /// The operation for which `caller` has made a new id, such as that of a job: the only one with
+    /// an argument that it serves, or the only one of those whose argument the call has.
+    fn creator(
+        &self,
+        caller: NodeId,
+        values: &[u8],
+        is_waiting: impl Fn(Time) -> bool,
+    ) -> Option<Time> {
+        ids(values).find(|id| !self.owners.contains_key(*id))?;
+        let served =
+            self.open.values().filter(|op| op.node == Some(caller) && !op.values.is_empty());
+        let mut served: Vec<&Operation> = served.filter(|op| !is_waiting(op.invoked)).collect();
+        if served.len() > 1 {
+            let has = |value: &String| words(values).any(|word| word == value.as_bytes());
+            served.retain(|op| op.values.iter().all(has));
+        }
+        if let [op] = served[..] { Some(op.invoked) } else { None }
+    }
+
+    /// The operation whose argument is the only small number among these values.
+    fn by_number(&mut self, values: &[u8]) -> Option<Time> {
+        let mut numbers = words(values).filter(|word| is_small_number(word));
+        let number = numbers.next().filter(|first| numbers.all(|other| other == *first))?;
+        let Owner::Number(op, uses @ ..MAX_USES) = self.owners.get_mut(number)? else {
+            return None;
+        };
+        *uses += 1;
+        Some(*op)
     }
 
     /// Of the open operations whose key the call has, the one that fits best.
@@ -229,7 +307,14 @@ mod tests {
     fn operation(invoked: u64, kind: &str, key: &str, values: &[&str]) -> Operation {
         let values = values.iter().map(ToString::to_string).collect();
         let (kind, key) = (kind.to_owned(), Some(key.to_owned()));
-        Operation { invoked: Time(invoked), kind, key, values, key_seed: None }
+        Operation {
+            invoked: Time(invoked),
+            node: Some(NodeId(1)),
+            kind,
+            key,
+            values,
+            key_seed: None,
+        }
     }
 
     #[test]
@@ -237,8 +322,11 @@ mod tests {
         let mut all = Operations::default();
         let mut found = |operation: Option<Operation>, name: &str, values: &str| {
             operation.into_iter().for_each(|operation| all.begin(operation));
-            let found =
-                all.of_request(&Point::request("a", "b", name), values.as_bytes(), |_| false);
+            let found = all.of_request(
+                (NodeId(2), &Point::request("a", "b", name)),
+                values.as_bytes(),
+                |_| false,
+            );
             (found.ops.iter().map(|op| op.0).collect::<Vec<_>>(), found.is_guess)
         };
         let (exact, guess) = (|op| (vec![op], false), |op| (vec![op], true));
@@ -249,6 +337,23 @@ mod tests {
         assert_eq!(found(None, "GET", "price:k0"), guess(1));
         let other = operation(3, "put", "k1", &["op-77", "user-1"]);
         assert_eq!(found(Some(other), "SET", "user-1 57 op-777"), (vec![], false));
+    }
+
+    #[test]
+    fn a_job_with_a_small_number_is_followed_by_its_id() {
+        let (mut all, point) = (Operations::default(), Point::request("a", "b", "LPUSH"));
+        let mut found = |job: Option<u64>, caller, values: &str| {
+            job.into_iter()
+                .for_each(|job| all.begin(operation(job, "add", "k0", &[&job.to_string()])));
+            let found = all.of_request((NodeId(caller), &point), values.as_bytes(), |_| false);
+            assert_eq!(found.is_guess, !found.ops.is_empty());
+            found.ops.iter().map(|op| op.0).collect::<Vec<_>>()
+        };
+        assert_eq!(found(Some(7), 1, "aaaaaaaaaaaaaaa1 sender0000000000"), [7]);
+        assert_eq!(found(Some(18), 1, "bbbbbbbbbbbbbbb1 (18,) sender0000000000"), [18]);
+        assert_eq!(found(None, 2, "aaaaaaaaaaaaaaa1 sender0000000000"), [7]);
+        assert_eq!(found(None, 2, "done 18 60"), []);
+        assert_eq!((0..20).filter(|_| found(None, 2, "done 18") == [18]).count(), 8);
     }
 
     #[test]

@@ -228,7 +228,7 @@ impl State {
             let mut others = self.pending.values().map(|(other, _)| other);
             others.any(|other| other.caller == call.caller && other.ops.contains(&op))
         };
-        let own = self.operations.of_request(&call.point, values, is_waiting);
+        let own = self.operations.of_request((call.caller, &call.point), values, is_waiting);
         let Some(number) = call.transaction else { return own };
         let is_exact = !own.ops.is_empty() && !own.is_guess;
         let (known, shared) = self.transactions.entry(call.connection).or_default();
@@ -246,9 +246,8 @@ impl State {
         (call.replied, call.status) =
             (Some(self.base.elapsed().into()), without_secrets(reply.status));
         if call.ops.is_empty() {
-            // A worker learns its job from a reply.
             Attribution { ops: call.ops, is_guess: call.is_guess } =
-                self.operations.by_values(&reply.values);
+                self.operations.of_reply(&reply.values);
         }
         if !reply.is_idle && !self.table.effects.answered.contains(&call.point) {
             self.table.effects.answered.insert(call.point.clone());

@@ -1,16 +1,21 @@
 //! The values of an operation as text, by which the calls that it causes are recognized.
 
 use danso_sandbox::points::Operation;
-use danso_vocab::{Call, Time, Value};
+use danso_vocab::{Call, NodeId, Time, Value};
 
 /// The most values of one operation.
 const MAX_VALUES: usize = 32;
 
-pub(super) fn operation(call: &Call, invoked: Time, key_seed: Option<u64>) -> Operation {
+pub(super) fn operation(
+    call: &Call,
+    node: Option<NodeId>,
+    invoked: Time,
+    key_seed: Option<u64>,
+) -> Operation {
     let mut values = Vec::new();
     collect(&call.arg, &mut values);
     let key = call.key.as_ref().map(|key| key.str().map_or_else(|| key.to_string(), str::to_owned));
-    Operation { invoked, kind: call.f.to_string(), key, values, key_seed }
+    Operation { invoked, node, kind: call.f.to_string(), key, values, key_seed }
 }
 
 fn collect(value: &Value, values: &mut Vec<String>) {
