@@ -463,7 +463,10 @@ pub fn draw(
     let trigger = Trigger::from_request(&request.args).map_err(invalid)?;
     let process = first_start::read(kind, &request.args).map_err(invalid)?;
     available(nemesis, &request.args, context)?;
-    let windows = timing::windows(&request.args, context.load, rng).map_err(invalid)?;
+    let mut windows = timing::windows(&request.args, context.load, rng).map_err(invalid)?;
+    if let Some(lasts) = message::default_length(kind, &request.args) {
+        windows.iter_mut().for_each(|window| window.1 = lasts);
+    }
     let rate = Args(&request.args).share(timing::OK_RATE).map_err(invalid)?;
     let required = RequiredEffect::from_args(&request.args).map_err(invalid)?;
     let failover = Args(&request.args).flag(required::FAILOVER).map_err(invalid)?;

@@ -1,6 +1,7 @@
 //! Faults of a message of a call between services: `lose-request`, `lose-reply` and `deliver-late`.
 //! Each does only what a connection that breaks can do.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -105,6 +106,13 @@ pub(super) static DELIVER_LATE: Nemesis = nemesis(
         })
     },
 );
+
+/// The length of a fault that acts at once, unless its arguments have one.
+pub(super) fn default_length(kind: &str, args: &BTreeMap<String, Value>) -> Option<Duration> {
+    let is_silent = args.get(CLOSE.name).and_then(Value::str) == Some("none");
+    let acts_at_once = kind == LOSE_REQUEST.kind || kind == LOSE_REPLY.kind && !is_silent;
+    (acts_at_once && !args.contains_key("for")).then_some(Duration::from_millis(1))
+}
 
 /// A fault of the held message. `begin` injects it, and returns what heals and describes it.
 fn at_request<H, F>(
