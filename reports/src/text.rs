@@ -204,7 +204,10 @@ fn counts(record: &Record<'_>, out: &mut Lines) {
 }
 
 fn faults(record: &Record<'_>, out: &mut Lines) {
-    let faults = &record.results.faults;
+    let mut faults = Vec::from_iter(&record.results.faults);
+    if faults.len() > MAX_FAULTS {
+        faults.sort_by_key(|fault| (fault.start.is_none(), fault.start));
+    }
     let time = |t: Option<Time>, none: &str| t.map_or(none.to_owned(), |t| t.to_string());
     for (i, fault) in faults.iter().take(MAX_FAULTS).enumerate() {
         let kind = inert::clip(&fault.kind, 60);

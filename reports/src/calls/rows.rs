@@ -16,6 +16,10 @@ use crate::{Record, inert, windows};
 const MAX_ROWS: usize = 40;
 const MAX_FAULTS: usize = 4;
 const MAX_CHARS: usize = 200;
+/// A fault of more parties than this is marked at none of them.
+const MAX_MARKS: usize = 2;
+/// A fault this soon after the last call of an operation may have prevented another one.
+const NEXT_CALL: Duration = Duration::from_millis(100);
 /// A reply that takes this long has its duration in the text.
 const SLOW: Duration = Duration::from_millis(50);
 
@@ -248,25 +252,37 @@ fn faulted(
     rows
 }
 
-/// The faults that were active during the rows.
+/// The faults that were active during the calls of an operation, or that began right after them. If
+/// there are none, those between the operations.
 fn other_faults(record: &Record<'_>, rows: &[(Rank, CallRow)], parties: &Parties) -> Vec<CallRow> {
-    let times = || rows.iter().map(|(_, row)| row.time);
-    let (Some(from), Some(to)) = (times().min(), times().max()) else { return Vec::new() };
-    let faults = windows::all(record).into_iter().filter(|it| it.start <= to && it.stop >= from);
+    let mut spans: BTreeMap<_, (Time, Time)> = BTreeMap::new();
+    for (_, row) in rows {
+        let span = spans.entry(row.op).or_insert((row.time, row.time));
+        *span = (span.0.min(row.time), span.1.max(row.time + NEXT_CALL));
+    }
+    let whole = spans.values().copied().reduce(|a, b| (a.0.min(b.0), a.1.max(b.1)));
+    let Some((from, to)) = whole else { return Vec::new() };
+    let all = windows::all(record).into_iter().filter(|it| it.start <= to && it.stop >= from);
+    let (during, between): (Vec<_>, Vec<_>) =
+        all.partition(|it| spans.values().any(|span| it.start <= span.1 && it.stop >= span.0));
+    let faults = if during.is_empty() { between } else { during };
     let mut events = Vec::new();
-    for fault in faults.take(MAX_FAULTS) {
-        let party = match fault.nodes[..] {
-            [node] if parties.0.contains_key(&node) => parties.name(node),
-            _ => String::new(),
-        };
+    for fault in faults.iter().take(MAX_FAULTS) {
+        let known = fault.nodes.iter().filter(|node| parties.0.contains_key(node));
+        let mut affected: Vec<String> = known.map(|node| parties.name(*node)).collect();
+        if !(1..=MAX_MARKS).contains(&affected.len()) {
+            affected = vec![String::new()];
+        }
         let begin =
             (fault.start.max(from), if fault.start < from { "is active" } else { "begins" });
         let heal = (fault.healed && fault.stop <= to).then_some((fault.stop, "heals"));
         for (time, word) in [begin].into_iter().chain(heal) {
             let text = format!("{} {word}", fault.label());
-            let mut event = row(RowKind::Event, time, &text, party.clone(), String::new());
-            event.fault = Some(fault.id);
-            events.push(event);
+            for party in &affected {
+                let mut event = row(RowKind::Event, time, &text, party.clone(), String::new());
+                event.fault = Some(fault.id);
+                events.push(event);
+            }
         }
     }
     events

@@ -5,6 +5,7 @@ use std::cmp::Reverse;
 use danso_vocab::{Anomaly, Op, OpId, Time, Value};
 
 use super::index::{CallFault, Index};
+use super::named::named_operations;
 
 /// The maximum numbers of operations, and of rivals among them.
 const MAX_OPS: usize = 4;
@@ -41,7 +42,7 @@ pub(super) fn select<'i>(index: &'i Index<'i>, anomaly: &Anomaly) -> Selection<'
     } else if seeds.is_empty() {
         ops = last_overlap(index, &of_key);
     }
-    // Further operations of a violated check are usually other cases of the same bug.
+    let seeds = one_case(index, anomaly, ops.first().copied(), seeds);
     let has_key = |op: &Op<'_>| of_key.iter().any(|other| other.id() == op.id());
     let is_explained = suspect.is_some_and(|(_, op)| anomaly.ops.contains(&op));
     let shown = seeds.iter().enumerate().filter(|(at, op)| !is_explained || *at < 2 || has_key(op));
@@ -54,6 +55,24 @@ pub(super) fn select<'i>(index: &'i Index<'i>, anomaly: &Anomaly) -> Selection<'
         }
     }
     Selection { ops, fault: suspect.map(|(fault, _)| fault) }
+}
+
+/// Of the operations of a violated check, those in the same line of its output as `suspect`, or else
+/// as the first one. Other lines are usually other cases of the same bug.
+fn one_case<'i>(
+    index: &Index<'_>,
+    anomaly: &Anomaly,
+    suspect: Option<OpId>,
+    mut seeds: Vec<Op<'i>>,
+) -> Vec<Op<'i>> {
+    let main = suspect.filter(|op| anomaly.ops.contains(op)).or(anomaly.ops.first().copied());
+    let mut lines = anomaly.explain.chunks(1).map(|line| named_operations(index.history, line).0);
+    if let Some(main) = main.filter(|_| anomaly.name == "check-violated")
+        && let Some(case) = lines.find(|ops| ops.contains(&main))
+    {
+        seeds.retain(|op| case.contains(&op.id()));
+    }
+    seeds
 }
 
 fn ops_of_key<'i>(index: &Index<'i>, key: &Value) -> Vec<Op<'i>> {

@@ -79,7 +79,7 @@ impl Run {
     /// The rows, the text and the page for a check with this output.
     fn explain(&self, output: &str) -> (Vec<CallRow>, String, String) {
         let history = self.history();
-        let explain = vec![output.to_owned()];
+        let explain: Vec<String> = output.lines().map(str::to_owned).collect();
         let (ops, key) = named_operations(&history, &explain);
         let (name, because) = ("check-violated".into(), "The check printed a row.".to_owned());
         let mut anomaly = Anomaly { name, key, ops, because, explain, figure: None };
@@ -208,6 +208,30 @@ fn without_a_fault_at_a_call_the_last_overlap_is_shown_with_other_faults() {
     let (rows, ..) = run.explain("k3");
     assert_eq!(invoked(&rows), [40, 42].map(|op| format!("submit k3 op-{op}")));
     assert_eq!(faults(&rows), [4, 4]);
+}
+
+#[test]
+fn only_one_line_of_a_check_is_drawn_with_the_faults_of_its_operations() {
+    let mut run = Run::default();
+    for from in [10, 1000, 2000] {
+        run.op("k3", from, from + 5);
+        run.call(from, from + 1, [APP, DB], "INSERT INTO payments");
+    }
+    run.results.faults.extend([(0, 20), (1, 500)].map(|(id, start)| FaultReport {
+        id: FaultId(id),
+        kind: "kill".into(),
+        nodes: vec![APP, DB],
+        start: Some(ms(start)),
+        stop: Some(ms(start + 200)),
+        bit: true,
+        effect: String::new(),
+    }));
+    let (rows, ..) = run.explain("op-10\nop-1000");
+    assert_eq!(invoked(&rows), ["submit k3 op-10"]);
+    let marked: Vec<_> = rows.iter().filter(|it| it.fault.is_some()).map(|it| &it.from).collect();
+    assert_eq!(marked, ["app", "db"]);
+    let (rows, ..) = run.explain("op-10 op-2000\nop-1000");
+    assert_eq!((invoked(&rows).len(), faults(&rows)), (2, vec![0; 4]));
 }
 
 #[test]
