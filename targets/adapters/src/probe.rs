@@ -6,12 +6,14 @@
 //! `tcp {addr} TEXT` sends a line and reads until the server closes the connection. ` => ` and steps that read the response may follow, as in `GET http://{addr}/role =>
 //! json | at /role | expect leader`: the probe succeeds unless a step fails.
 
+use std::net::SocketAddr;
 use std::path::Path;
 use std::time::Duration;
 
 use danso_engine::target::Member;
 use danso_engine::target::action::Lookup;
 use danso_engine::target::script::{CommandTemplate, is_inert};
+use danso_sandbox::network::{Backend, Party};
 use danso_sandbox::shell::{self, Command, Failure};
 use danso_vocab::Value;
 use danso_vocab::time::human;
@@ -224,7 +226,9 @@ impl Probe {
             }
             ProbeKind::Tcp => {
                 let awaited = if body.is_some() { "complete response" } else { "connection" };
-                let response = tokio::time::timeout(limit, exchange(&argument, body)).await;
+                let address = member.and_then(|member| behind_relay(member, &argument));
+                let address = address.as_ref().unwrap_or(&argument);
+                let response = tokio::time::timeout(limit, exchange(address, body)).await;
                 response
                     .map_err(|_| format!("{argument}: no {awaited} within {limit:?}"))?
                     .map_err(|e| format!("{argument}: {e}"))
@@ -253,6 +257,15 @@ impl Probe {
             Some(Err(ReadError::BadResponse(why))) => Err(why),
         }
     }
+}
+
+/// The node's own address, if `address` is that of its relay in the network `proxy`. A relay accepts
+/// connections before its node listens.
+fn behind_relay(member: &Member, address: &str) -> Option<String> {
+    let address: SocketAddr = address.parse().ok()?;
+    let is_relay = member.network.backend() == Backend::Proxy
+        && address == member.reached_from(Party::Control, address.port());
+    is_relay.then(|| member.listen(address.port()).to_string())
 }
 
 /// Connects; with a line, sends it and reads the beginning of the response.
