@@ -45,8 +45,12 @@ impl CrashPoints {
         let line = |(pair, calls): (String, Vec<&CrashPoint>)| {
             let sum =
                 |count: fn(&CrashPoint) -> usize| calls.iter().map(|it| count(it)).sum::<usize>();
+            let starts = match sum(|call| (!call.during_load && !call.is_tried()).into()) {
+                0 => String::new(),
+                count => format!("; untried calls that only a start makes: {count}"),
+            };
             format!(
-                "{pair}: {} of {} calls tried, with {} of their {} actions; faults: {}",
+                "{pair}: {} of {} calls tried, with {} of their {} actions; faults: {}{starts}",
                 sum(|call| call.is_tried().into()),
                 calls.len(),
                 sum(CrashPoint::tried_actions),
@@ -55,7 +59,14 @@ impl CrashPoints {
             )
         };
         let unseen = self.unavailable.iter().map(|why| format!("not seen: {why}"));
-        unseen.chain(pairs.into_iter().map(line)).collect()
+        let lacks =
+            |action: &str| !self.points.is_empty() && self.actions.iter().all(|it| it != action);
+        let left_out = [("lose-request", "lost", "reset"), ("hold-request", "late", "hold")];
+        let left_out =
+            left_out.into_iter().filter(|(action, ..)| lacks(action)).map(|(_, how, kind)| {
+                format!("left out: {how} messages, which `{kind}` in `faults` allows")
+            });
+        unseen.chain(pairs.into_iter().map(line)).chain(left_out).collect()
     }
 }
 
@@ -82,6 +93,7 @@ mod tests {
     fn each_pair_of_services_has_a_line() {
         let call = |point: &str, injected| CrashPoint {
             point: point.to_owned(),
+            during_load: true,
             possible: vec!["a".to_owned(), "b".to_owned()],
             trials: vec![PointTrials {
                 action: "a".to_owned(),
@@ -95,6 +107,7 @@ mod tests {
         let table = CrashPoints { points, ..CrashPoints::default() };
         let first = "app -> db: 1 of 2 calls tried, with 1 of their 4 actions; faults: 3";
         assert_eq!((&*table.pair_summaries()[0], table.untried_pairs()), (first, 3));
+        assert!(table.pair_summaries()[2].starts_with("left out: lost messages"));
         assert!(section(&table).into_string().contains("GET &lt;img"));
     }
 }

@@ -316,7 +316,15 @@ impl Enumeration {
         }
         for anomaly in anomalies {
             let names = [anomaly.clone()].into();
-            let first = purpose.suspects(observed, &names).into_iter().next();
+            let suspects = purpose.suspects(observed, &names);
+            let first = suspects.first().cloned();
+            let has_evidence = suspects.iter().any(|it| it.has_evidence);
+            if purpose.is_at_calls && !has_evidence && !observed.has_diagram(anomaly) {
+                // Faults at calls follow each other too closely for the time to clear any.
+                for experiment in suspects.iter().filter_map(|it| it.experiment.as_ref()) {
+                    tally.cell(experiment, plan).suspected.insert(anomaly.clone());
+                }
+            }
             if let Some(Suspect { experiment: Some(experiment), has_evidence, .. }) = first {
                 let cell = tally.cell(&experiment, plan);
                 match has_evidence && experiment.followed_by.is_none() {

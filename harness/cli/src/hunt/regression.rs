@@ -1,7 +1,8 @@
 //! [`Regression`]: makes a test of an anomaly that is small, and that fails reliably.
 //!
 //! The anomaly of a chain is caused by one of its sequences, so the suspects are run alone; that of
-//! another schedule is shrunk by `danso shrink`. Either result may show the anomaly only by chance.
+//! another schedule is provoked at the calls of its diagram, or else shrunk by `danso shrink`. Either
+//! result may show the anomaly only by chance.
 //! The test then repeats its faults, until it has failed several times in a row.
 
 mod isolate;
@@ -15,7 +16,7 @@ use danso_vocab::stored::RunOptions;
 use danso_vocab::{Plan, codec};
 
 use super::finding::{self, CONFIRMATIONS, Reproducer};
-use super::points::{Observation, Suspect};
+use super::points::{Observation, Purpose, Suspect};
 use super::site::PointAction;
 use super::{chain, conditions, trial};
 use crate::check::load;
@@ -38,6 +39,7 @@ const CHAIN_CONFIRMATIONS: u32 = 3;
 const MIN_ROUND: Duration = Duration::from_secs(10);
 
 /// An anomaly, and where its test is to be written.
+#[derive(Clone)]
 pub(super) struct Regression {
     /// The folder of the run that showed it; `None` if another run has led to a test already.
     pub(super) run: Option<PathBuf>,
@@ -46,6 +48,8 @@ pub(super) struct Regression {
     pub(super) live: bool,
     /// Empty unless the plan is a chain.
     pub(super) suspects: Vec<Suspect>,
+    /// Other runs that may show it, with faults at calls between services.
+    pub(super) at_calls: Vec<(Plan, Purpose)>,
     /// The names of its anomalies.
     pub(super) names: BTreeSet<String>,
     /// The evidence, in one sentence.
@@ -87,7 +91,11 @@ impl Regression {
             return self.examine(self.isolate(effort)?.unwrap_or_default(), effort);
         };
         let history = finding::shrink_history(run, out, *deadline, interrupt)?;
-        let test = match (self.suspects.first(), self.isolate(effort)?) {
+        let isolated = match self.isolate(effort)? {
+            Some(test) if is_reliable(test.rate) => Some(test),
+            test => self.isolate_at_calls(effort)?.or(test),
+        };
+        let test = match (self.suspects.first(), isolated) {
             (_, Some(test)) => test,
             (Some(suspect), None) if effort.is_over() => {
                 let plan = chain::prefix(&self.plan, &suspect.name, ROUNDS[0], round_time(suspect));

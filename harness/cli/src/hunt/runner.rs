@@ -310,7 +310,7 @@ impl HuntState<'_> {
                     observed: &points,
                 },
                 finding::identities(results, &subjects),
-            ),
+            )?,
             None if verdict == Verdict::Unknown => {
                 let folder = ended.folder.as_deref().map(|folder| self.relative(folder));
                 outcome::count_undecided(&mut self.hunt.undecided, &reason, folder)

@@ -193,6 +193,11 @@ impl PointAction {
             || self.kind() == ReplyReset.kind()
     }
 
+    /// Whether it only delays a message.
+    pub(super) fn is_hold(self) -> bool {
+        matches!(self, PointAction::HoldRequest | PointAction::HoldReply)
+    }
+
     pub(super) fn kills_callee(self) -> bool {
         matches!(self, PointAction::KillCalleeBefore | PointAction::KillCalleeAfter)
     }

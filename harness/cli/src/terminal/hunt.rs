@@ -190,7 +190,9 @@ fn call_table(table: &CrashPoints) {
     if table.points.is_empty() {
         return;
     }
-    let shown = table.excerpt(MAX_POINTS);
+    let mut listed = table.clone();
+    listed.points.retain(|call| call.during_load || call.is_tried());
+    let shown = listed.excerpt(MAX_POINTS);
     say!("actions  faults  call");
     for call in &shown {
         let actions = format!("{} of {}", call.tried_actions(), call.possible.len());

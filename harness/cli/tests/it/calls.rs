@@ -339,3 +339,27 @@ fn proxies_do_not_see_calls() {
     danso(dir.path(), &words.split(' ').collect::<Vec<_>>())
         .says("left out: calls between services");
 }
+
+#[test]
+#[ignore = "nightly"]
+fn the_test_of_a_hunt_has_faults_at_one_call() {
+    require!(has_switch(), "the network switch: `danso doctor` says how to enable it");
+    let (_turn, dir) = (turn(), shop());
+    let words = "hunt shop.toml --until-found --faults reset --jobs 1 --seed 1 --json";
+    let ran = danso(dir.path(), &words.split(' ').collect::<Vec<_>>());
+    let hunt: Value = serde_json::from_str(&ran.exits(1).out).unwrap();
+    let found = &hunt["found"][0];
+    assert!(found["trigger"].to_string().contains("POST /charges"), "{hunt:#}");
+    danso(dir.path(), &["run", found["test"].as_str().unwrap()]).exits(1).says("lose-reply");
+}
+
+#[test]
+fn a_relay_does_not_make_its_node_ready() {
+    let (_turn, dir) = (turn(), tempfile::tempdir().unwrap());
+    let test = "workload = 'register'\nfaults = 'none'\n\
+        client = { kind = 'command', command = ['true'] }\n\
+        [target]\nkind = 'process'\nnodes = 1\ncommand = ['sleep', '600']\nports = [8080]\n\
+        ready = 'tcp {addr}'\nready-timeout = '1s'\n";
+    std::fs::write(dir.path().join("t.toml"), test).unwrap();
+    danso(dir.path(), &["run", "t.toml", "--network", "proxy"]).says("Connection refused");
+}

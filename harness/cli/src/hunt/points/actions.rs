@@ -32,7 +32,8 @@ pub(super) fn allowed(spec: &Spec, kinds: &[String], nodes: u16) -> Vec<PointAct
 /// Those for calls between services that go with these kinds of faults.
 pub(super) fn allowed_at_calls(kinds: &[String]) -> Vec<PointAction> {
     let has = |name: &str| kinds.iter().any(|kind| kind == name);
-    let may_hold = has("hold") || has("delay");
+    // TCP turns a short partition into a delay.
+    let may_hold = has("hold") || has("delay") || has("partition");
     let allows = |action: &PointAction| match action {
         PointAction::HoldRequest | PointAction::HoldReply => may_hold,
         PointAction::DeliverLate => may_hold && has("reset"),

@@ -1,36 +1,29 @@
 //! [`CallSearch`]: tries every action at every call between services.
 //!
-//! It needs no survey, because every run reports its calls. In a run of experiments, each rare call
-//! has a chain of its own, so that no occurrence of it passes while another call is tried. The frequent
-//! ones take turns in one chain. Kills have runs of their own: they interrupt all operations, and so
-//! hide what another fault has caused.
+//! It needs no survey, because every run reports its calls.
+
+mod choice;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use danso_reports::hunt::{CrashPoint, CrashPoints};
+use danso_vocab::codec::call_row::CallRow;
 use danso_vocab::point::Point;
 use danso_vocab::{Plan, Rng, Schedule};
 
+use self::choice::{Call, Chain, FREQUENT, Turn, calls, choose, possible};
 use super::observe::Observation;
 use super::purpose::Purpose;
 use super::sequence::Sequencer;
 use crate::hunt::chain;
-use crate::hunt::site::{Experiment, PointAction, Reach, Role, Site, Situation};
+use crate::hunt::site::PointAction;
 use crate::hunt::system::HuntedSystem;
-use crate::hunt::tally::{self, PointTally, Row};
+use crate::hunt::tally::{self, PointTally};
 
 /// The bounds of the load of a run, and the load before its first experiment.
 const LOAD: (Duration, Duration) = (Duration::from_secs(3), Duration::from_secs(14));
 const WARM_UP: Duration = Duration::from_millis(200);
-/// A call is frequent from this rate on, per minute.
-const FREQUENT: u64 = 300;
-/// How long an experiment waits for a frequent call, and for a rare one.
-const WAIT: (Duration, Duration) = (Duration::from_secs(3), Duration::from_secs(10));
-/// The most rare calls of one run.
-const MAX_RARE: usize = 16;
-/// The experiments at frequent calls in one run: without kills, and with.
-const FREQUENT_EXPERIMENTS: (usize, usize) = (60, 24);
 /// The time that it gets for one second of other runs: while actions are untried, afterwards, and if
 /// only nodes of one role call each other.
 const RATIOS: [f64; 3] = [2.0, 0.5, 0.2];
@@ -49,72 +42,6 @@ pub(in crate::hunt) struct CallSearch {
     runs: usize,
     /// Their time.
     pub(in crate::hunt) spent: Duration,
-}
-
-/// A call in one test.
-struct Call {
-    site: Site,
-    per_minute: u64,
-    /// Whether an experiment has waited for it in vain. It may need another fault to occur.
-    was_missed: bool,
-    /// The actions to try, each with its attempts so far.
-    actions: Vec<(PointAction, u32)>,
-}
-
-/// How often an action is repeated, relative to the others. A race shows only if another client comes
-/// at the right time, and a silence takes long.
-fn weight(action: PointAction) -> f64 {
-    match action {
-        PointAction::HoldRequest => 4.0,
-        PointAction::HoldReply => 2.0,
-        PointAction::ReplySilence => 0.2,
-        _ => 1.0,
-    }
-}
-
-/// The actions that are possible at a call, and worth trying.
-fn possible(sequencer: &Sequencer, point: &Point, row: &Row) -> Vec<PointAction> {
-    use PointAction::{HoldReply, HoldRequest, LoseRequest};
-    let (Some((caller, callee, _)), Some(facts)) = (point.as_request(), &row.call) else {
-        return Vec::new();
-    };
-    let [may_kill_caller, may_kill_callee] =
-        [caller, callee].map(|it| !sequencer.ends(it)[1].is_empty());
-    let is_possible = |action: &&PointAction| {
-        let kills_caller = action.is_crash() && !action.kills_callee();
-        (facts.has_effect || matches!(action, HoldRequest | HoldReply | LoseRequest))
-            && (facts.is_answered || !action.is_at_reply())
-            && (row.during_load || facts.during_start && kills_caller)
-            && (may_kill_caller || !kills_caller)
-            && (may_kill_callee || may_kill_caller && !action.kills_callee())
-    };
-    sequencer.call_actions.iter().filter(is_possible).copied().collect()
-}
-
-impl Call {
-    /// The index of the action that is furthest behind, and by how much.
-    fn next(&self) -> Option<(f64, usize)> {
-        let behind = |(i, (action, attempts)): (usize, &(PointAction, u32))| {
-            // The first silence comes after a second round of holds.
-            let attempts = f64::from(*attempts);
-            let delay = if *action == PointAction::ReplySilence { 0.4 } else { 0.0 };
-            (attempts / weight(*action) + delay, i)
-        };
-        self.actions.iter().enumerate().map(behind).min_by(|a, b| a.0.total_cmp(&b.0))
-    }
-
-    /// The experiment with that action, and whether it spares operations that have had a fault.
-    fn take(&mut self) -> Option<(Experiment, bool)> {
-        let (_, i) = self.next()?;
-        let (action, attempts) = &mut self.actions[i];
-        let is_frequent = self.per_minute >= FREQUENT;
-        let wait = if is_frequent { WAIT.0 } else { WAIT.1 };
-        let reach = Reach { wait, is_frequent, ..Reach::default() };
-        let turn = *attempts as usize;
-        *attempts += 1;
-        let experiment = Experiment { turn, ..Experiment::new(self.site.clone(), reach, *action) };
-        Some((experiment, !self.was_missed && turn % 3 != 2))
-    }
 }
 
 impl CallSearch {
@@ -170,8 +97,11 @@ impl CallSearch {
             point
                 .is_ok_and(|it| it.as_request().is_some_and(|(caller, callee, _)| caller != callee))
         };
+        let has_only_kills =
+            self.sequencers.values().flat_map(|it| &it.call_actions).all(|it| it.is_crash());
         let (ratio, advance) = match table.points.iter().any(is_between_roles) {
             true if table.untried_pairs() > 0 => (RATIOS[0], ADVANCE),
+            true if has_only_kills => (RATIOS[1], Duration::ZERO),
             true => (RATIOS[1], ADVANCE),
             false => (RATIOS[2], Duration::ZERO),
         };
@@ -219,141 +149,78 @@ impl CallSearch {
         plan.load.time = Duration::from_secs(left.as_secs()).clamp(LOAD.0, LOAD.1);
         let sequencer =
             Sequencer::new(&plan, system.spec(mode), system.kinds_of(mode, plan.target.nodes()))?;
-        let (mut chains, mut experiments) = (Vec::new(), Vec::new());
-        for chosen in choose(&sequencer, tally, &plan.name, round, rng) {
-            let mut sequences = Vec::new();
-            for (experiment, once_per_op) in chosen {
-                let sequence = sequencer.at_call(&experiment, once_per_op, &plan, rng);
-                sequences.push(
-                    sequence
-                        .map_err(|why| anyhow::anyhow!("{experiment} cannot be planned: {why}"))?,
-                );
-                tally.cell(&experiment, &plan).pending += 1;
-                experiments.push((chain::name(experiments.len()), experiment));
-            }
-            chains.push(sequences);
+        let all = [false, true].map(|kills| calls(&sequencer, tally, &plan.name, kills));
+        let turn = Turn::new(round, &all[1]);
+        let (plan, purpose) = planned(&sequencer, plan, choose(all, turn, rng), rng)?;
+        for (_, experiment) in &purpose.experiments {
+            tally.cell(experiment, &plan).pending += 1;
         }
-        let schedule = Schedule::new(chain::in_parallel(chains, WARM_UP));
-        let purpose = Purpose { experiments, is_at_calls: true, ..Purpose::default() };
-        let plan = Plan { schedule, left_out: Vec::new(), ..plan };
         Ok(Some((plan, purpose)).filter(|(_, purpose)| purpose.has_experiments()))
     }
-}
 
-/// The calls of a test, with their kills or with their other actions.
-fn calls(sequencer: &Sequencer, tally: &PointTally, test: &str, kills: bool) -> Vec<Call> {
-    let call = |(service, name, row): (&str, &str, &Row)| {
-        let (point, per_minute) =
-            (name.parse::<Point>().ok()?, *row.call.as_ref()?.rates.get(test)?);
-        let actions =
-            possible(sequencer, &point, row).into_iter().filter(|it| it.is_crash() == kills);
-        let actions: Vec<_> = actions.map(|action| (action, row.attempts(action))).collect();
-        let (situation, role) = match row.during_load {
-            true => (Situation::Load, Role::Any),
-            false => (Situation::Restart, Role::Starting),
+    /// Runs like `plan` that may show its anomaly with one fault at a call, the most likely one first.
+    /// They try the calls of its diagram, and the rare ones, which a crash may have kept out of it.
+    ///
+    /// # Errors
+    /// If the plan is invalid.
+    pub(in crate::hunt) fn narrow(
+        &self,
+        system: &HuntedSystem,
+        tally: &PointTally,
+        plan: &Plan,
+        diagram: &[CallRow],
+    ) -> anyhow::Result<Vec<(Plan, Purpose)>> {
+        let Some(mode) = system.mode_of(plan).filter(|_| self.is_enabled && !diagram.is_empty())
+        else {
+            return Ok(Vec::new());
         };
-        let site = Site { service: service.to_owned(), point, situation, role, opened_by: None };
-        let was_missed = row.cells.iter().any(|cell| cell.missed > 0);
-        (!actions.is_empty()).then_some(Call { site, per_minute, was_missed, actions })
-    };
-    tally.calls().filter_map(call).collect()
-}
-
-/// The chains of the run of a test with this number.
-fn choose(
-    sequencer: &Sequencer,
-    tally: &PointTally,
-    test: &str,
-    round: usize,
-    rng: &mut Rng,
-) -> Vec<Vec<(Experiment, bool)>> {
-    let [others, kills] = [false, true].map(|kills| calls(sequencer, tally, test, kills));
-    // Kills have fewer actions, and take longer.
-    let has_kills = others.is_empty() || !kills.is_empty() && round % 3 == 1;
-    let mut all = if has_kills { kills } else { others };
-    rng.shuffle(&mut all);
-    let (starts, in_load): (Vec<_>, Vec<_>) =
-        all.into_iter().partition(|it| it.site.role == Role::Starting);
-    let (mut frequent, mut rare): (Vec<_>, Vec<_>) =
-        in_load.into_iter().partition(|it| it.per_minute >= FREQUENT);
-    let by_turn = |a: &Call, b: &Call| {
-        let [a, b] = [a, b].map(|call| call.next().map_or(f64::MAX, |(behind, _)| behind));
-        a.total_cmp(&b)
-    };
-    rare.sort_by_key(|call| call.per_minute);
-    rare.sort_by(by_turn);
-    let own_chain =
-        |mut call: Call| (0..call.actions.len() + 2).filter_map(|_| call.take()).collect();
-    let mut chains: Vec<Vec<_>> = rare.into_iter().take(MAX_RARE).map(own_chain).collect();
-    // Kills at frequent calls keep the caller down for so long that rare calls hardly occur.
-    if has_kills && !chains.is_empty() && round % 2 == 1 {
-        return chains;
-    }
-    let length = if has_kills { FREQUENT_EXPERIMENTS.1 } else { FREQUENT_EXPERIMENTS.0 };
-    // A start makes its calls once, so they would look rare, and keep their node restarting.
-    let is_tried = |call: &Call| call.actions.iter().all(|(_, attempts)| *attempts > 0);
-    if frequent.iter().all(is_tried) {
-        frequent.extend(starts);
-    }
-    let next = |_| frequent.iter_mut().min_by(|a, b| by_turn(a, b))?.take();
-    chains.push((0..length).map_while(next).collect());
-    chains
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::plan::options::TestOptions;
-
-    /// The chains of a run in the example with two roles, of which `db` is spared.
-    fn chains(round: usize) -> Vec<Vec<String>> {
-        let test =
-            concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/examples/services/services.toml");
-        let (test, faults) = (test.to_owned(), Some("kill".to_owned()));
-        let set = vec!["schedule.spare=db".to_owned()];
-        let system =
-            HuntedSystem::new(&TestOptions { test, faults, set, ..TestOptions::default() })
-                .unwrap();
-        let plan = system.draw(0, true, &Rng::new(1)).unwrap();
-        let kinds = ["kill", "reset", "hold"].map(str::to_owned);
-        let sequencer = Sequencer::new(&plan, system.spec(0), &kinds).unwrap();
-        let mut tally = PointTally::default();
-        for (name, rate) in [("PUT /rare", 20), ("PUT /#", 900), ("GET /#", 900)] {
-            let facts = tally.add_call("web", &Point::request("web", "db", name), true).unwrap();
-            (facts.has_effect, facts.is_answered) = (name != "GET /#", true);
-            facts.rates.insert(plan.name.clone(), rate);
+        let sequencer =
+            Sequencer::new(plan, system.spec(mode), system.kinds_of(mode, plan.target.nodes()))?;
+        let is_suspect = |call: &Call| {
+            call.site.point.as_request().is_some_and(|(caller, callee, name)| {
+                let is_drawn = diagram.iter().any(|row| row.text.starts_with(name));
+                caller != callee && (is_drawn || call.per_minute < FREQUENT)
+            })
+        };
+        let mut faults =
+            diagram.iter().filter_map(|row| plan.schedule.injections.get(row.fault?.0 as usize));
+        let turns = match faults.any(|it| it.fault.kind == PointAction::Kill.kind()) {
+            true => [Turn::Kills, Turn::RareKills, Turn::Messages],
+            false => [Turn::Messages, Turn::Kills, Turn::RareKills],
+        };
+        let (mut plan, mut rng) = (plan.clone(), Rng::new(plan.seed).split("narrow"));
+        plan.load.time = LOAD.1;
+        let mut runs = Vec::new();
+        for turn in turns {
+            let mut all = [false, true].map(|kills| calls(&sequencer, tally, &plan.name, kills));
+            all.iter_mut().for_each(|calls| calls.retain(is_suspect));
+            runs.push(planned(&sequencer, plan.clone(), choose(all, turn, &mut rng), &mut rng)?);
         }
-        let words = |chain: Vec<(Experiment, bool)>| {
-            let word = |it: &Experiment| {
-                format!("{} {}", it.action.word(), it.site.point.as_request().unwrap().2)
-            };
-            let mut words: Vec<_> = chain.iter().map(|(experiment, _)| word(experiment)).collect();
-            words.sort();
-            words.dedup();
-            words
-        };
-        choose(&sequencer, &tally, &plan.name, round, &mut Rng::new(1))
-            .into_iter()
-            .map(words)
-            .collect()
+        runs.retain(|(_, purpose)| purpose.has_experiments());
+        Ok(runs)
     }
+}
 
-    #[test]
-    fn a_rare_call_has_its_own_chain_and_a_read_only_some_actions() {
-        let [rare, frequent] = &chains(0)[..] else { panic!("{:?}", chains(0)) };
-        assert!(rare.len() == 7 && rare.iter().all(|it| it.ends_with("/rare")), "{rare:?}");
-        let reads: Vec<_> = frequent.iter().filter(|it| it.contains("GET")).collect();
-        assert_eq!(reads, ["hold-reply GET /#", "hold-request GET /#", "lose-request GET /#"]);
-        assert_eq!(frequent.len(), 3 + 7);
+/// `plan` with these chains in place of its schedule.
+fn planned(
+    sequencer: &Sequencer,
+    plan: Plan,
+    chosen: Vec<Chain>,
+    rng: &mut Rng,
+) -> anyhow::Result<(Plan, Purpose)> {
+    let (mut chains, mut experiments) = (Vec::new(), Vec::new());
+    for chain in chosen {
+        let mut sequences = Vec::new();
+        for (experiment, once_per_op) in chain {
+            let sequence = sequencer.at_call(&experiment, once_per_op, &plan, rng);
+            sequences.push(
+                sequence.map_err(|why| anyhow::anyhow!("{experiment} cannot be planned: {why}"))?,
+            );
+            experiments.push((chain::name(experiments.len()), experiment));
+        }
+        chains.push(sequences);
     }
-
-    #[test]
-    fn a_spared_callee_is_never_killed() {
-        assert_eq!(chains(4)[1], ["kill-caller-after PUT /#", "kill-caller-before PUT /#"]);
-    }
-
-    #[test]
-    fn kills_at_rare_calls_first_have_a_run_of_their_own() {
-        assert_eq!(chains(1), [["kill-caller-after PUT /rare", "kill-caller-before PUT /rare"]]);
-    }
+    let schedule = Schedule::new(chain::in_parallel(chains, WARM_UP));
+    let purpose = Purpose { experiments, is_at_calls: true, ..Purpose::default() };
+    Ok((Plan { schedule, left_out: Vec::new(), ..plan }, purpose))
 }

@@ -17,9 +17,16 @@ use crate::shrink::settings::Relevance;
 const LIKELY_SUSPECTS: usize = 3;
 /// Sequences up to this length get the larger number of rounds at once.
 const QUICK: Duration = Duration::from_secs(1);
+/// The rounds of a held call. A race that shows in one of five is then missed in one run of 200.
+const RACE_ROUNDS: u32 = 24;
+
+/// Whether it holds a call that is frequent enough for many rounds.
+fn is_race(suspect: &Suspect) -> bool {
+    suspect.experiment.as_ref().is_some_and(|it| it.action.is_hold() && it.reach.is_frequent)
+}
 
 fn rounds(suspect: &Suspect) -> u32 {
-    ROUNDS[usize::from(suspect.took <= QUICK)]
+    if is_race(suspect) { RACE_ROUNDS } else { ROUNDS[usize::from(suspect.took <= QUICK)] }
 }
 
 /// The round with only the power failure that followed the fault of a suspect, and its experiment.
@@ -48,6 +55,26 @@ impl Regression {
                 (true, _) => first,
                 (false, _) => second,
             };
+        }
+        Ok(None)
+    }
+
+    /// A reliable test with one fault at a call, if one of the other runs shows the anomaly.
+    pub(super) fn isolate_at_calls(
+        &self,
+        effort: &Effort<'_>,
+    ) -> anyhow::Result<Option<Reproducer>> {
+        for (plan, purpose) in self.at_calls.iter().take_while(|_| !effort.is_over()) {
+            let (shown, observed) = self.shown(plan, self.live, effort)?;
+            if shown.is_disjoint(&self.names) {
+                continue;
+            }
+            let mut suspects = purpose.suspects(&observed, &self.names);
+            suspects.truncate(LIKELY_SUSPECTS);
+            let other = Regression { run: None, plan: plan.clone(), suspects, ..self.clone() };
+            if let Some(test) = other.isolate(effort)? {
+                return Ok(Some(test));
+            }
         }
         Ok(None)
     }
@@ -88,8 +115,9 @@ impl Regression {
         let mut rate = self.confirm(&round, rounds, once, CHAIN_CONFIRMATIONS, effort)?;
         if rate.found < rate.of && !effort.is_over() {
             let none = Frequency { found: 0, of: 0 };
-            let again = self.confirm(&round, ROUNDS[1], none, CHAIN_CONFIRMATIONS, effort)?;
-            (rounds, rate) = (ROUNDS[1], if again.of > 0 { again } else { rate });
+            rounds = if rounds < ROUNDS[1] { ROUNDS[1] } else { rounds * 2 };
+            let again = self.confirm(&round, rounds, none, CHAIN_CONFIRMATIONS, effort)?;
+            rate = if again.of > 0 { again } else { rate };
         }
         if self.run.is_none() && !is_reliable(Some(rate)) {
             return Ok(None);
@@ -101,12 +129,14 @@ impl Regression {
         let is_cause = match self.recurs(&calm, effort)? {
             Recurrence::Gone => rate.found > 1 || suspect.has_evidence,
             Recurrence::Over => suspect.has_evidence,
+            // Whether the load alone shows a race depends on the machine, so the holds stay.
+            Recurrence::Recurs if is_race(suspect) => false,
             Recurrence::Recurs => {
                 return self.reinforce(&calm, Reproducer::default(), effort).map(Some);
             }
         };
         let mut relevance = Relevance::new(&round);
-        if is_reliable(Some(rate)) {
+        if is_reliable(Some(rate)) && !is_race(suspect) {
             (round, rate, relevance) = self.smaller_round((round, rate), rounds, effort)?;
         }
         let settings = relevance.described(&round);

@@ -32,20 +32,29 @@ pub(super) struct InvalidRun<'a> {
 
 impl HuntState<'_> {
     /// Counts the anomalies of a run, and requests their tests. Returns whether one is new.
-    pub(super) fn found(&mut self, run: InvalidRun<'_>, identities: BTreeSet<String>) -> bool {
+    ///
+    /// # Errors
+    /// If its plan is invalid.
+    pub(super) fn found(
+        &mut self,
+        run: InvalidRun<'_>,
+        identities: BTreeSet<String>,
+    ) -> anyhow::Result<bool> {
         let (crashes, others): (BTreeSet<String>, _) =
             identities.iter().cloned().partition(|it| name_of(it) == CRASHED);
         let likely =
             |all: &BTreeSet<String>| run.observed.suspects(&names_of(all)).first().copied();
         // A crash ends its chain, in which an earlier fault may have shown another bug.
         match likely(&crashes).zip(likely(&others)) {
-            Some((one, other)) if one != other => self.add(run, crashes) | self.add(run, others),
+            Some((one, other)) if one != other => {
+                Ok(self.add(run, crashes)? | self.add(run, others)?)
+            }
             _ => self.add(run, identities),
         }
     }
 
     /// The same for anomalies that may have one cause.
-    fn add(&mut self, run: InvalidRun<'_>, identities: BTreeSet<String>) -> bool {
+    fn add(&mut self, run: InvalidRun<'_>, identities: BTreeSet<String>) -> anyhow::Result<bool> {
         let InvalidRun { number, plan, live, results, folder, purpose, observed } = run;
         let suspects = |names: &BTreeSet<String>| purpose.suspects(observed, names);
         let conditions = observed.conditions(&names_of(&identities));
@@ -68,6 +77,7 @@ impl HuntState<'_> {
             // A violation could end a run before its node has crashed.
             live: live && found.anomalies.iter().all(|name| !name.contains(':')),
             suspects: suspects(&names_of(&found.anomalies)),
+            at_calls: Vec::new(),
             names: names_of(&found.anomalies),
             reason: finding::reason(results, &names_of(&found.anomalies)),
             test,
@@ -80,7 +90,7 @@ impl HuntState<'_> {
                 self.findings.request(i, |test| regression(found, None, test));
             }
         }
-        let Some(first) = new.first() else { return false };
+        let Some(first) = new.first() else { return Ok(false) };
         let stem = folder_name(&format!("{}-{}", self.hunt.name, name_of(first)), "hunt");
         let tests = tests_folder(self.options, self.run_dir);
         let file = free_file(&tests, &stem, &self.findings.files());
@@ -116,10 +126,15 @@ impl HuntState<'_> {
         };
         self.observer.found(&found);
         if makes_tests {
-            self.findings.request(i, |test| regression(&found, Some(folder), test));
+            let (system, tally) = (&self.search.system, &self.search.corpus.crash_points);
+            let at_calls = self.search.calls.narrow(system, tally, plan, &found.diagram)?;
+            self.findings.request(i, |test| Regression {
+                at_calls,
+                ..regression(&found, Some(folder), test)
+            });
         }
         self.found.push(found);
-        true
+        Ok(true)
     }
 
     pub(super) fn shrunk(&mut self, i: usize, smallest: Reproducer) -> anyhow::Result<()> {

@@ -56,14 +56,15 @@ impl Dating {
 }
 
 /// The sequence of the fault at a call that the diagram of an anomaly shows. That is evidence if it
-/// has certainly affected the only operation of the anomaly.
+/// has certainly affected the only operation of the anomaly, or the first one that a check names.
 pub(super) fn in_diagram(anomaly: &Anomaly, plan: &Plan) -> Option<(String, bool)> {
     let rows = CallRow::from_anomaly(anomaly);
     let faults =
         || rows.iter().filter(|row| row.op.is_some()).filter_map(|row| Some((row, row.fault?)));
     let (row, fault) = faults().next()?;
     let is_certain = !row.is_guess
-        && row.op.is_some_and(|op| anomaly.ops == [op])
+        && row.op == anomaly.ops.first().copied()
+        && (anomaly.ops.len() == 1 || anomaly.name == CHECK_VIOLATED)
         && faults().all(|(_, other)| other == fault);
     Some((chain::sequence_of(&plan.schedule.injections.get(fault.0 as usize)?.fault)?, is_certain))
 }
@@ -102,6 +103,11 @@ impl Observation {
             };
             (is_connected && injected <= dating.end()).then_some(name)
         })
+    }
+
+    /// Whether the diagram of the anomaly with this name shows a fault at a call.
+    pub(in crate::hunt) fn has_diagram(&self, name: &str) -> bool {
+        self.drawn.contains_key(name)
     }
 
     /// Whether the time of one of these anomalies says anything about its cause.
