@@ -12,6 +12,11 @@ pub(super) enum Step {
     Read,
     /// With a label such as `INSERT orders`.
     Write(String),
+    /// A commit that the client has not written, and that is a call only if there are writes.
+    ImplicitCommit,
+    /// A write that also commits, such as MySQL's `CREATE TABLE`.
+    CommittedWrite,
+    Autocommit(bool),
 }
 
 /// Functions that change nothing, and keywords that can precede a parenthesis.
@@ -23,10 +28,12 @@ const HARMLESS: &str = "abs all and any array array_agg array_length as avg betw
     pg_backend_pid pg_current_wal_lsn pg_current_xact_id pg_is_in_recovery pg_sleep pg_typeof \
     random repeat replace round row select set_config substring sum then timestamp timezone \
     to_char to_json to_jsonb to_regclass to_regtype to_timestamp trim txid_current union unnest \
-    upper values varchar version when where";
+    upper values varchar version when where \
+    connection_id convert_tz current_user database found_rows if ifnull last_insert_id rand \
+    row_count schema sleep timediff unix_timestamp user utc_timestamp uuid";
 
 /// Words between a verb and the object that it changes.
-const FILLERS: [&str; 18] = [
+const FILLERS: [&str; 20] = [
     "INTO",
     "FROM",
     "ONLY",
@@ -42,6 +49,8 @@ const FILLERS: [&str; 18] = [
     "TEMPORARY",
     "UNLOGGED",
     "IGNORE",
+    "LOW_PRIORITY",
+    "HIGH_PRIORITY",
     "MATERIALIZED",
     "VIEW",
     "CONCURRENTLY",
@@ -70,7 +79,7 @@ pub(super) fn steps(tokens: &[Token<'_>]) -> Vec<Step> {
     }
 }
 
-fn is_ping(rest: &[Token<'_>]) -> bool {
+pub(super) fn is_ping(rest: &[Token<'_>]) -> bool {
     match rest {
         [] => true,
         [value] => value.kind == Kind::Value,

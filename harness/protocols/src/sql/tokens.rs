@@ -2,13 +2,17 @@
 //!
 //! It uses no crate, because it must accept any statement, even a truncated one, in microseconds.
 
-use memchr::{memchr2, memmem};
+use memchr::{memchr, memchr2, memmem};
 
-/// The lexical rules that depend on the server.
+/// The rules that depend on the server.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Dialect {
     /// Whether a backslash escapes the next character in every string.
     pub(crate) backslash_escapes: bool,
+    /// Whether double quotes enclose strings instead of identifiers.
+    pub(crate) double_quoted_strings: bool,
+    /// Whether comments, variables and implicit commits are those of MySQL and MariaDB.
+    pub(crate) is_mysql: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -25,6 +29,8 @@ pub(super) enum Kind {
 pub(super) struct Token<'a> {
     pub(super) kind: Kind,
     pub(super) text: &'a str,
+    /// The text as it was written, which must not become part of a name.
+    pub(super) source: &'a str,
     /// Whether whitespace or a comment precedes it.
     pub(super) is_spaced: bool,
 }
@@ -54,7 +60,11 @@ const BEFORE_VALUE: [&str; 12] = [
     "DEFAULT",
 ];
 
+/// The character sets that MySQL's drivers write before a string.
+const INTRODUCERS: [&str; 5] = ["_binary", "_latin1", "_utf8", "_utf8mb3", "_utf8mb4"];
+
 pub(super) fn tokens(text: &str, dialect: Dialect) -> Vec<Token<'_>> {
+    let scan = if dialect.is_mysql { scan_mysql } else { scan };
     let mut tokens = Vec::with_capacity(32);
     let (mut rest, mut is_spaced) = (text, false);
     while !rest.is_empty() {
@@ -64,9 +74,10 @@ pub(super) fn tokens(text: &str, dialect: Dialect) -> Vec<Token<'_>> {
         match kind {
             Some(Kind::Value) => {
                 remove_sign(&mut tokens);
-                tokens.push(Token { kind: Kind::Value, text: "?", is_spaced });
+                tokens.pop_if(|last| dialect.is_mysql && last.is_any(&INTRODUCERS));
+                tokens.push(Token { kind: Kind::Value, text: "?", source: text, is_spaced });
             }
-            Some(kind) => tokens.push(Token { kind, text, is_spaced }),
+            Some(kind) => tokens.push(Token { kind, text, source: text, is_spaced }),
             None => {}
         }
         (rest, is_spaced) = (after, kind.is_none());
@@ -105,6 +116,33 @@ fn scan(bytes: &[u8], dialect: Dialect) -> (Option<Kind>, usize) {
             (Some(Kind::Word), length)
         }
         _ => (Some(Kind::Symbol), operator(bytes)),
+    }
+}
+
+/// As [`scan`], with the tokens that differ in MySQL.
+fn scan_mysql(bytes: &[u8], dialect: Dialect) -> (Option<Kind>, usize) {
+    match bytes {
+        [b'#', ..] | [b'-', b'-'] | [b'-', b'-', 0..=b' ', ..] => {
+            (None, memchr(b'\n', bytes).unwrap_or(bytes.len()))
+        }
+        [b'-', b'-', ..] => (Some(Kind::Symbol), 1),
+        [b'/', b'*', rest @ ..] => {
+            (None, memmem::find(rest, b"*/").map_or(bytes.len(), |at| at + 4))
+        }
+        [b'"', ..] if dialect.double_quoted_strings => {
+            (Some(Kind::Value), quoted(bytes, dialect.backslash_escapes))
+        }
+        [b'@' | b'$' | b'e' | b'E', ..] => {
+            let is_part = |byte: &&u8| is_word(**byte) || b"@$".contains(byte);
+            (Some(Kind::Word), bytes.iter().take_while(is_part).count())
+        }
+        [b':', b'=', ..] => (Some(Kind::Symbol), 2),
+        _ => match scan(bytes, dialect) {
+            (kind @ Some(Kind::Symbol), length) => {
+                (kind, memchr2(b'#', b'@', &bytes[..length]).unwrap_or(length))
+            }
+            other => other,
+        },
     }
 }
 

@@ -1,5 +1,6 @@
 //! [`Transactions`]: turns each [`Statement`] of a connection into a request.
 
+use super::mysql;
 use super::steps::{Step, steps};
 use super::text::text;
 use super::tokens::{Dialect, Token, tokens};
@@ -20,7 +21,10 @@ impl Statement {
         let tokens = tokens(&sql, dialect);
         let tokens = if is_complete { &tokens } else { without_incomplete_end(&tokens) };
         let (mut texts, mut all) = (Vec::new(), Vec::new());
-        for part in tokens.split(|token| token.is(";")).filter(|part| !part.is_empty()) {
+        let steps = if dialect.is_mysql { mysql::steps } else { steps };
+        let is_compound = dialect.is_mysql && mysql::is_compound(tokens);
+        let parts = tokens.split(|token| token.is(";") && !is_compound);
+        for part in parts.filter(|part| !part.is_empty()) {
             texts.push(text(part));
             all.extend(steps(part));
         }
@@ -43,6 +47,14 @@ impl Statement {
 
     pub(crate) fn name(&self) -> &str {
         &self.name
+    }
+
+    /// Whether it has changed nothing if it has affected no rows.
+    pub(crate) fn changes_only_rows(&self) -> bool {
+        let changes_rows = |label: &str| {
+            matches!(label.split(' ').next(), Some("INSERT" | "UPDATE" | "DELETE" | "REPLACE"))
+        };
+        self.steps.iter().all(|step| matches!(step, Step::Write(label) if changes_rows(label)))
     }
 
     /// The approximate number of bytes that it occupies.
@@ -71,12 +83,14 @@ fn without_incomplete_end<'a, 'b>(tokens: &'a [Token<'b>]) -> &'a [Token<'b>] {
     &tokens[..end]
 }
 
-/// The explicit transactions of a connection.
+/// The transactions of a connection.
 #[derive(Debug, Default)]
 pub(crate) struct Transactions {
     count: u64,
     /// The writes of the current transaction.
     open: Option<Members>,
+    /// Whether autocommit is off, so that any read or write starts a transaction.
+    begins_implicitly: bool,
 }
 
 impl Transactions {
@@ -88,25 +102,42 @@ impl Transactions {
         }
     }
 
+    pub(crate) fn set_autocommit(&mut self, is_on: bool) {
+        self.begins_implicitly = !is_on;
+    }
+
     /// The request that runs `statement`, without its id and values; `None` if it makes no call.
     pub(crate) fn run(&mut self, statement: &Statement) -> Option<Request> {
         let mut request = Request::default();
         let (mut commit, mut uses_data) = (None, false);
         for step in &statement.steps {
+            if self.begins_implicitly && matches!(step, Step::Read | Step::Write(_)) {
+                self.set_open(true);
+            }
+            if let Step::Autocommit(is_on) = *step {
+                let commits = is_on && self.begins_implicitly;
+                self.set_autocommit(is_on);
+                if !commits {
+                    continue;
+                }
+            }
             if self.open.is_some() && !matches!(step, Step::Begin | Step::Rollback) {
                 request.transaction = Some(self.count);
             }
-            uses_data |= matches!(step, Step::Read | Step::Write(_));
+            uses_data |= matches!(step, Step::Read | Step::Write(_) | Step::CommittedWrite);
             match (step, &mut self.open) {
                 (Step::Begin, _) => self.set_open(true),
                 (Step::Rollback, _) => self.set_open(false),
                 (Step::Read, _) => {}
                 (Step::Write(label), Some(writes)) => writes.add(label),
                 (Step::Write(_), None) => request.has_effect = true,
-                (Step::Commit, open) => {
+                (Step::CommittedWrite, open) => (*open, request.has_effect) = (None, true),
+                (Step::Commit | Step::ImplicitCommit | Step::Autocommit(_), open) => {
                     let writes = open.take().unwrap_or_default();
                     request.has_effect |= !writes.is_empty();
-                    commit = Some(writes.name("COMMIT"));
+                    if *step == Step::Commit || !writes.is_empty() {
+                        commit = Some(writes.name("COMMIT"));
+                    }
                 }
             }
         }
