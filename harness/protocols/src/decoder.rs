@@ -2,9 +2,10 @@
 
 use crate::bursts::Bursts;
 use crate::event::{Event, Side};
+use crate::kafka::TopicNames;
 use crate::protocol::{Ids, Match, Protocol, Stop};
 use crate::values::first;
-use crate::{http, postgres, redis, tls};
+use crate::{http, kafka, mysql, postgres, redis, tls};
 
 /// The number of bytes after which every detector has decided.
 const DETECTION_BYTES: usize = 32;
@@ -13,18 +14,20 @@ struct Detector {
     /// The side that sends first.
     side: Side,
     detect: fn(&[u8]) -> Match,
-    start: fn() -> Box<dyn Protocol>,
+    start: fn(&TopicNames) -> Box<dyn Protocol>,
 }
 
 /// One row for each protocol. No bytes may match two of them.
-const DETECTORS: [Detector; 4] = [
+const DETECTORS: [Detector; 6] = [
     Detector { side: Side::Client, detect: http::calls::detect, start: start::<http::calls::Http> },
+    Detector { side: Side::Client, detect: kafka::detect, start: kafka::start },
+    Detector { side: Side::Server, detect: mysql::detect, start: start::<mysql::Mysql> },
     Detector { side: Side::Client, detect: postgres::detect, start: start::<postgres::Postgres> },
     Detector { side: Side::Client, detect: redis::detect, start: start::<redis::Redis> },
     Detector { side: Side::Client, detect: tls::detect, start: start::<tls::Tls> },
 ];
 
-fn start<P: Protocol + Default + 'static>() -> Box<dyn Protocol> {
+fn start<P: Protocol + Default + 'static>(_: &TopicNames) -> Box<dyn Protocol> {
     Box::<P>::default()
 }
 
@@ -36,9 +39,15 @@ pub struct Decoder {
     /// The first bytes and their sender, while they are too few for the detection.
     undecided: Option<(Side, Vec<u8>)>,
     ids: Ids,
+    topics: TopicNames,
 }
 
 impl Decoder {
+    /// A decoder that shares `topics` with those of the other connections of a network.
+    pub fn new(topics: TopicNames) -> Decoder {
+        Decoder { topics, ..Decoder::default() }
+    }
+
     /// Consumes bytes that `side` has sent, up to the end of the first event, or all of them if they
     /// complete none. Returns their number, which is at least one unless `bytes` is empty.
     pub fn feed(&mut self, side: Side, bytes: &[u8]) -> (usize, Option<Event>) {
@@ -53,9 +62,9 @@ impl Decoder {
                 Ok((length, None)) => used += length,
                 Ok((length, event)) => return (used + length, event),
                 Err(Stop::Lost) => self.give_up(),
-                Err(Stop::Tls) => {
-                    self.protocol = Some(start::<tls::Tls>());
-                    break;
+                Err(Stop::Tls(length)) => {
+                    self.protocol = Some(Box::<tls::Tls>::default());
+                    used += length;
                 }
             }
         }
@@ -80,7 +89,7 @@ impl Decoder {
         let rows = DETECTORS.iter().filter(|row| row.side == side && side == sender);
         let find = |answer| rows.clone().find(|row| (row.detect)(&seen) == answer);
         if let Some(row) = find(Match::Yes) {
-            self.protocol = Some((row.start)());
+            self.protocol = Some((row.start)(&self.topics));
             if self.feed(side, &earlier).1.is_some() {
                 // The decoder has failed already, and this unreported burst must get no reply.
                 self.give_up();
@@ -88,7 +97,7 @@ impl Decoder {
         } else if seen.len() < DETECTION_BYTES && find(Match::Undecided).is_some() {
             self.undecided = Some((side, seen));
         } else {
-            self.protocol = Some(start::<Bursts>());
+            self.protocol = Some(Box::<Bursts>::default());
         }
     }
 }

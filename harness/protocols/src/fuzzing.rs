@@ -7,6 +7,29 @@ use crate::values::MAX_VALUES;
 
 /// The byte after which the other side sends.
 const TURN: u8 = 0xfe;
+/// The byte that makes a following [`TURN`] data. MySQL ends every result with one.
+const ESCAPE: u8 = 0xfd;
+
+/// The turns in `data`, of which the client has the first.
+#[doc(hidden)]
+pub fn turns(mut data: &[u8]) -> Vec<(Side, Vec<u8>)> {
+    let (mut turns, mut turn) = (Vec::new(), Vec::new());
+    loop {
+        data = match data {
+            [] => break,
+            [TURN, rest @ ..] => {
+                turns.push(std::mem::take(&mut turn));
+                rest
+            }
+            [ESCAPE, byte @ TURN, rest @ ..] | [byte, rest @ ..] => {
+                turn.push(*byte);
+                rest
+            }
+        };
+    }
+    turns.push(turn);
+    [Side::Client, Side::Server].into_iter().cycle().zip(turns).collect()
+}
 
 /// Treats `data` as the turns of a client and a server, separated by `0xfe`. Panics if an event is
 /// malformed, or depends on how the turns are divided.
@@ -21,8 +44,7 @@ pub fn fuzz(data: &[u8]) {
 /// The events that must be the same for every `size` of pieces.
 fn events(data: &[u8], size: usize) -> Vec<Event> {
     let (mut decoder, mut events, mut open) = (Decoder::default(), Vec::new(), Vec::new());
-    let sides = [Side::Client, Side::Server].into_iter().cycle();
-    for (turn, side) in data.split(|byte| *byte == TURN).zip(sides) {
+    for (side, turn) in turns(data) {
         for mut piece in turn.chunks(size) {
             while !piece.is_empty() {
                 let (used, event) = decoder.feed(side, piece);

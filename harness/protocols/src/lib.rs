@@ -8,6 +8,8 @@ mod decoder;
 mod event;
 mod fuzzing;
 pub mod http;
+mod kafka;
+mod mysql;
 mod name;
 mod postgres;
 mod protocol;
@@ -19,4 +21,5 @@ mod values;
 pub use decoder::Decoder;
 pub use event::{Event, Reply, Request, Side};
 #[doc(hidden)]
-pub use fuzzing::fuzz;
+pub use fuzzing::{fuzz, turns};
+pub use kafka::TopicNames;

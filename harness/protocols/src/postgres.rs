@@ -22,9 +22,11 @@ const MAX_FIELDS: usize = 256;
 /// Recognizes the length and the code of a startup message, or of a request to encrypt or cancel.
 pub(crate) fn detect(bytes: &[u8]) -> Match {
     match bytes {
-        [0, 0, _, _, 0, 3, 0, _, ..] | [0, 0, _, _, 0x04, 0xd2, 0x16, 0x2e..=0x30, ..] => {
-            Match::Yes
-        }
+        // Kafka's Metadata request starts alike, but continues with a zero instead of a parameter.
+        [0, 0, _, _, 0, 3, 0, _] => Match::Undecided,
+        [0, 0, _, _, 0, 3, 0, _, 1..=255, ..]
+        | [0, 0, 0, 9, 0, 3, 0, _, 0, ..]
+        | [0, 0, _, _, 0x04, 0xd2, 0x16, 0x2e..=0x30, ..] => Match::Yes,
         [0] | [0, 0, ..] if bytes.len() < 8 => Match::Undecided,
         _ => Match::No,
     }
@@ -69,7 +71,7 @@ impl Protocol for Postgres {
             }
             Side::Server if std::mem::take(&mut self.is_negotiating) => match bytes.first() {
                 Some(b'N') => Ok((1, None)),
-                Some(b'S') => Err(Stop::Tls),
+                Some(b'S') => Err(Stop::Tls(1)),
                 _ => Err(Stop::Lost),
             },
             Side::Server => {

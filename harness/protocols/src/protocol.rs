@@ -15,8 +15,8 @@ pub(crate) type Progress = (usize, Option<Event>);
 pub(crate) enum Stop {
     /// The bytes are malformed or unsupported, or exceed a limit.
     Lost,
-    /// Both sides continue with TLS after these bytes.
-    Tls,
+    /// Both sides continue with TLS after this number of bytes.
+    Tls(usize),
 }
 
 /// Whether the first bytes of a connection belong to a protocol.

@@ -1,20 +1,33 @@
 //! The events do not depend on how a stream is divided, and are well-formed for any stream.
 
-use danso_protocols::{Decoder, Event, Side};
+use danso_protocols::{Decoder, Event};
 use proptest::prelude::*;
+
+/// Connections of the drivers in `tests/real`.
+const RECORDED: [&str; 6] = [
+    "mysql",
+    "mysql-prepared",
+    "mariadb-prepared",
+    "kafka-metadata",
+    "kafka-produce",
+    "kafka-fetch",
+];
+
+fn seed(name: impl std::fmt::Display) -> Vec<u8> {
+    std::fs::read(danso_testing::root().join(format!("ci/fuzz/corpus/calls/seed-{name}")))
+        .expect("a seed")
+}
 
 /// The corpus of the fuzz target, which starts with HTTP, PostgreSQL and Redis.
 fn seeds() -> Vec<Vec<u8>> {
-    let read =
-        |n| std::fs::read(danso_testing::root().join(format!("ci/fuzz/corpus/calls/seed-{n}")));
-    (0..5).map(|n| read(n).expect("a seed")).collect()
+    (0..5).map(seed).collect()
 }
 
 fn events(seed: &[u8], sizes: &[usize]) -> Vec<Event> {
     let (mut decoder, mut events, mut sizes) =
         (Decoder::default(), Vec::new(), sizes.iter().cycle());
-    let sides = [Side::Client, Side::Server].into_iter().cycle();
-    for (mut turn, side) in seed.split(|byte| *byte == 0xfe).zip(sides) {
+    for (side, turn) in danso_protocols::turns(seed) {
+        let mut turn = turn.as_slice();
         while let Some(size) = sizes.next().filter(|_| !turn.is_empty()) {
             let (used, mut event) = decoder.feed(side, &turn[..turn.len().min(*size)]);
             turn = &turn[used..];
@@ -37,6 +50,17 @@ proptest! {
         let whole = events(&seed, &[usize::MAX]);
         prop_assert_eq!(whole.len(), 6);
         prop_assert_eq!(events(&seed, &sizes), whole);
+    }
+}
+
+#[test]
+fn recorded_streams_are_decoded_in_any_division() {
+    for name in RECORDED {
+        let seed = seed(name);
+        let whole = events(&seed, &[usize::MAX]);
+        assert_eq!(whole.is_empty(), name == "kafka-metadata", "{name}");
+        (1..40).for_each(|size| assert_eq!(events(&seed, &[size]), whole, "{name}"));
+        danso_vocab::fuzz::mutate(&[&seed], 200, danso_protocols::fuzz);
     }
 }
 

@@ -3,7 +3,9 @@
 mod bursts;
 mod division;
 mod http;
+mod kafka;
 mod memory;
+mod mysql;
 mod postgres;
 mod redis;
 mod sql;

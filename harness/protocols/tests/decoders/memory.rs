@@ -6,6 +6,7 @@ use std::cell::Cell;
 use crate::postgres::{logged_in, parse};
 use crate::redis::commands;
 use crate::talk::Talk;
+use crate::{kafka, mysql};
 
 const LIMIT: isize = 64 << 10;
 const GIGABYTE: usize = 1 << 30;
@@ -40,9 +41,11 @@ fn a_huge_body_is_skipped() {
     let piece = vec![b'a'; 1 << 20];
     let http = format!("PUT / HTTP/1.1\r\nContent-Length: {}\r\n\r\n", GIGABYTE + 2);
     let redis = format!("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n${GIGABYTE}\r\n");
+    let produce = [0, GIGABYTE + 2].map(|length| kafka::produce_head(1, "a", length)).concat();
     for (mut talk, start, name) in [
         (Talk::default(), http.as_bytes(), "0! PUT /"),
         (Talk::default(), redis.as_bytes(), "0! SET k"),
+        (Talk::default(), &produce, "1! Produce a"),
         (logged_in(), b"Q\x40\0\0\x0eCALL f('", "0! CALL f …"),
     ] {
         let before = USED.get();
@@ -61,6 +64,43 @@ fn prepared_statements_are_forgotten() {
         talk.client(parse(&format!("s{n}"), "UPDATE a SET b = $1"));
     }
     assert!(USED.get() - before < LIMIT);
+}
+
+#[test]
+fn a_mysql_packet_of_many_parts_is_skipped() {
+    let mut part = mysql::query(&format!("CALL f('{}", "a".repeat(0xff_ffff - 9)));
+    let (mut talk, before) = (mysql::logged_in(0), USED.get());
+    for sequence in 0..64 {
+        part[3] = sequence;
+        assert!(talk.client(&part).is_empty() && USED.get() - before < LIMIT);
+    }
+    assert_eq!(talk.client(mysql::packet(64, "")), ["0! CALL f …"]);
+}
+
+#[test]
+fn prepared_statements_of_mysql_are_forgotten() {
+    let (mut talk, before) = (mysql::logged_in(0), USED.get());
+    for [low, high] in (0..3_000).map(u16::to_le_bytes) {
+        talk.client(mysql::packet(0, "\x16DELETE FROM a"));
+        talk.server(mysql::packet(1, [0, low, high, 0, 0, 0, 0, 0, 0, 0, 0, 0]));
+    }
+    assert!(USED.get() - before < 3 * LIMIT);
+    assert_eq!(talk.client(mysql::packet(0, "\x17\0\0\0\0")), ["0! unknown statement"]);
+    assert_eq!(talk.client(mysql::packet(0, "\x17\0\x0b\0\0")), ["1! DELETE FROM a"]);
+}
+
+#[test]
+fn too_many_pending_queries_or_records_lead_to_bursts() {
+    for (mut talk, request) in [
+        (mysql::logged_in(0), mysql::query("CALL f()")),
+        (Talk::default(), kafka::produce_head(1, "a", 0)),
+    ] {
+        let before = USED.get();
+        assert_eq!(talk.client(request.repeat(1024)).len(), 1024);
+        assert!(!talk.decoder.is_opaque() && USED.get() - before < LIMIT);
+        talk.client(request);
+        assert!(talk.decoder.is_opaque());
+    }
 }
 
 #[test]
