@@ -1,5 +1,8 @@
 //! Decodes the traffic between real servers and real drivers, which passes through a relay.
 
+mod kafka;
+mod mysql;
+
 use std::collections::BTreeMap;
 use std::io::{Read, Write};
 use std::net::{Shutdown, TcpListener, TcpStream};
@@ -7,14 +10,17 @@ use std::os::unix::fs::MetadataExt;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
-use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{LazyLock, Mutex};
 
-use danso_protocols::{Decoder, Event, Side};
+use danso_protocols::{Decoder, Event, Side, TopicNames};
 use danso_testing::{require, wait};
 
 const PYTHON: &str = "/usr/bin/python3";
 const HOST: &str = "127.0.0.1";
+
+/// Ids are random, so all tests can share their names.
+static TOPICS: LazyLock<TopicNames> = LazyLock::new(TopicNames::default);
 
 /// A server, which ends when this is dropped.
 struct Server {
@@ -35,13 +41,24 @@ impl Server {
     /// The calls of a client, as `NAME -> STATUS`, with `!` before those with effects. `PORT` in
     /// its arguments is replaced.
     fn calls(&self, program: &str, arguments: &[&str]) -> Vec<String> {
-        let (listener, port) = listen();
+        self.calls_through(&listen().0, program, arguments)
+    }
+
+    /// As `calls`, for a server that has to know the address of the relay.
+    fn calls_through(
+        &self,
+        listener: &TcpListener,
+        program: &str,
+        arguments: &[&str],
+    ) -> Vec<String> {
+        let port = listener.local_addr().expect("an address").port();
         let (calls, is_done) = (Mutex::new(Vec::new()), AtomicBool::new(false));
         let output = std::thread::scope(|scope| {
             scope.spawn(|| {
                 let clients = listener.incoming().flatten();
                 for client in clients.take_while(|_| !is_done.load(Ordering::SeqCst)) {
-                    relay(&client, self.port, &calls);
+                    let calls = &calls;
+                    scope.spawn(move || relay(&client, self.port, calls));
                 }
             });
             let arguments = arguments.iter().map(|text| text.replace("PORT", &port.to_string()));
@@ -74,7 +91,7 @@ fn listen() -> (TcpListener, u16) {
 /// reply never precedes its request.
 fn relay(client: &TcpStream, port: u16, calls: &Mutex<Vec<String>>) {
     let server = TcpStream::connect((HOST, port)).expect("a connection");
-    let state = Mutex::new((Decoder::default(), BTreeMap::new()));
+    let state = Mutex::new((Decoder::new(TOPICS.clone()), BTreeMap::new()));
     let decode = |side, mut bytes: &[u8]| {
         let (decoder, positions) = &mut *state.lock().expect("the decoder");
         let mut calls = calls.lock().expect("the calls");
@@ -107,6 +124,14 @@ fn relay(client: &TcpStream, port: u16, calls: &Mutex<Vec<String>>) {
 
 fn runs(program: &str, arguments: &[&str]) -> bool {
     Command::new(program).args(arguments).output().is_ok_and(|output| output.status.success())
+}
+
+/// The path of a file that `ci/external/install` has installed.
+fn installed(file: &str) -> Option<String> {
+    let cache = std::env::var("HOME").map(|home| format!("{home}/.cache/danso-external"));
+    let prefixes = [std::env::var("DANSO_EXTERNAL"), Ok("/opt/danso-external".to_owned()), cache];
+    let mut paths = prefixes.into_iter().flatten().map(|prefix| format!("{prefix}/{file}"));
+    paths.find(|path| Path::new(path).exists())
 }
 
 fn postgres_programs() -> Option<PathBuf> {
