@@ -92,9 +92,14 @@ fn select(verb: &Token<'_>, rest: &[Token<'_>]) -> Step {
     if let Some(at) = rest.iter().position(|token| token.is("INTO")) {
         return write(verb, &rest[at..]);
     }
-    if rest.iter().any(|token| token.is("FROM")) {
-        return Step::Read;
-    }
+    // A query of a table is a read, whatever it computes. One of a function may not be.
+    let rest = match rest.iter().position(|token| token.is("FROM")) {
+        Some(at) => {
+            let has_schema = rest.get(at + 2).is_some_and(|token| token.is("."));
+            rest.get(at + 1..at + if has_schema { 5 } else { 3 }).unwrap_or_default()
+        }
+        None => rest,
+    };
     let is_unknown_function = |pair: &[Token<'_>]| {
         pair[0].kind == Kind::Word
             && pair[1].is("(")

@@ -1,6 +1,12 @@
 //! Writes tokens as a name, which is the same for all values and for lists of any length.
 
+use std::ops::Range;
+
 use super::tokens::{Kind, Token};
+
+/// The numbers of tokens of a select list that is left out, so that the name has room for the table.
+/// ORMs list every column. The upper bound keeps the time for nested queries linear.
+const LONG_LIST: Range<usize> = 16..2_000;
 
 /// The text of one statement.
 pub(super) fn text(tokens: &[Token<'_>]) -> String {
@@ -47,9 +53,25 @@ pub(super) fn text(tokens: &[Token<'_>]) -> String {
             Kind::Word => push_identifier(&mut out, token.text),
             Kind::Value | Kind::Symbol => out.push_str(token.text),
         }
+        if token.is("SELECT")
+            && let Some(length) = long_select_list(rest)
+        {
+            out.push_str(" …");
+            at += length;
+        }
         previous = Some(token);
     }
     out
+}
+
+/// The number of tokens before the `FROM` of this query, if they are many.
+fn long_select_list(tokens: &[Token<'_>]) -> Option<usize> {
+    let mut depth = 0;
+    let end = tokens.iter().take(LONG_LIST.end).position(|token| {
+        depth += token.nesting();
+        depth < 0 || depth == 0 && token.is_any(&["FROM", "SELECT"])
+    })?;
+    (tokens[end].is("FROM") && LONG_LIST.contains(&end)).then_some(end)
 }
 
 /// A list, with the depth of its commas.

@@ -23,6 +23,7 @@ fn names_have_no_literals_or_comments() {
         ),
         ("SELECT md5(t1.a) FROM tmp_81, \"x\ny\"", "SELECT md5(t1.a) FROM tmp_#, \"x?y\""),
         ("ALTER USER me PASSWORD 'hunter", "! ALTER USER me PASSWORD ?"),
+        ("SELECT t.a, t.b, t.c, t.d, t.e FROM t LIMIT 1", "SELECT … FROM t LIMIT ?"),
         ("DO $$ hunter $$", "! DO ?"),
     ] {
         assert_eq!(call(text), name);
@@ -41,10 +42,20 @@ fn only_writes_have_effects() {
     for quiet in ["", ";", "-- ping", "SELECT 1", "SET a = 1; SHOW b", "ROLLBACK", "DISCARD ALL"] {
         assert_eq!(call(quiet), "", "{quiet}");
     }
-    for read in ["SELECT now()", "SELECT f(a) FROM t", "WITH a AS (TABLE b FOR UPDATE) TABLE a"] {
+    for read in [
+        "SELECT now()",
+        "SELECT * FROM unnest(?)",
+        "SELECT f(a) FROM t",
+        "WITH a AS (TABLE b FOR UPDATE) TABLE a",
+    ] {
         assert_eq!(call(read), read);
     }
-    for write in ["SELECT pay(?)", "WITH a AS (DELETE FROM b) TABLE a", "TABLE a; DROP TABLE a"] {
+    for write in [
+        "SELECT pay(?)",
+        "SELECT id FROM jobs.take(?)",
+        "WITH a AS (DELETE FROM b) TABLE a",
+        "TABLE a; DROP TABLE a",
+    ] {
         assert_eq!(call(write), format!("! {write}"));
     }
     assert_eq!(call("BEGIN; CALL f(); COMMIT"), "! BEGIN; CALL f(); COMMIT [1]");
