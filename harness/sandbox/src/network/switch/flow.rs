@@ -4,7 +4,7 @@
 //! connection. No byte is forged, and none passes after one that is held or dropped. A flow uses
 //! neither descriptors nor the clock.
 
-use danso_protocols::{Decoder, Side};
+use danso_protocols::{Decoder, Side, TopicNames};
 use danso_vocab::NodeId;
 
 use super::packet::{ACK, FIN, Layout, RST, SYN, long};
@@ -78,7 +78,12 @@ fn other(side: Side) -> Side {
 
 impl Flow {
     /// A connection from the first of these ports and nodes to the second, before its SYN.
-    pub(super) fn new(key: u64, number: u64, ends: [(usize, NodeId); 2]) -> Flow {
+    pub(super) fn new(
+        key: u64,
+        number: u64,
+        ends: [(usize, NodeId); 2],
+        topics: TopicNames,
+    ) -> Flow {
         let ends = ends.map(|(port, node)| End {
             port,
             node,
@@ -89,7 +94,7 @@ impl Flow {
             held: None,
             closed: None,
         });
-        Flow { key, number, ends, decoder: Some(Decoder::default()), holds: 0, is_reset: false }
+        Flow { key, number, ends, decoder: Some(Decoder::new(topics)), holds: 0, is_reset: false }
     }
 
     /// The side that sends from this port of the switch.

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use danso_protocols::TopicNames;
 use danso_vocab::NodeId;
 
 use super::flow::{Context, Flow, Outgoing};
@@ -20,6 +21,8 @@ pub(super) struct Flows {
     flows: BTreeMap<u64, Flow>,
     /// The number of connections so far.
     opened: u64,
+    /// A client of Kafka learns the id of a topic on one connection, and uses it on another.
+    topics: TopicNames,
     context: Context,
 }
 
@@ -37,6 +40,7 @@ impl Flows {
             nodes: parties.iter().map(node).collect(),
             flows: BTreeMap::new(),
             opened: 0,
+            topics: TopicNames::default(),
             context,
         }
     }
@@ -74,7 +78,7 @@ impl Flows {
             let old = self.flows.extract_if(.., |_, flow| flow.number < *middle && !flow.is_held());
             old.for_each(|(_, flow)| self.context.observer.ended(flow.number, false));
         }
-        self.flows.insert(key, Flow::new(key, self.opened, ends));
+        self.flows.insert(key, Flow::new(key, self.opened, ends, self.topics.clone()));
     }
 
     fn forget(&mut self, key: u64) {
