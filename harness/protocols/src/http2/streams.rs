@@ -1,0 +1,120 @@
+//! [`Streams`]: the calls of an HTTP/2 connection.
+
+use std::collections::BTreeMap;
+
+use super::grpc::{self, Rpc};
+use super::headers::Headers;
+use crate::event::{Reply, Request, Side};
+use crate::http::calls::named_request;
+use crate::multiplexed::Events;
+use crate::protocol::{MAX_PENDING, Stop};
+use crate::values::{self, MAX_VALUES};
+
+/// The error code by which a server says that it has not processed a request.
+const REFUSED_STREAM: u64 = 7;
+
+/// The streams that can still have events, by their numbers.
+#[derive(Debug, Default)]
+pub(super) struct Streams(BTreeMap<u64, Stream>);
+
+#[derive(Debug)]
+enum Stream {
+    Plain(Exchange),
+    Grpc(Box<Rpc>),
+}
+
+/// As in HTTP/1, a request ends with its body, and a reply with its final head.
+#[derive(Debug)]
+struct Exchange {
+    /// The request until it is reported, and then its id.
+    request: Option<Request>,
+    id: Option<u64>,
+    status: Option<u16>,
+}
+
+impl Streams {
+    pub(super) fn headers(
+        &mut self,
+        side: Side,
+        number: u64,
+        headers: &Headers,
+    ) -> Result<(), Stop> {
+        match (side, self.0.get_mut(&number)) {
+            (Side::Client, None) => self.0.extend(Stream::open(headers).map(|it| (number, it))),
+            (Side::Server, Some(Stream::Plain(it))) => {
+                it.status = it.status.or(headers.status.filter(|status| *status >= 200));
+            }
+            (Side::Server, Some(Stream::Grpc(it))) => it.response_headers(headers),
+            _ => {}
+        }
+        if self.0.len() > MAX_PENDING { Err(Stop::Lost) } else { Ok(()) }
+    }
+
+    pub(super) fn data(&mut self, side: Side, number: u64, bytes: &[u8]) {
+        match (side, self.0.get_mut(&number)) {
+            (Side::Client, Some(Stream::Plain(Exchange { request: Some(request), .. }))) => {
+                values::extend(&mut request.values, bytes, MAX_VALUES);
+            }
+            (_, Some(Stream::Grpc(it))) => it.data(side, bytes),
+            _ => {}
+        }
+    }
+
+    /// Reports what the latest headers or data complete. `is_last` is the flag `END_STREAM`.
+    pub(super) fn end_frame(
+        &mut self,
+        side: Side,
+        number: u64,
+        is_last: bool,
+        events: &mut Events,
+    ) {
+        let is_over = match self.0.get_mut(&number) {
+            Some(Stream::Plain(it)) => it.end_frame(side, is_last, events),
+            Some(Stream::Grpc(it)) => it.end_frame(side, is_last, events),
+            None => false,
+        };
+        if is_over {
+            self.0.remove(&number);
+        }
+    }
+
+    /// Ends a stream. A call that the client has canceled has no reply.
+    pub(super) fn reset(&mut self, side: Side, number: u64, code: u64, events: &mut Events) {
+        let waiting = match self.0.remove(&number).filter(|_| side == Side::Server) {
+            Some(Stream::Plain(it)) => [it.id, None],
+            Some(Stream::Grpc(it)) => it.waiting(),
+            None => return,
+        };
+        for id in waiting.into_iter().flatten() {
+            let (status, is_idle) = (format!("RST_STREAM {code}"), code == REFUSED_STREAM);
+            events.reply(Reply { id, status, is_idle, ..Reply::default() });
+        }
+    }
+}
+
+impl Stream {
+    /// `None` if these headers start no call, like trailers and those of a tunnel.
+    fn open(headers: &Headers) -> Option<Stream> {
+        let method = std::str::from_utf8(&headers.method).ok()?;
+        let is_valid = method.bytes().all(|byte| byte.is_ascii_graphic());
+        if !is_valid || matches!(method, "" | "CONNECT") || grpc::is_built_in(&headers.path) {
+            return None;
+        }
+        Some(Rpc::open(headers).map(|it| Stream::Grpc(Box::new(it))).unwrap_or_else(|| {
+            let request = named_request(method, &headers.path, &headers.traceparent);
+            Stream::Plain(Exchange { request: Some(request), id: None, status: None })
+        }))
+    }
+}
+
+impl Exchange {
+    /// Returns whether it is over. A reply that precedes the end of its request is not reported.
+    fn end_frame(&mut self, side: Side, is_last: bool, events: &mut Events) -> bool {
+        if let Some(request) = self.request.take_if(|_| side == Side::Client && is_last) {
+            self.id = Some(events.request(request));
+        } else if let (Some(id), Some(status)) = (self.id, self.status) {
+            events.reply(Reply { id, status: status.to_string(), ..Reply::default() });
+        }
+        self.id.is_some() && self.status.is_some()
+    }
+}
