@@ -140,20 +140,25 @@ impl Direction {
 fn request(head: &[u8], id: u64) -> Option<Request> {
     let mut lines = head.trim_ascii_start().split(|byte| *byte == b'\n');
     let mut words = lines.next()?.split(|byte| *byte == b' ');
-    let (method, target) =
-        (std::str::from_utf8(words.next()?).ok()?, path_and_query(words.next()?));
-    let mut values = first(target, MAX_VALUES / 2).to_vec();
+    let (method, target) = (std::str::from_utf8(words.next()?).ok()?, words.next()?);
     let traceparent = lines.find_map(|line| {
         let (name, value) = line.split_at_checked("traceparent:".len())?;
         name.eq_ignore_ascii_case(b"traceparent:").then(|| value.trim_ascii())
     });
-    values::push(&mut values, traceparent.unwrap_or_default());
+    Some(Request { id, ..named_request(method, target, traceparent.unwrap_or_default()) })
+}
+
+/// A request of any version of HTTP, without its id and its body.
+pub(crate) fn named_request(method: &str, target: &[u8], traceparent: &[u8]) -> Request {
+    let target = path_and_query(target);
+    let mut values = first(target, MAX_VALUES / 2).to_vec();
+    values::push(&mut values, traceparent);
     values::extend(&mut values, b" ", MAX_VALUES);
-    let path = target.split(|byte| matches!(byte, b'?' | b'#')).next()?;
+    let path = target.split(|byte| matches!(byte, b'?' | b'#')).next().unwrap_or_default();
     let segments: Vec<&str> = path.split(|byte| *byte == b'/').map(segment).collect();
     let name = name::bounded(format!("{method} {}", segments.join("/")));
     let has_effect = !matches!(method, "GET" | "HEAD" | "OPTIONS");
-    Some(Request { id, name, has_effect, transaction: None, values })
+    Request { name, has_effect, values, ..Request::default() }
 }
 
 /// The target without the scheme and the authority, which may include a password.
