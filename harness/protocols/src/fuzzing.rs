@@ -48,7 +48,7 @@ fn events(data: &[u8], size: usize) -> Vec<Event> {
         for mut piece in turn.chunks(size) {
             while !piece.is_empty() {
                 let (used, event) = decoder.feed(side, piece);
-                assert!(used > 0 && (event.is_some() || used == piece.len()));
+                assert!(event.is_some() || used == piece.len());
                 piece = &piece[used..];
                 let event = event.map(|event| checked(event, &mut open));
                 events.extend(event.filter(|_| !decoder.is_opaque()));

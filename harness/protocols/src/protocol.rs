@@ -41,7 +41,8 @@ impl Ids {
 
 /// The decoder of one protocol, for both directions of a connection.
 pub(crate) trait Protocol: Debug + Send + Sync {
-    /// Consumes at least one of `bytes`, which is not empty, and none after the end of an event.
+    /// Returns an event or consumes at least one of `bytes`, which is not empty. Consumes none after
+    /// the end of an event.
     fn step(&mut self, side: Side, bytes: &[u8], ids: &mut Ids) -> Result<Progress, Stop>;
 
     /// Whether its calls are bursts.

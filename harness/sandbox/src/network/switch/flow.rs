@@ -181,7 +181,7 @@ impl Flow {
         while let Some(rest @ [_, ..]) = data.get(end.decoded.wrapping_sub(first) as usize..) {
             let (length, event) = decoder.feed(side, rest);
             let start = end.decoded;
-            end.decoded = start.wrapping_add(length.max(1) as u32);
+            end.decoded = start.wrapping_add(length as u32);
             let Some(event) = event else { continue };
             let route = Route { connection, from: end.node, to, is_opaque: decoder.is_opaque() };
             let ticket = Ticket { key: self.key, connection, side, hold: self.holds + 1 };
