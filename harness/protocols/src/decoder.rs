@@ -3,9 +3,10 @@
 use crate::bursts::Bursts;
 use crate::event::{Event, Side};
 use crate::kafka::TopicNames;
+use crate::multiplexed::Multiplexed;
 use crate::protocol::{Ids, Match, Protocol, Stop};
 use crate::values::first;
-use crate::{http, kafka, mysql, postgres, redis, tls};
+use crate::{amqp, http, http2, kafka, mysql, postgres, redis, tls};
 
 /// The number of bytes after which every detector has decided.
 const DETECTION_BYTES: usize = 32;
@@ -18,13 +19,24 @@ struct Detector {
 }
 
 /// One row for each protocol. No bytes may match two of them.
-const DETECTORS: [Detector; 6] = [
+const DETECTORS: [Detector; 9] = [
     Detector { side: Side::Client, detect: http::calls::detect, start: start::<http::calls::Http> },
     Detector { side: Side::Client, detect: kafka::detect, start: kafka::start },
     Detector { side: Side::Server, detect: mysql::detect, start: start::<mysql::Mysql> },
     Detector { side: Side::Client, detect: postgres::detect, start: start::<postgres::Postgres> },
     Detector { side: Side::Client, detect: redis::detect, start: start::<redis::Redis> },
     Detector { side: Side::Client, detect: tls::detect, start: start::<tls::Tls> },
+    Detector { side: Side::Client, detect: amqp::detect, start: start::<Multiplexed<amqp::Amqp>> },
+    Detector {
+        side: Side::Client,
+        detect: http2::detect,
+        start: start::<Multiplexed<http2::Http2>>,
+    },
+    Detector {
+        side: Side::Server,
+        detect: http2::detect_settings,
+        start: start::<Multiplexed<http2::Http2>>,
+    },
 ];
 
 fn start<P: Protocol + Default + 'static>(_: &TopicNames) -> Box<dyn Protocol> {
@@ -49,7 +61,8 @@ impl Decoder {
     }
 
     /// Consumes bytes that `side` has sent, up to the end of the first event, or all of them if they
-    /// complete none. Returns their number, which is at least one unless `bytes` is empty.
+    /// complete none. Returns their number. A byte that completes several events is consumed with the
+    /// last of them, so the number can be zero for the others.
     pub fn feed(&mut self, side: Side, bytes: &[u8]) -> (usize, Option<Event>) {
         if self.protocol.is_none() && !bytes.is_empty() {
             self.detect(side, bytes);

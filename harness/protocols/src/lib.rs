@@ -3,12 +3,15 @@
 //! A [`Decoder`] does no I/O, and its memory is bounded. To add a protocol, implement the trait in
 //! `protocol.rs`, and add a row to the table in `decoder.rs`.
 
+mod amqp;
 mod bursts;
 mod decoder;
 mod event;
 mod fuzzing;
 pub mod http;
+mod http2;
 mod kafka;
+mod multiplexed;
 mod mysql;
 mod name;
 mod postgres;

@@ -15,6 +15,7 @@ needs() {
 has_equivalent() (
     PATH=$PATH:/usr/sbin
     case $1 in
+        python3-grpcio) python3 -c "import grpc" ;;
         python3-*) python3 -c "import ${1#python3-}" ;;
         default-jre-headless) command -v java ;;
         etcd-client) command -v etcdctl ;;

@@ -65,6 +65,17 @@ fn recorded_streams_are_decoded_in_any_division() {
 }
 
 #[test]
+fn multiplexed_streams_are_decoded_in_any_division() {
+    for (name, count) in [("http2", 6), ("grpc", 6), ("amqp-publish", 6), ("amqp-consume", 7)] {
+        let seed = seed(name);
+        let whole = events(&seed, &[usize::MAX]);
+        assert_eq!(whole.len(), count, "{name}");
+        (1..40).for_each(|size| assert_eq!(events(&seed, &[size]), whole, "{name}"));
+        danso_vocab::fuzz::mutate(&[&seed], 1_000, danso_protocols::fuzz);
+    }
+}
+
+#[test]
 fn mutated_streams_are_decoded() {
     let seeds = seeds();
     let seeds: Vec<&[u8]> = seeds.iter().map(Vec::as_slice).collect();

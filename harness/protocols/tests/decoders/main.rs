@@ -1,8 +1,10 @@
 //! Tests of each decoder, with streams that are written by hand.
 
+mod amqp;
 mod bursts;
 mod division;
 mod http;
+mod http2;
 mod kafka;
 mod memory;
 mod mysql;

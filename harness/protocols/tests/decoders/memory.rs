@@ -6,6 +6,7 @@ use std::cell::Cell;
 use crate::postgres::{logged_in, parse};
 use crate::redis::commands;
 use crate::talk::Talk;
+use crate::{amqp, http2};
 use crate::{kafka, mysql};
 
 const LIMIT: isize = 64 << 10;
@@ -112,4 +113,43 @@ fn too_many_pending_requests_lead_to_bursts() {
         talk.client(request);
         assert!(talk.decoder.is_opaque());
     }
+}
+
+#[test]
+fn a_message_of_many_frames_is_skipped() {
+    let piece = vec![b'a'; 1 << 20];
+    let grpc = [http2::rpc(1, "/A/B"), http2::data(0, 1, b"\0\x40\0\0\0")].concat();
+    let publish = [amqp::publish("", "a"), amqp::header(GIGABYTE as u64, b"\0\0")].concat();
+    for (mut talk, start, frame, name) in [
+        (http2::connected(), grpc, http2::data(0, 1, &piece), "0! gRPC /A/B"),
+        (amqp::connected(), publish, amqp::frame(3, 1, &piece), "0! basic.publish a"),
+    ] {
+        let before = USED.get();
+        talk.client(start);
+        for _ in 1..GIGABYTE / piece.len() {
+            assert!(talk.client(&frame).is_empty() && USED.get() - before < LIMIT);
+        }
+        assert_eq!(talk.client(frame), [name]);
+    }
+}
+
+#[test]
+fn finished_streams_are_forgotten() {
+    let (mut talk, before) = (http2::connected(), USED.get());
+    for stream in (1..6_000).step_by(2) {
+        talk.client(http2::headers(http2::END, stream, ":method GET :path /"));
+        talk.server(http2::headers(http2::END, stream, ":status 200"));
+    }
+    assert!(!talk.decoder.is_opaque() && USED.get() - before < LIMIT);
+}
+
+#[test]
+fn deliveries_beyond_the_limit_are_named_but_not_remembered() {
+    let (mut talk, mut before) = (amqp::connected(), 0);
+    talk.client(amqp::consume("a", "c", 0));
+    for n in 0..10_000 {
+        before = if n == 5_000 { USED.get() } else { before };
+        assert_eq!(talk.server(amqp::deliver("c", n + 1)), [format!("{n}! basic.deliver a")]);
+    }
+    assert_eq!(USED.get(), before);
 }

@@ -1,5 +1,7 @@
 //! Decodes the traffic between real servers and real drivers, which passes through a relay.
 
+mod amqp;
+mod http2;
 mod kafka;
 mod mysql;
 
