@@ -352,7 +352,7 @@ mod tests {
         assert_eq!(found(Some(7), 1, "aaaaaaaaaaaaaaa1 sender0000000000"), [7]);
         assert_eq!(found(Some(18), 1, "bbbbbbbbbbbbbbb1 (18,) sender0000000000"), [18]);
         assert_eq!(found(None, 2, "aaaaaaaaaaaaaaa1 sender0000000000"), [7]);
-        assert_eq!(found(None, 2, "done 18 60"), []);
+        assert!(found(None, 2, "done 18 60").is_empty());
         assert_eq!((0..20).filter(|_| found(None, 2, "done 18") == [18]).count(), 8);
     }
 

@@ -21,6 +21,8 @@ use crate::task::lock;
 
 /// The most calls that wait for their replies. Further ones are logged without.
 const MAX_PENDING: usize = 65_536;
+/// A call is logged without a reply after this many later ones on its connection. Some never get one.
+const MAX_OVERTAKEN: u64 = 4_096;
 
 /// See the [module](self).
 #[derive(Clone)]
@@ -42,6 +44,8 @@ struct State {
     calls: u64,
     /// The calls without a reply, by connection and id, each with whether it is held.
     pending: BTreeMap<(u64, u64), (Box<LoggedCall>, bool)>,
+    /// For each open operation, the key in `pending` of the last call of each node.
+    last_calls: BTreeMap<Time, BTreeMap<NodeId, (u64, u64)>>,
     /// The last transaction of each connection, and its operations.
     transactions: BTreeMap<u64, (u64, Attribution)>,
     log: Option<CallLog>,
@@ -79,6 +83,7 @@ impl Requests {
             contended: BTreeMap::new(),
             calls: 0,
             pending: BTreeMap::new(),
+            last_calls: BTreeMap::new(),
             transactions: BTreeMap::new(),
             log: Some(CallLog::create(log)?),
         })));
@@ -93,7 +98,9 @@ impl Requests {
 
     /// Notes that the operation which was invoked at this time has completed.
     pub fn end(&self, invoked: Time) {
-        lock(&self.0).operations.end(invoked);
+        let mut state = lock(&self.0);
+        state.last_calls.remove(&invoked);
+        state.operations.end(invoked);
     }
 
     /// Whether a client still waits for an operation of this call.
@@ -212,6 +219,14 @@ impl State {
         (call.transaction, call.has_effect) = (transaction, has_effect);
         Attribution { ops: call.ops, is_guess: call.is_guess } = self.attribute(&call, &values);
         let is_held = self.offer(&call, Message::Request, hold);
+        for op in call.ops.iter().filter(|op| self.operations.open(**op).is_some()) {
+            self.last_calls.entry(*op).or_default().insert(call.caller, (route.connection, id));
+        }
+        if let Some(old) = id.checked_sub(MAX_OVERTAKEN)
+            && let Some((unanswered, _)) = self.pending.remove(&(route.connection, old))
+        {
+            self.write(unanswered);
+        }
         if self.pending.len() >= MAX_PENDING {
             self.write(call);
         } else if let Some((earlier, _)) =
@@ -225,8 +240,8 @@ impl State {
     /// The operations of a request. One without unique values has those of its transaction.
     fn attribute(&mut self, call: &LoggedCall, values: &[u8]) -> Attribution {
         let is_waiting = |op| {
-            let mut others = self.pending.values().map(|(other, _)| other);
-            others.any(|other| other.caller == call.caller && other.ops.contains(&op))
+            let last = self.last_calls.get(&op).and_then(|calls| calls.get(&call.caller));
+            last.is_some_and(|last| self.pending.contains_key(last))
         };
         let own = self.operations.of_request((call.caller, &call.point), values, is_waiting);
         let Some(number) = call.transaction else { return own };
