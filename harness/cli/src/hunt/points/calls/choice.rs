@@ -57,6 +57,8 @@ impl Turn {
 pub(super) struct Call {
     pub(super) site: Site,
     pub(super) per_minute: u64,
+    /// The number of runs that have made it.
+    runs: u32,
     /// Whether an experiment has waited for it in vain. It may need another fault to occur.
     was_missed: bool,
     /// The actions to try, each with its attempts so far.
@@ -138,7 +140,13 @@ pub(super) fn calls(
         };
         let site = Site { service: service.to_owned(), point, situation, role, opened_by: None };
         let was_missed = row.cells.iter().any(|cell| cell.missed > 0);
-        (!actions.is_empty()).then_some(Call { site, per_minute, was_missed, actions })
+        (!actions.is_empty()).then_some(Call {
+            site,
+            per_minute,
+            runs: row.runs,
+            was_missed,
+            actions,
+        })
     };
     tally.calls().filter_map(call).collect()
 }
@@ -167,7 +175,9 @@ fn chains(mut all: Vec<Call>, turn: Turn, rng: &mut Rng) -> Vec<Chain> {
         let [a, b] = [a, b].map(|call| call.next().map_or(f64::MAX, |(behind, _)| behind));
         a.total_cmp(&b)
     };
-    let is_any_likely = rare.iter().any(|call| call.per_minute >= LIKELY);
+    // One that most runs lack probably follows a fault.
+    let runs = frequent.iter().map(|call| call.runs).max().unwrap_or(0);
+    let is_any_likely = rare.iter().any(|call| call.per_minute >= LIKELY && call.runs * 2 > runs);
     rare.sort_by_key(|call| call.per_minute);
     rare.sort_by(by_turn);
     let own_chain =
@@ -175,6 +185,10 @@ fn chains(mut all: Vec<Call>, turn: Turn, rng: &mut Rng) -> Vec<Chain> {
     let mut chains: Vec<Vec<_>> = rare.into_iter().take(MAX_RARE).map(own_chain).collect();
     if turn == Turn::RareKills && is_any_likely {
         return chains;
+    }
+    if turn == Turn::Kills && !frequent.is_empty() {
+        // Periodic calls would keep their callers down.
+        chains.clear();
     }
     let length =
         if turn == Turn::Messages { FREQUENT_EXPERIMENTS.0 } else { FREQUENT_EXPERIMENTS.1 };
@@ -256,7 +270,7 @@ mod tests {
 
     #[test]
     fn a_spared_callee_is_never_killed() {
-        assert_eq!(chains(4)[1], ["kill-caller-after PUT /#", "kill-caller-before PUT /#"]);
+        assert_eq!(chains(4), [["kill-caller-after PUT /#", "kill-caller-before PUT /#"]]);
     }
 
     #[test]
