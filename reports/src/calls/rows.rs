@@ -69,7 +69,16 @@ pub(super) fn build(record: &Record<'_>, index: &Index<'_>, shown: &Selection<'_
         let request = request(call, shown, &parties);
         let Some(fault) = suspect.or_else(|| faults().find(|fault| fault.call == at)) else {
             let rank = if call.logged.has_effect { Rank::Effect } else { Rank::Other };
-            rows.push((rank, answered(request, call.logged)));
+            let mut row = answered(request, call.logged);
+            // A blocking read can begin before the operation whose job it returns.
+            if row
+                .op
+                .and_then(|op| record.history.op(op))
+                .is_some_and(|op| row.time < op.inv_time())
+            {
+                row.time = call.logged.replied.unwrap_or(row.time);
+            }
+            rows.push((rank, row));
             continue;
         };
         for mut row in faulted(request, call.logged, fault, &parties) {

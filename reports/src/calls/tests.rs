@@ -235,6 +235,15 @@ fn only_one_line_of_a_check_is_drawn_with_the_faults_of_its_operations() {
 }
 
 #[test]
+fn a_blocking_read_follows_the_write_that_it_returns() {
+    let mut run = Run::default();
+    run.op("k1", 100, 110);
+    run.call(100, 5, [PARTNER, DB], "BRPOP jobs").replied = Some(ms(103));
+    run.call(100, 101, [APP, DB], "LPUSH jobs");
+    assert_eq!(run.explain("op-100").0[2].text, "BRPOP jobs → OK after 98 ms");
+}
+
+#[test]
 fn a_long_diagram_keeps_its_fault() {
     let mut run = Run::default();
     run.op("k1", 10, 900);
