@@ -9,6 +9,7 @@
 //! | [`remote`], [`platform`] | nodes on other machines; nodes that another system runs |
 //! | `need`, [`capabilities`] | what faults need; what machine, network and target allow |
 //! | [`deadline`], `startup`, [`refusal`] | the timeouts and answers of clients |
+//! | `worker` | what a client knows of its worker |
 
 pub mod action;
 pub mod capabilities;
@@ -25,6 +26,8 @@ pub mod script;
 pub mod secret;
 pub(crate) mod startup;
 pub mod template;
+#[doc(hidden)]
+pub mod worker;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;

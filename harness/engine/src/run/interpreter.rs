@@ -23,6 +23,7 @@ use crate::run::resilience::RetryPolicy;
 use crate::target::deadline;
 use crate::target::refusal;
 use crate::target::startup::{Startup, expiry};
+use crate::target::worker::WorkerHandle;
 use crate::target::{Client, Connect, Destination};
 
 /// After this many quick failures in a row, a worker slows down: a terminated node must not flood
@@ -51,6 +52,16 @@ pub(crate) struct WorkerContext {
     pub(crate) retry_policy: Arc<RetryPolicy>,
     /// Operations without side effects: indeterminate ones are recorded as `fail`.
     pub(crate) reads: Arc<BTreeSet<Name>>,
+}
+
+impl WorkerContext {
+    fn handle(&self, index: u32) -> WorkerHandle {
+        let recorder = self.recorder.clone();
+        let record = Arc::new(move |note| {
+            recorder.record(&Event::Note(note));
+        });
+        WorkerHandle { index, ready_timeout: self.cluster.target.timeouts.ready_timeout(), record }
+    }
 }
 
 /// The rate of operations, and when to stop.
@@ -167,7 +178,10 @@ impl Worker {
             Some(connect) => connect(&cluster.members, node, process),
             None => cluster.target.clients.connect(&cluster.members, node, process),
         };
-        &mut **self.clients.entry(node).or_insert_with(connect)
+        &mut **self
+            .clients
+            .entry(node)
+            .or_insert_with(|| self.context.handle(self.index).scope(connect))
     }
 
     /// The successes of each kind of its recorded operations.

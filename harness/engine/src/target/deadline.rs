@@ -43,6 +43,14 @@ pub async fn scope<T>(
     CURRENT.scope(deadline, work).await
 }
 
+/// Runs `work` with the current timeout counted from now, after the startup of a client.
+pub async fn restarted<T>(work: impl Future<Output = T>) -> T {
+    match Deadline::current() {
+        Some(deadline) => CURRENT.scope(Deadline { start: Instant::now(), ..deadline }, work).await,
+        None => work.await,
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -72,7 +72,7 @@ fn read_and_register(name: &str, filters: &[Filter]) -> Result<String, String> {
 
 /// The secret after each of its filters, and each of these in the encodings that a path, a JSON
 /// document or a login gives it.
-fn forms(secret: &str, filters: &[Filter]) -> Vec<String> {
+pub fn forms(secret: &str, filters: &[Filter]) -> Vec<String> {
     let mut forms = Vec::new();
     for applied in 0..=filters.len() {
         let text = template::apply(secret.into(), &filters[..applied]);
