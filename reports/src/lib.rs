@@ -42,6 +42,7 @@ mod node_names;
 mod notes;
 mod page;
 mod plot;
+mod responses;
 mod saga;
 mod section;
 mod staleness;

@@ -14,7 +14,7 @@ use crate::notes::never_held;
 use crate::saga::{self, SagaView};
 use crate::section::levels::sentences;
 use crate::windows::nodes;
-use crate::{Record, calls, catalog, inert, tested};
+use crate::{Record, calls, catalog, inert, responses, tested};
 
 /// The maximum numbers of anomalies, explanations and operations; the page has more.
 const MAX_ANOMALIES: usize = 5;
@@ -22,6 +22,7 @@ const MAX_LINES: usize = 12;
 const MAX_OPS: usize = 12;
 const MAX_FAULTS: usize = 40;
 const MAX_ASSERTIONS: usize = 20;
+const MAX_RESPONSES: usize = 5;
 const MAX_WARNINGS: usize = 10;
 
 /// The maximum number of lines of a model's traceback and output.
@@ -52,6 +53,7 @@ pub fn text(record: &Record<'_>) -> String {
         }
     }
     counts(record, &mut out);
+    unexpected(record, &mut out);
     faults(record, &mut out);
     let never_held = never_held(record.history);
     for (i, message) in never_held.iter().take(MAX_ASSERTIONS).enumerate() {
@@ -200,6 +202,20 @@ fn counts(record: &Record<'_>, out: &mut Lines) {
             let _ = write!(line, "   median {}, p99 {}", human(median), human(high));
         }
         out.continuation(line);
+    }
+}
+
+fn unexpected(record: &Record<'_>, out: &mut Lines) {
+    let responses = responses::unexpected(record.history);
+    for (i, response) in responses.iter().take(MAX_RESPONSES).enumerate() {
+        out.field(if i == 0 { "unexpected" } else { "" }, &response.heading);
+        let body = response.body.split_whitespace().collect::<Vec<_>>().join(" ");
+        if !body.is_empty() {
+            out.continuation(format!("  {}", inert::brief(body, 240)));
+        }
+    }
+    if responses.len() > MAX_RESPONSES {
+        out.continuation(format!("… and {} more", responses.len() - MAX_RESPONSES));
     }
 }
 

@@ -8,10 +8,13 @@ use maud::{Markup, html};
 use crate::counts::{OpStats, QUANTILES, op_stats, reasons};
 use crate::label::{number, percent};
 use crate::layout::scroller;
-use crate::{Record, inert};
+use crate::{Record, inert, responses};
 
 /// The maximum number of reasons; further ones are summarized.
 const MAX_REASONS: usize = 12;
+/// The maximum number of unexpected responses, and of the bytes of each.
+const MAX_RESPONSES: usize = 40;
+const MAX_BODY_BYTES: usize = 8192;
 
 pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
     let (by_f, mut all) = op_stats(record);
@@ -35,6 +38,7 @@ pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
         (scroller("Operations by name and outcome", &table))
         p .none { "Latencies are those of successful operations." }
         (errors(record))
+        (unexpected(record))
     })
 }
 
@@ -70,6 +74,23 @@ fn bar(figures: &OpStats) -> Markup {
             @for (i, (name, n)) in parts.iter().enumerate() {
                 @if *n > 0 {
                     rect .(name) x=(format!("{:.1}", starts[i])) y="0" width=(format!("{:.1}", wide[i] * scale)) height="10" {}
+                }
+            }
+        }
+    }
+}
+
+fn unexpected(record: &Record<'_>) -> Markup {
+    let responses = responses::unexpected(record.history);
+    html! {
+        @if !responses.is_empty() {
+            h3 { "Unexpected responses" }
+            p .none { "The first one of each operation and status." }
+            @for response in responses.iter().take(MAX_RESPONSES) {
+                details open[response.body.len() < 500] {
+                    summary { (response.heading) }
+                    @if response.body.is_empty() { p .none { "No body was received." } }
+                    @else { pre { (inert::block(response.body, MAX_BODY_BYTES)) } }
                 }
             }
         }
