@@ -14,7 +14,7 @@ use danso_vocab::Outcome;
 use danso_vocab::stored::ErrorCode;
 use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use reqwest::header::{HOST, HeaderMap, HeaderValue};
-use reqwest::{Client, Method, RequestBuilder, Response, Url, redirect, retry};
+use reqwest::{Client, Method, Request, RequestBuilder, Response, Url, redirect, retry};
 
 use self::connector::{ConnectError, FixedAddress, Limited};
 use crate::template::Template;
@@ -88,6 +88,11 @@ impl Transport {
     /// If it cannot be sent unchanged: the reason.
     pub(crate) fn request(&self, method: Method, path: &str) -> Result<RequestBuilder, String> {
         Ok(self.client.request(method, exact_url(&self.origin, path)?))
+    }
+
+    /// Sends a request, and waits for the head of its response.
+    pub(crate) async fn send(&self, request: Request) -> reqwest::Result<Response> {
+        self.client.execute(request).await
     }
 }
 

@@ -3,6 +3,7 @@
 
 mod checks;
 mod commands;
+mod login;
 mod roles;
 mod services;
 mod tmp;

@@ -90,7 +90,7 @@ impl ClientProtocol for Deferred {
     }
 
     fn client(&self, cluster: ClusterView) -> Box<dyn Client> {
-        self.client_sharing(cluster, &Saved::default())
+        self.client_sharing(cluster, &Saved::for_process())
     }
 
     fn client_sharing(&self, cluster: ClusterView, saved: &Saved) -> Box<dyn Client> {

@@ -69,7 +69,7 @@ impl ClientProtocol for Router {
     }
 
     fn client(&self, cluster: ClusterView) -> Box<dyn Client> {
-        let (saved, clients) = (Saved::default(), RefCell::default());
+        let (saved, clients) = (Saved::for_process(), RefCell::default());
         Box::new(RoutingClient { router: self.clone(), cluster, saved, clients })
     }
 }
@@ -97,7 +97,9 @@ impl RoutingClient {
                 None => self.cluster.clone(),
             };
             let home = view.hosts.get(view.home).ok_or("the client has no node")?.id;
-            let client = self.router.protocols[key.0].client_sharing(view, &self.saved);
+            let mut saved = self.saved.clone();
+            saved.login_at = matches!(key, (0, Some(_))).then(|| self.cluster.clone());
+            let client = self.router.protocols[key.0].client_sharing(view, &saved);
             self.clients.borrow_mut().insert(key.clone(), (client, home));
         }
         Ok(key)

@@ -14,6 +14,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use danso_engine::target::worker::WorkerHandle;
 use danso_vocab::{Call, Outcome, Process, Value};
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::Deserialize;
@@ -21,6 +22,7 @@ use serde::de::DeserializeOwned;
 
 use super::op;
 use crate::ConfigError;
+use crate::cluster_view::ClusterView;
 use crate::config;
 use crate::pipeline::{Pipeline, ReadError, Values};
 
@@ -50,6 +52,38 @@ pub(super) fn schemas<T: StepConfig>(generator: &mut SchemaGenerator) -> Vec<Sch
     vec![generator.subschema_for::<T>(), generator.subschema_for::<StepList<T>>()]
 }
 
+/// One step or several, as written in a test file.
+pub(super) struct StepTables<T> {
+    pub(super) steps: Vec<T>,
+    is_list: bool,
+}
+
+impl<T: StepConfig> StepTables<T> {
+    /// Reads a step, or a table with `steps`.
+    pub(super) fn parse(table: &Value) -> Result<StepTables<T>, ConfigError> {
+        let is_list = table.get("steps").is_some();
+        let steps = match is_list {
+            true => config::parse::<StepList<T>>(table)?.steps,
+            false => vec![config::parse(table)?],
+        };
+        if steps.is_empty() {
+            return Err(ConfigError::new("the list of steps is empty: add a step").at("steps"));
+        }
+        Ok(StepTables { steps, is_list })
+    }
+
+    /// Creates each step from its table. An error names the step.
+    pub(super) fn build<S>(
+        &self,
+        mut make: impl FnMut(&T) -> Result<S, ConfigError>,
+    ) -> Result<Vec<S>, ConfigError> {
+        let steps = self.steps.iter().enumerate().map(|(i, table)| {
+            make(table).map_err(|e| if self.is_list { e.at(&i.to_string()).at("steps") } else { e })
+        });
+        steps.collect()
+    }
+}
+
 /// Parses `ops` in the settings of a client: each is one step, or several. `make` creates a step
 /// from its table and the names that any step saves.
 ///
@@ -61,32 +95,14 @@ pub(super) fn ops<T: StepConfig, S>(
 ) -> Result<BTreeMap<String, Vec<S>>, ConfigError> {
     let mut tables = BTreeMap::new();
     for (f, op) in settings.get("ops").and_then(Value::map).into_iter().flatten() {
-        let several = op.get("steps").is_some();
-        let steps: Result<Vec<T>, ConfigError> = match several {
-            true => config::parse::<StepList<T>>(op).map(|several| several.steps),
-            false => config::parse(op).map(|step| vec![step]),
-        };
-        tables.insert(f, (several, steps.map_err(|m| m.at(f).at("ops"))?));
+        tables.insert(f, StepTables::<T>::parse(op).map_err(|error| error.at(f).at("ops"))?);
     }
-    let steps = tables.values().flat_map(|(_, steps)| steps);
+    let steps = tables.values().flat_map(|tables| &tables.steps);
     let saved = steps.flat_map(|step| step.saves().keys().cloned()).collect();
     let mut ops = BTreeMap::new();
-    for (f, (several, tables)) in tables {
-        let mut steps = Vec::new();
-        for (i, table) in tables.iter().enumerate() {
-            let wrong = |error: ConfigError| match several {
-                true => error.at(&i.to_string()).at("steps").at(f).at("ops"),
-                false => error.at(f).at("ops"),
-            };
-            steps.push(make(table, &saved).map_err(wrong)?);
-        }
-        if steps.is_empty() {
-            return Err(ConfigError::new("the list of steps is empty: add a step")
-                .at("steps")
-                .at(f)
-                .at("ops"));
-        }
-        ops.insert(f.clone(), steps);
+    for (f, tables) in tables {
+        let steps = tables.build(|table| make(table, &saved));
+        ops.insert(f.clone(), steps.map_err(|error| error.at(f).at("ops"))?);
     }
     Ok(ops)
 }
@@ -135,6 +151,10 @@ impl Save {
         Ok(Save(save))
     }
 
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
     /// Saves the values from a response.
     ///
     /// # Errors
@@ -167,13 +187,24 @@ impl Save {
     }
 }
 
-/// The saved values, for the lifetime of their process. Clones share them.
+/// What the clients of a process share: above all the saved values, which last as long as it does.
 #[derive(Clone, Default)]
-pub(crate) struct Saved(Arc<Mutex<BTreeMap<String, Value>>>);
+pub(crate) struct Saved {
+    values: Arc<Mutex<BTreeMap<String, Value>>>,
+    /// The worker of the process; `None` for requests outside of the workload.
+    pub(super) worker: Option<WorkerHandle>,
+    /// The nodes of `[client]`, for a client that sends its operations to another role.
+    pub(super) login_at: Option<ClusterView>,
+}
 
 impl Saved {
-    fn values(&self) -> MutexGuard<'_, BTreeMap<String, Value>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    /// Those of the process whose client the engine is creating.
+    pub(super) fn for_process() -> Saved {
+        Saved { worker: WorkerHandle::current(), ..Saved::default() }
+    }
+
+    pub(super) fn values(&self) -> MutexGuard<'_, BTreeMap<String, Value>> {
+        self.values.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// The value of a name in a template.

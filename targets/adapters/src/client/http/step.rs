@@ -2,18 +2,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use danso_vocab::{Call, Outcome, Process, Value};
-use reqwest::header::{HeaderMap, HeaderName, HeaderValue};
-use reqwest::{Method, RequestBuilder};
+use danso_vocab::{Outcome, Value};
+use reqwest::header::{CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue};
+use reqwest::{Method, Request};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
+use super::cookies::COOKIE;
+use super::endpoint::Exchange;
 use crate::ConfigError;
 use crate::client::op;
-use crate::client::steps::{self, Save, Saved};
-use crate::pipeline::{HEADER, Pipeline, ReadError, Values};
+use crate::client::steps::{self, Save};
+use crate::pipeline::{HEADER, Pipeline, ReadError};
 use crate::template::{Filter, Part, Template};
-use crate::transport::{self, BodyError, Transport};
+use crate::transport;
 
 /// An HTTP request, and the meaning of its responses.
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -24,7 +26,8 @@ pub(super) struct HttpStepConfig {
     /// the path are percent-encoded unless they have a filter.
     #[schemars(extend("examples" = ["PUT /kv/{key} {value}"]))]
     send: String,
-    /// The body of the request, if `send` has none.
+    /// The body of the request, if `send` has none. A body that is one placeholder with the filter
+    /// `json` has the content type `application/json`, unless a header sets another.
     #[schemars(extend("examples" = ["{value|json}"]))]
     body: Option<String>,
     /// Headers of this request. They replace headers of `[client]` with the same name.
@@ -71,18 +74,36 @@ impl steps::StepConfig for HttpStepConfig {
 
 /// The request, and the meaning of its responses.
 pub(super) struct HttpStep {
+    /// The method and the path as written, without the query.
+    pub(super) label: String,
     method: Method,
     path: Template,
     body: Option<Template>,
-    headers: Vec<(HeaderName, Template)>,
-    ok: BTreeMap<u16, Pipeline>,
-    fail: Vec<u16>,
+    headers: Headers,
+    /// The headers of `[client]` that it sends.
+    common: Headers,
+    pub(super) ok: BTreeMap<u16, Pipeline>,
+    pub(super) fail: Vec<u16>,
     save: Save,
     pub(super) effect: bool,
 }
 
 /// Headers, whose values may contain names.
 pub(super) type Headers = Vec<(HeaderName, Template)>;
+
+/// A template of a request, which may use these names besides the usual ones.
+fn template(text: &str, saved: &BTreeSet<String>) -> Result<Template, String> {
+    let template = op::template(text, &|name| saved.contains(name) || name.starts_with(COOKIE))?;
+    for name in template.names().filter(|name| name.starts_with(COOKIE)) {
+        if name == COOKIE {
+            return Err("`{cookie:}` names no cookie: write {cookie:NAME}".to_owned());
+        }
+        if !saved.contains(COOKIE) {
+            return Err(format!("`{{{name}}}` needs cookies: set cookies = true in the client"));
+        }
+    }
+    Ok(template)
+}
 
 /// Reads the setting `headers`.
 ///
@@ -97,7 +118,7 @@ pub(super) fn headers(
         let wrong = |why: String| ConfigError::new(why).at(name).at("headers");
         let known: HeaderName =
             name.parse().map_err(|_| wrong(format!("`{name}` is not the name of a header")))?;
-        let template = op::template(value, &|name| saved.contains(name)).map_err(wrong)?;
+        let template = template(value, saved).map_err(wrong)?;
         let invalid =
             |part: &Part| matches!(part, Part::Text(text) if HeaderValue::from_str(text).is_err());
         if template.parts.iter().any(invalid) {
@@ -108,17 +129,16 @@ pub(super) fn headers(
     Ok(headers)
 }
 
-/// The headers of a step: its own, and those of `common` that it does not replace.
+/// The headers of `common` that a step does not replace with its own.
 ///
 /// A step that saves a name does not send a common header with this name: the step obtains the
 /// value of the name, as a login does.
-fn merged(own: Headers, common: Headers, save: &BTreeMap<String, String>) -> Headers {
+fn inherited(own: &Headers, common: Headers, save: &BTreeMap<String, String>) -> Headers {
     let saves = |part: &Part| matches!(part, Part::Name(name, _) if save.contains_key(name));
     let mut headers = common;
     headers.retain(|(name, value)| {
         !value.parts.iter().any(saves) && own.iter().all(|(other, _)| other != name)
     });
-    headers.extend(own);
     headers
 }
 
@@ -132,7 +152,7 @@ impl HttpStep {
         let sent = |why: String| ConfigError::new(why).at("send");
         let mut words = table.send.splitn(3, ' ');
         let method = words.next().unwrap_or_default();
-        let method = match method.parse() {
+        let method: Method = match method.parse() {
             Ok(known) if method.chars().all(|c| c.is_ascii_uppercase()) => known,
             _ => return Err(sent(format!("`{}`: write METHOD /path [body]", table.send))),
         };
@@ -149,9 +169,8 @@ impl HttpStep {
             (None, Some(body)) => Some((body.as_str(), "body")),
             (None, None) => None,
         };
-        let template = |text: &str, at: &str| {
-            op::template(text, &|name| saved.contains(name)).map_err(|e| ConfigError::new(e).at(at))
-        };
+        let template =
+            |text: &str, at: &str| template(text, saved).map_err(|e| ConfigError::new(e).at(at));
         let ok = match &table.ok {
             Some(ok) => statuses(ok, saved).map_err(|m| m.at("ok"))?,
             // Only the saved values of the response are used.
@@ -166,13 +185,17 @@ impl HttpStep {
             ))
             .at("fail"));
         }
+        let label = format!("{method} {}", path.split('?').next().unwrap_or(path));
         let path = template(path, "send")?;
         transport::check_path(&transport::sample(&path)).map_err(sent)?;
+        let headers = headers(&table.headers, saved)?;
         Ok(HttpStep {
+            label,
             method,
             path,
             body: body.map(|(text, at)| template(text, at)).transpose()?,
-            headers: merged(headers(&table.headers, saved)?, common, &table.save),
+            common: inherited(&headers, common, &table.save),
+            headers,
             ok,
             fail: table.fail.clone(),
             save: Save::with_names(&table.save, &|name| in_response(name, saved))?,
@@ -180,15 +203,27 @@ impl HttpStep {
         })
     }
 
+    /// The names in its path, its body and its own headers.
+    pub(super) fn names(&self) -> impl Iterator<Item = &str> {
+        let headers = self.headers.iter().map(|(_, value)| value);
+        headers.chain([&self.path]).chain(&self.body).flat_map(Template::names)
+    }
+
+    /// Whether it saves values.
+    pub(super) fn saves(&self) -> bool {
+        !self.save.is_empty()
+    }
+
     /// The request, if every name has a value.
-    pub(super) fn request(
-        &self,
-        http: &Transport,
-        value: Values<'_>,
-    ) -> Result<RequestBuilder, String> {
+    pub(super) fn request(&self, exchange: &Exchange<'_>) -> Result<Request, String> {
+        let value = &|name: &str| exchange.value(name);
         let path = self.path.fill(Some(Filter::Url), value)?;
         let mut headers = HeaderMap::new();
-        for (name, template) in &self.headers {
+        if self.body.as_ref().is_some_and(is_json) {
+            headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
+        }
+        let common = self.common.iter().filter(|(_, it)| !it.names().any(|it| exchange.omits(it)));
+        for (name, template) in common.chain(&self.headers) {
             let text = template.fill(None, value)?;
             // The value may be a secret: it is not shown.
             let text = HeaderValue::from_str(&text)
@@ -196,51 +231,41 @@ impl HttpStep {
             headers.insert(name, text);
         }
         let body = self.body.as_ref().map(|body| body.fill(None, value)).transpose()?;
-        let request = http.request(self.method.clone(), &path);
+        let request = exchange.endpoint.http.request(self.method.clone(), &path);
         let request = request.map_err(|why| format!("unsent: {why}"))?;
-        Ok(request.headers(headers).body(body.unwrap_or_default()))
+        let request = request.headers(headers).body(body.unwrap_or_default());
+        request.build().map_err(|error| format!("unsent: {}", error.without_url()))
     }
 
-    /// Sends the request: returns the result, or the outcome of the step without one.
-    pub(super) async fn send(
+    /// Reads the result of a response with the pipeline of its status, and saves its values.
+    pub(super) fn read(
         &self,
-        request: RequestBuilder,
-        max_response: u64,
-        saved: &mut Saved,
-        call: &Call,
-        process: Process,
+        pipeline: &Pipeline,
+        headers: &HeaderMap,
+        body: &[u8],
+        exchange: &Exchange<'_>,
     ) -> Result<Value, Outcome> {
-        let response = request.send().await.map_err(|error| transport::outcome(&error))?;
-        let status = response.status().as_u16();
-        let Some(pipeline) = self.ok.get(&status) else {
-            let word = format!("http-{status}").into();
-            let failed = self.fail.contains(&status);
-            if failed && is_refusal(status) {
-                danso_engine::target::refusal::declare();
-            }
-            return Err(if failed { Outcome::Fail(word) } else { Outcome::Info(word) });
-        };
-        let headers = response.headers().clone();
-        let body = transport::body(response, max_response).await.map_err(|error| match error {
-            BodyError::TooLong(_) => Outcome::Info("response-too-long".into()),
-            BodyError::Incomplete(_) => Outcome::Info("broken-response".into()),
-        })?;
-        let body = String::from_utf8(body);
-        let body = Value::Str(body.map_err(|_| Outcome::Info("bad-response: no UTF-8".into()))?);
+        let body = str::from_utf8(body);
+        let body = Value::from(body.map_err(|_| Outcome::Info("bad-response: no UTF-8".into()))?);
         let values = |name: &str| match name.strip_prefix(HEADER) {
-            Some(name) => Ok(header(&headers, name)),
-            None => saved.value(name, call, process),
+            Some(name) => Ok(header(headers, name)),
+            None => exchange.value(name),
         };
         let result = pipeline.read(body.clone(), &values).map_err(ReadError::outcome)?;
-        self.save.store_with(&body, saved, &values)?;
+        self.save.store_with(&body, exchange.saved, &values)?;
         Ok(result)
     }
+}
+
+/// Whether a body is one placeholder whose last filter is `json`.
+fn is_json(body: &Template) -> bool {
+    matches!(&body.parts[..], [Part::Name(_, filters)] if filters.last() == Some(&Filter::Json))
 }
 
 /// Whether a status declines this request, as opposed to showing that the server or the session does
 /// not work: Unauthorized, Proxy Authentication Required, Request Timeout, Misdirected Request, Locked,
 /// Too Many Requests, redirections and server errors.
-fn is_refusal(status: u16) -> bool {
+pub(super) fn is_refusal(status: u16) -> bool {
     matches!(status, 200..300 | 400..500) && ![401, 407, 408, 421, 423, 429].contains(&status)
 }
 

@@ -29,6 +29,7 @@ use danso_vocab::{Call, Outcome, Process, Value};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
+use super::endpoint::Exchange;
 use super::step::{Headers, HttpStep, HttpStepConfig};
 use crate::ConfigError;
 use crate::client::steps::{self, Save, Saved};
@@ -36,7 +37,6 @@ use crate::client::{op, txn};
 use crate::config;
 use crate::pipeline::{Pipeline, ReadError};
 use crate::template::Template;
-use crate::transport::Transport;
 
 /// The micro-operations that the client performs on its copies.
 pub(super) const ENTRIES: &[&str] = &["read", "append", "write"];
@@ -112,11 +112,17 @@ struct LocalCopy {
 }
 
 impl HttpTxn {
-    /// Reads `[client.ops.txn]`. `common` are headers of every request.
-    pub(super) fn new(table: &Value, common: &Headers) -> Result<HttpTxn, ConfigError> {
+    /// Reads `[client.ops.txn]`. `common` are headers of every request, `of_session` the names of
+    /// the login and of cookies.
+    pub(super) fn new(
+        table: &Value,
+        common: &Headers,
+        of_session: &BTreeSet<String>,
+    ) -> Result<HttpTxn, ConfigError> {
         let table: HttpTxnConfig = config::parse(table)?;
         let step = |step: &HttpStepConfig, names: &[&str], at: &str| {
-            let names = names.iter().map(|name| (*name).to_owned()).collect();
+            let names = names.iter().map(|name| (*name).to_owned());
+            let names = names.chain(of_session.iter().cloned()).collect();
             HttpStep::new(step, common.clone(), &names).map_err(|error| error.at(at))
         };
         let none = BTreeSet::new();
@@ -138,13 +144,8 @@ impl HttpTxn {
     }
 
     /// Performs a transaction.
-    pub(super) async fn run(
-        &self,
-        txn: &Call,
-        process: Process,
-        http: &Transport,
-        max_response: u64,
-    ) -> Result<Value, Outcome> {
+    pub(super) async fn run(&self, exchange: Exchange<'_>) -> Result<Value, Outcome> {
+        let (txn, process) = (exchange.call, exchange.process);
         let fail = |why: String| Outcome::Fail(why.into());
         let mops = txn::calls(txn).map_err(fail)?;
         let keys: BTreeSet<&Value> = mops.iter().filter_map(|mop| mop.key.as_ref()).collect();
@@ -155,12 +156,7 @@ impl HttpTxn {
         };
         let mut copies: Vec<LocalCopy> = keys.into_iter().map(copy).collect();
         let send = async |step: &HttpStep, lists: &[(&str, String)]| {
-            let value = |name: &str| match lists.iter().find(|(list, _)| *list == name) {
-                Some((_, list)) => Ok(Value::Str(list.clone())),
-                None => op::value(name, txn, process),
-            };
-            let request = step.request(http, &value).map_err(fail)?;
-            step.send(request, max_response, &mut Saved::default(), txn, process).await
+            Exchange { saved: &Saved::default(), lists, ..exchange }.perform(step).await
         };
         let reads = joined(&self.each_read, copies.iter(), process).map_err(fail)?;
         let read = send(&self.read, &[("reads", reads)]).await;

@@ -1,0 +1,85 @@
+//! The first unexpected response of each operation and status, as a note of the history.
+
+use std::collections::BTreeSet;
+use std::sync::{Mutex, PoisonError};
+use std::time::Duration;
+
+use danso_vocab::{Note, Value};
+use reqwest::header::{HeaderMap, LOCATION};
+use reqwest::{Request, Response};
+
+use super::credentials::Credentials;
+use crate::connect;
+
+const NOTE: &str = "unexpected-response";
+const MAX_RESPONSES: usize = 40;
+/// The characters of a text that are kept.
+const MAX_CHARS: usize = 2000;
+/// The bytes of a body that are searched for secrets before it is cut.
+const MAX_BYTES: usize = 64 << 10;
+/// The outcome is already known, so a slow body must not delay it for long.
+const BODY_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// The operations and statuses that have a note.
+#[derive(Default)]
+pub(super) struct Noted(Mutex<BTreeSet<(String, u16)>>);
+
+impl Noted {
+    /// Returns whether the caller is the one to record this response.
+    pub(super) fn claim(&self, f: &str, status: u16) -> bool {
+        let mut noted = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        noted.len() < MAX_RESPONSES && noted.insert((f.to_owned(), status))
+    }
+}
+
+/// As much of a body as arrives in time.
+pub(super) async fn beginning(mut response: Response) -> Vec<u8> {
+    let deadline = tokio::time::Instant::now() + BODY_TIMEOUT.min(connect::remaining() / 2);
+    let mut body = Vec::new();
+    while body.len() < MAX_BYTES
+        && let Ok(Ok(Some(chunk))) = tokio::time::timeout_at(deadline, response.chunk()).await
+    {
+        body.extend_from_slice(&chunk);
+    }
+    body
+}
+
+/// A request, and the head of its response.
+pub(super) struct Answered {
+    pub(super) request: Request,
+    pub(super) status: u16,
+    pub(super) headers: HeaderMap,
+}
+
+impl Answered {
+    /// The note for the operation `f`. Queries are left out, since they may hold secrets.
+    pub(super) fn note(&self, f: &str, body: &[u8], mut secrets: Credentials) -> Note {
+        let body = &body[..body.len().min(MAX_BYTES)];
+        let body = match serde_json::from_slice(body) {
+            // Written again, so that a secret is escaped in only one way.
+            Ok(json) => {
+                secrets.add_json(&json, false);
+                json.to_string()
+            }
+            Err(_) => String::from_utf8_lossy(body).into_owned(),
+        };
+        let clean = |text: &str| {
+            let mut text = secrets.redact(text.trim());
+            if let Some((end, _)) = text.char_indices().nth(MAX_CHARS) {
+                text.replace_range(end.., "…");
+            }
+            Value::Str(text)
+        };
+        let location = self.headers.get(LOCATION).filter(|_| (300..400).contains(&self.status));
+        let location = location.and_then(|it| it.to_str().ok()?.split(['?', '#', ';']).next());
+        let request = format!("{} {}", self.request.method(), self.request.url().path());
+        let fields = [
+            ("operation", f.into()),
+            ("request", clean(&request)),
+            ("status", Value::Int(self.status.into())),
+            ("location", location.map_or(Value::Nil, clean)),
+            ("body", clean(&body)),
+        ];
+        Note::new(NOTE, Value::from_entries(fields))
+    }
+}
