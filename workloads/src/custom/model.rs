@@ -70,7 +70,8 @@ pub fn validate_model(definition: &Definition, params: &Params) -> Result<(), Ta
         Value::Str(name) => name,
         Value::Nil | Value::Map(_) if config.params.is_none() => return Ok(()),
         Value::Nil | Value::Map(_) => {
-            let why = "only built-in models have parameters: remove params";
+            let why = "only built-in models have parameters, and your own is checked for \
+                       linearizability: remove params or --consistency";
             return Err(TableError::new(why).at("params"));
         }
         _ => return Err(params.bad("model", "a name, a Python file or a command").into()),

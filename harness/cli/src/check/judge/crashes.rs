@@ -275,7 +275,11 @@ impl Run<'_> {
             format!("terminated unexpectedly at {time} with {}{faults}", text(note, "status"));
         let is_start = node.is_some_and(|node| self.failed_to_start(node, time));
         let because = match (is_start, can_restart) {
-            (true, _) => format!("node {name} did not start again: it {ended}"),
+            (true, false) => format!("node {name} did not start again: it {ended}"),
+            (true, true) => format!(
+                "node {name} did not start again: it {ended}; if it relies on further attempts, \
+                 set restart = \"always\""
+            ),
             (false, false) => format!("node {name} {ended}: a correct node keeps running"),
             (false, true) => format!(
                 "node {name} {ended}: a correct node keeps running; if it relies on being started \
