@@ -15,6 +15,7 @@
 //! | `dns` | answers queries for the names of nodes |
 //! | `published` | forwards ports of `localhost` to nodes |
 //! | `bind` | copies mounts onto the disk of a node |
+//! | `shared` | finds writes to mounts that nodes should share |
 //! | [`probe`] | whether this machine can run images |
 //! | `cleaner` | removes the writable layers, however the run ends |
 
@@ -27,6 +28,7 @@ mod mount;
 pub mod probe;
 pub mod published;
 pub mod root;
+pub mod shared;
 mod system;
 pub(crate) mod user;
 

@@ -28,16 +28,21 @@ pub type Written = (u64, PathBuf);
 
 /// Whether this may be data that was written since `time`.
 fn is_new_data(path: &Path, file: &Metadata, time: SystemTime) -> bool {
-    let of_runtime = |name: &str| RUNTIME_FOLDERS.iter().any(|start| name.starts_with(start));
     file.is_file()
         && file.modified().is_ok_and(|modified| modified >= time)
         && !SYSTEM_FOLDERS.iter().any(|folder| path.starts_with(folder))
-        && !path.iter().filter_map(|name| name.to_str()).any(of_runtime)
+        && !is_of_runtime(path)
         && !path.extension().is_some_and(|ending| RUNTIME_FILES.iter().any(|it| ending == *it))
 }
 
+/// Whether this is in a folder that a language runtime writes on its own.
+pub(crate) fn is_of_runtime(path: &Path) -> bool {
+    let of_runtime = |name: &str| RUNTIME_FOLDERS.iter().any(|start| name.starts_with(start));
+    path.iter().filter_map(|name| name.to_str()).any(of_runtime)
+}
+
 /// Visits `root` and all below it, which the node sees at `seen`. Returns whether `visit` ended it.
-fn walk(
+pub(crate) fn walk(
     root: &Path,
     seen: &Path,
     mut visit: impl FnMut(&Path, &Metadata) -> ControlFlow<()>,

@@ -239,6 +239,7 @@ impl External {
             program: target.clone(),
             config: target.clone(),
             nodes: target.clone(),
+            shared_mounts: Vec::new(),
             ready_probes: vec![target.clone()],
             timeouts: target.clone(),
             leaders: target.clone(),

@@ -26,6 +26,7 @@ mod recovery;
 mod restarts;
 mod roles;
 mod serving;
+mod shared_mounts;
 mod status;
 mod subject;
 mod syncs;
@@ -60,6 +61,7 @@ pub(crate) fn judge(
     findings.extend(plan.and_then(|plan| availability::judge(history, plan)));
     let coverage = coverage::coverage(history, run, ops, &faults, interrupted.as_deref());
     findings.push(tested::measure(coverage, history, run, ops, &faults));
+    shared_mounts::judge(history, &mut findings);
     let mut faults: Vec<_> = faults.into_iter().map(|fault| fault.report).collect();
     roles::name(history, plan, &mut findings, &mut faults);
     let verdict = findings.iter().map(|f| f.verdict).max().unwrap_or_default();

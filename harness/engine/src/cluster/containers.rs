@@ -144,15 +144,20 @@ impl Cluster {
         let _cleaner = Cleaner::start(exe, std::slice::from_ref(&folder))?;
         let network = File::open("/proc/thread-self/ns/net")?;
         let mut spec = LaunchSpec::new(job.command, folder.join("data"));
-        (spec.name, spec.network) = (job.name, Some(network.as_raw_fd()));
-        self.equip_container(Party::Control, job.container, &folder, None, &mut spec)?;
+        (spec.name, spec.network) = (job.name.clone(), Some(network.as_raw_fd()));
+        let mut container = job.container;
+        self.add_shared_volumes(&job.name, &mut container);
+        self.equip_container(Party::Control, container.clone(), &folder, None, &mut spec)?;
         // Its own manager, since its start and its end are not events of the history.
         let (processes, id) =
             (ProcessManager::with(exe.to_owned(), Isolation::Namespace)?, NodeId(1));
         processes.start(id, spec, &folder)?;
         let limit = self.target.timeouts.ready_timeout().max(JOB_TIMEOUT);
         let why = match processes.ended(id, limit).await? {
-            Some(status) if status.success() => return Ok(()),
+            Some(status) if status.success() => {
+                self.find_shared_writes(&job.name, &container, &folder, &folder.join("data"));
+                return Ok(());
+            }
             Some(status) => format!("it ended with {status}"),
             None => format!("it takes longer than {limit:?}; raise `ready-timeout`"),
         };

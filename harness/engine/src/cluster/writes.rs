@@ -19,7 +19,7 @@ const PROVIDED: [&str; 7] = ["assertions", "clock", "conf", "data", "disk", "std
 #[derive(Default)]
 pub(super) struct Writes {
     /// When the load began, on the clock of files.
-    since: Option<SystemTime>,
+    pub(super) since: Option<SystemTime>,
     /// The nodes at whose data a fault was aimed.
     affected: BTreeSet<NodeId>,
     /// The nodes that have written to their disk during the load.
@@ -28,6 +28,8 @@ pub(super) struct Writes {
     closed: BTreeMap<NodeId, ClosedFiles>,
     /// The files and folders of the machine that could not be copied to a disk, and why.
     pub(super) not_copied: BTreeMap<PathBuf, String>,
+    /// Who wrote what to a shared mount.
+    pub(super) shared: BTreeSet<String>,
 }
 
 impl Cluster {

@@ -58,6 +58,7 @@ impl Controller {
             self.note(note.clone());
             warnings.push(note);
         }
+        self.cluster.shared_writes().into_iter().for_each(|note| self.note(note));
         for text in self.cluster.data_warnings() {
             self.note(warning::note(&text));
         }

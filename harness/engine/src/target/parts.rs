@@ -13,6 +13,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use danso_sandbox::container::shared::SharedMount;
 use danso_sandbox::container::{Container, Job};
 use danso_vocab::{Call, NodeId, Process, Value};
 
@@ -45,6 +46,8 @@ pub struct TargetParts {
     pub config: Arc<dyn ConfigFiles>,
     /// Its container images, if any node or job has one.
     pub images: Option<Arc<dyn Images>>,
+    /// The mounts that its nodes and jobs should share, but of which each has a copy.
+    pub shared_mounts: Vec<SharedMount>,
     /// How its nodes are started, stopped and named.
     pub nodes: Arc<dyn NodeSettings>,
     /// A node is ready when all of these succeed, in this order.

@@ -97,6 +97,15 @@ impl Originals {
         }
     }
 
+    /// Those of the volume `name`, with their paths if it is mounted at `inside`.
+    pub(super) fn below(&self, name: &str, inside: &Path) -> Vec<(PathBuf, SystemTime)> {
+        let seen = |(file, time): (&String, &SystemTime)| {
+            let relative = Path::new(file).strip_prefix(name).ok()?;
+            Some((inside.iter().chain(relative).collect(), *time))
+        };
+        self.0.iter().filter_map(seen).collect()
+    }
+
     /// Whether `file`, relative to `data`, is a copy that the node has not changed.
     pub fn has(&self, data: &Path, file: &Path) -> bool {
         self.0.get(&*file.to_string_lossy()).is_some_and(|copied| {

@@ -37,6 +37,7 @@ impl ProcessTarget {
             warnings: target.warnings.clone(),
             images: target.has_images().then(|| target.clone() as _),
             requirements: vec![Arc::new(move || checked.check_software())],
+            shared_mounts: Vec::new(),
             program: target.clone(),
             config: target.clone(),
             nodes: target.clone(),

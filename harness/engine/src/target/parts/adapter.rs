@@ -45,6 +45,7 @@ impl TargetParts {
             warnings: target.warnings().to_vec(),
             images: target.has_images().then(|| adapter.clone() as _),
             requirements: vec![Arc::new(move || target.fits())],
+            shared_mounts: Vec::new(),
             program: adapter.clone(),
             config: adapter.clone(),
             nodes: adapter.clone(),
