@@ -32,7 +32,11 @@ impl Spec {
         let missing = "missing table [target]: it names the system to test";
         let TargetTable { kind, nodes, others } =
             file.target.take().ok_or_else(|| ConfigError::new(missing).at("target"))?;
-        let missing = "missing field `kind`: a bundled target's name, or process or external";
+        let kinds: Vec<_> = danso_adapters::KINDS.iter().map(|kind| kind.name).collect();
+        let missing = format!(
+            "missing field `kind`: a bundled target's name, or one of {}",
+            kinds.join(", ")
+        );
         let stem = tree.origins.file.as_ref().and_then(|it| Path::new(&it.file).file_stem());
         let (load, expect) = (&file.load, &file.expect);
         let mut spec = Spec {
