@@ -3,36 +3,37 @@
 //! The file is read whenever the target is built, so a plan contains its path and none of its
 //! values. `read` runs Compose, `project` has the types of its output, `keys` lists what is ignored
 //! and what is rejected, and `translate` writes the tables of kind `process`, with `storage`, `names`
-//! and `image`.
+//! and `image`. `sharing` finds shared mounts, and `outline` describes services for a new test file.
 
 mod config;
 mod image;
 mod keys;
 mod names;
+mod outline;
 mod project;
 mod read;
+mod sharing;
 mod storage;
 mod table;
 #[cfg(test)]
 mod tests;
 mod translate;
 
-use std::collections::BTreeMap;
-use std::path::Path;
-
+use danso_engine::target::parts::TargetParts;
 use danso_vocab::Value;
 use danso_vocab::codec::json;
 use serde_json::Value as Json;
 
 use self::config::{ComposeConfig, RoleSize};
 use self::image::Inspect;
+pub use self::outline::{ServiceOutline, outline};
 use self::project::Project;
 use self::table::{Table, in_service};
 use self::translate::Translation;
 use crate::{ConfigError, DeclaredTarget, Settings, TargetKind, client, process, split_settings};
 
 /// The registry's row.
-pub(crate) const KIND: TargetKind = TargetKind {
+pub const KIND: TargetKind = TargetKind {
     name: "compose",
     about: "the services of a Compose file, which danso starts from their images",
     network: "auto",
@@ -45,14 +46,19 @@ fn build(settings: &Settings, nodes: Option<u16>) -> Result<DeclaredTarget, Conf
     let (table, mut others) = config::split(settings)?;
     let project = read::project(table.file.as_slice(), &table.profiles, &dir)?;
     let inspect = |image: &str| read::image(image, &dir);
-    let Translation { roles, jobs } = translation(&project, &table, &others, &inspect)?;
+    let Translation { roles, jobs, shared, warnings, .. } =
+        translation(&project, &table, &others, &inspect)?;
     for (key, tables) in [("role", &roles), ("job", &jobs)] {
         let mut all = tables.iter().map(to_value).collect::<Result<Vec<_>, _>>()?;
         all.extend_from_slice(others.get(key).and_then(Value::list).unwrap_or_default());
         others.insert(key.to_owned(), Value::List(all));
     }
-    process::build_with(&others, nodes, project.warnings, client::build)
-        .map_err(|error| at_service(error, &roles, &jobs))
+    let warnings = [project.warnings, warnings].concat();
+    let mut built = process::build_with(&others, nodes, warnings, client::build)
+        .map_err(|error| at_service(error, &roles, &jobs))?;
+    built.target =
+        built.target.wrap(&|parts| TargetParts { shared_mounts: shared.clone(), ..parts });
+    Ok(built)
 }
 
 /// The roles and jobs, if they are those that the plan has recorded.
@@ -114,41 +120,4 @@ pub fn record_roles(kind: &TargetKind, built: &DeclaredTarget, settings: &mut Se
         "role".to_owned(),
         Value::List(of_nodes.chunk_by(|a, b| a == b).map(role).collect()),
     );
-}
-
-/// What a new test file says about a service.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ServiceOutline {
-    /// Its name.
-    pub name: String,
-    /// The name of its image.
-    pub image: String,
-    /// The number of its replicas; `None` for a job.
-    pub nodes: Option<u16>,
-    /// The TCP ports that the file names for its containers.
-    pub ports: Vec<u16>,
-    /// Whether the file has a health check for it.
-    pub has_healthcheck: bool,
-    /// Whether another service depends on it.
-    pub is_dependency: bool,
-}
-
-/// The services of a Compose file. Their images need not exist.
-///
-/// # Errors
-/// If the file cannot be read.
-pub fn outline(file: &str) -> Result<Vec<ServiceOutline>, ConfigError> {
-    let project = read::project(&[file.to_owned()], &[], Path::new("."))?;
-    let services = project.selected(&BTreeMap::new())?;
-    let outline = |(name, service): (&String, &project::Service)| {
-        Ok(ServiceOutline {
-            name: name.clone(),
-            image: project.image(name, service),
-            nodes: (!project::is_awaited(name, &services)).then(|| service.replicas()),
-            ports: service.tcp_ports().map_err(|error| in_service(error, name))?,
-            has_healthcheck: service.healthcheck.is_some(),
-            is_dependency: services.values().any(|other| other.depends_on.contains_key(name)),
-        })
-    };
-    services.iter().map(outline).collect()
 }

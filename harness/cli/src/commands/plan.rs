@@ -5,7 +5,7 @@ use std::io::Write;
 
 use clap::Args;
 use danso_reports::trigger;
-use danso_vocab::stored::{InspectionRequest, OptionKind, RunOptions};
+use danso_vocab::stored::{InspectionRequest, OptionKind, RunOptions, RunPlan};
 use danso_vocab::{Fault, NodeId, Nodes, Plan, Start, Value, codec};
 
 use crate::check::judge;
@@ -15,7 +15,7 @@ use crate::common::toml::as_toml;
 use crate::plan::lookup;
 use crate::plan::spec::Spec;
 use crate::plan::{headline, planner};
-use crate::terminal::say;
+use crate::terminal::{say, say_on_stderr};
 
 #[derive(Args)]
 pub(crate) struct PlanArgs {
@@ -43,6 +43,12 @@ pub(crate) fn plan(args: &PlanArgs) -> anyhow::Result<Exit> {
         }
         for reason in &plan.left_out {
             say!("  left out: {reason}");
+        }
+    }
+    // The plan has only the path of a Compose file, so it does not show how that is translated.
+    if plan.target.name == danso_adapters::compose::KIND.name {
+        for warning in &lookup::build_target(&RunPlan::new(&plan))?.warnings {
+            say_on_stderr!("warning: {warning}");
         }
     }
     Ok(Exit::Valid)

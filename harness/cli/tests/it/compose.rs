@@ -108,9 +108,10 @@ fn a_file_saved_on_windows_runs_unchanged() {
     assert!(run.join("nodes/n1/data/data/appendonlydir").is_dir());
     assert!(!std::fs::read_to_string(run.join("plan.json")).unwrap().contains("secret"));
 
-    danso(dir, "new target app --from compose.yaml").exits(0);
+    danso(dir, "new target app --from compose.yaml").exits(0).says("guess: `seed` runs once");
+    danso(dir, "plan app.toml").exits(0);
+    shell(dir, "sed -i '/^job/d' app.toml").exits(0);
     danso(dir, "plan app.toml").exits(254).says("service `seed`").says("write job = true");
-    danso(dir, "plan app.toml --set target.services.seed.job=true --faults kill").exits(0);
     // A run folder opens without the Compose file.
     std::fs::remove_file(dir.join("compose.yaml")).unwrap();
     danso(dir, "check danso-runs/latest").exits(0);
@@ -146,6 +147,79 @@ fn what_cannot_run_is_rejected_before_anything_starts() {
     shell(dir, "chmod +x bin/docker-compose").exits(0);
     danso(dir, "plan test.toml").exits(254).says("Compose 2 or later");
     danso(dir, "plan test.toml --set target.file=compose.json").exits(0);
+}
+
+#[test]
+fn new_marks_its_guesses_and_reports_all_problems() {
+    let Some(dir) = with_engine("build . redis") else { return };
+    let dir = dir.path();
+    let services = "services:
+      cache: { image: redis, expose: [7000], cap_add: [CHOWN], volumes: ['./data:/data'] }
+      db: { image: redis, command: start }
+      web: { image: redis, ports: ['8080'], volumes: ['./app.db:/app.db'] }";
+    write(dir, "compose.YAML", services);
+    write(dir, "app.db", "");
+    write(dir, "compose.override.yaml", "services: { web: { scale: 3 } }");
+    danso(dir, "new target app --from compose.YAML").exits(0).says("guess: `db` keeps running");
+    let planned = danso(dir, "plan app.toml");
+    planned.exits(0).says("5 nodes").says("client.role = \"web\"").says("app.db is shared");
+
+    let more = "services: { web: { privileged: true, pid: host }, db: { image: absent } }";
+    write(dir, "compose.override.yaml", more);
+    for (command, code) in [("new target bad --from compose.YAML", 0), ("plan bad.toml", 254)] {
+        danso(dir, command).exits(code).says("`privileged`").says("`pid`").says("absent");
+    }
+    write(dir, "bad.toml", "[target]");
+    danso(dir, "plan bad.toml").exits(254).says("one of process, compose");
+}
+
+/// Services that share a folder, a file, a volume with files of the image, and a missing folder.
+/// The variables are what they do there.
+const SHARING: &str = r#"
+x-all: &all
+  image: redis
+  volumes: ["./files:/files", "./app.db:/app.db", "tools:/usr/local/bin", "./absent:/spool"]
+services:
+  prepare: { <<: *all, command: "sh -ec '${JOB:-ls /spool}'" }
+  store:
+    <<: *all
+    command: sh -ec '${NODE:-true}; exec redis-server --protected-mode no'
+    ports: ["6379"]
+    scale: ${REPLICAS:-1}
+    depends_on: { prepare: { condition: service_completed_successfully } }
+  reader: { <<: *all }
+volumes:
+  tools:
+"#;
+
+#[test]
+fn a_write_to_a_shared_mount_makes_the_run_unknown() {
+    if quick() {
+        return;
+    }
+    let _turn = turn();
+    let Some(dir) = with_engine("build . redis") else { return };
+    let dir = dir.path();
+    shell(dir, "mkdir files; echo 1 >files/old; echo 1 >app.db").exits(0);
+    write(dir, "compose.yaml", SHARING);
+    write(dir, "test.toml", TEST);
+    // Two separate servers are not linearizable.
+    let writes = "REPLICAS=2
+        JOB=echo >/files/new; echo >/spool/key
+        NODE=rm /files/old; echo 2 >/app.db; echo >/usr/local/bin/new";
+    write(dir, ".env", writes);
+    danso(dir, "run test.toml --seed 1")
+        .exits(2)
+        .says("`prepare` wrote /files/new in the shared mount /files")
+        .says("`prepare` wrote /spool/key")
+        .says("`store` wrote /files/old")
+        .says("`store` wrote to the shared mount /app.db")
+        .says("`store` wrote /usr/local/bin/new");
+    danso(dir, "check danso-runs/latest").exits(2);
+
+    write(dir, ".env", "NODE=echo 2 >/app.db; echo 1 >/files/server.pid");
+    write(dir, "test.toml", &format!("{TEST}services.store.mounts = {{ '/app.db' = 'app.db' }}"));
+    danso(dir, "run test.toml --seed 1").exits(0);
 }
 
 #[test]

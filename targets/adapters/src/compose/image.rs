@@ -11,23 +11,23 @@ use crate::{ConfigError, Settings};
 /// Reads the settings of an image.
 pub(super) type Inspect<'a> = &'a dyn Fn(&str) -> Result<danso_images::Config, String>;
 
-/// Completes a role and validates it. `common` has the keys of `[target]`. The image is read only
-/// if it is needed.
+/// Completes a role, and returns whether it is certain to keep running. `common` has the keys of
+/// `[target]`. The image is read only if it is needed.
 ///
 /// # Errors
-/// If it is not available, or a run could give a wrong verdict.
+/// If it is not available.
 pub(super) fn complete(
     role: &mut Table,
     (service, own): (&Service, &Overrides),
     common: &Settings,
     inspect: Inspect<'_>,
-) -> Result<(), ConfigError> {
+) -> Result<bool, ConfigError> {
     let has = |key: &str| role.contains_key(key) || common.contains_key(key);
     let (has_ports, has_probe) = (has("ports"), has("ready") || has("healthcheck"));
     // Workers often run another program from the image of a server.
     let runs_default = !has("command") && !has("args");
     if has_ports && has_probe {
-        return Ok(());
+        return Ok(true);
     }
     let image = role["image"].as_str().ok_or_else(|| "expected a string".to_owned());
     let image = image.and_then(inspect).map_err(|why| ConfigError::new(why).at("image"))?;
@@ -38,12 +38,6 @@ pub(super) fn complete(
         || has("ready")
         || service.is_long_running()
         || (!has("command") && runs_server(role.get("args"), &image));
-    if !keeps_running {
-        return Err(ConfigError::new(
-            "it has neither `ports`, `healthcheck` nor `restart`, so danso cannot tell whether an \
-             exit is a crash: write job = true if it runs once, or job = false if it keeps running",
-        ));
-    }
     if !has_ports {
         put(role, "ports", image.ports);
     }
@@ -52,7 +46,7 @@ pub(super) fn complete(
     if !has_probe && image.healthcheck.is_empty() && ports == 1 && (has_ports || runs_default) {
         put(role, "ready", "tcp {addr}");
     }
-    Ok(())
+    Ok(keeps_running)
 }
 
 /// Whether the image is that of a server, and `args` at most add options to its command.

@@ -15,6 +15,10 @@ const IGNORED: &str = "annotations attach blkio_config build cap_drop cgroup_par
 const IGNORED_IN_DEPLOY: &str = "endpoint_mode labels mode placement rollback_config update_config";
 const IGNORED_IN_NETWORKS: &str = "gw_priority priority";
 
+/// Docker's default capabilities, which every node has.
+const CAPABILITIES: &str = "AUDIT_WRITE CHOWN DAC_OVERRIDE FOWNER FSETID KILL MKNOD \
+    NET_BIND_SERVICE NET_RAW SETFCAP SETGID SETPCAP SETUID SYS_CHROOT";
+
 /// Keys that danso cannot apply, and the reason.
 const REJECTED: &[(&str, &str)] = &[
     ("privileged cap_add", "nodes have only Docker's default capabilities"),
@@ -41,34 +45,48 @@ pub(super) fn unsupported(key: &str, reason: &str) -> ConfigError {
     ))
 }
 
-/// # Errors
-/// If the service has a key that is neither translated nor ignored.
-pub(super) fn validate(service: &Service, project: &Project) -> Result<(), ConfigError> {
-    only_ignored(&service.others, "", IGNORED)?;
-    only_ignored(&service.deploy.others, "deploy.", IGNORED_IN_DEPLOY)?;
+/// An error for each key of the service that is neither translated nor ignored.
+pub(super) fn problems(service: &Service, project: &Project) -> Vec<ConfigError> {
+    let mut all = not_ignored(&service.others, "", IGNORED);
+    all.extend(not_ignored(&service.deploy.others, "deploy.", IGNORED_IN_DEPLOY));
     if is_set(&service.deploy.resources["reservations"]["devices"]) {
         let key = "deploy.resources.reservations.devices";
-        return Err(unsupported(key, "nodes have no devices of the host"));
+        all.push(unsupported(key, "nodes have no devices of the host"));
     }
     for (name, attachment) in &service.networks {
         if project.networks.get(name).is_some_and(|network| is_set(&network["external"])) {
             let reason = "the network is external, and nodes reach only each other";
-            return Err(unsupported(&format!("networks.{name}"), reason));
+            all.push(unsupported(&format!("networks.{name}"), reason));
         }
         if let Some(attachment) = attachment {
-            only_ignored(&attachment.others, &format!("networks.{name}."), IGNORED_IN_NETWORKS)?;
+            let prefix = format!("networks.{name}.");
+            all.extend(not_ignored(&attachment.others, &prefix, IGNORED_IN_NETWORKS));
         }
     }
-    Ok(())
+    all
 }
 
-fn only_ignored(keys: &Table, prefix: &str, ignored: &str) -> Result<(), ConfigError> {
-    let has = |list: &str, key: &str| list.split(' ').any(|word| word == key);
+fn not_ignored(keys: &Table, prefix: &str, ignored: &str) -> Vec<ConfigError> {
     let matters = |(key, value): &(&String, &Json)| {
-        is_set(value) && !key.starts_with("x-") && !has(ignored, key)
+        is_set(value) && !key.starts_with("x-") && !has(ignored, key) && !is_default(key, value)
     };
-    let Some((key, _)) = keys.iter().find(matters) else { return Ok(()) };
-    let reason = REJECTED.iter().find(|(list, _)| has(list, key));
-    let reason = reason.map_or("danso does not know this key", |(_, reason)| reason);
-    Err(unsupported(&format!("{prefix}{key}"), reason))
+    let error = |(key, _): (&String, &Json)| {
+        let reason = REJECTED.iter().find(|(list, _)| has(list, key));
+        let reason = reason.map_or("danso does not know this key", |(_, reason)| reason);
+        unsupported(&format!("{prefix}{key}"), reason)
+    };
+    keys.iter().filter(matters).map(error).collect()
+}
+
+/// Whether the key requests only what every node has.
+fn is_default(key: &str, value: &Json) -> bool {
+    let is_kept = |name: &Json| {
+        let name = name.as_str().unwrap_or_default().to_uppercase();
+        has(CAPABILITIES, name.trim_start_matches("CAP_"))
+    };
+    key == "cap_add" && value.as_array().is_some_and(|names| names.iter().all(is_kept))
+}
+
+fn has(list: &str, word: &str) -> bool {
+    list.split(' ').any(|known| known == word)
 }

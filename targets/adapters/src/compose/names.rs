@@ -38,12 +38,9 @@ fn of_links<'a>(
     links.filter_map(move |link| link.strip_prefix(name)?.strip_prefix(':'))
 }
 
-/// # Errors
-/// If a name would lead to other nodes than it does in Docker.
-pub(super) fn validate(
-    roles: &[Table],
-    services: &BTreeMap<String, Service>,
-) -> Result<(), ConfigError> {
+/// An error for each name that would lead to other nodes than it does in Docker.
+pub(super) fn problems(roles: &[Table], services: &BTreeMap<String, Service>) -> Vec<ConfigError> {
+    let mut problems = Vec::new();
     let name = |role: &Table| role["name"].as_str().unwrap_or_default().to_owned();
     let running: Vec<_> = roles.iter().map(name).collect();
     // The names that danso gives nodes, each with its service.
@@ -57,14 +54,14 @@ pub(super) fn validate(
         }
     }
     for (role, service) in roles.iter().zip(&running) {
-        let wrong = |why: String| Err(in_service(ConfigError::new(why), service));
+        let mut wrong = |why: String| problems.push(in_service(ConfigError::new(why), service));
         let aliases = role.get("aliases").and_then(|all| all.as_array()).into_iter().flatten();
         let given = aliases.chain(role.get("hostname")).filter_map(|alias| alias.as_str());
         for alias in given.chain([service.as_str()]) {
             let is_node = alias.strip_prefix('n').is_some_and(|rest| rest.parse::<u16>().is_ok());
             let owner = of_nodes.get(alias);
             if owner.map_or(is_node && alias == service, |owner| *owner != service) {
-                return wrong(format!(
+                wrong(format!(
                     "the host name `{alias}` is not supported: danso uses it for another node; \
                      rename it"
                 ));
@@ -76,7 +73,7 @@ pub(super) fn validate(
             if let Some((_, other)) =
                 others.find(|(_, other)| is_separate(alias, service, other, services))
             {
-                return wrong(format!(
+                wrong(format!(
                     "`networks` or `links` of the Compose file is not supported: `{alias}` also \
                      names `{other}`, and all nodes are in one network; choose other names, or \
                      replace them with `aliases`"
@@ -84,7 +81,8 @@ pub(super) fn validate(
             }
         }
     }
-    Ok(())
+    problems.dedup();
+    problems
 }
 
 fn has_alias(role: &Table, alias: &str) -> bool {

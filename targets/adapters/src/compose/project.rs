@@ -126,13 +126,22 @@ pub(super) struct Mount {
     /// The options of a volume.
     #[serde(default)]
     pub(super) volume: Table,
+    /// The options of a bind mount, which the short syntax always has.
+    bind: Option<Table>,
 }
 
 impl Mount {
-    /// The folder of the host, if the container can change one through this mount.
-    pub(super) fn writable_folder(&self) -> Option<&str> {
-        let source = self.source.as_deref().filter(|_| self.kind == "bind" && !self.read_only);
-        source.filter(|source| Path::new(source).is_dir())
+    /// Whether its source is a missing folder that Docker would create. A name such as `app.conf`
+    /// is meant to be a file.
+    pub(super) fn is_new_folder(&self) -> bool {
+        let (Some(source), Some(options)) = (&self.source, &self.bind) else { return false };
+        let is_file = |path: &String| {
+            let ending = Path::new(path).extension().and_then(|it| it.to_str()).unwrap_or_default();
+            ending.len() > 1 && ending.starts_with(|c: char| c.is_ascii_alphabetic())
+        };
+        options.get("create_host_path") != Some(&Json::Bool(false))
+            && !(is_file(source) && is_file(&self.target))
+            && matches!(Path::new(source).try_exists(), Ok(false))
     }
 }
 
@@ -233,6 +242,11 @@ impl Service {
 
     fn tcp_mappings(&self) -> impl Iterator<Item = &Port> {
         self.ports.iter().filter(|port| port.protocol.as_deref().is_none_or(|name| name == "tcp"))
+    }
+
+    /// Whether the host can reach one of its TCP ports.
+    pub(super) fn is_published(&self) -> bool {
+        self.tcp_mappings().next().is_some()
     }
 
     /// Pairs of a TCP port of the host and one of the container. Of a range, the first replica

@@ -1,5 +1,7 @@
 //! Tests of the translation, which need neither Compose nor images.
 
+use std::path::Path;
+
 use serde_json::json;
 
 use super::*;
@@ -171,7 +173,7 @@ fn an_awaited_service_is_a_job() {
         },
     } });
     let services = json!({ "admin": { "nodes": 0 }, "seed": { "job": true } });
-    let Translation { roles, jobs } =
+    let Translation { roles, jobs, .. } =
         translated(&project, json!({ "services": services })).unwrap();
     let migrate = json!({ "name": "migrate", "image": "m", "depends-on": ["db"] });
     assert_eq!((Json::from(jobs[0].clone()), jobs.len(), roles.len()), (migrate, 2, 2));
@@ -246,11 +248,8 @@ fn what_is_rejected_has_its_service_key_and_reason() {
         (json!({ "networks": { "outer": null } }), "networks.outer", "external"),
         (json!({ "volumes": mount("bind", "engine.sock") }), "volumes", "sockets"),
         (json!({ "volumes": mount("bind", "missing") }), "volumes", "No such file"),
-        (json!({ "volumes": mount("volume", "data") }), "volumes", "`db` also uses"),
-        (json!({ "volumes": mount("volume", "own"), "scale": 2 }), "volumes", "all replicas"),
         (json!({ "volumes": mount("volume", "outer") }), "volumes", "external"),
-        (json!({ "volumes": mount("bind", "src"), "scale": 2 }), "volumes", "all replicas mount"),
-        (json!({ "volumes": mount("bind", "src/compose") }), "volumes", "`cache` also mounts"),
+        (json!({ "cap_add": ["CHOWN", "NET_ADMIN"] }), "cap_add", "capabilities"),
         (json!({ "devices": ["/dev/fuse"] }), "devices", "no devices"),
         (json!({ "pid": "host" }), "pid", "namespaces"),
         (json!({ "extra_hosts": ["a=10.0.0.1"] }), "extra_hosts", "only each other"),
@@ -258,11 +257,7 @@ fn what_is_rejected_has_its_service_key_and_reason() {
         (json!({ "secrets": [{ "source": "key" }] }), "secrets", "no `file`"),
     ] {
         let project = json!({
-            "services": {
-                "cache": { "image": "server", "volumes": mount("bind", "src/compose") },
-                "db": { "image": "server", "volumes": mount("volume", "data") },
-                "web": web,
-            },
+            "services": { "web": web },
             "volumes": { "outer": { "external": true } },
             "networks": { "outer": { "external": true } },
             "secrets": { "key": { "environment": "KEY" } },
@@ -339,5 +334,92 @@ fn a_name_leads_to_the_same_services_as_in_docker() {
     ] {
         let why = aliases(services).unwrap_err();
         assert!(why.contains(wanted), "{why}");
+    }
+}
+
+/// A server that mounts `source` at `/x`, in the short syntax.
+fn mounting(kind: &str, source: &str) -> Json {
+    let mount = json!({ "type": kind, "source": source, "target": "/x", "bind": {} });
+    json!({ "image": "server", "volumes": [mount] })
+}
+
+#[test]
+fn what_another_container_would_see_is_shared() {
+    let shared = |a: Json, b: Json, own: Json| {
+        let project = json!({ "services": { "a": a, "b": b } });
+        let all = translated(&project, json!({ "services": own })).unwrap();
+        assert_eq!(all.warnings.iter().any(|it| it.contains("is shared")), !all.shared.is_empty());
+        let parts = all.shared.iter().flat_map(|mount| {
+            mount.parts.iter().map(|part| format!("{}:{}", mount.service, part.display()))
+        });
+        parts.collect::<Vec<_>>().join(" ")
+    };
+    let (bind, volume) = (|path| mounting("bind", path), |name| mounting("volume", name));
+    let with = |mut service: Json, key: &str, value: Json| {
+        service[key] = value;
+        service
+    };
+    let mut read_only = bind("src");
+    read_only["volumes"][0]["read_only"] = true.into();
+    let after_a = json!({ "a": { "condition": "service_completed_successfully" } });
+    for (a, b, wanted) in [
+        (bind("src"), bind("src/../src"), "a:/x b:/x"),
+        (bind("src"), bind("src/compose"), "a:/x/compose b:/x"),
+        (bind("src/compose.rs"), bind("src/compose"), ""),
+        (bind("missing"), bind("missing"), "a:/x b:/x"),
+        (with(bind("Cargo.toml"), "scale", 2.into()), bind("src"), "a:/x"),
+        (bind("src"), read_only.clone(), "a:/x"),
+        (read_only.clone(), read_only, ""),
+        (volume("v"), volume("v"), "a:/x b:/x"),
+        (with(volume("v"), "scale", 2.into()), volume("w"), "a:/x"),
+        (volume("v"), with(volume("v"), "depends_on", after_a), "a:/x"),
+    ] {
+        assert_eq!(shared(a.clone(), b.clone(), json!({})), wanted, "{a} {b}");
+    }
+    assert_eq!(shared(bind("src"), bind("src"), json!({ "a": { "mounts": { "/x": "src" } } })), "");
+}
+
+#[test]
+fn a_missing_folder_is_a_new_volume() {
+    let mut service = mounting("bind", "missing");
+    assert_eq!(role(service.clone())["volumes"], json!({ "/x": "mount-x" }));
+    let project = json!({ "services": { "web": { "image": "server" }, "prepare": service } });
+    let all = translated(&project, json!({ "services": { "prepare": { "job": true } } })).unwrap();
+    assert_eq!(all.jobs[0]["tmpfs"], json!(["/x"]));
+    assert!(all.warnings[0].contains("missing does not exist"));
+    service["volumes"][0]["bind"]["create_host_path"] = false.into();
+    let mut file = mounting("bind", "missing.conf");
+    file["volumes"][0]["target"] = "/app.conf".into();
+    for service in [service, file] {
+        assert!(changed(service, json!({})).unwrap_err().why.contains("No such file"));
+    }
+}
+
+#[test]
+fn all_problems_are_reported_at_once() {
+    let project = json!({ "services": {
+        "a": { "privileged": true, "pid": "host" },
+        "b": mounting("bind", "engine.sock"),
+        "c": { "image": "server", "cap_add": ["CAP_CHOWN", "setuid"] },
+        "n1": { "image": "server" },
+    } });
+    let why =
+        translated(&project, json!({ "services": { "b": { "job": true } } })).unwrap_err().why;
+    let wanted = ["`pid`", "`privileged`", "job = true", "write tmpfs", "host name `n1`"];
+    assert_eq!(why.lines().count(), wanted.len(), "{why}");
+    assert!(why.lines().zip(wanted).all(|(line, part)| line.contains(part)), "{why}");
+}
+
+#[test]
+fn a_job_is_guessed_from_its_name_or_last_command() {
+    for (name, command, is_job) in [
+        ("db-init", "sh run.sh", true),
+        ("schema", "wait db && python manage.py migrate", true),
+        ("topics", "/scripts/create-topics.sh", true),
+        ("worker", "python manage.py migrate && celery worker", false),
+        ("etcd1", "etcd --initial-cluster a --bootstrap", false),
+    ] {
+        let service = serde_json::from_value(json!({ "command": [command] })).unwrap();
+        assert_eq!(outline::looks_like_job(name, &service), is_job, "{name}");
     }
 }

@@ -1,8 +1,10 @@
 //! Translates services into the tables `[[target.role]]` and `[[target.job]]`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
 use std::time::Duration;
 
+use danso_sandbox::container::shared::SharedMount;
 use danso_vocab::time::parse_duration;
 use nix::sys::signal::Signal;
 use serde_json::{Value as Json, json};
@@ -10,10 +12,10 @@ use serde_json::{Value as Json, json};
 use super::config::Overrides;
 use super::image::{self, Inspect};
 use super::keys::{self, unsupported};
-use super::names;
 use super::project::{Healthcheck, Project, Service, is_awaited};
-use super::storage::{self, VolumeUsers};
+use super::storage::Storage;
 use super::table::{Table, in_service, put};
+use super::{names, sharing};
 use crate::process::MAX_NODES;
 use crate::template::escape;
 use crate::{ConfigError, Settings};
@@ -25,6 +27,9 @@ const READY_TIMEOUT: Duration = Duration::from_secs(60);
 const CHECK_INTERVAL: Duration = Duration::from_secs(30);
 const CHECK_RETRIES: u32 = 3;
 
+const UNDECIDED: &str = "it has neither `ports`, `healthcheck` nor `restart`, so danso cannot tell \
+    whether an exit is a crash: write job = true if it runs once, or job = false if it keeps running";
+
 /// Keys for which `[target]` takes precedence over the Compose file.
 const COMMON_FIRST: [&str; 3] = ["restart", "restart-delay", "ready-timeout"];
 
@@ -33,6 +38,11 @@ const COMMON_FIRST: [&str; 3] = ["restart", "restart-delay", "ready-timeout"];
 pub(super) struct Translation {
     pub(super) roles: Vec<Table>,
     pub(super) jobs: Vec<Table>,
+    pub(super) shared: Vec<SharedMount>,
+    pub(super) warnings: Vec<String>,
+    /// The roles that may as well be jobs.
+    pub(super) undecided: Vec<String>,
+    problems: Vec<ConfigError>,
 }
 
 /// What the translation of each service reads.
@@ -45,8 +55,24 @@ struct Context<'a> {
 }
 
 /// # Errors
-/// If a service needs something that danso does not support: the service, the key and the reason.
+/// All that danso does not support, each in a line with the service, the key and the reason.
 pub(super) fn services(
+    project: &Project,
+    overrides: &BTreeMap<String, Overrides>,
+    common: &Settings,
+    inspect: Inspect<'_>,
+) -> Result<Translation, ConfigError> {
+    let translation = attempt(project, overrides, common, inspect)?;
+    let Some(mut error) = translation.problems.first().cloned() else { return Ok(translation) };
+    error.why.extend(translation.problems[1..].iter().map(|other| format!("\n  {}", other.why)));
+    Err(error)
+}
+
+/// Translates as much as possible.
+///
+/// # Errors
+/// If the services cannot be read, or are too many.
+pub(super) fn attempt(
     project: &Project,
     overrides: &BTreeMap<String, Overrides>,
     common: &Settings,
@@ -54,7 +80,6 @@ pub(super) fn services(
 ) -> Result<Translation, ConfigError> {
     let services = project.selected(overrides)?;
     let context = Context { project, services: &services, common, inspect };
-    let (mut translation, mut users) = (Translation::default(), VolumeUsers::default());
     let unchanged = Overrides::default();
     let own = |name: &str| overrides.get(name).unwrap_or(&unchanged);
     let is_job = |name: &str| own(name).job.unwrap_or_else(|| is_awaited(name, &services));
@@ -68,26 +93,31 @@ pub(super) fn services(
         );
         return Err(ConfigError::new(why).at("file"));
     }
-    // All services are validated first, because reading an image can take long.
-    let mut tables = Vec::new();
+    let (mut storages, mut uses, mut warnings) = (Vec::new(), Vec::new(), BTreeSet::new());
     for (name, service) in &services {
-        let table = context.container(name, service, own(name), &mut users);
-        tables.push(table.map_err(|error| in_service(error, name))?);
+        let mut storage = Storage::new((name, service), is_job(name), own(name), project);
+        uses.append(&mut storage.uses);
+        warnings.append(&mut storage.warnings);
+        storages.push(storage);
     }
-    for ((name, service), table) in services.iter().zip(tables) {
-        let own = own(name);
-        let (list, table) = if is_job(name) {
-            (&mut translation.jobs, job(service, table, &own.role))
-        } else {
-            (&mut translation.roles, context.role(name, service, table, own))
+    let (shared, of_shared) = sharing::find(&uses, &services, &is_job);
+    let warnings = warnings.into_iter().chain(of_shared).collect();
+    let mut translation = Translation { shared, warnings, ..Translation::default() };
+    for ((name, service), mut storage) in services.iter().zip(storages) {
+        let mut problems = keys::problems(service, project);
+        problems.append(&mut storage.problems);
+        let added = match is_job(name) {
+            true => context.add_job(name, storage, own(name), &mut translation),
+            false => context.add_role(name, &storage, own(name), &mut translation),
         };
-        list.push(table.map_err(|error| in_service(error, name))?);
+        problems.extend(added.err());
+        translation.problems.extend(problems.into_iter().map(|error| in_service(error, name)));
     }
-    if translation.roles.is_empty() {
+    if nodes == 0 {
         let why = "the Compose file has no service that keeps running: enable one";
-        return Err(ConfigError::new(why).at("file"));
+        translation.problems.push(ConfigError::new(why).at("file"));
     }
-    names::validate(&translation.roles, &services)?;
+    translation.problems.extend(names::problems(&translation.roles, &services));
     Ok(translation)
 }
 
@@ -98,10 +128,9 @@ impl Context<'_> {
         name: &str,
         service: &Service,
         own: &Overrides,
-        users: &mut VolumeUsers,
+        storage: &Storage,
     ) -> Result<Table, ConfigError> {
-        keys::validate(service, self.project)?;
-        let mut table = storage::translate((name, service), own, self.project, users)?;
+        let mut table = storage.table();
         put(&mut table, "name", name);
         put(&mut table, "image", self.project.image(name, service));
         table.extend(program(service, &own.role)?);
@@ -118,13 +147,15 @@ impl Context<'_> {
         Ok(table)
     }
 
-    fn role(
+    fn add_role(
         &self,
         name: &str,
-        service: &Service,
-        mut table: Table,
+        storage: &Storage,
         own: &Overrides,
-    ) -> Result<Table, ConfigError> {
+        to: &mut Translation,
+    ) -> Result<(), ConfigError> {
+        let service = &self.services[name];
+        let mut table = self.container(name, service, own, storage)?;
         put(&mut table, "nodes", service.replicas());
         put(&mut table, "hostname", service.hostname.clone());
         put(&mut table, "aliases", names::aliases(name, self.services, self.project));
@@ -146,19 +177,38 @@ impl Context<'_> {
             table.remove(timeout.new);
         }
         apply(&own.role, &mut table);
-        image::complete(&mut table, (service, own), self.common, self.inspect)?;
-        Ok(table)
+        let keeps_running = image::complete(&mut table, (service, own), self.common, self.inspect);
+        to.roles.push(table);
+        if !keeps_running? {
+            to.undecided.push(name.to_owned());
+            return Err(ConfigError::new(UNDECIDED));
+        }
+        Ok(())
     }
-}
 
-fn job(service: &Service, mut table: Table, own: &Table) -> Result<Table, ConfigError> {
-    if service.replicas() > 1 {
-        return Err(ConfigError::new("a job runs once, but has replicas: write nodes = 1"));
+    fn add_job(
+        &self,
+        name: &str,
+        mut storage: Storage,
+        own: &Overrides,
+        to: &mut Translation,
+    ) -> Result<(), ConfigError> {
+        let service = &self.services[name];
+        if service.replicas() > 1 {
+            return Err(ConfigError::new("a job runs once, but has replicas: write nodes = 1"));
+        }
+        if own.role.contains_key("volumes") {
+            let why = "a job keeps no volumes: list their paths in `tmpfs`";
+            return Err(ConfigError::new(why).at("volumes"));
+        }
+        storage.remove_volumes(|path| {
+            to.shared.iter().any(|mount| mount.service == name && mount.path == Path::new(path))
+        });
+        let mut table = self.container(name, service, own, &storage)?;
+        apply(&own.role, &mut table);
+        to.jobs.push(table);
+        Ok(())
     }
-    // No other service uses them, so their content is not needed after the job.
-    table.remove("volumes");
-    apply(own, &mut table);
-    Ok(table)
 }
 
 /// Applies the table of the test file, except for the keys that are translated together with those
