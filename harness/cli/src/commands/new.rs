@@ -73,9 +73,7 @@ pub(crate) fn new(template: Template, name: &str, from: Option<&str>) -> anyhow:
     }
     match (template, from) {
         (Template::Target, Some(file)) if compose::is_compose_file(file) => {
-            let (path, text) = (format!("{name}.toml"), compose::test_file(name, file)?);
-            write_all(&[NewFile::new(path.as_str(), text, "a test of the services")])?;
-            println!("next: write your requests in [client.ops]; danso plan {path}");
+            compose::write(name, file)?;
         }
         (Template::Target, Some(system)) => copy(system, name)?,
         (Template::Target, None) => {
