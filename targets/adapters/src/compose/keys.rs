@@ -46,7 +46,7 @@ pub(super) fn unsupported(key: &str, reason: &str) -> ConfigError {
 }
 
 /// An error for each key of the service that is neither translated nor ignored.
-pub(super) fn problems(service: &Service, project: &Project) -> Vec<ConfigError> {
+pub(super) fn problems(service: &Service) -> Vec<ConfigError> {
     let mut all = not_ignored(&service.others, "", IGNORED);
     all.extend(not_ignored(&service.deploy.others, "deploy.", IGNORED_IN_DEPLOY));
     if is_set(&service.deploy.resources["reservations"]["devices"]) {
@@ -54,16 +54,25 @@ pub(super) fn problems(service: &Service, project: &Project) -> Vec<ConfigError>
         all.push(unsupported(key, "nodes have no devices of the host"));
     }
     for (name, attachment) in &service.networks {
-        if project.networks.get(name).is_some_and(|network| is_set(&network["external"])) {
-            let reason = "the network is external, and nodes reach only each other";
-            all.push(unsupported(&format!("networks.{name}"), reason));
-        }
         if let Some(attachment) = attachment {
             let prefix = format!("networks.{name}.");
             all.extend(not_ignored(&attachment.others, &prefix, IGNORED_IN_NETWORKS));
         }
     }
     all
+}
+
+/// A warning for each external network of the service.
+pub(super) fn warnings(service: &Service, project: &Project) -> Vec<String> {
+    let is_external =
+        |name: &&String| project.networks.get(*name).is_some_and(|it| is_set(&it["external"]));
+    let warning = |name| {
+        format!(
+            "the network `{name}` is external, but nodes reach only each other: if they need \
+             other containers, add their Compose file to `file`"
+        )
+    };
+    service.networks.keys().filter(is_external).map(warning).collect()
 }
 
 fn not_ignored(keys: &Table, prefix: &str, ignored: &str) -> Vec<ConfigError> {

@@ -125,6 +125,14 @@ impl Storage {
             }
             ("volume", name) => {
                 self.volumes.insert(target, folder(mount, project)?.into());
+                if let Some(name) = name
+                    && project.volumes.get(name).is_some_and(|it| is_set(&it["external"]))
+                {
+                    self.warnings.insert(format!(
+                        "the volume `{name}` is external, but nodes get a new one: if they need \
+                         its files, name a folder with them in `mounts`"
+                    ));
+                }
                 Ok(name.clone().map(MountSource::Volume))
             }
             (kind, _) => Err(format!("it has the type `{kind}`")),
@@ -170,8 +178,8 @@ fn folder(mount: &Mount, project: &Project) -> Result<String, String> {
     };
     let declared = project.volumes.get(volume).unwrap_or(&Json::Null);
     let is_local = declared["driver"].as_str().is_none_or(|driver| driver == "local");
-    if is_set(&declared["external"]) || is_set(&declared["driver_opts"]) || !is_local {
-        return Err(format!("the volume `{volume}` is external, or has a driver or its options"));
+    if is_set(&declared["driver_opts"]) || !is_local {
+        return Err(format!("the volume `{volume}` has a driver or its options"));
     }
     Ok(volume.clone())
 }

@@ -245,10 +245,9 @@ fn what_is_rejected_has_its_service_key_and_reason() {
             "networks.a.ipv4_address",
             "assigns",
         ),
-        (json!({ "networks": { "outer": null } }), "networks.outer", "external"),
         (json!({ "volumes": mount("bind", "engine.sock") }), "volumes", "sockets"),
         (json!({ "volumes": mount("bind", "missing") }), "volumes", "No such file"),
-        (json!({ "volumes": mount("volume", "outer") }), "volumes", "external"),
+        (json!({ "volumes": mount("volume", "outer") }), "volumes", "driver"),
         (json!({ "cap_add": ["CHOWN", "NET_ADMIN"] }), "cap_add", "capabilities"),
         (json!({ "devices": ["/dev/fuse"] }), "devices", "no devices"),
         (json!({ "pid": "host" }), "pid", "namespaces"),
@@ -258,8 +257,7 @@ fn what_is_rejected_has_its_service_key_and_reason() {
     ] {
         let project = json!({
             "services": { "web": web },
-            "volumes": { "outer": { "external": true } },
-            "networks": { "outer": { "external": true } },
+            "volumes": { "outer": { "driver": "nfs" } },
             "secrets": { "key": { "environment": "KEY" } },
         });
         let error = translated(&project, json!({})).unwrap_err().to_string();
@@ -422,4 +420,14 @@ fn a_job_is_guessed_from_its_name_or_last_command() {
         let service = serde_json::from_value(json!({ "command": [command] })).unwrap();
         assert_eq!(outline::looks_like_job(name, &service), is_job, "{name}");
     }
+}
+
+#[test]
+fn external_volumes_and_networks_cause_warnings() {
+    let (mut web, outer) = (mounting("volume", "outer"), json!({ "outer": { "external": true } }));
+    web["networks"] = json!({ "outer": null });
+    let project = json!({ "services": { "web": web }, "volumes": outer, "networks": outer });
+    let warnings = translated(&project, json!({})).unwrap().warnings;
+    assert!(warnings[0].starts_with("the network `outer` is external"), "{warnings:?}");
+    assert!(warnings[1].starts_with("the volume `outer` is external"), "{warnings:?}");
 }

@@ -98,13 +98,14 @@ pub(super) fn attempt(
         let mut storage = Storage::new((name, service), is_job(name), own(name), project);
         uses.append(&mut storage.uses);
         warnings.append(&mut storage.warnings);
+        warnings.extend(keys::warnings(service, project));
         storages.push(storage);
     }
     let (shared, of_shared) = sharing::find(&uses, &services, &is_job);
     let warnings = warnings.into_iter().chain(of_shared).collect();
     let mut translation = Translation { shared, warnings, ..Translation::default() };
     for ((name, service), mut storage) in services.iter().zip(storages) {
-        let mut problems = keys::problems(service, project);
+        let mut problems = keys::problems(service);
         problems.append(&mut storage.problems);
         let added = match is_job(name) {
             true => context.add_job(name, storage, own(name), &mut translation),
