@@ -49,6 +49,8 @@ async fn parts(target: &TargetParts, members: &[Member]) -> String {
         actions,
         versions: _,
         warnings: _,
+        // They come from a Compose file, and each has a warning.
+        shared_mounts: _,
     } = target;
     let mut seen = String::new();
     let mut add = |value: &dyn Debug| seen += &format!("{value:?}\n");
