@@ -12,7 +12,7 @@ use danso_isolation::explain;
 use danso_linearizable::models::append_log::offset;
 use danso_vocab::{History, Op, Status, Value};
 use index_vec::{IndexVec, index_vec};
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::{AT_END, Absent, Entries, EntriesError, Entry, EntryIdx, EntryOp, never_added};
 use crate::consistency::execution::read_value;
@@ -181,10 +181,15 @@ impl<'h> Builder<'h> {
         {
             return never_added(self.history, self.op(at), &self.shown_at(at, offset), is_append);
         }
-        let because = format!(
+        let mut because = format!(
             "{} shows that the log had {length} entries, but only {appends} operations appended one",
             self.op(at).id()
         );
+        let mut seen = FxHashSet::default();
+        let mut values = (0..length).map_while(|offset| Some((offset, self.value_at(at, offset)?)));
+        if let Some((offset, _)) = values.find(|(_, value)| !seen.insert(*value)) {
+            because += &format!("; it shows {} more than once", self.shown_at(at, offset));
+        }
         self.violation("thin-air", &[at], because)
     }
 
