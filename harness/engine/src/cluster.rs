@@ -4,6 +4,7 @@ mod acknowledged;
 mod containers;
 mod first_start;
 pub mod inspect;
+mod jobs;
 mod leaders;
 mod names;
 mod not_ready;

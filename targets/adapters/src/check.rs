@@ -47,7 +47,8 @@ pub struct CheckConfig {
     /// Default: the `role` of the query's client, or else all nodes.
     #[schemars(extend("examples" = ["db"]))]
     role: Option<String>,
-    /// The database of `sql`. If `[client]` is of kind `postgres` or `mysql`, it has the defaults.
+    /// The database of `sql`. If `[client]` is of kind `postgres` or `mysql`, it has the defaults;
+    /// so does a role with `use`.
     #[schemars(with = "Option<DatabaseConfig>")]
     #[schemars(extend("examples" = [{ "kind": "postgres", "user": "postgres" }]))]
     client: Option<serde::de::IgnoredAny>,

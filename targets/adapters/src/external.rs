@@ -235,6 +235,7 @@ impl External {
             versions: Vec::new(),
             warnings: Vec::new(),
             images: None,
+            jobs: None,
             requirements: Vec::new(),
             program: target.clone(),
             config: target.clone(),

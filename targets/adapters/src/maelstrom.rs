@@ -165,6 +165,7 @@ fn build(settings: &Settings, nodes: Option<u16>) -> Result<DeclaredTarget, Conf
         naming: naming.clone(),
         definite: Arc::new(table.definite_errors),
     };
+    process::servers::reject(&others)?;
     let roles = others.get("role").and_then(Value::list).unwrap_or_default();
     if roles.iter().any(|role| role.get("ports").is_some()) {
         return Err(of("all nodes use one port: leave `ports` out of the roles".into(), "role"));

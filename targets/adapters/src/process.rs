@@ -7,6 +7,7 @@ mod image;
 mod order;
 mod parts;
 mod requires;
+pub(crate) mod servers;
 mod unused;
 mod versions;
 
@@ -57,7 +58,7 @@ struct RoleSpec {
     host_names: Vec<String>,
     /// Ports of `localhost`, and the ports of its first node to which they lead.
     published: Vec<(u16, u16)>,
-    /// `command`, followed by the `args` of an image. Empty if the image supplies both.
+    /// `command`, followed by the `args` of an image or a server. Empty if the image supplies both.
     command: CommandTemplate,
     env: Vec<(String, Template)>,
     workdir: Option<Template>,
@@ -195,7 +196,9 @@ impl ProcessTarget {
     fn check_software(&self) -> Result<(), String> {
         requires::check(&self.requires, &self.names.dir)?;
         self.images().try_for_each(ImageSpec::fits)?;
-        for recipe in self.recipes.iter().filter(|recipe| recipe.image.is_none()) {
+        let roles = self.recipes.iter().map(|role| ("target", role));
+        let jobs = self.jobs.iter().map(|(_, _, job)| ("target.job", job));
+        for (table, recipe) in roles.chain(jobs).filter(|(_, recipe)| recipe.image.is_none()) {
             // A command that depends on the node can only be checked once the node is known.
             let here = |name: &str| match name {
                 "dir" => Ok(Value::Str(self.names.dir.to_string_lossy().into_owned())),
@@ -205,9 +208,9 @@ impl ProcessTarget {
                 let path = recipe.env.iter().find(|(name, _)| name == "PATH");
                 let path = path.and_then(|(_, text)| text.fill(None, &here).ok());
                 program::exists(&program::resolve(&word, &self.names.dir), path.as_deref())
-                    .map_err(|e| format!("target.command: {e}"))?;
+                    .map_err(|e| format!("{table}.command: {e}"))?;
             }
-            recipe.uid().map_err(|e| format!("target.user: {e}"))?;
+            recipe.uid().map_err(|e| format!("{table}.user: {e}"))?;
         }
         Ok(())
     }

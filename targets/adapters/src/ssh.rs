@@ -96,6 +96,7 @@ fn build(settings: &Settings, nodes: Option<u16>) -> Result<DeclaredTarget, Conf
         let why = "programs run as the user who is logged in: name that one in `hosts`";
         return Err(ConfigError::new(why).at("user").in_target());
     }
+    process::servers::reject(&others)?;
     let has_image = others.contains_key("image")
         || ["role", "upgrade"]
             .into_iter()
@@ -104,7 +105,7 @@ fn build(settings: &Settings, nodes: Option<u16>) -> Result<DeclaredTarget, Conf
             .any(|table| table.get("image").is_some());
     let mut warnings = ignored::remove(&mut others, &|key, _| why_ignored(key).map(str::to_owned));
     // Jobs stay in the settings, because `depends-on` may name them.
-    warnings.extend(others.contains_key("job").then(|| ignored::warning("job", NO_IMAGES)));
+    warnings.extend(others.contains_key("job").then(|| ignored::warning("job", NO_JOBS)));
     let explain = |mut error: ConfigError| {
         error.why.extend(has_image.then(|| format!(" ({NO_IMAGES})")));
         error
@@ -128,12 +129,14 @@ fn build(settings: &Settings, nodes: Option<u16>) -> Result<DeclaredTarget, Conf
             expects_peer_traffic: true,
             private_tmp: None,
             images: None,
+            jobs: None,
             ..parts
         }
     });
     Ok(DeclaredTarget { target, ..inner })
 }
 
+const NO_JOBS: &str = "danso does not run jobs on other machines; use `setup`";
 const NO_IMAGES: &str = "danso does not run images on other machines";
 
 /// Why this key of kind `process` cannot apply on other machines.

@@ -30,8 +30,8 @@ const IGNORED: &[(&str, &str)] = &[
 const REJECTED: &[(&str, &str)] = &[
     ("compose", "nodes role.0.name role.0.nodes"),
     ("external", "nodes"),
-    ("maelstrom", "role.0.ports"),
-    ("ssh", "nodes role.0.nodes role.0.user"),
+    ("maelstrom", "role.0.ports role.0.use"),
+    ("ssh", "nodes role.0.nodes role.0.user role.0.use"),
 ];
 
 /// These are not settings of the target: one selects it, and the judge of a run reads the other.

@@ -1,24 +1,19 @@
 //! Starts nodes and jobs that have a container image.
 
-use std::fs::{self, File, Permissions};
+use std::fs::{self, Permissions};
 use std::io;
-use std::os::fd::AsRawFd;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use danso_sandbox::container::bind::Listing;
 use danso_sandbox::container::cleaner::Cleaner;
-use danso_sandbox::container::{Container, Job, RootSpec};
+use danso_sandbox::container::{Container, RootSpec};
 use danso_sandbox::network::Party;
-use danso_sandbox::process::{Isolation, LaunchSpec, ProcessManager};
+use danso_sandbox::process::{Isolation, LaunchSpec};
 use danso_sandbox::task::lock;
 use danso_vocab::NodeId;
 
 use super::Cluster;
-
-/// How long a job may take, unless nodes may take longer to become ready.
-const JOB_TIMEOUT: Duration = Duration::from_secs(120);
 
 impl Cluster {
     /// Checks that images can run here, and ensures that their writable layers will be removed.
@@ -121,48 +116,5 @@ impl Cluster {
             lock(&self.writes).not_copied.insert(source.to_owned(), error.to_string());
         }
         listing.ok()
-    }
-
-    /// Runs the jobs that precede this stage of the start, in the network of the caller's runtime.
-    ///
-    /// # Errors
-    /// Which job did not exit with 0, and the end of its output.
-    pub(crate) async fn run_jobs(&self, stage: usize) -> Result<(), String> {
-        let (Some(first), Some(images)) = (self.members.first(), &self.target.images) else {
-            return Ok(());
-        };
-        for job in images.jobs(stage, first)? {
-            let name = job.name.clone();
-            self.run_job(job, &first.exe).await.map_err(|e| format!("the job {name}: {e}"))?;
-        }
-        Ok(())
-    }
-
-    async fn run_job(&self, job: Job, exe: &Path) -> io::Result<()> {
-        let folder = self.run_dir.root().join("jobs").join(&job.name);
-        fs::create_dir_all(folder.join("data"))?;
-        let _cleaner = Cleaner::start(exe, std::slice::from_ref(&folder))?;
-        let network = File::open("/proc/thread-self/ns/net")?;
-        let mut spec = LaunchSpec::new(job.command, folder.join("data"));
-        (spec.name, spec.network) = (job.name.clone(), Some(network.as_raw_fd()));
-        let mut container = job.container;
-        self.add_shared_volumes(&job.name, &mut container);
-        self.equip_container(Party::Control, container.clone(), &folder, None, &mut spec)?;
-        // Its own manager, since its start and its end are not events of the history.
-        let (processes, id) =
-            (ProcessManager::with(exe.to_owned(), Isolation::Namespace)?, NodeId(1));
-        processes.start(id, spec, &folder)?;
-        let limit = self.target.timeouts.ready_timeout().max(JOB_TIMEOUT);
-        let why = match processes.ended(id, limit).await? {
-            Some(status) if status.success() => {
-                self.find_shared_writes(&job.name, &container, &folder, &folder.join("data"));
-                return Ok(());
-            }
-            Some(status) => format!("it ended with {status}"),
-            None => format!("it takes longer than {limit:?}; raise `ready-timeout`"),
-        };
-        let stderr = processes.stderr(id);
-        let last = stderr.lines().last().unwrap_or("no error message");
-        Err(io::Error::other(format!("{why}: {last}; its output is in {}", folder.display())))
     }
 }

@@ -13,8 +13,8 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use danso_sandbox::container::Container;
 use danso_sandbox::container::shared::SharedMount;
-use danso_sandbox::container::{Container, Job};
 use danso_vocab::{Call, NodeId, Process, Value};
 
 use super::action::Action;
@@ -48,6 +48,8 @@ pub struct TargetParts {
     pub images: Option<Arc<dyn Images>>,
     /// The mounts that its nodes and jobs should share, but of which each has a copy.
     pub shared_mounts: Vec<SharedMount>,
+    /// The programs that run once while its nodes start.
+    pub jobs: Option<Arc<dyn Jobs>>,
     /// How its nodes are started, stopped and named.
     pub nodes: Arc<dyn NodeSettings>,
     /// A node is ready when all of these succeed, in this order.
@@ -179,14 +181,28 @@ pub trait ConfigFiles: Send + Sync {
     fn files(&self, node: &Member) -> Result<Vec<(PathBuf, String)>, String>;
 }
 
+/// A program that runs once while the nodes start.
+#[derive(Debug)]
+pub struct StartJob {
+    /// Its name, which is also that of its folder.
+    pub name: String,
+    /// Its process.
+    pub command: NodeCommand,
+    /// The image in which it runs, if any.
+    pub container: Option<Container>,
+}
+
+/// The jobs of a target.
+pub trait Jobs: Send + Sync {
+    /// The jobs that run, in this order, before the stage at this position, or after the last one.
+    /// `first` is the first node.
+    fn before(&self, stage: usize, first: &Member) -> Result<Vec<StartJob>, String>;
+}
+
 /// What only a target with container images has.
 pub trait Images: Send + Sync {
     /// Unpacks the images, before the run.
     fn load(&self, progress: &dyn Fn(&str)) -> Result<(), String>;
-
-    /// The jobs that run, in this order, before the stage at this position, or after the last one.
-    /// `first` is the first node.
-    fn jobs(&self, stage: usize, first: &Member) -> Result<Vec<Job>, String>;
 
     /// Ports of `localhost`, and the ports of `node` to which they lead.
     fn published(&self, node: NodeId) -> Vec<(u16, u16)>;

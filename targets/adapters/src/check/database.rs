@@ -12,6 +12,7 @@ use serde::Deserialize;
 use super::text::{CheckText, Place};
 use crate::client::find_database;
 use crate::client::query::{Credentials, DatabaseKind, RowSource};
+use crate::process::servers;
 use crate::secret::Secret;
 use crate::tls::Tls;
 use crate::{ConfigError, Settings, config, split_settings};
@@ -53,7 +54,7 @@ pub(super) struct DatabaseConfig {
 /// The query of a check whose table has this `client`.
 ///
 /// # Errors
-/// If neither that nor `[client]` describes a database.
+/// If neither that, `[client]` nor the `use` of a role describes a database.
 pub(super) fn query(
     sql: CheckText,
     place: Place,
@@ -65,6 +66,21 @@ pub(super) fn query(
     let usual = settings
         .get("client")
         .filter(|usual| kind_of(usual).is_some_and(|kind| own_kind.is_none_or(|own| own == kind)));
+    let role = place.role().or_else(|| client?.get("role")?.str());
+    let mut logins = servers::logins(settings);
+    logins.retain(|login| {
+        let wanted = [("role", role), ("kind", own_kind)];
+        wanted.iter().all(|(key, own)| own.is_none() || *own == login.get(key).and_then(Value::str))
+    });
+    let usual = match (usual, &logins[..]) {
+        (None, [login]) => Some(login),
+        (Some(usual), [login]) if role.is_some() && kind_of(usual) != kind_of(login) => Some(login),
+        (None, [_, _, ..]) => {
+            let why = "several roles are databases: name one in the `role` of the check";
+            return Err(ConfigError::new(why).at("sql"));
+        }
+        _ => usual,
+    };
     let inherited = |name: &str| Some((name.to_owned(), usual?.get(name)?.clone()));
     let mut table: BTreeMap<_, _> = INHERITED.into_iter().filter_map(inherited).collect();
     match client {

@@ -113,6 +113,10 @@ impl Place {
         }
     }
 
+    pub(super) fn role(&self) -> Option<&str> {
+        self.0.as_deref()
+    }
+
     /// This place if it is a role, and otherwise the other one.
     pub(super) fn or(self, other: Place) -> Place {
         Place(self.0.or(other.0))

@@ -13,7 +13,7 @@ use nix::sys::signal::Signal;
 use super::config::{ListNodes, ProcessConfig, Restart, RoleConfig, StopConfig};
 use super::file::FileTemplate;
 use super::image::ImageSpec;
-use super::{ProcessTarget, READY_TIMEOUT, RoleSpec, order, requires, unused, versions};
+use super::{ProcessTarget, READY_TIMEOUT, RoleSpec, order, requires, servers, unused, versions};
 use crate::client::ClientProtocol;
 use crate::config::{self, no_such};
 use crate::names::{self, Names, Roles};
@@ -41,9 +41,10 @@ pub(crate) fn build_with(
     client: impl FnOnce(&Settings) -> Result<(Arc<dyn ClientProtocol>, Option<String>), ConfigError>,
 ) -> Result<DeclaredTarget, ConfigError> {
     let (_, own) = split_settings(settings);
-    let table: ProcessConfig = config::parse(&own).map_err(|error| error.in_target())?;
+    let mut table: ProcessConfig = config::parse(&own).map_err(|error| error.in_target())?;
     let roster = roster(&table, nodes).map_err(ConfigError::in_target)?;
     warnings.extend(unused::warnings(&table));
+    servers::expand(&mut table).map_err(ConfigError::in_target)?;
     // The settings of a client may name nodes.
     let mut with_nodes = settings.clone();
     with_nodes.insert("nodes".to_owned(), Value::Int(roster.count().into()));
@@ -157,8 +158,19 @@ fn describe(
     let (levels, job_levels) = order::levels(&table)?;
     let job = |(i, stage): (usize, usize)| {
         let job = table.job[i].clone();
+        let at = |error: ConfigError| error.at(&i.to_string()).at("job");
+        let mut inherited = RoleConfig::default();
+        if job.image.is_none() {
+            if job.command.as_ref().is_none_or(Vec::is_empty) {
+                return Err(at(ConfigError::new("a job needs `command` or `image`: add one")));
+            }
+            // The `workdir` of an image is not a folder of this machine.
+            let workdir = common.workdir.as_deref().filter(|_| common.image.is_none());
+            inherited.workdir = Some(workdir.unwrap_or("{dir}").to_owned());
+            inherited.env.clone_from(&common.env);
+        }
         let role = RoleConfig {
-            image: Some(job.image),
+            image: job.image,
             command: job.command,
             args: job.args,
             env: job.env,
@@ -169,8 +181,8 @@ fn describe(
             unset_env: job.unset_env,
             ..RoleConfig::default()
         };
-        let spec = recipe(&role, &RoleConfig::default(), stop, settings, &known);
-        Ok((job.name, stage, spec.map_err(|m| m.at(&i.to_string()).at("job"))?))
+        let spec = recipe(&role, &inherited, stop, settings, &known);
+        Ok((job.name, stage, spec.map_err(at)?))
     };
     let jobs = job_levels.into_iter().map(job).collect::<Result<_, ConfigError>>()?;
     let commands = |list: &[String], at: &str| -> Result<Vec<CommandTemplate>, ConfigError> {
@@ -237,13 +249,20 @@ fn recipe(
     let template =
         |text: &str, at: &str| Template::new(text, known).map_err(|e| ConfigError::new(e).at(at));
     let or = |own: &Option<String>, all: &Option<String>| own.clone().or_else(|| all.clone());
-    let image = ImageSpec::new(role, common, &dir)?;
+    // The settings of `[target]` are meant for the application, and a server has `args` of its own.
+    let (is_server, nothing) = (role.server.is_some(), RoleConfig::default());
+    let (common, stop) = if is_server { (&nothing, StopPolicy::default()) } else { (common, stop) };
+    let image = match is_server {
+        true => ImageSpec::new(&RoleConfig { args: None, ..role.clone() }, common, &dir)?,
+        false => ImageSpec::new(role, common, &dir)?,
+    };
     let command = role.command.as_ref().or(common.command.as_ref()).map_or(&[][..], Vec::as_slice);
     if command.is_empty() && image.is_none() {
         let why = "command is missing: the program to run as a node, and its arguments";
         return Err(ConfigError::new(why));
     }
-    let args = role.args.as_deref().or(common.args.as_deref()).filter(|_| image.is_some());
+    let args =
+        role.args.as_deref().or(common.args.as_deref()).filter(|_| is_server || image.is_some());
     let command = command_template(command, args.unwrap_or_default(), known)?;
     let host_names: Vec<_> = role.hostname.iter().chain(&role.aliases).cloned().collect();
     if let Some(name) = host_names.iter().find(|name| !order::is_name(name)) {

@@ -139,10 +139,10 @@ pub(super) struct ProcessConfig {
     /// `HEALTHCHECK` of the image; `[]` for none. `ready` takes precedence.
     #[schemars(extend("examples" = [["pg_isready"]]))]
     pub(super) healthcheck: Option<Vec<String>>,
-    /// Programs of images that run once while the nodes start, and must exit with 0. Each is a
+    /// Programs that run once while the nodes start, and must exit with 0. Each is a
     /// table `[[target.job]]`.
     #[serde(default)]
-    #[schemars(extend("examples" = [[{ "name": "migrate", "image": "app.tar" }]]))]
+    #[schemars(extend("examples" = [[{ "name": "migrate", "command": ["./migrate"] }]]))]
     pub(super) job: Vec<JobConfig>,
     /// The name of the version with which nodes begin, for the report and for `upgrade`.
     #[schemars(extend("default" = "first", "examples" = ["1.4"]))]
@@ -155,7 +155,7 @@ pub(super) struct ProcessConfig {
 }
 
 /// A server, a driver or a tool that must be installed.
-#[derive(Debug, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 #[schemars(rename = "Requirement")]
 pub(super) struct RequirementConfig {
@@ -218,9 +218,15 @@ pub(super) struct RoleConfig {
     /// also a host name of these nodes.
     #[schemars(extend("examples" = ["store"]))]
     pub(super) name: String,
-    /// The number of nodes with this role.
-    #[schemars(extend("examples" = [3]))]
+    /// The number of nodes with this role; required without `use`, and otherwise 1 by default.
+    // The reader of test files adds that default, because stored plans must have the number.
+    #[schemars(with = "Option<u16>", extend("examples" = [3]))]
     pub(super) nodes: u16,
+    /// The installed server that these nodes run, in place of `command`: `postgres`, `mariadb`,
+    /// `redis` or `rabbitmq`. The role takes no settings from `[target]`, and starts first.
+    #[serde(rename = "use")]
+    #[schemars(extend("examples" = ["postgres"]))]
+    pub(super) server: Option<String>,
     /// The ports on which these nodes listen.
     #[serde(default)]
     #[schemars(extend("examples" = [[8080]]))]
@@ -270,7 +276,8 @@ pub(super) struct RoleConfig {
     /// relative to the test file, or a name that `docker` or `podman` knows.
     #[schemars(extend("examples" = ["store.tar"]))]
     pub(super) image: Option<String>,
-    /// The arguments of the entry point of the image, in place of its `CMD`.
+    /// The arguments of the entry point of the image, in place of its `CMD`. With `use`, further
+    /// flags of the server.
     #[schemars(extend("examples" = [["--port", "{port}"]]))]
     pub(super) args: Option<Vec<String>>,
     /// Paths in the image, and the folders of `{data}` that are mounted there. The `VOLUME`s of the
@@ -314,7 +321,7 @@ pub(super) struct RoleConfig {
     pub(super) depends_on: Vec<String>,
 }
 
-/// A program of an image that runs once. It is not a node, and no fault affects it.
+/// A program that runs once, such as a migration. It is not a node, and no fault affects it.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 #[schemars(rename = "Job")]
@@ -322,9 +329,9 @@ pub(super) struct JobConfig {
     /// Its name, as in `depends-on`. Its output is in `jobs/NAME` of the run folder.
     #[schemars(extend("examples" = ["migrate"]))]
     pub(super) name: String,
-    /// Its image.
+    /// Its image. Without one, it runs on this machine, with `env` and `workdir` of `[target]`.
     #[schemars(extend("examples" = ["app.tar"]))]
-    pub(super) image: String,
+    pub(super) image: Option<String>,
     /// The program and its arguments, in place of those of the image. Placeholders are those of
     /// `setup`.
     #[schemars(extend("examples" = [["migrate", "--host={store:1.ip}"]]))]
@@ -332,14 +339,14 @@ pub(super) struct JobConfig {
     /// The arguments of the entry point of the image, in place of its `CMD`.
     #[schemars(extend("examples" = [["up"]]))]
     pub(super) args: Option<Vec<String>>,
-    /// Variables to add to the environment of the image.
+    /// Variables to add to its environment.
     #[serde(default)]
     #[schemars(extend("examples" = [{ "DATABASE": "store" }]))]
     pub(super) env: BTreeMap<String, Text>,
-    /// Its working directory in the image.
+    /// Its working directory. Default: that of the image, or the folder of the test file.
     #[schemars(extend("examples" = ["/app"]))]
     pub(super) workdir: Option<String>,
-    /// The user of the image that runs it.
+    /// The user that runs it.
     #[schemars(extend("examples" = ["app"]))]
     pub(super) user: Option<String>,
     /// Paths in the image, and the files or folders beside the test file that appear there.

@@ -6,12 +6,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use danso_engine::target::parts::{
-    Clients, Commands, ConfigFiles, Images, LeaderProbe, NodeSettings, Placement, Program,
-    ReadyProbe, ReadyTimeouts, TargetParts,
+    Clients, Commands, ConfigFiles, Images, Jobs, LeaderProbe, NodeSettings, Placement, Program,
+    ReadyProbe, ReadyTimeouts, StartJob, TargetParts,
 };
 use danso_engine::target::script::CommandTemplate;
 use danso_engine::target::{Client, Fut, Member, NodeCommand, StopPolicy};
-use danso_sandbox::container::{Container, Job};
+use danso_sandbox::container::Container;
 use danso_sandbox::shell;
 use danso_vocab::{Call, NodeId, Process, Value};
 
@@ -36,6 +36,7 @@ impl ProcessTarget {
             versions: target.versions.clone(),
             warnings: target.warnings.clone(),
             images: target.has_images().then(|| target.clone() as _),
+            jobs: Some(target.clone()),
             requirements: vec![Arc::new(move || checked.check_software())],
             shared_mounts: Vec::new(),
             program: target.clone(),
@@ -74,21 +75,26 @@ impl Images for ProcessTarget {
         self.images().try_for_each(|image| image.load(progress))
     }
 
-    fn jobs(&self, stage: usize, first: &Member) -> Result<Vec<Job>, String> {
-        let value = |name: &str| self.value(name, first);
-        let mut jobs = Vec::new();
-        for (name, _, job) in self.jobs.iter().filter(|(_, before, _)| *before == stage) {
-            let image = job.image.as_ref().ok_or_else(|| format!("the job {name} has no image"))?;
-            let (command, container) = (self.process(job, &value)?, image.container()?);
-            jobs.push(Job { name: name.clone(), command, container });
-        }
-        Ok(jobs)
-    }
-
     fn published(&self, node: NodeId) -> Vec<(u16, u16)> {
         let recipe = self.recipe(node);
         let is_first = (1..node.0).all(|other| !std::ptr::eq(self.recipe(NodeId(other)), recipe));
         if is_first { recipe.published.clone() } else { Vec::new() }
+    }
+}
+
+impl Jobs for ProcessTarget {
+    fn before(&self, stage: usize, first: &Member) -> Result<Vec<StartJob>, String> {
+        let value = |name: &str| self.value(name, first);
+        let mut jobs = Vec::new();
+        for (name, _, job) in self.jobs.iter().filter(|(_, before, _)| *before == stage) {
+            let container = job.image.as_deref().map(ImageSpec::container).transpose()?;
+            jobs.push(StartJob {
+                name: name.clone(),
+                command: self.process(job, &value)?,
+                container,
+            });
+        }
+        Ok(jobs)
     }
 }
 

@@ -7,8 +7,12 @@ use crate::ignored::warning;
 pub(super) fn warnings(table: &ProcessConfig) -> Vec<String> {
     let only = [RoleConfig::default()];
     let roles = if table.role.is_empty() { &only[..] } else { &table.role[..] };
-    let has_image = |role: &RoleConfig| role.image.is_some() || table.image.is_some();
-    let restarts = |role: &RoleConfig| role.restart.or(table.restart) == Some(Restart::Always);
+    let has_image = |role: &RoleConfig| {
+        role.server.is_none() && (role.image.is_some() || table.image.is_some())
+    };
+    let restarts = |role: &RoleConfig| {
+        role.restart.or(table.restart.filter(|_| role.server.is_none())) == Some(Restart::Always)
+    };
     let mut warnings = Vec::new();
     let mut warn = |is_unused: bool, key: &str, why: &str| {
         warnings.extend(is_unused.then(|| warning(key, why)));
@@ -40,6 +44,7 @@ pub(super) fn warnings(table: &ProcessConfig) -> Vec<String> {
     for (i, upgrade) in table.upgrade.iter().enumerate() {
         let lacks_command = roles.iter().any(|role| {
             upgrade.role.as_ref().is_none_or(|name| *name == role.name)
+                && role.server.is_none()
                 && role.command.as_ref().or(table.command.as_ref()).is_none_or(Vec::is_empty)
         });
         let why = "it replaces the first word of `command`, which these nodes do not have";

@@ -47,6 +47,13 @@ pub(super) fn build(
             let (_, target, nodes, reversible) = &mut versions[at];
             *reversible &= upgrade.reversible;
             for role in roles_of(upgrade, first)? {
+                if roles[role].server.is_some() {
+                    if upgrade.role.is_none() && roles.iter().any(|it| it.server.is_none()) {
+                        continue;
+                    }
+                    let why = "a role with `use` cannot be upgraded: give it a `command` instead";
+                    return Err(ConfigError::new(why).at("role"));
+                }
                 let of_role = roster.nodes_of(role);
                 if of_role.iter().any(|node| nodes.contains(node)) {
                     let why = "an earlier upgrade gives these nodes this version: rename one";

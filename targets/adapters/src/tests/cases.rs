@@ -53,6 +53,7 @@ fn value(kind: &str, table: &str, key: &str) -> Option<Json> {
         (_, "image") => json!("./two"),
         (_, "file") => json!("two.yaml"),
         (_, "user") => json!("no-such-user"),
+        (_, "use") => json!("redis"),
         (_, "start") => json!("one-by-one"),
         (_, "restart") => json!("always"),
         (_, "signal") => json!("SIGINT"),

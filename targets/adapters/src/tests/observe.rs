@@ -40,6 +40,7 @@ async fn parts(target: &TargetParts, members: &[Member]) -> String {
         program,
         config,
         images,
+        jobs,
         nodes,
         ready_probes,
         timeouts,
@@ -65,7 +66,9 @@ async fn parts(target: &TargetParts, members: &[Member]) -> String {
     }
     if let Some(images) = images {
         add(&images.published(first.id));
-        (0..=stages.len()).for_each(|stage| add(&images.jobs(stage, first)));
+    }
+    if let Some(jobs) = jobs {
+        (0..=stages.len()).for_each(|stage| add(&jobs.before(stage, first)));
     }
     for probe in ready_probes {
         add(&probe.ready(first).await);

@@ -148,6 +148,12 @@ impl Spec {
             );
             return Err(ConfigError::new(why).about_key().within(&["target", own]));
         }
+        let roles = target.get_mut("role").and_then(|roles| roles.as_array_mut());
+        for role in roles.into_iter().flatten().filter_map(|role| role.as_object_mut()) {
+            if role.contains_key("use") {
+                role.entry("nodes").or_insert(1.into());
+            }
+        }
         target.entry("dir").or_insert(self.dir().unwrap_or_default().into());
         target.extend(client.map(|client| ("client".to_owned(), client.into())));
         self.options = values(&target).map_err(ConfigError::in_target)?;

@@ -9,8 +9,8 @@ use danso_sandbox::container::{Container, Job};
 use danso_vocab::{Call, NodeId, Process, Value};
 
 use super::{
-    Clients, Commands, ConfigFiles, Images, LeaderProbe, NodeSettings, Placement, Program,
-    ProgramVersion, ReadyProbe, ReadyTimeouts, TargetParts,
+    Clients, Commands, ConfigFiles, Images, Jobs, LeaderProbe, NodeSettings, Placement, Program,
+    ProgramVersion, ReadyProbe, ReadyTimeouts, StartJob, TargetParts,
 };
 use crate::target::script::CommandTemplate;
 use crate::target::{Client, Fut, Member, NodeCommand, StopPolicy, Target, Version};
@@ -44,6 +44,7 @@ impl TargetParts {
             versions: target.versions().into_iter().map(version).collect(),
             warnings: target.warnings().to_vec(),
             images: target.has_images().then(|| adapter.clone() as _),
+            jobs: Some(adapter.clone()),
             requirements: vec![Arc::new(move || target.fits())],
             shared_mounts: Vec::new(),
             program: adapter.clone(),
@@ -79,12 +80,19 @@ impl Images for Adapter {
         self.0.load_images(progress)
     }
 
-    fn jobs(&self, stage: usize, first: &Member) -> Result<Vec<Job>, String> {
-        self.0.jobs(stage, first)
-    }
-
     fn published(&self, node: NodeId) -> Vec<(u16, u16)> {
         self.0.published(node)
+    }
+}
+
+impl Jobs for Adapter {
+    fn before(&self, stage: usize, first: &Member) -> Result<Vec<StartJob>, String> {
+        let convert = |Job { name, command, container }| StartJob {
+            name,
+            command,
+            container: Some(container),
+        };
+        Ok(self.0.jobs(stage, first)?.into_iter().map(convert).collect())
     }
 }
 
