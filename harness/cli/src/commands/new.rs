@@ -21,6 +21,9 @@ const TARGET_SERVER: &str = include_str!("../../../../docs/examples/kv.py");
 const APP_TEST: &str = include_str!("new/app/test.toml");
 const APP_MODEL: &str = include_str!("new/app/booking_model.py");
 const APP: &str = include_str!("new/app/booking_app.py");
+const JOBS_TEST: &str = include_str!("new/jobs/test.toml");
+const JOBS_APP: &str = include_str!("new/jobs/outbox_app.py");
+const JOBS_CHECK: &str = include_str!("../../../../docs/examples/jobs/check_jobs.py");
 const STORE_TEST: &str = include_str!("new/store/test.toml");
 const STORE_ENGINE: &str = include_str!("new/store/store.py");
 const STORE_SERVER: &str = include_str!("../../../../targets/external/sqlite/server.py");
@@ -36,6 +39,8 @@ const GITLAB: &str = include_str!("../../../../ci/templates/gitlab-ci.yml");
 pub(crate) enum Template {
     /// A test file with operations of its own, a model in Python, and a small application.
     App,
+    /// A test of background jobs or an outbox: each accepted job takes effect.
+    Jobs,
     /// A test file for your own system, with a built-in workload.
     Target,
     /// A crash test of an embedded storage engine, in which you fill in open, write and read.
@@ -95,6 +100,7 @@ pub(crate) fn new(template: Template, name: &str, from: Option<&str>) -> anyhow:
             ));
         }
         (Template::App, None) => app(name)?,
+        (Template::Jobs, None) => jobs(name)?,
         (Template::Store, None) => store(name)?,
         (Template::Workload, None) => workload(name)?,
         (Template::Ci, None) => pipeline(name)?,
@@ -111,6 +117,18 @@ fn app(name: &str) -> anyhow::Result<()> {
         NewFile::new(format!("{stem}_app.py"), APP, "a small service, to replace with yours"),
     ])?;
     println!("next: danso run {name}.toml");
+    Ok(())
+}
+
+fn jobs(name: &str) -> anyhow::Result<()> {
+    let stem = name.replace('-', "_");
+    let test = fill(JOBS_TEST, &[("NAME", name), ("STEM", &stem)]);
+    write_all(&[
+        NewFile::new(format!("{name}.toml"), test, "the test: services, requests and the check"),
+        NewFile::new(format!("{stem}_app.py"), JOBS_APP, "a small outbox, to replace with yours"),
+        NewFile::new(format!("{stem}_check.py"), JOBS_CHECK, "finds lost jobs; needs no change"),
+    ])?;
+    println!("next: danso run {name}.toml; danso hunt {name}.toml");
     Ok(())
 }
 
