@@ -33,6 +33,7 @@ pages! {
     installation: Always,
     invariants: Always,
     isolation: Always,
+    jobs: Nightly,
     json: Always,
     linearizability: Always,
     maelstrom: Nightly,
