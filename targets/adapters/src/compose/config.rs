@@ -91,6 +91,7 @@ pub(super) fn json_schema(generator: &mut SchemaGenerator) -> Schema {
     let definitions = generator.definitions_mut();
     let mut keys = properties(definitions.get("Role"));
     keys.remove("name");
+    keys.remove("use");
     keys.extend(properties(definitions.get("Service")));
     if let Some(service) = definitions.get_mut("Service") {
         service["properties"] = keys.into();
