@@ -1,6 +1,7 @@
 //! Models that are programs: Python classes and commands.
 
 mod broken;
+mod patterns;
 mod python;
 mod random;
 mod recorded;

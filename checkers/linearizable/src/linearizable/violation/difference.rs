@@ -9,7 +9,8 @@ use std::collections::{BTreeMap, VecDeque};
 use danso_checkers_common::brief::joined;
 use danso_vocab::Value;
 
-/// The text that stands for any value inside an expected result.
+/// The text that stands for any value inside an expected result. As the name of a field with that
+/// value, it stands for any further fields.
 pub const ANY_VALUE: &str = "…";
 
 /// The number of differences that are named, and of items in each.
@@ -126,13 +127,16 @@ impl<'v> Differences<'v> {
                 let field = |key: &str| {
                     format!("{place}/{}", short(&key.replace('~', "~0").replace('/', "~1")))
                 };
-                for (key, value) in expected {
+                let is_partial = is_partial(expected);
+                for (key, value) in expected.iter().filter(|it| !is_partial || it.0 != ANY_VALUE) {
                     match seen.get(key) {
                         Some(seen) => self.compare(&field(key), seen, value),
                         None => self.add(&field(key), size(value), Kind::MissingField(value)),
                     }
                 }
-                for (key, value) in seen.iter().filter(|(key, _)| !expected.contains_key(*key)) {
+                for (key, value) in
+                    seen.iter().filter(|it| !is_partial && !expected.contains_key(it.0))
+                {
                     self.add(&field(key), size(value), Kind::ExtraField(value));
                 }
             }
@@ -212,6 +216,10 @@ fn distance(seen: &Value, expected: &Value) -> usize {
             let unequal = 0..if x == y { 0 } else { a.len().max(b.len()) };
             unequal.map(|at| between(a.get(at), b.get(at))).sum()
         }
+        (Value::Map(a), Value::Map(b)) if is_partial(b) => {
+            let keys = b.keys().filter(|key| *key != ANY_VALUE);
+            keys.map(|key| between(a.get(key), b.get(key))).sum()
+        }
         (Value::Map(a), Value::Map(b)) => {
             let keys = a.keys().chain(b.keys().filter(|key| !a.contains_key(*key)));
             keys.map(|key| between(a.get(key), b.get(key))).sum()
@@ -219,6 +227,11 @@ fn distance(seen: &Value, expected: &Value) -> usize {
         _ if seen == expected || expected.str() == Some(ANY_VALUE) => 0,
         _ => size(seen).max(size(expected)),
     }
+}
+
+/// Whether an expected table allows further fields.
+fn is_partial(fields: &BTreeMap<String, Value>) -> bool {
+    fields.get(ANY_VALUE).and_then(Value::str) == Some(ANY_VALUE)
 }
 
 /// The number of scalars in a value, at least 1.

@@ -11,6 +11,9 @@ const NUMBER: &str = "\0number";
 /// The key of the map that stands for a `Decimal` of Python.
 const DECIMAL: &str = "\0decimal";
 
+/// The key of the map that stands for a dict of Python with the entry `...: ...`.
+const PARTIAL: &str = "\0partial";
+
 /// A line from the program.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Line {
@@ -76,14 +79,17 @@ pub(super) enum Expected {
     /// A list of these elements in any order.
     Unordered(Vec<Expected>),
     Map(BTreeMap<String, Expected>),
+    /// A map with at least these entries.
+    Partial(BTreeMap<String, Expected>),
 }
 
 impl Expected {
     fn new(value: Value) -> Expected {
         let all = |items: Vec<Value>| items.into_iter().map(Expected::new).collect();
-        let map = |entries: BTreeMap<String, Value>| {
-            Expected::Map(entries.into_iter().map(|(k, v)| (k, Expected::new(v))).collect())
+        let fields = |entries: BTreeMap<String, Value>| {
+            entries.into_iter().map(|(k, v)| (k, Expected::new(v))).collect()
         };
+        let map = |entries| Expected::Map(fields(entries));
         match value {
             Value::List(items) => Expected::List(all(items)),
             Value::Map(entries) if entries.len() != 1 => map(entries),
@@ -94,6 +100,7 @@ impl Expected {
                 (key, Value::Bool(true)) if key == "$void" => Expected::Void,
                 (key, Value::List(items)) if key == "$unordered" => Expected::Unordered(all(items)),
                 (key, Value::Map(entries)) if key == "$literal" => map(entries),
+                (key, Value::Map(entries)) if key == PARTIAL => Expected::Partial(fields(entries)),
                 entry => map([entry].into()),
             },
             scalar => Expected::Exactly(scalar),
@@ -116,17 +123,19 @@ impl Expected {
                 items.len() == seen.len() && items.iter().zip(seen).all(|(a, b)| a.allows(b))
             }
             (Expected::Unordered(items), Value::List(seen)) => is_permutation(items, seen),
-            (Expected::Map(entries), Value::Map(seen)) => {
+            (Expected::Map(entries) | Expected::Partial(entries), Value::Map(seen)) => {
                 let allows = |(key, entry): (&String, &Expected)| {
                     seen.get(key).is_some_and(|seen| entry.allows(seen))
                 };
-                entries.len() == seen.len() && entries.iter().all(allows)
+                (entries.len() == seen.len() || matches!(self, Expected::Partial(_)))
+                    && entries.iter().all(allows)
             }
             _ => false,
         }
     }
 
-    /// One of the results that it allows, with `any` wherever all values are allowed.
+    /// One of the results that it allows, with `any` wherever all values are allowed. If that is text,
+    /// it is also the name of the fields that are ignored.
     pub(super) fn example(&self, any: &Value) -> Value {
         match self {
             Expected::Exactly(value) => value.clone(),
@@ -138,8 +147,11 @@ impl Expected {
             Expected::List(items) | Expected::Unordered(items) => {
                 Value::List(items.iter().map(|item| item.example(any)).collect())
             }
-            Expected::Map(entries) => {
-                Value::Map(entries.iter().map(|(k, v)| (k.clone(), v.example(any))).collect())
+            Expected::Map(entries) | Expected::Partial(entries) => {
+                let others = any.str().filter(|_| matches!(self, Expected::Partial(_)));
+                let others = others.map(|name| (name.to_owned(), any.clone()));
+                let named = entries.iter().map(|(k, v)| (k.clone(), v.example(any)));
+                Value::Map(others.into_iter().chain(named).collect())
             }
         }
     }
@@ -148,7 +160,10 @@ impl Expected {
     fn is_exact(&self) -> bool {
         match self {
             Expected::Exactly(_) | Expected::Void => true,
-            Expected::Any | Expected::Decimal(_) | Expected::Unordered(_) => false,
+            Expected::Any
+            | Expected::Decimal(_)
+            | Expected::Unordered(_)
+            | Expected::Partial(_) => false,
             Expected::List(items) => items.iter().all(Expected::is_exact),
             Expected::Map(entries) => entries.values().all(Expected::is_exact),
         }
@@ -164,6 +179,12 @@ fn is_permutation(items: &[Expected], seen: &[Value]) -> bool {
         owners: &mut [Option<usize>],
         tried: &mut [bool],
     ) -> bool {
+        // Without this, many items that allow the same elements would displace each other.
+        let is_free = |at: &usize| owners[*at].is_none() && items[item].allows(&seen[*at]);
+        if let Some(at) = (0..seen.len()).find(is_free) {
+            owners[at] = Some(item);
+            return true;
+        }
         (0..seen.len()).any(|at| {
             let is_found = items[item].allows(&seen[at])
                 && !std::mem::replace(&mut tried[at], true)

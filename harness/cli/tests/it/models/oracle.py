@@ -30,6 +30,17 @@ class NoSuchChoice(Exception):
     pass
 
 
+def answered(result):
+    """One of the answers that a result allows, and the same one for all orders of `{...: rows}`."""
+    if type(result) is list:
+        return list(map(answered, result))
+    if type(result) is not dict:
+        return result
+    if result.get(..., ...) is not ...:
+        return sorted(answered(result[...]), key=json.dumps, reverse=True)
+    return dict(("ignored", "x") if key is ... else (key, answered(item)) for key, item in result.items())
+
+
 def perform(state, op, variant):
     """The result as JSON. The variant is an id, or the numbers of a choice and of a `yield`."""
 
@@ -45,6 +56,7 @@ def perform(state, op, variant):
     result = method(**value, **named) if type(value) is dict else method(*[value][: value is not None], **named)
     if inspect.isgenerator(result):
         result = next((it for at, it in enumerate(result) if at == variant[1]), NoSuchChoice)
+    result = answered(result)
     if result is NoSuchChoice or result != named.get("result", result):
         raise NoSuchChoice
     return json.dumps(result, sort_keys=True, default=sorted)

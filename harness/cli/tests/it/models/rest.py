@@ -96,6 +96,36 @@ class Records(ById):
         return shown
 
 
+class Partial(Records):
+    @staticmethod
+    def _answer(id, title):
+        return {"id": id, "title": title, "done": False, "ignored": "x"}
+
+    def _show(self, id):
+        return {"id": id, **self.rows[id], ...: ...}
+
+    def list(self):
+        return {"results": {...: [self._show(id) for id in sorted(self.rows)]}, ...: ...}
+
+
+class Titles(ById):
+    """Equal items in any order."""
+
+    def list(self):
+        return {...: [{"title": self.rows[id], ...: ...} for id in sorted(self.rows)]}
+
+
+class StoredPatterns(Partial):
+    _is_small = True
+
+    def create(self, title, result):
+        self.rows[result["id"]] = {"title": title, "done": False, ...: ...}
+        return self._show(result["id"])
+
+    def list(self):
+        return {...: list(self.rows.values()) + [dict(row) for row in self.rows.values()][:1]}
+
+
 @dataclasses.dataclass
 class Row:
     id: int

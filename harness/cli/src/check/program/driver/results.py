@@ -8,6 +8,12 @@ from collections import deque
 from .dict_order import entries_of
 from .errors import Mistake
 
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+ELLIPSIS_KEY = 'invalid key `...`: return {"id": 1, ...: ...} for more fields, or {...: [1, 2]} for any order'
+
 quote = json.encoder.encode_basestring_ascii
 
 
@@ -25,18 +31,29 @@ def encode(value: object) -> str:
     if isinstance(value, int):
         return int.__repr__(value)
     if isinstance(value, dict):
-        entries = {key_text(key): item for key, item in entries_of(value)}
-        if len(entries) < len(value):
+        is_partial = ... in value
+        if is_partial and value[...] is not ...:
+            if len(value) > 1 or not isinstance(value[...], (list, tuple, deque, range, set, frozenset)):
+                raise Mistake(ELLIPSIS_KEY)
+            return encode_unordered(value[...])
+        entries = {key_text(key): item for key, item in entries_of(value) if key is not ...}
+        if len(entries) + is_partial < len(value):
             raise Mistake(f"the result {value!r} has keys that are equal in JSON")
         text = "{" + ",".join(f"{quote(key)}:{encode(item)}" for key, item in entries.items()) + "}"
+        if is_partial:
+            return f'{{"\\u0000partial":{text}}}'
         return f'{{"$literal":{text}}}' if len(entries) == 1 and text.startswith('{"$') else text
     if isinstance(value, (set, frozenset)):
-        return '{"$unordered":[' + ",".join(sorted(map(encode, value))) + "]}"
+        return encode_unordered(value)
     if isinstance(value, (list, tuple, deque, range)):
         return "[" + ",".join(map(encode, value)) + "]"
     if value is Ellipsis:
         return '{"$any":true}'
     return encode_rare(value)
+
+
+def encode_unordered(items: Iterable[object]) -> str:
+    return '{"$unordered":[' + ",".join(sorted(map(encode, items))) + "]}"
 
 
 def encode_rare(value: object) -> str:

@@ -222,7 +222,7 @@ class Machine:
         if type(value) is View:
             raise Undecided("answers an unknown result with a collection")
         if type(value) is dict:
-            return {name: self.as_result(heap, item, (*path, name)) for name, item in value.items()}
+            return {name: self.as_result(heap, item, (*path, name)) for name, item in value.items() if name is not ...}
         if type(value) is list:
             return [self.as_result(heap, item, (*path, str(at))) for at, item in enumerate(value)]
         return self.unknown(heap, [object], path) if value is ... else value

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from .heap import Heap
-from .patterns import Collection, Key, assignment, fits, outline, pattern, same_scalar
+from .patterns import Collection, Key, assignment, fits, is_plain, outline, pattern, same_scalar
 from .symbols import Symbol, equal, force, integer, known, narrowed, type_of
 from .tables import Rows
 from .terms import RAW, Live, Term, Var, either, variables
@@ -22,22 +22,27 @@ def unify(world: Heap, value: Live, seen: Live) -> None:
     if kind is Symbol:
         unify_symbol(world, value, seen)
     elif type(seen) is Symbol and kind is dict and type_of(seen) is None:
-        for key, item in value.items():
-            unify(world, item, seen[key])
+        unify_fields(world, value, seen)
     elif type(seen) is Symbol:
         unify(world, value, force(seen)) if kind is View else unify_symbol(world, seen, value)
     elif kind is View:
         unify_view(world, value, seen)
     elif kind is dict:
-        require(isinstance(seen, dict) and value.keys() == set(seen))
-        for key, item in value.items():
-            unify(world, item, seen[key])
+        require(isinstance(seen, dict))
+        require(value.keys() <= {..., *seen} if ... in value else value.keys() == set(seen))
+        unify_fields(world, value, seen)
     elif kind is list and type(seen) is not Key:
         require(type(seen) is list and len(seen) == len(value))
         for item, other in zip(value, seen):
             unify(world, item, other)
     else:
         require(same_scalar(list(map(force, value)) if kind is list else value, seen))
+
+
+def unify_fields(world: Heap, value: dict[Live, Live], seen: Live) -> None:
+    for key, item in value.items():
+        if key is not ...:
+            unify(world, item, seen[key])
 
 
 def unify_symbol(world: Heap, symbol: Symbol, seen: Live) -> None:
@@ -67,9 +72,17 @@ def unify_view(world: Heap, view: View, seen: Live) -> None:
         for slot in collection.required:
             require(any(fits(pair[0], key) for pair in collection.patterns[slot] for key, _ in items))
     if not world.is_summary:
-        assign(world, view, items, candidates)
+        if not is_decided_by_matching(world, view):
+            assign(world, view, items, candidates)
     elif not has_repeats(view) and view.table.is_state and not world.is_changed():
         world.listings.append((view, items, candidates))
+
+
+def is_decided_by_matching(world: Heap, view: View) -> bool:
+    """Whether a list has no order to compare and no variable to bind. Equal items would have n! assignments."""
+    if view.form is not list or view.has_order:
+        return False
+    return all(it in ([True], [MISSING]) for it in view.options(lambda value: is_plain(world, value)).values())
 
 
 def has_repeats(view: View) -> bool:
@@ -93,7 +106,7 @@ def assign(world: Heap, view: View, items: list[Live], candidates: list[list[Ter
         value = view.element(slot, ranks[at][1])
         require(value is not MISSING)
         unify(world, value, items[at])
-        for first in (at - 1, at) if view.form is list else ():
+        for first in (at - 1, at) if view.has_order else ():
             if first in ranks and first + 1 in ranks:
                 require(may_precede(view, ranks[first], ranks[first + 1]))
     for slot in left:

@@ -7,10 +7,11 @@ import enum
 from collections import Counter, deque
 from decimal import Decimal, InvalidOperation
 
-from ..results import encode, key_text
-from .symbols import Symbol, known, term_of
-from .tables import DictTable, Rows, SetTable
-from .terms import EITHER, RAW, Live, Term, kind_of
+from ..errors import Mistake
+from ..results import ELLIPSIS_KEY, encode, key_text
+from .symbols import Symbol, force, known, term_of
+from .tables import DictTable, Rows, SetTable, Table, elements
+from .terms import EITHER, RAW, Const, Live, Term, kind_of
 from .views import SORT, View
 from .world import MISSING, World
 
@@ -33,7 +34,7 @@ class Collection:
         self.patterns = {slot: [it for it in found if it is not MISSING] for slot, found in options.items()}
         self.required = [slot for slot, found in options.items() if not any(it is MISSING for it in found)]
         stages = [stage for stage, _ in view.stages]
-        is_listed = view.form is list and view.table.is_ordered and SORT not in stages
+        is_listed = view.has_order and view.table.is_ordered and SORT not in stages
         self.direction = is_listed * (-1) ** stages.count("reverse")
 
     def items(self, seen: Live) -> list[Live] | None:
@@ -46,15 +47,51 @@ class Collection:
         return [list({slot: 0 for slot, found in entries for it in found if fits(it, item)}) for item in items]
 
 
+def has_ellipsis(table: Table) -> bool:
+    return any(type(slot) is Const and slot.value is ... for slot in table.slots())
+
+
+def as_view(world: World, items: Live, form: type) -> View:
+    table = Rows(world, (list, None), tuple((at, None, False) for at in range(len(items))))
+    table.live = dict(enumerate(items))
+    return View(table, "keys", form)
+
+
+def unordered(world: World, value: dict[Live, Live]) -> View:
+    """The view for `{...: items}`."""
+    items = outline(world, value[...])
+    if type(items) is Symbol:
+        items = outline(world, force(items))
+    if type(items) is list:
+        items = as_view(world, items, list)
+    if len(value) > 1 or type(items) is not View or items.form is dict:
+        raise Mistake(ELLIPSIS_KEY)
+    view = View(items.table, items.part, items.form, items.stages)
+    view.has_order = False
+    return view
+
+
+def is_plain(world: World, value: Live) -> bool:
+    """Whether a result has neither symbols nor views, so that `fits` is exact for its pattern."""
+    value = outline(world, value)
+    parts = value.values() if type(value) is dict else value if type(value) is list else ()
+    return type(value) not in (Symbol, View) and all(is_plain(world, part) for part in parts)
+
+
 def outline(world: World, value: Live) -> Live:
-    """The top level of a result as a list, a dict with text keys, a view, a symbol, a scalar or `...`."""
+    """The top level of a result as a list, a dict with text keys, a view, a symbol, a scalar or `...`.
+
+    A dict that allows further fields also has the key `...`.
+    """
     value = known(value)
     kind = type(value)
-    if kind is View and world.was_outdated:
+    if kind is View and (world.was_outdated or value.form is dict and has_ellipsis(value.table)):
         value.refuse()
     if kind in RAW or kind in (list, bool, float, Decimal, Symbol, View) or value is ...:
         return value
     if kind is DictTable:
+        if has_ellipsis(value):
+            return outline(world, {force(key): value[key] for key in elements(value)})
         slots = value.slots()
         if any(type(slot) is not str or value.is_optional(slot) for slot in slots):
             return View(value, "items", dict)
@@ -62,11 +99,14 @@ def outline(world: World, value: Live) -> Live:
     if kind in (SetTable, Rows):
         return View(value, "keys", value.tag[0])
     if isinstance(value, dict):
-        return {key if type(key) is str else str.__str__(key_text(known(key))): it for key, it in value.items()}
+        if value.get(..., ...) is not ...:
+            return unordered(world, value)
+        return {
+            key if type(key) is str or key is ... else str.__str__(key_text(known(key))): it
+            for key, it in value.items()
+        }
     if isinstance(value, (set, frozenset)):
-        table = Rows(world, (list, None), tuple((at, None, False) for at in range(len(value))))
-        table.live = dict(enumerate(value))
-        return View(table, "keys", set)
+        return as_view(world, value, set)
     if isinstance(value, (list, tuple, deque, range)):
         return list(value)
     if isinstance(value, enum.Enum):
@@ -113,9 +153,11 @@ def same_scalar(value: Live, seen: Live) -> bool:
 def fits(expected: Live, seen: Live) -> bool:
     kind = type(expected)
     if kind is dict:
-        if type(seen) is not dict or len(seen) != len(expected):
+        if type(seen) is not dict or len(seen) != len(expected) and ... not in expected:
             return False
         for key, item in expected.items():
+            if key is ...:
+                continue
             other = seen.get(key, MISSING)
             if item != other if type(item) is type(other) in RAW else other is MISSING or not fits(item, other):
                 return False
@@ -160,7 +202,8 @@ def distance(expected: Live, seen: Live) -> int:
     """Guides the search for an order, and decides nothing."""
     kind = type(expected)
     if kind is dict and type(seen) is dict:
-        alone = [table[key] for table in (expected, seen) for key in table if (key in expected) != (key in seen)]
+        alone = [item for key, item in expected.items() if key not in seen and key is not ...]
+        alone += [item for key, item in seen.items() if key not in expected and ... not in expected]
         costs = {key: distance(item, seen[key]) for key, item in expected.items() if key in seen}
         # A total beside a list may get worse while the list gets closer.
         lists = [key for key in costs if type(seen[key]) in (list, dict)]

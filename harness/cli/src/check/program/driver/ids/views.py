@@ -25,6 +25,8 @@ class View:
 
     def __init__(self, table: Table, part: str = "keys", form: type = list, stages: tuple[Live, ...] = ()) -> None:
         self.world, self.table, self.part, self.form, self.stages = table.world, table, part, form, stages
+        # Whether a recorded list must have its order.
+        self.has_order = form is list
 
     def then(self, *stages: Live, form: type = list) -> View:
         if self.form is not list:
