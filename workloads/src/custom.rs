@@ -10,11 +10,13 @@
 
 mod closing;
 mod config;
+mod creation;
 mod definition;
 mod earlier;
 mod error;
 mod keys;
 mod model;
+mod names;
 mod run;
 mod values;
 
@@ -24,6 +26,8 @@ mod tests;
 use danso_vocab::{ParamError, ParamSpec, Params, Value, Workload};
 use schemars::{Schema, SchemaGenerator};
 
+#[doc(hidden)]
+pub use self::creation::Creation;
 pub use self::definition::{Definition, Operation};
 pub use self::error::TableError;
 pub use self::model::{builtin_model, validate_model};

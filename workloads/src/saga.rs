@@ -1,6 +1,7 @@
 //! The workload `saga`: the user's own saga, as the table `[saga]` defines it.
 //!
-//! **Load.** Every operation is a `start`, whose key is the id of a new saga.
+//! **Load.** Every operation is a `start`, whose key is the id of a new saga. If the server chooses
+//! the id, it has no key.
 //!
 //! **Closing.** See `closing`: it waits until the sagas have ended, and reads their effects. It
 //! needs the sagas that the load has started, and a clock, so the generators of a run come from one
@@ -25,6 +26,8 @@ use crate::custom::{TableError, ValueGenerator, ValueSpec};
 
 /// The name of the workload.
 pub const NAME: &str = "saga";
+/// The parameter that is given if the server chooses the ids of sagas.
+pub const ID: &str = "id";
 /// The parameter that says whether the client has the operation `outcome`.
 pub const ASK_OUTCOME: &str = "ask-outcome";
 /// The parameter that says whether the timestamps of all services come from one clock.
@@ -61,6 +64,7 @@ const fn key(name: &'static str, about: &'static str) -> ParamSpec {
 pub const PARAMS: &[ParamSpec] = &[
     key("steps", "the steps and their compensations"),
     key("start", "the argument of start"),
+    key(ID, "the field of the result of start with the id that the server chose"),
     key("outcomes", "the meaning of the results of start and outcome"),
     key("effect", "the fields of a row of effects"),
     key("conserved", "the quantities that the steps move"),
@@ -174,7 +178,8 @@ struct Shared {
 enum Phase {
     /// The engine may ask for a closing generator before the load. It has nothing to read.
     Unstarted,
-    Load(Sagas),
+    /// With whether a `start` did not return the id that the server chose.
+    Load(Sagas, bool),
     Closing(Box<Closing>),
 }
 
@@ -204,7 +209,7 @@ impl SagaRun {
     pub fn load(&self, info: WorkerInfo) -> Box<dyn Generator> {
         let mut phase = self.phase();
         if matches!(*phase, Phase::Unstarted) {
-            *phase = Phase::Load(Sagas::new());
+            *phase = Phase::Load(Sagas::new(), false);
         }
         let values = self.0.settings.start.clone().map(|spec| ValueGenerator::new(spec, info));
         Box::new(Starter { run: self.clone(), worker: info.worker, started: 0, values })
@@ -213,8 +218,8 @@ impl SagaRun {
     /// The generator of a worker after all faults have healed.
     pub fn closing(&self, info: WorkerInfo) -> Box<dyn Generator> {
         let mut phase = self.phase();
-        if let Phase::Load(sagas) = &mut *phase {
-            let closing = Closing::new(std::mem::take(sagas), info.workers, &self.0);
+        if let Phase::Load(sagas, has_unnamed) = &mut *phase {
+            let closing = Closing::new(std::mem::take(sagas), *has_unnamed, info.workers, &self.0);
             *phase = Phase::Closing(Box::new(closing));
         }
         Box::new(Closer { run: self.clone(), worker: info.worker as usize })
@@ -237,13 +242,26 @@ impl Generator for Starter {
     fn next(&mut self, rng: &mut Rng) -> Step {
         self.started += 1;
         let arg = self.values.as_mut().map(|values| values.draw(rng)).unwrap_or_default();
+        if self.run.0.settings.table.has_server_ids() {
+            return Step::Invoke(Call::new(START.f, arg));
+        }
         Step::Invoke(Call::new(START.f, arg).on(format!("s{}-{}", self.worker, self.started)))
     }
 
     fn observe(&mut self, call: &Call, outcome: &Outcome) {
-        if let (Phase::Load(sagas), Some(Value::Str(id))) = (&mut *self.run.phase(), &call.key) {
-            let saga = closing::Saga::new(self.worker as usize, outcome, &self.run.0.settings);
-            sagas.insert(id.clone(), saga);
+        let (mut phase, settings) = (self.run.phase(), &self.run.0.settings);
+        let Phase::Load(sagas, has_unnamed) = &mut *phase else { return };
+        let named = match (&call.key, outcome) {
+            (Some(key), _) => Some((key.clone(), outcome.clone())),
+            (None, Outcome::Ok(result)) => {
+                settings.table.split_start(result).map(|(key, rest)| (key, Outcome::Ok(rest)))
+            }
+            (None, _) => None,
+        };
+        *has_unnamed |= named.is_none();
+        if let Some((key, outcome)) = named {
+            let id = closing::id(&key);
+            sagas.insert(id, closing::Saga::new(key, self.worker as usize, &outcome, settings));
         }
     }
 }
@@ -258,7 +276,7 @@ impl Generator for Closer {
     fn next(&mut self, _: &mut Rng) -> Step {
         match &mut *self.run.phase() {
             Phase::Closing(closing) => closing.next(self.worker, &self.run.0),
-            Phase::Unstarted | Phase::Load(_) => Step::Done,
+            Phase::Unstarted | Phase::Load(..) => Step::Done,
         }
     }
 

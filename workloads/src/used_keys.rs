@@ -28,7 +28,9 @@ impl UsedKeys {
     /// `None` if the closing operations of this workload have no keys, need all of a fixed set of
     /// them, or create their own.
     pub fn new(workload: &str, params: &Params) -> Option<UsedKeys> {
-        let closes = |it: Definition| it.operations().iter().any(|op| op.closing);
+        // An object that the server has created must exist, even if the load never used it.
+        let closes =
+            |it: Definition| it.creation().is_none() && it.operations().iter().any(|op| op.closing);
         let place = match workload {
             "register" | "append" | "cache" | "files" | "crdt-set" | "crdt-counter" => Place::Call,
             custom::NAME if Definition::parse(params.all()).is_ok_and(closes) => Place::Call,

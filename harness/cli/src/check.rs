@@ -5,6 +5,7 @@ mod calls;
 pub(crate) mod certificate;
 pub(crate) mod checkers;
 mod clockless;
+pub(crate) mod created;
 pub(crate) mod judge;
 pub(crate) mod load;
 pub(crate) mod model;

@@ -96,4 +96,19 @@ pub(super) struct OperationConfig {
     /// Whether it is called after healing, for each key at each node. Default: the value of `reads`.
     #[schemars(example = false)]
     pub(super) closing: Option<bool>,
+    /// It creates an object, once for each key, and is called without a key. `true` if its result is
+    /// the `{key}` of the other operations, or the field of the result that is.
+    #[schemars(example = &"id", extend("default" = false))]
+    pub(super) creates: Option<CreatesConfig>,
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(
+    untagged,
+    expecting = "expected true, or the field of the result with the id, as in \"id\""
+)]
+#[schemars(inline)]
+pub(super) enum CreatesConfig {
+    Whole(bool),
+    Field(String),
 }

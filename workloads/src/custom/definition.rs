@@ -6,7 +6,8 @@ use std::time::Duration;
 use danso_config::ConfigError;
 use danso_vocab::{Params, Value};
 
-use super::config::{OperationConfig, WorkloadConfig};
+use super::config::{CreatesConfig, OperationConfig, WorkloadConfig};
+use super::creation::Creation;
 use super::earlier::{Reference, Source};
 use super::error::TableError;
 use super::keys::Keys;
@@ -25,6 +26,7 @@ pub struct Definition {
     /// The operations that are called, by name.
     pub(super) ops: Vec<Operation>,
     pub(super) keys: Keys,
+    pub(super) creation: Option<Creation>,
     pub(super) settle: Duration,
     /// The calls to which some value refers. Others need not be kept.
     pub(super) sources: BTreeSet<Source>,
@@ -40,6 +42,8 @@ pub struct Operation {
     pub(super) weight: u64,
     pub(crate) closing: bool,
     pub(super) value: ValueSpec,
+    /// If it creates objects: the path of the key in its result.
+    pub(super) creates: Option<Vec<String>>,
 }
 
 impl Definition {
@@ -57,7 +61,23 @@ impl Definition {
         }
         let references = ops.iter().flat_map(|op| op.value.references());
         let sources = references.map(|reference| reference.source.clone()).collect();
-        Ok(Definition { ops, keys: Keys::new(&config, &params)?, settle, sources })
+        let keys = Keys::new(&config, &params)?;
+        let creation = creation(&ops, &keys).map_err(|error| error.at("ops"))?;
+        Ok(Definition { ops, keys, creation, settle, sources })
+    }
+
+    /// The operation that creates objects, if the server chooses their keys.
+    #[doc(hidden)]
+    pub fn creation(&self) -> Option<&Creation> {
+        self.creation.as_ref()
+    }
+
+    /// The same workload with only the operations that its model receives.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn without_creation(&self) -> Definition {
+        let ops = self.ops.iter().filter(|op| op.creates.is_none()).cloned().collect();
+        Definition { ops, creation: None, ..self.clone() }
     }
 
     /// The operations that are called, during the load or after it.
@@ -87,7 +107,8 @@ impl Operation {
                 "invalid name {name:?}: begin with a letter, and use letters, digits, - and _"
             )));
         }
-        let weight = given.weight.unwrap_or(1);
+        let creates = key_path(given)?;
+        let weight = given.weight.unwrap_or(creates.is_none().into());
         if !(0..=MAX_WEIGHT).contains(&weight) {
             let why = format!("weight is {weight}, but must be an integer from 0 to {MAX_WEIGHT}");
             return Err(ConfigError::new(why).at("weight"));
@@ -99,6 +120,7 @@ impl Operation {
             weight: weight as u64,
             closing: given.closing.unwrap_or(given.reads),
             value: value.map_err(|error| error.at("value"))?,
+            creates,
         })
     }
 
@@ -106,6 +128,51 @@ impl Operation {
     fn mistake(&self, reference: &Reference, why: String) -> ConfigError {
         ConfigError::new(why).within(&reference.at).at("value").at(&self.name)
     }
+}
+
+/// The path that `creates` names.
+fn key_path(given: &OperationConfig) -> Result<Option<Vec<String>>, ConfigError> {
+    let path: Vec<String> = match &given.creates {
+        None | Some(CreatesConfig::Whole(false)) => return Ok(None),
+        Some(CreatesConfig::Whole(true)) => Vec::new(),
+        Some(CreatesConfig::Field(field)) => field.split('.').map(str::to_owned).collect(),
+    };
+    if path.iter().any(|name| name.is_empty() || name.starts_with('/')) {
+        let why =
+            "invalid field: write it as in \"id\" or \"data.id\", or true for the whole result";
+        return Err(ConfigError::new(why).at("creates"));
+    }
+    let others = [
+        ("weight", given.weight.is_some()),
+        ("reads", given.reads),
+        ("closing", given.closing == Some(true)),
+    ];
+    if let Some((key, _)) = others.into_iter().find(|(_, is_given)| *is_given) {
+        let why = format!("an operation with `creates` runs once for each key: remove {key}");
+        return Err(ConfigError::new(why).at(key));
+    }
+    Ok(Some(path))
+}
+
+/// The operation with `creates`.
+fn creation(ops: &[Operation], keys: &Keys) -> Result<Option<Creation>, ConfigError> {
+    let mut creating = ops.iter().filter_map(|op| Some((op, op.creates.clone()?)));
+    let Some((op, path)) = creating.next() else { return Ok(None) };
+    let name = op.name.clone();
+    if let Some((other, _)) = creating.next() {
+        let why = format!("{name} also has `creates`: keep it on the operation that names the key");
+        return Err(ConfigError::new(why).at("creates").at(&other.name));
+    }
+    if !matches!(keys, Keys::Rounds { .. }) {
+        let why = "`creates` needs a number of objects: set keys = 2 in [workload]";
+        return Err(ConfigError::new(why).at("creates").at(&name));
+    }
+    if let Some(reference) = op.value.references().first() {
+        let why = format!("{name} is the first call on its object: remove `again` and `from`");
+        return Err(op.mistake(reference, why));
+    }
+    let has_closing = ops.iter().any(|op| op.closing);
+    Ok(Some(Creation { op: name, path, value: op.value.clone(), has_closing }))
 }
 
 /// The operations of `[workload.ops]` that are called.
@@ -127,7 +194,7 @@ fn operations(table: &BTreeMap<String, OperationConfig>) -> Result<Vec<Operation
     };
     let mut ops = table.iter().map(parse).collect::<Result<Vec<_>, _>>()?;
     validate_arguments(&ops)?;
-    ops.retain(|op| op.weight > 0 || op.closing);
+    ops.retain(|op| op.weight > 0 || op.closing || op.creates.is_some());
     if ops.iter().all(|op| op.weight == 0) {
         return Err(ConfigError::new("all weights are 0, so there is no load: raise one"));
     }
@@ -154,7 +221,8 @@ fn validate_arguments(ops: &[Operation]) -> Result<(), ConfigError> {
 
 /// Fails if an operation can never be called, because the calls that its value needs never happen.
 fn validate_reachable(ops: &[Operation]) -> Result<(), ConfigError> {
-    let mut called = BTreeSet::new();
+    let creating = ops.iter().filter(|op| op.creates.is_some());
+    let mut called: BTreeSet<&str> = creating.map(|op| op.name.as_str()).collect();
     loop {
         let is_called = |name: &str| called.contains(name);
         let is_new = |op: &&Operation| {

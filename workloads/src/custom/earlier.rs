@@ -40,15 +40,19 @@ pub(super) struct EarlierCall {
     pub(super) result: Value,
 }
 
+/// The part of a value to which these names of fields and positions in lists lead.
+pub(super) fn part<'v>(whole: &'v Value, path: &[String]) -> Option<&'v Value> {
+    path.iter().try_fold(whole, |value, name| match value {
+        Value::List(items) => items.get(name.parse::<usize>().ok()?),
+        value => value.get(name),
+    })
+}
+
 impl Reference {
     /// Its value in this call. Nil is the absence of a value.
     pub(super) fn value<'c>(&self, call: &'c EarlierCall) -> Option<&'c Value> {
         let whole = if self.is_result { &call.result } else { &call.arg };
-        let part = self.path.iter().try_fold(whole, |value, name| match value {
-            Value::List(items) => items.get(name.parse::<usize>().ok()?),
-            value => value.get(name),
-        });
-        part.filter(|part| !part.is_nil() && !self.except.contains(part))
+        part(whole, &self.path).filter(|part| !part.is_nil() && !self.except.contains(part))
     }
 
     /// What it needs, as in "a result of hold with the field id".

@@ -25,8 +25,17 @@ pub fn builtin_model(params: &Params) -> Option<(&'static CheckerSpec, BTreeMap<
     Some((spec, params.get("params").map().cloned().unwrap_or_default()))
 }
 
-/// The checker of the model; none without a model.
+/// The checkers of the model and of `creates`.
 pub(super) fn checkers(params: &Params) -> Vec<Box<dyn Checker>> {
+    // The parameters were validated when the workload was looked up.
+    match Definition::parse(params.all()).ok().and_then(|it| it.creation) {
+        Some(creation) => creation.checkers(model_checkers(params)),
+        None => model_checkers(params),
+    }
+}
+
+/// The checker of the model; none without a model.
+fn model_checkers(params: &Params) -> Vec<Box<dyn Checker>> {
     if params.get("model").is_nil() {
         return Vec::new();
     }
@@ -85,7 +94,7 @@ pub fn validate_model(definition: &Definition, params: &Params) -> Result<(), Ta
     let plain = spec.checker(&BTreeMap::new()).ok().filter(|_| checker.object().is_none());
     let checker = plain.filter(|plain| plain.object().is_some()).unwrap_or(checker);
     let key = (!matches!(definition.keys, Keys::None)).then(|| Value::from("k0"));
-    for op in &definition.ops {
+    for op in &definition.without_creation().ops {
         if let Some(call) = misfit(op, key.as_ref(), spec, &checker) {
             let why = format!(
                 "the model {} has no operation `{call}`; it has: {}. Change the operation, or \

@@ -1,18 +1,23 @@
 //! [`Run`]: the generators of one run, and the state that they share.
 //!
 //! Keys, operations and fresh values come from the worker's own seed. Other workers only determine
-//! which earlier calls exist, and whether a worker is so far behind that it skips keys.
+//! which objects and earlier calls exist, and whether a worker is so far behind that it skips keys.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use danso_vocab::{Call, Generator, Outcome, Rng, Step, Value, WorkerInfo};
 
 use super::closing::{self, Closing, Objects};
 use super::definition::Definition;
-use super::earlier::{EarlierCall, Source};
+use super::earlier::{EarlierCall, EarlierCalls, Source};
+use super::names::{Choice, Names, Slot};
 use super::values::Unique;
 use crate::generators::{Combine, weighted};
+
+/// How often a worker without a possible call looks for one.
+const IDLE_DELAY: Duration = Duration::from_millis(10);
 
 /// The generators of one run of a workload.
 #[derive(Clone)]
@@ -24,6 +29,7 @@ pub struct Run {
 #[derive(Default)]
 struct State {
     objects: Objects,
+    names: Names,
     /// The unique numbers of each worker, which continue in the closing phase.
     unique: BTreeMap<u32, Unique>,
     /// The number of calls of the fastest worker.
@@ -38,13 +44,21 @@ impl Run {
 
     /// The generator of a worker during the load.
     pub fn load(&self, info: WorkerInfo) -> Box<dyn Generator> {
-        Box::new(Load { run: self.clone(), info, calls: 0, until_ok: false, is_done: false })
+        Box::new(Load {
+            run: self.clone(),
+            info,
+            calls: 0,
+            creating: None,
+            until_ok: false,
+            is_done: false,
+        })
     }
 
     /// The generator of a worker after the load. Without closing operations, the worker continues
     /// the load until a call succeeds, which shows that the system has recovered.
     pub fn closing(&self, info: WorkerInfo) -> Box<dyn Generator> {
         let (run, settle) = (self.clone(), self.definition.settle);
+        self.state().names.end_load();
         if self.definition.ops.iter().any(|op| op.closing) {
             return Box::new(Closing::new(settle, move |rng| {
                 let State { objects, unique, .. } = &mut *run.state();
@@ -53,7 +67,7 @@ impl Run {
             }));
         }
         let calls = self.state().fastest;
-        let load = Load { run, info, calls, until_ok: true, is_done: false };
+        let load = Load { run, info, calls, creating: None, until_ok: true, is_done: false };
         Box::new(Closing::new(settle, |_| Vec::new()).then(load))
     }
 
@@ -84,6 +98,8 @@ struct Load {
     run: Run,
     info: WorkerInfo,
     calls: u64,
+    /// The object that its current call creates.
+    creating: Option<Slot>,
     /// Whether the first success ends it.
     until_ok: bool,
     is_done: bool,
@@ -96,17 +112,31 @@ impl Generator for Load {
         }
         // How much a call draws depends on other workers, and must not change the later calls.
         let rng = &mut rng.fork();
-        let (Definition { ops, keys, .. }, info) = (&*self.run.definition, self.info);
-        let State { objects, unique, fastest } = &mut *self.run.state();
+        let (Definition { ops, keys, creation, .. }, info) = (&*self.run.definition, self.info);
+        let State { objects, names, unique, fastest } = &mut *self.run.state();
         self.calls = keys.catch_up(self.calls, *fastest, info.workers);
         let key = rng.shared_in_burst(|rng| keys.draw(self.calls, info.workers, rng));
+        let unique = unique.entry(info.worker).or_insert_with(|| Unique::new(info));
+        let key = match creation {
+            None => key,
+            Some(creation) => match names.choose(key) {
+                Choice::Use(key) => Some(key),
+                Choice::Wait => return Step::Wait(IDLE_DELAY),
+                Choice::Create(slot) => {
+                    self.creating = Some(slot);
+                    let arg = creation.value.draw(rng, unique, &EarlierCalls::default(), None);
+                    let arg = arg.expect("a creation needs no earlier call");
+                    return Step::Invoke(Call::new(creation.op.clone(), arg));
+                }
+            },
+        };
         self.calls += 1;
         *fastest = self.calls.max(*fastest);
-        let unique = unique.entry(info.worker).or_insert_with(|| Unique::new(info));
         let earlier = objects.entry(key.clone()).or_default();
         let mut weights: Vec<u64> = ops.iter().map(|op| op.weight).collect();
         let call = loop {
-            let i = weighted(&weights, rng).expect("some operation needs no earlier call");
+            // All operations may need a field that the result of the creation lacks.
+            let Some(i) = weighted(&weights, rng) else { return Step::Wait(IDLE_DELAY) };
             match ops[i].value.draw(rng, unique, earlier, None) {
                 Some(arg) => break Call { f: ops[i].name.clone().into(), key, arg },
                 None => weights[i] = 0,
@@ -117,7 +147,18 @@ impl Generator for Load {
     }
 
     fn observe(&mut self, call: &Call, outcome: &Outcome) {
-        if let Outcome::Ok(result) = outcome {
+        let result = if let Outcome::Ok(result) = outcome { Some(result) } else { None };
+        if let Some((slot, creation)) = self.creating.take().zip(self.run.definition.creation()) {
+            let State { objects, names, .. } = &mut *self.run.state();
+            let key = result.and_then(|result| creation.key(result));
+            names.complete(slot, key);
+            if key.is_some() {
+                let call = Call { key: key.cloned(), ..call.clone() };
+                objects.entry(key.cloned()).or_default();
+                self.run.keep(objects, &call, None);
+                self.run.keep(objects, &call, result);
+            }
+        } else if let Some(result) = result {
             self.run.keep(&mut self.run.state().objects, call, Some(result));
             self.is_done = self.until_ok;
         }

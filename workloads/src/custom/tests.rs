@@ -233,7 +233,7 @@ fn mistakes_have_a_position_and_a_fix() {
         (
             "{'wieght': 1}",
             "ops.a.wieght: unknown field `wieght`, expected one of `weight`, `value`, `reads`, \
-             `closing`; did you mean `weight`?",
+             `closing`, `creates`; did you mean `weight`?",
         ),
         ("{'weight': -1}", "ops.a.weight: weight is -1, but must be an integer from 0"),
         ("{'reads': 1}", "ops.a.reads: invalid type: integer `1`, expected true or false"),
@@ -337,5 +337,47 @@ fn plans_store_exactly_the_keys_of_the_tables() {
         let keys = generator.definitions()[table]["properties"].as_object().unwrap();
         assert_eq!(keys.len(), params.len(), "{table}");
         assert!(params.iter().all(|param| keys.contains_key(param.name)), "{table}");
+    }
+}
+
+const CREATED: &str = "{'keys': 1, 'ops-per-key': 20, 'ops': {'new': {'creates': 'id'}, \
+                       'get': {'reads': true, 'value': {'from': 'new.id'}}}}";
+
+fn with_id(id: i64) -> Outcome {
+    Outcome::Ok(Value::from_entries([("id", id.into())]))
+}
+
+#[test]
+fn a_creation_is_repeated_until_it_names_the_key() {
+    let (run, mut count) = (start(CREATED), 0);
+    let calls = load(&run, 60, |call| {
+        count += i64::from(call.key.is_none());
+        match count {
+            1 => Outcome::Info("timeout".into()),
+            2 => Outcome::Fail("refused".into()),
+            3 => ok(call),
+            id => with_id(id),
+        }
+    });
+    assert!(calls[..4].iter().all(|(_, call)| call.f == "new"));
+    assert!(calls.iter().all(|(_, call)| call.key.clone().unwrap_or_default() == call.arg));
+    let closing = all(run.closing(WorkerInfo { worker: 0, workers: 1, nodes: 1 }), ok);
+    let keys = closing.into_iter().filter_map(|call| call.key);
+    assert_eq!(Value::List(keys.collect()), value("[4, 5, 6]"));
+    let recovery = load(&run, 2, |_| with_id(7));
+    assert_eq!(recovery.iter().filter(|(_, call)| call.f == "new").count(), 1);
+}
+
+#[test]
+fn workers_wait_only_for_the_first_object() {
+    let (run, mut rng) = (start(CREATED), Rng::new(1));
+    let [mut first, mut second] = [0, 1].map(|it| run.load(worker(it)));
+    let new = Call::new("new", ());
+    assert_eq!(first.next(&mut rng), Step::Invoke(new.clone()));
+    assert!(matches!(second.next(&mut rng), Step::Wait(_)));
+    first.observe(&new, &with_id(1));
+    assert!((0..6).any(|_| first.next(&mut rng) == Step::Invoke(new.clone())));
+    for _ in 0..10 {
+        assert_eq!(second.next(&mut rng), Step::Invoke(Call::new("get", 1).on(1)));
     }
 }

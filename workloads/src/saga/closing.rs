@@ -12,6 +12,9 @@
 //! A round is abandoned, and a new one begins after a pause, as soon as it is clear that waiting can
 //! change the verdict. A round that begins after `recovery` is never abandoned.
 //!
+//! If a `start` did not return the id that the server chose, the effects may show it. The next round
+//! then asks for its outcome, too.
+//!
 //! Invariant: a stage begins when all calls of the previous one have completed. So the effects that
 //! are read include those of every saga that was seen to end, and a saga that is left open was seen
 //! open after `recovery`.
@@ -48,6 +51,8 @@ pub(super) type Sagas = BTreeMap<String, Saga>;
 
 /// A saga that the load has tried to start.
 pub(super) struct Saga {
+    /// Its id as the key of calls.
+    key: Value,
     worker: usize,
     status: Status,
 }
@@ -83,13 +88,17 @@ impl Status {
 
 impl Saga {
     /// A saga whose `start` has this outcome.
-    pub(super) fn new(worker: usize, start: &Outcome, settings: &Settings) -> Saga {
+    pub(super) fn new(key: Value, worker: usize, start: &Outcome, settings: &Settings) -> Saga {
         let status = match start {
             Outcome::Ok(result) => Status::from_result(result, settings),
             Outcome::Fail(_) => Status::Refused,
             Outcome::Info(_) => Status::Uncertain,
         };
-        Saga { worker, status }
+        Saga { key, worker, status }
+    }
+
+    fn outcome(&self) -> Call {
+        Call::new(OUTCOME.f, ()).on(self.key.clone())
     }
 }
 
@@ -117,6 +126,8 @@ struct Queue {
 /// The closing phase, which all workers share. Times count from its beginning.
 pub(super) struct Closing {
     sagas: Sagas,
+    /// Whether a `start` did not return the id that the server chose.
+    has_unnamed: bool,
     began: Duration,
     stage: Stage,
     queues: Vec<Queue>,
@@ -133,11 +144,12 @@ pub(super) struct Closing {
 }
 
 impl Closing {
-    pub(super) fn new(sagas: Sagas, workers: u32, run: &Shared) -> Closing {
+    pub(super) fn new(sagas: Sagas, has_unnamed: bool, workers: u32, run: &Shared) -> Closing {
         let ended = sagas.iter().filter(|(_, saga)| matches!(saga.status, Status::Ended(_)));
         let asked = ended.filter(|_| run.settings.asks_outcome);
         Closing {
-            unconfirmed: asked.map(|(id, _)| outcome(id)).collect(),
+            unconfirmed: asked.map(|(_, saga)| saga.outcome()).collect(),
+            has_unnamed,
             sagas,
             began: run.environment.now(),
             stage: Stage::Pause(Duration::ZERO),
@@ -179,7 +191,9 @@ impl Closing {
         let reason = match self.stage {
             Stage::Pause(_) => None,
             _ if self.round_began >= recovery => None,
-            Stage::Effects | Stage::Final(_) => self.unfinished(settings),
+            Stage::Effects | Stage::Final(_) => {
+                self.discover(settings).or_else(|| self.unfinished(settings))
+            }
             _ => self.open(settings),
         };
         if let Some(reason) = reason {
@@ -194,8 +208,8 @@ impl Closing {
             Stage::Pause(_) => {
                 (self.round_began, self.failure) = (now, None);
                 let asked = |saga: &Saga| settings.asks_outcome && saga.status.may_continue();
-                for (id, saga) in self.sagas.iter().filter(|(_, saga)| asked(saga)) {
-                    self.queues[saga.worker].calls.push_back(outcome(id));
+                for saga in self.sagas.values().filter(|saga| asked(saga)) {
+                    self.queues[saga.worker].calls.push_back(saga.outcome());
                 }
                 return Stage::Outcomes;
             }
@@ -226,7 +240,31 @@ impl Closing {
             status => status.may_continue() && may_arrive,
         };
         let count = self.sagas.values().filter(is_awaited).count();
+        if count == 0 && self.has_unnamed && may_arrive {
+            return Some("a start returned no id".to_owned());
+        }
         (count > 0).then(|| format!("{} open", sagas(count)))
+    }
+
+    fn reads(&self) -> Vec<(Option<&str>, &Value)> {
+        self.effects.iter().map(|(of, rows)| (of.as_deref(), rows)).collect()
+    }
+
+    /// Adds the sagas whose ids only the effects show, and describes them.
+    fn discover(&mut self, settings: &Settings) -> Option<String> {
+        if !self.has_unnamed || !settings.asks_outcome || settings.table.has_shared_data() {
+            return None;
+        }
+        let known = self.sagas.len();
+        let are_integers = self.sagas.values().any(|saga| saga.key.int().is_some());
+        for text in settings.table.ids(&self.reads(), self.sagas.keys()) {
+            let number = text.parse().ok().filter(|_| are_integers);
+            let key = number.map_or(Value::Str(text), Value::Int);
+            let worker = self.sagas.len() % self.queues.len();
+            self.sagas.entry(id(&key)).or_insert(Saga { key, worker, status: Status::Uncertain });
+        }
+        let count = self.sagas.len() - known;
+        (count > 0).then(|| format!("{} found in the effects", sagas(count)))
     }
 
     /// Why the effects that were read may not be the final ones, if so.
@@ -239,10 +277,13 @@ impl Closing {
             Status::Refused => Some((id.clone(), SagaOutcome::Aborted)),
             _ => None,
         });
-        let reads: Vec<_> = self.effects.iter().map(|(of, rows)| (of.as_deref(), rows)).collect();
-        let unfinished = settings.table.unfinished(&reads, &ended.collect());
+        let unfinished = settings.table.unfinished(&self.reads(), &ended.collect());
         // A system that danso has not started also has the sagas of others.
-        let count = unfinished.iter().filter(|id| self.sagas.contains_key(*id)).count();
+        let table = &settings.table;
+        let may_all_be_ours =
+            self.has_unnamed || table.has_server_ids() && !table.has_shared_data();
+        let count =
+            unfinished.iter().filter(|id| may_all_be_ours || self.sagas.contains_key(*id)).count();
         (count > 0).then(|| format!("{} with incomplete effects", sagas(count)))
     }
 
@@ -280,8 +321,8 @@ impl Closing {
             self.has_changed |=
                 self.effects.insert(service, result.clone()).as_ref() != Some(result);
         }
-        let id = call.key.as_ref().and_then(Value::str);
-        let Some(saga) = id.and_then(|id| self.sagas.get_mut(id)) else { return };
+        let id = call.key.as_ref().map(id);
+        let Some(saga) = id.and_then(|id| self.sagas.get_mut(&id)) else { return };
         saga.status = match saga.status {
             _ if !result.is_nil() => Status::from_result(result, settings),
             Status::Uncertain => Status::Absent,
@@ -290,8 +331,9 @@ impl Closing {
     }
 }
 
-fn outcome(saga: &str) -> Call {
-    Call::new(OUTCOME.f, ()).on(saga)
+/// The key of a saga as the text that rows have.
+pub(super) fn id(key: &Value) -> String {
+    key.str().map_or_else(|| key.to_string(), |text| text.trim().to_owned())
 }
 
 fn sagas(count: usize) -> String {

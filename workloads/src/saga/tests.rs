@@ -175,3 +175,17 @@ fn the_operations_depend_on_the_table() {
     assert_eq!(ops(r#","ask-outcome":"no""#).unwrap_err(), "ask-outcome");
     assert!(ops(r#","start":{"int":[3]}"#).unwrap_err().starts_with("start"));
 }
+
+#[test]
+fn a_saga_whose_id_only_the_effects_show_is_awaited() {
+    let end = Duration::from_secs(70);
+    let starts = [Outcome::Info("timeout".into())];
+    let calls = close(&params(r#","id":"/id""#), &starts, |call, now| match &call.key {
+        Some(key) => {
+            assert_eq!(key.str(), Some("s1-1"));
+            ok(if now < end { "open" } else { "committed" })
+        }
+        None => rows(call, &["a", "b"]),
+    });
+    assert!(last(&calls, "outcome") >= end && last(&calls, "effects") < RECOVERY);
+}

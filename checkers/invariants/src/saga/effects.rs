@@ -43,6 +43,7 @@ mod status;
 mod survey;
 #[cfg(test)]
 mod tests;
+mod unnamed;
 mod unseen;
 mod verdict;
 mod violation;
@@ -85,22 +86,42 @@ impl SagaTable {
         reads: &[(Option<&str>, &Value)],
         outcomes: &BTreeMap<String, SagaOutcome>,
     ) -> BTreeSet<String> {
-        let mut log = Log::default();
-        for (service, result) in reads {
-            // Waiting does not make a result readable; the checker reports it.
-            if log.add_read(self, self.steps_of(*service), result, Place::default()).is_err() {
-                return BTreeSet::new();
-            }
-        }
-        for id in outcomes.keys() {
-            log.saga(id);
-        }
+        let log = self.log_of(reads, outcomes.keys());
         let effects = log.by_saga();
         let unfinished = log.sagas.iter_enumerated().filter(|(at, saga)| {
             let case = Case::new(self, &log, *at, effects.of(*at));
             case.is_unfinished(outcomes.get(&*saga.id).copied())
         });
         unfinished.map(|(_, saga)| saga.id.to_string()).collect()
+    }
+
+    /// The known ids, and those of all other sagas in these results of `effects`.
+    #[doc(hidden)]
+    pub fn ids<'a>(
+        &self,
+        reads: &[(Option<&str>, &Value)],
+        known: impl Iterator<Item = &'a String>,
+    ) -> Vec<String> {
+        self.log_of(reads, known).sagas.iter().map(|saga| saga.id.to_string()).collect()
+    }
+
+    /// The known ids keep their spelling.
+    fn log_of<'a>(
+        &self,
+        reads: &[(Option<&str>, &Value)],
+        known: impl Iterator<Item = &'a String>,
+    ) -> Log {
+        let mut log = Log::default();
+        for id in known {
+            log.saga(id);
+        }
+        for (service, result) in reads {
+            // Waiting does not make a result readable; the checker reports it.
+            if log.add_read(self, self.steps_of(*service), result, Place::default()).is_err() {
+                return Log::default();
+            }
+        }
+        log
     }
 }
 

@@ -111,6 +111,8 @@ impl fmt::Display for TableError {
 pub struct SagaTable {
     pub(super) steps: Vec<TableStep>,
     start: Option<Value>,
+    /// The field of the result of `start` with the id that the server chose.
+    pub(super) id: Option<Field>,
     asks_outcome: bool,
     pub(super) outcomes: BTreeMap<String, Reported>,
     pub(super) effect: EffectFields,
@@ -257,6 +259,28 @@ impl SagaTable {
     /// How the argument of `start` is drawn, in the notation of `[workload.ops]`.
     pub fn start(&self) -> Option<&Value> {
         self.start.as_ref()
+    }
+
+    /// Whether the server chooses the ids of sagas.
+    #[doc(hidden)]
+    pub fn has_server_ids(&self) -> bool {
+        self.id.is_some()
+    }
+
+    /// Whether the services also have effects that the run did not cause.
+    #[doc(hidden)]
+    pub fn has_shared_data(&self) -> bool {
+        self.shared_data
+    }
+
+    /// The id that the server chose in a result of `start`, and the result unless it is only that id,
+    /// which must not be taken for an outcome.
+    #[doc(hidden)]
+    pub fn split_start(&self, result: &Value) -> Option<(Value, Value)> {
+        let (field, result) = (self.id.as_ref()?, unwrapped(result));
+        let id = field.get(&result).filter(|id| matches!(id, Value::Str(_) | Value::Int(_)))?;
+        let has_more = result.map().is_some_and(|fields| fields.len() > 1);
+        Some((id.clone(), if has_more { Value::clone(&result) } else { Value::Nil }))
     }
 
     /// Whether a run calls `outcome` after the load.

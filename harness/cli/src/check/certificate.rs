@@ -11,6 +11,7 @@ use danso_vocab::{Certificate, Checker, Finding, History, Limits, Results, Value
 
 use crate::check::budget::Budget;
 use crate::check::checkers::within;
+use crate::check::created;
 use crate::check::load::Loaded;
 use crate::check::model::SelectedChecker;
 use crate::common::error::usage;
@@ -92,7 +93,8 @@ pub(crate) fn write(
     if let Some(finding) = found.filter(|finding| finding.verdict == Verdict::Unknown) {
         return Ok(Err(ProofError::Undecided(finding.reason.clone())));
     }
-    let (selected, history, finding) = (selected.clone(), loaded.history.clone(), found.cloned());
+    let history = created::model_history(loaded)?.unwrap_or_else(|| loaded.history.clone());
+    let (selected, finding) = (selected.clone(), found.cloned());
     let prove = move |limits: &Limits| {
         let checker = selected.checker().map_err(|error| error.to_string())?;
         prove(&*checker, &selected, &history, finding.as_ref(), limits)

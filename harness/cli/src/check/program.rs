@@ -32,6 +32,7 @@ use danso_vocab::{
     Anomaly, Checker, Finding, History, Limits, Model, Name, OpId, Params, Ret, Rng, Status, Step,
     Stop, Value, Verdict, WorkerInfo,
 };
+use danso_workloads::custom;
 
 use self::decide::{Decision, NAME};
 use self::session::{Answer, Failure, Given, Question, Session, is_method_of};
@@ -39,7 +40,7 @@ use self::steps::{Notes, Shared, lock};
 use crate::common::error::usage;
 use crate::common::shell;
 use crate::plan::model_program::ModelProgram;
-use crate::plan::workload::RunWorkload;
+use crate::plan::workload::{RunWorkload, WorkloadSource};
 
 /// The statistic of a finding that is `unknown` because the model is broken.
 const MODEL_ERRORS: &str = "model-errors";
@@ -367,13 +368,14 @@ pub(crate) fn checkers(
     params: &Params,
     trust: Trust,
 ) -> Vec<Box<dyn Checker>> {
-    let mut checkers = (workload.spec.checkers)(params);
     // A damaged plan keeps the stand-in, whose verdict is unknown.
-    if let Ok(Some(checker)) = ProgramChecker::from_workload(workload, params, trust) {
-        checkers.retain(|checker| checker.name() != NAME);
-        checkers.insert(0, Box::new(checker));
+    let Ok(Some(checker)) = ProgramChecker::from_workload(workload, params, trust) else {
+        return (workload.spec.checkers)(params);
+    };
+    match workload.creation() {
+        Some(creation) => creation.checkers(vec![Box::new(checker)]),
+        None => vec![Box::new(checker)],
     }
-    checkers
 }
 
 /// Tries the program of a workload before a run: it must know all operations, and answer one of each
@@ -383,10 +385,13 @@ pub(crate) fn checkers(
 /// If it does not, is not pure, or contradicts a `reads = true`.
 pub(crate) fn rehearse(workload: &RunWorkload, params: &Params) -> anyhow::Result<()> {
     let checker = ProgramChecker::from_workload(workload, params, Trust::Granted)?;
-    let Some(checker) = checker else { return Ok(()) };
+    let (Some(checker), WorkloadSource::Table(table)) = (checker, &workload.source) else {
+        return Ok(());
+    };
+    let workload = RunWorkload::from_table(table.without_creation());
     let info = WorkerInfo { worker: 0, workers: 1, nodes: 1 };
     let (mut generator, mut rng) =
-        ((workload.spec.generator)(params, info).map_err(usage)?, Rng::new(0));
+        (custom::Run::new(table.without_creation()).load(info), Rng::new(0));
     let calls = (0..REHEARSED_CALLS).filter_map(|_| match generator.next(&mut rng) {
         Step::Invoke(call) => Some(call),
         _ => None,

@@ -10,14 +10,14 @@ use danso_checkers::saga::TableChecker;
 use danso_checkers::shrink::{Refusal, Without};
 use danso_vocab::certificate::Certifier;
 use danso_vocab::stored::RunPlan;
-use danso_vocab::{Anomaly, Finding, History, Value, Verdict};
+use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Value, Verdict};
 use serde_json::json;
 
 use crate::check::budget::Budget;
 use crate::check::checkers::within;
 use crate::check::load::{self, LoadOptions, Loaded};
 use crate::check::model::{self, ModelOptions, SelectedChecker};
-use crate::check::{judge, order, record, unrecorded};
+use crate::check::{created, judge, order, record, unrecorded};
 use crate::commands::args::{LimitArgs, ModelArgs, NOT_FOR_SAGAS, ReadArgs, without_transactions};
 use crate::commands::exit::Exit;
 use crate::commands::{command_line, signals, timed};
@@ -151,6 +151,10 @@ pub(crate) fn shrink(args: &ShrinkArgs) -> anyhow::Result<Exit> {
             loaded.name
         )));
     }
+    let ids = created::creation(&loaded)?.map(|it| it.check(&loaded.history, &Limits::default()));
+    if let Some(history) = created::model_history(&loaded)? {
+        loaded.history = history;
+    }
     let mut selected = named.map_or_else(|| selected(&args.select.options(), &loaded), Ok)?;
     selected.use_large_integers(&loaded.history);
     let given = Some(args.select.options().words()).filter(|words| !words.is_empty());
@@ -181,6 +185,12 @@ pub(crate) fn shrink(args: &ShrinkArgs) -> anyhow::Result<Exit> {
     let small = match made? {
         Ok(small) => small,
         Err(Refusal::Valid) => {
+            if let Some(Finding { verdict, reason, .. }) =
+                ids.filter(|it| it.verdict != Verdict::Valid)
+            {
+                say!("{}: it is {verdict}, but there is nothing to shrink: {reason}", loaded.name);
+                return Ok(Exit::from_verdict(verdict));
+            }
             say!("{}: it is valid, so there is nothing to shrink", loaded.name);
             return Ok(Exit::Valid);
         }

@@ -7,6 +7,7 @@ use danso_checkers::find;
 use danso_vocab::certificate::{Claim, Fingerprint, Proof, Rejected, TxnCertificate};
 use danso_vocab::{Certificate, History, OpId, Value, Verdict, codec};
 
+use crate::check::created;
 use crate::check::{load, model, order};
 use crate::commands::args::ReadArgs;
 use crate::commands::exit::Exit;
@@ -79,6 +80,9 @@ impl Stored {
 pub(crate) fn verify(args: &VerifyArgs) -> anyhow::Result<Exit> {
     let certificate = read(&args.certificate)?;
     let mut loaded = load::load_as(&args.history, &args.read.options(&args.more))?;
+    if let Some(history) = created::model_history(&loaded)? {
+        loaded.history = history;
+    }
     // The certificate contains the order in which events were taken.
     let proven = |history: &History| Fingerprint::new(history) == certificate.history();
     if !proven(&loaded.history)

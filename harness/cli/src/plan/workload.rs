@@ -1,7 +1,7 @@
 //! [`RunWorkload`]: the workload of one test, with what a static [`Workload`] cannot hold.
 
 use danso_vocab::{Name, OpSpec, Workload};
-use danso_workloads::custom::{self, Definition};
+use danso_workloads::custom::{self, Creation, Definition};
 use danso_workloads::is_optional;
 
 /// The workload of one test.
@@ -72,6 +72,11 @@ impl RunWorkload {
     /// Whether `[workload]` describes it.
     pub(crate) fn is_custom(&self) -> bool {
         matches!(self.source, WorkloadSource::Table(_))
+    }
+
+    /// Its operation with `creates`.
+    pub(crate) fn creation(&self) -> Option<&Creation> {
+        if let WorkloadSource::Table(table) = &self.source { table.creation() } else { None }
     }
 
     /// The names of its operations.

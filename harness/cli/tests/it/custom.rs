@@ -1,5 +1,7 @@
 //! Workloads that a test file describes: `[workload]`.
 
+mod created;
+
 use std::collections::BTreeSet;
 use std::path::Path;
 

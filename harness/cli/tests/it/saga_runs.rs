@@ -71,6 +71,23 @@ fn effects_come_from_a_command_and_outcome_is_optional() {
 }
 
 #[test]
+#[ignore = "nightly"]
+fn the_server_chooses_ids_and_loses_some_responses() {
+    let dir = example(&[("[saga]", "[saga]\nid = '/id'"), (r#""trip": {key|json}, "#, "")]);
+    let (app, _turn) = (dir.path().join("app.py"), turn());
+    let insert = r#"sql("INSERT OR IGNORE INTO trips"#;
+    let text = std::fs::read_to_string(&app)
+        .unwrap()
+        .replace(insert, &format!("trip['trip'] = id = next(IDS); {insert}"))
+        .replace("\nlock =", "\nIDS = iter(range(1, 9999))\nlock =")
+        .replace(r#"202, "open""#, "202 if id % 2 else 500, {'id': id}");
+    std::fs::write(app, text).unwrap();
+    run(dir.path(), "trip.toml", &[]).exits(0).says("no client received the id of");
+    run(dir.path(), "trip.toml", &[NO_CARS, "target.env.BUG=wrong-order"]).exits(1).says("saga 2");
+    danso(dir.path(), &["shrink", "danso-runs/latest"]).exits(1).says("one saga with");
+}
+
+#[test]
 fn mistakes_name_their_line_and_the_fix() {
     for (old, new, place, fix) in [
         ("recovery =", "recovry =", "7:", "did you mean `recovery`?"),

@@ -39,8 +39,17 @@ pub(super) fn decide(
             return Finding::unknown(name, format!("stopped after {done} of {all} sagas"));
         }
         let case = &Case::new(table, log, saga, effects.of(saga));
-        if evidence.has_starts()
+        if case.saga.is_unnamed && table.shared_data {
+            possibly_foreign(
+                case,
+                evidence,
+                &misnamed,
+                log.unjudged.contains_key(&saga),
+                &mut totals,
+            );
+        } else if evidence.has_starts()
             && case.saga.start.is_none()
+            && !case.saga.is_unnamed
             && (table.shared_data || !log.unjudged.contains_key(&saga))
         {
             foreign(case, evidence, &mut totals);
@@ -166,6 +175,25 @@ fn has_legal_reading(
             Some(action) => reading.assume(action),
             None => return violations.is_empty(),
         }
+    }
+}
+
+/// Counts a saga of this run or of another user of the system. It proves nothing either way.
+fn possibly_foreign(
+    case: &Case<'_>,
+    evidence: &dyn Coverage,
+    misnamed: &Misnamed,
+    is_doubtful: bool,
+    totals: &mut Totals,
+) {
+    let mut own = Totals::default();
+    let ruling = judge(case, evidence, misnamed, Vec::new(), &mut own);
+    if is_doubtful || ruling.doubt.is_some() || own.tally.counts().next().is_some() {
+        let why = "its effects may be wrong or incomplete, and it may belong to a `start` that \
+                   returned no id or to another user of the system";
+        totals.undecided.entry(why.to_owned()).or_default().add(&case.saga.id);
+    } else {
+        totals.foreign.add(&case.saga.id);
     }
 }
 

@@ -111,6 +111,8 @@ pub(super) struct Claim {
 pub(super) struct Saga {
     pub(super) id: Arc<str>,
     pub(super) start: Option<OpId>,
+    /// Whether it may belong to a `start` that returned no id.
+    pub(super) is_unnamed: bool,
     /// The first report of each end.
     pub(super) committed: Option<Box<Claim>>,
     pub(super) aborted: Option<Box<Claim>>,

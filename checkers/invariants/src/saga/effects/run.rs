@@ -2,7 +2,7 @@
 //!
 //! | operation | key | argument | result |
 //! | --- | --- | --- | --- |
-//! | `start` | the saga | anything | an outcome; anything else if the saga continues |
+//! | `start` | the saga, unless the result has it | anything | an outcome; anything else if the saga continues |
 //! | `outcome` | the saga | | an outcome; nil if the application does not know the saga |
 //! | `effects` | | `{service}`, or nil | all rows of the service so far |
 //! | `state` | | `{service}`, or nil | the amounts that it holds |
@@ -10,6 +10,7 @@
 //! The last `effects` of each service counts. An effect is missing if that read began after the effect
 //! was due. The read before it shows which effects existed by then.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -22,6 +23,7 @@ use super::case::{Case, Coverage, Due, Gap, Proof};
 use super::clock::duration;
 use super::log::{Claim, Log, Place, SagaIdx};
 use super::review::{Origin, review};
+use super::unnamed::UnnamedStarts;
 use super::verdict::{Remarks, counted};
 use crate::saga::table::{Action, Reported, SagaTable, members, scalar, unwrapped};
 use crate::saga::timestamps::has_clock_faults;
@@ -81,19 +83,21 @@ impl<'h> Run<'h> {
         for service in table.services() {
             run.read_service(service)?;
         }
-        run.read_outcomes()?;
+        let (unnamed, repeated) = run.read_outcomes()?;
         if let Some((closing, deadline)) = closing.zip(table.deadline()) {
             run.read_progress(closing, deadline);
         }
         let mut owners = run.log.effects.iter().map(|effect| &run.log.sagas[effect.saga]);
-        if let Some(first) = owners.clone().next().filter(|_| run.has_starts)
+        let has_ids = run.log.sagas.iter().any(|saga| saga.start.is_some());
+        if let Some(first) = owners.clone().next().filter(|_| has_ids)
             && !owners.any(|saga| saga.start.is_some())
         {
             return Err(format!(
                 "no effect belongs to a saga that was started: `{}` has ids such as {}; it must \
-                 have the key of `start`",
+                 have the {} of `start`",
                 table.effect.saga,
-                brief(&first.id)
+                brief(&first.id),
+                if table.has_server_ids() { "id in the result" } else { "key" }
             ));
         }
         run.log.settle(std::iter::empty());
@@ -110,6 +114,10 @@ impl<'h> Run<'h> {
         run.log.clock.finish(table.max_skew.filter(|_| !is_exact).unwrap_or(Duration::ZERO));
         run.log.measure_clock(table);
         review(table, &mut run.log, Origin::Run, &show, &mut run.remarks);
+        unnamed.assign(table, &mut run.log, &mut run.remarks);
+        for (saga, why) in repeated {
+            run.log.unjudged.insert(saga, why.into());
+        }
         Ok(run)
     }
 
@@ -149,21 +157,39 @@ impl<'h> Run<'h> {
         Ok(())
     }
 
-    fn read_outcomes(&mut self) -> Result<(), String> {
+    /// Returns the starts without an id, and the sagas whose id the server chose twice, with that doubt.
+    fn read_outcomes(&mut self) -> Result<(UnnamedStarts, Vec<(SagaIdx, String)>), String> {
+        let (mut unnamed, mut repeated) = (UnnamedStarts::default(), Vec::new());
         let (mut not_refused, mut accepted) = (FxHashSet::default(), FxHashSet::default());
         let (mut unknown_words, mut lost, mut is_answered) = (BTreeSet::new(), Vec::new(), false);
         for op in self.history.ops().filter(|op| op.f() == "start" || op.f() == "outcome") {
-            let key = op.key().unwrap_or_default();
+            let (mut key, mut result) =
+                (op.key().unwrap_or_default(), op.ret().filter(|_| op.is_ok()));
+            let is_chosen = op.f() == "start" && self.table.has_server_ids();
+            if is_chosen {
+                let Some((id, rest)) = result.and_then(|it| self.table.split_start(&it)) else {
+                    unnamed.add(op, self.table);
+                    continue;
+                };
+                (key, result) = (Cow::Owned(id), Some(Cow::Owned(rest)));
+            }
             let id =
                 scalar(&key).ok_or_else(|| format!("`{}` has no saga as its key", brief(op)))?;
             let (at, is_start) = (self.log.saga(&id), op.f() == "start");
             let saga = &mut self.log.sagas[at];
+            if let Some(first) = saga.start.filter(|_| is_chosen) {
+                let why = format!(
+                    "`start` returned its id twice ({first} and {}), so the first saga may be lost",
+                    op.id()
+                );
+                repeated.push((at, why));
+            }
             if is_start {
                 saga.start.get_or_insert(op.id());
                 not_refused.extend((op.status() != Status::Fail).then_some(at));
                 accepted.extend(op.is_ok().then_some(at));
             }
-            let Some(result) = op.ret().filter(|_| op.is_ok()) else { continue };
+            let Some(result) = result else { continue };
             let word = SagaTable::outcome_word(&result).unwrap_or_default();
             let outcome = self.table.outcomes.get(&word);
             is_answered |= !is_start && outcome.is_some();
@@ -206,7 +232,7 @@ impl<'h> Run<'h> {
                 .doubts
                 .push(format!("`outcome` returned {words}, which `outcomes` does not define"));
         }
-        Ok(())
+        Ok((unnamed, repeated))
     }
 
     /// Finds the outcomes and effects that a closing read lacked and a later one shows.
@@ -245,7 +271,8 @@ impl<'h> Run<'h> {
                 }
             }
         }
-        arrivals.retain(|(at, _)| self.log.sagas[*at].start.is_some());
+        let are_all_ours = self.table.has_server_ids() && !self.table.shared_data;
+        arrivals.retain(|(at, _)| are_all_ours || self.log.sagas[*at].start.is_some());
         let Some(&(last, time)) = arrivals.iter().max_by_key(|(_, time)| *time) else { return };
         self.is_catching_up = time - closing > deadline * 2 / 3;
         let count = arrivals.iter().map(|(at, _)| at).collect::<FxHashSet<_>>().len();

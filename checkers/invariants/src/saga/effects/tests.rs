@@ -6,6 +6,7 @@ mod files;
 mod oracle;
 mod random;
 mod runs;
+mod server_ids;
 mod spans;
 mod tables;
 mod windows;

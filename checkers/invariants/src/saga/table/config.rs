@@ -29,6 +29,10 @@ pub(super) struct Saga {
     #[schemars(extend("allOf" = [{ "$ref": "#/definitions/Value" }]))]
     #[schemars(example = json!({ "sold_out": { "one-of": ["", "hotel"] } }))]
     pub(super) start: Option<AnyValue>,
+    /// If the server chooses the id of a saga: the field of the result of `start` that has it, or `/`
+    /// for the whole result. Default: danso chooses it, and `start` sends it as `{key}`.
+    #[schemars(example = &"/id")]
+    pub(super) id: Option<Scalar>,
     /// What the results of `start` and `outcome` mean. `committed`, `aborted` and `open` always mean
     /// themselves. `ended` stands for either end.
     #[schemars(example = json!({ "booked": "committed", "cancelled": "aborted" }))]

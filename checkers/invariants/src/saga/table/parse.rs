@@ -57,6 +57,7 @@ impl SagaTable {
         });
         Ok(SagaTable {
             start: saga.start.map(|start| start.0),
+            id: saga.id.map(|field| Field::new(&field.0)),
             asks_outcome: saga.ask_outcome.unwrap_or(true),
             outcomes,
             effect,

@@ -37,7 +37,8 @@ pub(super) fn findings(history: &History, plan: &RunPlan) -> Vec<Judged> {
 /// `unknown` if no checker has made `findings`, and no check or assertion takes their place.
 pub(super) fn unchecked(plan: &RunPlan, findings: &[Finding]) -> Option<Finding> {
     let why = "nothing checks the results: add `model` to [workload], or a [[check]]";
-    let is_unchecked = plan.workload.name == custom::NAME && findings.is_empty();
+    let is_unchecked = plan.workload.name == custom::NAME
+        && findings.iter().all(|it| it.checker == custom::Creation::CHECKER);
     (is_unchecked && !judges_results(plan)).then(|| Finding::unknown(checks::NAME, why))
 }
 

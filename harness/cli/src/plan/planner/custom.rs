@@ -6,7 +6,7 @@ use danso_config::ConfigError;
 use danso_vocab::codec::json;
 use danso_vocab::suggest::similar;
 use danso_vocab::{Params, Value};
-use danso_workloads::custom::{self, Definition};
+use danso_workloads::custom::{self, Creation, Definition};
 
 use crate::plan::model_program;
 use crate::plan::spec::{ErrorSubject, Spec};
@@ -30,6 +30,12 @@ pub(super) fn resolve_model(
     let valid = Definition::parse(&params).and_then(|it| custom::validate_model(&it, &stored));
     valid.map_err(|error| spec.blame_params(error))?;
     Ok(params)
+}
+
+/// Whether a template in these settings has `{key}`.
+pub(super) fn uses_key(settings: &Value) -> bool {
+    let text = json::to_string(settings);
+    text.contains("{key}") || text.contains("{key|")
 }
 
 /// Verifies a client that has these operations.
@@ -72,9 +78,14 @@ pub(super) fn validate_client(
     }
     // Operations that a protocol has built in, or that another client performs, may use their key
     // without a template.
-    let text = json::to_string(client);
-    let sends_key = text.contains("{key}") || text.contains("{key|");
+    let sends_key = uses_key(client);
     let entry = |op: &str| client.get("ops").and_then(|ops| ops.get(op));
+    if let Some(op) = workload.creation().map(Creation::operation)
+        && entry(op).is_some_and(uses_key)
+    {
+        let why = format!("`{op}` has no key, since its result is the key: remove {{key}}");
+        return Err(about_client(&[op], &why));
+    }
     let is_all_described =
         ops.iter().all(|op| entry(op).is_some_and(|it| it.get("client").is_none()));
     let why = match spec.params.contains_key("keys") {

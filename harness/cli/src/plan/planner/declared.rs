@@ -83,6 +83,17 @@ pub(super) fn resolve(
     if own.connect.is_none() {
         routes::validate(spec, &options, &workload, &params)?;
     }
+    // Keys that the server chooses are new, and it must get them back unchanged.
+    let is_chosen = workload.creation().is_some()
+        || name == danso_workloads::saga::NAME && super::saga::has_server_ids(spec);
+    if is_chosen
+        && crate::plan::saga::RUNNING_KINDS.contains(&kind.name)
+        && let Some(Value::Map(client)) = options.get_mut("client")
+        && client.insert("prefix".to_owned(), false.into()) == Some(true.into())
+    {
+        let about = ErrorSubject::Setting(["client", "prefix"].map(str::to_owned).into());
+        return Err(spec.blame(Some(about), "the server chooses the keys: remove prefix"));
+    }
     let (target, nodes) = (built.target, built.nodes);
     Ok(ResolvedTest { target, nodes, options, workload, params, network: kind.network })
 }

@@ -50,14 +50,23 @@ pub(super) fn complete(spec: &Spec) -> anyhow::Result<Spec> {
         return Err(about(&[], &why));
     }
     let start = &ops[workload.ops[0].f];
+    if has_server_ids(&spec) {
+        let why = "`start` has no key, since saga.id takes it from the result: remove {key}";
+        return if super::custom::uses_key(start) { Err(about(&["start"], why)) } else { Ok(spec) };
+    }
     let is_template = ["send", "run", "steps"].iter().any(|key| start.get(key).is_some());
     let common = client.get("headers").map(json::to_string).unwrap_or_default();
     if is_template && !(json::to_string(start) + &common).contains("{key") {
         let why = "`start` does not send the id of the saga, by which danso finds its effects: \
-                   add {key} to the request";
+                   add {key} to the request, or set saga.id if the server chooses it";
         return Err(about(&["start"], why));
     }
     Ok(spec)
+}
+
+/// Whether the server chooses the ids of the sagas.
+pub(super) fn has_server_ids(spec: &Spec) -> bool {
+    spec.params.get(saga::ID).is_some_and(|field| !field.is_nil())
 }
 
 /// Verifies that the services are roles, where the client needs that.

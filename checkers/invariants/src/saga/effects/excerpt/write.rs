@@ -95,7 +95,10 @@ fn proven(case: &Case<'_>, evidence: &dyn Coverage) -> Value {
         ("absent", Some(absent.into())),
         ("may-repeat", repeated),
         ("stuck", flag(matches!(stuck, Some(Proof::Yes)))),
-        ("orphan", flag(evidence.has_starts() && case.saga.start.is_none())),
+        (
+            "orphan",
+            flag(evidence.has_starts() && case.saga.start.is_none() && !case.saga.is_unnamed),
+        ),
         ("deadline", Some(evidence.deadline().into())),
         ("skew", clock.has_unit().then(|| number(clock.skew()).into())),
     ])

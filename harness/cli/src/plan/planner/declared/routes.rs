@@ -7,7 +7,7 @@ use danso_adapters::client::check_role;
 use danso_vocab::{Params, Rng, Step, Value, WorkerInfo};
 
 use crate::plan::spec::{ErrorSubject, Spec, no_such};
-use crate::plan::workload::RunWorkload;
+use crate::plan::workload::{RunWorkload, WorkloadSource};
 
 /// How many steps of the workload are tried.
 const SAMPLED_STEPS: usize = 200;
@@ -35,15 +35,21 @@ pub(super) fn validate(
     let info = WorkerInfo { worker: 0, workers: 1, nodes: 1 };
     // Invalid parameters are reported later.
     let params = Params::complete(workload.spec.params, params).ok();
-    let Some(mut load) = params.and_then(|params| (workload.spec.generator)(&params, info).ok())
-    else {
+    let Some(load) = params.and_then(|params| (workload.spec.generator)(&params, info).ok()) else {
         return Ok(());
     };
     let mut rng = Rng::new(0);
-    for _ in 0..SAMPLED_STEPS {
-        if let Step::Invoke(call) = load.next(&mut rng) {
-            let checked = check_role(options, &call);
-            checked.map_err(|error| spec.report(&error))?;
+    let mut loads = vec![load];
+    // Without results, the load never gets beyond its creations.
+    if let (WorkloadSource::Table(table), Some(_)) = (&workload.source, workload.creation()) {
+        loads.push(danso_workloads::custom::Run::new(table.without_creation()).load(info));
+    }
+    for mut load in loads {
+        for _ in 0..SAMPLED_STEPS {
+            if let Step::Invoke(call) = load.next(&mut rng) {
+                let checked = check_role(options, &call);
+                checked.map_err(|error| spec.report(&error))?;
+            }
         }
     }
     Ok(())
