@@ -1,6 +1,7 @@
 //! From a plan to a run folder: a run in this process ([`launch`]), or in another one ([`child`]).
 
 pub(crate) mod child;
+mod expected_calls;
 pub(crate) mod junit;
 mod late;
 pub(crate) mod launch;

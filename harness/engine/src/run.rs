@@ -84,6 +84,8 @@ pub struct Setup {
     pub exe: PathBuf,
     /// Creates the clients; `None` uses the target's own clients.
     pub connect: Option<Connect>,
+    /// The calls that clients must be able to perform.
+    pub expected_calls: Arc<[crate::target::ExpectedCall]>,
     /// What workers do during the load.
     pub load: Generators,
     /// What workers do after all faults are healed.
@@ -139,6 +141,9 @@ pub enum RunError {
     /// A command of the test cannot be filled in; nothing was started.
     #[error("{0}")]
     Command(String),
+    /// A client did not start, or does not fit the workload; the load has not begun.
+    #[error("{0}")]
+    Client(String),
     /// The run folder cannot be written.
     #[error("{path}: {error}")]
     Folder {

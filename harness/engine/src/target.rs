@@ -45,7 +45,7 @@ use self::action::Action;
 pub use self::member::{Member, Printed};
 use self::platform::Platform;
 use self::remote::Hosts;
-pub use self::startup::Startup;
+pub use self::startup::{ExpectedCall, Startup};
 
 /// Runs one node with the arguments of its command line until it is asked to stop.
 pub type RunNode = fn(Vec<String>) -> Result<(), NodeError>;
@@ -402,6 +402,26 @@ pub trait Client: Send {
     fn startup_for(&mut self, call: &Call) -> Option<Startup> {
         let _ = call;
         self.startup()
+    }
+
+    /// Starts the client before the load, within `limit`, and verifies that it can perform these
+    /// calls. An error ends the run.
+    #[doc(hidden)]
+    fn prepare<'a>(
+        &'a mut self,
+        calls: &'a [ExpectedCall],
+        limit: Duration,
+    ) -> Fut<'a, Result<(), String>> {
+        let _ = (calls, limit);
+        Box::pin(async { Ok(()) })
+    }
+
+    /// Whether it also serves `process`, which replaces its own after an `info`. If not, it is
+    /// dropped.
+    #[doc(hidden)]
+    fn continue_as(&mut self, process: Process) -> bool {
+        let _ = process;
+        false
     }
 
     /// The node that will get this call, which the history records. Checkers of replicas rely on

@@ -10,6 +10,7 @@
 
 from ._check import check
 from ._errors import Error, ModelError, UsageError
+from ._hunt import Finding, HuntResult, hunt
 from ._process import binary
 from ._recorder import Operation, Recorder
 from ._result import Anomaly, Result, Verdict
@@ -18,6 +19,8 @@ from ._run import run
 __all__ = [
     "Anomaly",
     "Error",
+    "Finding",
+    "HuntResult",
     "ModelError",
     "Operation",
     "Recorder",
@@ -26,5 +29,6 @@ __all__ = [
     "Verdict",
     "binary",
     "check",
+    "hunt",
     "run",
 ]

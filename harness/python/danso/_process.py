@@ -14,6 +14,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from ._driver.loading import MODULE
 from ._errors import Error, UsageError
 
 PACKAGE = Path(__file__).resolve().parent
@@ -102,14 +103,17 @@ class Exited:
         return f"danso {ended}\n{self.stderr}".rstrip()
 
 
-def execute(arguments: Sequence[str]) -> Exited:
+def execute(arguments: Sequence[str], variables: Mapping[str, str] | None = None) -> Exited:
     """Runs danso. It is stopped if this call is interrupted, and if this process is killed."""
+    if MODULE in sys.modules:
+        raise UsageError('the file of a client or a model starts danso; put that call under if __name__ == "__main__"')
+    environment = {**_environment(), **(variables or {})}
     command = [*script("_launcher.py"), str(os.getpid()), str(binary()), *arguments]
     # Not pipes: once this process has been killed, a write to a pipe would end danso before it has healed its faults.
     with tempfile.TemporaryFile() as stdout, tempfile.TemporaryFile() as stderr:
         # In its own session danso does not receive Ctrl-C as well. A second signal would end it without healing.
         process = subprocess.Popen(
-            command, stdin=subprocess.DEVNULL, stdout=stdout, stderr=stderr, env=_environment(), start_new_session=True
+            command, stdin=subprocess.DEVNULL, stdout=stdout, stderr=stderr, env=environment, start_new_session=True
         )
         try:
             code = process.wait()

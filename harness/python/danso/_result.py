@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+from abc import ABC, abstractmethod
 from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
@@ -31,11 +32,39 @@ class Anomaly:
     def __str__(self) -> str:
         key = "" if self.key is None else f" on key {self.key}"
         lines = [f"{self.name}{key}: {self.because}", *(f"- {line}" for line in self.explain)]
-        return "\n".join(map(_printable, lines))
+        return "\n".join(map(printable, lines))
+
+
+class Assertions(ABC):
+    """The assertions about a verdict."""
+
+    verdict: Verdict
+
+    @abstractmethod
+    def _names(self) -> list[str]:
+        """The names of the anomalies."""
+
+    def assert_valid(self) -> None:
+        """Raises `AssertionError` with the anomalies and the path of the report, unless the verdict is `valid`."""
+        __tracebackhide__ = True
+        if self.verdict != "valid":
+            raise AssertionError(str(self))
+
+    def assert_finds(self, anomaly: str | None = None) -> None:
+        """Raises `AssertionError` unless the verdict is `invalid`, with this anomaly if one is named."""
+        __tracebackhide__ = True
+        if self.verdict != "invalid" or (anomaly is not None and anomaly not in self._names()):
+            raise AssertionError(f"expected {anomaly or 'an anomaly'}, but the verdict is {self}")
+
+    def __bool__(self) -> bool:
+        __tracebackhide__ = True
+        if self.verdict == "unknown":
+            raise AssertionError(str(self))
+        return self.verdict == "valid"
 
 
 @dataclass(frozen=True, repr=False)
-class Result:
+class Result(Assertions):
     """A verdict and its evidence.
 
     It is true if the verdict is `valid`, and false if it is `invalid`. Testing the truth of an `unknown` result
@@ -57,31 +86,15 @@ class Result:
     data: Mapping[str, Any]
     """All of results.json: see `danso help json`."""
 
-    def assert_valid(self) -> None:
-        """Raises `AssertionError` with the anomalies and the path of the report, unless the verdict is `valid`."""
-        __tracebackhide__ = True
-        if self.verdict != "valid":
-            raise AssertionError(str(self))
-
-    def assert_finds(self, anomaly: str | None = None) -> None:
-        """Raises `AssertionError` unless the verdict is `invalid`, with this anomaly if one is named."""
-        __tracebackhide__ = True
-        names = [found.name for found in self.anomalies]
-        if self.verdict != "invalid" or (anomaly is not None and anomaly not in names):
-            raise AssertionError(f"expected {anomaly or 'an anomaly'}, but the verdict is {self}")
-
-    def __bool__(self) -> bool:
-        __tracebackhide__ = True
-        if self.verdict == "unknown":
-            raise AssertionError(str(self))
-        return self.verdict == "valid"
+    def _names(self) -> list[str]:
+        return [found.name for found in self.anomalies]
 
     def __str__(self) -> str:
         rows = [("anomaly", str(anomaly)) for anomaly in self.anomalies]
-        rows += [("note", _printable(note)) for note in self.notes]
+        rows += [("note", printable(note)) for note in self.notes]
         if self.report is not None:
             rows += [("reproduce", self.reproduce), ("report", str(self.report))]
-        lines = [f"{self.verdict}: {_printable(self.reason)}"]
+        lines = [f"{self.verdict}: {printable(self.reason)}"]
         lines += [f"{label:<11}{text}".replace("\n", "\n" + " " * 11) for label, text in rows]
         return "\n".join(lines)
 
@@ -89,10 +102,10 @@ class Result:
         # pytest shows the two ends of a long representation, so the anomaly is first and the path last.
         what = f"{self.anomalies[0].name}: {self.anomalies[0].because}" if self.anomalies else self.reason
         report = "" if self.report is None else f"; report {self.report}"
-        return _printable(f"<{self.verdict}: {what}{report}>")
+        return printable(f"<{self.verdict}: {what}{report}>")
 
 
-def _printable(line: str) -> str:
+def printable(line: str) -> str:
     """Escapes control characters: values come from the system under test, and the text goes to a terminal."""
     return "".join(c if c.isprintable() else ascii(c)[1:-1] for c in line)
 

@@ -2,19 +2,21 @@
 
 from __future__ import annotations
 
-import json
 import os
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from . import _process
-from ._errors import ModelError, UsageError
+from . import _options, _process
+from ._classes import Classes
+from ._errors import ModelError
 from ._result import Result, from_results, model_failed, notes_in
 
 
 def run(
     test: str | os.PathLike[str],
     *,
+    client: type | None = None,
+    model: type | None = None,
     seed: int | None = None,
     time: float | str | None = None,
     faults: str | Sequence[str] | None = None,
@@ -31,42 +33,27 @@ def run(
 
     `time` is in seconds, or a text such as "2m". `settings` replaces any setting by its path, as in
     `{"target.env.MODE": "fast"}`. `args` are further arguments of the command. Without `seed`, the variable
-    `DANSO_SEED` is used if it is set.
+    `DANSO_SEED` is used if it is set. `client` and `model` replace those of the test file; they are classes at the
+    top level of a module.
 
     Raises `UsageError` for an invalid test, `ModelError` if its model fails, and `Error` if it cannot run.
     """
     __tracebackhide__ = True
-    if faults is not None and not isinstance(faults, str):
-        faults = ",".join(faults) or "none"
+    classes = Classes(client, model)
     options = {
-        "seed": (os.environ.get("DANSO_SEED") or None) if seed is None else seed,
         "time": _process.duration(time),
-        "faults": faults,
         "workload": workload,
         "nodes": nodes,
         "processes": processes,
         "rate": rate,
-        "out": None if out is None else os.fspath(out),
     }
-    arguments = ["run", os.fspath(test), "--json", *_process.options(options), *_process.words(args)]
-    arguments += [f"--set={path}={_toml(value)}" for path, value in (settings or {}).items()]
+    arguments = ["run", os.fspath(test), "--json", *_process.options(options)]
+    arguments += _options.shared(seed, faults, out, args, {**(settings or {}), **classes.settings})
     if check_live:
         arguments.append("--check-live")
-    exited = _process.execute(arguments)
+    exited = _process.execute(arguments, classes.environment)
     results = exited.results()
     if model_failed(results):
         raise ModelError(f"{results['reason']}\nhistory    {results['folder']}")
-    results["reproduce"] = results["reproduce"].replace(" --json", "", 1)
+    results["reproduce"] = classes.command(results["reproduce"])
     return from_results(results, Path(results["folder"]), notes_in(exited.stderr))
-
-
-def _toml(value: object) -> str:
-    if isinstance(value, os.PathLike):
-        value = os.fspath(value)
-    if isinstance(value, (str, bool, int, float)):
-        return json.dumps(value, ensure_ascii=False).replace("\x7f", "\\u007f")
-    if isinstance(value, (list, tuple)):
-        return f"[{', '.join(map(_toml, value))}]"
-    if isinstance(value, Mapping):
-        return "{" + ", ".join(f"{_toml(str(key))} = {_toml(item)}" for key, item in value.items()) + "}"
-    raise UsageError(f"settings: {value!r} is not a TOML value; use a string, number, boolean, list or dict")

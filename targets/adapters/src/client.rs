@@ -15,6 +15,7 @@ pub(crate) mod nats;
 pub(crate) mod op;
 #[cfg(feature = "postgres")]
 mod postgres;
+mod python;
 pub(crate) mod query;
 #[cfg(feature = "redis")]
 pub(crate) mod redis;
@@ -66,6 +67,7 @@ pub const CLIENTS: &[ClientKind] = &[
     command::KIND,
     tcp_line::KIND,
     shell::KIND,
+    python::KIND,
     rust::KIND,
     // Protocols of one system each.
     amqp::KIND,
@@ -93,6 +95,9 @@ pub(crate) fn find_database(name: &str) -> Option<&'static query::DatabaseKind> 
 
 /// The client that is not defined here, but supplied in Rust.
 pub const RUST: &str = "rust";
+
+/// The client that is a Python class.
+pub const PYTHON: &str = "python";
 
 /// The entries of `[client.ops.txn]` that a transaction needs.
 pub fn entries(txn: &Call) -> Vec<String> {

@@ -37,6 +37,16 @@ impl ClusterView {
         Ok(ClusterView { hosts: nodes.iter().map(host).collect(), home, process: self.process })
     }
 
+    /// The roles of the cluster, each with its nodes.
+    pub(crate) fn roles(&self) -> Vec<(String, Vec<NodeId>)> {
+        let Some(Location::Managed(_, names)) = self.hosts.first().map(|host| &host.location)
+        else {
+            return Vec::new();
+        };
+        let roles = names.roster.roles.iter().enumerate();
+        roles.map(|(at, (role, _))| (role.clone(), names.roster.nodes_of(at))).collect()
+    }
+
     /// The addresses of all nodes of the cluster, also of those that it may not use. `port` applies
     /// to those that it may use; the others have their first port.
     pub(crate) fn addresses(&self, port: Option<u16>) -> Vec<(NodeId, String)> {

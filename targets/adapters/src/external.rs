@@ -277,6 +277,7 @@ impl External {
     /// The first response of `node` to `question`.
     async fn initial_read(&self, node: NodeId, call: &Call) -> Result<Value, String> {
         let mut client = self.protocol.client(self.cluster(node, Process(0)));
+        client.prepare(&[], INITIAL_READ_TIMEOUT).await?;
         let deadline = Instant::now() + INITIAL_READ_TIMEOUT;
         loop {
             let why = match timeout(INITIAL_READ_TIMEOUT, client.invoke(call)).await {

@@ -14,8 +14,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
-use danso_engine::target::{Client, Destination, Fut, Startup};
+use danso_engine::target::{Client, Destination, ExpectedCall, Fut, Startup};
 use danso_vocab::event::note;
 use danso_vocab::{Call, Outcome, Value};
 
@@ -135,6 +136,18 @@ impl Client for Renaming {
                 other => other,
             }
         })
+    }
+
+    fn prepare<'a>(
+        &'a mut self,
+        calls: &'a [ExpectedCall],
+        limit: Duration,
+    ) -> Fut<'a, Result<(), String>> {
+        self.inner.prepare(calls, limit)
+    }
+
+    fn continue_as(&mut self, process: danso_vocab::Process) -> bool {
+        self.inner.continue_as(process)
     }
 
     fn startup(&mut self) -> Option<Startup> {

@@ -40,6 +40,7 @@ pub mod placeholder;
 mod probe;
 mod process;
 mod program;
+pub mod python;
 pub mod schema;
 mod secret;
 mod setting;

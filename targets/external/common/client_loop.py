@@ -1,5 +1,7 @@
 """The main loop of a client program, with or without `shared = true`: one thread for each client."""
 
+from __future__ import annotations
+
 import json
 import os
 import queue
@@ -37,38 +39,50 @@ class Client(Protocol):
         """Releases its connections."""
 
 
-Line = dict[str, Any]
 _output = threading.Lock()
 
 
-def _send(line: Line) -> None:
-    text = json.dumps(line)
+def _send(text: str) -> None:
     with _output:
         print(text, flush=True)
 
 
-def _describe(error: Exception) -> str:
+def describe(error: BaseException) -> str:
+    """The reason that a history records for an exception."""
     return str(error) if isinstance(error, Failed) else f"{type(error).__name__}: {error}"
 
 
-def _work(connect: Callable[[Request], Client], lines: "queue.SimpleQueue[Line | None]") -> None:
-    client = None
-    while (line := lines.get()) is not None:
-        request = Request(**{name: line[name] for name in Request.__dataclass_fields__})
+def respond(line: dict[str, Any], perform: Callable[[Request], object]) -> str:
+    """Performs a request, and returns the line with its outcome."""
+    request = Request(**{name: line[name] for name in Request.__dataclass_fields__})
+    try:
+        return json.dumps({"op": line["op"], "type": "ok", "value": perform(request)})
+    except Exception as error:
+        outcome = "fail" if isinstance(error, Failed) else "info"
+        return json.dumps({"op": line["op"], "type": outcome, "error": describe(error)})
+
+
+def _work(connect: Callable[[Request], Client], lines: queue.SimpleQueue[dict[str, Any] | None]) -> None:
+    client: Client | None = None
+
+    def perform(request: Request) -> object:
+        nonlocal client
         try:
             client = client or connect(request)
-            _send({"op": line["op"], "type": "ok", "value": client.invoke(request)})
         except Exception as error:
-            failed = client is None or isinstance(error, Failed)
-            _send({"op": line["op"], "type": "fail" if failed else "info", "error": _describe(error)})
+            raise Failed(describe(error)) from error
+        return client.invoke(request)
+
+    while (line := lines.get()) is not None:
+        _send(respond(line, perform))
     if client is not None:
         client.close()
 
 
 def serve(connect: Callable[[Request], Client]) -> None:
     """Answers danso's requests. `connect` makes a client before its first operation, and must not perform it."""
-    clients: dict[int, queue.SimpleQueue[Line | None]] = {}
-    _send({"type": "ready"})
+    clients: dict[int, queue.SimpleQueue[dict[str, Any] | None]] = {}
+    _send(json.dumps({"type": "ready"}))
     for text in sys.stdin:
         line = json.loads(text)
         number = line.get("client", 0)

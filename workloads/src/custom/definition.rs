@@ -84,6 +84,13 @@ impl Definition {
     pub fn operations(&self) -> &[Operation] {
         &self.ops
     }
+
+    /// Whether calls of `f` have a key, and a value of their form, unless that depends on results.
+    #[doc(hidden)]
+    pub fn example_arguments(&self, f: &str) -> Option<(bool, Value)> {
+        let op = self.ops.iter().find(|op| op.name == f)?;
+        Some((!matches!(self.keys, Keys::None), op.value.example()?))
+    }
 }
 
 impl Operation {

@@ -1,5 +1,6 @@
 //! [`ValueSpec`]: how the argument of an operation is drawn.
 
+mod example;
 mod parse;
 mod schema;
 

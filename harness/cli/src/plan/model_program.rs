@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use danso_adapters::python::split_class;
 use danso_engine::target::script::{self, CommandTemplate, Place};
 use danso_vocab::suggest::no_such;
 use danso_vocab::time::parse_duration;
@@ -174,14 +175,6 @@ impl ModelProgram {
             },
         }
     }
-}
-
-/// The file and the class of `FILE.py` or `FILE.py:Class`.
-fn split_class(text: &str) -> Option<(&str, String)> {
-    let is_name = |name: &str| name.chars().all(|c| c.is_alphanumeric() || c == '_');
-    let (file, name) =
-        text.rsplit_once(':').filter(|(_, name)| is_name(name)).unwrap_or((text, ""));
-    file.ends_with(".py").then(|| (file, name.to_owned()))
 }
 
 /// The class that a text names, unless it is a command such as `python3 model.py`.

@@ -29,7 +29,7 @@ use crate::common::observer::{Activity, Observer};
 use crate::plan::parts::{Parts, RunGenerators};
 use crate::run::live_check::LiveCheck;
 use crate::run::run_lock::RunLock;
-use crate::run::{junit, late, log, run_name};
+use crate::run::{expected_calls, junit, late, log, run_name};
 
 /// Everything a run needs except the network.
 pub(crate) struct Launch<'a> {
@@ -108,7 +108,7 @@ impl Launch<'_> {
             Ok(facts) => Some(facts),
             // A truncated history is still worth checking; the exit code reports the failure.
             Err(RunError::Recording(_)) => None,
-            Err(RunError::Command(why)) => return Err(usage(why)),
+            Err(RunError::Command(why) | RunError::Client(why)) => return Err(usage(why)),
             Err(error) => return Err(error).with_context(|| run_dir.root().display().to_string()),
         };
         if let Some(left) = facts.as_ref().and_then(|facts| facts.left.as_ref()) {
@@ -163,6 +163,7 @@ impl Launch<'_> {
             run_dir: run_dir.clone(),
             exe: self.exe.to_owned(),
             connect: connect.clone(),
+            expected_calls: expected_calls::collect(self.plan, self.parts).into(),
             load,
             closing,
             closing_timeout: crate::plan::closing::timeout(&RunPlan::new(self.plan)),

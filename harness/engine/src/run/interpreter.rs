@@ -1,7 +1,7 @@
 //! Workers: each drives one process at a time through the calls of its generator.
 //!
 //! A worker's process is retired after an `info`, since that operation may still take effect; a
-//! new process with new clients takes its place.
+//! new process with new clients takes its place. Only a client that asks for it is kept.
 
 mod slots;
 mod values;
@@ -22,7 +22,7 @@ use crate::record::recorder::Recorder;
 use crate::run::resilience::RetryPolicy;
 use crate::target::deadline;
 use crate::target::refusal;
-use crate::target::startup::{Startup, expiry};
+use crate::target::startup::{ExpectedCall, Startup, expiry};
 use crate::target::worker::WorkerHandle;
 use crate::target::{Client, Connect, Destination};
 
@@ -158,6 +158,12 @@ impl Worker {
     /// Its slot.
     pub(crate) fn index(&self) -> u32 {
         self.index
+    }
+
+    /// See [`Client::prepare`].
+    pub(crate) async fn prepare_client(&mut self, calls: &[ExpectedCall]) -> Result<(), String> {
+        let limit = self.context.cluster.target.timeouts.ready_timeout();
+        self.client().prepare(calls, limit).await
     }
 
     /// Starts its client, unless that can answer at once.
@@ -339,7 +345,7 @@ impl Worker {
             return Outcome::Fail(reason);
         }
         self.process = Process(self.process.0 + self.context.workers);
-        self.clients.clear();
+        self.clients.retain(|_, client| client.continue_as(self.process));
         Outcome::Info(reason)
     }
 

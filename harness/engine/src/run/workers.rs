@@ -7,7 +7,7 @@ use std::time::Duration;
 use danso_sandbox::network::Party;
 use danso_sandbox::task;
 use danso_vocab::{Rng, WorkerInfo};
-use futures_util::future::select_all;
+use futures_util::future::{select_all, try_join_all};
 use tokio::sync::watch;
 use tokio::task::{JoinHandle, JoinSet};
 
@@ -93,11 +93,18 @@ impl Controller {
         &self,
         mut workers: Vec<Worker>,
     ) -> Result<(Vec<Worker>, Vec<Startup>), RunError> {
+        let (calls, interrupt) = (self.setup.expected_calls.clone(), self.setup.interrupt.clone());
         let started = self.setup.network.runtime(Party::Clients).spawn(async move {
+            let prepared = try_join_all(workers.iter_mut().map(|it| it.prepare_client(&calls)));
+            tokio::select! {
+                biased;
+                () = interrupt.wait() => {}
+                prepared = prepared => drop(prepared.map_err(RunError::Client)?),
+            }
             let startups = workers.iter_mut().filter_map(Worker::start_client).collect();
-            (workers, startups)
+            Ok((workers, startups))
         });
-        started.await.map_err(|error| RunError::Internal(format!("a client panicked: {error}")))
+        started.await.map_err(|error| RunError::Internal(format!("a client panicked: {error}")))?
     }
 
     /// Injects the faults of the schedule, whose times count from now, until `over` is true.

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use danso_sandbox::task::Fut;
-use danso_vocab::Outcome;
+use danso_vocab::{Name, Outcome, Value};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 /// A client that is still starting, such as a program that loads its libraries.
@@ -12,6 +12,15 @@ pub struct Startup {
     pub finished: Fut<'static, ()>,
     /// Whether the client is known to report that it is ready without receiving a call.
     pub announced: bool,
+}
+
+/// What is known of a call before the load.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ExpectedCall {
+    /// Its operation.
+    pub f: Name,
+    /// Whether it has a key, and an example of its value; `None` if these depend on results.
+    pub arguments: Option<(bool, Value)>,
 }
 
 /// Completes when a call has taken too long, and returns its outcome. The `limit` of a call begins

@@ -108,6 +108,7 @@ impl Run<'_> {
             observer: None,
             stop_load: Interrupt::default(),
             load_ops: 0,
+            expected_calls: [].into(),
             monitor: Arc::new(Monitor::default()),
         }
     }

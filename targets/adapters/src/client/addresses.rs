@@ -12,7 +12,7 @@ use danso_vocab::Value;
 
 use super::router::Unsent;
 use super::steps::Saved;
-use super::{ClientKind, ClientProtocol, command};
+use super::{ClientKind, ClientProtocol, PYTHON, command};
 use crate::cluster_view::ClusterView;
 use crate::{ConfigError, Settings, names};
 
@@ -23,7 +23,7 @@ pub(super) fn build(
     settings: &Settings,
 ) -> Result<Arc<dyn ClientProtocol>, ConfigError> {
     // A program receives these names in its command, with those of its own node.
-    if kind.name == command::KIND.name {
+    if [command::KIND.name, PYTHON].contains(&kind.name) {
         return (kind.build)(&table, settings);
     }
     let named = Cell::new(false);

@@ -17,7 +17,7 @@
 
 mod multiplexed;
 pub(crate) mod protocol;
-mod running;
+pub(super) mod running;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -53,6 +53,8 @@ pub(super) const KIND: ClientKind = ClientKind {
     schema: CommandConfig::json_schema,
 };
 
+/// The default maximum number of bytes of a response.
+const MAX_RESPONSE: u64 = 1 << 20;
 /// The number of bytes of standard error that go to danso's log, of all programs of a run together.
 const MAX_LOGGED_BYTES: u64 = 1 << 20;
 /// The maximum number of bytes of it that are handled as one line.
@@ -65,34 +67,38 @@ const MAX_BACKOFF: Duration = Duration::from_secs(2);
 /// `[client]` of kind `command`.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-struct CommandConfig {
+pub(super) struct CommandConfig {
     /// The program and its arguments. danso starts it once for each client, and exchanges a line of
     /// JSON with it for each operation.
     #[schemars(extend("examples" = [["python3", "{dir}/client.py"]]))]
-    command: Vec<String>,
+    pub(super) command: Vec<String>,
     /// Variables to add to the environment of the program.
     #[serde(default)]
     #[schemars(extend("examples" = [{ "DATABASE": "{db:1.addr}" }]))]
-    env: BTreeMap<String, Text>,
+    pub(super) env: BTreeMap<String, Text>,
     /// The port in the addresses that the program receives. The default is the first port of each
     /// node.
     #[schemars(extend("examples" = [8080]))]
-    port: Option<u16>,
+    pub(super) port: Option<u16>,
     /// Whether one program serves all clients at the same time, so that a test needs one JVM and
     /// not ten. Each request then has the number of its `client`.
     #[serde(default)]
     #[schemars(extend("examples" = [true]))]
-    shared: bool,
+    pub(super) shared: bool,
 }
 
 struct Commands(Arc<Shared>);
 
 /// The data that all programs of a run share.
-struct Shared {
+pub(super) struct Shared {
     command: CommandTemplate,
     env: BTreeMap<String, Template>,
-    dir: PathBuf,
-    port: Option<u16>,
+    /// Variables without placeholders.
+    pub(super) literal_env: Vec<(String, String)>,
+    /// The maximum number of bytes of a response.
+    pub(super) max_response: u64,
+    pub(super) dir: PathBuf,
+    pub(super) port: Option<u16>,
     /// Whether one program serves all clients.
     is_multiplexed: bool,
     /// That program, once it has been started.
@@ -116,7 +122,33 @@ struct Crashes {
 
 impl Commands {
     fn new(table: &Value, settings: &Settings) -> Result<Commands, ConfigError> {
-        let table: CommandConfig = config::parse(table)?;
+        Ok(Commands(Arc::new(Shared::new(&config::parse(table)?, settings)?)))
+    }
+}
+
+impl ClientProtocol for Commands {
+    fn supported_ops(&self) -> Option<Vec<String>> {
+        None
+    }
+
+    fn command_templates(&self) -> Vec<CommandTemplate> {
+        vec![self.0.command.clone()]
+    }
+
+    fn fits(&self) -> Result<(), String> {
+        self.0.find_program().map_err(|e| format!("client.command: {e}"))
+    }
+
+    fn client(&self, cluster: ClusterView) -> Box<dyn Client> {
+        if self.0.is_multiplexed {
+            return Box::new(MultiplexedClient::new(self.0.clone(), cluster));
+        }
+        Box::new(ProgramClient { shared: self.0.clone(), cluster, running: None })
+    }
+}
+
+impl Shared {
+    pub(super) fn new(table: &CommandConfig, settings: &Settings) -> Result<Shared, ConfigError> {
         let dir = PathBuf::from(settings.get("dir").and_then(Value::str).unwrap_or("."));
         let known = |name: &str| {
             if table.shared && names::differs_between_nodes(name) {
@@ -139,9 +171,11 @@ impl Commands {
         let env = table.env.iter().map(|(name, text)| {
             Ok((name.clone(), template(&text.0, name).map_err(|m| m.at("env"))?))
         });
-        Ok(Commands(Arc::new(Shared {
+        Ok(Shared {
             command,
             env: env.collect::<Result<_, ConfigError>>()?,
+            literal_env: Vec::new(),
+            max_response: MAX_RESPONSE,
             dir,
             port: table.port,
             is_multiplexed: table.shared,
@@ -149,36 +183,17 @@ impl Commands {
             crashes: Mutex::default(),
             announces: Arc::default(),
             log: AtomicU64::new(MAX_LOGGED_BYTES),
-        })))
-    }
-}
-
-impl ClientProtocol for Commands {
-    fn supported_ops(&self) -> Option<Vec<String>> {
-        None
+        })
     }
 
-    fn command_templates(&self) -> Vec<CommandTemplate> {
-        vec![self.0.command.clone()]
-    }
-
-    fn fits(&self) -> Result<(), String> {
+    /// Fails if this machine lacks the program.
+    pub(super) fn find_program(&self) -> Result<(), String> {
         // A program that depends on the node can only be checked once the node is known.
-        let Ok(word) = self.0.fill(&self.0.command.words()[0], None) else { return Ok(()) };
-        let path = self.0.env.get("PATH").and_then(|path| self.0.fill(path, None).ok());
-        program::exists(&program::resolve(&word, &self.0.dir), path.as_deref())
-            .map_err(|e| format!("client.command: {e}"))
+        let Ok(word) = self.fill(&self.command.words()[0], None) else { return Ok(()) };
+        let path = self.env.get("PATH").and_then(|path| self.fill(path, None).ok());
+        program::exists(&program::resolve(&word, &self.dir), path.as_deref())
     }
 
-    fn client(&self, cluster: ClusterView) -> Box<dyn Client> {
-        if self.0.is_multiplexed {
-            return Box::new(MultiplexedClient::new(self.0.clone(), cluster));
-        }
-        Box::new(ProgramClient { shared: self.0.clone(), cluster, running: None })
-    }
-}
-
-impl Shared {
     /// A word of the command or a variable, for the client with this view of the cluster.
     fn fill(&self, text: &Template, cluster: Option<&ClusterView>) -> Result<String, String> {
         text.fill(None, &|name| self.value(name, cluster))
@@ -201,7 +216,7 @@ impl Shared {
         crashes.backoff.filter(|until| Instant::now() < *until).map(|_| crashes.reason.clone())
     }
 
-    fn record_crash(&self, reason: &str) {
+    pub(super) fn record_crash(&self, reason: &str) {
         let mut crashes = self.crashes();
         let backoff = INITIAL_BACKOFF * (1 << crashes.count.min(10));
         crashes.count = crashes.count.saturating_add(1);
@@ -209,7 +224,7 @@ impl Shared {
         reason.clone_into(&mut crashes.reason);
     }
 
-    fn answered(&self) {
+    pub(super) fn answered(&self) {
         *self.crashes() = Crashes::default();
     }
 
@@ -218,13 +233,21 @@ impl Shared {
         self: &Arc<Self>,
         cluster: &ClusterView,
     ) -> Result<ClientProcess, Outcome> {
+        self.start_or_explain(cluster).map_err(|why| Outcome::Fail(why.into()))
+    }
+
+    /// Starts a program, or returns why none can be started now.
+    pub(super) fn start_or_explain(
+        self: &Arc<Self>,
+        cluster: &ClusterView,
+    ) -> Result<ClientProcess, String> {
         if let Some(reason) = self.backoff_reason() {
-            return Err(Outcome::Fail(format!("not sent after {reason}").into()));
+            return Err(format!("not sent after {reason}"));
         }
         self.start(cluster).map_err(|error| {
             let reason = format!("client-not-started: {error}");
             self.record_crash(&reason);
-            Outcome::Fail(reason.into())
+            reason
         })
     }
 
@@ -235,13 +258,16 @@ impl Shared {
         for (name, text) in &self.env {
             command = command.env(name, self.fill(text, Some(cluster))?);
         }
+        for (name, text) in &self.literal_env {
+            command = command.env(name, text);
+        }
         let (mut child, guard) =
             command.dir(&self.dir).spawn().map_err(|why| format!("it {why}"))?;
         if let Some(errors) = child.stderr.take() {
             let process = (!self.is_multiplexed).then_some(cluster.process);
             task::spawn(log(errors, process, self.clone()));
         }
-        ClientProcess::new(child, guard, self.announces.clone())
+        ClientProcess::new(child, guard, self.announces.clone(), self.max_response)
             .ok_or_else(|| "it has no pipes".to_owned())
     }
 }

@@ -6,9 +6,10 @@
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use danso_engine::target::script::CommandTemplate;
-use danso_engine::target::{Client, Destination, Fut, Startup};
+use danso_engine::target::{Client, Destination, ExpectedCall, Fut, Startup};
 use danso_vocab::{Call, NodeId, Outcome, Process};
 
 use super::steps::Saved;
@@ -124,6 +125,34 @@ impl Client for RoutingClient {
             Ok(key) => self.client(&key).invoke(call),
             Err(why) => unsent(&why),
         }
+    }
+
+    fn prepare<'a>(
+        &'a mut self,
+        calls: &'a [ExpectedCall],
+        limit: Duration,
+    ) -> Fut<'a, Result<(), String>> {
+        Box::pin(async move {
+            let mut by_client: BTreeMap<Key, Vec<ExpectedCall>> = BTreeMap::new();
+            for call in calls {
+                let value = call.arguments.clone().map(|(_, value)| value).unwrap_or_default();
+                // A role that depends on the key or on a result is not known yet.
+                if let Ok(key) = self.route(&Call::new(call.f.clone(), value)) {
+                    by_client.entry(key).or_default().push(call.clone());
+                }
+            }
+            for (key, calls) in by_client {
+                self.client(&key).prepare(&calls, limit).await?;
+            }
+            Ok(())
+        })
+    }
+
+    fn continue_as(&mut self, process: Process) -> bool {
+        (self.cluster.process, self.saved) = (process, Saved::default());
+        let clients = self.clients.get_mut();
+        clients.retain(|_, (client, _)| client.continue_as(process));
+        !clients.is_empty()
     }
 
     fn startup(&mut self) -> Option<Startup> {

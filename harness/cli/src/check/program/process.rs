@@ -7,6 +7,7 @@ use std::os::unix::net::UnixStream;
 use std::process::Child;
 use std::time::{Duration, Instant};
 
+use danso_adapters::python;
 use danso_sandbox::shell::{Command, Failure, KillOnDrop};
 use nix::fcntl::{FcntlArg, OFlag, fcntl};
 use nix::poll::{PollFd, PollFlags, poll};
@@ -25,14 +26,9 @@ const DRIVER: &[(&str, &str)] = files! {
     "__init__" "aggregates" "batches" "choices" "constants" "dict_order" "errors" "graphs"
     "ids/__init__" "ids/facts" "ids/heap" "ids/history" "ids/hooks" "ids/machine" "ids/matching"
     "ids/patterns" "ids/repair" "ids/searches" "ids/solver" "ids/symbols" "ids/syntax"
-    "ids/tables" "ids/terms" "ids/views" "ids/world" "methods" "results" "rewrite" "server"
-    "states" "steps"
+    "ids/tables" "ids/terms" "ids/views" "ids/world" "loading" "methods" "results" "rewrite"
+    "server" "states" "steps"
 };
-
-/// Runs the driver, which arrives in the environment so that lists of processes stay readable. Files
-/// in the working directory must not replace the modules that it imports.
-const BOOTSTRAP: &str = "import os, sys; sys.path[:] = filter(None, sys.path); \
-                         exec(compile(os.environ.pop('DANSO_DRIVER'), '<danso>', 'exec'))";
 
 /// The longest line that a program may send, in bytes.
 const MAX_LINE: usize = 64 << 20;
@@ -89,22 +85,18 @@ impl Process {
                 return connect().map_err(|e| format!("{}: {e}", path.display()));
             }
             ProgramKind::Class { file, name } => {
-                let python = std::env::var_os("DANSO_PYTHON").filter(|python| !python.is_empty());
-                let python = python.unwrap_or_else(|| "python3".into());
-                let args =
-                    ["-B", "-c", BOOTSTRAP, &file.to_string_lossy(), name].map(str::to_owned);
+                let python = python::interpreter();
+                let mut args = python::ARGUMENTS.map(str::to_owned).to_vec();
+                args.extend([file.to_string_lossy().into_owned(), name.clone()]);
                 // The order of a set must be the same in every check.
-                let mut command = Command::new(&python, args.into())
-                    .env("DANSO_DRIVER", include_str!("bootstrap.py"))
-                    .env("PYTHONHASHSEED", "0");
-                for (path, source) in DRIVER {
-                    let name = format!("DANSO_DRIVER_{}", path.replace('/', "_"));
-                    command = command.env(name.as_str(), *source);
+                let mut command = Command::new(&python, args).env("PYTHONHASHSEED", "0");
+                for (name, source) in python::environment(DRIVER) {
+                    command = command.env(&name, source);
                 }
                 if let Some(dir) = file.parent().filter(|dir| dir.is_dir()) {
                     command = command.dir(dir);
                 }
-                let fix = "install Python 3.8 or later, or name it in DANSO_PYTHON".to_owned();
+                let fix = python::INSTALL.to_owned();
                 (python.display().to_string(), command, fix)
             }
             ProgramKind::Command { words, dir } => {

@@ -19,7 +19,7 @@ pub(super) fn complete(spec: &Spec) -> anyhow::Result<Spec> {
     let client = spec.options.get("client").cloned().unwrap_or_default();
     let kind = client.get("kind").and_then(Value::str);
     // Only a program knows its operations.
-    let described = client.get("ops").filter(|_| kind != Some("command"));
+    let described = client.get("ops").filter(|_| !matches!(kind, Some("command" | "python")));
     let has_outcome = described.is_none_or(|ops| ops.get(OUTCOME.f).is_some());
     let asks = spec.params.entry(ASK_OUTCOME.to_owned()).or_insert(has_outcome.into()).bool();
     if let Some(Value::Map(client)) = spec.options.get_mut("client") {

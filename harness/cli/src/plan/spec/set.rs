@@ -1,6 +1,7 @@
 //! Merges `--set PATH=VALUE` and its short forms into the [`Tree`] of a test. The path is that of the
 //! setting in a test file; entries of a list are numbered from 0, as in `fault.0.args.for=5s`.
 
+use danso_adapters::client::PYTHON;
 use danso_config::ConfigError;
 use danso_engine::nemesis;
 use danso_vocab::ParamSpec;
@@ -172,6 +173,15 @@ impl Tree {
                 others.push(vec!["saga"]);
                 if let Some(Json::Object(params)) = self.root.get_mut("params") {
                     params.retain(|name, _| self.origins.is_typed(&["params", name]));
+                }
+            }
+            // A class replaces the requests of another kind of client.
+            ["client", "kind"] if value == PYTHON && self.root["client"]["kind"] != PYTHON => {
+                if let Some(Json::Object(client)) = self.root.get_mut("client") {
+                    client.retain(|key, _| {
+                        ["role", "port", "prefix", "env"].contains(&key.as_str())
+                            || self.origins.is_typed(&["client", key])
+                    });
                 }
             }
             ["fault", i, "args", name, ..] => {

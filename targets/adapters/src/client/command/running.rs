@@ -18,8 +18,6 @@ use tokio::time::{sleep, timeout};
 use super::protocol::{encode_request, is_ready_line, parse_response};
 use crate::cluster_view::ClusterView;
 
-/// The maximum number of bytes of a response.
-const MAX_RESPONSE: u64 = 1 << 20;
 /// How long a program that has closed its output may take to exit.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -46,13 +44,15 @@ impl Starting {
 }
 
 /// A program, and everything it started; dropping this kills them.
-pub(super) struct ClientProcess {
+pub(crate) struct ClientProcess {
     input: ChildStdin,
     lines: mpsc::Receiver<Vec<u8>>,
     reader: JoinHandle<()>,
     starting: Starting,
     /// The number of operations it has received.
     requests: i64,
+    /// The maximum number of bytes of a response.
+    max_response: u64,
     /// `None` once it is killed.
     guard: Option<KillOnDrop>,
     child: Child,
@@ -64,10 +64,12 @@ impl ClientProcess {
         mut child: Child,
         guard: KillOnDrop,
         announces: Arc<AtomicBool>,
+        max_response: u64,
     ) -> Option<ClientProcess> {
         let (input, output) = (child.stdin.take()?, child.stdout.take()?);
         let ((send, lines), (started, silent)) = (mpsc::channel(1), watch::channel(()));
-        let reader = task::spawn(read_lines(output, send, started, announces.clone()));
+        let reader =
+            task::spawn(read_lines(output, send, started, announces.clone(), max_response));
         let starting = Starting { silent, announces };
         Some(ClientProcess {
             input,
@@ -75,6 +77,7 @@ impl ClientProcess {
             reader,
             starting,
             requests: 0,
+            max_response,
             guard: Some(guard),
             child,
         })
@@ -82,7 +85,7 @@ impl ClientProcess {
 
     /// Returns the program, unless it has exited after an answer. If it has exited before its
     /// first operation, that operation records how.
-    pub(super) fn usable(mut self) -> Option<ClientProcess> {
+    pub(crate) fn usable(mut self) -> Option<ClientProcess> {
         (self.requests == 0 || matches!(self.child.try_wait(), Ok(None))).then_some(self)
     }
 
@@ -94,7 +97,7 @@ impl ClientProcess {
     ///
     /// # Errors
     /// If it reports none, or an invalid one: the operation may have had any effect.
-    pub(super) async fn request(
+    pub(crate) async fn request(
         &mut self,
         call: &Call,
         cluster: &ClusterView,
@@ -105,7 +108,7 @@ impl ClientProcess {
         if self.input.write_all(line.as_bytes()).await.is_err() {
             return Err(self.end().await);
         }
-        match next_line(&mut self.lines).await? {
+        match next_line(&mut self.lines, self.max_response).await? {
             Some(answer) => parse_response(&answer, self.requests),
             None => Err(self.end().await),
         }
@@ -129,7 +132,7 @@ impl ClientProcess {
             Ok(())
         };
         let receive = async {
-            while let Some(line) = next_line(&mut self.lines).await? {
+            while let Some(line) = next_line(&mut self.lines, self.max_response).await? {
                 deliver(&line)?;
             }
             Ok(())
@@ -162,10 +165,13 @@ impl Drop for ClientProcess {
 }
 
 /// The next whole line of a program, unless its output has ended.
-async fn next_line(lines: &mut mpsc::Receiver<Vec<u8>>) -> Result<Option<Vec<u8>>, String> {
+async fn next_line(
+    lines: &mut mpsc::Receiver<Vec<u8>>,
+    max_response: u64,
+) -> Result<Option<Vec<u8>>, String> {
     match lines.recv().await {
         Some(line) if line.ends_with(b"\n") => Ok(Some(line)),
-        Some(line) if line.len() as u64 == MAX_RESPONSE => Err("answer-too-long".to_owned()),
+        Some(line) if line.len() as u64 == max_response => Err("answer-too-long".to_owned()),
         _ => Ok(None),
     }
 }
@@ -177,11 +183,12 @@ async fn read_lines(
     lines: mpsc::Sender<Vec<u8>>,
     starting: watch::Sender<()>,
     announces: Arc<AtomicBool>,
+    max_response: u64,
 ) {
     let (mut output, mut starting) = (BufReader::new(output), Some(starting));
     loop {
         let mut line = Vec::new();
-        let read = (&mut output).take(MAX_RESPONSE).read_until(b'\n', &mut line).await;
+        let read = (&mut output).take(max_response).read_until(b'\n', &mut line).await;
         let is_whole = read.is_ok() && line.ends_with(b"\n");
         if starting.take().is_some() && is_whole && is_ready_line(&line) {
             announces.store(true, Ordering::Relaxed);

@@ -2,7 +2,7 @@
 
 | module | content |
 | --- | --- |
-| `server` | loads the class, and exchanges lines with danso |
+| `loading`, `server` | loads the class, and exchanges lines with danso |
 | `steps`, `batches` | runs a method on a copy of a state, or in a replay |
 | `methods`, `choices`, `results` | what a method receives and returns |
 | `states`, `graphs`, `constants` | copies and compares states |

@@ -28,9 +28,9 @@ def operations(model: type) -> list[str]:
 
 
 class Method:
-    """How the value of an operation reaches a method."""
+    """How the value of an operation reaches a method. It fills neither the first `skip` parameters nor `own`."""
 
-    def __init__(self, state: object, f: str) -> None:
+    def __init__(self, state: object, f: str, skip: int = 0, own: tuple[str, ...] = ("result", "choose")) -> None:
         name = "".join(c if c.isalnum() else "_" for c in f)
         found = [name for name in (name, name + "_") if name in operations(type(state))]
         if not found:
@@ -40,9 +40,9 @@ class Method:
         function: Any = unwrap(bound)
         self.code: CodeType = function.__code__
         positional, named = self.code.co_argcount, self.code.co_kwonlyargcount
-        names = self.code.co_varnames[isinstance(bound, MethodType) : positional + named]
+        names = self.code.co_varnames[isinstance(bound, MethodType) + skip : positional + named]
         self.takes_result, self.takes_choose = "result" in names, "choose" in names
-        self.names = [name for name in names if name not in ("result", "choose")]
+        self.names = [name for name in names if name not in own]
         # The flags of `*args` and `**kwargs`.
         self.any_list, self.any_table = bool(self.code.co_flags & 4), bool(self.code.co_flags & 8)
         defaults = self.code.co_varnames[positional - len(function.__defaults__ or ()) : positional]

@@ -4,12 +4,11 @@ from __future__ import annotations
 
 import gc
 import json
-import os
 import sys
-from types import ModuleType
 
 from .batches import Batches
-from .errors import Mistake, Restart
+from .errors import Restart
+from .loading import explain, load, take_streams
 from .methods import operations
 from .results import quote
 from .steps import Steps
@@ -20,8 +19,6 @@ if TYPE_CHECKING:
 
     from .ids.hooks import Hooks
     from .ids.solver import Solver
-
-MAX_FRAMES = 8
 
 
 class Server:
@@ -87,17 +84,8 @@ def describe(state: object) -> str:
 
 
 def failure(error: BaseException) -> str:
-    """The answer for an exception: its text, then the frames that belong to the model."""
-    import traceback
-
-    if isinstance(error, Mistake):
-        return json.dumps({"error": str(error)})
-    own = os.path.dirname(failure.__code__.co_filename) + os.sep
-    frames = [frame for frame in traceback.extract_tb(error.__traceback__) if not frame.filename.startswith(own)]
-    lines = ["Traceback (most recent call last):\n", *traceback.format_list(frames[-MAX_FRAMES:])] if frames else []
-    if not isinstance(error, KeyboardInterrupt):
-        lines += traceback.format_exception_only(type(error), error)
-    return json.dumps({"error": "".join(lines).rstrip()})
+    """The answer for an exception."""
+    return json.dumps({"error": explain(error)})
 
 
 def serve(model: type, questions: BinaryIO, answers: BinaryIO) -> None:
@@ -117,36 +105,12 @@ def serve(model: type, questions: BinaryIO, answers: BinaryIO) -> None:
         answers.flush()
 
 
-def load(path: str, name: str) -> type:
-    """The class of this name in a file; without a name, the only one that has public methods."""
-    module = sys.modules["danso_model"] = ModuleType("danso_model")
-    module.__file__ = path
-    sys.argv = [path]
-    sys.path.append(os.path.dirname(path))
-    with open(path, "rb") as file:
-        exec(compile(file.read(), path, "exec", dont_inherit=True), vars(module))
-    classes = {key: value for key, value in vars(module).items() if isinstance(value, type)}
-    own = [key for key, value in classes.items() if value.__module__ == "danso_model" and operations(value)]
-    own = [key for key in own if not key.startswith("_")]
-    file_name = os.path.basename(path)
-    if name in classes or not name and len(own) == 1:
-        return classes[name or own[0]]
-    if not own:
-        raise Mistake(f"{file_name} has no class with a public method; write one method for each operation")
-    what = f"no class {name}" if name else "several classes"
-    raise Mistake(f"{file_name} has {what}; name one of {', '.join(own)}, as in {file_name}:{own[-1]}")
-
-
 def main() -> None:
     import _signal  # type: ignore[import-not-found, unused-ignore]
 
     # danso interrupts a model that hangs, to get its traceback. A background job inherits an ignored SIGINT.
     _signal.signal(_signal.SIGINT, _signal.default_int_handler)
-    # The model's own `print` and `input` must not reach the protocol.
-    questions, answers = open(os.dup(0), "rb"), open(os.dup(1), "wb")
-    os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
-    os.dup2(2, 1)
-    sys.stdout = sys.stderr
+    questions, answers = take_streams()
     # Stored states are never garbage, and would be searched again and again.
     gc.set_threshold(100_000)
     try:

@@ -1,0 +1,1 @@
+../../../targets/external/common/client_loop.py
