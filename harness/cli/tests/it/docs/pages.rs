@@ -24,6 +24,7 @@ pages! {
     certificates: Always,
     checks: Always,
     ci: Always,
+    client_classes: Nightly,
     clients: Nightly,
     consistency: Always,
     crash_points: Nightly,
