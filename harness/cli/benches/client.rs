@@ -12,7 +12,7 @@ workload = "register"
 params   = { mix = { read = 1, write = 1 } }
 load     = { processes = 1, rate = 100000, time = "3s" }
 faults   = "none"
-target   = { kind = "process", nodes = 1, command = ["sleep", "600"] }
+target   = { kind = "process", nodes = 1, command = ["sleep", "600"], ready = "run true" }
 client   = { kind = "python", file = "client.py" }
 "#;
 const CLIENT: &str = "

@@ -6,6 +6,7 @@ import os
 import shlex
 import site
 import sys
+from pathlib import Path
 
 from ._errors import UsageError
 
@@ -13,13 +14,13 @@ from ._errors import UsageError
 class Classes:
     """The settings and the variables with which danso imports these classes as this process has."""
 
-    def __init__(self, client: type | None, model: type | None) -> None:
+    def __init__(self, test: str | os.PathLike[str], client: type | None, model: type | None) -> None:
         self.settings: dict[str, object] = {}
         self.environment: dict[str, str] = {}
         if client is not None:
-            self.settings.update({"client.kind": "python", "client.file": _locate("client", client)})
+            self.settings.update({"client.kind": "python", "client.file": _locate("client", client, Path(test))})
         if model is not None:
-            self.settings["workload.model"] = _locate("model", model)
+            self.settings["workload.model"] = _locate("model", model, Path(test))
         if self.settings:
             self.environment = {"DANSO_PYTHON": sys.executable, "DANSO_PYTHONPATH": os.pathsep.join(_added_paths())}
 
@@ -29,7 +30,7 @@ class Classes:
         return printed and variables + printed.replace(" --json", "", 1)
 
 
-def _locate(keyword: str, given: object) -> str:
+def _locate(keyword: str, given: object, test: Path) -> str:
     if not isinstance(given, type):
         raise UsageError(f"{keyword} is {given!r}; pass a class")
     module, name = sys.modules.get(given.__module__), given.__name__
@@ -39,6 +40,9 @@ def _locate(keyword: str, given: object) -> str:
             f"other processes cannot import the {keyword} {given.__qualname__}; "
             "define it at the top level of a Python file"
         )
+    # With a relative path, a regression test works in every checkout. With `extends`, paths may begin elsewhere.
+    if test.is_file() and not test.is_symlink() and b"extends" not in test.read_bytes():
+        return f"{os.path.relpath(file, test.resolve().parent)}:{name}"
     return f"{os.path.abspath(file)}:{name}"
 
 

@@ -79,7 +79,7 @@ def hunt(
     Raises `UsageError` for an invalid test, and `Error` if it cannot run.
     """
     __tracebackhide__ = True
-    classes = Classes(client, model)
+    classes = Classes(test, client, model)
     options = {"budget": _process.duration(budget), "jobs": jobs}
     arguments = ["hunt", os.fspath(test), "--json", *_process.options(options)]
     arguments += _options.shared(seed, faults, out, args, {**(settings or {}), **classes.settings})
@@ -92,7 +92,7 @@ def hunt(
             anomalies=tuple(entry["anomalies"]),
             reason=entry["reason"],
             folder=folder / entry["folder"] if entry["folder"] else None,
-            test=folder / entry["test"] if entry["test"] else None,
+            test=Path(entry["test"]).absolute() if entry["test"] else None,
             reproduce=classes.command(entry["reproduce"]),
         )
         for group in data["found"]

@@ -39,7 +39,7 @@ def run(
     Raises `UsageError` for an invalid test, `ModelError` if its model fails, and `Error` if it cannot run.
     """
     __tracebackhide__ = True
-    classes = Classes(client, model)
+    classes = Classes(test, client, model)
     options = {
         "time": _process.duration(time),
         "workload": workload,

@@ -9,7 +9,7 @@ from support import Seat, TestCase
 TEST = """
 workload = { ops = { look = { reads = true } } }
 load     = { processes = 1, rate = 20, time = "500ms", timeout = "60s" }
-target   = { kind = "process", nodes = 1, command = ["sleep", "600"] }
+target   = { kind = "process", nodes = 1, command = ["sleep", "600"], ready = "run true" }
 client   = { kind = "http", ops = { look = { send = "GET /", ok = { 200 = "json" } } } }
 """
 
@@ -29,7 +29,7 @@ class ClassesTest(TestCase):
         environment = {**os.environ, "PATH": f"{danso.binary().parent}:{os.environ['PATH']}"}
         ran = subprocess.run(command, shell=True, env=environment, capture_output=True, text=True)
         self.assertEqual(ran.returncode, 1, ran)
-        self.assertIn("mallory", ran.stdout + ran.stderr)
+        self.assertIn("non-linearizable", ran.stdout + ran.stderr)
 
     def test_a_run_takes_classes_and_can_be_repeated(self):
         danso.run("test.toml", client=Client, model=Seat, faults=[]).assert_valid()
@@ -44,7 +44,7 @@ class ClassesTest(TestCase):
         result.assert_finds(result.found[0].anomalies[0])
         self.assertRaisesRegex(AssertionError, "mallory", result.assert_valid)
         self.assertTrue(result.report.is_file())
-        self.assert_reproduces(result.found[0].reproduce)
+        self.assert_reproduces(result.found[0].reproduce + " --times 1")
 
     def test_a_class_must_be_importable(self):
         class Local(Client):

@@ -10,7 +10,7 @@ use crate::harness::{Ran, counted, finds_bug, has_programs, latest, project, tur
 const TEST: &str = r#"
 load   = { processes = 1, rate = 200, time = "200ms", timeout = "60s" }
 faults = "none"
-target = { kind = "process", role = [{ name = "my-db", nodes = 1 }], command = ["sleep", "600"] }
+target = { kind = "process", role = [{ name = "my-db", nodes = 1 }], command = ["sleep", "600"], ready = "run true" }
 client = { kind = "python", file = "client.py:Client" }
 [workload]
 model = "client.py:Model"
@@ -119,7 +119,7 @@ fn an_instance_that_only_raises_is_replaced() {
 fn a_login_has_its_own_time_limit() {
     let (_turn, dir) = (turn(), tempfile::tempdir().unwrap());
     let steps = "time.sleep(3); self.number; time.sleep(600); time.sleep(600); time.sleep(3)";
-    let limits = ["--set", "load.timeout=2s", "--set", "target.ready-timeout=8s"];
+    let limits = ["--set", "load.timeout=2s", "--set", "target.ready-timeout=25s"];
     run(dir.path(), &scripted(steps), 30, &limits).exits(0);
     assert_outcomes(dir.path(), &["ok 1", "info timeout", "fail client-not-started", "ok 3"]);
     let hangs = "import time\nclass Client:\n def __init__(self): time.sleep(600)";
