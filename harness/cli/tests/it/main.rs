@@ -17,6 +17,7 @@ mod containers;
 mod crash_points;
 mod custom;
 mod declared;
+mod django;
 mod docs;
 mod earlier;
 mod etcd;
