@@ -41,7 +41,12 @@ pub(crate) const KIND: TargetKind = TargetKind {
     name: "process",
     about: "programs that danso starts, one per node",
     network: "auto",
-    build: |settings, nodes| build_with(settings, nodes, Vec::new(), client::build),
+    build: |settings, nodes| {
+        build_with(settings, nodes, Vec::new(), |settings| {
+            let (protocol, role) = client::build(settings)?;
+            Ok((protocol, servers::client_role(settings, role)?))
+        })
+    },
     schema: ProcessConfig::json_schema,
 };
 

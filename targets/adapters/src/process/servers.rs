@@ -121,6 +121,26 @@ pub(crate) fn logins(settings: &Settings) -> Vec<Value> {
     roles(settings).iter().filter_map(login).collect()
 }
 
+/// The role that clients use. Without one they would also send their requests to the servers.
+///
+/// # Errors
+/// If none is named, and the application has several.
+pub(super) fn client_role(
+    settings: &Settings,
+    named: Option<String>,
+) -> Result<Option<String>, ConfigError> {
+    let own = roles(settings).iter().filter(|role| role.get("use").is_none());
+    let own: Vec<&str> = own.filter_map(|role| role.get("name")?.str()).collect();
+    match own[..] {
+        _ if named.is_some() || own.is_empty() || own.len() == roles(settings).len() => Ok(named),
+        [only] => Ok(Some(only.to_owned())),
+        _ => {
+            let why = format!("name the role that clients use, as in role = \"{}\"", own[0]);
+            Err(ConfigError::new(why).at("client"))
+        }
+    }
+}
+
 fn roles(settings: &Settings) -> &[Value] {
     settings.get("role").and_then(Value::list).unwrap_or_default()
 }
@@ -130,6 +150,18 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn clients_use_the_application_by_default() {
+        let role = |names: &[&str]| {
+            let own = names.iter().map(|name| Value::from_entries([("name", (*name).into())]));
+            let db = Value::from_entries([("name", "db".into()), ("use", "redis".into())]);
+            client_role(&[("role".to_owned(), Value::List(own.chain([db]).collect()))].into(), None)
+        };
+        assert_eq!(role(&["web"]).unwrap().as_deref(), Some("web"));
+        assert_eq!(role(&[]).unwrap(), None);
+        assert!(role(&["web", "worker"]).is_err());
+    }
 
     #[test]
     fn every_server_has_its_scripts_and_starts_first() {
