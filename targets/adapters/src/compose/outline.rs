@@ -10,7 +10,7 @@ use crate::{ConfigError, Settings};
 
 /// Words in the names and commands of services that run once.
 const JOB_WORDS: &str = "bootstrap chmod chown create createbuckets creator init initdb \
-    initialize initializer migrate migration migrations migrator provision seed seeder setup";
+    initialize initializer migrate migration migrations migrator provision seed seeder setup upgrade";
 
 /// What a new test file says about a service.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -27,6 +27,8 @@ pub struct ServiceOutline {
     pub ports: Vec<u16>,
     /// Whether it publishes one of them.
     pub is_published: bool,
+    /// Whether the file says how to build its image.
+    pub is_built: bool,
     /// Whether the file has a health check for it.
     pub has_healthcheck: bool,
     /// Whether another service depends on it.
@@ -55,6 +57,7 @@ pub fn outline(files: &[String]) -> Result<Vec<ServiceOutline>, ConfigError> {
             is_guess,
             ports: service.tcp_ports().map_err(|error| in_service(error, name))?,
             is_published: service.is_published(),
+            is_built: service.others.contains_key("build"),
             has_healthcheck: service.healthcheck.is_some(),
             is_dependency: services.values().any(|other| other.depends_on.contains_key(name)),
         })

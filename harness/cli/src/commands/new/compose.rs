@@ -44,6 +44,9 @@ pub(super) fn write(name: &str, file: &str) -> anyhow::Result<()> {
         let guess = if service.nodes.is_some() { "keeps running" } else { "runs once" };
         say!("guess: `{}` {guess}", service.name);
     }
+    if let Some(front) = front(&services) {
+        say!("guess: clients use `{}`", front.name);
+    }
     let mut first = "";
     match (compose::KIND.build)(&settings(&files, &services), None) {
         Ok(built) => built.target.warnings.iter().for_each(|it| say_on_stderr!("warning: {it}")),
@@ -88,13 +91,18 @@ fn settings(files: &[String], services: &[ServiceOutline]) -> Settings {
     ])
 }
 
-fn text(name: &str, files: &[String], services: &[ServiceOutline]) -> Option<String> {
-    // Clients most likely use a service that publishes a port, and on which no other one depends.
+/// Clients most likely use a service that publishes a port, on which no other one depends, and that is
+/// built from the user's source.
+fn front(services: &[ServiceOutline]) -> Option<&ServiceOutline> {
     let roles = services.iter().filter(|service| service.nodes.is_some());
-    let front = roles.min_by_key(|it| {
+    roles.min_by_key(|it| {
         let lacks_http = it.ports.iter().all(|port| NOT_HTTP.contains(port));
-        (it.ports.is_empty(), lacks_http, !it.is_published, it.is_dependency)
-    })?;
+        (it.ports.is_empty(), lacks_http, !it.is_published, it.is_dependency, !it.is_built)
+    })
+}
+
+fn text(name: &str, files: &[String], services: &[ServiceOutline]) -> Option<String> {
+    let front = front(services)?;
     let tables: String = services.iter().map(table).collect();
     let (file, role) = (as_toml(&file_value(files)), quoted(&front.name));
     let nodes: u32 = services.iter().filter_map(|service| service.nodes).map(u32::from).sum();
