@@ -166,7 +166,7 @@ impl Checker for Creation {
         if let Some(why) = self.unread(history) {
             return Finding::unknown(Self::CHECKER, why);
         }
-        let mut reason = format!("{op} returned no id twice");
+        let mut reason = format!("the ids that {op} returned are distinct");
         reason.extend(unnamed.map(|example| format!(", and sometimes none: {example}")));
         Finding::valid(Self::CHECKER, reason).stat("objects", created.len() as u64)
     }

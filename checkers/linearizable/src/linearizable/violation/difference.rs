@@ -162,7 +162,9 @@ impl<'v> Differences<'v> {
         let missing: Vec<&Value> = missing.iter().map(|at| &expected[*at]).collect();
         self.add(place, missing.iter().copied().map(size).sum(), Kind::MissingItems(missing));
         self.add(place, extra.iter().copied().map(size).sum(), Kind::ExtraItems(extra));
+        // A value that only some items leave open is an unknown id, which may be the real difference.
         if let Some(at) = (0..seen.len().min(expected.len())).find(|at| partners[*at] != Some(*at))
+            && expected.windows(2).all(|pair| open_values(&pair[0]) == open_values(&pair[1]))
         {
             let kind = Kind::Order(at, &seen[at], &expected[at]);
             self.of_order.push(Difference { place: place.to_owned(), kind });
@@ -234,6 +236,15 @@ fn is_partial(fields: &BTreeMap<String, Value>) -> bool {
     fields.get(ANY_VALUE).and_then(Value::str) == Some(ANY_VALUE)
 }
 
+/// How many parts of an expected value stand for any value.
+fn open_values(value: &Value) -> usize {
+    match value {
+        Value::List(items) => items.iter().map(open_values).sum(),
+        Value::Map(fields) => fields.values().map(open_values).sum(),
+        _ => usize::from(value.str() == Some(ANY_VALUE)),
+    }
+}
+
 /// The number of scalars in a value, at least 1.
 fn size(value: &Value) -> usize {
     match value {
@@ -279,6 +290,7 @@ mod tests {
         for (seen, expected, text) in [
             ("1", "[2]", ""),
             ("null", "[[1]]", ""),
+            (r#"[[1, "b"], [1, "a"]]"#, r#"[[[1, "a"], ["…", "b"]]]"#, ""),
             ("[1, 9, 3]", "[[1, 2, 3]]", "/1 is 9, expected 2"),
             ("[2, 3]", "[[1, 2, 3]]", "the list is missing the item 1"),
             ("[]", "[[1, 2, 3, 4, 5]]", "the list is missing the items 1, 2, 3 and 2 more"),

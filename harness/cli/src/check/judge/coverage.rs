@@ -101,7 +101,10 @@ fn never_succeeded(history: &History, plan: &RunPlan, ops: &[Operation]) -> Vec<
     let asked = |op: &&Operation| asked.as_ref().is_none_or(|a| a.contains(&*op.f));
     let failed = ops.iter().filter(asked).filter(|op| count(&op.f).ok == 0);
     let failed = failed.filter(|op| op.reads || !sagas_ran(history, plan));
-    let words = failed.map(|op| {
+    let mut failed: Vec<&Operation> = failed.collect();
+    // Those that were never tried usually depend on the others, whose errors show the cause.
+    failed.sort_by_key(|op| count(&op.f).total() == 0);
+    let words = failed.into_iter().map(|op| {
         let errors = quoted(history.ops().filter(|o| o.f() == op.f));
         let tried = count(&op.f).total();
         let why = op.precondition.as_ref().filter(|_| tried == 0);

@@ -14,7 +14,7 @@ fn folder(test: &str) -> tempfile::TempDir {
 fn a_lost_object_is_found_and_the_correct_service_is_valid() {
     let (dir, _turn) = (folder(PROJECTS), turn());
     let danso = |line: &str| shell(dir.path(), &format!("$DANSO {line}"));
-    danso("run t.toml --check-live").exits(0).says("project returned no id twice");
+    danso("run t.toml --check-live").exits(0).says("the ids that project returned are distinct");
     danso("check danso-runs/latest").exits(2).says("--trust");
     danso("check danso-runs/latest --model counter --certificate proof").exits(0);
     danso("verify proof danso-runs/latest").exits(0);
