@@ -47,7 +47,7 @@ pub(super) fn coverage(
         missing.extend(never_succeeded(history, plan, ops));
         missing.extend(too_few(history, plan));
         if interrupted.is_none() {
-            missing.extend(after_healing(history, plan));
+            missing.extend(after_healing(history, plan).or_else(|| unread_keys(history, plan)));
             missing.extend(recovery::missing(history, plan, faults));
             missing.extend(during_faults(history, plan, faults));
         }
@@ -72,6 +72,12 @@ pub(super) fn coverage(
         }
     }];
     reasons.extend(postponed::remark(history));
+    if let Some(plan) = plan.filter(|plan| stopped_closing(history, plan).is_some()) {
+        let limit = danso_vocab::time::human(crate::plan::closing::timeout(plan));
+        reasons.push(format!(
+            "the closing operations were stopped after {limit}, so some were not made"
+        ));
+    }
     reasons.extend(rarely_succeeded(history));
     reasons.extend(recovery::remarks(history));
     Finding::valid(NAME, reasons.join("; "))
@@ -178,6 +184,28 @@ fn after_healing(history: &History, plan: &RunPlan) -> Option<String> {
          {least}{}{nodes}",
         quoted(closing()),
     ))
+}
+
+/// When the closing operations began, if they were still being made at their time limit.
+fn stopped_closing(history: &History, plan: &RunPlan) -> Option<Time> {
+    let from = phase(history, "closing")?;
+    let last = history.ops().map(|op| op.res_time().unwrap_or(op.inv_time())).max()?;
+    let is_late = last >= from + crate::plan::closing::timeout(plan).mul_f64(0.95);
+    (is_late && timed_out(history, plan, from)?).then_some(from)
+}
+
+/// The objects of a `[workload]` that no closing operation reached before the time limit.
+fn unread_keys(history: &History, plan: &RunPlan) -> Option<String> {
+    let from = stopped_closing(history, plan).filter(|_| plan.workload.name == custom::NAME)?;
+    let [used, read] = [false, true].map(|is_closing| {
+        let ops = history.ops().filter(|op| op.is_ok() && (op.inv_time() >= from) == is_closing);
+        ops.filter_map(Op::key).collect::<BTreeSet<_>>()
+    });
+    let (unread, all) = (used.difference(&read).count(), used.len());
+    let limit = danso_vocab::time::human(crate::plan::closing::timeout(plan));
+    (unread > 0).then(|| {
+        format!("{unread} of {all} keys were not read back within {limit}: use fewer keys, or more clients")
+    })
 }
 
 /// Whether the time limit stopped the last round of closing operations; `None` if they never ended.

@@ -97,6 +97,26 @@ fn a_good_run_is_valid() {
 }
 
 #[test]
+fn closing_operations_that_run_out_of_time_are_reported() {
+    let mut plan = plan(vec![]);
+    plan.workload.name = danso_workloads::custom::NAME.to_owned();
+    let judged = |last_key: &str| {
+        let timed = good().into_iter().zip([0, 1, 1, 2, 2, 5, 5, 25, 25]).map(|(mut event, at)| {
+            if let Event::Invoke { call, .. } = &mut event {
+                call.key = Some(if at < 5 { "a" } else { last_key }.into());
+            }
+            (Time::from(Duration::from_secs(at)), event)
+        });
+        let history = History::from_events(timed).unwrap();
+        judge(&history, Some(&plan), OPS, vec![Finding::valid("linearizable", "fine")], None)
+    };
+    let (read, unread) = (judged("a"), judged("b"));
+    assert_eq!((read.verdict, unread.verdict), (Verdict::Valid, Verdict::Unknown));
+    assert!(read.reason.contains("some were not made"), "{}", read.reason);
+    assert!(unread.reason.contains("1 of 1 keys were not read back"), "{}", unread.reason);
+}
+
+#[test]
 fn vacuous_runs_are_unknown() {
     unknown(vec![], &plan(vec![]), "no operation");
     unknown(good()[..3].to_vec(), &plan(vec![]), "the controller died");
