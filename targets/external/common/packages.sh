@@ -126,3 +126,27 @@ from_maven() (
     rm -rf "$folder"
     mv "$build/jars" "$folder" && rm -r "$build"
 ) >&2
+
+# go_module MODULE@VERSION FIELD downloads a module, and prints this field of `go mod download -json`.
+go_module() (
+    needs go "install Go" || exit
+    # Outside any other module, whose files Go would change.
+    cd / && go mod download "$1" && go mod download -json "$1" | sed -n "s/.*\"$2\": \"\(.*\)\".*/\1/p" | grep .
+)
+
+# from_go FOLDER MODULE@VERSION PACKAGE. Compiles the program in the module's folder PACKAGE into FOLDER/bin.
+# The lock file has the hash of the module, and the module's own go.sum has those of its dependencies.
+from_go() (
+    [ "$(cat "$1/bin/.pins" 2>/dev/null)" != "$2 $3" ] || exit 0
+    sum=$(go_module "$2" Sum) || exit
+    lock=$(lock_file gosum "${2##*/}")
+    if is_locked "$lock" && [ "$sum" != "$(cat "$lock")" ]; then
+        echo "$2 has the hash '$sum', which differs from the one in $lock"
+        exit 1
+    fi
+    sources=$(go_module "$2" Dir) || exit
+    mkdir -p "$1/bin" && bin=$(cd "$1/bin" && pwd) || exit
+    echo "compiling $2, which takes some minutes"
+    cd "$sources" && CGO_ENABLED=0 GOWORK=off go build -mod=readonly -ldflags=-s -o "$bin/" "$3" || exit
+    echo "$2 $3" >"$bin/.pins"
+) >&2
