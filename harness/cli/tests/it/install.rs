@@ -86,9 +86,10 @@ fn every_pin_has_a_lock_file_that_names_no_registry() {
         from_conda_forge() { shift; lock_file conda-x86_64 "$@"; }
         from_pypi() { shift; lock_file pypi "$@"; }
         from_maven() { shift; lock_file maven "$@"; }
+        from_go() { lock_file gosum "${2##*/}"; }
         for script in {ci/external,targets/external/*}/install; do
             locks=${script%/*}/locks
-            eval "$(sed -z 's/\\\n//g' $script | grep -E '^ *(version=|from_[cpm])' | grep -vF '$1')"
+            eval "$(sed -z 's/\\\n//g' $script | grep -E '^ *(version=|from_[cgmp])' | grep -vF '$1')"
         done | sort"#;
     let needed = shell(&project(), script);
     let present = shell(&project(), "ls {ci/external,targets/external/*}/locks/* | sort");
@@ -96,6 +97,8 @@ fn every_pin_has_a_lock_file_that_names_no_registry() {
     assert!(present.out.lines().count() > 10);
     for lock in present.out.lines() {
         let text = std::fs::read_to_string(project().join(lock)).unwrap();
-        assert!(text.len() > 64 && !text.contains("://"), "{lock}");
+        // SHA-256 in base64, or in hexadecimal.
+        let hash_length = if lock.ends_with(".gosum") { 44 } else { 64 };
+        assert!(text.len() > hash_length && !text.contains("://"), "{lock}");
     }
 }

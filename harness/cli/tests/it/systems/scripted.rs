@@ -23,9 +23,14 @@ macro_rules! systems {
 }
 
 systems! {
+    activemq = "activemq",
+    bitcoin = "bitcoin",
+    bittorrent = "bittorrent",
     cassandra = "cassandra",
     consul = "consul",
     couchdb = "couchdb",
+    ethereum = "ethereum",
+    hbase = "hbase",
     hdfs = "hdfs",
     ipfs = "ipfs",
     kafka = "kafka",
@@ -33,6 +38,7 @@ systems! {
     mongodb = "mongodb",
     patroni = "patroni",
     seaweedfs = "seaweedfs",
+    spark = "spark",
     temporal = "temporal",
     valkey_cluster = "valkey-cluster",
 }
