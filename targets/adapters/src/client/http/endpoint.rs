@@ -13,16 +13,27 @@ use reqwest::header::{self, HeaderValue};
 use super::Shared;
 use super::cookies::COOKIE;
 use super::credentials::Credentials;
-use super::login::{ends_session, needs_operation};
 use super::session::Session;
 use super::step::{HttpStep, is_refusal};
 use super::unexpected::{self, Answered};
+use crate::client::op;
 use crate::client::steps::Saved;
 use crate::template::plain;
 use crate::transport::{self, BodyError, Transport};
 
 /// Replaces a body that may have a token which the client has failed to read, and so cannot remove.
 const WITHHELD: &str = "(the body is not kept, because it may contain credentials)";
+
+/// Whether servers answer with this status if a session has ended: a redirection to the login page,
+/// Unauthorized, Forbidden (Django), or Page Expired (Laravel).
+fn ends_session(status: u16) -> bool {
+    [302, 303, 307, 401, 403, 419].contains(&status)
+}
+
+/// Whether only an operation gives this name a value.
+pub(super) fn needs_operation(name: &str) -> bool {
+    op::knows(name) && !["process", "f"].contains(&name)
+}
 
 /// See the [module](self).
 pub(super) struct Endpoint {

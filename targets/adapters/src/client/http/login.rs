@@ -10,10 +10,9 @@ use danso_vocab::time::human;
 use danso_vocab::{Call, Outcome, Process, Value};
 
 use super::cookies::COOKIE;
-use super::endpoint::{Endpoint, Exchange};
+use super::endpoint::{Endpoint, Exchange, needs_operation};
 use super::session::LoginState;
 use super::step::{HttpStep, HttpStepConfig, headers};
-use crate::client::op;
 use crate::client::steps::{StepConfig, StepTables};
 use crate::{ConfigError, connect};
 
@@ -22,17 +21,6 @@ pub(super) const LOGIN: &str = "login";
 
 /// The limit for a client without a worker, such as the one that reads before the load.
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(15);
-
-/// Whether servers answer with this status if a session has ended: a redirection to the login page,
-/// Unauthorized, Forbidden (Django), or Page Expired (Laravel).
-pub(super) fn ends_session(status: u16) -> bool {
-    [302, 303, 307, 401, 403, 419].contains(&status)
-}
-
-/// Whether only an operation gives this name a value.
-pub(super) fn needs_operation(name: &str) -> bool {
-    op::knows(name) && !["process", "f"].contains(&name)
-}
 
 /// See the [module](self).
 pub(super) struct Login(Vec<HttpStep>);
