@@ -31,6 +31,9 @@ const BUNDLED_RATIO: f64 = 0.25;
 const STORAGE_RATIO: f64 = 9.0;
 /// The time that it gets in advance, so that a short hunt makes experiments too.
 const ADVANCE: Duration = Duration::from_secs(20);
+/// A run that reaches none of its calls counts this many times as long. The bursts of a binary protocol
+/// have many names that never recur, and would keep most of the time.
+const FUTILE_FACTOR: u32 = 8;
 /// The number of runs of a bundled target before it begins.
 const BUNDLED_HEAD_START: usize = 4;
 
@@ -273,7 +276,9 @@ impl PlanSearch {
     ) -> anyhow::Result<()> {
         let expected = self.system.load();
         let spent = self.account(run.1);
-        *spent = (*spent + took).saturating_sub(expected);
+        let is_futile = run.1.is_at_calls && !observed.has_injection();
+        let charged = if is_futile { took * FUTILE_FACTOR } else { took };
+        *spent = (*spent + charged).saturating_sub(expected);
         if !anomalies.is_empty() && self.is_live(run.0) {
             self.cut_short.extend(self.system.mode_of(run.0));
         }
@@ -350,6 +355,17 @@ mod tests {
         let kinds = long.map(|(i, plan)| (i, &*plan.schedule.injections[0].fault.kind));
         let kinds: Vec<(usize, &str)> = kinds.collect();
         assert_eq!(kinds, [(1, "pause"), (3, "kill"), (5, "pause"), (7, "kill")]);
+    }
+
+    #[test]
+    fn a_run_that_reaches_no_call_costs_more() {
+        let (mut search, mut purpose) = (search(7, true), Purpose::default());
+        purpose.is_at_calls = true;
+        let (plan, took) = (search.propose().unwrap().plan, Duration::from_secs(60));
+        search
+            .learn_points((&plan, &purpose), &Observation::default(), &BTreeSet::new(), took)
+            .unwrap();
+        assert!(search.calls.spent > took * 2);
     }
 
     #[test]
