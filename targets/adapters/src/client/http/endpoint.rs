@@ -112,7 +112,8 @@ impl Exchange<'_> {
             BodyError::TooLong(_) => Outcome::Info("response-too-long".into()),
             BodyError::Incomplete(_) => Outcome::Info("broken-response".into()),
         })?;
-        let result = step.read(pipeline, &answered.headers, &body, self);
+        let result =
+            step.read(pipeline, &answered.headers, &body, &|name| self.value(name), self.saved);
         if !self.is_login {
             // An operation may renew a token of the login.
             for (name, value) in session.saved.values().iter_mut() {
@@ -133,12 +134,12 @@ impl Exchange<'_> {
 
     /// The request of a step, with the cookies of the session after those that the step sets.
     fn request(&self, step: &HttpStep) -> Result<Request, String> {
-        let Endpoint { shared, session, .. } = self.endpoint;
+        let Endpoint { http, shared, session, .. } = self.endpoint;
         // Without the cookie nothing is sent, so no status would show that the session has ended.
         if self.has_logged_in() && step.names().any(|name| self.omits(name)) {
             session.end();
         }
-        let mut request = step.request(self)?;
+        let mut request = step.request(http, &|name| self.value(name), |name| self.omits(name))?;
         let pairs = shared.cookies.then(|| session.jar().pairs(request.url().path()));
         if let Some(pairs) = pairs.filter(|pairs| !pairs.is_empty()) {
             let own = request.headers().get(header::COOKIE).map(HeaderValue::as_bytes);

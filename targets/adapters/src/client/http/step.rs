@@ -9,13 +9,12 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use super::cookies::COOKIE;
-use super::endpoint::Exchange;
 use crate::ConfigError;
 use crate::client::op;
-use crate::client::steps::{self, Save};
+use crate::client::steps::{self, Save, Saved};
 use crate::pipeline::{HEADER, Pipeline, ReadError};
 use crate::template::{Filter, Part, Template};
-use crate::transport;
+use crate::transport::{self, Transport};
 
 /// An HTTP request, and the meaning of its responses.
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -215,14 +214,18 @@ impl HttpStep {
     }
 
     /// The request, if every name has a value.
-    pub(super) fn request(&self, exchange: &Exchange<'_>) -> Result<Request, String> {
-        let value = &|name: &str| exchange.value(name);
+    pub(super) fn request(
+        &self,
+        http: &Transport,
+        value: &dyn Fn(&str) -> Result<Value, String>,
+        omits: impl Fn(&str) -> bool,
+    ) -> Result<Request, String> {
         let path = self.path.fill(Some(Filter::Url), value)?;
         let mut headers = HeaderMap::new();
         if self.body.as_ref().is_some_and(is_json) {
             headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
         }
-        let common = self.common.iter().filter(|(_, it)| !it.names().any(|it| exchange.omits(it)));
+        let common = self.common.iter().filter(|(_, it)| !it.names().any(&omits));
         for (name, template) in common.chain(&self.headers) {
             let text = template.fill(None, value)?;
             // The value may be a secret: it is not shown.
@@ -231,7 +234,7 @@ impl HttpStep {
             headers.insert(name, text);
         }
         let body = self.body.as_ref().map(|body| body.fill(None, value)).transpose()?;
-        let request = exchange.endpoint.http.request(self.method.clone(), &path);
+        let request = http.request(self.method.clone(), &path);
         let request = request.map_err(|why| format!("unsent: {why}"))?;
         let request = request.headers(headers).body(body.unwrap_or_default());
         request.build().map_err(|error| format!("unsent: {}", error.without_url()))
@@ -243,16 +246,17 @@ impl HttpStep {
         pipeline: &Pipeline,
         headers: &HeaderMap,
         body: &[u8],
-        exchange: &Exchange<'_>,
+        value: &dyn Fn(&str) -> Result<Value, String>,
+        saved: &Saved,
     ) -> Result<Value, Outcome> {
         let body = str::from_utf8(body);
         let body = Value::from(body.map_err(|_| Outcome::Info("bad-response: no UTF-8".into()))?);
         let values = |name: &str| match name.strip_prefix(HEADER) {
             Some(name) => Ok(header(headers, name)),
-            None => exchange.value(name),
+            None => value(name),
         };
         let result = pipeline.read(body.clone(), &values).map_err(ReadError::outcome)?;
-        self.save.store_with(&body, exchange.saved, &values)?;
+        self.save.store_with(&body, saved, &values)?;
         Ok(result)
     }
 }
