@@ -31,7 +31,7 @@ const BUNDLED_RATIO: f64 = 0.25;
 const STORAGE_RATIO: f64 = 9.0;
 /// The time that it gets in advance, so that a short hunt makes experiments too.
 const ADVANCE: Duration = Duration::from_secs(20);
-/// A run that reaches none of its calls counts this many times as long. The bursts of a binary protocol
+/// A run that misses nearly all its calls counts this many times as long. The bursts of a binary protocol
 /// have many names that never recur, and would keep most of the time.
 const FUTILE_FACTOR: u32 = 8;
 /// The number of runs of a bundled target before it begins.
@@ -276,7 +276,7 @@ impl PlanSearch {
     ) -> anyhow::Result<()> {
         let expected = self.system.load();
         let spent = self.account(run.1);
-        let is_futile = run.1.is_at_calls && !observed.has_injection();
+        let is_futile = run.1.is_at_calls && run.1.was_futile(observed);
         let charged = if is_futile { took * FUTILE_FACTOR } else { took };
         *spent = (*spent + charged).saturating_sub(expected);
         if !anomalies.is_empty() && self.is_live(run.0) {

@@ -166,11 +166,6 @@ impl Observation {
         }
     }
 
-    /// Whether any fault was injected at its point.
-    pub(in crate::hunt) fn has_injection(&self) -> bool {
-        self.sequences.values().any(|run| run.is_injected == Some(true))
-    }
-
     /// Whether any node was seen to lead.
     pub(in crate::hunt) fn has_leader(&self) -> bool {
         self.leaders.iter().any(|(_, nodes)| !nodes.is_empty())

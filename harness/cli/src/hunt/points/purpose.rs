@@ -7,6 +7,9 @@ use super::kind::ChainKind;
 use super::observe::Observation;
 use crate::hunt::site::{Experiment, Situation};
 
+/// A run was futile if at most one in this many of its experiments took place.
+const FUTILE_RATIO: usize = 32;
+
 /// What a run is for.
 #[derive(Clone, Debug, Default)]
 pub(in crate::hunt) struct Purpose {
@@ -42,6 +45,12 @@ impl Purpose {
     /// Whether the run has faults at points.
     pub(in crate::hunt) fn has_experiments(&self) -> bool {
         !self.experiments.is_empty()
+    }
+
+    /// Whether hardly any of its faults reached its point.
+    pub(in crate::hunt) fn was_futile(&self, observed: &Observation) -> bool {
+        let injected = observed.sequences.values().filter(|run| run.is_injected == Some(true));
+        injected.count() * FUTILE_RATIO <= self.experiments.len()
     }
 
     /// The sequences that may have caused the anomalies with these names, the most likely one first.
