@@ -18,8 +18,6 @@ const IGNORED_IN_NETWORKS: &str = "gw_priority priority";
 /// Docker's default capabilities, which every node has.
 const CAPABILITIES: &str = "AUDIT_WRITE CHOWN DAC_OVERRIDE FOWNER FSETID KILL MKNOD \
     NET_BIND_SERVICE NET_RAW SETFCAP SETGID SETPCAP SETUID SYS_CHROOT";
-/// Files add this one so that a debugger can attach. Its absence gives a warning.
-const FOR_DEBUGGERS: &str = "SYS_PTRACE";
 
 /// Keys that danso cannot apply, and the reason.
 const REJECTED: &[(&str, &str)] = &[
@@ -64,7 +62,7 @@ pub(super) fn problems(service: &Service) -> Vec<ConfigError> {
     all
 }
 
-/// A warning for each external network of the service, and for a capability that its nodes lack.
+/// A warning for each external network of the service.
 pub(super) fn warnings(service: &Service, project: &Project) -> Vec<String> {
     let is_external =
         |name: &&String| project.networks.get(*name).is_some_and(|it| is_set(&it["external"]));
@@ -74,16 +72,12 @@ pub(super) fn warnings(service: &Service, project: &Project) -> Vec<String> {
              other containers, add their Compose file to `file`"
         )
     };
-    let mut added = service.others.get("cap_add").into_iter().flat_map(capabilities);
-    let lacking = added.find(|name| name == FOR_DEBUGGERS).map(|name| {
-        format!("nodes lack {name} of `cap_add`, so they cannot trace processes of other users")
-    });
-    service.networks.keys().filter(is_external).map(warning).chain(lacking).collect()
+    service.networks.keys().filter(is_external).map(warning).collect()
 }
 
 fn not_ignored(keys: &Table, prefix: &str, ignored: &str) -> Vec<ConfigError> {
     let matters = |(key, value): &(&String, &Json)| {
-        is_set(value) && !key.starts_with("x-") && !has(ignored, key) && !is_dispensable(key, value)
+        is_set(value) && !key.starts_with("x-") && !has(ignored, key) && !is_default(key, value)
     };
     let error = |(key, _): (&String, &Json)| {
         let reason = REJECTED.iter().find(|(list, _)| has(list, key));
@@ -93,16 +87,13 @@ fn not_ignored(keys: &Table, prefix: &str, ignored: &str) -> Vec<ConfigError> {
     keys.iter().filter(matters).map(error).collect()
 }
 
-/// Whether the key requests only what every node has, or only a debugger needs.
-fn is_dispensable(key: &str, value: &Json) -> bool {
-    let is_accepted = |name: String| has(CAPABILITIES, &name) || name == FOR_DEBUGGERS;
-    key == "cap_add" && value.is_array() && capabilities(value).all(is_accepted)
-}
-
-/// The names in a list of capabilities, without `CAP_`.
-fn capabilities(list: &Json) -> impl Iterator<Item = String> {
-    let names = list.as_array().into_iter().flatten().map(|name| name.as_str().unwrap_or_default());
-    names.map(|name| name.to_uppercase().trim_start_matches("CAP_").to_owned())
+/// Whether the key requests only what every node has.
+fn is_default(key: &str, value: &Json) -> bool {
+    let is_kept = |name: &Json| {
+        let name = name.as_str().unwrap_or_default().to_uppercase();
+        has(CAPABILITIES, name.trim_start_matches("CAP_"))
+    };
+    key == "cap_add" && value.as_array().is_some_and(|names| names.iter().all(is_kept))
 }
 
 fn has(list: &str, word: &str) -> bool {

@@ -431,10 +431,3 @@ fn external_volumes_and_networks_cause_warnings() {
     assert!(warnings[0].starts_with("the network `outer` is external"), "{warnings:?}");
     assert!(warnings[1].starts_with("the volume `outer` is external"), "{warnings:?}");
 }
-
-#[test]
-fn the_capability_of_debuggers_causes_a_warning() {
-    let web = json!({ "image": "server", "cap_add": ["SYS_PTRACE"] });
-    let warnings = translated(&json!({ "services": { "web": web } }), json!({})).unwrap().warnings;
-    assert!(warnings[0].starts_with("nodes lack SYS_PTRACE"), "{warnings:?}");
-}
