@@ -22,4 +22,4 @@ def ask(op):
 
 for line in sys.stdin:
     op = json.loads(line)
-    print(json.dumps({"op": op["op"]} | ask(op)), flush=True)
+    print(json.dumps({"op": op["op"], **ask(op)}), flush=True)

@@ -66,7 +66,7 @@ class Handler(BaseHTTPRequestHandler):
         body = self.rfile.read(int(self.headers["Content-Length"]))
         if not self.path.startswith("/copy/"):
             return self.respond(ME == PRIMARY, body)
-        store[self.path.removeprefix("/copy")] = body
+        store[self.path[len("/copy") :]] = body
         self.answer(200)
 
 

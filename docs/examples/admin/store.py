@@ -4,6 +4,9 @@
 store.py ADDRESS DATA. With FORMAT=2 in the environment it writes its log as JSON, which version 1
 cannot read. With BUG=compact, a compaction keeps the oldest value of each key.
 """
+
+from __future__ import annotations
+
 import json
 import os
 import sys

@@ -3,6 +3,8 @@
 usage: payments.py IP PORT
 """
 
+from __future__ import annotations
+
 import json
 import sys
 from collections import Counter

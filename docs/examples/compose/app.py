@@ -7,6 +7,8 @@ With BUG=race in the environment, a write relies on the lock alone, although the
 
 # mypy: disable-error-code="import-not-found, import-untyped"
 
+from __future__ import annotations
+
 import json
 import os
 import secrets

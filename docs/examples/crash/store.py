@@ -5,6 +5,8 @@ store.py ADDRESS DIRECTORY [--fixed]. Without --fixed, it removes the log a few 
 before the new snapshot replaces the old one.
 """
 
+from __future__ import annotations
+
 import json
 import os
 import sys

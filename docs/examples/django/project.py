@@ -1,3 +1,6 @@
+from __future__ import annotations
+
+
 class Project:
     def __init__(self) -> None:
         self.issues: dict[int, dict[object, object]] = {}

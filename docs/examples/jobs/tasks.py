@@ -32,7 +32,7 @@ def work(job: str) -> None:
 
 class Api(BaseHTTPRequestHandler):
     def do_POST(self) -> None:
-        job = self.path.removeprefix("/jobs/")
+        job = self.path[len("/jobs/") :]
         work.apply_async([job], task_id=job)
         self.send_response(202)
         self.end_headers()

@@ -6,6 +6,8 @@ The role `agency` coordinates the three services at the given addresses.
 BUG=wrong-order cancels the flight before the hotel; BUG=forget does not cancel the hotel.
 """
 
+from __future__ import annotations
+
 import http.client
 import json
 import os
@@ -19,7 +21,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any
 
 ROLE, ADDRESS, DATA, *ADDRESSES = sys.argv[1:]
-SERVICES = dict(zip(("flight", "hotel", "car"), ADDRESSES, strict=False))
+SERVICES = dict(zip(("flight", "hotel", "car"), ADDRESSES))
 BUG = os.environ.get("BUG")
 
 lock = threading.RLock()
@@ -84,7 +86,7 @@ class Handler(BaseHTTPRequestHandler):
     def do_GET(self) -> None:
         if self.path == "/steps":
             self.answer(200, sql("SELECT * FROM steps ORDER BY rowid"))
-        elif found := sql("SELECT outcome FROM trips WHERE trip = ?", self.path.removeprefix("/trips/")):
+        elif found := sql("SELECT outcome FROM trips WHERE trip = ?", self.path[len("/trips/") :]):
             self.answer(200, found[0]["outcome"])
         else:
             self.answer(404, "no such trip")

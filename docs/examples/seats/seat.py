@@ -1,3 +1,6 @@
+from __future__ import annotations
+
+
 class Seat:
     """One seat, without concurrency or failures. A method returns what the service must answer."""
 

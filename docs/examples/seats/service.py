@@ -5,6 +5,8 @@ GET /seats/SEAT answers {"user": USER or null}.
 With BUG=race in the environment, `hold` checks the seat and takes it in separate transactions.
 """
 
+from __future__ import annotations
+
 import json
 import os
 import sqlite3

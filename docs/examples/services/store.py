@@ -4,6 +4,9 @@
 BUG=cache: a conditional write does not invalidate the cache of reads.
 BUG=ignore: If-Match is ignored.
 """
+
+from __future__ import annotations
+
 import os
 import sqlite3
 import sys

@@ -9,6 +9,9 @@ BUG=progress: a progress notification overtakes the events.
 BUG=renew: a renewal is acknowledged, but does not restart the TTL.
 BUG=revoke: a revocation leaves the keys.
 """
+
+from __future__ import annotations
+
 import json
 import os
 import sqlite3

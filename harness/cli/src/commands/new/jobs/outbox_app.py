@@ -1,5 +1,7 @@
 """Three services: `api` stores jobs in an outbox, and each `worker` delivers them to `mail`."""
 
+from __future__ import annotations
+
 import os
 import sqlite3
 import sys

@@ -3,6 +3,8 @@
 Do not catch its errors: an exception ends the process, and danso decides whether a fault explains it.
 """
 
+from __future__ import annotations
+
 import marshal
 import os
 from zlib import crc32
