@@ -15,14 +15,14 @@ jobs:
       fail-fast: false
       matrix:
         # Not `kubernetes`: it needs cgroup v1, which hosted runners do not have.
-        part: [tests, systems, minimal, docs, canaries, hunts, real-bugs, models, levels]
+        part: [tests, systems, python, minimal, docs, canaries, hunts, real-bugs, models, levels]
     runs-on: ubuntu-24.04
     timeout-minutes: 330
     steps:
       - uses: actions/checkout@v4
       - run: rustup update stable && rustup default stable
       - name: Install micromamba, for systems and versions that Debian does not have
-        if: contains(fromJSON('["tests", "systems", "real-bugs"]'), matrix.part)
+        if: contains(fromJSON('["tests", "systems", "python", "real-bugs"]'), matrix.part)
         uses: mamba-org/setup-micromamba@v2
       - name: Install the real systems
         if: matrix.part == 'tests'

@@ -6,12 +6,27 @@ mod python;
 mod random;
 mod recorded;
 mod runs;
+mod versions;
 
 use std::path::Path;
 
 use serde_json::{Value, json};
 
-use crate::harness::{Ran, danso, project};
+use crate::harness::{Ran, danso, nightly, project};
+
+/// The seed of random histories: `DANSO_FUZZ_SEED`, or else `default`. A test that fails shows it.
+fn seed(default: u64) -> u64 {
+    let given = std::env::var("DANSO_FUZZ_SEED");
+    let seed = given.map_or(default, |it| it.parse().expect("DANSO_FUZZ_SEED must be a number"));
+    let length = if nightly() { " DANSO_NIGHTLY=1" } else { "" };
+    println!("reproduce with DANSO_FUZZ_SEED={seed}{length}");
+    seed
+}
+
+/// The limit on unknown outcomes in a random history. Brute force is exponential in their number.
+fn max_unknown() -> usize {
+    if nightly() { 3 } else { 2 }
+}
 
 /// The value of `--model` for a class of `models/classes.py`.
 fn class(name: &str) -> String {

@@ -1,4 +1,7 @@
-"""Usage: oracle.py unusual|rest|outage COUNT. Writes random histories, and prints the verdicts that each may get.
+"""Usage: oracle.py unusual|rest|outage COUNT SEED MAX_UNKNOWN
+
+Writes random histories, and prints the verdicts that each may get. A small history has at most MAX_UNKNOWN operations
+of unknown outcome, which may be up to 4.
 
 The verdict on a small history is found by brute force in plain Python: every order, choice and id is tried on a new
 object, which is never copied or compared. Long histories are right or wrong by construction.
@@ -22,8 +25,10 @@ from driver.ids.solver import Solver  # noqa: E402
 from driver.ids.terms import Undecided  # noqa: E402
 from driver.steps import Steps  # noqa: E402
 
-# Small histories show only the first ids. The others stand for all that two unknown results may have.
-SHOWN_IDS, HIDDEN_IDS = [10, 20, 30], [5, 6, 13, 14, 17, 18, 25, 26, 35, 36]
+# Small histories show only these ids.
+SHOWN_IDS = [10, 20, 30]
+# The start of each range of other ids that the models can distinguish. `Draining` compares ids with 15.
+HIDDEN_RANGES = [5, 11, 16, 25, 35]
 
 
 class NoSuchChoice(Exception):
@@ -75,14 +80,20 @@ def last_result(model, path):
         return None
 
 
-def has_order(model, path, left):
+def hidden_ids(ops: list) -> list:
+    """Ids that represent all others: in each range, one for each unknown result, and both an even and an odd one."""
+    unknown = sum(op["f"] == "create" and "seen" not in op for op in ops)
+    return [start + n for start in HIDDEN_RANGES for n in range(max(unknown, 2))]
+
+
+def has_order(model, path, left, hidden):
     deadline = min((op["completed"] for op in left if "seen" in op), default=math.inf)
     for op in left if deadline < math.inf else ():
-        ids = SHOWN_IDS + HIDDEN_IDS * ("seen" not in op)
+        ids = SHOWN_IDS + hidden * ("seen" not in op)
         for variant in variants(model, op, ids) if op["invoked"] < deadline else ():
             result = last_result(model, longer := [*path, (op, variant)])
             if result and result == op.get("text", result):
-                if has_order(model, longer, [other for other in left if other is not op]):
+                if has_order(model, longer, [other for other in left if other is not op], hidden):
                     return True
     return deadline == math.inf
 
@@ -99,7 +110,7 @@ def record(rng, op, at, result, overlap=1.5):
     return op
 
 
-def small(rng, model):
+def small(rng, model, max_unknown):
     """Operations that overlap. The simulated system sometimes loses one, or exchanges two."""
     ops, path, count = [], [], rng.randint(3, 6)
     for at in range(count):
@@ -115,13 +126,14 @@ def small(rng, model):
             path += [moved] * rng.randrange(2)
         step = op, rng.choice(variants(model, op, SHOWN_IDS))
         if result := last_result(model, [*path, step]):
-            is_unknown = at < count - 1 and sum("seen" not in it for it in ops) < 2 and rng.random() < 0.4
+            unknown = sum("seen" not in it for it in ops)
+            is_unknown = at < count - 1 and unknown < max_unknown and rng.random() < 0.4
             path.append(step)
             ops.append(record(rng, op, at, not is_unknown and result))
     kinds = {(op["f"], "seen" in op) for op in ops}
     if ("look", True) not in kinds and not {("create", True), ("create", False)} <= kinds:
-        return small(rng, model)
-    return ops, has_order(model, [], ops)
+        return small(rng, model, max_unknown)
+    return ops, has_order(model, [], ops, hidden_ids(ops))
 
 
 def outage(rng, model, is_valid):
@@ -162,14 +174,14 @@ def write(path, ops):
     Path(path).write_text("".join(json.dumps(event) + "\n" for _, event in sorted(events, key=lambda it: it[0])))
 
 
-def main(kind, count):
+def main(kind, count, seed, max_unknown):
     module, cases, hooks = unusual if kind == "unusual" else rest, {}, Hooks()
     models = [it for it in vars(module).values() if hasattr(it, "look") or hasattr(it, "create")]
     for model in [it for it in models if kind != "outage" or not hasattr(it, "_is_small")]:
-        rng, steps = random.Random(model.__name__), Steps(model)
+        rng, steps = random.Random(f"{seed} {model.__name__}"), Steps(model)
         files = cases[f"{module.__file__}:{model.__name__}"] = {}
         for at in range(count):
-            ops, is_valid = outage(rng, model, at % 2 == 1) if kind == "outage" else small(rng, model)
+            ops, is_valid = outage(rng, model, at % 2 == 1) if kind == "outage" else small(rng, model, max_unknown)
             if kind == "rest" and is_valid:
                 assert_not_refuted(steps, hooks, ops)
             write(name := f"{model.__name__}-{at}.jsonl", ops)
@@ -178,4 +190,4 @@ def main(kind, count):
 
 
 if __name__ == "__main__":
-    main(sys.argv[1], int(sys.argv[2]))
+    main(sys.argv[1], *map(int, sys.argv[2:]))

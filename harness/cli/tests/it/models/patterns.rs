@@ -1,6 +1,6 @@
 //! Results in which a Python model ignores fields and the order of a list.
 
-use super::check_with;
+use super::{check_with, seed};
 use crate::harness::{danso, project, shell};
 
 #[test]
@@ -31,14 +31,14 @@ fn other_uses_of_the_key_are_mistakes() {
 
 /// Whether some permutation gives each pattern a row that has its fields.
 const BRUTE_FORCE: &str = r#"
-import itertools, json, random
+import itertools, json, random, sys
 
 class Echo:
     def get(self, value):
         return {...: [{**fields, ...: ...} if is_partial else fields for fields, is_partial in value]}
 
 if __name__ == "__main__":
-    rng = random.Random(1)
+    rng = random.Random(int(sys.argv[1]))
     for at in range(200):
         rows = [{k: rng.randrange(2) for k in "ab" if rng.random() < 0.9} for _ in range(rng.randint(2, 5))]
         sources = [rng.choice([row, row, rng.choice(rows)]) for row in rng.sample(rows, len(rows))]
@@ -54,7 +54,7 @@ if __name__ == "__main__":
 fn overlapping_patterns_agree_with_brute_force() {
     let dir = tempfile::tempdir().unwrap();
     std::fs::write(dir.path().join("echo.py"), BRUTE_FORCE).unwrap();
-    shell(dir.path(), "python3 echo.py").exits(0);
+    shell(dir.path(), &format!("python3 echo.py {}", seed(1))).exits(0);
     for (file, code) in [("valid.jsonl", 0), ("invalid.jsonl", 1)] {
         let ran = danso(dir.path(), &["check", file, "--model", "echo.py", "--json"]);
         let results: serde_json::Value = serde_json::from_str(&ran.exits(code).out).unwrap();

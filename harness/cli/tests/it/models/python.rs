@@ -4,21 +4,24 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use super::{check, check_with};
+use super::{check, check_with, max_unknown, seed};
 use crate::harness::{danso, nightly, project, shell};
 
-/// Checks the histories of `oracle.py`, this number for each class.
-fn agrees_with_oracle(kind: &str, count: usize) {
+/// Checks the histories of `oracle.py`, this number for each class. Both the oracle and danso
+/// use the interpreter `python`.
+pub(super) fn agrees_with_oracle(python: &str, kind: &str, count: usize) {
     let dir = tempfile::tempdir().unwrap();
     let oracle = project().join("harness/cli/tests/it/models/oracle.py");
-    let script = format!("PYTHONHASHSEED=0 python3 -B '{}' {kind} {count}", oracle.display());
+    let arguments = format!("{kind} {count} {} {}", seed(1), max_unknown());
+    let script = format!("PYTHONHASHSEED=0 '{python}' -B '{}' {arguments}", oracle.display());
     let cases: BTreeMap<String, BTreeMap<String, Vec<String>>> =
         serde_json::from_str(&shell(dir.path(), &script).exits(0).out).unwrap();
     let mut verdicts = BTreeMap::<String, usize>::new();
     for (model, files) in &cases {
-        let mut args = vec!["check", "--json", "--timeout", "10m", "--model", model];
-        args.extend(files.keys().map(String::as_str));
-        let documents: Vec<Value> = serde_json::from_str(&danso(dir.path(), &args).out).unwrap();
+        let names = Vec::from_iter(files.keys().map(String::as_str)).join(" ");
+        let command = format!("check --json --timeout 10m --model '{model}' {names}");
+        let ran = shell(dir.path(), &format!("DANSO_PYTHON='{python}' \"$DANSO\" {command}"));
+        let documents: Vec<Value> = serde_json::from_str(&ran.out).expect(&ran.err);
         assert_eq!(documents.len(), count);
         for ((file, allowed), document) in files.iter().zip(documents) {
             let verdict = document["verdict"].as_str().unwrap().to_owned();
@@ -33,18 +36,18 @@ fn agrees_with_oracle(kind: &str, count: usize) {
 
 #[test]
 fn unusual_states_agree_with_plain_python() {
-    agrees_with_oracle("unusual", if nightly() { 300 } else { 12 });
+    agrees_with_oracle("python3", "unusual", if nightly() { 300 } else { 12 });
 }
 
 #[test]
 fn unknown_ids_agree_with_plain_python() {
-    agrees_with_oracle("rest", if nightly() { 300 } else { 4 });
+    agrees_with_oracle("python3", "rest", if nightly() { 300 } else { 4 });
 }
 
 #[test]
 #[ignore = "nightly"]
 fn a_row_that_is_lost_in_an_outage_is_found() {
-    agrees_with_oracle("outage", 4);
+    agrees_with_oracle("python3", "outage", 4);
 }
 
 #[test]

@@ -6,7 +6,7 @@ use std::path::Path;
 use danso_vocab::Rng;
 use serde_json::{Value, json};
 
-use super::class;
+use super::{class, max_unknown, seed};
 use crate::harness::{danso, nightly};
 
 /// Entries of a key and a value. Objects without keys use only the values.
@@ -73,7 +73,8 @@ const SET: Object = Object {
     },
 };
 
-/// Histories show only the ids 1 to 4. For brute force, these stand for all others.
+/// Histories show only the ids 1 to 4. For brute force, these stand for all others: each side
+/// needs [`max_unknown`] of them.
 const HIDDEN_IDS: [i64; 6] = [-3, -2, -1, 11, 12, 13];
 
 fn ids(state: &State, f: &str, arg: i64, is_new: fn(&State, i64) -> bool) -> Vec<(Value, State)> {
@@ -112,8 +113,9 @@ fn random_ops(object: &Object, rng: &mut Rng) -> Vec<Op> {
         outcomes.retain(|(_, next)| next.iter().all(|entry| !HIDDEN_IDS.contains(&entry.0)));
         let Some((result, next)) = rng.pick(&outcomes).cloned() else { continue };
         let unknown = ops.iter().filter(|op: &&Op| op.result.is_none()).count();
-        let result = Some(result)
-            .filter(|_| at == 0 && !rng.chance(1, 3) || unknown == 2 || rng.chance(3, 4));
+        let result = Some(result).filter(|_| {
+            at == 0 && !rng.chance(1, 3) || unknown == max_unknown() || rng.chance(3, 4)
+        });
         states.extend((result.is_some() || rng.chance(2, 3)).then_some(next));
         // No two events have the same time.
         let now = 100 * (at + 2);
@@ -154,7 +156,7 @@ fn has_order(object: &Object, state: &State, left: &[Op]) -> bool {
 
 /// Random histories in files of a folder.
 fn histories(object: &Object, count: usize, dir: &Path) -> (Vec<Vec<Op>>, Vec<String>) {
-    let mut rng = Rng::new(37).split(object.ops[0]);
+    let mut rng = Rng::new(seed(37)).split(object.ops[0]);
     let all: Vec<Vec<Op>> = (0..count).map(|_| random_ops(object, &mut rng)).collect();
     let files: Vec<String> = (0..count).map(|at| format!("{at}.jsonl")).collect();
     for (ops, file) in all.iter().zip(&files) {

@@ -1,0 +1,63 @@
+//! The symbolic solver and the manual's models on the oldest supported Python and on the newest.
+
+use std::path::Path;
+
+use danso_testing::require;
+
+use super::python::agrees_with_oracle;
+use super::write_history;
+use crate::docs::{commands, expected, run};
+use crate::harness::{project, shell};
+
+/// The models that `models.md` does not run, each with a valid step.
+const OTHER_MODELS: [(&str, &str); 3] = [
+    ("docs/examples/seats/seat.py", "look -> null"),
+    ("docs/examples/django/project.py", "list -> []"),
+    ("harness/cli/src/commands/new/app/booking_model.py", "look -> null"),
+];
+
+/// The interpreter in this folder of `ci/external/install`.
+fn installed(name: &str) -> Option<String> {
+    let ran = shell(&project(), &format!(". targets/external/common/folders.sh; installed {name}"));
+    let python = format!("{}/bin/python3", ran.exits(0).out.trim_end());
+    Path::new(&python).is_file().then_some(python)
+}
+
+fn examples_work(python: &str) {
+    let dir = tempfile::tempdir().unwrap();
+    std::os::unix::fs::symlink(project().join("docs"), dir.path().join("docs")).unwrap();
+    let with_python =
+        |command: &str| run(dir.path(), &format!("DANSO_PYTHON='{python}' {command}"));
+    let mut shown =
+        commands(&std::fs::read_to_string(project().join("docs/guides/models.md")).unwrap());
+    shown.retain(|command| command.contains(".py"));
+    assert!(!shown.is_empty());
+    for command in &shown {
+        with_python(command).exits(expected(command));
+    }
+    for (file, step) in OTHER_MODELS {
+        write_history(dir.path(), &[step]);
+        let model = project().join(file);
+        with_python(&format!("danso check history.jsonl --model '{}'", model.display())).exits(0);
+    }
+}
+
+fn models_work(name: &str) {
+    let python = require!(installed(name), "{name}: ci/external/install python");
+    examples_work(&python);
+    for (kind, count) in [("unusual", 50), ("rest", 50), ("outage", 2)] {
+        agrees_with_oracle(&python, kind, count);
+    }
+}
+
+#[test]
+#[ignore = "nightly"]
+fn models_work_on_the_oldest_python() {
+    models_work("python-oldest");
+}
+
+#[test]
+#[ignore = "nightly"]
+fn models_work_on_the_newest_python() {
+    models_work("python-newest");
+}
