@@ -172,9 +172,10 @@ fn solve(decision: &Decision<'_>, part: &mut Part<'_>) -> Result<(), Failure> {
         }
         Some(Solved::Valid) => Finding::valid(NAME, ""),
         Some(Solved::Void(step, seen)) => decision.undecided(history, &Doubt::Void(step, seen)),
-        Some(Solved::Refuted(op, closest)) => {
+        Some(Solved::Refuted { op, closest, by_summary }) => {
             let mut anomaly = anomaly(decision, history, op, closest.as_ref())?;
             anomaly.explain.push(explain::unknown_outcomes(history, op, part.unknown));
+            anomaly.explain.extend(closest.is_none().then(|| explain::not_replayed(by_summary)));
             Finding::invalid(NAME, vec![anomaly])
         }
     };

@@ -17,7 +17,13 @@ const SAMPLES: usize = 3;
 pub(super) enum Solved<'h> {
     Valid,
     /// No order explains this operation.
-    Refuted(Op<'h>, Option<Closest<'h>>),
+    Refuted {
+        op: Op<'h>,
+        /// `None` if no order could be replayed up to the operation.
+        closest: Option<Closest<'h>>,
+        /// Whether a summary of states refuted it, and not the search of exact states.
+        by_summary: bool,
+    },
     /// There is an order, but the model returns nothing where the system returned this.
     Void(Question, Value),
     Undecided,
@@ -100,7 +106,7 @@ impl<'h> Solver<'h> {
             };
         }
         match answer.get("refuted").and_then(|number| self.op(number)) {
-            Some(op) => self.refuted(session, op, answer.get("closest")).map(Some),
+            Some(op) => self.refuted(session, op, &answer).map(Some),
             None => Ok(answer.get("undecided").map(|_| Solved::Undecided)),
         }
     }
@@ -137,13 +143,14 @@ impl<'h> Solver<'h> {
         &mut self,
         session: &mut Session,
         op: Op<'h>,
-        closest: Option<&Value>,
+        refutation: &Value,
     ) -> Result<Solved<'h>, Failure> {
-        let Some(order) = closest.and_then(|order| self.order(order)) else {
-            return Ok(Solved::Refuted(op, None));
+        let by_summary = refutation.get("by_summary").and_then(Value::bool) == Some(true);
+        let Some(order) = refutation.get("closest").and_then(|order| self.order(order)) else {
+            return Ok(Solved::Refuted { op, closest: None, by_summary });
         };
         let Ok((mut path, state)) = replay::follow(session, &order)? else {
-            return Ok(Solved::Refuted(op, None));
+            return Ok(Solved::Refuted { op, closest: None, by_summary });
         };
         let seen = op.ret().unwrap_or_default();
         let question = replay::question(session, state, op, Some(&seen));
@@ -165,7 +172,7 @@ impl<'h> Solver<'h> {
             expected: expected.iter().map(|it| it.example(&ANY_VALUE.into())).collect(),
             state: session.describe(state),
         };
-        Ok(Solved::Refuted(op, Some(closest)))
+        Ok(Solved::Refuted { op, closest: Some(closest), by_summary })
     }
 }
 

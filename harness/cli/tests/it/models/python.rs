@@ -59,6 +59,23 @@ fn many_unknown_ids_explain_new_rows_but_no_lost_one() {
 }
 
 #[test]
+fn a_refutation_without_a_replay_is_marked() {
+    let unknown: Vec<String> = (0..6).map(|n| format!("create {n} -> ?")).collect();
+    let mut first = vec!["create 99 -> 1", "create 98 -> 2"];
+    first.extend(unknown.iter().map(String::as_str));
+    first.push("take -> ?");
+    let with = |last: &[&str]| check("Ids", &[first.as_slice(), last].concat());
+    // A summary lets one `take` remove both rows, so it refutes a step that no order reaches.
+    with(&["get 1 -> null", "get 2 -> null", "get 1 -> 77"])
+        .exits(1)
+        .says("a summary of the model's states refuted this result")
+        .says("no replay confirms that");
+    let replayed = with(&["get 1 -> 77"]);
+    replayed.exits(1).says("the closest order");
+    assert!(!replayed.out.contains("no replay"), "{}", replayed.out);
+}
+
+#[test]
 fn an_unknown_id_is_not_null() {
     let tickets = project().join("docs/examples/models/tickets.py").display().to_string();
     check_with(&tickets, &["create 1 -> 1", "create 2 -> ?", "assign -> null"], &[]).exits(1);

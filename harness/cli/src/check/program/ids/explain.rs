@@ -104,7 +104,7 @@ fn without(value: &Value, parts: &BTreeSet<&Value>) -> Value {
     }
 }
 
-/// The last line of an explanation. `ids` is the number of results that no client received.
+/// The line about unknown outcomes. `ids` is the number of results that no client received.
 pub(super) fn unknown_outcomes(history: &History, blamed: Op<'_>, ids: usize) -> String {
     let has_begun = |op: &Op<'_>| op.status() == Status::Info && op.inv_rank() < blamed.res_rank();
     let which = match history.ops().filter(has_begun).count() {
@@ -116,6 +116,12 @@ pub(super) fn unknown_outcomes(history: &History, blamed: Op<'_>, ids: usize) ->
         0 => which,
         _ => which + ", whichever results of the recorded types the server chose",
     }
+}
+
+/// The line for a refutation that no replay confirms.
+pub(super) fn not_replayed(by_summary: bool) -> String {
+    let source = if by_summary { "a summary" } else { "a symbolic search" };
+    format!("{source} of the model's states refuted this result; no replay confirms that")
 }
 
 /// A solver's finding about one key, with the statistics that a search has.

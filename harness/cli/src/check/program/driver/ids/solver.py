@@ -31,6 +31,7 @@ class Solver:
 
     - `order`: operations to replay. If the replay fails, danso asks for more.
     - `refuted`: the operation that no order explains, with the `closest` order before it if one was found.
+      `by_summary` is false if the exhaustive search refuted it.
     - `undecided`: all searches have ended.
 
     A `cause` continues "the model …".
@@ -57,8 +58,9 @@ class Solver:
         machine, local = self.machine, self.repair.search()
         if not machine.history.required:
             yield {"order": []}
+        summaries = Summaries(machine, self.repair.suspect).search()
         searches: list[Generator[list[Outcome] | None, None, Op]]
-        searches = [local, Summaries(machine, self.repair.suspect).search(), exhaustive(machine)]
+        searches = [local, summaries, exhaustive(machine)]
         turns = dict(zip(searches, TURNS))
         while turns:
             for search, turn in list(turns.items()):
@@ -74,7 +76,7 @@ class Solver:
                     del turns[search]
                 except StopIteration as stop:
                     yield from self.approach(local)
-                    yield self.refutation(stop.value)
+                    yield self.refutation(stop.value, search is summaries)
                     return
             if list(turns) == [local] and self.repair.stalled > 100 * MAX_STALLED:
                 return
@@ -88,9 +90,9 @@ class Solver:
                     break
                 yield None
 
-    def refutation(self, op: Op) -> dict[str, object]:
+    def refutation(self, op: Op, by_summary: bool) -> dict[str, object]:
         best = self.repair.best
         if best and -best.score[0] > op.completed:
             return {"undecided": True, "cause": "gives different answers in two searches"}
         closest = self.machine.order(best.outcomes()) if best and -best.score[0] == op.completed else None
-        return {"refuted": op.number, "closest": closest}
+        return {"refuted": op.number, "closest": closest, "by_summary": by_summary}
