@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::json::{AsJson, FromJson, in_map, out_map};
 use super::{FORMAT, ReadError, check_format};
 use crate::plan::{Expect, LoadPlan, Resilience, TargetPlan, WorkloadPlan};
+use crate::stored::RunOptions;
 use crate::{
     Fault, FaultId, Injection, NodeId, Nodes, Plan, Schedule, Start, Time, Value, Verdict,
 };
@@ -185,11 +186,13 @@ fn store_injection(injection: &Injection) -> StoredInjection<AsJson<'_>> {
 /// Reads `plan.json`.
 ///
 /// # Errors
-/// If it is not a plan of this format.
+/// If it is not a plan of this format, or has the rules of a later release.
 pub fn read(bytes: &[u8]) -> Result<Plan, ReadError> {
     let stored: Stored<String, FromJson> =
         serde_json::from_slice(bytes).map_err(|e| ReadError::json(&e))?;
     check_format(stored.format)?;
+    let options = in_map(stored.target.params);
+    RunOptions::check_version(&options).map_err(ReadError::whole)?;
     let mut injections = Vec::with_capacity(stored.schedule.len());
     for injection in stored.schedule {
         injections.push(load_injection(injection)?);
@@ -203,11 +206,7 @@ pub fn read(bytes: &[u8]) -> Result<Plan, ReadError> {
     Ok(Plan {
         name: stored.name,
         seed: stored.seed,
-        target: TargetPlan {
-            name: stored.target.name,
-            options: in_map(stored.target.params),
-            seeds: stored.node_seeds,
-        },
+        target: TargetPlan { name: stored.target.name, options, seeds: stored.node_seeds },
         workload: WorkloadPlan {
             name: stored.workload.name,
             params: in_map(stored.workload.params),

@@ -26,6 +26,24 @@ impl Rules {
     /// The longest deadline.
     pub const MAX_DEADLINE: Duration = Duration::from_secs(3600);
 
+    /// Fails unless this danso knows the version of these rules. Under others, the run could get a
+    /// wrong verdict.
+    pub(super) fn check_version(stored: &Value) -> Result<(), String> {
+        match stored.get("version").and_then(Value::int) {
+            Some(version) if version > VERSION => Err(format!(
+                "the plan has version {version} of the run rules, but danso {} knows them only up \
+                 to version {VERSION}: upgrade danso",
+                env!("CARGO_PKG_VERSION")
+            )),
+            Some(2..) => Ok(()),
+            _ => {
+                Err("the plan's `run rules` have no valid `version`: restore the file, or make a \
+                      new plan with `danso plan`"
+                    .to_owned())
+            }
+        }
+    }
+
     pub(super) fn from_stored(stored: &Value) -> Rules {
         let ms = stored.get("deadline-ms").and_then(Value::int);
         let deadline = ms.and_then(|ms| u64::try_from(ms).ok()).map(Duration::from_millis);

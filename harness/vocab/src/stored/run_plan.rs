@@ -72,6 +72,11 @@ impl RunOptions {
         RunOptions::from_stored(plan.target.options.clone())
     }
 
+    /// Fails if this danso cannot follow the rules in these stored options.
+    pub(crate) fn check_version(options: &BTreeMap<String, Value>) -> Result<(), String> {
+        options.get(RULES).map_or(Ok(()), Rules::check_version)
+    }
+
     /// Decodes stored options.
     pub fn from_stored(mut options: BTreeMap<String, Value>) -> RunOptions {
         // Without their source, `settings` is an option of the target.
