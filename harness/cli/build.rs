@@ -2,8 +2,5 @@
 
 fn main() {
     println!("cargo::rerun-if-changed=../../targets/external");
-    for part in ["start", "guides", "guarantees", "reference", "systems", "project"] {
-        println!("cargo::rerun-if-changed=../../docs/{part}");
-    }
     println!("cargo::rerun-if-changed=build.rs");
 }

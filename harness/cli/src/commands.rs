@@ -39,7 +39,14 @@ use self::exit::Exit;
 use crate::terminal;
 use crate::terminal::github::{self, Stream};
 
-/// The command line of the binary `danso`. Call it first in `main`.
+/// [`main`] with the pages of the manual. `manual` returns the text of a file of `docs/`.
+#[doc(hidden)]
+pub fn main_with_manual(manual: fn(&str) -> Option<&'static str>) -> ExitCode {
+    crate::common::manual::provide(manual);
+    main()
+}
+
+/// The command line of the binary `danso`, without the pages of its manual. Call it first in `main`.
 // Not `#[tokio::main]`: a rootless network needs a process that is still single-threaded.
 pub fn main() -> ExitCode {
     if let Some(exit) = danso_sandbox::internal::serve() {

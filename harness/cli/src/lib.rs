@@ -4,7 +4,7 @@
 //! [`Test`] is the entry point: from a `#[test]`, against a bundled system, one described in a test
 //! file, or your own. `danso::prelude` has the items needed to write workloads, models, clients and
 //! targets. The binary `danso` is this library with a command line, and the only part that depends
-//! on all others, prints, exits and reads the environment.
+//! on all others, prints and exits.
 
 mod check;
 mod commands;
@@ -18,7 +18,7 @@ mod suite;
 mod terminal;
 mod testing;
 
-pub use commands::main;
+pub use commands::{main, main_with_manual};
 pub use testing::{Error, Load, Report, Subject, Test};
 
 /// [`Target`](target::Target): the definition of one kind of system; [`Client`](target::Client): one

@@ -86,7 +86,8 @@ fn unknown(words: &[String]) -> anyhow::Error {
     let command = Cli::command();
     let word = words.join(" ");
     let commands = command.get_subcommands().map(clap::Command::get_name);
-    let mut known: Vec<&str> = commands.chain(pages().iter().map(|page| page.topic)).collect();
+    let pages = pages();
+    let mut known: Vec<&str> = commands.chain(pages.iter().map(|page| &*page.topic)).collect();
     known.sort();
     known.dedup();
     if let Some(name) = anomaly::similar(&word, &known) {
@@ -114,7 +115,7 @@ fn about(word: &str) -> Vec<String> {
     let found = |headings| {
         let counted = pages().into_iter().map(|page| (count(&page, headings), page.topic));
         let mut found: Vec<_> = counted.filter(|(count, _)| *count > 0).collect();
-        found.sort_by_key(|(count, topic)| (std::cmp::Reverse(*count), *topic));
+        found.sort_by_key(|(count, topic)| (std::cmp::Reverse(*count), topic.clone()));
         found
     };
     let found = Some(found(true)).filter(|found| !found.is_empty()).unwrap_or_else(|| found(false));

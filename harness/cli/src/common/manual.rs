@@ -1,21 +1,26 @@
 //! The manual, which is part of the binary: an installed danso has no checkout.
 //!
 //! Its parts and their pages are those of `docs/SUMMARY.md`, from which mdBook builds the site.
+//! `main.rs` embeds the files, so that an edit of one does not recompile this library.
 
 use std::path::Path;
+use std::sync::OnceLock;
 
-use include_dir::{Dir, include_dir};
+/// Returns the text of the file at a path from `docs/`.
+pub(crate) type Source = fn(&str) -> Option<&'static str>;
 
-const CONTENTS: &str = include_str!("../../../../docs/SUMMARY.md");
+static SOURCE: OnceLock<Source> = OnceLock::new();
 
-static FOLDERS: [(&str, Dir<'_>); 6] = [
-    ("start", include_dir!("$CARGO_MANIFEST_DIR/../../docs/start")),
-    ("guides", include_dir!("$CARGO_MANIFEST_DIR/../../docs/guides")),
-    ("guarantees", include_dir!("$CARGO_MANIFEST_DIR/../../docs/guarantees")),
-    ("reference", include_dir!("$CARGO_MANIFEST_DIR/../../docs/reference")),
-    ("systems", include_dir!("$CARGO_MANIFEST_DIR/../../docs/systems")),
-    ("project", include_dir!("$CARGO_MANIFEST_DIR/../../docs/project")),
-];
+/// Provides the files of the manual. Until then it has no pages.
+pub(crate) fn provide(source: Source) {
+    SOURCE.get_or_init(|| source);
+}
+
+fn file(path: &str) -> Option<&'static str> {
+    #[cfg(test)]
+    provide(tests::from_checkout);
+    SOURCE.get()?(path)
+}
 
 /// Former and other names of topics, each with the topic that it selects.
 const ALIASES: &[(&str, &str)] = &[
@@ -34,7 +39,7 @@ pub(crate) struct Page {
     /// The title of its part.
     pub(crate) part: &'static str,
     /// The topic that selects it: its file name without the extension, or the folder of a README.
-    pub(crate) topic: &'static str,
+    pub(crate) topic: String,
     /// Its title in the table of contents.
     pub(crate) title: &'static str,
     /// Its text, in Markdown.
@@ -48,10 +53,9 @@ pub(crate) fn pages() -> Vec<Page> {
         part = line.strip_prefix("# ").unwrap_or(part);
         let link = line.trim().strip_prefix("- [")?.strip_suffix(')')?;
         let (title, path) = link.split_once("](")?;
-        let (topic, text) = embedded(path)?;
-        Some(Page { part, topic, title, text })
+        Some(Page { part, topic: topic_of(path)?.to_lowercase(), title, text: file(path)? })
     };
-    CONTENTS.lines().filter_map(page).collect()
+    file("SUMMARY.md").unwrap_or_default().lines().filter_map(page).collect()
 }
 
 /// The page with this topic or alias, in any letter case, or with the path that a link shows.
@@ -69,30 +73,21 @@ pub(crate) fn topic_of(path: &str) -> Option<&str> {
     named.file_name()?.to_str()
 }
 
-/// The topic and the text of the page at this path from `docs/`.
-fn embedded(path: &str) -> Option<(&str, &'static str)> {
-    Some(match path.split_once('/')? {
-        ("..", "ARCHITECTURE.md") => ("architecture", include_str!("../../../../ARCHITECTURE.md")),
-        ("..", "CONTRIBUTING.md") => ("contributing", include_str!("../../../../CONTRIBUTING.md")),
-        ("..", "CHANGELOG.md") => ("changelog", include_str!("../../../../CHANGELOG.md")),
-        (folder, file) => {
-            let (_, files) = FOLDERS.iter().find(|(name, _)| *name == folder)?;
-            (topic_of(path)?, files.get_file(file)?.contents_utf8()?)
-        }
-    })
-}
-
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeSet;
 
     use super::*;
 
+    pub(super) fn from_checkout(path: &str) -> Option<&'static str> {
+        Some(std::fs::read_to_string(danso_testing::root().join("docs").join(path)).ok()?.leak())
+    }
+
     #[test]
     fn every_file_is_listed_in_the_part_of_its_folder() {
-        for (folder, files) in &FOLDERS {
-            for file in files.files() {
-                let path = format!("{folder}/{}", file.path().display());
+        for folder in &["start", "guides", "guarantees", "reference", "systems", "project"] {
+            for file in danso_testing::root().join("docs").join(folder).read_dir().unwrap() {
+                let path = format!("{folder}/{}", file.unwrap().file_name().display());
                 let page = topic_of(&path).and_then(page);
                 let page = page.unwrap_or_else(|| panic!("docs/SUMMARY.md lacks {path}"));
                 assert_eq!(page.part.to_lowercase(), *folder, "{path}");
@@ -103,9 +98,9 @@ mod tests {
 
     #[test]
     fn every_entry_and_alias_has_a_name_of_its_own_and_a_page() {
-        let topics: BTreeSet<_> = pages().iter().map(|page| page.topic).collect();
-        assert_eq!(topics.len(), CONTENTS.matches("- [").count());
-        for (alias, topic) in ALIASES {
+        let topics: BTreeSet<_> = pages().into_iter().map(|page| page.topic).collect();
+        assert_eq!(topics.len(), file("SUMMARY.md").unwrap().matches("- [").count());
+        for &(alias, topic) in ALIASES {
             assert!(!topics.contains(alias) && topics.contains(topic), "{alias}");
         }
     }

@@ -28,7 +28,7 @@ pub(crate) enum LookupError {
         "a target of the kind `{kind}` needs a test file that describes it; `danso new target \
          my-system` writes one, and `danso help {topic}` explains it"
     )]
-    NeedsTestFile { kind: String, topic: &'static str },
+    NeedsTestFile { kind: String, topic: String },
     /// The target rejected its options.
     #[error("{0}")]
     InvalidOptions(String),
@@ -57,7 +57,7 @@ pub(crate) fn target(name: &str) -> Result<&'static TargetSpec, LookupError> {
         let topic = pages().into_iter().map(|page| page.topic).find(|topic| *topic == name);
         LookupError::NeedsTestFile {
             kind: name.to_owned(),
-            topic: topic.unwrap_or(TEST_FILE_TOPIC),
+            topic: topic.unwrap_or_else(|| TEST_FILE_TOPIC.to_owned()),
         }
     })
 }

@@ -200,7 +200,7 @@ fn inline(text: &str) -> String {
             out += &inline(label);
             let page = target.split('#').next().and_then(topic_of).and_then(page);
             match page.map(|page| page.topic) {
-                Some(topic) if !label.contains(topic) => {
+                Some(topic) if !label.contains(&topic) => {
                     let _ = write!(out, " (danso\u{a0}help\u{a0}{topic})");
                 }
                 None if target.starts_with("http") => {
