@@ -8,10 +8,13 @@ use danso::vocab::Verdict;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::harness::{conclusive, counted, danso, project, quick, results, shell, turn};
+use crate::harness::{conclusive, counted, danso, project, results, shell, turn};
 
 /// The commits, and the numbers of their run folders.
-const RELEASES: [(&str, usize); 2] = [("61b86b71", 10), ("35cfd464", 16)];
+const RELEASES: [(&str, usize); 3] = [("61b86b71", 10), ("35cfd464", 16), ("82139489", 20)];
+
+/// The call of the recorded shop.
+const CALL: &str = "shop -> payments POST /charges";
 
 fn folder() -> PathBuf {
     project().join("harness/cli/tests/it/released")
@@ -38,6 +41,10 @@ fn judgement(results: &Value) -> Value {
     json!([results["verdict"], names, effects.collect::<Vec<_>>()])
 }
 
+fn exit_code(results: &Value) -> i32 {
+    ["valid", "invalid", "unknown"].iter().position(|it| results["verdict"] == *it).unwrap() as i32
+}
+
 #[test]
 fn run_folders_keep_their_verdicts() {
     for (release, count) in RELEASES {
@@ -49,7 +56,7 @@ fn run_folders_keep_their_verdicts() {
             println!("{release}/{name}");
             let stored = results(&dir.join(name));
             let checked = danso(dir, &["check", name, "--json", "--trust"]);
-            checked.exits(i32::from(stored["verdict"] == "invalid"));
+            checked.exits(exit_code(&stored));
             assert_eq!(judgement(&serde_json::from_str(&checked.out).unwrap()), judgement(&stored));
             danso(dir, &["report", name]).exits(0);
         }
@@ -80,7 +87,8 @@ fn phases(run: &Path) -> Vec<(Value, Vec<Value>)> {
 fn replay(release: &str, name: &str) {
     println!("{release}/{name}");
     let (_turn, dir) = (turn(), copy(release));
-    counted(dir.path(), 10, &["replay", name, "-n", "1"]).exits(0);
+    let code = exit_code(&results(&dir.path().join(name)));
+    counted(dir.path(), 10, &["replay", name, "-n", "1"]).exits(code);
     let replayed = shell(dir.path(), "find danso-runs -name history.jsonl -printf %h").out;
     let runs = [name, replayed.as_str()].map(|run| dir.path().join(run));
     let [stored, new] = runs.each_ref().map(|run| read_json(&run.join("plan.json")));
@@ -107,13 +115,11 @@ fn replay(release: &str, name: &str) {
 
 #[test]
 fn stored_plans_keep_their_operations_and_schedules() {
-    if quick() {
-        return;
-    }
     replay("61b86b71", "append");
     replay("61b86b71", "read-only");
     replay("35cfd464", "rate");
     replay("35cfd464", "kills");
+    replay("82139489", "read-only");
 }
 
 #[test]
@@ -128,9 +134,6 @@ fn more_stored_plans_keep_their_operations_and_schedules() {
 
 #[test]
 fn a_hunt_continues_from_a_stored_corpus() {
-    if quick() {
-        return;
-    }
     for (release, _) in RELEASES {
         let (_turn, dir) = (turn(), copy(release));
         let known = || {
@@ -146,10 +149,67 @@ fn a_hunt_continues_from_a_stored_corpus() {
     }
 }
 
+#[test]
+fn a_hunt_keeps_the_calls_of_a_stored_corpus() {
+    let (_turn, dir) = (turn(), copy("82139489"));
+    let corpus = || read_json(&dir.path().join("calls-corpus/fixed/corpus.json"));
+    let before = corpus();
+    let hunt = "$DANSO hunt calls/fixed.toml --budget 20s --jobs 1 --corpus calls-corpus --seed 3";
+    let ran = conclusive(|| shell(dir.path(), hunt));
+    if ran.lacks_fault() {
+        return;
+    }
+    ran.exits(0);
+    let after = corpus();
+    let [before, after] = [&before, &after].map(|it| &it["crash_points"]["shop"][CALL]);
+    assert!(before["call"]["has-effect"] == true && after["call"]["has-effect"] == true);
+    assert!(after["runs"].as_u64() > before["runs"].as_u64(), "{after}");
+}
+
+#[test]
+fn recorded_calls_explain_an_anomaly() {
+    let dir = copy("82139489");
+    let stored = std::fs::read_to_string(dir.path().join("lost-reply/calls.jsonl")).unwrap();
+    let calls = danso::vocab::codec::calls::read(stored.as_bytes()).unwrap();
+    assert_eq!(calls.len(), stored.lines().count() - 1);
+    danso(dir.path(), &["check", "lost-reply"]).exits(1).says("POST /charges");
+}
+
+#[test]
+fn a_plan_with_unknown_rules_is_rejected() {
+    let dir = copy("82139489");
+    let path = dir.path().join("rate/plan.json");
+    for (version, advice) in [(json!(99), "upgrade danso"), (json!("x"), "restore the file")] {
+        let mut plan = read_json(&path);
+        plan["target"]["params"]["run rules"]["version"] = version;
+        std::fs::write(&path, plan.to_string()).unwrap();
+        for args in
+            [["check", "rate"], ["report", "rate"], ["replay", "rate"], ["run", "rate/plan.json"]]
+        {
+            danso(dir.path(), &args).exits(254).says("plan.json").says(advice);
+        }
+    }
+}
+
+#[test]
+fn the_version_is_that_of_the_changelog_and_of_no_earlier_release() {
+    let printed = danso(&project(), &["--version"]).out;
+    let version = printed.trim().strip_prefix("danso ").unwrap();
+    let changelog = std::fs::read_to_string(project().join("CHANGELOG.md")).unwrap();
+    assert_eq!(changelog.lines().find_map(|line| line.strip_prefix("## ")), Some(version));
+    for (release, _) in RELEASES {
+        let stored = results(&folder().join(release).join("rate"));
+        let released = stored["environment"]["danso"].as_str().unwrap();
+        assert_ne!(released, version, "raise the version in Cargo.toml: {release} has this one");
+    }
+}
+
 /// The tests of `json` compare the output of the commands with the manual.
 #[test]
 fn json_fields_keep_their_names_and_types() {
-    for line in include_str!("35cfd464/json-fields.tsv").lines() {
+    let added =
+        [include_str!("35cfd464/json-fields.tsv"), include_str!("82139489/json-fields.tsv")];
+    for line in added.into_iter().flat_map(str::lines) {
         let words: Vec<_> = line.split('\t').collect();
         let field = (words[1].to_owned(), words[2].to_owned());
         assert!(crate::json::table(words[0]).contains(&field), "{line}");
@@ -158,9 +218,11 @@ fn json_fields_keep_their_names_and_types() {
 
 #[test]
 fn a_python_program_works() {
-    let (_turn, dir) = (turn(), copy("35cfd464"));
     let path = format!("PYTHONPATH='{}'", project().join("harness/python").display());
-    shell(dir.path(), &format!("{path} DANSO_BIN=$DANSO python3 -B program.py")).exits(0);
+    for release in ["35cfd464", "82139489"] {
+        let (_turn, dir) = (turn(), copy(release));
+        shell(dir.path(), &format!("{path} DANSO_BIN=$DANSO python3 -B program.py")).exits(0);
+    }
 }
 
 #[test]

@@ -194,3 +194,21 @@ const _: () = {
 const _: () = {
     use danso::workloads::watch::WORKLOAD;
 };
+
+// 82139489
+const _: () = {
+    use danso::checkers::late::{MISSING, PERMANENT, STATES, stat};
+};
+const _: () = {
+    use danso::target::{Printed, Version};
+};
+const _: () = {
+    use danso::vocab::codec::call_row::{CallRow, RowKind};
+    use danso::vocab::codec::calls::{head, line, read};
+    use danso::vocab::codec::saga_row::{RowResult, SagaRow};
+};
+const _: () = {
+    use danso::workloads::late::{Repetition, Round, bound, measuring, repetition};
+};
+const _: fn(&mut danso::vocab::Rng) -> u64 = |rng| rng.shared_in_burst(|rng| rng.below(2));
+const _: fn() -> std::process::ExitCode = danso::main;
