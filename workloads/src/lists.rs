@@ -139,6 +139,8 @@ fn values(op: Op<'_>, keys: &Keys) -> Option<Vec<(Value, Value)>> {
 
 #[cfg(test)]
 mod tests {
+    use danso_testing::assert_coverage;
+    use danso_testing::random::reduced;
     use danso_vocab::{Params, Rng};
 
     use super::*;
@@ -301,7 +303,7 @@ mod tests {
     #[test]
     fn random_histories_are_judged_as_by_brute_force() {
         let (mut rng, mut counts) = (Rng::new(1), [0, 0]);
-        for _ in 0..3_000 {
+        for _ in 0..reduced(3_000) {
             let history = random(&mut rng);
             let finding = check(&history);
             if finding.verdict == Verdict::Unknown {
@@ -314,6 +316,6 @@ mod tests {
             assert_eq!(finding.verdict == Verdict::Valid, is_valid, "{ops:#?}\n{finding:?}");
             counts[usize::from(is_valid)] += 1;
         }
-        assert!(counts.iter().all(|count| *count > 300), "{counts:?}");
+        assert_coverage!(counts.iter().all(|count| *count > 300), "{counts:?}");
     }
 }

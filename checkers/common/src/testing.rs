@@ -40,18 +40,6 @@ enum Stage {
     Done(Outcome),
 }
 
-/// The number of cases: `DANSO_FUZZ_CASES` if it is set, otherwise `cases`.
-pub fn cases(cases: u64) -> u64 {
-    let given = std::env::var("DANSO_FUZZ_CASES").ok();
-    given.and_then(|text| text.parse().ok()).unwrap_or(cases)
-}
-
-/// The seed of random cases: `DANSO_FUZZ_SEED` if it is set, otherwise `seed`.
-pub fn seed(seed: u64) -> u64 {
-    let given = std::env::var("DANSO_FUZZ_SEED").ok();
-    given.and_then(|text| text.parse().ok()).unwrap_or(seed)
-}
-
 /// The process and the time of an effect.
 #[derive(Clone, Copy)]
 pub struct At {

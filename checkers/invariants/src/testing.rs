@@ -3,8 +3,10 @@
 use std::collections::BTreeSet;
 use std::hash::Hash;
 
-use danso_checkers_common::testing::{Shape, cases, history, seed, show};
+use danso_checkers_common::testing::{Shape, history, show};
 use danso_linearizable::shrink::{restrict, shrink_any};
+use danso_testing::assert_coverage;
+use danso_testing::random::{cases, seed};
 use danso_vocab::{Checker, Event, History, Limits, Op, Rng, Time, Verdict};
 use rustc_hash::FxHashSet;
 
@@ -20,7 +22,7 @@ pub(crate) fn never_refutes(checker: &dyn Checker, count: u64, events: Events) {
         assert_ne!(finding.verdict, Verdict::Invalid, "{}\n{}", finding.reason, show(&history));
         valid += u32::from(finding.verdict == Verdict::Valid);
     }
-    assert!(valid > 50, "{valid}");
+    assert_coverage!(valid > 50, "{valid}");
 }
 
 /// The checker refutes the same histories as the oracle, and finds each of its anomalies.
@@ -42,7 +44,7 @@ pub(crate) fn agrees_with_oracle(
         found.extend(finding.anomalies.into_iter().map(|anomaly| anomaly.name));
     }
     let never: Vec<_> = checker.anomalies().iter().filter(|name| !found.contains(**name)).collect();
-    assert!(never.is_empty(), "{never:?}");
+    assert_coverage!(never.is_empty(), "{never:?}");
 }
 
 /// Whether a sequential store can perform all acknowledged operations, and any of the others, in an
@@ -121,5 +123,5 @@ fn shrinks_faithfully(checker: &dyn Checker, history: &History) -> bool {
 pub(crate) fn all_shrink_faithfully(checker: &dyn Checker, draw: impl Fn(&mut Rng) -> History) {
     let mut rng = Rng::new(seed(5));
     let smaller = (0..cases(150)).filter(|_| shrinks_faithfully(checker, &draw(&mut rng))).count();
-    assert!(smaller > 5, "{}: {smaller}", checker.name());
+    assert_coverage!(smaller > 5, "{}: {smaller}", checker.name());
 }

@@ -9,8 +9,9 @@ mod strengths;
 use std::collections::BTreeMap;
 
 use danso_checkers_common::limits::LimitExceeded;
-use danso_checkers_common::testing::{cases, events_of, seed, show};
+use danso_checkers_common::testing::{events_of, show};
 use danso_checkers_common::truth;
+use danso_testing::random::{cases, seed};
 use danso_vocab::codec::history::{Options, read};
 use danso_vocab::{
     Checker, Finding, History, IsolationLevel, IsolationLevels, LevelStatus, Limits, Rng, Stop,

@@ -1,5 +1,6 @@
-use danso_checkers_common::testing::{At, Shape, cases, events};
+use danso_checkers_common::testing::{At, Shape, events};
 use danso_checkers_common::truth;
+use danso_testing::random::cases;
 use danso_vocab::codec::json;
 use danso_vocab::{
     Call, Checker, Event, Figure, History, Limits, Outcome, Process, Rng, Time, Value, Verdict,

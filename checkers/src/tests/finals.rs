@@ -1,6 +1,8 @@
 //! Reads that are marked as final, in histories that name no nodes.
 
-use danso_checkers_common::testing::{Script, cases, seed, show};
+use danso_checkers_common::testing::{Script, show};
+use danso_testing::assert_coverage;
+use danso_testing::random::{cases, seed};
 use danso_vocab::{Call, Finding, History, Limits, Marks, Rng, Status, Value, Verdict};
 
 use crate::registry::find;
@@ -75,7 +77,7 @@ fn a_history_is_valid_exactly_if_every_final_read_shows_all_acknowledged_updates
         assert_eq!(finding.verdict, want, "{model}: {}\n{}", finding.reason, show(&history));
         seen[usize::from(is_complete)] += 1;
     }
-    assert!(seen.iter().all(|count| *count > 500), "{seen:?}");
+    assert_coverage!(seen.iter().all(|count| *count > 500), "{seen:?}");
 }
 
 #[test]

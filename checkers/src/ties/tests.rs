@@ -3,7 +3,8 @@
 
 use std::convert::Infallible;
 
-use danso_checkers_common::testing::{Shape, cases, events, history, mutate, seed, show};
+use danso_checkers_common::testing::{Shape, events, history, mutate, show};
+use danso_testing::random::{cases, seed};
 use danso_vocab::{Call, History, Limits, Op, Rng, Status, Value, Verdict};
 
 use super::{untie, variants};

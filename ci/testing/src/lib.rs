@@ -4,6 +4,7 @@
 pub mod histories;
 pub mod lock;
 mod log;
+pub mod random;
 mod retry;
 mod skip;
 pub mod wait;

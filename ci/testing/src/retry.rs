@@ -1,7 +1,7 @@
 //! Tests that depend on how real processes interleave, and may need another attempt.
 //!
 //! Each retry is printed, appended to the file that `DANSO_RETRY_LOG` names, and listed by
-//! `ci/count-skips`, so that a test that becomes less reliable is noticed before it fails.
+//! `ci/test`, so that a test that becomes less reliable is noticed before it fails.
 
 use crate::log;
 
@@ -33,7 +33,7 @@ mod tests {
 
     use super::*;
 
-    /// Runs [`example`] as `ci/test` does. Returns whether it passed, and the list of retries.
+    /// Runs [`example`] as `ci/nightly` does. Returns whether it passed, and the list of retries.
     fn run_example(failures: u32) -> (bool, String) {
         let output = Command::new("bash")
             .args(["-ec", ". ci/count-skips; \"$0\" --exact retry::tests::example"])

@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use danso_checkers_common::testing::{self, Script, Shape};
+use danso_testing::assert_coverage;
+use danso_testing::random::cases;
 use danso_vocab::{Call, Checker, Finding, History, Limits, Op, OpId, Rng, Status, Value, Verdict};
 
 use super::HashChain;
@@ -147,7 +149,7 @@ fn change(rng: &mut Rng, value: &mut Value) -> bool {
 fn anomalies_are_those_of_the_definition() {
     let mut rng = Rng::new(1).split("hash-chain");
     let mut tally = BTreeMap::<&str, u32>::new();
-    for case in 0..testing::cases(20_000) {
+    for case in 0..cases(20_000) {
         let history = draw(&mut rng);
         let (wanted, undecided) = oracle(&history);
         let finding = check(&history);
@@ -166,7 +168,7 @@ fn anomalies_are_those_of_the_definition() {
         }
     }
     println!("{tally:?}");
-    assert!(tally.len() == 9 && tally.values().all(|count| *count > 20), "{tally:?}");
+    assert_coverage!(tally.len() == 9 && tally.values().all(|count| *count > 20), "{tally:?}");
 }
 
 #[test]

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use danso_checkers_common::testing::cases;
+use danso_testing::assert_coverage;
+use danso_testing::random::cases;
 use danso_vocab::Rng;
 
 use super::*;
@@ -155,7 +156,7 @@ fn classes_are_those_of_all_cycles() {
             assert!(is_found || !exact && implied(*bound), "{}", context());
         }
     }
-    assert!(seen.len() >= 14, "the rarest one has its own test: {seen:?}");
+    assert_coverage!(seen.len() >= 14, "the rarest one has its own test: {seen:?}");
 }
 
 #[test]

@@ -1,7 +1,9 @@
 //! The oracles agree with each other, with the simulated stores, and with recorded truth.
 
-use danso_checkers_common::testing::{Shape, cases, show};
+use danso_checkers_common::testing::{Shape, show};
+use danso_testing::assert_coverage;
 use danso_testing::histories;
+use danso_testing::random::cases;
 use danso_vocab::codec::{history, json};
 use danso_vocab::{History, Rng, Value};
 use ruzstd::decoding::StreamingDecoder;
@@ -31,7 +33,7 @@ fn both_oracles_agree() {
         }
     }
     println!("{seen:?} levels do not hold and hold");
-    assert!(seen.iter().all(|count| *count > 1_000));
+    assert_coverage!(seen.iter().all(|count| *count > 1_000));
 }
 
 #[test]
@@ -49,7 +51,8 @@ fn stores_keep_their_level() {
         weaker[kind.level as usize] += u32::from(fails);
     }
     println!("{weaker:?} histories are not serializable");
-    assert!(weaker[..6].iter().sum::<u32>() > 20 && weaker[6] == 0);
+    assert_coverage!(weaker[..6].iter().sum::<u32>() > 20);
+    assert_eq!(weaker[6], 0);
 }
 
 /// Histories recorded with the truth about one or several levels.

@@ -1,6 +1,6 @@
 //! Comparison with trying every order of versions.
 
-use danso_checkers_common::testing::cases;
+use danso_testing::random::cases;
 use danso_vocab::Rng;
 
 use super::*;

@@ -5,10 +5,10 @@ mod views;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use danso_checkers_common::testing::{
-    Shape, cases, events, events_of, history, mutate, seed, show,
-};
+use danso_checkers_common::testing::{Shape, events, events_of, history, mutate, show};
+use danso_testing::assert_coverage;
 use danso_testing::histories;
+use danso_testing::random::{cases, seed};
 use danso_vocab::codec::history::{Options, read};
 use danso_vocab::{
     Call, Checker, Event, History, LevelStatus, Limits, Op, Outcome, Process, Rng, Status, Time,
@@ -272,7 +272,7 @@ fn levels_are_those_of_brute_force() {
     }
     println!("{seen:#?}");
     for (name, [ruled_out, allowed, undecided]) in seen {
-        assert!(ruled_out > 100 && allowed > 100, "{name}");
+        assert_coverage!(ruled_out > 100 && allowed > 100, "{name}");
         // Even four transactions can have more explanations than are tried, if they write equal values.
         assert!(undecided <= (ruled_out + allowed) / 100_000, "{name}");
     }

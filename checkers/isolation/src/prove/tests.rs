@@ -1,6 +1,8 @@
 //! Proofs say what brute force says, and so does each changed proof that still holds.
 
-use danso_checkers_common::testing::{cases, events_of, show};
+use danso_checkers_common::testing::{events_of, show};
+use danso_testing::assert_coverage;
+use danso_testing::random::cases;
 use danso_vocab::certificate::{Claim, DependencyKind, Rejected, TxnProof};
 use danso_vocab::codec::history::{Options, read};
 use danso_vocab::{Checker, History, Limits, OpId, Rng, Time, Verdict};
@@ -68,8 +70,8 @@ fn proofs_say_what_brute_force_says() {
     println!(
         "{seen:?} false and true: proofs of weak levels, of others, none; {changes:?} changes"
     );
-    assert!(seen.iter().flat_map(|seen| &seen[..2]).all(|count| *count > 50));
-    assert!(changes.iter().all(|count| *count > 500));
+    assert_coverage!(seen.iter().flat_map(|seen| &seen[..2]).all(|count| *count > 50));
+    assert_coverage!(changes.iter().all(|count| *count > 500));
 }
 
 /// Changes a proof at random, or not at all.

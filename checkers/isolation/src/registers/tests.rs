@@ -1,7 +1,9 @@
 //! Every level of random histories, compared with brute force.
 
-use danso_checkers_common::testing::{cases, show};
+use danso_checkers_common::testing::show;
+use danso_testing::assert_coverage;
 use danso_testing::histories;
+use danso_testing::random::cases;
 use danso_vocab::codec::history::{Options, read};
 use danso_vocab::{
     Call, Event, History, Limits, Outcome, Process, Rng, Stop, Time, Value, Verdict,
@@ -102,7 +104,7 @@ fn all_levels_agree_with_brute_force() {
         agrees(&random(&mut rng, shape, StoreConfig { lists: false, ..kind }), &mut seen);
     }
     println!("{seen:?} levels ruled out and allowed");
-    assert!(seen.iter().all(|count| *count > 200));
+    assert_coverage!(seen.iter().all(|count| *count > 200));
 }
 
 #[test]

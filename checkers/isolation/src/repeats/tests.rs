@@ -1,4 +1,5 @@
-use danso_checkers_common::testing::{cases, events_of, seed, show};
+use danso_checkers_common::testing::{events_of, show};
+use danso_testing::random::{cases, seed};
 use danso_vocab::{Checker, Event, History, Limits, Outcome, Rng, Value, Verdict};
 
 use crate::RwRegister;

@@ -1,6 +1,7 @@
 //! The transactions that an anomaly names are invalid on their own.
 
 use danso_checkers_common::testing::Shape;
+use danso_testing::assert_coverage;
 use danso_vocab::certificate::TxnProof;
 use danso_vocab::{Anomaly, Event, Figure, Op, OpId, Outcome};
 
@@ -82,7 +83,7 @@ fn the_named_transactions_violate_the_level_by_brute_force() {
         }
     }
     println!("{seen:#?}, {with_cases} with several cases");
-    assert!(seen.len() > 20 && with_cases > 40, "{seen:?} {with_cases}");
+    assert_coverage!(seen.len() > 20 && with_cases > 40, "{seen:?} {with_cases}");
 }
 
 #[test]
@@ -106,7 +107,7 @@ fn with_assumptions_and_for_lost_updates_the_named_transactions_are_invalid_too(
         }
     }
     for name in ["cyclic-versions", "lost-update", "lost-update-process", "G0"] {
-        assert!(seen.contains_key(name), "{name}: {seen:?}");
+        assert_coverage!(seen.contains_key(name), "{name}: {seen:?}");
     }
 }
 

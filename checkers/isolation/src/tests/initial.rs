@@ -1,5 +1,6 @@
 //! Registers and rows that begin with other values than nil.
 
+use danso_testing::assert_coverage;
 use danso_vocab::{Event, Outcome, codec};
 
 use super::*;
@@ -49,7 +50,7 @@ fn initial_values_take_the_place_of_nil() {
             }
         }
     }
-    assert!(proofs.iter().all(|count| *count > 50), "{proofs:?}");
+    assert_coverage!(proofs.iter().all(|count| *count > 50), "{proofs:?}");
 }
 
 fn from_zero(txns: &[(&str, &str)]) -> Finding {

@@ -1,6 +1,7 @@
 //! Causality on more transactions than brute force can order, and the evidence of each level.
 
-use danso_checkers_common::testing::cases;
+use danso_testing::assert_coverage;
+use danso_testing::random::cases;
 use danso_vocab::{Rng, Stop};
 
 use super::*;
@@ -81,7 +82,7 @@ fn causality_is_what_its_definition_says() {
         assert_eq!(got.is_none(), want, "{got:?}");
         seen[usize::from(want)] += 1;
     }
-    assert!(seen.iter().all(|count| *count > 100), "{seen:?}");
+    assert_coverage!(seen.iter().all(|count| *count > 100), "{seen:?}");
 }
 
 const T0: TxnId = TxnId::from_raw_unchecked(0);

@@ -3,9 +3,11 @@
 use std::borrow::Cow;
 
 use danso_checkers_common::index::Row;
-use danso_checkers_common::testing::{cases, events_of, seed, show};
+use danso_checkers_common::testing::{events_of, show};
 use danso_linearizable::models::CasRegister;
 use danso_linearizable::shrink::restrict;
+use danso_testing::assert_coverage;
+use danso_testing::random::{cases, seed};
 use danso_vocab::{Call, Event, NodeId, Op, Outcome, Process, Time};
 use danso_vocab::{
     Finding, History, HistoryBuilder, IsolationLevels, LevelStatus, Limits, Rng, Value, Verdict,
@@ -124,7 +126,7 @@ fn no_operation_can_be_left_out_of_a_counterexample() {
         }
     }
     println!("{seen:?}");
-    assert!(seen.iter().all(|count| *count > 2), "{seen:?}");
+    assert_coverage!(seen.iter().all(|count| *count > 2), "{seen:?}");
 }
 
 #[test]
@@ -160,7 +162,7 @@ fn none_can_be_left_out_if_values_are_written_often() {
         }
     }
     println!("{seen:?}");
-    assert!(seen.iter().all(|count| *count > 5), "{seen:?}");
+    assert_coverage!(seen.iter().all(|count| *count > 5), "{seen:?}");
 }
 
 #[test]
@@ -232,7 +234,8 @@ fn model(line: &str) -> &'static str {
 #[test]
 fn the_documented_histories_separate_the_levels() {
     let page =
-        include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/guarantees/consistency.md"));
+        std::fs::read_to_string(danso_testing::root().join("docs/guarantees/consistency.md"))
+            .unwrap();
     let mut separated = Vec::new();
     for line in page.lines().filter(|line| line.starts_with("| `") && line.contains("`p1")) {
         let cells: Vec<&str> = line.trim_matches('|').split('|').map(str::trim).collect();
@@ -271,7 +274,8 @@ fn the_documented_histories_separate_the_levels() {
 #[test]
 fn the_documented_objects_have_these_levels() {
     let page =
-        include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/guarantees/consistency.md"));
+        std::fs::read_to_string(danso_testing::root().join("docs/guarantees/consistency.md"))
+            .unwrap();
     let (_, objects) = page.split_once("| object | models | levels |").unwrap();
     let mut seen = 0;
     for line in objects.lines().skip(2).take_while(|line| line.starts_with('|')) {

@@ -3,6 +3,7 @@
 
 use danso_checkers_common::testing::history;
 use danso_linearizable::models::CasRegister;
+use danso_testing::random::exhaustive_ops;
 use danso_vocab::{Call, Event, History, NodeId, Outcome, Process, Time, Value};
 
 use super::settled::{self, Kind};
@@ -86,8 +87,7 @@ impl Begun {
 }
 
 fn visit_all(check: fn(&History)) {
-    let most = std::env::var("DANSO_EXHAUSTIVE_OPS").ok().and_then(|text| text.parse().ok());
-    for left in 1..=most.unwrap_or(3) {
+    for left in 1..=exhaustive_ops(3) {
         let mut begun = Begun {
             check,
             events: Vec::new(),

@@ -1,6 +1,8 @@
 //! The fast paths for unique values agree with the definitions.
 
-use danso_checkers_common::testing::{cases, history, seed, show};
+use danso_checkers_common::testing::{history, show};
+use danso_testing::assert_coverage;
+use danso_testing::random::{cases, seed};
 use danso_vocab::{Event, History, Limits, Rng};
 
 use super::oracle::Small;
@@ -29,7 +31,7 @@ fn unique_values_give_the_same_operations_as_any() {
         assert_eq!((unique.keys, unique.processes), (any.keys, any.processes));
     }
     println!("repeated and unique: {seen:?}");
-    assert!(seen.iter().all(|count| *count > 1_000), "{seen:?}");
+    assert_coverage!(seen.iter().all(|count| *count > 1_000), "{seen:?}");
 }
 
 #[test]
@@ -122,6 +124,6 @@ fn fast_paths_are_sound_on_longer_histories() {
         }
     }
     println!("violated, not found and found: {ranked:?}, {explained:?}");
-    assert!(ranked[0] > 100 && ranked[1] * 100 < ranked[2], "{ranked:?}");
-    assert!(explained.iter().all(|count| *count > 100), "{explained:?}");
+    assert_coverage!(ranked[0] > 100 && ranked[1] * 100 < ranked[2], "{ranked:?}");
+    assert_coverage!(explained.iter().all(|count| *count > 100), "{explained:?}");
 }

@@ -4,7 +4,9 @@
 mod exhaustive;
 pub(super) mod histories;
 
-use danso_checkers_common::testing::{cases, seed, show};
+use danso_checkers_common::testing::show;
+use danso_testing::assert_coverage;
+use danso_testing::random::{cases, seed};
 use danso_vocab::{History, LevelStatus, Limits, Rng, Status, Value, Verdict};
 
 use super::oracle::any_order;
@@ -341,7 +343,7 @@ fn levels_are_what_their_definitions_say(model: &str) {
     }
     println!("{model}: violated, allowed and unknown: {seen:?}");
     for [violated, allowed, unknown] in seen {
-        assert!(violated > 20 && allowed > 20 && unknown * 20 < allowed, "{seen:?}");
+        assert_coverage!(violated > 20 && allowed > 20 && unknown * 20 < allowed, "{seen:?}");
     }
 }
 
@@ -398,5 +400,5 @@ fn growing_counters_show_what_they_must() {
             assert!(want || !is_sequential, "{level}\n{}", show(&history));
         }
     }
-    assert!(seen.iter().flatten().all(|count| *count > 50), "{seen:?}");
+    assert_coverage!(seen.iter().flatten().all(|count| *count > 50), "{seen:?}");
 }

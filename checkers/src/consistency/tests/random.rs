@@ -1,6 +1,8 @@
 //! Random small histories. `DANSO_FUZZ_CASES` sets their number, `DANSO_FUZZ_SEED` the seed.
 
-use danso_checkers_common::testing::{cases, history, seed, show};
+use danso_checkers_common::testing::{history, show};
+use danso_testing::assert_coverage;
+use danso_testing::random::{cases, seed};
 use danso_vocab::{Call, Event, History, Limits, NodeId, Outcome, Process, Rng, Time, Value};
 
 use super::oracle::Small;
@@ -218,10 +220,10 @@ fn levels_are_what_their_definitions_say() {
         seen.iter_mut().zip(allowed).for_each(|(seen, allowed)| seen[usize::from(allowed)] += 1);
     }
     println!("violated and allowed: {seen:?}");
-    assert!(seen.iter().flatten().all(|count| *count > 50), "{seen:?}");
+    assert_coverage!(seen.iter().flatten().all(|count| *count > 50), "{seen:?}");
     // Each level differs from the next one.
     let [.., pram, causal, convergent, sequential] = seen.map(|[_, allowed]| allowed);
-    assert!(pram > causal && causal.min(convergent) > sequential, "{seen:?}");
+    assert_coverage!(pram > causal && causal.min(convergent) > sequential, "{seen:?}");
 }
 
 #[test]
@@ -249,5 +251,5 @@ fn guesses_prove_only_what_holds() {
         }
     }
     println!("unknown, allowed and violated: {seen:?}");
-    assert!(seen[1..].iter().all(|count| *count > 20), "{seen:?}");
+    assert_coverage!(seen[1..].iter().all(|count| *count > 20), "{seen:?}");
 }

@@ -1,8 +1,10 @@
 //! Sequential consistency of counters, sets and queues: all orders are tried with the
 //! specification.
 
-use danso_checkers_common::testing::{cases, history, seed, show};
+use danso_checkers_common::testing::{history, show};
 use danso_linearizable::models::{Bag, Counter, FifoQueue, LinSet, PriorityQueue, Stack};
+use danso_testing::assert_coverage;
+use danso_testing::random::{cases, seed};
 use danso_vocab::{AnyOf, Call, History, Limits, Model, Ret, Rng, Status, Value, Verdict};
 
 use super::growing::histories::{counter, events};
@@ -109,7 +111,7 @@ fn compare<M: Model>(name: &str, model: &M, mut random: impl FnMut(&mut Rng) -> 
         );
         seen[usize::from(want)] += 1;
     }
-    assert!(seen.iter().all(|count| *count > 20), "{name}: {seen:?}");
+    assert_coverage!(seen.iter().all(|count| *count > 20), "{name}: {seen:?}");
 }
 
 #[test]

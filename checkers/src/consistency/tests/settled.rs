@@ -5,8 +5,10 @@ mod histories;
 
 use std::collections::BTreeMap;
 
-use danso_checkers_common::testing::{cases, seed, show};
+use danso_checkers_common::testing::show;
 use danso_linearizable::models::{AppendLog, CasRegister, Counter, LinSet};
+use danso_testing::assert_coverage;
+use danso_testing::random::{cases, seed};
 use danso_vocab::{History, Limits, Model, NodeId, Op, Rng, Status, Value, Verdict};
 
 use super::timed::is_explained;
@@ -247,7 +249,7 @@ fn levels_are_what_their_definitions_say<M: Model>(name: &str, kind: Kind, model
     }
     println!("{name}: {seen:?}");
     let levels = if kind == Kind::Counter { 1 } else { 2 };
-    assert!(seen[..levels].iter().flatten().all(|count| *count > 20), "{name}: {seen:?}");
+    assert_coverage!(seen[..levels].iter().flatten().all(|count| *count > 20), "{name}: {seen:?}");
 }
 
 #[test]

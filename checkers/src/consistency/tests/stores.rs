@@ -1,7 +1,8 @@
 //! Simulated stores that provide a level by construction. The checker must never call that level
 //! violated, and must find a violation of the next stronger one.
 
-use danso_checkers_common::testing::{cases, history, seed, show};
+use danso_checkers_common::testing::{history, show};
+use danso_testing::random::{cases, seed};
 use danso_vocab::{
     Call, Event, History, LevelStatus, Limits, NodeId, Outcome, Process, Rng, Time, Value,
 };

@@ -4,8 +4,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use danso_checkers_common::testing::{cases, events_of, history, seed, show};
+use danso_checkers_common::testing::{events_of, history, show};
 use danso_linearizable::models::{AppendLog, CasRegister, Counter, LinSet};
+use danso_testing::assert_coverage;
+use danso_testing::random::{cases, seed};
 use danso_vocab::time::human;
 use danso_vocab::{Event, History, Limits, Model, Ret, Rng, Status, Time, Value, Verdict};
 
@@ -185,8 +187,8 @@ fn bounds_are_the_smallest<M: Model>(
     }
     println!("{name}: unbounded, stale and fresh: {seen:?}");
     // No counter of these shows more than was added.
-    assert!(seen[0] > 0 || name == "g-counter", "{name}: {seen:?}");
-    assert!(seen[1..].iter().all(|count| *count > 20), "{name}: {seen:?}");
+    assert_coverage!(seen[0] > 0 || name == "g-counter", "{name}: {seen:?}");
+    assert_coverage!(seen[1..].iter().all(|count| *count > 20), "{name}: {seen:?}");
 }
 
 #[test]

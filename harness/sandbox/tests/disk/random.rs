@@ -4,6 +4,8 @@ use std::fs::{self, File, OpenOptions};
 use std::os::unix::fs::FileExt;
 
 use danso_sandbox::disk::Keep;
+use danso_testing::assert_coverage;
+use danso_testing::random::reduced;
 use danso_vocab::Rng;
 
 use crate::inside::Bench;
@@ -15,7 +17,7 @@ fn after_a_power_failure_exactly_what_was_synced_is_there() {
     let mut rng = Rng::new(7);
     let mut model = Model::new();
     let (mut steps, mut lost, mut undone) = (0, 0, 0);
-    for crash in 0..200 {
+    for crash in 0..reduced(200) {
         let count = rng.between(1, 60);
         steps += count;
         bench.inside(|root| {
@@ -34,7 +36,7 @@ fn after_a_power_failure_exactly_what_was_synced_is_there() {
         bench.inside(|root| model.compare(root, &format!("after crash {crash}")));
     }
     println!("{steps} operations, {lost} pages lost, {undone} changes to directories undone");
-    assert!(lost > 1_000 && undone > 100);
+    assert_coverage!(lost > 1_000 && undone > 100);
 }
 
 #[test]

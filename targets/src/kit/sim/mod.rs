@@ -42,7 +42,7 @@ pub(crate) fn seeds() -> u64 {
 /// As [`seeds`], for worlds that are faster or slower than most.
 pub(crate) fn seeds_or(usual: u64, nightly: u64) -> u64 {
     let usual = if danso_testing::is_nightly() { nightly } else { usual };
-    given("DANSO_SIM_SEEDS").unwrap_or(usual)
+    given("DANSO_SIM_SEEDS").unwrap_or(danso_testing::random::reduced(usual))
 }
 
 /// The seeds of this number of healthy worlds, the first one `DANSO_SIM_FIRST`: others each night.

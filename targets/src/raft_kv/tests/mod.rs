@@ -10,6 +10,8 @@ mod workload;
 
 use std::cell::RefCell;
 
+use danso_testing::assert_coverage;
+
 use self::oracle::{Oracle, Summary};
 use self::scenario::RaftScenario;
 use self::workload::SessionWorkload;
@@ -95,7 +97,7 @@ fn healthy_clusters_keep_every_promise() {
     }
     println!("{seeds} worlds: {sum:?}");
     assert!(sum.commits > 200 * seeds && sum.terms > 7 * seeds, "too little happened: {sum:?}");
-    assert!(sum.installed > seeds / 2, "too few snapshots were installed: {sum:?}");
+    assert_coverage!(sum.installed > seeds / 2, "too few snapshots were installed: {sum:?}");
 }
 
 #[test]

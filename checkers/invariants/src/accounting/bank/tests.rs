@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use danso_checkers_common::testing::{self, Script, Shape};
 use danso_checkers_common::truth;
+use danso_testing::random::cases;
 use danso_vocab::{Call, Checker, Finding, History, Limits, Rng, Status, Value, Verdict};
 
 use super::Bank;
@@ -59,7 +60,7 @@ fn oracle(history: &History) -> BTreeSet<(String, u32)> {
 fn anomalies_are_those_of_the_definition() {
     let mut rng = Rng::new(1).split("bank");
     let mut tally = BTreeMap::<String, u32>::new();
-    for case in 0..testing::cases(20_000) {
+    for case in 0..cases(20_000) {
         let shape = Shape::small(&mut rng);
         let mut state = [10; 3];
         let call = |rng: &mut Rng| match rng.chance(1, 2) {

@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use danso_checkers_common::testing::{self, Script, Shape};
 use danso_checkers_common::truth;
+use danso_testing::assert_coverage;
+use danso_testing::random::cases;
 use danso_vocab::{
     Anomaly, Call, Checker, Figure, Finding, History, Limits, Op, Rng, Status, Value, Verdict,
 };
@@ -70,7 +72,7 @@ fn oracle(history: &History) -> bool {
 fn forks_are_those_of_the_definition() {
     let mut rng = Rng::new(1).split("long-fork");
     let mut tally = BTreeMap::<&str, u32>::new();
-    for _ in 0..testing::cases(20_000) {
+    for _ in 0..cases(20_000) {
         let shape = Shape { failed: 0, ..Shape::small(&mut rng) };
         let size = rng.between(2, 3) as i64;
         // Two groups; snapshots may be taken between single writes.
@@ -108,7 +110,7 @@ fn forks_are_those_of_the_definition() {
         *tally.entry(finding.verdict.word()).or_default() += 1;
     }
     println!("{tally:?}");
-    assert!(tally.len() == 3 && tally.values().all(|count| *count > 100), "{tally:?}");
+    assert_coverage!(tally.len() == 3 && tally.values().all(|count| *count > 100), "{tally:?}");
 }
 
 #[test]

@@ -5,6 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use danso_checkers_common::testing::{self, Script, Shape};
 use danso_checkers_common::truth;
+use danso_testing::assert_coverage;
+use danso_testing::random::cases;
 use danso_vocab::{
     Call, Checker, Finding, History, Limits, NodeId, Op, OpId, Rng, Status, Stop, Value, Verdict,
 };
@@ -145,7 +147,7 @@ pub(in crate::accounting) fn draw(rng: &mut Rng) -> History {
 fn verdicts_are_those_of_the_definition() {
     let mut rng = Rng::new(1).split("set");
     let mut tally = BTreeMap::<String, u32>::new();
-    for case in 0..testing::cases(20_000) {
+    for case in 0..cases(20_000) {
         let history = draw(&mut rng);
         let reported = testing::show(&history);
         let (verdict, wrong) = oracle(&history);
@@ -165,7 +167,7 @@ fn verdicts_are_those_of_the_definition() {
     println!("{tally:?}");
     let each =
         ["valid", "unknown", "lost-element", "divergence", "aborted-read", "unexpected-element"];
-    assert!(each.iter().all(|what| tally.get(*what) > Some(&20)), "{tally:?}");
+    assert_coverage!(each.iter().all(|what| tally.get(*what) > Some(&20)), "{tally:?}");
 }
 
 #[test]

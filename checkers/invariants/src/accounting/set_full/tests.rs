@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use danso_checkers_common::testing::{self, Script};
 use danso_checkers_common::truth;
+use danso_testing::assert_coverage;
+use danso_testing::random::cases;
 use danso_vocab::{Call, Checker, Finding, History, Limits, Op, Rng, Status, Value, Verdict};
 
 use super::super::set::tests::{draw, oracle as final_reads};
@@ -91,7 +93,7 @@ fn oracle(history: &History) -> Outcomes {
 fn fates_are_those_of_the_definition() {
     let mut rng = Rng::new(1).split("set-full");
     let mut tally = BTreeMap::<&str, u32>::new();
-    for case in 0..testing::cases(20_000) {
+    for case in 0..cases(20_000) {
         let history = draw(&mut rng);
         let reported = testing::show(&history);
         let fates = oracle(&history);
@@ -123,7 +125,7 @@ fn fates_are_those_of_the_definition() {
         *tally.entry(finding.verdict.word()).or_default() += 1;
     }
     println!("{tally:?}");
-    assert!(tally.len() >= 9 && tally.values().all(|count| *count > 20), "{tally:?}");
+    assert_coverage!(tally.len() >= 9 && tally.values().all(|count| *count > 20), "{tally:?}");
 }
 
 #[test]

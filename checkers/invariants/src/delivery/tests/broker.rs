@@ -3,6 +3,8 @@
 
 use std::collections::BTreeMap;
 
+use danso_testing::assert_coverage;
+use danso_testing::random::reduced;
 use danso_vocab::Verdict;
 
 use super::*;
@@ -225,7 +227,7 @@ fn run(rng: &mut Rng, bug: Option<Bug>) -> (Broker, History) {
 #[test]
 fn what_works_is_valid() {
     let mut rng = Rng::new(7).split("healthy");
-    for round in 0..10_000 {
+    for round in 0..reduced(10_000) {
         let (_, history) = run(&mut rng, None);
         let finding = check(promise(), &history);
         let idle = finding.stats["acknowledged"] == 0 || finding.stats["delivered"] == 0;
@@ -240,7 +242,7 @@ fn what_does_not_is_called_by_its_name() {
     for (bug, name) in BUGS {
         let mut rng = Rng::new(8).split(name);
         let (mut affected, mut found) = (0, 0);
-        for round in 0..2_000 {
+        for round in 0..reduced(2_000) {
             let (broker, history) = run(&mut rng, Some(bug));
             let finding = check(promise(), &history);
             let names = names(&finding);
@@ -258,6 +260,6 @@ fn what_does_not_is_called_by_its_name() {
         }
         println!("{bug:?}: {found} of {affected}");
         // The bug may affect a message that was never acknowledged, or that no client saw.
-        assert!(affected > 200 && found * 2 > affected, "{bug:?}: {found} of {affected}");
+        assert_coverage!(affected > 200 && found * 2 > affected, "{bug:?}: {found} of {affected}");
     }
 }

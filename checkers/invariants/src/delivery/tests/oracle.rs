@@ -2,6 +2,8 @@
 
 use danso_linearizable::linearizable;
 use danso_linearizable::models::{DrainedQueue, FifoQueue};
+use danso_testing::assert_coverage;
+use danso_testing::random::reduced;
 use danso_vocab::{AnyOf, Op, Status, Verdict};
 
 use super::*;
@@ -121,7 +123,7 @@ fn judged(history: &History, guarantee: Guarantee) -> Verdict {
 fn verdicts_are_those_of_every_explanation_tried() {
     let mut rng = Rng::new(5).split("explanations");
     let mut seen = [0; 3];
-    for round in 0..60_000 {
+    for round in 0..reduced(60_000) {
         let (values, steps) = (1 + rng.below(4), 4 + rng.below(16));
         let mut system = Anything { values, nothing: rng.chance(1, 2) };
         let mut events = drawn(&mut rng, 3, steps, &mut system);
@@ -141,7 +143,7 @@ fn verdicts_are_those_of_every_explanation_tried() {
             seen[want as usize] += 1;
         }
     }
-    assert!(seen.iter().all(|seen| *seen > 5_000), "{seen:?}");
+    assert_coverage!(seen.iter().all(|seen| *seen > 5_000), "{seen:?}");
 }
 
 /// Clients of a queue with unique values that are delivered in some order.
@@ -201,7 +203,7 @@ impl System for Unique {
 fn order_is_that_of_linearizable_queues() {
     let mut rng = Rng::new(6).split("order");
     let mut seen = [0; 3];
-    for round in 0..30_000 {
+    for round in 0..reduced(30_000) {
         let drains = rng.chance(1, 3);
         let mut system = Unique { disorder: rng.below(8), drains, ..Unique::default() };
         let steps = 6 + rng.below(24);
@@ -240,5 +242,5 @@ fn order_is_that_of_linearizable_queues() {
         let finding = check(ordered.order(Order::PerProducer), &history);
         assert!(found || !names(&finding).contains(&"reordered"), "{context}");
     }
-    assert!(seen[0] > 2_000 && seen[2] > 2_000, "{seen:?}");
+    assert_coverage!(seen[0] > 2_000 && seen[2] > 2_000, "{seen:?}");
 }

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use danso_checkers_common::testing::cases;
 use danso_checkers_common::truth;
+use danso_testing::random::{cases, seed};
 use danso_vocab::{Checker, History, Limits, Op, Rng, Status, Value, Verdict};
 
 use super::simulate;
@@ -251,7 +251,7 @@ fn shrinking_adds_no_anomaly() {
 }
 
 fn agrees(object: Object, name: &str) {
-    let seed = std::env::var("DANSO_FUZZ_SEED").ok().and_then(|s| s.parse().ok()).unwrap_or(1);
+    let seed = seed(1);
     let mut rng = Rng::new(seed).split(name);
     let checker = eventual(object, Value::Nil);
     let mut tally = [0_u64; 3];

@@ -3,8 +3,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use danso_checkers_common::testing::{At, Shape, cases, events};
+use danso_checkers_common::testing::{At, Shape, events};
 use danso_checkers_common::truth;
+use danso_testing::assert_coverage;
+use danso_testing::random::cases;
 use danso_vocab::{
     Call, Checker, Event, History, Limits, Op, Outcome, Rng, Status, Time, Value, Verdict,
 };
@@ -261,5 +263,5 @@ fn the_definitions_read_aloud_say_the_same() {
     assert_eq!(verdicts.len(), 3, "{verdicts:?}");
     let of_transactions = ["precommitted-read", "G1c", "duplicate-consumption"];
     let others = Kafka::default().anomalies().iter().filter(|name| !of_transactions.contains(name));
-    assert_eq!(found.len(), others.count(), "{found:?}");
+    assert_coverage!(found.len() == others.count(), "{found:?}");
 }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use danso_checkers_common::testing::{self, Script, Shape};
 use danso_checkers_common::truth;
+use danso_testing::random::cases;
 use danso_vocab::{Call, Checker, Finding, History, Limits, Op, OpId, Rng, Status, Value, Verdict};
 
 use super::Leader;
@@ -85,7 +86,7 @@ fn draw(rng: &mut Rng) -> History {
 fn anomalies_are_those_of_the_definition() {
     let mut rng = Rng::new(1).split("leader");
     let mut tally = BTreeMap::<&str, u32>::new();
-    for case in 0..testing::cases(20_000) {
+    for case in 0..cases(20_000) {
         let history = draw(&mut rng);
         let reported = testing::show(&history);
         for linearizable in [false, true] {

@@ -5,6 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use danso_checkers_common::testing::{self, Script, Shape};
 use danso_checkers_common::truth;
+use danso_testing::assert_coverage;
+use danso_testing::random::cases;
 use danso_vocab::{
     Call, Checker, Finding, History, Limits, Op, OpId, Process, Rng, Status, Value, Verdict,
 };
@@ -152,7 +154,7 @@ fn draw(rng: &mut Rng, lease: u64) -> Vec<(danso_vocab::Time, danso_vocab::Event
 fn locks_that_work_are_valid() {
     let mut rng = Rng::new(1).split("lock");
     let mut valid = 0;
-    for case in 0..testing::cases(20_000) {
+    for case in 0..cases(20_000) {
         let lease = if rng.chance(1, 2) { 0 } else { rng.between(1, 12) };
         let history = testing::history(draw(&mut rng, lease));
         let reported = testing::show(&history);
@@ -165,14 +167,14 @@ fn locks_that_work_are_valid() {
         );
         valid += u32::from(finding.verdict == Verdict::Valid);
     }
-    assert!(valid > 10_000 || testing::cases(20_000) != 20_000, "{valid}");
+    assert!(valid > 10_000 || cases(20_000) != 20_000, "{valid}");
 }
 
 #[test]
 fn anomalies_are_those_of_the_definition() {
     let mut rng = Rng::new(1).split("lock");
     let mut tally = BTreeMap::<&str, u32>::new();
-    for case in 0..testing::cases(20_000) {
+    for case in 0..cases(20_000) {
         let lease = if rng.chance(1, 2) { 0 } else { rng.between(1, 12) };
         let mut events = draw(&mut rng, lease);
         for _ in 0..rng.below(6) {
@@ -203,7 +205,7 @@ fn anomalies_are_those_of_the_definition() {
         }
     }
     println!("{tally:?}");
-    assert!(tally.len() == 7 && tally.values().all(|count| *count > 20), "{tally:?}");
+    assert_coverage!(tally.len() == 7 && tally.values().all(|count| *count > 20), "{tally:?}");
 }
 
 #[test]

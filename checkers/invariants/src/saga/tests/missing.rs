@@ -1,7 +1,8 @@
 //! Journals and states as applications have them: with timestamps instead of `after` and `done`,
 //! and without some fields.
 
-use danso_checkers_common::testing::{cases, events_of, seed};
+use danso_checkers_common::testing::events_of;
+use danso_testing::random::{cases, seed};
 use danso_vocab::{Event, Finding, History, Limits, Note, Rng, Time, Value, Verdict};
 
 use super::story::{Story, names};

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use danso_testing::assert_coverage;
+use danso_testing::random::reduced;
 use danso_vocab::{Rng, Value, Verdict};
 
 use super::figures;
@@ -163,7 +165,7 @@ fn agree(story: &Story, what: &str) -> bool {
 #[test]
 fn sound_businesses_are_legal() {
     let rng = Rng::new(17);
-    for case in 0..1_000 {
+    for case in 0..reduced(1_000) {
         let story = sound(&mut rng.split(&case.to_string()));
         assert!(is_possible(&story), "case {case}: {story:#?}");
         assert!(agree(&story, &format!("case {case}")), "case {case}: {story:#?}");
@@ -174,7 +176,7 @@ fn sound_businesses_are_legal() {
 fn mutilated_businesses_are_judged_as_the_oracle_judges_them() {
     let rng = Rng::new(18);
     let (mut legal, mut illegal) = (0, 0);
-    for case in 0..4_000 {
+    for case in 0..reduced(4_000) {
         let mut rng = rng.split(&case.to_string());
         let mut story = sound(&mut rng);
         for _ in 0..=rng.below(3) {
@@ -189,5 +191,5 @@ fn mutilated_businesses_are_judged_as_the_oracle_judges_them() {
             illegal += 1;
         }
     }
-    assert!(legal > 200 && illegal > 1_000, "{legal} legal, {illegal} illegal");
+    assert_coverage!(legal > 200 && illegal > 1_000, "{legal} legal, {illegal} illegal");
 }

@@ -5,6 +5,8 @@
 
 use std::collections::BTreeSet;
 
+use danso_testing::assert_coverage;
+use danso_testing::random::reduced;
 use danso_vocab::{Rng, Verdict};
 
 use super::story::{ClientOutcome, STEPS, Story, entry, record};
@@ -281,7 +283,7 @@ fn run(rng: &mut Rng, bug: Option<Bug>) -> World {
 #[test]
 fn without_bugs_nothing_is_reported() {
     let rng = Rng::new(5);
-    for case in 0..3_000 {
+    for case in 0..reduced(3_000) {
         let world = run(&mut rng.split(&case.to_string()), None);
         let finding = world.story.finding();
         assert_eq!(finding.verdict, Verdict::Valid, "case {case}: {finding:#?} {:#?}", world.story);
@@ -293,7 +295,7 @@ fn every_bug_that_left_a_trace_is_named() {
     for (bug, anomaly) in BUGS {
         let rng = Rng::new(6).split(anomaly);
         let mut affected = 0;
-        for case in 0..1_000 {
+        for case in 0..reduced(1_000) {
             let world = run(&mut rng.split(&case.to_string()), Some(bug));
             let names = world.story.names();
             let found = names.iter().any(|n| n == anomaly);
@@ -305,6 +307,6 @@ fn every_bug_that_left_a_trace_is_named() {
                 assert!(names.is_empty(), "{what}");
             }
         }
-        assert!(affected > 50, "{bug:?} left a trace in {affected} of 1000 runs only");
+        assert_coverage!(affected > 50, "{bug:?} left a trace in {affected} of 1000 runs only");
     }
 }

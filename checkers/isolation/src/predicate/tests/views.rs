@@ -1,5 +1,7 @@
 //! Monotonic atomic view, read atomic and causal consistency, compared with their definitions.
 
+use danso_testing::assert_coverage;
+
 use super::*;
 use crate::tests::{checker, script, status, survey};
 
@@ -105,7 +107,7 @@ fn weak_levels_are_those_of_brute_force() {
         }
     }
     let [ruled_out, allowed, undecided] = seen;
-    assert!(ruled_out > 500 && allowed > 500 && undecided * 500 < allowed, "{seen:?}");
+    assert_coverage!(ruled_out > 500 && allowed > 500 && undecided * 500 < allowed, "{seen:?}");
 }
 
 #[test]
@@ -174,5 +176,5 @@ fn the_named_transactions_are_invalid_whatever_the_others_did() {
             checked += 1;
         }
     }
-    assert!(checked > 200, "{checked}");
+    assert_coverage!(checked > 200, "{checked}");
 }

@@ -4,13 +4,14 @@ use std::collections::BTreeMap;
 use std::fmt::Debug;
 
 use danso_checkers_common::index::{Row, indices};
+use danso_testing::assert_coverage;
+use danso_testing::random::seed;
 use danso_vocab::{
     Call, Checker, Event, History, HistoryBuilder, Limits, Model, Op, Outcome, Process, Ret, Rng,
     Status, Time, Value, Verdict,
 };
 
 use super::{DecideOptions, Polynomial, Refuted, Subhistory, Unsupported};
-use crate::linearizable::tests::fuzz::env;
 use crate::linearizable::tests::{oracle, truth};
 use crate::linearizable::{ANOMALIES, Linearizable, OTHER_ANOMALIES};
 
@@ -44,9 +45,9 @@ impl<M: Model + Clone + 'static, P: Polynomial + Clone + 'static> Trial<M, P> {
     /// Random histories; `DANSO_FUZZ_CASES` scales their number, by default `cases`, and
     /// `DANSO_FUZZ_SEED` sets the seed.
     pub(super) fn fuzz(&self, name: &str, cases: u64, draw: impl Fn(&mut Rng) -> History) -> Tally {
-        let mut rng = Rng::new(env("DANSO_FUZZ_SEED", 1)).split(name);
+        let mut rng = Rng::new(seed(1)).split(name);
         let mut tally = Tally::default();
-        for _ in 0..env("DANSO_FUZZ_CASES", cases) {
+        for _ in 0..danso_testing::random::cases(cases) {
             let history = draw(&mut rng);
             self.one(&history, &mut tally);
             // An object that is a small part of its history.
@@ -62,10 +63,10 @@ impl<M: Model + Clone + 'static, P: Polynomial + Clone + 'static> Trial<M, P> {
     where
         M: Clone,
     {
-        let mut rng = Rng::new(env("DANSO_FUZZ_SEED", 1)).split(name);
+        let mut rng = Rng::new(seed(1)).split(name);
         let limits = Limits { states: 100_000, ..Limits::default() };
         let (mut valid, mut refuted, mut open) = (0, 0, 0);
-        for _ in 0..env("DANSO_FUZZ_CASES", cases * 100) / 100 {
+        for _ in 0..danso_testing::random::cases(cases * 100) / 100 {
             let history = draw(&mut rng);
             let ops: Vec<Op<'_>> = history.ops().collect();
             let rows: Vec<Row> = indices(history.len()).collect();
@@ -89,7 +90,7 @@ impl<M: Model + Clone + 'static, P: Polynomial + Clone + 'static> Trial<M, P> {
             }
         }
         println!("{name}: {valid} valid, {refuted} refuted, {open} unsupported");
-        assert!(valid > 0 && refuted > 0, "{name} shows one verdict only");
+        assert_coverage!(valid > 0 && refuted > 0, "{name} shows one verdict only");
     }
 
     /// Tests one history.

@@ -2,9 +2,10 @@
 //! sets of them.
 
 use danso_checkers_common::index::{Row, indices};
+use danso_testing::random::{cases, seed};
 use danso_vocab::{Event, History, Limits, Model, Rng, Stop, Verdict};
 
-use super::fuzz::{REDUCTIONS, env, reductions, shape, show};
+use super::fuzz::{REDUCTIONS, reductions, shape, show};
 use super::objects::{self, Counter, Queue};
 use super::simulate::{self, Shape};
 use super::{Reductions, call, ok, oracle};
@@ -66,9 +67,9 @@ pub(super) fn verdict<M: Model + Clone + 'static>(
 }
 
 fn fuzz<M: Model + Clone + 'static>(name: &str, model: &M, shape: impl Fn(&mut Rng) -> Shape) {
-    let mut rng = Rng::new(env("DANSO_FUZZ_SEED", 1)).split("frontier").split(name);
+    let mut rng = Rng::new(seed(1)).split("frontier").split(name);
     let mut seen = [0; 2];
-    for case in 0..env("DANSO_FUZZ_CASES", 4_000) {
+    for case in 0..cases(4_000) {
         let shape = shape(&mut rng);
         let history = simulate::history(&mut rng, &shape);
         let valid = oracle::linearizable(model, &history);
@@ -129,8 +130,8 @@ fn counters() {
 #[test]
 fn portfolio() {
     let queue = BoxedModel(Queue);
-    let mut rng = Rng::new(env("DANSO_FUZZ_SEED", 1)).split("portfolio");
-    for case in 0..env("DANSO_FUZZ_CASES", 4_000) / 4 {
+    let mut rng = Rng::new(seed(1)).split("portfolio");
+    for case in 0..cases(4_000) / 4 {
         let shape = Shape { keys: 0, ..many_unknowns(&mut rng) };
         let shape = Shape { behaviour: objects::queue, draw: objects::queue_call, ..shape };
         let history = simulate::history(&mut rng, &shape);

@@ -5,6 +5,7 @@ mod models;
 
 use std::collections::BTreeMap;
 
+use danso_testing::random::{cases, exhaustive_ops, seed};
 use danso_vocab::certificate::{Certifier, Core, Proof, Rejected, Removal};
 use danso_vocab::{
     Call, Checker, Event, History, Limits, Model, Op, OpId, Process, Rng, Value, Verdict,
@@ -13,7 +14,7 @@ use danso_vocab::{
 use models::{Registers, Units, registers, registers_call};
 
 use super::exhaustive;
-use super::fuzz::{env, shape, show};
+use super::fuzz::{shape, show};
 use super::objects::{self, Counter, Queue};
 use super::simulate::{self, Shape};
 use super::{Linearizable, call, fail, ok, oracle};
@@ -33,10 +34,10 @@ fn is_minimal<M: Model + Clone + 'static>(model: &M, history: &History, core: &C
 
 /// Certificates prove the verdicts of many histories, and a changed one never proves a false claim.
 fn proofs<M: Model + Clone + 'static>(name: &str, model: M, shape: impl Fn(&mut Rng) -> Shape) {
-    let mut rng = Rng::new(env("DANSO_FUZZ_SEED", 1)).split(name).split("proofs");
+    let mut rng = Rng::new(seed(1)).split(name).split("proofs");
     let checker = Linearizable::new(model.clone());
     let (mut seen, mut cores, mut kept) = ([0_u64; 3], 0, 0);
-    for case in 0..env("DANSO_FUZZ_CASES", 4_000) {
+    for case in 0..cases(4_000) {
         let drawn = shape(&mut rng);
         let history = simulate::history(&mut rng, &drawn);
         let why = || format!("{name} case {case}\n{}", show(&history));
@@ -94,9 +95,9 @@ fn proofs<M: Model + Clone + 'static>(name: &str, model: M, shape: impl Fn(&mut 
 /// Tests certificates of histories that are too large for the oracle.
 #[test]
 fn of_larger_histories() {
-    let mut rng = Rng::new(env("DANSO_FUZZ_SEED", 1)).split("larger");
+    let mut rng = Rng::new(seed(1)).split("larger");
     let (mut seen, mut most) = ([0_u64; 3], 0);
-    for case in 0..env("DANSO_FUZZ_CASES", 4_000) / 8 {
+    for case in 0..cases(4_000) / 8 {
         let drawn = Shape {
             ops: rng.between(20, 150) as usize,
             processes: rng.between(3, 10) as usize,
@@ -323,10 +324,10 @@ fn other_orders_than_linearizations_are_refused() {
 /// An object with independent parts may have one order per part.
 #[test]
 fn orders_may_be_split_by_parts() {
-    let mut rng = Rng::new(env("DANSO_FUZZ_SEED", 1)).split("split");
+    let mut rng = Rng::new(seed(1)).split("split");
     let checker = Linearizable::new(Registers);
     let (mut split, mut tied) = (0, 0);
-    for _ in 0..env("DANSO_FUZZ_CASES", 4_000) / 4 {
+    for _ in 0..cases(4_000) / 4 {
         let drawn = Shape { keys: 0, ..parts(&mut rng) };
         let history = simulate::history(&mut rng, &drawn);
         let Ok(Proof::Valid(orders)) = checker.prove(&history, &Limits::default()) else {
@@ -361,9 +362,9 @@ fn orders_may_be_split_by_parts() {
 
 /// Removes everything the verifier allows: if there was a linearization, there still is one.
 fn takes_away<M: Model + Clone + 'static>(name: &str, model: M, shape: impl Fn(&mut Rng) -> Shape) {
-    let mut rng = Rng::new(env("DANSO_FUZZ_SEED", 1)).split(name).split("steps");
+    let mut rng = Rng::new(seed(1)).split(name).split("steps");
     let (mut taken, mut refused, mut refuted) = ([0_u64; 6], [0_u64; 6], 0);
-    for case in 0..env("DANSO_FUZZ_CASES", 4_000) {
+    for case in 0..cases(4_000) {
         let mut shape = shape(&mut rng);
         (shape.lies, shape.keys) = (shape.lies.min(3), 0);
         let history = simulate::history(&mut rng, &shape);
@@ -426,7 +427,7 @@ fn what_may_be_taken_away_may_be() {
 #[test]
 fn every_first_step_from_every_small_history() {
     let (kinds, model) = (exhaustive::kinds(), CasRegister::new(0.into()));
-    let ops = env("DANSO_EXHAUSTIVE_OPS", 3) as usize;
+    let ops = exhaustive_ops(3);
     let (mut parts, mut taken) = (0_u64, 0_u64);
     for order in exhaustive::interleavings(ops) {
         for choice in 0..kinds.len().pow(ops as u32) {

@@ -2,11 +2,13 @@
 //! several threads, and a certificate that verifies. `DANSO_FUZZ_CASES` sets the number of
 //! histories of each.
 
+use danso_testing::assert_coverage;
+use danso_testing::random::{cases, seed};
 use danso_vocab::{
     AnyOf, Call, Event, History, Limits, Model, Outcome, Process, Ret, Rng, Time, Value, Verdict,
 };
 
-use super::fuzz::{env, show};
+use super::fuzz::show;
 use super::shrunk;
 use super::simulate::process;
 use super::{figures, guided, oracle, truth};
@@ -263,12 +265,12 @@ fn trial_shown_as<M: Model + Clone + 'static>(
     alphabet: Alphabet,
 ) {
     let name = alphabet.name;
-    let seed = env("DANSO_FUZZ_SEED", 1);
+    let seed = seed(1);
     let mut rng = Rng::new(seed).split(name);
     let mut parts = rng.split("parts");
     let mut checker = crate::models::testing::checker(name);
     let (mut valid, mut invalid, mut fast, mut drawn) = (0_u64, 0_u64, 0_u64, 0_u64);
-    let (cases, mut ordered) = (env("DANSO_FUZZ_CASES", 2_000), 0);
+    let (cases, mut ordered) = (cases(2_000), 0);
     for case in 0..cases {
         let history = history(&model, alphabet, &mut rng);
         if history.ops().all(|op| !op.is_ok()) {
@@ -317,5 +319,8 @@ fn trial_shown_as<M: Model + Clone + 'static>(
     );
     assert!(ordered * 100 >= valid * 99, "{name}: the guided engine orders {ordered} of {valid}");
     assert!(drawn >= invalid, "{name}: figures of too few anomalies");
-    assert!(valid > cases / 20 && invalid > cases / 200, "{name}: {valid} {invalid} of {cases}");
+    assert_coverage!(
+        valid > cases / 20 && invalid > cases / 200,
+        "{name}: {valid} {invalid} of {cases}"
+    );
 }

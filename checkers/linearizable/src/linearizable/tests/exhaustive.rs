@@ -1,9 +1,10 @@
 //! All small histories of a register with two values. `DANSO_EXHAUSTIVE_OPS` sets the number of
 //! operations; each additional one multiplies the duration by a hundred.
 
+use danso_testing::random::exhaustive_ops;
 use danso_vocab::{Call, Event, History, HistoryBuilder, Outcome, Process, Time, Value, Verdict};
 
-use super::fuzz::{env, show};
+use super::fuzz::show;
 use super::{Reductions, breadth_first, oracle, verdict};
 use crate::models::CasRegister;
 
@@ -70,7 +71,7 @@ pub(super) fn history(order: &[(usize, bool)], kinds: &[&(Call, Option<Value>)])
 
 #[test]
 fn every_small_history() {
-    let ops = env("DANSO_EXHAUSTIVE_OPS", 3) as usize;
+    let ops = exhaustive_ops(3);
     let (kinds, model) = (kinds(), CasRegister::new(0.into()));
     let (mut valid, mut invalid) = (0_u64, 0_u64);
     for order in interleavings(ops) {

@@ -4,6 +4,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
+use danso_testing::random::{cases, seed};
 use danso_vocab::{Anomaly, Checker, History, Limits, Model, Op, Rng, Value, Verdict};
 
 use super::objects::{self, Counter, Queue};
@@ -11,15 +12,11 @@ use super::simulate::{self, Shape};
 use super::{Linearizable, Reductions, figures, oracle, search_verdict, truth};
 use crate::models::CasRegister;
 
-pub(in crate::linearizable) fn env(name: &str, default: u64) -> u64 {
-    std::env::var(name).ok().and_then(|n| n.parse().ok()).unwrap_or(default)
-}
-
 fn fuzz<M: Model + Clone + 'static>(name: &str, model: M, shape: impl Fn(&mut Rng) -> Shape) {
-    let mut rng = Rng::new(env("DANSO_FUZZ_SEED", 1)).split(name);
+    let mut rng = Rng::new(seed(1)).split(name);
     let (mut valid, mut invalid, mut drawn) = (0_u64, 0_u64, 0_u64);
     let mut names = BTreeMap::<String, u64>::new();
-    for case in 0..env("DANSO_FUZZ_CASES", 4_000) {
+    for case in 0..cases(4_000) {
         let shape = shape(&mut rng);
         let history = simulate::history(&mut rng, &shape);
         if history.ops().all(|op| !op.is_ok()) {
@@ -178,10 +175,10 @@ fn counters() {
 /// Too long for the oracle, but long enough that a value is needed before it is written again.
 #[test]
 fn keeping_needed_values_changes_only_the_effort() {
-    let mut rng = Rng::new(env("DANSO_FUZZ_SEED", 1)).split("needed values");
+    let mut rng = Rng::new(seed(1)).split("needed values");
     let limits = Limits { states: 200_000, threads: 1, ..Limits::default() };
     let (mut states, mut verdicts) = ([0, 0], BTreeMap::new());
-    for case in 0..env("DANSO_FUZZ_CASES", 4_000) / 10 {
+    for case in 0..cases(4_000) / 10 {
         let (domain, processes) = (rng.between(3, 6), rng.between(6, 20) as usize);
         let crash = *rng.pick(&[0, 3, 10]).unwrap();
         let small = Shape { unique: false, keys: 0, ..shape(&mut rng) };

@@ -2,9 +2,10 @@
 //! overwritten values.
 
 use danso_checkers_common::index::{Row, indices};
+use danso_testing::random::{cases, seed};
 use danso_vocab::{Call, History, Limits, Model, Rng, Value};
 
-use super::fuzz::{env, shape, show};
+use super::fuzz::{shape, show};
 use super::simulate::{self, Behaviour, Shape};
 use super::{Reductions, oracle};
 use crate::linearizable::object::Object;
@@ -36,10 +37,10 @@ type Draw = fn(&mut Rng, &Shape, &mut i64) -> Call;
 
 /// Reads return an earlier state now and then, so that many histories are invalid.
 fn fuzz<M: Model + Cells + Clone + 'static>(model: &M, behaviour: Behaviour, draw: Draw) {
-    let mut rng = Rng::new(env("DANSO_FUZZ_SEED", 1)).split(model.name());
+    let mut rng = Rng::new(seed(1)).split(model.name());
     // Invalid and valid histories, and how many of them were decided.
     let mut seen = [[0; 2]; 2];
-    for _ in 0..env("DANSO_FUZZ_CASES", 4_000) {
+    for _ in 0..cases(4_000) {
         let shape =
             Shape { behaviour, draw, init: Vec::new(), keys: 0, lies: 0, ..shape(&mut rng) };
         let history = simulate::history(&mut rng, &shape);

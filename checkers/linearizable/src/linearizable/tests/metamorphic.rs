@@ -1,9 +1,11 @@
 //! Changes to a history that keep the verdict, or that keep it valid: on histories too large for
 //! the oracle.
 
+use danso_testing::assert_coverage;
+use danso_testing::random::{cases, seed};
 use danso_vocab::{Call, Checker, Event, Limits, Outcome, Process, Rng, Value, Verdict};
 
-use super::fuzz::{env, shape, show};
+use super::fuzz::{shape, show};
 use super::simulate::{self, Shape};
 use super::{Linearizable, Reductions, call, ok, register, search_verdict};
 use crate::models::CasRegister;
@@ -28,9 +30,9 @@ fn change(
     change: impl Fn(&mut Rng, Vec<Event>) -> Vec<Event>,
     check: impl Fn(Verdict, Verdict) -> bool,
 ) {
-    let mut rng = Rng::new(env("DANSO_FUZZ_SEED", 1)).split(name);
+    let mut rng = Rng::new(seed(1)).split(name);
     let mut seen = [0; 3];
-    for case in 0..env("DANSO_FUZZ_CASES", 4_000) / 4 {
+    for case in 0..cases(4_000) / 4 {
         let shape = medium(&mut rng);
         let events = simulate::events(&mut rng, &shape);
         let before = simulate::stamped(&mut rng, &shape, events.clone());
@@ -53,7 +55,7 @@ fn change(
         );
     }
     println!("{name}: {} valid, {} invalid", seen[0], seen[2]);
-    assert!(seen[0] > 0 && seen[2] > 0);
+    assert_coverage!(seen[0] > 0 && seen[2] > 0);
 }
 
 fn renamed(event: Event, name: impl Fn(u32) -> u32) -> Event {
@@ -112,8 +114,8 @@ fn names_of_values_do_not_matter() {
 
 #[test]
 fn order_of_keys_and_number_of_threads_do_not_matter() {
-    let mut rng = Rng::new(env("DANSO_FUZZ_SEED", 1)).split("keys");
-    for _ in 0..env("DANSO_FUZZ_CASES", 4_000) / 8 {
+    let mut rng = Rng::new(seed(1)).split("keys");
+    for _ in 0..cases(4_000) / 8 {
         let drawn = Shape { keys: 4, ops: 60, ..medium(&mut rng) };
         let events = simulate::events(&mut rng, &drawn);
         let other = |key: Value| Value::Int(100 - key.int().unwrap());
@@ -191,9 +193,9 @@ fn a_read_less_keeps_it_valid() {
 /// Compares a nearly plain search with the whole checker.
 #[test]
 fn reductions_do_not_matter() {
-    let mut rng = Rng::new(env("DANSO_FUZZ_SEED", 1)).split("medium");
+    let mut rng = Rng::new(seed(1)).split("medium");
     let plain = Reductions { eager_observers: true, ..Reductions::NONE };
-    for case in 0..env("DANSO_FUZZ_CASES", 4_000) / 4 {
+    for case in 0..cases(4_000) / 4 {
         let shape = Shape { ops: rng.between(12, 30) as usize, ..medium(&mut rng) };
         let history = simulate::history(&mut rng, &shape);
         let verdicts =

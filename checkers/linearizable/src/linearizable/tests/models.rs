@@ -4,10 +4,10 @@
 use std::collections::BTreeSet;
 
 use danso_checkers_common::index::{Row, indices};
+use danso_testing::random::{cases, seed};
 use danso_vocab::{Call, Checker, History, Limits, Model, Parts, Ret, Rng, Value, Verdict};
 
 use super::clients::{self, Described, Does, Memory, World};
-use super::fuzz::env;
 use super::{Linearizable, oracle};
 use crate::models::{
     Bank, FencedMutex, Kv, KvMap, MultiRegister, Mutex, OwnedMutex, ReentrantMutex, RwLock,
@@ -19,8 +19,8 @@ fn fuzz<M: Model + Clone + 'static>(
     draw: fn(&mut Rng, &Memory) -> Call,
     act: fn(&M::State, &Call) -> Does,
 ) {
-    let mut rng = Rng::new(env("DANSO_FUZZ_SEED", 1)).split("models").split(model.name());
-    let (mut valid, mut invalid, cases) = (0, 0, env("DANSO_FUZZ_CASES", 4_000) / 8);
+    let mut rng = Rng::new(seed(1)).split("models").split(model.name());
+    let (mut valid, mut invalid, cases) = (0, 0, cases(4_000) / 8);
     for _ in 0..cases {
         let world = World::random(&mut rng, &model, draw, act);
         let history = clients::telling(&model, &world.history(&mut rng));

@@ -3,9 +3,10 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use danso_checkers_common::index::{Row, indices};
+use danso_testing::random::{cases, seed};
 use danso_vocab::{Call, Ret, Rng};
 
-use super::fuzz::{env, shape, show};
+use super::fuzz::{shape, show};
 use super::simulate::{self, Behaviour, Shape};
 use super::*;
 use crate::linearizable::object::Object;
@@ -105,10 +106,10 @@ fn sweep(model: &Plain, history: &History, is_valid: bool, rng: &mut Rng) -> [bo
 
 #[test]
 fn frontiers_and_guided_orders_agree_with_the_oracle() {
-    let mut rng = Rng::new(env("DANSO_FUZZ_SEED", 1)).split("sweep");
+    let mut rng = Rng::new(seed(1)).split("sweep");
     let [mut all, mut valid, mut decided, mut by_window, mut ordered] = [0_u64; 5];
     let models = [BUCKET, JOBS, CELL, PAYMENTS, QUEUE, SEAT, SUM];
-    for model in models.iter().cycle().take(env("DANSO_FUZZ_CASES", 4_000) as usize) {
+    for model in models.iter().cycle().take(cases(4_000) as usize) {
         let shape = shape_of(model, &mut rng);
         let history = simulate::history(&mut rng, &shape);
         let is_valid = oracle::linearizable(model, &history);

@@ -2,6 +2,7 @@
 //! other. `DANSO_EXHAUSTIVE_OPS` sets the number of operations.
 
 use danso_checkers_common::testing::history;
+use danso_testing::random::exhaustive_ops;
 use danso_vocab::{Call, Event, Outcome, Process, Time, Value};
 
 use super::compare;
@@ -70,9 +71,8 @@ impl Begun {
 
 #[test]
 fn all_small_histories_agree_with_the_definitions() {
-    let most = std::env::var("DANSO_EXHAUSTIVE_OPS").ok().and_then(|text| text.parse().ok());
     for model in ["append-log", "g-set"] {
-        for left in 1..=most.unwrap_or(3) {
+        for left in 1..=exhaustive_ops(3) {
             let mut begun = Begun {
                 model,
                 events: Vec::new(),

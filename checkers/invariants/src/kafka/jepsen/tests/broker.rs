@@ -1,6 +1,7 @@
 //! A correct broker with transactions and a consumer group, and clients that record what they do.
 
-use danso_checkers_common::testing::{cases, seed};
+use danso_testing::assert_coverage;
+use danso_testing::random::{cases, seed};
 use danso_vocab::{Rng, Status, Verdict};
 
 use super::{CLOSING, check};
@@ -331,5 +332,5 @@ fn a_correct_broker_is_never_accused() {
             *seen += u64::from(finding.stats.contains_key(figure));
         }
     }
-    assert!(seen.iter().all(|count| *count > 20), "{seen:?}");
+    assert_coverage!(seen.iter().all(|count| *count > 20), "{seen:?}");
 }

@@ -2,7 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use danso_checkers_common::testing::{cases, seed};
+use danso_testing::assert_coverage;
+use danso_testing::random::{cases, seed};
 use danso_vocab::{Checker, Limits, Rng, Status, Verdict};
 
 use super::broker::{Action, KEYS, Micro, Record, edn, simulate};
@@ -371,7 +372,7 @@ fn anomalies_are_what_their_definitions_say() {
         want.into_iter().for_each(|name| *seen.entry(name).or_default() += 1);
     }
     for name in Kafka::default().anomalies().iter().filter(|name| **name != "invented-commit") {
-        assert!(seen.get(name).is_some_and(|count| *count >= 10), "{name}: {seen:?}");
+        assert_coverage!(seen.get(name).is_some_and(|count| *count >= 10), "{name}: {seen:?}");
     }
 }
 

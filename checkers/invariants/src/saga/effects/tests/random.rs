@@ -1,6 +1,7 @@
 //! Random tables and sagas: correct ones are never accused, mutated ones are judged as the oracle
 //! judges them.
 
+use danso_testing::random::reduced;
 use danso_vocab::{Rng, Value, Verdict};
 
 use super::attempts::check_attempts;
@@ -114,7 +115,7 @@ pub(super) fn word(committed: bool) -> &'static str {
     if committed { "committed" } else { "aborted" }
 }
 
-fn compare_with_the_oracle(cases: u32) {
+fn compare_with_the_oracle(cases: u64) {
     let mut illegal = 0;
     for case in 0..cases {
         let rng = &mut Rng::new(41).split(&case.to_string());
@@ -126,7 +127,7 @@ fn compare_with_the_oracle(cases: u32) {
             mutate(rng, &steps, &mut events, &mut committed);
         }
         let is_illegal = !is_legal(&steps, &events, committed, skew);
-        illegal += u32::from(is_illegal);
+        illegal += u64::from(is_illegal);
         let (table, mut rows) = (to_table(&steps, skew), to_rows(&events));
         rng.shuffle(&mut rows);
         let mut run = Recorder::new(table.clone());
@@ -152,7 +153,7 @@ fn compare_with_the_oracle(cases: u32) {
 }
 
 /// Turns effects into failed and refused attempts, and adds others.
-fn compare_attempts_with_the_oracle(cases: u32) {
+fn compare_attempts_with_the_oracle(cases: u64) {
     let mut verdicts = std::collections::BTreeMap::new();
     for case in 0..cases {
         let rng = &mut Rng::new(43).split(&case.to_string());
@@ -199,7 +200,7 @@ fn compare_attempts_with_the_oracle(cases: u32) {
 }
 
 /// Reads a correct saga while it runs: each operation sees some more of its effects.
-fn read_while_it_runs(cases: u32) {
+fn read_while_it_runs(cases: u64) {
     for case in 0..cases {
         let rng = &mut Rng::new(42).split(&case.to_string());
         let (steps, skew) = (random_steps(rng), rng.below(3) as i64);
@@ -230,17 +231,17 @@ fn read_while_it_runs(cases: u32) {
 
 #[test]
 fn runs_and_files_are_judged_as_the_oracle_judges_them() {
-    compare_with_the_oracle(1_500);
+    compare_with_the_oracle(reduced(1_500));
 }
 
 #[test]
 fn a_saga_is_invalid_only_if_every_reading_of_its_attempts_is_illegal() {
-    compare_attempts_with_the_oracle(2_000);
+    compare_attempts_with_the_oracle(reduced(2_000));
 }
 
 #[test]
 fn a_correct_saga_is_never_invalid_whenever_it_is_read() {
-    read_while_it_runs(1_000);
+    read_while_it_runs(reduced(1_000));
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! Exports that are cut at any two instants, of simulated systems with any clocks.
 
+use danso_testing::random::reduced;
 use danso_vocab::{Finding, Rng, Value, Verdict};
 
 use super::oracle::{Event, PlainStep, is_legal};
@@ -148,7 +149,7 @@ fn check<'a>(table: &SagaTable, rows: impl Iterator<Item = &'a Row>, origin: i64
     check_file(table.clone(), &rows.into_iter().map(value).collect::<Vec<_>>(), false)
 }
 
-fn cut_correct_systems(cases: u32) {
+fn cut_correct_systems(cases: u64) {
     for case in 0..cases {
         let rng = &mut Rng::new(44).split(&case.to_string());
         let system = System::random(rng);
@@ -176,7 +177,7 @@ fn cut_correct_systems(cases: u32) {
     }
 }
 
-fn plant_bugs(cases: u32) {
+fn plant_bugs(cases: u64) {
     for case in 0..cases {
         let rng = &mut Rng::new(45).split(&case.to_string());
         let system = System::random(rng);
@@ -219,12 +220,12 @@ fn plant_bugs(cases: u32) {
 
 #[test]
 fn no_window_of_a_correct_system_is_invalid() {
-    cut_correct_systems(500);
+    cut_correct_systems(reduced(500));
 }
 
 #[test]
 fn a_bug_within_a_window_is_invalid() {
-    plant_bugs(1_000);
+    plant_bugs(reduced(1_000));
 }
 
 #[test]

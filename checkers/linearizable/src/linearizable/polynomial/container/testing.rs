@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use danso_checkers_common::index::Row;
+use danso_testing::random::{cases, seed};
 use danso_vocab::{
     Call, Checker, Event, History, Limits, Model, Op, Outcome, Ret, Rng, Status, Unit, Value,
 };
@@ -12,7 +13,6 @@ use crate::linearizable::polynomial::testing::found;
 use crate::linearizable::polynomial::{
     DecideOptions, Polynomial, Refuted, Subhistory, Unsupported,
 };
-use crate::linearizable::tests::fuzz::env;
 use crate::linearizable::tests::simulate::{self, Shape};
 use crate::linearizable::tests::{oracle, truth};
 
@@ -61,9 +61,9 @@ pub(in super::super) struct Subject<M, P> {
 impl<M: Model + Clone + 'static, P: Polynomial + Clone + 'static> Subject<M, P> {
     /// Decides many random histories of a shape.
     pub(in super::super) fn fuzz(&self, name: &str, shape: impl Fn(&mut Rng) -> Shape) -> Counts {
-        let mut rng = Rng::new(env("DANSO_FUZZ_SEED", 1)).split(name);
+        let mut rng = Rng::new(seed(1)).split(name);
         let mut counts = Counts::default();
-        for case in 0..env("DANSO_FUZZ_CASES", 4_000) {
+        for case in 0..cases(4_000) {
             let shape = shape(&mut rng);
             let mut events = simulate::events(&mut rng, &shape);
             for _ in 0..rng.below(shape.lies.min(2) + 1) {

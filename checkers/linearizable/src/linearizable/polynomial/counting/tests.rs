@@ -1,12 +1,12 @@
 //! Comparison with the oracle, on random and on all small histories, and tests of special cases.
 
 use danso_checkers_common::index::{Row, indices};
+use danso_testing::random::exhaustive_ops;
 use danso_vocab::{Call, Event, History, Op, Outcome, Process, Rng, Time, Value};
 
 use super::super::testing::{Tally, Trial, every, found};
 use super::super::{DecideOptions, Decision, Polynomial, Subhistory, Unsupported};
 use super::Counting;
-use crate::linearizable::tests::fuzz::env;
 use crate::linearizable::tests::simulate::{self, Shape};
 use crate::models::Counter;
 
@@ -129,7 +129,7 @@ fn every_small_history() {
     let mut kinds = vec![(Call::new("inc", ()), Some(Value::Nil)), (Call::new("inc", ()), None)];
     kinds.extend((0..4).map(|v| (Call::new("read", ()), Some(Value::from(v)))));
     let mut tally = Tally::default();
-    every(env("DANSO_EXHAUSTIVE_OPS", 3) as usize, &kinds, |history| {
+    every(exhaustive_ops(3), &kinds, |history| {
         trial(0).one(history, &mut tally);
     });
     tally.shows_both();

@@ -1,5 +1,6 @@
 use danso_checkers_common::index::Row;
 use danso_checkers_common::limits::LimitExceeded;
+use danso_testing::random::exhaustive_ops;
 use danso_vocab::{Call, Rng, Value};
 
 use super::super::container::testing::{Kind, Subject, refuted, shape, timed, units};
@@ -7,7 +8,6 @@ use super::FifoQueue;
 use crate::linearizable::polynomial::{
     DecideOptions, NoOrder, Polynomial, Subhistory, Unsupported,
 };
-use crate::linearizable::tests::fuzz::env;
 use crate::linearizable::tests::simulate::Shape;
 use crate::models::FifoQueue as Model;
 
@@ -73,7 +73,7 @@ fn every_small_history() {
         kinds.push(kind("dequeue", ().into(), Some(v.into())));
         kinds.push(kind("peek", ().into(), Some(v.into())));
     }
-    QUEUE.exhaust(env("DANSO_EXHAUSTIVE_OPS", 3) as usize, &kinds);
+    QUEUE.exhaust(exhaustive_ops(3), &kinds);
 }
 
 const NIL: Value = Value::Nil;

@@ -1,6 +1,7 @@
 //! Accepted histories are linearizable, and histories of a correct register are accepted.
 
 use danso_checkers_common::index::Row;
+use danso_testing::assert_coverage;
 use danso_vocab::{Call, Event, History, Outcome, Process, Rng, Time, Value};
 
 use super::super::testing::Trial;
@@ -69,7 +70,8 @@ fn accepts_only_what_is_linearizable() {
         let shape = shape(rng);
         simulate::history(rng, &shape)
     });
-    assert!(tally.refuted == 0 && tally.valid > 100 && tally.unsupported > 100, "{tally:?}");
+    assert_eq!(tally.refuted, 0, "{tally:?}");
+    assert_coverage!(tally.valid > 100 && tally.unsupported > 100, "{tally:?}");
 }
 
 #[test]

@@ -1,9 +1,9 @@
 use danso_checkers_common::index::Row;
+use danso_testing::random::exhaustive_ops;
 use danso_vocab::{Call, Op, Rng, Value};
 
 use super::super::container::testing::{Kind, Subject, refuted, shape, timed};
 use super::LinSet;
-use crate::linearizable::tests::fuzz::env;
 use crate::linearizable::tests::simulate::Shape;
 use crate::models::LinSet as Model;
 
@@ -117,7 +117,7 @@ fn every_small_history() {
         kinds.push((Call::new("contains", 1), Some(is.into())));
     }
     kinds.push((Call::new("add", 2), Some(true.into())));
-    SET.exhaust(env("DANSO_EXHAUSTIVE_OPS", 3) as usize, &kinds);
+    SET.exhaust(exhaustive_ops(3), &kinds);
 }
 
 /// Of a large set, only what is missing is listed.

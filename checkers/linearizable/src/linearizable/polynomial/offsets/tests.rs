@@ -1,11 +1,11 @@
 //! Comparison with the oracle, on random and on all small histories, and tests of special cases.
 
 use danso_checkers_common::index::Row;
+use danso_testing::random::exhaustive_ops;
 use danso_vocab::{Call, Event, History, Op, Outcome, Process, Rng, Time, Value};
 
 use super::super::testing::{Tally, Trial, every, found};
 use super::Offsets;
-use crate::linearizable::tests::fuzz::env;
 use crate::linearizable::tests::simulate::{self, Shape};
 use crate::models::AppendLog;
 
@@ -122,7 +122,7 @@ fn every_small_history() {
     kinds.push((Call::new("read", ()), Some(Value::List(vec![]))));
     kinds.push((Call::new("read", ()), Some(["a", "b"].into())));
     let mut tally = Tally::default();
-    every(env("DANSO_EXHAUSTIVE_OPS", 3) as usize, &kinds, |history| {
+    every(exhaustive_ops(3), &kinds, |history| {
         trial().one(history, &mut tally);
     });
     println!("{tally:?}");

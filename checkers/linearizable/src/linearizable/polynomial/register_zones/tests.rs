@@ -2,12 +2,12 @@
 
 use danso_checkers_common::index::{Row, indices};
 use danso_checkers_common::limits::LimitExceeded;
+use danso_testing::random::exhaustive_ops;
 use danso_vocab::{Call, Event, History, Model, Op, Outcome, Process, Rng, Time, Value};
 
 use super::super::testing::{Kind, Tally, Trial, every_of};
 use super::super::{DecideOptions, Decision, NoOrder, Polynomial, Subhistory, Unsupported};
 use super::RegisterZones;
-use crate::linearizable::tests::fuzz::env;
 use crate::linearizable::tests::simulate::{self, Shape};
 use crate::models::{CasRegister, Register};
 
@@ -112,7 +112,7 @@ fn agrees_with_the_search_on_longer_histories() {
 /// All small histories with unique values. `DANSO_EXHAUSTIVE_OPS` sets the number of operations.
 #[test]
 fn every_small_history() {
-    let ops = env("DANSO_EXHAUSTIVE_OPS", 3) as usize;
+    let ops = exhaustive_ops(3);
     let procedure = RegisterZones::cas_register(0.into());
     let (tried, mut tally) = (trial(&procedure, 0.into()), Tally::default());
     let mut kinds: Vec<Kind> = Vec::new();

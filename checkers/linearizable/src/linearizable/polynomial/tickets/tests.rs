@@ -1,10 +1,10 @@
 //! Comparison with the oracle, on random and on all small histories, and tests of special cases.
 
+use danso_testing::random::exhaustive_ops;
 use danso_vocab::{Call, Event, History, Op, Outcome, Process, Time, Value};
 
 use super::super::testing::{Tally, Trial, every, found};
 use super::Tickets;
-use crate::linearizable::tests::fuzz::env;
 use crate::linearizable::tests::simulate::{self, Shape};
 use crate::models::FetchAndIncrement;
 
@@ -49,7 +49,7 @@ fn every_small_history() {
     let mut kinds = vec![(Call::new("next", ()), None)];
     kinds.extend((0..5).map(|v| (Call::new("next", ()), Some(Value::from(v)))));
     let mut tally = Tally::default();
-    every(env("DANSO_EXHAUSTIVE_OPS", 4) as usize, &kinds, |history| {
+    every(exhaustive_ops(4), &kinds, |history| {
         trial(1).one(history, &mut tally);
     });
     tally.shows_both();

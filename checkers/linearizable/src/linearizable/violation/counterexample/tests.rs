@@ -5,10 +5,10 @@ mod properties;
 
 use std::collections::BTreeMap;
 
+use danso_testing::random::cases;
 use danso_vocab::{Anomaly, Figure, History, Limits, Rng, Value, Verdict};
 
 use crate::linearizable;
-use crate::linearizable::tests::fuzz::env;
 use crate::models::testing::checker;
 use crate::shrink::shrink;
 use models::{PAYMENTS, Plain, QUEUE, SEAT, SUM, Service, in_turn, racing};
@@ -194,7 +194,7 @@ fn a_race_for_a_seat_needs_at_most_six_operations() {
 #[test]
 #[ignore = "nightly"]
 fn a_race_for_a_seat_nearly_always_needs_at_most_six_operations() {
-    races_are_short(env("DANSO_FUZZ_CASES", 2_000).min(10_000));
+    races_are_short(cases(2_000).min(10_000));
 }
 
 #[test]

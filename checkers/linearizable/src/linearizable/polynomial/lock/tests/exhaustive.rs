@@ -1,9 +1,10 @@
 //! All small histories of three processes. `DANSO_EXHAUSTIVE_OPS` sets the number of operations.
 
+use danso_testing::assert_coverage;
+use danso_testing::random::exhaustive_ops;
 use danso_vocab::{HistoryBuilder, Model};
 
 use super::*;
-use crate::linearizable::tests::fuzz::env;
 
 /// The process of an event; and the call or, if an operation is open, its outcome.
 type Step = (usize, usize);
@@ -83,12 +84,12 @@ fn exhaust<M: Model + Clone + 'static>(
         compare(model, lock, &builder.finish(), &mut tally);
     });
     println!("{} {ops} operations, {count} histories: {tally:?}", model.name());
-    assert!(tally.valid > 0 && !tally.refuted.is_empty());
+    assert_coverage!(tally.valid > 0 && !tally.refuted.is_empty());
 }
 
 #[test]
 fn every_small_history() {
-    let ops = env("DANSO_EXHAUSTIVE_OPS", 3) as usize;
+    let ops = exhaustive_ops(3);
     let no = || ("acquire", Value::Bool(false));
     let ends = [("acquire", NIL), no(), ("release", NIL)];
     exhaust(&Mutex, Lock::mutex(), &ends, ops + 1);

@@ -1,10 +1,11 @@
 //! Random histories. `DANSO_FUZZ_CASES` and `DANSO_FUZZ_SEED` set their number and the seed.
 
+use danso_testing::assert_coverage;
+use danso_testing::random::{cases, seed};
 use danso_vocab::{Call, Model, Ret, Rng, Value};
 
 use super::*;
 use crate::linearizable::tests::clients::{Does, Memory, World};
-use crate::linearizable::tests::fuzz::env;
 
 fn fuzz<M: Model + Clone + 'static>(
     model: M,
@@ -12,8 +13,8 @@ fn fuzz<M: Model + Clone + 'static>(
     draw: fn(&mut Rng, &Memory) -> Call,
     act: fn(&M::State, &Call) -> Does,
 ) -> Tally {
-    let mut rng = Rng::new(env("DANSO_FUZZ_SEED", 1)).split(model.name());
-    let (mut tally, cases) = (Tally::default(), env("DANSO_FUZZ_CASES", 4_000));
+    let mut rng = Rng::new(seed(1)).split(model.name());
+    let (mut tally, cases) = (Tally::default(), cases(4_000));
     for _ in 0..cases {
         let world = World::random(&mut rng, &model, draw, act);
         let history = world.history(&mut rng);
@@ -140,7 +141,7 @@ fn rw_locks() {
     let tally = fuzz(RwLock, Lock::read_write(), draw, |state, call| {
         obliging(&RwLock, state, call, Value::Nil)
     });
-    assert!(tally.refuted.len() >= 3, "{tally:?}");
+    assert_coverage!(tally.refuted.len() >= 3, "{tally:?}");
 }
 
 fn semaphore_call(rng: &mut Rng, memory: &Memory) -> Call {

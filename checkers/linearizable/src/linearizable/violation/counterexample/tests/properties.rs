@@ -3,6 +3,8 @@
 
 use danso_checkers_common::index::Row;
 use danso_checkers_common::testing::Script;
+use danso_testing::assert_coverage;
+use danso_testing::random::{cases, seed};
 use danso_vocab::{Call, Checker, History, Limits, Model, Ret, Rng, Status, Value, Verdict};
 use rustc_hash::FxHashSet;
 
@@ -12,7 +14,6 @@ use super::super::{Example, Finder};
 use super::models::{CELL, PAYMENTS, Plain, QUEUE, SEAT, SUM};
 use crate::linearizable::Linearizable;
 use crate::linearizable::object::{Item, NEVER, Object};
-use crate::linearizable::tests::fuzz::env;
 use crate::linearizable::tests::oracle;
 use crate::linearizable::tests::simulate::{self, Shape};
 use crate::shrink::{restrict, shrink};
@@ -215,9 +216,9 @@ fn a_shrunk_history_keeps_a_later_result_that_it_needs() {
 }
 
 fn fuzz(name: &str, model: Plain) {
-    let mut rng = Rng::new(env("DANSO_FUZZ_SEED", 1)).split(name);
+    let mut rng = Rng::new(seed(1)).split(name);
     let (mut invalid, mut from_first) = (0, 0);
-    for _ in 0..env("DANSO_FUZZ_CASES", 2_000) / 2 {
+    for _ in 0..cases(2_000) / 2 {
         let model = Plain { lists: rng.chance(3, 4), ..model };
         let shape = Shape {
             behaviour: model.behaviour,
@@ -240,7 +241,10 @@ fn fuzz(name: &str, model: Plain) {
         }
     }
     println!("{name}: {invalid} invalid, {from_first} proved from their first operation on");
-    assert!(invalid >= 20 && from_first * 100 >= invalid * 97, "{from_first} of {invalid}");
+    assert_coverage!(
+        invalid >= 20 && from_first * 100 >= invalid * 97,
+        "{from_first} of {invalid}"
+    );
 }
 
 #[test]
