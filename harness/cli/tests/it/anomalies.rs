@@ -10,7 +10,7 @@ use danso::workloads::WORKLOADS;
 use danso_reports::catalog::{Entry, entries, meanings};
 use serde_json::{Value, json};
 
-use crate::harness::{Ran, danso, latest, quick, results, shell, turn};
+use crate::harness::{Ran, danso, latest, results, shell, turn};
 
 /// Requires that a checker of the entry's section has reported its anomaly.
 #[track_caller]
@@ -153,9 +153,7 @@ const RUNS: &[(&str, &[&str])] = &[
 
 #[test]
 fn described_runs_show_their_anomalies() {
-    if !quick() {
-        run_examples(|name| !NODE_STAYS_DOWN.contains(&name));
-    }
+    run_examples(|name| !NODE_STAYS_DOWN.contains(&name));
 }
 
 #[test]

@@ -5,7 +5,7 @@ use std::path::Path;
 use danso_testing::require;
 use serde_json::Value;
 
-use crate::harness::{danso, latest, project, quick, turn};
+use crate::harness::{danso, latest, project, turn};
 
 /// How long each fault lasts, in seconds.
 const LASTS: f64 = 0.5;
@@ -180,9 +180,6 @@ fn fault(kind: &str, args: &str) -> String {
 
 /// Injects the faults one after the other in one run, and verifies their effects.
 fn observe(cases: &[Case]) {
-    if quick() {
-        return;
-    }
     require!(has_switch(), "the network switch: `danso doctor` says how to enable it");
     let (_turn, dir) = (turn(), tempfile::tempdir().unwrap());
     let mut faults = String::new();
@@ -223,9 +220,6 @@ fn a_kill_of_either_end_drops_the_held_message() {
 
 #[test]
 fn calls_are_listed_and_logged_without_their_values() {
-    if quick() {
-        return;
-    }
     require!(has_switch(), "the network switch: `danso doctor` says how to enable it");
     let (_turn, dir) = (turn(), tempfile::tempdir().unwrap());
     write(dir.path(), &AT_MESSAGES[..1], "");
@@ -260,9 +254,6 @@ fn shop() -> tempfile::TempDir {
 
 #[test]
 fn a_lost_reply_repeats_a_charge_unless_the_shop_is_correct() {
-    if quick() {
-        return;
-    }
     require!(has_switch(), "the network switch: `danso doctor` says how to enable it");
     let (_turn, dir) = (turn(), shop());
     let ran = danso(dir.path(), &["run", "lost-reply.toml"]);
@@ -278,9 +269,6 @@ fn a_lost_reply_repeats_a_charge_unless_the_shop_is_correct() {
 
 #[test]
 fn a_hunt_finds_the_repeated_charge() {
-    if quick() {
-        return;
-    }
     require!(has_switch(), "the network switch: `danso doctor` says how to enable it");
     let (_turn, dir) = (turn(), shop());
     let words = "hunt shop.toml --until-found --budget 10m --shrink 0s --jobs 1 --seed 1 --json";
@@ -330,9 +318,6 @@ fn proxies_do_not_see_calls() {
         write(dir.path(), KILLS, &fault(kind, "point = 'caller -> callee *'"));
         let ran = danso(dir.path(), &["plan", "t.toml", "--network", "proxy"]);
         ran.exits(254).says("use --network switch");
-    }
-    if quick() {
-        return;
     }
     let _turn = turn();
     let words = "hunt fixed.toml --network proxy --budget 1s --time 1s --jobs 1";

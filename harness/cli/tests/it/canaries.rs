@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::harness::{DANSO, Ran, alone, counted, danso, install, project, quick, shell, turn};
+use crate::harness::{DANSO, Ran, counted, danso, install, project, shell, turn};
 
 /// A planted bug, `ci/canary/TARGET/BUG.toml`, or an unmodified system, `ci/modes/NAME.toml`.
 pub(crate) struct Canary {
@@ -62,31 +62,36 @@ fn every_expected_anomaly_is_one_that_a_checker_can_find() {
     }
 }
 
-/// Short canaries, at least one for each family of checkers. `ci/nightly` runs all of them.
-const SHORT_CANARIES: &[&str] = &[
-    "raft-kv/stale-read",
-    "raft-kv/no-fsync-log",
-    "quorum-kv/clock-wins",
-    "quorum-kv/sibling-drop",
-    "crdt/merge-drops",
-    "crdt/no-gossip-after-heal",
-    "lock/no-fencing",
-    "queue/redeliver-never",
-    "saga/forward-order",
-    "two-phase/forget-prepared",
-    "shard-kv/write-skew",
-    "quorum-kv/ignore-own-writes",
-];
-
-#[test]
-fn canaries() {
-    let _turn = alone();
+fn is_found(canary: &str) {
+    let _turn = turn();
     let mut command = Command::new(project().join("ci/canary/run"));
-    command.args(["--quick", "--jobs", "4", "--no-twins"]);
-    command.args(if quick() { &SHORT_CANARIES[..1] } else { SHORT_CANARIES });
-    let said = Ran::new(&command.env("DANSO", DANSO).output().unwrap());
-    println!("{}\n{}", said.out, said.err);
-    said.exits(0);
+    command.args(["--quick", "--no-twins", canary]);
+    Ran::new(&command.env("DANSO", DANSO).output().unwrap()).exits(0);
+}
+
+macro_rules! canaries {
+    ($($name:ident: $canary:literal,)+) => {
+        $(#[test]
+        fn $name() {
+            is_found($canary);
+        })+
+    };
+}
+
+// Short canaries, at least one for each family of checkers. `ci/nightly` runs all of them.
+canaries! {
+    raft_kv_stale_read: "raft-kv/stale-read",
+    raft_kv_no_fsync_log: "raft-kv/no-fsync-log",
+    quorum_kv_clock_wins: "quorum-kv/clock-wins",
+    quorum_kv_sibling_drop: "quorum-kv/sibling-drop",
+    crdt_merge_drops: "crdt/merge-drops",
+    crdt_no_gossip_after_heal: "crdt/no-gossip-after-heal",
+    lock_no_fencing: "lock/no-fencing",
+    queue_redeliver_never: "queue/redeliver-never",
+    saga_forward_order: "saga/forward-order",
+    two_phase_forget_prepared: "two-phase/forget-prepared",
+    shard_kv_write_skew: "shard-kv/write-skew",
+    quorum_kv_ignore_own_writes: "quorum-kv/ignore-own-writes",
 }
 
 #[test]

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use danso_testing::require;
 use tempfile::TempDir;
 
-use crate::harness::{Ran, alone, install, latest, project, quick, results, shell, turn};
+use crate::harness::{Ran, alone, install, latest, project, results, shell, turn};
 
 /// A test of the service `store` in `compose.yaml`.
 const TEST: &str = r#"
@@ -91,9 +91,6 @@ fn write(dir: &Path, name: &str, text: &str) {
 
 #[test]
 fn a_file_saved_on_windows_runs_unchanged() {
-    if quick() {
-        return;
-    }
     let _turn = turn();
     let Some(dir) = with_engine("build . redis; ln -s redis.tar app-worker.tar") else { return };
     let dir = dir.path();
@@ -194,9 +191,6 @@ volumes:
 
 #[test]
 fn a_write_to_a_shared_mount_makes_the_run_unknown() {
-    if quick() {
-        return;
-    }
     let _turn = turn();
     let Some(dir) = with_engine("build . redis") else { return };
     let dir = dir.path();

@@ -9,7 +9,7 @@ use danso_testing::wait::until;
 use tempfile::TempDir;
 
 use crate::harness::{
-    DANSO, Ran, alone, has_programs, install, latest, project, quick, recorded, shell, turn,
+    DANSO, Ran, alone, has_programs, install, latest, project, recorded, shell, turn,
 };
 use crate::{faults, killed};
 
@@ -92,9 +92,6 @@ fn run(dir: &Path, danso: &str, test: &str) -> Ran {
 
 #[test]
 fn a_volume_keeps_what_was_synced_and_belongs_to_the_user_afterwards() {
-    if quick() {
-        return;
-    }
     require!(Path::new("/dev/fuse").exists(), "FUSE: load the kernel module `fuse`");
     let _turn = turn();
     let test = REDIS.replace("faults = \"none\"\n", "").replace("2s", "3s")
@@ -118,9 +115,6 @@ fn an_ordinary_user_without_a_range_of_ids_is_told_what_to_configure() {
 
 #[test]
 fn a_node_has_neither_the_files_nor_the_rights_of_the_machine() {
-    if quick() {
-        return;
-    }
     let _turn = turn();
     let Some(dir) = with_images("redis") else { return };
     let inside = format!(
@@ -155,9 +149,6 @@ fn a_node_has_neither_the_files_nor_the_rights_of_the_machine() {
 
 #[test]
 fn a_job_runs_when_its_role_is_ready_and_must_succeed() {
-    if quick() {
-        return;
-    }
     let _turn = turn();
     let Some(dir) = with_images("redis") else { return };
     let test = |host: &str| {
@@ -175,9 +166,6 @@ fn a_job_runs_when_its_role_is_ready_and_must_succeed() {
 
 #[test]
 fn clients_use_names_and_published_ports_and_nodes_ask_for_replicas() {
-    if quick() {
-        return;
-    }
     let _turn = turn();
     let Some(dir) = with_images("redis") else { return };
     // Only the DNS server knows `cache`, which has two nodes, and it names them in turn.
@@ -209,9 +197,6 @@ fn clients_use_names_and_published_ports_and_nodes_ask_for_replicas() {
 
 #[test]
 fn a_power_failure_that_misses_the_data_has_no_effect() {
-    if quick() {
-        return;
-    }
     let _turn = turn();
     let Some(dir) = with_images("redis") else { return };
     let test = REDIS.replace("faults = \"none\"\n", "")
@@ -222,9 +207,6 @@ fn a_power_failure_that_misses_the_data_has_no_effect() {
 
 #[test]
 fn a_mount_that_is_a_volume_loses_what_was_not_synced_and_mounts_hide_the_runs() {
-    if quick() {
-        return;
-    }
     let _turn = turn();
     let Some(dir) = with_images("redis") else { return };
     let state = dir.path().join("state");
@@ -322,9 +304,6 @@ fn a_jvm_runs_from_an_image_and_loses_what_it_did_not_sync() {
 
 #[test]
 fn nothing_of_an_image_outlives_a_killed_controller() {
-    if quick() {
-        return;
-    }
     let _turn = turn();
     let Some(dir) = with_images("redis") else { return };
     let marker = format!("dump{}", dir.path().file_name().unwrap().display());

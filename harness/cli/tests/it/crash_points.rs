@@ -4,7 +4,7 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use crate::harness::{Ran, danso, latest, project, quick, results, turn};
+use crate::harness::{Ran, danso, latest, project, results, turn};
 
 /// Writes a test that extends one of the example store, with these faults.
 fn store(dir: &Path, base: &str, faults: &[(&str, &str)]) {
@@ -30,9 +30,6 @@ const AT_RENAME: (&str, &str) =
 
 #[test]
 fn a_kill_between_two_calls_loses_data_unless_the_store_is_correct() {
-    if quick() {
-        return;
-    }
     let (_turn, dir) = (turn(), tempfile::tempdir().unwrap());
     store(dir.path(), "store.toml", &[AT_RENAME]);
     let lost = run(dir.path());
@@ -57,9 +54,6 @@ fn printed(run: &Path, node: &str) -> Vec<Value> {
 
 #[test]
 fn a_sequence_shows_inside_the_nodes() {
-    if quick() {
-        return;
-    }
     let (_turn, dir) = (turn(), tempfile::tempdir().unwrap());
     let program = project().join("harness/cli/tests/it/programs/calls.py");
     let head = format!(

@@ -6,7 +6,7 @@ use std::path::Path;
 use danso_testing::require;
 use tempfile::TempDir;
 
-use crate::harness::{Ran, latest, quick, results, shell, turn};
+use crate::harness::{Ran, latest, results, shell, turn};
 
 const STORE: &str = "python3 {dir}/store.py {ip} {port}";
 const POWER_FAILURE: &str =
@@ -61,9 +61,6 @@ fn effect(dir: &Path) -> String {
 
 #[test]
 fn a_clock_fault_must_reach_the_child_of_a_script() {
-    if quick() {
-        return;
-    }
     require!(cfg!(target_arch = "x86_64"), "clock faults: run on x86-64");
     let (_turn, dir) = (turn(), folder());
     let fault = "kind = 'clock'\nargs = { mode = 'bump', by = '-60s', at = '800ms', for = '1s' }";
@@ -95,9 +92,6 @@ fn doctor_names_what_a_refused_call_prevents() {
 
 #[test]
 fn a_power_failure_must_reach_the_data() {
-    if quick() {
-        return;
-    }
     let (_turn, dir) = (turn(), folder());
     let second = "[[target.role]]\nname = 'idle'\nnodes = 1";
     let private = format!("/tmp/log{}", dir.path().file_name().unwrap().display());
@@ -114,9 +108,6 @@ fn a_power_failure_must_reach_the_data() {
 
 #[test]
 fn a_failover_test_without_a_failover_is_unknown() {
-    if quick() {
-        return;
-    }
     let (_turn, dir) = (turn(), folder());
     let fault =
         "kind = 'pause'\nargs = { nodes = 'primaries', at = '1s', for = '100ms', failover = true }";
@@ -126,9 +117,6 @@ fn a_failover_test_without_a_failover_is_unknown() {
 
 #[test]
 fn stop_waits_for_the_grace_period_of_the_node() {
-    if quick() {
-        return;
-    }
     let (_turn, dir) = (turn(), folder());
     // Only the first stop is slow, and takes longer than the default of 5 s.
     let script = format!("trap 'mkdir once && sleep 5.5; exit 7' TERM; {STORE} log & wait");
@@ -146,9 +134,6 @@ fn stop_waits_for_the_grace_period_of_the_node() {
 
 #[test]
 fn a_limit_that_is_not_reached_is_only_applied() {
-    if quick() {
-        return;
-    }
     let (_turn, dir) = (turn(), folder());
     let fault = "kind = 'limit-file-size'\nargs = { at = '1s', for = '100ms' }";
     write_test(dir.path(), STORE, "", fault);
@@ -157,9 +142,6 @@ fn a_limit_that_is_not_reached_is_only_applied() {
 
 #[test]
 fn data_in_a_closed_file_of_the_machine_is_out_of_reach() {
-    if quick() {
-        return;
-    }
     let (_turn, dir) = (turn(), folder());
     write_test(dir.path(), &format!("exec {STORE} {{dir}}/closed"), "", POWER_FAILURE);
     let may_watch = "python3 -c 'import ctypes; assert ctypes.CDLL(None).fanotify_init(0, 0) >= 0'";
@@ -172,9 +154,6 @@ fn data_in_a_closed_file_of_the_machine_is_out_of_reach() {
 
 #[test]
 fn no_other_fault_adds_a_node_that_is_being_replaced() {
-    if quick() {
-        return;
-    }
     let (_turn, dir) = (turn(), folder());
     let faults = ["replace", "leave"].map(|mode| {
         format!("kind = 'membership'\nargs = {{ mode = '{mode}', at = '500ms', for = '1s' }}")

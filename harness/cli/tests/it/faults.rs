@@ -287,13 +287,26 @@ fn observe(
     (rows, pace): (&[&Row], f64),
     run: impl Fn(&str, &str) -> Ran,
 ) {
+    // A node that gets little processor time may print no reading during a short fault.
+    retry(3, |attempt| observe_once(dir, head, target, (rows, pace * f64::from(attempt)), &run));
+}
+
+/// The error says what was not observed.
+fn observe_once(
+    dir: &Path,
+    head: &str,
+    target: &str,
+    (rows, pace): (&[&Row], f64),
+    run: impl Fn(&str, &str) -> Ran,
+) -> Result<(), String> {
     let rate = if rows.iter().any(|row| row.kind == "cpu") { RATE_FOR_CPU } else { RATE };
     let (every, lasts) = (EVERY * pace, LASTS * pace);
     let time = every * rows.len() as f64 + 1.0;
     let load = format!("load = {{ processes = 6, rate = {rate}, time = '{time:.1}s' }}\n");
     let mut test = load + head;
+    let due = |nth: usize| 0.7 + every * nth as f64;
     for (nth, row) in rows.iter().enumerate() {
-        let at = 0.7 + every * nth as f64;
+        let at = due(nth);
         test += &format!(
             "[[fault]]\nkind = '{}'\nargs = {{ {}, at = ['{at:.1}s'], for = '{lasts:.1}s' }}\n",
             row.kind, row.args
@@ -313,36 +326,34 @@ fn observe(
     }
     std::fs::write(dir.join("matrix.toml"), &test).unwrap();
     let expected = rows[0].exits[usize::from(target != "probe")];
-    let shown = retry(3, |_| {
-        let said = run("matrix.toml", "9");
-        let shown = format!("{} on {target}: {}\n{test}", rows[0].kind, said.describe());
-        match said.code {
-            Some(code) if code == expected => Ok(shown),
-            // A short fault may meet no request.
-            Some(2) => Err(shown),
-            // The effect of damage depends on what was written last, and is read first.
-            Some(0 | 1) if rows[0].exits != HARMLESS => Err(shown),
-            _ => panic!("{shown}"),
-        }
-    });
+    let said = run("matrix.toml", "9");
+    let shown = format!("{} on {target}: {}\n{test}", rows[0].kind, said.describe());
+    match said.code {
+        Some(code) if code == expected => {}
+        // A short fault may meet no request.
+        Some(2) => return Err(shown),
+        // The effect of damage depends on what was written last, and is read first.
+        Some(0 | 1) if rows[0].exits != HARMLESS => return Err(shown),
+        _ => panic!("{shown}"),
+    }
     let run = latest(dir);
     let results = results(&run);
-    for fault in results["faults"].as_array().unwrap() {
-        assert_eq!(fault["bit"], true, "{fault}\n{shown}");
+    let faults = results["faults"].as_array().unwrap();
+    if let Some(fault) = faults.iter().find(|fault| fault["bit"] != true) {
+        return Err(format!("no effect: {fault}\n{shown}"));
     }
     if target != "probe" {
-        return;
+        return Ok(());
     }
     // The results name an action as in `action compact`.
     let kind =
         |fault: &Value| fault["kind"].as_str().unwrap().split(' ').next().unwrap().to_owned();
-    for row in rows {
-        let faults = results["faults"].as_array().unwrap();
+    for (nth, row) in rows.iter().enumerate() {
         let fault = faults.iter().find(|f| kind(f) == row.kind).unwrap();
-        if let Err(why) = (row.shows)(&Seen::new(&run, fault, every - lasts)) {
-            panic!("{} does not show from inside: {why}\n{shown}", row.kind);
-        }
+        (row.shows)(&Seen::new(&run, fault, due(nth), every - lasts))
+            .map_err(|why| format!("{} does not show from inside: {why}\n{shown}", row.kind))?;
     }
+    Ok(())
 }
 
 /// The table of `docs/reference/faults.md` is what the code says about its faults.
@@ -354,7 +365,8 @@ fn the_manual_lists_every_fault() {
         format!("| `{}` | {} | {} |", nemesis.kind(), nemesis.about(), own.join(", "))
     };
     let expected: Vec<String> = NEMESES.iter().map(row).collect();
-    let manual = include_str!("../../../../docs/reference/faults.md");
+    let manual =
+        std::fs::read_to_string(danso_testing::root().join("docs/reference/faults.md")).unwrap();
     let table = manual.split("| fault | effect | arguments |").nth(1).unwrap();
     let found: Vec<&str> = table.lines().skip(2).take_while(|l| l.starts_with('|')).collect();
     let missing = expected.iter().filter(|row| !found.contains(&row.as_str()));

@@ -23,15 +23,6 @@ pub(crate) fn install(from: &Path, to: &Path) {
     assert!(copied.unwrap().success());
 }
 
-/// Whether to skip this test, which starts clusters, or a part of it.
-pub(crate) fn quick() -> bool {
-    let quick = std::env::var_os("DANSO_QUICK").is_some();
-    if quick {
-        danso_testing::skip("the full suite: run ci/test without --quick");
-    }
-    quick
-}
-
 /// Debian installs some servers in `/usr/sbin`, which the `$PATH` of an ordinary user lacks.
 pub(crate) fn search_path() -> String {
     std::env::var("PATH").unwrap_or_default() + ":/usr/sbin"
@@ -145,7 +136,13 @@ pub(crate) fn finds_bug(attempts: u32, mut run: impl FnMut(&str) -> Ran) -> Ran 
 
 /// Starts danso in `dir`.
 pub(crate) fn start(dir: &Path, args: &[&str]) -> Child {
+    start_counted(dir, 0, args)
+}
+
+/// Starts danso in `dir`, with the loads of [`counted`].
+pub(crate) fn start_counted(dir: &Path, ops: u32, args: &[&str]) -> Child {
     outside_of_github(DANSO)
+        .env("DANSO_LOAD_OPS", ops.to_string())
         .args(args)
         .current_dir(dir)
         .stdout(Stdio::piped())
@@ -159,6 +156,24 @@ pub(crate) fn shell(dir: &Path, script: &str) -> Ran {
     let mut command = outside_of_github("bash");
     command.args(["-ec", script]).current_dir(dir).env("DANSO", DANSO);
     Ran::new(&command.output().unwrap())
+}
+
+/// Like [`shell`], in a new network namespace with only a loopback interface, where every port is
+/// free. If this user cannot create one, a skip is recorded.
+#[track_caller]
+pub(crate) fn shell_in_own_network(dir: &Path, script: &str) -> Option<Ran> {
+    // SIOCSIFFLAGS with IFF_UP; a minimal system lacks `ip`.
+    const LOOPBACK_UP: &str = r#"python3 -c 'import fcntl, socket, struct
+fcntl.ioctl(socket.socket(), 0x8914, struct.pack("16sH22x", b"lo", 1))'"#;
+    let run = |script: &str| {
+        let mut command = outside_of_github("unshare");
+        command.args((!nix::unistd::geteuid().is_root()).then_some("--map-root-user"));
+        command.args(["--net", "bash", "-ec", &format!("{LOOPBACK_UP}\n{script}")]);
+        Ran::new(&command.current_dir(dir).env("DANSO", DANSO).output().unwrap())
+    };
+    let tried = run("");
+    danso_testing::require!(tried.code == Some(0), "network namespaces: {}", tried.err);
+    Some(run(script))
 }
 
 /// A port of 127.0.0.1 for a server that a test starts. No other program is given it until this

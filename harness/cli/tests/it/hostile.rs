@@ -6,24 +6,18 @@ mod startup;
 mod systems;
 mod text;
 
-use std::net::TcpListener;
+use danso_testing::require;
 
-use danso_testing::{require, skip};
-
-use crate::harness::{alone, danso, shell, turn};
+use crate::harness::{shell, shell_in_own_network, turn};
 
 #[test]
 fn a_taken_port_is_named() {
-    let _turn = alone();
-    let dir = tempfile::tempdir().unwrap();
+    let (_turn, dir) = (turn(), tempfile::tempdir().unwrap());
     // The wildcard address occupies the port on every loopback address.
-    let port = 7400;
-    let Ok(_taken) = TcpListener::bind(("0.0.0.0", port)) else {
-        skip(&format!("port {port}: stop the program that uses it"));
-        return;
-    };
-    let args = ["run", "raft-kv", "--network", "none", "--faults", "none", "--time", "2s"];
-    let said = danso(dir.path(), &args);
+    let script = r#"python3 -c 'import socket, subprocess, sys
+with socket.create_server(("0.0.0.0", 7400)):
+    sys.exit(subprocess.call(sys.argv[1:]))' "$DANSO" run raft-kv --network none --faults none --time 2s"#;
+    let Some(said) = shell_in_own_network(dir.path(), script) else { return };
     said.exits(255).says("7400");
     assert_eq!(said.err.trim().lines().count(), 1, "{}", said.err);
 }

@@ -6,7 +6,7 @@ use danso_testing::require;
 use serde_json::json;
 use tempfile::TempDir;
 
-use crate::harness::{Ran, counted, danso, project, quick, shell, turn};
+use crate::harness::{Ran, counted, danso, project, shell, turn};
 
 fn new_jobs() -> TempDir {
     let dir = tempfile::tempdir().unwrap();
@@ -51,9 +51,6 @@ fn a_redelivery_repeats_an_effect_that_is_not_idempotent() {
 
 #[test]
 fn the_template_is_valid() {
-    if quick() {
-        return;
-    }
     let (_turn, dir) = (turn(), new_jobs());
     let words = "run my-mail.toml --faults none --time 500ms --set load.timeout=20s";
     counted(dir.path(), 5, &words.split(' ').collect::<Vec<_>>()).exits(0);

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use crate::harness::{Ran, danso, install, latest, project, quick, results, turn};
+use crate::harness::{Ran, danso, install, latest, project, results, turn};
 
 /// Runs the test file of an example; `command` instead of its own, if one is given.
 fn example(name: &str, command: Option<&str>, more: &[&str]) -> (Ran, serde_json::Value) {
@@ -29,7 +29,7 @@ fn found(results: &serde_json::Value, names: &[&str]) -> bool {
 fn holds_but_not(name: &str, command: Option<&str>, names: &[&str]) {
     let _turn = turn();
     example(name, None, &[]).0.exits(0);
-    let Some(command) = command.filter(|_| !quick()) else { return };
+    let Some(command) = command else { return };
     let (said, results) = example(name, Some(command), &[]);
     said.exits(1);
     assert!(found(&results, names), "{}", said.out);
@@ -168,9 +168,6 @@ fn odd_answers_have_the_outcome_they_should() {
 #[ignore = "nightly"]
 fn no_message_is_lost_where_no_fault_is_at_work() {
     let _turn = turn();
-    if quick() {
-        return;
-    }
     let dir = tempfile::tempdir().unwrap();
     // A node learns a value only after receiving it 300 times from the node that a client sent it
     // to.
@@ -240,9 +237,7 @@ fn flags(program: &str, flags: &str) -> (Ran, serde_json::Value) {
 fn with_a_node_count_the_first_node_is_n0() {
     let _turn = turn();
     flags("ids-of-a-leader.py", "-w unique-ids --node-count 3 --time-limit 2 --rate 50").0.exits(0);
-    if !quick() {
-        flags("hub.py", "-w broadcast --node-count 3 --time-limit 2 --rate 20").0.exits(0);
-    }
+    flags("hub.py", "-w broadcast --node-count 3 --time-limit 2 --rate 20").0.exits(0);
 }
 
 #[test]

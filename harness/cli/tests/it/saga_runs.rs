@@ -6,7 +6,7 @@ use std::path::Path;
 use danso_testing::lock::Lock;
 use serde_json::Value;
 
-use crate::harness::{Ran, danso, latest, project, quick, results, shell, turn};
+use crate::harness::{Ran, danso, latest, project, results, shell, turn};
 
 /// A folder with a copy of the example, with these replacements in its test file.
 fn example(changes: &[(&str, &str)]) -> tempfile::TempDir {
@@ -42,9 +42,6 @@ const NO_CARS: &str = "saga.start.sold_out=car";
 
 #[test]
 fn a_wrong_order_is_found_and_its_healthy_twin_is_valid() {
-    if quick() {
-        return;
-    }
     let (dir, _turn) = (example(&[]), turn());
     let dir = dir.path();
     run(dir, "trip.toml", &[NO_CARS]).exits(0);

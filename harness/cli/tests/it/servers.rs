@@ -4,7 +4,7 @@ use std::os::unix::fs::PermissionsExt;
 
 use tempfile::TempDir;
 
-use crate::harness::{counted, danso, has_programs, quick, shell, turn};
+use crate::harness::{counted, danso, has_programs, shell, turn};
 
 /// A test whose role `app` starts only if the job has succeeded. No server would work with the
 /// settings of its `[target]`.
@@ -33,7 +33,7 @@ ready-timeout = "60s"
 }
 
 fn is_valid(program: &str, dir: &TempDir) {
-    if !quick() && has_programs(&[program]) {
+    if has_programs(&[program]) {
         let _turn = turn();
         counted(dir.path(), 3, &["run", "t.toml"]).exits(0);
     }
@@ -65,7 +65,7 @@ fn the_other_servers_start_with_their_flags() {
 
 #[test]
 fn a_failed_job_ends_the_run_with_its_message() {
-    if quick() || !has_programs(&["redis-server"]) {
+    if !has_programs(&["redis-server"]) {
         return;
     }
     let (_turn, dir) = (turn(), test("use = 'redis'", "echo no table >&2; false", "run = 'true'"));

@@ -11,7 +11,7 @@ use std::path::Path;
 
 use danso_testing::{require, skip};
 
-use crate::harness::{Ran, alone, danso, has_programs, latest, project, quick, shell, turn};
+use crate::harness::{Ran, alone, danso, has_programs, latest, project, shell, turn};
 
 /// Whether a PostgreSQL server can run here, under its own user.
 pub(crate) fn postgres() -> bool {
@@ -68,7 +68,7 @@ fn a_procedure_that_fails_after_a_commit_is_not_a_failure() {
 #[test]
 #[ignore = "nightly"]
 fn a_new_database_survives_power_failures() {
-    if !postgres() || quick() {
+    if !postgres() {
         return;
     }
     let _turn = turn();

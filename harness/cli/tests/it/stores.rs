@@ -4,7 +4,7 @@ use std::path::Path;
 
 use tempfile::TempDir;
 
-use crate::harness::{Ran, danso, latest, nightly, project, quick, shell, turn};
+use crate::harness::{Ran, danso, latest, nightly, project, shell, turn};
 
 fn new_store() -> TempDir {
     let dir = tempfile::tempdir().unwrap();
@@ -34,9 +34,6 @@ fn the_server_verifies_values_and_shows_only_acknowledged_ones() {
 
 #[test]
 fn a_new_store_survives_a_power_failure_only_if_it_syncs() {
-    if quick() {
-        return;
-    }
     let (_turn, dir) = (turn(), new_store());
     let run = |set| crash(dir.path(), "my-db.toml", "power-failure", 20, set);
     let Some(healthy) = run("target.env.BUG=none") else { return };
@@ -46,9 +43,6 @@ fn a_new_store_survives_a_power_failure_only_if_it_syncs() {
 
 #[test]
 fn an_error_of_the_engine_ends_the_process_and_a_corrupt_value_is_an_anomaly() {
-    if quick() {
-        return;
-    }
     let (_turn, dir) = (turn(), new_store());
     let run = || crash(dir.path(), "my-db.toml", "fail-call", 20, "settings.log-limit=20000");
     let Some(healthy) = run() else { return };
@@ -67,9 +61,6 @@ fn an_error_of_the_engine_ends_the_process_and_a_corrupt_value_is_an_anomaly() {
 
 #[test]
 fn sqlite_survives_a_power_failure_only_in_its_durable_modes() {
-    if quick() {
-        return;
-    }
     let (_turn, dir) = (turn(), tempfile::tempdir().unwrap());
     let run = |test, set: &str| crash(dir.path(), test, "power-failure", 200, set);
     let Some(off) = run("sqlite-off", "settings.mode=wal-off") else { return };

@@ -10,7 +10,7 @@ use nix::unistd::Pid;
 use quick_xml::Reader;
 use quick_xml::events::Event;
 
-use crate::harness::{counted, danso, latest, nightly, project, shell, start, turn};
+use crate::harness::{counted, danso, latest, nightly, project, shell, start, start_counted, turn};
 use crate::killed::processes;
 
 /// Two tests that pass in a second, one that is expected to be invalid and is not.
@@ -238,7 +238,8 @@ fn a_killed_suite_leaves_what_had_finished_and_no_process() {
     let moments = if nightly() { 6 } else { 2 };
     for moment in 0..moments {
         let args = ["suite", "s.toml", "--jobs", "2", "--seed", "1"];
-        let mut child = start(dir.path(), &args);
+        // A run with too few operations would be `unknown`, which JUnit counts as an error.
+        let mut child = start_counted(dir.path(), 200, &args);
         let over = || {
             let text = std::fs::read_to_string(folder.join("suite.json")).unwrap_or_default();
             text.matches("\"verdict\": \"valid\"").count()

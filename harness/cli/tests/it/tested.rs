@@ -5,7 +5,7 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use crate::harness::{Ran, danso, latest, nightly, project, quick, results, turn};
+use crate::harness::{Ran, danso, latest, nightly, project, results, turn};
 
 const KILL: &str = r#"fault=[{kind="kill", args={at="1800ms", for="200ms"}}]"#;
 
@@ -30,9 +30,6 @@ fn stat(dir: &Path, name: &str) -> u64 {
 
 #[test]
 fn bursts_find_a_race_at_a_low_rate() {
-    if quick() {
-        return;
-    }
     let dir = tempfile::tempdir().unwrap();
     for seed in 1..=if nightly() { 10 } else { 1 } {
         let seed = format!("seed={seed}");
@@ -50,9 +47,6 @@ fn bursts_find_a_race_at_a_low_rate() {
 
 #[test]
 fn a_service_that_does_not_write_after_a_crash_is_unknown() {
-    if quick() {
-        return;
-    }
     let dir = tempfile::tempdir().unwrap();
     let kills = r#"fault=[{kind="kill", args={at=["1s", "1800ms"], for="200ms"}}]"#;
     for (mode, error) in [("read-only", "http-500"), ("unavailable", "http-503")] {
@@ -67,9 +61,6 @@ fn a_service_that_does_not_write_after_a_crash_is_unknown() {
 
 #[test]
 fn a_declared_refusal_counts_as_working() {
-    if quick() {
-        return;
-    }
     let dir = tempfile::tempdir().unwrap();
     let ran = run(dir.path(), &[KILL, "target.env.MODE=sold-out"]);
     ran.exits(0).says("after F0, take was refused");
@@ -77,9 +68,6 @@ fn a_declared_refusal_counts_as_working() {
 
 #[test]
 fn operations_are_tried_again_after_the_checks_and_not_recorded() {
-    if quick() {
-        return;
-    }
     let dir = tempfile::tempdir().unwrap();
     let repair = r#"check=[{run="touch {data}/repaired"}]"#;
     run(dir.path(), &[KILL, "target.env.MODE=read-only", repair]).exits(0);
@@ -97,9 +85,6 @@ fn operations_are_tried_again_after_the_checks_and_not_recorded() {
 
 #[test]
 fn generated_kills_wait_until_the_node_has_served() {
-    if quick() {
-        return;
-    }
     let dir = tempfile::tempdir().unwrap();
     let ran = run(dir.path(), &["faults=kill", "load.time=4s", "target.env.START=2.5"]);
     ran.exits(0).says("skipped because nodes were restarting").says("(never injected)");
@@ -117,9 +102,6 @@ fn generated_kills_wait_until_the_node_has_served() {
 
 #[test]
 fn kills_at_explicit_times_do_not_wait() {
-    if quick() {
-        return;
-    }
     let dir = tempfile::tempdir().unwrap();
     let kills = r#"fault=[{kind="kill", args={at=["800ms", "1600ms"], for="50ms"}}]"#;
     run(dir.path(), &[kills, "target.env.START=2"]).exits(0).says("2 of 2 faults took effect");

@@ -4,7 +4,7 @@ use danso_testing::skip;
 
 use crate::calls::has_switch;
 use crate::docs::{expected, run};
-use crate::harness::{Ran, project, quick, turn};
+use crate::harness::{Ran, project, turn};
 
 /// Every client begins with the same deposit, so one operation of each shows the bug.
 const SHORT: &str = "--faults none --time 2s --set load.timeout=30s --set workload.keys=1 \
@@ -20,9 +20,7 @@ pub(crate) fn blocks(page: &str) -> Vec<(&str, &str)> {
 
 #[test]
 fn the_bug_of_the_tutorial_is_found_shrunk_and_fixed() {
-    if !quick() {
-        follow(true);
-    }
+    follow(true);
 }
 
 #[test]

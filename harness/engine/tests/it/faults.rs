@@ -433,10 +433,11 @@ fn a_custom_fault_is_the_users_own_commands() {
     assert_eq!((&custom.nodes[..], custom.value.get("said")), (&[][..], Some(&"".into())));
     let mut fault = args("true");
     fault[3].1 = format!("touch {flag}; sleep 60").into();
-    fault.push(("patience", "100ms".into()));
+    // This also limits `heal`, which must succeed on a busy machine.
+    fault.push(("patience", "3s".into()));
     let (facts, history, ..) = go(Case { faults: vec![("custom", fault)], ..Case::default() });
     facts.unwrap();
     let failed = notes(&history, note::FAULT_FAILED);
-    assert!(failed[0].value.str().unwrap().contains("longer than 100ms"), "{failed:?}");
+    assert!(failed[0].value.str().unwrap().contains("longer than 3s"), "{failed:?}");
     assert!(!dir.path().join("flag").exists(), "what was half done is undone");
 }

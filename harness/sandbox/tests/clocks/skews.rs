@@ -16,7 +16,7 @@ use super::node::{
 fn built(source: &str) -> Option<String> {
     let (built, sources) = folder();
     // Tests run in parallel, so each has its own file.
-    let name = format!("skews-{source}-{:?}", std::thread::current().id());
+    let name = format!("{}-{source}", std::thread::current().name().unwrap().replace("::", "-"));
     let program = built.join(name).display().to_string();
     let source = sources.join(source).display().to_string();
     build("cc", &["-O2", "-pthread", "-o", &program, &source], &[]).map(|()| program)

@@ -2,14 +2,13 @@
 //! that is not 0.
 
 use std::collections::BTreeSet;
-use std::net::TcpListener;
 use std::path::Path;
 
-use danso_testing::wait::until;
 use danso_testing::{retry, skip};
 
 use crate::harness::{
-    DANSO, Ran, conclusive, has_programs, latest, nightly, project, quick, shell, turn,
+    DANSO, Ran, conclusive, has_programs, latest, nightly, project, shell, shell_in_own_network,
+    turn,
 };
 
 /// The operations that must succeed before the load of a valid run ends.
@@ -115,24 +114,25 @@ fn with_servers(block: &str) -> String {
     )
 }
 
+/// A script in which `danso` is the binary under test.
+fn with_path(script: &str) -> String {
+    format!("PATH={}:$PATH\n{script}", Path::new(DANSO).parent().unwrap().display())
+}
+
+/// Runs a block that starts servers on fixed ports; `None` if it is skipped.
+fn run_with_servers(dir: &Path, block: &str) -> Option<Ran> {
+    // A request fails with an HTTP error if the leader changes at that moment.
+    const HTTP_ERROR: i32 = 22;
+    retry(3, |_| match shell_in_own_network(dir, &with_path(&with_servers(block))) {
+        Some(ran) if ran.code == Some(HTTP_ERROR) => Err(format!("{block}\n{}", ran.out)),
+        ran => Ok(ran),
+    })
+}
+
 /// Runs a command of a page in `dir`. The caller compares its exit code.
 pub(crate) fn run(dir: &Path, command: &str) -> Ran {
-    let bin = Path::new(DANSO).parent().unwrap().display();
-    let run = |script: &str| shell(dir, &format!("PATH={bin}:$PATH\n{script}"));
-    if starts_server(command) {
-        // Otherwise the requests would reach the servers of another program.
-        for port in ports(command) {
-            until(&format!("port {port} is free"), || {
-                TcpListener::bind(("127.0.0.1", port)).is_ok()
-            });
-        }
-        // A request fails with an HTTP error if the leader changes at that moment.
-        const HTTP_ERROR: i32 = 22;
-        return retry(3, |_| match run(&with_servers(command)) {
-            ran if ran.code == Some(HTTP_ERROR) => Err(format!("{command}\n{}", ran.out)),
-            ran => Ok(ran),
-        });
-    }
+    assert!(!starts_server(command), "only `works` runs blocks with servers: {command}");
+    let run = |script: &str| shell(dir, &with_path(script));
     if !starts_runs(command) || expected(command) != 0 {
         return run(command);
     }
@@ -157,7 +157,7 @@ fn selected(page: &Path, text: &str, runs: Runs) -> Vec<String> {
         let (all, page) = (commands.len(), page.strip_prefix(project()).unwrap().display());
         skip(&format!("ci/nightly: it runs {long} of the {all} commands of {page}"));
     }
-    if is_left || long > 0 && quick() {
+    if is_left {
         commands.retain(|command| !is_long(command));
     }
     let needed: BTreeSet<_> = commands.iter().flat_map(|command| programs(command)).collect();
@@ -187,7 +187,11 @@ pub(super) fn works(page: &Path, runs: Runs) {
     for command in commands {
         let command = if nightly() { command } else { shortened(&command) };
         let began = std::time::Instant::now();
-        let ran = run(dir.path(), &command);
+        let ran = match starts_server(&command) {
+            true => run_with_servers(dir.path(), &command),
+            false => Some(run(dir.path(), &command)),
+        };
+        let Some(ran) = ran else { continue };
         println!("{command}: {:?}, {:.1?}", ran.code, began.elapsed());
         if expected(&command) == 254 || !ran.lacks_fault() {
             ran.exits(expected(&command));

@@ -10,28 +10,35 @@ pub(super) struct Seen<'a> {
     before: Vec<Value>,
     during: Vec<Value>,
     after: Vec<Value>,
-    /// When it began, on node 1's monotonic clock.
-    start: u64,
     fault: &'a Value,
 }
 
 impl Seen<'_> {
-    pub(super) fn new<'a>(run: &Path, fault: &'a Value, gap: f64) -> Seen<'a> {
+    /// `due` is the planned start in seconds of the load, and `gap` the time between two faults.
+    pub(super) fn new<'a>(run: &Path, fault: &'a Value, due: f64, gap: f64) -> Seen<'a> {
         let log = std::fs::read_to_string(run.join("danso.log")).unwrap();
         let base = log.lines().find_map(|l| l.split_once("monotonic_ns=")).unwrap().1;
         let base: u64 = base.split_whitespace().next().unwrap().parse().unwrap();
         let time = |name: &str| base + fault[name].as_u64().unwrap();
         let (start, stop) = (time("start_ns"), time("stop_ns"));
+        // A start and a stop are recorded when they are complete. On a busy machine the node can see
+        // them much earlier, but not before the fault was due, or before its healing began.
+        let history = std::fs::read_to_string(run.join("history.jsonl")).unwrap();
+        let mut events = history.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
+        let load = events.find(|it| it["f"] == "phase" && it["value"] == "load").unwrap();
+        let due = base + load["time"].as_u64().unwrap() + (due * 1e9) as u64;
+        let healed = events.find(|it| it["f"] == "heal" && it["time"] == fault["stop_ns"]).unwrap();
+        let healing = stop - healed["value"]["took"].as_u64().unwrap();
         let lines = std::fs::read_to_string(run.join("nodes/n1/stdout.log")).unwrap();
-        let mut seen = Seen { before: vec![], during: vec![], after: vec![], start, fault };
+        let mut seen = Seen { before: vec![], during: vec![], after: vec![], fault };
         let gap = (gap * 1e9) as u64;
         // Readings within a moment of the fault's start or end prove nothing.
         let moment = 100_000_000;
         for line in lines.lines().filter_map(|l| serde_json::from_str::<Value>(l).ok()) {
             let at = line["monotonic"].as_u64().unwrap();
-            if at + gap / 2 > start && at < start {
+            if at + gap / 2 > due && at < due {
                 seen.before.push(line);
-            } else if at > start + moment && at + moment < stop {
+            } else if at > start + moment && at + moment < stop && at < healing {
                 seen.during.push(line);
             } else if at > stop + 4 * moment && at < stop + gap {
                 seen.after.push(line);
@@ -104,13 +111,7 @@ pub(super) fn tomorrow(seen: &Seen<'_>) -> Result<(), String> {
         (ns("realtime") - ns("monotonic")) / 1_000_000_000
     };
     let offsets = |lines: &[Value]| lines.iter().map(offset).collect::<BTreeSet<_>>();
-    // A fault counts as started once it is in force everywhere: clocks may be wrong a moment
-    // earlier.
-    let calm = |l: &&Value| l["monotonic"].as_u64().unwrap() + 200_000_000 < seen.start;
-    let before: Vec<Value> = seen.before.iter().filter(calm).cloned().collect();
-    // It counts as ended once the clocks were read again: they may be right a moment earlier.
-    let first_half = &seen.during[..seen.during.len().div_ceil(2)];
-    let (before, during) = (offsets(&before), offsets(first_half));
+    let (before, during) = (offsets(&seen.before), offsets(&seen.during));
     let after = offsets(&seen.after);
     let true_offset = *before.first().ok_or("nothing before")?;
     let near = |all: &BTreeSet<i64>, by: i64| {
@@ -139,7 +140,6 @@ pub(super) fn restart(seen: &Seen<'_>) -> Result<(), String> {
 /// The node is another process afterwards, whatever happened in between.
 pub(super) fn again(seen: &Seen<'_>) -> Result<(), String> {
     let started = |line: &Value| line["started"].as_u64();
-    // The fault may count as started only when the new process has printed a line.
     let (before, after) = (seen.before.first().map(started), seen.after.last().map(started));
     if before.is_some() && after.is_some() && before != after {
         Ok(())

@@ -21,6 +21,8 @@ def answer(connection, request):
     elif MODE == "repeat":
         print(request.decode(), flush=True)
         connection.sendall(HEAD + b"%d\r\n\r\n" % len(request) + request)
+    elif MODE == "long":
+        connection.sendall(HEAD + b"1100000\r\n\r\n" + b"7" * 1_100_000)
     elif MODE == "huge":
         connection.sendall(HEAD + b"1000000000\r\n\r\n")
         for _ in range(1000):

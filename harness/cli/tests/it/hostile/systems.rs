@@ -99,6 +99,7 @@ fn what_does_not_come_up_is_one_clear_line() {
     let _turn = turn();
     let dir = tempfile::tempdir().unwrap();
     std::fs::write(dir.path().join("t.toml"), test()).unwrap();
+    let probe = "target.ready=GET http://{addr}/x => json";
     let cases: &[(&[&str], i32, &str)] = &[
         (&["target.command=['nothing-like-it']"], 254, "no program `nothing-like-it` in $PATH"),
         (&["target.command=['./nothing']"], 254, "./nothing cannot be started: No such file"),
@@ -119,15 +120,15 @@ fn what_does_not_come_up_is_one_clear_line() {
             "it has not printed `serving` yet",
         ),
         (
-            &[
-                "target.ready=GET http://{addr}/x => json",
-                "target.env.MODE=huge",
-                // On a busy machine the switch drops packets of such a burst, and the probe times out.
-                "network=none",
-                "target.patience=5s",
-            ],
+            &[probe, "target.env.MODE=long", "network=none", "target.patience=10s"],
             255,
             "has more than 1048576 bytes",
+        ),
+        // A probe reads the whole response. Whether a gigabyte arrives within its timeout depends on the machine.
+        (
+            &[probe, "target.env.MODE=huge", "network=none", "target.patience=3s"],
+            255,
+            "n1 does not serve after 3s",
         ),
         (&["target.setup=['echo broken >&2; exit 4']"], 255, "(exit status: 4): broken"),
     ];

@@ -4,7 +4,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use super::stored;
-use crate::harness::{Ran, danso, quick, turn};
+use crate::harness::{Ran, danso, turn};
 
 /// The test with this change of its engine; `None` if this machine has no disks that tear writes.
 fn planted(correct: &str, wrong: &str) -> Option<TempDir> {
@@ -32,9 +32,6 @@ const REJECTS_TORN_RECORD: &str = "                raise ValueError('torn record
 
 #[test]
 fn a_torn_record_is_found_with_the_writes_that_survived() {
-    if quick() {
-        return;
-    }
     let _turn = turn();
     let Some(dir) = planted(SKIPS_TORN_RECORD, REJECTS_TORN_RECORD) else { return };
     let ran = hunt(&dir, "--shrink 0s --faults power-failure --set hunt.exclude=['posix']");

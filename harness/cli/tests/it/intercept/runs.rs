@@ -5,7 +5,7 @@ use std::path::Path;
 use danso_testing::require;
 
 use super::compile;
-use crate::harness::{Ran, danso, latest, project, quick, recorded, shell, start, turn};
+use crate::harness::{Ran, danso, latest, project, recorded, shell, start, turn};
 use crate::killed::processes;
 use crate::privileges::unprivileged;
 
@@ -38,9 +38,6 @@ fn ends_with_a_wrong_clock(dir: &Path, kind: &str, run: impl Fn(&str) -> Option<
 
 #[test]
 fn points_work_together_with_clocks_and_power_failures() {
-    if quick() {
-        return;
-    }
     require!(nix::unistd::geteuid().is_root(), "root: run the tests with sudo");
     let (_turn, dir) = (turn(), tempfile::tempdir().unwrap());
     let run = |args: &str| Some(shell(dir.path(), &format!("\"$DANSO\" {args}")));
@@ -49,9 +46,6 @@ fn points_work_together_with_clocks_and_power_failures() {
 
 #[test]
 fn points_work_without_root() {
-    if quick() {
-        return;
-    }
     require!(nix::unistd::geteuid().is_root(), "root: run the tests with sudo");
     let _turn = turn();
     let dir = tempfile::Builder::new().prefix("danso-rootless").tempdir_in("/tmp").unwrap();
@@ -60,9 +54,6 @@ fn points_work_without_root() {
 
 #[test]
 fn a_held_call_ends_with_a_killed_controller() {
-    if quick() {
-        return;
-    }
     let (_turn, dir) = (turn(), tempfile::tempdir().unwrap());
     store(dir.path(), &[("stall", "point = 'rename snapshot.new', for = '100s'")]);
     let mut controller = start(dir.path(), &["run", "t.toml"]);

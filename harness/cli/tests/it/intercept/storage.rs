@@ -5,7 +5,7 @@ use std::path::Path;
 use danso_testing::require;
 
 use super::{compile, source};
-use crate::harness::{Ran, counted, latest, nightly, quick, shell, turn};
+use crate::harness::{Ran, counted, latest, nightly, shell, turn};
 
 /// Writes `t.toml` for `set.py`. Its wrapper is not atomic, syncs nothing, and has a point in common
 /// with the server.
@@ -71,9 +71,6 @@ fn a_store_that_hangs_after_a_crash_of_its_first_start_is_invalid() {
 
 #[test]
 fn a_power_failure_in_the_first_start_keeps_the_files_of_the_wrapper() {
-    if quick() {
-        return;
-    }
     require!(danso_sandbox::disk::probe().is_ok(), "FUSE");
     let (_turn, dir) = (turn(), tempfile::tempdir().unwrap());
     let missed = "point = 'rename version', first-start = '* -S set.py *'";
@@ -92,9 +89,6 @@ const LONG: [&str; 2] = ["--time", "120s"];
 
 #[test]
 fn sync_and_syncfs_of_a_child_make_the_disk_durable() {
-    if quick() {
-        return;
-    }
     require!(danso_sandbox::disk::probe().is_ok(), "FUSE");
     let (_turn, dir) = (turn(), tempfile::tempdir().unwrap());
     let clock = ("clock", "mode = 'bump', by = '1h', at = '0s', for = '110s'");

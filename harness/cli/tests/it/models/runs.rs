@@ -1,6 +1,6 @@
 //! Runs whose model is a program, and which commands start it.
 
-use crate::harness::{counted, danso, latest, quick, results, turn};
+use crate::harness::{counted, danso, latest, results, turn};
 
 const TEST: &str = r#"
 load   = { processes = 1, rate = 40, time = "500ms", timeout = "60s" }
@@ -50,9 +50,6 @@ fn a_wrong_declaration_of_a_read_is_not_blamed_on_the_system() {
 
 #[test]
 fn only_trusted_commands_start_the_model_of_a_run() {
-    if quick() {
-        return;
-    }
     let dir = tempfile::tempdir().unwrap();
     let at = dir.path();
     let write = |name: &str, text: &str| std::fs::write(at.join(name), text).unwrap();

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-use super::server::{Server, program, run, slow_link};
+use super::server::{Server, program, run, run_valid, slow_link};
 use crate::harness::{has_programs, turn};
 
 const OPTIONS: &str = "--no-defaults --datadir=$PWD/db --innodb-buffer-pool-size=32M \
@@ -85,28 +85,28 @@ fn deadlocks_are_failures_only_if_nothing_remains(port: u16) {
             ] }}"#
         );
         let load = ["load.processes=6", "load.time=2s"];
-        run(port, &set(engine, engine, "", &add), &load).valid().records("1213", outcome);
+        run_valid(port, &set(engine, engine, "", &add), &load).records("1213", outcome);
     }
 }
 
 fn only_what_changed_nothing_is_a_failure(port: u16) {
     let add = r#"{ send = "INSERT INTO odd SELECT {value} FROM DUAL WHERE {value} % 2", ok = "affected | expect 1 | nil" }"#;
-    run(port, &set("odd", "InnoDB", "", add), &[]).valid().records("mismatch", "fail");
+    run_valid(port, &set("odd", "InnoDB", "", add), &[]).records("mismatch", "fail");
     let routines = r#"
         """CREATE FUNCTION put(x BIGINT) RETURNS BIGINT DETERMINISTIC
            BEGIN INSERT INTO routine VALUES (x); RETURN x % 2; END""",
         """CREATE PROCEDURE results(x BIGINT) BEGIN INSERT INTO routine VALUES (x); SELECT x % 3;
            SELECT 7; IF x % 3 = 2 THEN SELECT * FROM missing; END IF; END""""#;
     let add = r#"{ send = "SELECT put({value})", ok = "expect 1 | nil" }"#;
-    run(port, &set("routine", "InnoDB", routines, add), &[]).valid().records("mismatch", "info");
+    run_valid(port, &set("routine", "InnoDB", routines, add), &[]).records("mismatch", "info");
     let add = r#"{ send = "CALL results({value})", ok = "expect 1 | nil" }"#;
-    let called = run(port, &set("routine", "InnoDB", "", add), &[]).valid();
+    let called = run_valid(port, &set("routine", "InnoDB", "", add), &[]);
     called.records("mismatch", "info").records("1146", "info");
     // A definite error, but the function has written to a table without transactions before.
     let function = r#""""CREATE FUNCTION half(x BIGINT) RETURNS BIGINT DETERMINISTIC BEGIN
         INSERT INTO kept VALUES (x); IF x % 2 = 0 THEN DELETE FROM missing; END IF; RETURN 1; END""""#;
     let add = r#"{ send = "SELECT half({value})", ok = "nil" }"#;
-    run(port, &set("kept", "MyISAM", function, add), &[]).valid().records("1146", "info");
+    run_valid(port, &set("kept", "MyISAM", function, add), &[]).records("1146", "info");
 }
 
 fn transactions_are_serializable(port: u16) {
@@ -125,7 +125,7 @@ fn transactions_are_serializable(port: u16) {
         append = { send = "INSERT INTO list VALUES ({key}, {value}) ON DUPLICATE KEY UPDATE v = CONCAT(v, ',', VALUES(v))" }
     "#;
     let check = r#"check=[{ sql = "SELECT count(*) > 0, NULL, 'a' FROM list", want = "1||a" }]"#;
-    let ran = run(port, test, &["load.processes=5", "load.rate=300", check]).valid().ran;
+    let ran = run_valid(port, test, &["load.processes=5", "load.rate=300", check]).ran;
     ran.says("the check `check 1` holds");
 }
 
@@ -138,7 +138,7 @@ fn long_rows_arrive_whole(port: u16, tls: &str) {
     );
     let test = set("wide", "InnoDB", "", &add);
     let load = [tls, "load.rate=8"];
-    run(port, &test, &[&load[..], &["client.max-response=20000000"]].concat()).valid();
+    run_valid(port, &test, &[&load[..], &["client.max-response=20000000"]].concat());
     run(port, &test, &[tls, "load.rate=8"]).records("response-too-long", "info");
 }
 
@@ -165,25 +165,25 @@ GRANT ALL ON test.* TO secured, empty_password, long_password;"
     let (port, db) = (server.port, server.dir.path().join("db").display().to_string());
 
     // A user's first login sends the password: encrypted with the server's key, or over TLS.
-    run(port, REGISTER, &[]).valid();
+    run_valid(port, REGISTER, &[]);
     let ca = format!("ca = \"{db}/ca.pem\"");
     let identity = format!("cert = \"{db}/client-cert.pem\", key = \"{db}/client-key.pem\"");
     let tls = format!("client.tls={{ {ca}, verify-name = false }}");
     let with_identity = format!("client.tls={{ {ca}, verify-name = false, {identity} }}");
-    run(port, REGISTER, &["client.user=secured", &with_identity]).valid();
+    run_valid(port, REGISTER, &["client.user=secured", &with_identity]);
     is_refused(port, &["client.user=secured", &tls], "1045: Access denied");
     // The certificate that the server has generated has no names.
     is_refused(port, &[&format!("client.tls={{ {ca} }}")], "tls.verify-name = false");
-    run(port, REGISTER, &["client.user=empty_password", "client.password=\"\""]).valid();
+    run_valid(port, REGISTER, &["client.user=empty_password", "client.password=\"\""]);
     let long = ["client.user=long_password", &format!("client.password={long}"), &tls];
     is_refused(port, &long[..2], "the password is too long");
-    run(port, REGISTER, &long).valid();
+    run_valid(port, REGISTER, &long);
     is_refused(port, &["client.password=wrong"], "1045: Access denied");
     is_refused(port, &["client.user=expired"], "1862: Your password has expired");
     is_refused(port, &["client.user=sha"], "must log in with sha256_password");
 
     let slow = slow_link(port, Duration::from_millis(100));
-    run(slow, &plain_set(), &[&tls, "load.time=4s"]).valid();
+    run_valid(slow, &plain_set(), &[&tls, "load.time=4s"]);
     is_refused(slow, &[&tls, "load.timeout=400ms", "load.time=2s"], "raise load.timeout");
 
     deadlocks_are_failures_only_if_nothing_remains(port);
@@ -227,7 +227,7 @@ CREATE USER edwards IDENTIFIED VIA ed25519 USING PASSWORD('pässword');";
     let server = Server::start(&script, READY);
     let (port, dir) = (server.port, server.dir.path().display());
     let tls = format!(r#"client.tls={{ ca = "{dir}/cert.pem", server-name = "db.test" }}"#);
-    run(port, REGISTER, &[&tls]).valid();
+    run_valid(port, REGISTER, &[&tls]);
     if has_ed25519 {
         is_refused(port, &["client.user=edwards"], "must log in with ed25519");
     }

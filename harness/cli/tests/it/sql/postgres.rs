@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::server::{Server, program, run, slow_link};
+use super::server::{Server, program, run, run_valid, slow_link};
 use crate::harness::turn;
 
 fn start() -> Option<Server> {
@@ -54,11 +54,11 @@ fn a_mismatch_is_a_failure_only_if_nothing_was_committed() {
         (r#""INSERT INTO item SELECT {value} WHERE {value}::bigint % 2 = 1 RETURNING 1""#, "fail"),
         (r#"["SELECT add({value})"]"#, "fail"),
     ] {
-        run(server.port, &set(send), &[]).valid().records("mismatch", outcome);
+        run_valid(server.port, &set(send), &[]).records("mismatch", outcome);
     }
     let claimed = [r#"client.fail=["mismatch"]"#];
     let test = set(r#""SELECT add_odd({value})""#);
-    run(server.port, &test, &claimed).valid().records("mismatch", "fail");
+    run_valid(server.port, &test, &claimed).records("mismatch", "fail");
     let checks = [r#"check=[
         { sql = "SELECT v FROM item WHERE v % 2 = 7" },
         { sql = "SELECT sum(v), NULL, true FROM (VALUES (1::bigint), (2)) AS t (v)", want = "3||true" },
@@ -70,8 +70,7 @@ fn a_mismatch_is_a_failure_only_if_nothing_was_committed() {
     assert!(!said.out.contains("`check "), "{}", said.out);
     // A session needs three round trips.
     let slow = slow_link(server.port, Duration::from_millis(200));
-    run(slow, &set(r#""INSERT INTO item VALUES ({value}) RETURNING 1""#), &["load.time=3s"])
-        .valid();
+    run_valid(slow, &set(r#""INSERT INTO item VALUES ({value}) RETURNING 1""#), &["load.time=3s"]);
 }
 
 #[test]
@@ -111,7 +110,7 @@ END
         append = { send = "INSERT INTO list VALUES ({key}, ARRAY[{value}::bigint]) ON CONFLICT (k) DO UPDATE SET v = list.v || excluded.v" }
     "#;
     let load = [serializable, "load.processes=10", "load.rate=500", "load.time=2s"];
-    run(pool.port, lists, &load).valid().records("40001", "fail");
+    run_valid(pool.port, lists, &load).records("40001", "fail");
 
     // A single statement, which adds nothing unless it has these settings.
     let only_if = |setting: &str, value: &str| {
@@ -121,14 +120,14 @@ END
     let all = ["expect.ok-rate=1.0", "load.processes=5"];
     let isolated = only_if("transaction_isolation", "repeatable read");
     let level = r#"client.isolation="repeatable read""#;
-    run(pool.port, &isolated, &[&all[..], &[level]].concat()).valid();
+    run_valid(pool.port, &isolated, &[&all[..], &[level]].concat());
     // That run has left nothing in the connections of the pool.
-    run(pool.port, &only_if("transaction_isolation", "read committed"), &all).valid();
+    run_valid(pool.port, &only_if("transaction_isolation", "read committed"), &all);
     let warned = only_if("client_min_messages", "warning");
-    run(pool.port, &warned, &[&all[..], &["client.database=muted"]].concat()).valid();
+    run_valid(pool.port, &warned, &[&all[..], &["client.database=muted"]].concat());
 
     // A procedure can commit only if it needs no transaction for its settings.
-    run(pool.port, &set(CALL), &[]).valid().records("mismatch", "info");
+    run_valid(pool.port, &set(CALL), &[]).records("mismatch", "info");
     run(pool.port, &set(CALL), &[serializable]).records("behind a pool, set", "fail");
     let unread = set(r#""INSERT INTO item VALUES ({value}) RETURNING point(1, 2)""#);
     run(pool.port, &unread, &[]).records("cast it to bigint", "info");

@@ -8,14 +8,14 @@ use std::process::{Child, Command};
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
-use danso_testing::skip;
 use danso_testing::wait::until_ok;
+use danso_testing::{retry, skip};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::harness::{Ran, danso, free_port, has_programs, latest, quick};
+use crate::harness::{Ran, counted, free_port, has_programs, latest};
 
 /// The path of a program, if it is installed. `system` is its
 /// name for `ci/external/install`.
@@ -32,7 +32,7 @@ pub(super) fn program(name: &str, system: &str) -> Option<PathBuf> {
     let found = folders.into_iter().map(|folder| folder.join(name)).find(|path| path.is_file());
     if found.is_none() {
         skip(&format!("{system}: ci/external/install {system}"));
-    } else if quick() || !has_programs(&["setpriv"]) {
+    } else if !has_programs(&["setpriv"]) {
         return None;
     }
     found
@@ -95,6 +95,23 @@ pub(super) struct Run {
 /// Runs a test file without `[target]` against the server at `port`. The load is light and short,
 /// unless `--set` with one of `settings` changes that.
 pub(super) fn run(port: u16, test: &str, settings: &[&str]) -> Run {
+    run_counted(port, test, settings, 0)
+}
+
+/// Like [`run`], and fails unless the run is valid. On a busy machine a short load may end before
+/// each kind of operation has succeeded, so this one continues until enough have.
+#[track_caller]
+pub(super) fn run_valid(port: u16, test: &str, settings: &[&str]) -> Run {
+    retry(3, |attempt| match run_counted(port, test, settings, 8 * attempt * attempt) {
+        run if run.ran.code == Some(2) => Err(run.ran.describe()),
+        run => {
+            run.ran.exits(0);
+            Ok(run)
+        }
+    })
+}
+
+fn run_counted(port: u16, test: &str, settings: &[&str], ops: u32) -> Run {
     let dir = tempfile::tempdir().unwrap();
     let text = format!(
         r#"
@@ -106,17 +123,10 @@ pub(super) fn run(port: u16, test: &str, settings: &[&str]) -> Run {
     std::fs::write(dir.path().join("t.toml"), text).unwrap();
     let mut args = vec!["run", "t.toml", "--seed", "1"];
     args.extend(settings.iter().flat_map(|setting| ["--set", setting]));
-    Run { ran: danso(dir.path(), &args), dir }
+    Run { ran: counted(dir.path(), ops, &args), dir }
 }
 
 impl Run {
-    /// Fails unless the run is valid.
-    #[track_caller]
-    pub(super) fn valid(self) -> Run {
-        self.ran.exits(0);
-        self
-    }
-
     /// Fails unless some operations have an error with this text, and all of them this outcome.
     #[track_caller]
     pub(super) fn records(self, error: &str, outcome: &str) -> Run {

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::server::{Server, program, run, slow_link};
+use super::server::{Server, program, run, run_valid, slow_link};
 use crate::harness::turn;
 
 #[test]
@@ -21,6 +21,6 @@ fn a_login_may_take_almost_as_long_as_an_operation() {
         read = { send = "SMEMBERS s", ok = "each int" }
     "#;
     let slow = slow_link(server.port, Duration::from_millis(300));
-    run(slow, test, &["load.time=3s"]).valid();
+    run_valid(slow, test, &["load.time=3s"]);
     run(slow, test, &["load.time=2s", "load.timeout=500ms"]).records("raise load.timeout", "fail");
 }
