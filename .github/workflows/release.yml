@@ -18,7 +18,7 @@ jobs:
       - uses: actions/checkout@v4
       - run: rustup update stable && rustup default stable
       # Many faults need root.
-      - run: sudo -E env "PATH=$PATH" ci/test
+      - run: sudo -E env "PATH=$PATH" ci/test --full
 
   package:
     needs: test
