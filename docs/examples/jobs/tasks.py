@@ -19,7 +19,12 @@ app.conf.update(
     task_acks_late=BUG != "early-ack",
     task_reject_on_worker_lost=True,
     # By default, the jobs of a killed worker return to the queue after an hour.
-    broker_transport_options={"visibility_timeout": 3, "unacked_restore_interval": 1, "unacked_restore_throttle": 1},
+    broker_transport_options={
+        "visibility_timeout": 3,
+        "unacked_restore_interval": 1,
+        "unacked_restore_throttle": 1,
+        "unacked_mutex_expire": 5,
+    },
 )
 
 
