@@ -23,6 +23,10 @@ pub mod stat {
     pub const LEADER_CHANGES: &str = "leader-changes";
     /// The operations that succeeded after the last fault.
     pub const AFTER_HEALING: &str = "succeeded-after-healing";
+    /// The time from the end of the last fault until each kind of operation had succeeded again.
+    pub const RECOVERY_MS: &str = "recovery-ms";
+    /// The faults that began when the clients had stopped.
+    pub const AFTER_LOAD: &str = "faults-after-the-load";
 }
 
 const FINDING: &str = "coverage";
@@ -63,6 +67,12 @@ pub(crate) fn aspects(record: &Record<'_>) -> Vec<Aspect> {
             get(stat::LEADER_CHANGES).map(|n| format!("{} of leader", counted(n, "change")));
         let healed = get(stat::AFTER_HEALING)
             .map(|n| format!("{} succeeded after the last fault", counted(n, "operation")));
+        let recovery = get(stat::RECOVERY_MS)
+            .map(|ms| format!("recovery took at most {:.1} s", ms.div_ceil(100) as f64 / 10.0));
+        let unloaded = get(stat::AFTER_LOAD)
+            .map(|n| format!("{} began after the clients had stopped", counted(n, "fault")));
+        let healed =
+            [healed, recovery, unloaded].into_iter().flatten().reduce(|a, b| a + "; " + &b);
         aspects.extend([
             aspect("service", served, "the load did not begin"),
             aspect("leaders", changes, "no leader is known"),
@@ -81,6 +91,7 @@ pub(crate) fn not_reached(record: &Record<'_>) -> Vec<String> {
     let never_ok = results.counts.iter().filter(|(_, counts)| counts.ok == 0).map(|(f, _)| f);
     let notes = record.history.notes().filter(|(_, _, note)| note.f == RECOVERY);
     let kinds = notes.filter_map(|(_, _, note)| note.value.get("kinds")?.list()).flatten();
+    let kinds = kinds.filter(|kind| kind.get("node").is_none_or(Value::is_nil));
     let not_again = kinds.filter(|kind| kind.get("ok") == Some(&Value::Int(0)));
     let all = [
         listed("never injected", faults(|it| it.start.is_none())),

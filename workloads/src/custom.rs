@@ -30,7 +30,7 @@ use schemars::{Schema, SchemaGenerator};
 pub use self::creation::Creation;
 pub use self::definition::{Definition, Operation};
 pub use self::error::TableError;
-pub use self::model::{builtin_model, validate_model};
+pub use self::model::{builtin_model, program_level, validate_model};
 pub use self::run::Run;
 pub use self::values::{ValueGenerator, ValueSpec};
 

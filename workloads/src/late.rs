@@ -62,16 +62,30 @@ pub fn repetition(workload: &str, params: &BTreeMap<String, Value>) -> Option<Re
     may_be_late.then_some(repetition)
 }
 
+/// Whether an effect that the system repeats after the load is an anomaly.
+pub fn forbids_duplicates(workload: &str, params: &BTreeMap<String, Value>) -> bool {
+    let text = |name: &str| params.get(name).and_then(Value::str);
+    match workload {
+        "batch" | "kafka" | "saga-orders" | crate::saga::NAME => true,
+        "set" => matches!(text("judge"), Some("all" | "linearizable")),
+        "queue" => matches!(text("guarantee"), Some("at-most-once" | "exactly-once")),
+        custom::NAME => text("model") == Some("set-full"),
+        _ => false,
+    }
+}
+
 /// Whether a `[workload]` has closing operations to repeat, and a model that accepts late effects.
 fn has_late_model(params: &Params) -> bool {
-    let Some((model, given)) = custom::builtin_model(params) else { return false };
+    let definition = custom::Definition::parse(params.all());
+    let repeats = definition.is_ok_and(|it| it.operations().iter().any(|op| op.is_repeated()));
+    let Some((model, given)) = custom::builtin_model(params) else {
+        return repeats && custom::program_level(params).is_some();
+    };
     let accepts = match given.get(levels::NAME) {
         Some(level) => levels::converging(level).is_some(),
         None => LATE_MODELS.contains(&model.name) && !given.contains_key("consistency-models"),
     };
     let is_bounded = given.contains_key("grace") || given.get("linearizable") == Some(&true.into());
-    let definition = custom::Definition::parse(params.all());
-    let repeats = definition.is_ok_and(|it| it.operations().iter().any(|op| op.is_repeated()));
     accepts && !is_bounded && repeats
 }
 

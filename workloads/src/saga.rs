@@ -152,6 +152,11 @@ pub trait Environment: Send + Sync {
 
     /// Receives what the closing phase waits for, in words.
     fn waiting(&self, reason: String);
+
+    /// The last round of reads begins no earlier than this after the first, to find repeated effects.
+    fn watch_time(&self) -> Duration {
+        Duration::ZERO
+    }
 }
 
 /// The environment of generators that only validate their parameters.

@@ -12,6 +12,7 @@ pub(crate) mod model;
 pub(crate) mod order;
 pub(crate) mod program;
 pub(crate) mod record;
+pub(crate) mod uncompared;
 pub(crate) mod unrecorded;
 
 use anyhow::Context;
@@ -33,7 +34,10 @@ pub(crate) fn check_run(
     interrupted: Option<String>,
 ) -> Results {
     let own = program::checkers(workload, params, trust);
-    let (findings, levels) = checkers::check(&loaded.history, &own, budget);
+    let (mut findings, levels) = checkers::check(&loaded.history, &own, budget);
+    if workload.is_custom() && danso_workloads::custom::builtin_model(params).is_some() {
+        uncompared::mark_built_in(&loaded.history, &own, &mut findings);
+    }
     let plan = loaded.plan.as_ref();
     let mut results = judge::judge(&loaded.history, plan, &workload.ops, findings, interrupted);
     calls::explain(loaded, &mut results);

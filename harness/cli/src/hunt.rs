@@ -8,6 +8,8 @@ mod combinations;
 mod conditions;
 mod corpus;
 mod coverage;
+mod custom;
+mod doubts;
 mod faults;
 mod finding;
 mod findings;
@@ -126,6 +128,8 @@ impl PreparedHunt {
             started: now().to_string(),
             known: corpus.points.len(),
             roles: FaultRole::ALL.map(|role| role.word().to_owned()).into(),
+            verdict: danso_vocab::Verdict::Unknown,
+            reason: "the hunt has not ended".to_owned(),
             ..Hunt::default()
         };
         let search = PlanSearch::new(system, corpus, options.guided, seed);

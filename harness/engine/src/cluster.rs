@@ -78,6 +78,8 @@ pub struct Cluster {
     pub roles: Roles,
     /// The rules of the plan, if it records any.
     pub rules: Option<Rules>,
+    /// When the injection of the first fault began.
+    pub(crate) first_fault: std::sync::OnceLock<danso_vocab::Time>,
     /// Their processes.
     pub processes: ProcessManager,
     /// Their network.
@@ -144,6 +146,7 @@ impl Cluster {
         Ok(Cluster {
             roles: Roles::new(target.roles.clone()),
             rules: None,
+            first_fault: std::sync::OnceLock::new(),
             acknowledged: Acknowledged::default(),
             actions: ActionLog::default(),
             versions: Versions::new(target.versions.clone()),

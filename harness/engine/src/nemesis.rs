@@ -515,6 +515,12 @@ pub fn ok_rate(fault: &Fault) -> Option<f64> {
     Args(fault.args.map()?).share(timing::OK_RATE).ok()?
 }
 
+/// Whether the cluster may have other members after this fault, or members without their data.
+pub fn changes_members(fault: &Fault) -> bool {
+    ["membership", "byzantine", "custom"].contains(&&*fault.kind)
+        || fault.args.get("wipe") == Some(&true.into())
+}
+
 /// Whether this fault asks nodes to stop. It is recorded when they have, but in force from the request.
 pub fn is_shutdown(fault: &Fault) -> bool {
     fault.kind == kill::STOP.kind

@@ -30,7 +30,7 @@ mod workers;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::atomic::AtomicBool;
-use std::sync::{Arc, mpsc};
+use std::sync::{Arc, OnceLock, mpsc};
 use std::time::{Duration, Instant};
 
 use danso_sandbox::network::{Network, Party};
@@ -41,6 +41,7 @@ use danso_vocab::stored::RunPlan;
 use danso_vocab::{Event, Generator, Name, NodeId, Note, Plan, WorkerInfo, warning};
 
 use self::late::Backlog;
+pub use self::recovery::max_overtime;
 use self::resilience::RetryPolicy;
 pub use self::resilience::is_transient;
 use crate::cluster::Cluster;
@@ -57,6 +58,9 @@ use crate::target::{Connect, Member, Printed};
 /// The usual [`Setup::closing_timeout`].
 pub const CLOSING_TIMEOUT: Duration = Duration::from_secs(20);
 
+/// The note of a round of closing operations that did not finish; its value is its time limit in ms.
+pub const CLOSING_STOPPED: &str = "closing-stopped";
+
 /// Creates the generator of a worker.
 pub type Generators = Box<dyn Fn(WorkerInfo) -> Box<dyn Generator> + Send + Sync>;
 
@@ -70,6 +74,8 @@ pub struct LateEffects {
     pub pause: Duration,
     /// The number of complete rounds in a row that end the wait.
     pub agreeing: usize,
+    /// Whether one more round follows at the deadline, to find effects that are repeated late.
+    pub watches: bool,
 }
 
 /// What a run needs in addition to its plan.
@@ -202,8 +208,17 @@ pub fn run(plan: &RunPlan, mut setup: Setup) -> Result<RunStats, RunError> {
     let undo = Arc::new(undo);
     let plan = plan.clone();
     let (set_up, last_fault) = (AtomicBool::new(false), LastFault::default());
-    let controller =
-        Controller { plan, setup, cluster, recorder, undo, retry_policy, set_up, last_fault };
+    let controller = Controller {
+        plan,
+        setup,
+        cluster,
+        recorder,
+        undo,
+        retry_policy,
+        set_up,
+        last_fault,
+        healed: OnceLock::new(),
+    };
     // The controller's sockets belong to the control party, so it runs on that party's runtime.
     let (notify, notifications) = mpsc::channel();
     control.spawn(task::boxed(async move {
@@ -247,6 +262,7 @@ struct Controller {
     /// Whether the target's setup was started.
     set_up: AtomicBool,
     last_fault: LastFault,
+    healed: OnceLock<tokio::time::Instant>,
 }
 
 impl Controller {

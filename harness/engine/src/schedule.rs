@@ -226,6 +226,7 @@ impl InjectionContext {
         if let Err(error) = self.undo.intend(id, &fault.kind, &intent) {
             return Err(format!("the undo log cannot be written: {error}"));
         }
+        self.cluster.first_fault.get_or_init(|| self.recorder.now());
         let begun = Instant::now();
         let at_point = hit.as_ref().map(|hit| self.describe(hit));
         let at = hit.as_ref().map_or_else(String::new, |hit| format!(" before `{}`", hit.point));

@@ -2,19 +2,22 @@
 
 from __future__ import annotations
 
+import inspect
 import json
 import os
 import signal
 import socket
 import sys
 import time
+import traceback
 from collections.abc import Coroutine, Iterator
 from typing import TYPE_CHECKING, Any
 
 from ._client_calls import ClientMethod, constructor_arguments
-from ._client_loop import Failed, Request, describe, respond
+from ._client_loop import Failed, Indefinite, Request, describe, respond
 from ._driver.errors import Mistake
 from ._driver.loading import explain, load, take_streams
+from ._driver.methods import operations, unwrap
 from ._values import to_json
 
 if TYPE_CHECKING:
@@ -99,7 +102,7 @@ class Server:
         for pause in (*pauses, None):
             began = time.monotonic()
             try:
-                instance = self.client(**arguments)
+                instance = self.instantiate(self.client, arguments)
                 break
             except Exception:
                 if pause is None:
@@ -107,6 +110,19 @@ class Server:
                 time.sleep(pause)
         self.fails = definite_exceptions(instance)
         self.instance, self.methods, self.login_seconds = instance, {}, time.monotonic() - began
+
+    def instantiate(self, client: type, arguments: dict[str, Any]) -> object:
+        """A constructor that needs the event loop of its `async` methods runs in it. Others may run their own."""
+
+        async def in_loop() -> object:
+            return client(**arguments)
+
+        try:
+            return client(**arguments)
+        except RuntimeError:
+            if not any(inspect.iscoroutinefunction(unwrap(getattr(client, f))) for f in operations(client)):
+                raise
+        return self.complete(in_loop())
 
     def method(self, f: str, has_key: bool) -> ClientMethod:
         if (f, has_key) not in self.methods:
@@ -124,16 +140,20 @@ class Server:
         except Exception as error:
             # After a timeout the response may still arrive, and the next operation would read it.
             is_pending = isinstance(error, (TimeoutError, socket.timeout))
+            reason = failed_assertion(error) if isinstance(error, AssertionError) else describe(error)
             if isinstance(error, self.fails) and not is_pending:
-                raise Failed(describe(error)) from None
+                raise Failed(reason) from None
             self.log(request.f, error)
             self.needs_restart = is_pending or not getattr(self.instance, "reuse", True)
             if not self.exceptions:
                 self.failing_since = time.monotonic()
             self.exceptions += 1
-            raise
+            raise Indefinite(reason) from None
         self.exceptions = 0
-        return to_json(result)
+        try:
+            return to_json(result)
+        except Exception as error:
+            raise Indefinite(f"unrecordable: {error}") from None
 
     def complete(self, result: object) -> object:
         """Runs a coroutine or a generator to its end."""
@@ -148,6 +168,11 @@ class Server:
         if (where, type(error)) not in self.logged:
             self.logged.add((where, type(error)))
             print(f"in {where}: {explain(error, FRAMES)}", file=sys.stderr, flush=True)
+
+
+def failed_assertion(error: AssertionError) -> str:
+    frame = traceback.extract_tb(error.__traceback__)[-1]
+    return f"assertion-failed: {os.path.basename(frame.filename)}:{frame.lineno}: {str(error) or frame.line}"
 
 
 def definite_exceptions(instance: object) -> tuple[type[Exception], ...]:

@@ -8,9 +8,10 @@ import decimal
 import enum
 import json
 import math
+import pathlib
 import uuid
 from collections import deque
-from collections.abc import Mapping
+from collections.abc import ItemsView, KeysView, Mapping, ValuesView
 
 from ._errors import UsageError
 
@@ -28,7 +29,7 @@ def _convert(value: object) -> object:
         return _convert(value.value)
     if value is None or isinstance(value, (str, int)) or (isinstance(value, float) and math.isfinite(value)):
         return value
-    if isinstance(value, (list, tuple, deque)):
+    if isinstance(value, (list, tuple, deque, range, KeysView, ValuesView, ItemsView)):
         return [_convert(item) for item in value]
     if isinstance(value, (set, frozenset)):
         return sorted(map(_convert, value), key=json.dumps)
@@ -44,10 +45,23 @@ def _convert(value: object) -> object:
             return int(value)
         if decimal.Decimal(repr(float(value))) == value:
             return float(value)
-    if isinstance(value, uuid.UUID):
+        # A float would round it.
+        return format(value, "f").rstrip("0")
+    if isinstance(value, (uuid.UUID, pathlib.PurePath)):
         return str(value)
-    if isinstance(value, datetime.date):
+    if isinstance(value, (datetime.date, datetime.time)):
         return value.isoformat()
+    if isinstance(value, datetime.timedelta):
+        return value.total_seconds()
+    if isinstance(value, (bytes, bytearray, memoryview)):
+        try:
+            return bytes(value).decode()
+        except UnicodeDecodeError:
+            raise UsageError(f"{value!r} is not UTF-8; convert it, for example with .hex()") from None
+    # The models of pydantic, and the numbers and arrays of NumPy.
+    for name in ("model_dump", "tolist"):
+        if callable(getattr(type(value), name, None)):
+            return _convert(getattr(value, name)())
     raise UsageError(f"{value!r} has no JSON form; convert it to None, a bool, number, str, list or dict")
 
 

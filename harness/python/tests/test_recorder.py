@@ -103,7 +103,7 @@ class RecorderTest(TestCase):
     def test_a_mistake_prevents_a_verdict_even_if_its_error_is_caught(self):
         def bytes_as_result(recorder):
             with recorder.operation("read") as operation:
-                operation.result = b"1"
+                operation.result = b"\xff"
 
         def result_after_the_block(recorder):
             with recorder.operation("read") as operation:

@@ -27,6 +27,6 @@ pub use self::error_code::{ErrorCode, is_failed_comparison};
 pub use self::facts::{Expectation, RunFacts};
 pub use self::fault_status::FaultStatus;
 pub use self::inspection::InspectionRequest;
-pub use self::rules::Rules;
+pub use self::rules::{Promise, Rules};
 pub use self::run_plan::{OptionKind, RunOptions, RunPlan};
 pub use self::settings::{ChosenSettings, SettingTemplate};

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 import queue
+import socket
 import sys
 import threading
 from collections.abc import Callable
@@ -29,6 +30,10 @@ class Failed(Exception):
     """The operation did not take effect, and never will. Every other exception is an unknown outcome."""
 
 
+class Indefinite(Exception):
+    """The operation may have taken effect. The text is the whole error of the history."""
+
+
 class Client(Protocol):
     """A connection or session, which performs one operation at a time."""
 
@@ -49,7 +54,20 @@ def _send(text: str) -> None:
 
 def describe(error: BaseException) -> str:
     """The reason that a history records for an exception."""
-    return str(error) if isinstance(error, Failed) else f"{type(error).__name__}: {error}"
+    return str(error) if isinstance(error, (Failed, Indefinite)) else f"{type(error).__name__}: {error}"
+
+
+def is_outage(error: BaseException | None) -> bool:
+    """Whether a broken connection, a timeout or an HTTP status of 500 or more has led to this exception."""
+    while error is not None:
+        response = getattr(error, "response", None)
+        status = getattr(response, "status_code", None) or getattr(error, "status", None)
+        if isinstance(status, int):
+            return 500 <= status < 600
+        if isinstance(error, (ConnectionError, TimeoutError, socket.timeout)):
+            return True
+        error = error.__context__
+    return False
 
 
 def respond(line: dict[str, Any], perform: Callable[[Request], object]) -> str:
@@ -59,7 +77,7 @@ def respond(line: dict[str, Any], perform: Callable[[Request], object]) -> str:
         return json.dumps({"op": line["op"], "type": "ok", "value": perform(request)})
     except Exception as error:
         outcome = "fail" if isinstance(error, Failed) else "info"
-        return json.dumps({"op": line["op"], "type": outcome, "error": describe(error)})
+        return json.dumps({"op": line["op"], "type": outcome, "error": describe(error), "outage": is_outage(error)})
 
 
 def _work(connect: Callable[[Request], Client], lines: queue.SimpleQueue[dict[str, Any] | None]) -> None:

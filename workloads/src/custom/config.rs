@@ -28,7 +28,7 @@ pub(super) struct WorkloadConfig {
         { "type": "object" },
     ]))]
     pub(super) model: AnyValue,
-    /// The parameters of a built-in model.
+    /// The parameters of a built-in model. Your own can have `consistency`: `eventual` or `last-write`.
     #[schemars(with = "Option<serde_json::Map<String, serde_json::Value>>")]
     #[schemars(example = json!({ "initial": 0 }))]
     pub(super) params: Option<BTreeMap<String, AnyValue>>,

@@ -25,6 +25,8 @@ const MAX_SETTLE: Duration = Duration::from_secs(10);
 pub struct Definition {
     /// The operations that are called, by name.
     pub(super) ops: Vec<Operation>,
+    /// The names of the others.
+    uncalled: Vec<String>,
     pub(super) keys: Keys,
     pub(super) creation: Option<Creation>,
     pub(super) settle: Duration,
@@ -63,7 +65,25 @@ impl Definition {
         let sources = references.map(|reference| reference.source.clone()).collect();
         let keys = Keys::new(&config, &params)?;
         let creation = creation(&ops, &keys).map_err(|error| error.at("ops"))?;
-        Ok(Definition { ops, keys, creation, settle, sources })
+        let uncalled = config.ops.keys().filter(|name| ops.iter().all(|op| op.name != **name));
+        Ok(Definition {
+            uncalled: uncalled.cloned().collect(),
+            ops,
+            keys,
+            creation,
+            settle,
+            sources,
+        })
+    }
+
+    /// A warning for each operation that nothing calls.
+    #[doc(hidden)]
+    pub fn warnings(&self) -> impl Iterator<Item = String> {
+        self.uncalled.iter().map(|name| {
+            format!(
+                "nothing calls {name}: give it a weight, or reads = true to call it after the load"
+            )
+        })
     }
 
     /// The operation that creates objects, if the server chooses their keys.

@@ -25,6 +25,14 @@ pub fn builtin_model(params: &Params) -> Option<(&'static CheckerSpec, BTreeMap<
     Some((spec, params.get("params").map().cloned().unwrap_or_default()))
 }
 
+/// `eventual` or `last-write`, if that is the only parameter of a model that is a program.
+#[doc(hidden)]
+pub fn program_level(params: &Params) -> Option<&str> {
+    let given = params.get("model").map().and(params.get("params").map())?;
+    let level = given.get(crate::levels::NAME)?.str()?;
+    (given.len() == 1 && ["eventual", "last-write"].contains(&level)).then_some(level)
+}
+
 /// The checkers of the model and of `creates`.
 pub(super) fn checkers(params: &Params) -> Vec<Box<dyn Checker>> {
     // The parameters were validated when the workload was looked up.
@@ -78,9 +86,10 @@ pub fn validate_model(definition: &Definition, params: &Params) -> Result<(), Ta
     let name = match &config.model.0 {
         Value::Str(name) => name,
         Value::Nil | Value::Map(_) if config.params.is_none() => return Ok(()),
+        Value::Map(_) if program_level(params).is_some() => return Ok(()),
         Value::Nil | Value::Map(_) => {
-            let why = "only built-in models have parameters, and your own is checked for \
-                       linearizability: remove params or --consistency";
+            let why = "only built-in models have parameters; your own is checked for linearizability, \
+                       unless its consistency is `eventual` or `last-write`";
             return Err(TableError::new(why).at("params"));
         }
         _ => return Err(params.bad("model", "a name, a Python file or a command").into()),

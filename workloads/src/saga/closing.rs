@@ -223,6 +223,10 @@ impl Closing {
             Stage::Final(repeats) if has_changed && repeats < MAX_FINAL_REPEATS => {
                 ([settings.states(), settings.effects()].concat(), Stage::Final(repeats + 1))
             }
+            Stage::Final(_) if self.round_began < run.environment.watch_time() => {
+                run.environment.waiting("watching for repeated effects".to_owned());
+                return Stage::Pause(run.environment.watch_time());
+            }
             Stage::Final(_) | Stage::Done => (Vec::new(), Stage::Done),
         };
         self.queues[0].calls = calls.into();

@@ -1,6 +1,6 @@
 //! The verdict of a whole run: the findings of the checkers, and what only a run knows: nodes that
 //! terminated unexpectedly, faults without an observed effect, clients that never succeeded. A run
-//! that tested nothing is `unknown`.
+//! that tested nothing is `unknown`. `rules.rs` has the table of all rules.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,16 +8,22 @@ use danso_vocab::event::note;
 use danso_vocab::stored::RunPlan;
 use danso_vocab::{Finding, History, Name, Plan, Results, Verdict};
 
+use self::case::Case;
+pub(crate) use self::rules::{Cause, Doubt};
 use crate::plan::workload::Operation;
 
 mod availability;
+mod case;
+mod closing;
 mod coverage;
 mod crashes;
 mod effects;
 mod errors;
+mod evidence;
 pub(crate) mod expectation;
 mod faults;
 mod late;
+pub(crate) mod no_recovery;
 mod outcomes;
 mod overlap;
 mod points;
@@ -25,6 +31,7 @@ mod postponed;
 mod recovery;
 mod restarts;
 mod roles;
+mod rules;
 mod serving;
 mod shared_mounts;
 mod status;
@@ -34,50 +41,87 @@ pub(crate) mod system;
 mod tested;
 mod unsupported;
 
+/// The verdict of a run or a history.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum FinalVerdict {
+    Valid(Tested),
+    /// With the most serious of its causes.
+    Unknown(Doubt),
+    Invalid,
+}
+
+/// Shows that the judge has applied all its rules, and that none objected. Only it can make one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Tested(());
+
+#[cfg(test)]
+impl Tested {
+    pub(crate) const EXAMPLE: Tested = Tested(());
+}
+
+impl From<FinalVerdict> for Verdict {
+    fn from(verdict: FinalVerdict) -> Verdict {
+        match verdict {
+            FinalVerdict::Valid(_) => Verdict::Valid,
+            FinalVerdict::Unknown(_) => Verdict::Unknown,
+            FinalVerdict::Invalid => Verdict::Invalid,
+        }
+    }
+}
+
 /// Combines findings and the run's own evidence. `interrupted` comes from outside the history,
 /// which may not have been able to record it.
 pub(crate) fn judge(
     history: &History,
     plan: Option<&Plan>,
     ops: &[Operation],
-    mut findings: Vec<Finding>,
+    findings: Vec<Finding>,
     interrupted: Option<String>,
 ) -> Results {
+    decide(history, plan, ops, findings, interrupted).1
+}
+
+/// As [`judge`], with the typed verdict.
+pub(crate) fn decide(
+    history: &History,
+    plan: Option<&Plan>,
+    ops: &[Operation],
+    mut findings: Vec<Finding>,
+    interrupted: Option<String>,
+) -> (FinalVerdict, Results) {
     let run = plan.map(RunPlan::new);
-    let run = run.as_ref();
     let mut faults = plan.map(|p| faults::reports(history, p)).unwrap_or_default();
     postponed::mark(history, &mut faults);
     let interrupted = interrupted.or_else(|| interruption(history, plan.is_some()));
-    if let Some(plan) = run {
-        late::judge(history, plan, &mut findings);
-    }
-    outcomes::suspect_wrong_failures(history, &mut findings);
-    points::explain(history, &mut findings);
-    findings.extend(run.and_then(|plan| system::unchecked(plan, &findings)));
-    let inspected = run.into_iter().flat_map(|plan| system::findings(history, plan));
-    findings.extend(inspected.chain(crashes::judge(history, plan, &faults)).map(|it| it.finding));
-    syncs::excuse(history, &mut findings);
-    findings.extend(restarts::judge(history, plan));
-    findings.extend(plan.and_then(|plan| availability::judge(history, plan)));
-    let coverage = coverage::coverage(history, run, ops, &faults, interrupted.as_deref());
-    findings.push(tested::measure(coverage, history, run, ops, &faults));
-    shared_mounts::judge(history, &mut findings);
+    let case = Case {
+        history,
+        plan: run.as_ref(),
+        ops,
+        faults: &faults,
+        interrupted: interrupted.as_deref(),
+    };
+    let doubt = rules::apply(case, &mut findings);
     let mut faults: Vec<_> = faults.into_iter().map(|fault| fault.report).collect();
     roles::name(history, plan, &mut findings, &mut faults);
-    let verdict = findings.iter().map(|f| f.verdict).max().unwrap_or_default();
+    let decided = match findings.iter().map(|f| f.verdict).max() {
+        Some(Verdict::Invalid) => FinalVerdict::Invalid,
+        Some(Verdict::Valid) => FinalVerdict::Valid(Tested(())),
+        Some(Verdict::Unknown) | None => FinalVerdict::Unknown(doubt.unwrap_or(Doubt::UNDECIDED)),
+    };
+    let verdict = Verdict::from(decided);
     let decisive = findings.iter().filter(|f| f.verdict == verdict);
     let reason = match verdict {
         // One violation suffices as the reason, and a counterexample or a crash explains more than a
         // check or a line of a log. Otherwise every reason counts.
         Verdict::Invalid => decisive
-            .max_by_key(|f| !system::NAMES.contains(&&*f.checker))
+            .max_by_key(|f| (f.checker != no_recovery::NAME, !system::NAMES.contains(&&*f.checker)))
             .map(|f| f.reason.clone())
             .unwrap_or_default(),
         Verdict::Valid | Verdict::Unknown => {
             decisive.map(|f| f.reason.as_str()).collect::<Vec<_>>().join("; ")
         }
     };
-    Results {
+    let results = Results {
         verdict,
         reason,
         seed: plan.map(|p| p.seed),
@@ -88,7 +132,8 @@ pub(crate) fn judge(
         counts: history.counts().into_iter().map(|(f, c)| (f.to_owned(), c)).collect(),
         environment: BTreeMap::new(),
         interrupted,
-    }
+    };
+    (decided, results)
 }
 
 /// By the name of a finding, the subject of each of its anomalies.
@@ -107,7 +152,8 @@ pub(crate) fn advice(results: &Results) -> Option<&'static str> {
         return None;
     }
     let of_the_run = |f: &Finding| {
-        let is_named = f.checker == coverage::NAME || system::NAMES.contains(&&*f.checker);
+        let is_named = [coverage::NAME, no_recovery::NAME].contains(&&*f.checker)
+            || system::NAMES.contains(&&*f.checker);
         is_named && f.verdict == Verdict::Unknown
     };
     let is_run = results.seed.is_some();

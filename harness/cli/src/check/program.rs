@@ -12,6 +12,7 @@
 //! | `replay.rs` | confirms a verdict on a Python object that is never copied |
 //! | `reads.rs` | a wrong `reads = true` |
 
+mod convergence;
 mod decide;
 mod guesses;
 mod ids;
@@ -26,6 +27,7 @@ mod steps;
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, OnceLock};
+use std::time::Duration;
 
 use danso_checkers::linearizable::{self, Algorithm, Linearizability, RemovalRules};
 use danso_vocab::{
@@ -34,9 +36,11 @@ use danso_vocab::{
 };
 use danso_workloads::custom;
 
+use self::convergence::Convergence;
 use self::decide::{Decision, NAME};
 use self::session::{Answer, Failure, Given, Question, Session, is_method_of};
 use self::steps::{Notes, Shared, lock};
+use super::uncompared;
 use crate::common::error::usage;
 use crate::common::shell;
 use crate::plan::model_program::ModelProgram;
@@ -74,6 +78,9 @@ pub(crate) struct ProgramChecker {
     connection: Arc<Connection>,
     trust: Trust,
     algorithm: Algorithm,
+    /// The time after which a check is `unknown`, and whether its one key gets a solver.
+    time: Option<Duration>,
+    prefers_solver: bool,
     /// Those of the file. Parts of its history no longer have them.
     pub(super) large_integers: BTreeSet<String>,
 }
@@ -100,6 +107,8 @@ impl ProgramChecker {
             connection: Arc::new(connection),
             trust,
             algorithm: Algorithm::Auto,
+            time: None,
+            prefers_solver: false,
             large_integers: BTreeSet::new(),
         }
     }
@@ -196,8 +205,13 @@ impl ProgramChecker {
         };
         let decision = Decision { shared, name, algorithm: self.algorithm, limits };
         lock(shared).reached_limit = false;
-        let decided = ids::decide(&decision, history)
-            .and_then(|finding| self.unless_reads_explain(&decision, history, finding));
+        let decide = if self.prefers_solver { ids::decide_with_solver } else { ids::decide };
+        let decided = match self.time {
+            Some(time) => ids::within(&decision, time, |it| decide(it, history)).0,
+            None => decide(&decision, history),
+        };
+        let decided =
+            decided.and_then(|finding| self.unless_reads_explain(&decision, history, finding));
         // A command greets with its first answer, after `name` was set. Merging uses the new name.
         let decided = decided.map(|finding| decision.merge(history, vec![finding]));
         let Shared { session, reached_limit, .. } = &mut *lock(shared);
@@ -217,6 +231,9 @@ impl ProgramChecker {
         }
         if finding.verdict == Verdict::Invalid {
             finding.reason.extend(spread_lists(session, history));
+        }
+        if history.counts().into_iter().all(|(f, counts)| counts.ok == 0 || is_void(session, f)) {
+            uncompared::mark(&mut finding);
         }
         let is_limited = session.is_full() || limits.stop.is_tripped() || *reached_limit;
         if finding.verdict == Verdict::Unknown && is_limited {
@@ -263,6 +280,11 @@ impl ProgramChecker {
         };
         Ok(Finding { stats, ..finding }.stat("keys-violated", violated))
     }
+}
+
+/// Whether the model is a class whose method for `f` says nothing about its result.
+fn is_void(session: &Session, f: &str) -> bool {
+    session.driver().is_some_and(|driver| driver.void.iter().any(|name| is_method_of(name, f)))
 }
 
 /// A note about a list that became several arguments, although the first parameter could take it.
@@ -368,25 +390,45 @@ pub(crate) fn checkers(
     params: &Params,
     trust: Trust,
 ) -> Vec<Box<dyn Checker>> {
+    with_program(workload, params, trust, false)
+}
+
+/// The checkers that find out what a round of final reads lacks.
+pub(crate) fn measuring_checkers(workload: &RunWorkload, params: &Params) -> Vec<Box<dyn Checker>> {
+    with_program(workload, &danso_workloads::late::measuring(params), Trust::Granted, true)
+}
+
+fn with_program(
+    workload: &RunWorkload,
+    params: &Params,
+    trust: Trust,
+    is_measuring: bool,
+) -> Vec<Box<dyn Checker>> {
     // A damaged plan keeps the stand-in, whose verdict is unknown.
-    let Ok(Some(checker)) = ProgramChecker::from_workload(workload, params, trust) else {
+    let Ok(Some(model)) = ProgramChecker::from_workload(workload, params, trust) else {
         return (workload.spec.checkers)(params);
     };
+    let checker: Box<dyn Checker> = match custom::program_level(params) {
+        Some(level) => {
+            Box::new(Convergence { model, has_real_time: level == "last-write", is_measuring })
+        }
+        None => Box::new(model),
+    };
     match workload.creation() {
-        Some(creation) => creation.checkers(vec![Box::new(checker)]),
-        None => vec![Box::new(checker)],
+        Some(creation) => creation.checkers(vec![checker]),
+        None => vec![checker],
     }
 }
 
 /// Tries the program of a workload before a run: it must know all operations, and answer one of each
-/// kind in the initial state.
+/// kind in the initial state. Returns warnings.
 ///
 /// # Errors
 /// If it does not, is not pure, or contradicts a `reads = true`.
-pub(crate) fn rehearse(workload: &RunWorkload, params: &Params) -> anyhow::Result<()> {
+pub(crate) fn rehearse(workload: &RunWorkload, params: &Params) -> anyhow::Result<Vec<String>> {
     let checker = ProgramChecker::from_workload(workload, params, Trust::Granted)?;
     let (Some(checker), WorkloadSource::Table(table)) = (checker, &workload.source) else {
-        return Ok(());
+        return Ok(Vec::new());
     };
     let workload = RunWorkload::from_table(table.without_creation());
     let info = WorkerInfo { worker: 0, workers: 1, nodes: 1 };
@@ -415,7 +457,14 @@ pub(crate) fn rehearse(workload: &RunWorkload, params: &Params) -> anyhow::Resul
         let read = |f: &str| workload.reads().map(|read| &**read).find(|read| *read == f);
         let calls: Vec<_> =
             calls.iter().map(|it| (session.call(&it.f, &it.arg), read(&it.f))).collect();
-        reads::rehearse(session, &calls)
+        reads::rehearse(session, &calls)?;
+        let void = workload.reads().filter(|f| is_void(session, f));
+        let warning = |f| {
+            format!(
+                "the model returns nothing for the read {f}: add a `return`, so that its results are compared"
+            )
+        };
+        Ok(void.map(warning).collect())
     };
     checker.with_session(rehearsal).map_err(error)
 }

@@ -16,7 +16,9 @@ use crate::check::budget::Budget;
 use crate::check::load::{self, Loaded};
 use crate::check::model::{self, SelectedChecker, change_params};
 use crate::check::program::Trust;
-use crate::check::{certificate, checkers, created, judge, order, recheck_run, record, unrecorded};
+use crate::check::{
+    certificate, checkers, created, judge, order, recheck_run, record, uncompared, unrecorded,
+};
 use crate::commands::args::{LimitArgs, ModelArgs, NOT_FOR_SAGAS, ReadArgs};
 use crate::commands::exit::Exit;
 use crate::commands::{command_line, timed};
@@ -181,8 +183,11 @@ fn check_one(
         (Some(selected), plan) => {
             let mut checker = selected.checker()?;
             checker.decide_by(args.algorithm.into());
-            let selected = created::checkers(loaded, checker.into_checker())?;
-            let (findings, mut levels) = checkers::check(&loaded.history, &selected, budget);
+            let all = created::checkers(loaded, checker.into_checker())?;
+            let (mut findings, mut levels) = checkers::check(&loaded.history, &all, budget);
+            if !selected.is_program() {
+                uncompared::mark_built_in(&loaded.history, &all, &mut findings);
+            }
             let before: Vec<_> = findings.iter().map(|finding| finding.verdict).collect();
             let findings = unrecorded::discount(&loaded.history, findings);
             let changed =

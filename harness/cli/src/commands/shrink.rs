@@ -239,6 +239,11 @@ fn selected(options: &ModelOptions, loaded: &Loaded) -> anyhow::Result<SelectedC
         return Err(usage(format!("{}: {}", loaded.name, model::missing_model(&loaded.history))));
     };
     let (workload, params) = stored_workload(plan)?;
+    if workload.is_custom() && danso_workloads::custom::program_level(&params).is_some() {
+        return Err(usage(
+            "final reads depend on all writes, so this history cannot be shrunk: use --schedule",
+        ));
+    }
     if let Some(selected) = SelectedChecker::from_custom(&workload, &params)? {
         let has_options = !options.words().is_empty();
         return if has_options { options.select(&selected.name()) } else { Ok(selected) };

@@ -6,7 +6,9 @@ use danso_engine::nemesis;
 use danso_reports::hunt::{Hunt, Undecided};
 use danso_vocab::{Plan, Results, Value, Verdict};
 
+use super::doubts::Doubts;
 use super::template::template;
+use crate::check::judge::{FinalVerdict, Tested, no_recovery};
 
 /// How many kinds of reasons of undecided runs are listed; the last entry counts all further ones.
 const MAX_REASONS: usize = 6;
@@ -101,12 +103,19 @@ impl ActionTallies {
 pub(super) fn verdict(
     hunt: &Hunt,
     modes: &ModeTallies,
+    doubts: &Doubts,
     interrupted: Option<&str>,
 ) -> (Verdict, String) {
-    if let Some(first) = hunt.found.first() {
+    if let Some(first) = hunt.found.iter().find(|found| !doubts.is_only_assumed(found)) {
         return (Verdict::Invalid, first.reason.clone());
     }
-    let (verdict, mut reason) = without_anomaly(hunt, modes, interrupted);
+    if let Some((first, rules)) = hunt.found.first().zip(doubts.assumed) {
+        return (Verdict::Unknown, format!("{}; {}", first.reason, no_recovery::advice(rules)));
+    }
+    let (verdict, mut reason) = match tested(hunt, modes, doubts, interrupted) {
+        Ok((tested, reason)) => (FinalVerdict::Valid(tested).into(), reason),
+        Err(reason) => (Verdict::Unknown, reason),
+    };
     // Otherwise the reason says that nothing was tested.
     if hunt.lifetimes.valid > 0 {
         reason += &never_tried(hunt);
@@ -135,28 +144,41 @@ fn never_tried(hunt: &Hunt) -> String {
     lists.map(|(title, names)| format!("; {title}: {}", names.join(", "))).collect()
 }
 
-/// The verdict of a hunt that found nothing, and its reason.
-fn without_anomaly(
+/// What a hunt without anomalies has tested, or why that is not enough.
+fn tested(
     hunt: &Hunt,
     modes: &ModeTallies,
+    doubts: &Doubts,
     interrupted: Option<&str>,
-) -> (Verdict, String) {
+) -> Result<(Tested, String), String> {
     let (all, valid) = (hunt.lifetimes.total(), hunt.lifetimes.valid);
     let runs = if all == 1 { "1 run".to_owned() } else { format!("{all} runs") };
     if let Some(why) = interrupted {
-        return (Verdict::Unknown, format!("interrupted ({why}); no anomaly in {runs}"));
+        return Err(format!("interrupted ({why}); no anomaly in {runs}"));
     }
     if valid == 0 {
-        let why = modes.untested().map_or("no cluster ran", |(_, why)| why);
-        return (Verdict::Unknown, format!("nothing was tested in {runs}: {why}"));
+        let why = modes.untested().map(|(_, why)| why);
+        let why = why.or(hunt.undecided.first().map(|it| &*it.reason)).unwrap_or("no cluster ran");
+        return Err(format!("nothing was tested in {runs}: {why}"));
+    }
+    if let Some(why) = doubts.objection() {
+        return Err(why);
     }
     if let Some((mode, why)) = modes.untested() {
-        return (Verdict::Unknown, format!("nothing was tested in the mode {mode}: {why}"));
+        return Err(format!("nothing was tested in the mode {mode}: {why}"));
     }
-    if valid * 2 < all {
+    if valid * 2 < all - doubts.missed {
         let last = modes.0.values().filter_map(|tally| tally.otherwise.as_deref()).next_back();
         let why = last.map_or_else(String::new, |why| format!("; the last of the others: {why}"));
-        return (Verdict::Unknown, format!("only {valid} of {runs} tested anything{why}"));
+        return Err(format!("only {valid} of {runs} tested anything{why}"));
+    }
+    let tested = doubts.tested.ok_or_else(|| {
+        format!("no fault took effect in {runs}: allow some with `faults`, or give a running system custom ones")
+    })?;
+    if doubts.has_writing_calls && !doubts.has_tried_writing_call {
+        return Err(format!(
+            "no anomaly in {runs}, but no call that writes has had a fault yet: raise --budget"
+        ));
     }
     let quiet = hunt.took.saturating_sub(hunt.last_new().unwrap_or_default());
     let coverage = match quiet.as_secs() {
@@ -164,7 +186,7 @@ fn without_anomaly(
         1..120 => format!("no new coverage for {} s", quiet.as_secs()),
         long => format!("no new coverage for {} min", long / 60),
     };
-    (Verdict::Valid, format!("no anomaly in {runs}; {coverage}"))
+    Ok((tested, format!("no anomaly in {runs}; {coverage}{}", doubts.remark())))
 }
 
 #[cfg(test)]
@@ -172,6 +194,31 @@ mod tests {
     use danso_reports::hunt::{FaultCoverage, Found, Lifetimes};
 
     use super::*;
+
+    fn with_experiment() -> Doubts {
+        let mut doubts = Doubts::default();
+        doubts.tested = Some(Tested::EXAMPLE);
+        doubts
+    }
+
+    fn verdict(hunt: &Hunt, modes: &ModeTallies, interrupted: Option<&str>) -> (Verdict, String) {
+        super::verdict(hunt, modes, &with_experiment(), interrupted)
+    }
+
+    #[test]
+    fn a_hunt_needs_an_experiment_and_a_fault_at_a_writing_call() {
+        let lifetimes = Lifetimes { valid: 1, unknown: 5, ..Lifetimes::default() };
+        let hunt = Hunt { lifetimes, ..Hunt::default() };
+        let verdict = |change: fn(&mut Doubts)| {
+            let mut doubts = with_experiment();
+            doubts.missed = 5;
+            change(&mut doubts);
+            super::verdict(&hunt, &ModeTallies::default(), &doubts, None).0
+        };
+        assert_eq!(verdict(|_| {}), Verdict::Valid);
+        assert_eq!(verdict(|it| it.tested = None), Verdict::Unknown);
+        assert_eq!(verdict(|it| it.has_writing_calls = true), Verdict::Unknown);
+    }
 
     fn verdict_of(
         valid: u32,

@@ -2,6 +2,7 @@
 
 mod anomalies;
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
@@ -10,20 +11,23 @@ use danso_engine::record::progress::Interrupt;
 use danso_engine::record::run_dir::RunDir;
 use danso_reports::hunt::{Found, Growth, Hunt, html, write};
 use danso_vocab::Verdict;
-use danso_vocab::stored::RunFacts;
+use danso_vocab::stored::{Promise, RunFacts};
 
 use self::anomalies::InvalidRun;
+use super::doubts::Doubts;
 use super::finding::{self, Reproducer};
 use super::findings::Findings;
 use super::jobs::JobLimiter;
 use super::outcome::{self, ActionTallies, ModeTallies};
 use super::points::Observation;
 use super::regression::Effort;
-use super::search::PlanSearch;
+use super::search::{PlanSearch, Proposal};
 use super::sometimes::Sometimes;
 use super::store::CorpusStore;
+use super::template::template;
 use super::trial::{self, Trial, TrialResult};
 use super::{HuntObserver, HuntOptions, combinations};
+use crate::check::judge::{Cause, Doubt, FinalVerdict};
 use crate::common::error::{ERROR_LABEL, usage};
 use crate::common::files::write_whole;
 use crate::run::repeat::anomalies;
@@ -32,6 +36,9 @@ use crate::run::repeat::anomalies;
 const REFRESH_INTERVAL: Duration = Duration::from_millis(200);
 /// After this many failures, and no history, the hunt ends.
 const MAX_FAILED_RUNS: u32 = 3;
+
+/// The most runs whose warnings are printed.
+const MAX_WARNINGS: usize = 10;
 
 /// The messages of the threads.
 enum WorkerEvent {
@@ -57,7 +64,10 @@ pub(super) fn run(
     observer: &mut dyn HuntObserver,
 ) -> anyhow::Result<Hunt> {
     let modes = ModeTallies::new(search.system.mode_names());
+    let mut doubts = Doubts::default();
+    doubts.assumed = Some(search.system.spec(0).rules).filter(|it| it.promise == Promise::Hunt);
     let mut state = HuntState {
+        doubts,
         options,
         run_dir,
         store,
@@ -75,7 +85,7 @@ pub(super) fn run(
         has_leader: false,
         goal: None,
         stop_runs: Interrupt::default(),
-        has_warned: false,
+        warnings: BTreeSet::new(),
     };
     state.announce();
     state.write()?;
@@ -110,7 +120,7 @@ pub(super) fn run(
             }
             while running < limit && broken.is_none() && state.goes_on() {
                 let (number, out) = state.next();
-                let proposal = match state.search.next_run(state.left()) {
+                let proposal = match state.proposal(number) {
                     Ok(proposal) => proposal,
                     Err(error) => {
                         broken = Some(error);
@@ -175,6 +185,7 @@ struct HuntState<'a> {
     /// How long the last one with a load of fixed length took.
     took: Duration,
     modes: ModeTallies,
+    doubts: Doubts,
     sometimes: Sometimes,
     actions: ActionTallies,
     findings: Findings,
@@ -185,8 +196,8 @@ struct HuntState<'a> {
     goal: Option<usize>,
     /// Ends the runs of the search, but not those that make tests.
     stop_runs: Interrupt,
-    /// Whether the warnings of a run were printed: the others usually have the same.
-    has_warned: bool,
+    /// The warnings that were printed, without their numbers: most runs have the same.
+    warnings: BTreeSet<String>,
 }
 
 impl HuntState<'_> {
@@ -229,7 +240,16 @@ impl HuntState<'_> {
 
     /// Whether another run starts.
     fn goes_on(&self) -> bool {
-        (self.begun == 0 || self.took < self.left()) && self.stop_runs.raised().is_none()
+        // The verdict depends on a repetition, so that may exceed the budget.
+        let must_repeat = self.doubts.is_waiting() && self.found.is_empty();
+        (self.begun == 0 || self.took < self.left() || must_repeat)
+            && self.stop_runs.raised().is_none()
+    }
+
+    /// The run with this number.
+    fn proposal(&mut self, number: u32) -> anyhow::Result<Proposal> {
+        let repetition = if self.found.is_empty() { self.doubts.next(number) } else { None };
+        repetition.map_or_else(|| self.search.next_run(self.left()), Ok)
     }
 
     /// The limits of the work on a test, if `clusters` run at once. Most of the time is left for
@@ -258,7 +278,7 @@ impl HuntState<'_> {
     fn ended(&mut self, number: u32, trial: Trial) -> anyhow::Result<()> {
         self.hunt.took = self.since.elapsed();
         let out = self.run_dir.root().join(number.to_string());
-        let invalid = trial.seen.as_ref().is_some_and(|seen| seen.verdict == Verdict::Invalid);
+        let invalid = trial.seen.as_ref().is_some_and(|seen| seen.verdict == FinalVerdict::Invalid);
         if self.stop_runs.raised().is_some() && !invalid {
             // It was cut short, and says nothing.
             return remove(&out);
@@ -271,12 +291,27 @@ impl HuntState<'_> {
         let nothing = Observation::default();
         let points = seen.as_ref().map_or(&nothing, |seen| &seen.points);
         let live = self.search.is_live(&plan);
-        self.search.learn_points((&plan, &purpose), points, &names, ended.took)?;
+        if !self.doubts.is_repetition(number) {
+            self.search.learn_points((&plan, &purpose), points, &names, ended.took)?;
+        }
         let Some(TrialResult { verdict, reason, observed, points, sometimes, subjects }) = seen
         else {
             return self.failed(&plan.name, &ended.output, ended.code, &out);
         };
-        self.modes.count(&plan.name, verdict, &reason);
+        let again = || Proposal { plan: plan.clone(), live, purpose: purpose.clone() };
+        self.doubts.add(number, verdict, &reason, again);
+        if let FinalVerdict::Valid(tested) = verdict
+            && ended.results.iter().flat_map(|it| &it.faults).any(|fault| fault.took_effect())
+        {
+            self.doubts.tested = Some(tested);
+            self.doubts.has_tried_writing_call |= purpose.has_hit_writing_call(&points);
+        }
+        self.doubts.has_writing_calls |=
+            self.search.calls.can_hit_writing_call(&self.search.corpus.crash_points, &points);
+        if !matches!(verdict, FinalVerdict::Unknown(Doubt { cause: Cause::Missed, .. })) {
+            self.modes.count(&plan.name, verdict.into(), &reason);
+        }
+        let verdict = Verdict::from(verdict);
         self.has_leader |= points.has_leader();
         self.sometimes.add(sometimes);
         ended.results.iter().for_each(|results| self.actions.count(&plan, results));
@@ -293,9 +328,10 @@ impl HuntState<'_> {
             store.write(&self.search.corpus)?;
         }
         let warnings = ended.results.as_ref().and_then(|it| RunFacts::from_results(it).warnings);
-        if let Some(warnings) = warnings.filter(|_| !self.has_warned) {
+        if let Some(warnings) = warnings
+            .filter(|it| self.warnings.len() < MAX_WARNINGS && self.warnings.insert(template(it)))
+        {
             self.observer.message(&format!("warning     run {number}: {warnings}"));
-            self.has_warned = true;
         }
         let results = ended.results.as_ref().filter(|_| verdict == Verdict::Invalid);
         let is_kept = match results.zip(ended.folder.as_deref()) {
@@ -371,7 +407,7 @@ impl HuntState<'_> {
         self.hunt.over = true;
         let interrupted = interrupt.raised();
         (self.hunt.verdict, self.hunt.reason) =
-            outcome::verdict(&self.hunt, &self.modes, interrupted.as_deref());
+            outcome::verdict(&self.hunt, &self.modes, &self.doubts, interrupted.as_deref());
         if self.hunt.verdict == Verdict::Valid
             && let Some(why) = self.sometimes.never_held()
         {
@@ -384,7 +420,7 @@ impl HuntState<'_> {
     /// Writes report.html and hunt.json: they are complete at any time.
     fn write(&mut self) -> anyhow::Result<()> {
         self.hunt.found = self.findings.grouped(&self.found, self.goal);
-        if !self.hunt.found.is_empty() {
+        if !self.hunt.found.iter().all(|found| self.doubts.is_only_assumed(found)) {
             self.hunt.verdict = Verdict::Invalid;
         }
         let tried = &self.search.corpus.combinations;

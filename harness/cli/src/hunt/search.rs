@@ -225,6 +225,7 @@ impl PlanSearch {
         let mut rng = rng.split("schedule");
         let known = u64::from(self.corpus.runs.min(WARM_UP_RUNS));
         let derived = self.guided && !first && rng.chance(2 * known, 3 * u64::from(WARM_UP_RUNS));
+        let derived = derived && !self.system.has_custom_faults(mode);
         let parent = derived.then(|| self.corpus.pick(&fresh, &mut rng)).flatten();
         let Some(parent) = parent else { return Ok(fresh) };
         let earlier = &self.corpus.kept[parent].plan;

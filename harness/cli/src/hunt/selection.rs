@@ -1,5 +1,6 @@
 //! [`Selection`]: the tests that a hunt draws from, each with the faults that it tolerates.
 
+use danso_vocab::stored::Promise;
 use danso_vocab::{Value, Verdict};
 
 use crate::plan::options::TestOptions;
@@ -39,7 +40,10 @@ impl HuntedTest {
         spec.choose_hunt_settings();
         let has_optional_faults = !has_faults(options) && spec.choose_hunt_faults();
         if matches!(spec.faults, Faults::Requests(_)) {
-            spec.faults = Faults::Auto;
+            spec.faults = super::custom::kept(&spec).map_or(Faults::Auto, Faults::Requests);
+        }
+        if spec.rules.promise == Promise::None {
+            spec.rules.promise = Promise::Hunt;
         }
         HuntedTest { spec, has_optional_faults, has_typed_faults: has_faults(options) }
     }

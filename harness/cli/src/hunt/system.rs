@@ -123,6 +123,11 @@ impl HuntedSystem {
         &self.modes[mode].size(nodes).capabilities
     }
 
+    /// Whether the faults of a mode are the user's own commands, which no mutation may combine or prolong.
+    pub(super) fn has_custom_faults(&self, mode: usize) -> bool {
+        matches!(self.modes[mode].spec.faults, Faults::Requests(_))
+    }
+
     /// The number of modes.
     pub(super) fn modes(&self) -> usize {
         self.modes.len()
@@ -186,7 +191,8 @@ impl HuntedSystem {
         plain: bool,
         rng: &Rng,
     ) -> anyhow::Result<Plan> {
-        let usual = self.modes[mode].spec_with(choice);
+        let mut usual = self.modes[mode].spec_with(choice);
+        super::custom::vary(&mut usual, &mut rng.split("custom"));
         // Short enough to read aloud.
         let seed = rng.split("plan").seed() >> 32;
         let draw = |spec| {

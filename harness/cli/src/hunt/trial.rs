@@ -7,15 +7,14 @@ use danso_engine::nemesis::{Trigger, is_action};
 use danso_engine::record::progress::Interrupt;
 use danso_engine::record::run_dir::RunDir;
 use danso_vocab::stored::RunPlan;
-use danso_vocab::{Finding, History, Injection, NodeId, Plan, Results, Verdict};
+use danso_vocab::{History, Injection, NodeId, Plan, Results, Verdict};
 
 use super::coverage::Coverage;
 use super::points::{Observation, Purpose};
 use super::search::Proposal;
 use super::sometimes::Sometimes;
-use crate::check::judge;
+use crate::check::judge::{self, Doubt, FinalVerdict};
 use crate::check::load;
-use crate::check::load::Loaded;
 use crate::check::load::read_log;
 use crate::plan::closing;
 use crate::plan::parts::{Parts, stored_workload};
@@ -37,7 +36,7 @@ pub(super) struct Trial {
 
 /// What a run showed.
 pub(super) struct TrialResult {
-    pub(super) verdict: Verdict,
+    pub(super) verdict: FinalVerdict,
     /// One sentence: the reason.
     pub(super) reason: String,
     pub(super) observed: Coverage,
@@ -106,10 +105,7 @@ fn seen(
     let logs: Vec<String> =
         files.filter(|_| with_logs).filter_map(|file| read_log(&file).ok()).collect();
     let observed = Coverage::new(&loaded.history, usize::from(nodes), &logs);
-    let (verdict, reason) = match tested(&loaded, results)? {
-        true => (Verdict::Valid, results.reason.clone()),
-        false => (results.verdict, results.reason.clone()),
-    };
+    let (verdict, reason) = (verdict(&loaded.history, plan, results)?, results.reason.clone());
     let sometimes = Sometimes::from_history(&loaded.history)?;
     let points = observation(&loaded.history, plan, results)?;
     let subjects = judge::subjects(&loaded.history, plan);
@@ -130,34 +126,41 @@ pub(super) fn observation(
     Ok(Observation::new(history, plan, results, services))
 }
 
-/// Whether a run is valid if it is not expected to inject the faults that had no effect. A test asks
+/// The verdict of a run that is not expected to inject the faults that had no effect. A test asks
 /// for certain faults; a hunt asks for any.
-fn tested(loaded: &Loaded, results: &Results) -> anyhow::Result<bool> {
-    let plan = loaded.plan.as_ref().filter(|_| results.verdict == Verdict::Unknown);
-    let Some(mut plan) = plan.cloned() else { return Ok(results.verdict == Verdict::Valid) };
-    let planned = plan.schedule.injections.clone();
-    let is_ordered = |i: &Injection| !Trigger::from_fault(&i.fault).is_timed();
-    if plan.schedule.injections.iter().any(is_ordered) {
-        // None of its faults is required anyway.
-        return Ok(false);
+fn verdict(history: &History, plan: &Plan, results: &Results) -> anyhow::Result<FinalVerdict> {
+    if results.verdict == Verdict::Invalid {
+        return Ok(FinalVerdict::Invalid);
     }
-    plan.schedule.injections.retain(|injection| {
+    let (workload, params) = stored_workload(plan)?;
+    let checkers = (workload.spec.checkers)(&params);
+    // The findings of the checkers come first.
+    let findings = results.findings.iter().take(checkers.len());
+    let decide = |plan: &Plan| {
+        let (findings, interrupted) =
+            (findings.clone().cloned().collect(), results.interrupted.clone());
+        judge::decide(history, Some(plan), &workload.ops, findings, interrupted).0
+    };
+    let doubt = match (decide(plan), results.verdict) {
+        (valid @ FinalVerdict::Valid(_), Verdict::Valid) => return Ok(valid),
+        (FinalVerdict::Unknown(doubt), _) => doubt,
+        _ => return Ok(FinalVerdict::Unknown(Doubt::UNDECIDED)),
+    };
+    let mut reduced = plan.clone();
+    reduced.schedule.injections.retain(|injection| {
         let report = results.faults.iter().find(|fault| fault.id == injection.id);
         // One that was never healed may have had any effect.
         report.is_some_and(|fault| {
             fault.took_effect() || fault.start.is_some() && fault.stop.is_none()
         })
     });
-    if !has_effective_faults(&planned, &plan.schedule.injections) {
-        return Ok(false);
+    let (planned, effective) = (&plan.schedule.injections, &reduced.schedule.injections);
+    // Of faults that wait for events, none is required anyway.
+    let is_timed = planned.iter().all(|it| Trigger::from_fault(&it.fault).is_timed());
+    match (is_timed && has_effective_faults(planned, effective)).then(|| decide(&reduced)) {
+        Some(valid @ FinalVerdict::Valid(_)) => Ok(valid),
+        _ => Ok(FinalVerdict::Unknown(doubt)),
     }
-    let (workload, params) = stored_workload(&plan)?;
-    let checkers = (workload.spec.checkers)(&params);
-    let of_checker = |f: &&Finding| checkers.iter().any(|c| c.name() == f.checker);
-    let findings = results.findings.iter().filter(of_checker).cloned().collect();
-    let interrupted = results.interrupted.clone();
-    let again = judge::judge(&loaded.history, Some(&plan), &workload.ops, findings, interrupted);
-    Ok(again.verdict == Verdict::Valid)
 }
 
 /// Whether enough of the planned injections were effective. Actions are harmless, so they do not
@@ -204,7 +207,7 @@ mod tests {
         ];
         for (name, verdict, anomalies) in cases {
             let (run, identities) = learned(name);
-            assert_eq!(run.verdict, verdict);
+            assert_eq!(Verdict::from(run.verdict), verdict);
             assert_eq!(identities, anomalies);
             let partition = ("partition".to_owned(), crate::hunt::faults::FaultRole::Leader);
             assert_eq!(run.observed.combinations, [partition].into());

@@ -6,10 +6,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use danso_engine::run::CLOSING_TIMEOUT;
 use danso_engine::run::late::{AGREEING_ROUNDS, Wait, max_wait};
+use danso_engine::run::{CLOSING_TIMEOUT, max_overtime};
 use danso_vocab::Value;
-use danso_vocab::stored::RunPlan;
+use danso_vocab::stored::{Promise, RunPlan};
 use danso_workloads::late::{self, Repetition};
 
 use super::{inspection, saga};
@@ -60,15 +60,37 @@ pub(crate) fn wait(plan: &RunPlan) -> Option<Wait> {
     Some(Wait::new(None, deadline, agreeing_rounds(repetition(plan)?)))
 }
 
+/// Whether a plan forbids duplicates, and can repeat its final reads to find them.
+pub(crate) fn can_watch(plan: &RunPlan) -> bool {
+    let (name, params) = (&plan.workload.name, &plan.workload.params);
+    late::forbids_duplicates(name, params)
+        && (name == danso_workloads::saga::NAME || repetition(plan).is_some())
+}
+
+/// How long after healing the last round of final reads begins at the earliest.
+pub(super) fn watch_time(plan: &RunPlan) -> Duration {
+    let rules = plan.rules_since_v3().filter(|it| it.promise == Promise::Test && can_watch(plan));
+    rules.map_or(Duration::ZERO, |rules| rules.deadline)
+}
+
 /// The time that a run of this plan may take after healing, beyond one usual round of closing
 /// operations: for late effects, for checks, and for operations to succeed again.
 pub(crate) fn extra_time(plan: &RunPlan) -> Duration {
-    let round = timeout(plan).saturating_add(plan.load.timeout);
+    let round = (CLOSING_TIMEOUT + extra_round_time(plan)).saturating_add(plan.load.timeout);
     let rounds = wait(plan).map(|wait| max_wait(wait.deadline, round));
     let rules = plan.rules();
     let retries = rules.map(|rules| rules.deadline.saturating_add(plan.load.timeout));
     let parts = [extra_round_time(plan), inspection::max_time(plan)].into_iter();
-    parts.chain(rounds).chain(retries).fold(Duration::ZERO, Duration::saturating_add)
+    // Pending operations, closing operations that fail, and operations that begin after the deadline.
+    let overtime = plan.rules_since_v3().map(|rules| {
+        let pending = plan.load.timeout.min(rules.deadline);
+        (pending + rules.deadline).saturating_add(max_overtime(plan.load.timeout))
+    });
+    parts
+        .chain(rounds)
+        .chain(retries)
+        .chain(overtime)
+        .fold(Duration::ZERO, Duration::saturating_add)
 }
 
 /// How much longer than usual one round of closing operations may take.
@@ -81,7 +103,8 @@ fn extra_round_time(plan: &RunPlan) -> Duration {
 
 /// How long one round of closing operations may take.
 pub(crate) fn timeout(plan: &RunPlan) -> Duration {
-    CLOSING_TIMEOUT.saturating_add(extra_round_time(plan))
+    let deadline = plan.rules_since_v3().map_or(Duration::ZERO, |rules| rules.deadline);
+    CLOSING_TIMEOUT.max(deadline).saturating_add(extra_round_time(plan))
 }
 
 #[cfg(test)]
@@ -120,7 +143,7 @@ mod tests {
     #[test]
     fn time_limits_include_each_deadline() {
         let hours = |test| extra_time(&plan(test, &["expect.deadline=1h"])).as_secs() / 3600;
-        assert_eq!(["raft-kv", "crdt"].map(hours), [1, 2]);
+        assert_eq!(["raft-kv", "crdt"].map(hours), [2, 3]);
     }
 
     #[test]
@@ -128,6 +151,6 @@ mod tests {
         let seconds = |settle: u32| {
             timeout(&plan("couchdb", &[&format!("params.settle={settle}")])).as_secs()
         };
-        assert_eq!([0, 15_000, 16_000, 120_000].map(seconds), [20, 20, 36, 140]);
+        assert_eq!([0, 15_000, 16_000, 120_000].map(seconds), [30, 30, 46, 150]);
     }
 }

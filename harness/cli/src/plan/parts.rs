@@ -2,6 +2,7 @@
 //! that uses danso as a library.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use danso_engine::cluster::inspect::Inspection;
 use danso_engine::record::progress::Monitor;
@@ -63,6 +64,8 @@ pub(crate) struct Parts {
     pub(crate) connect: Option<Connect>,
     /// How the closing operations are repeated; `None` if they run once.
     pub(crate) repetition: Option<Repetition>,
+    /// How long the run watches for duplicates, at least.
+    pub(crate) watch_time: Duration,
     /// Whether the closing reads leave out the keys that the load did not use.
     skips_unused_keys: bool,
 }
@@ -108,7 +111,16 @@ impl Parts {
         let connect = own.connect.clone();
         let repetition = closing::repetition(plan).filter(|_| own.workload.is_none());
         let skips_unused_keys = own.workload.is_none() && plan.rules().is_some();
-        Ok(Parts { target, workload, params, inspection, connect, repetition, skips_unused_keys })
+        Ok(Parts {
+            target,
+            workload,
+            params,
+            inspection,
+            connect,
+            repetition,
+            watch_time: closing::watch_time(plan),
+            skips_unused_keys,
+        })
     }
 
     /// The generators of one run.
@@ -126,7 +138,7 @@ impl Parts {
 
     fn of_workload(&self, monitor: &Arc<Monitor>) -> RunGenerators {
         if let WorkloadSource::Saga = self.workload.source {
-            let (load, closing) = saga::generators(&self.params, monitor.clone());
+            let (load, closing) = saga::generators(&self.params, monitor.clone(), self.watch_time);
             return RunGenerators { load, closing, again: None };
         }
         if let WorkloadSource::Table(definition) = &self.workload.source {

@@ -48,8 +48,12 @@ pub(super) fn extra_closing_time(plan: &RunPlan) -> Duration {
 }
 
 /// The generators of the load and of the closing phase of one run. The parameters are valid.
-pub(crate) fn generators(params: &Params, monitor: Arc<Monitor>) -> (Generators, Generators) {
-    let environment = Box::new(RunEnvironment { since: Instant::now(), monitor });
+pub(crate) fn generators(
+    params: &Params,
+    monitor: Arc<Monitor>,
+    watch_time: Duration,
+) -> (Generators, Generators) {
+    let environment = Box::new(RunEnvironment { since: Instant::now(), monitor, watch_time });
     let load = SagaRun::new(params, environment).expect("settings were tried when planning");
     let closing = load.clone();
     (Box::new(move |info| load.load(info)), Box::new(move |info| closing.closing(info)))
@@ -58,9 +62,14 @@ pub(crate) fn generators(params: &Params, monitor: Arc<Monitor>) -> (Generators,
 struct RunEnvironment {
     since: Instant,
     monitor: Arc<Monitor>,
+    watch_time: Duration,
 }
 
 impl Environment for RunEnvironment {
+    fn watch_time(&self) -> Duration {
+        self.watch_time
+    }
+
     fn now(&self) -> Duration {
         self.since.elapsed()
     }

@@ -8,11 +8,10 @@ use danso_engine::record::run_dir::RunDir;
 use danso_engine::run::late::Backlog;
 use danso_engine::run::{Generators, LateEffects};
 use danso_vocab::{Finding, Verdict};
-use danso_workloads::late::measuring;
 
 use crate::check::budget::Budget;
-use crate::check::checkers;
 use crate::check::load::{self, LoadOptions};
+use crate::check::{checkers, program};
 use crate::common::observer::Silent;
 use crate::plan::closing;
 use crate::plan::parts::Parts;
@@ -28,7 +27,7 @@ pub(super) fn effects(
     budget: &Budget,
 ) -> Option<LateEffects> {
     let (repetition, again) = parts.repetition.zip(again)?;
-    let (make, params) = (parts.workload.spec.checkers, measuring(&parts.params));
+    let all = program::measuring_checkers(&parts.workload, &parts.params);
     let (folder, mut budget) = (run_dir.root().to_owned(), budget.clone());
     budget.observer = &Silent;
     let measure = move || {
@@ -38,14 +37,20 @@ pub(super) fn effects(
         if let Some(results) = loaded.results_if_unread() {
             return Err(results.reason);
         }
-        let (findings, _) = checkers::check(&loaded.history, &make(&params), &budget);
+        let (findings, _) = checkers::check(&loaded.history, &all, &budget);
         match findings.iter().find(|finding| finding.verdict == Verdict::Unknown) {
             Some(stopped) if budget.time_left().is_zero() => Err(stopped.reason.clone()),
             _ => Ok(backlog(&findings)),
         }
     };
     let (pause, agreeing) = (repetition.pause, closing::agreeing_rounds(repetition));
-    Some(LateEffects { again, measure: Arc::new(measure), pause, agreeing })
+    Some(LateEffects {
+        again,
+        measure: Arc::new(measure),
+        pause,
+        agreeing,
+        watches: !parts.watch_time.is_zero(),
+    })
 }
 
 fn backlog(findings: &[Finding]) -> Backlog {

@@ -27,6 +27,7 @@ use crate::common::error::usage;
 use crate::common::files::write_whole;
 use crate::common::observer::{Activity, Observer};
 use crate::plan::parts::{Parts, RunGenerators};
+use crate::plan::workload::WorkloadSource;
 use crate::run::live_check::LiveCheck;
 use crate::run::run_lock::RunLock;
 use crate::run::{expected_calls, junit, late, log, run_name};
@@ -80,7 +81,11 @@ impl Launch<'_> {
     /// If there is no history to check.
     pub(crate) fn run(mut self, prepared: &Prepared) -> anyhow::Result<FinishedRun> {
         ensure_supported(self.plan, self.parts, prepared.backend)?;
-        program::rehearse(&self.parts.workload, &self.parts.params)?;
+        let mut warnings = program::rehearse(&self.parts.workload, &self.parts.params)?;
+        if let WorkloadSource::Table(definition) = &self.parts.workload.source {
+            warnings.extend(definition.warnings());
+        }
+        warnings.iter().for_each(|text| self.observer.message(&format!("warning: {text}")));
         self.parts.target.load_images(&|line| self.observer.message(line)).map_err(usage)?;
         let run_dir = run_dir(self.out, self.plan)?;
         let _lock =
@@ -132,7 +137,7 @@ impl Launch<'_> {
         if let Some(text) = live_result {
             results.environment.insert("live check".to_owned(), text);
         }
-        let warnings = warning::all(&loaded.history);
+        warnings.extend(warning::all(&loaded.history));
         let recorded = RunFacts {
             time_zero: facts.as_ref().map(|facts| format!("{:.6}", now() - facts.base.elapsed())),
             warnings: (!warnings.is_empty()).then(|| warnings.join("; ")),

@@ -22,5 +22,5 @@ pub(super) fn for_trials(plan: &RunPlan, history: &History) -> anyhow::Result<Op
     let arrived = waits.iter().filter_map(Wait::last_progress).map(Round::after).max();
     let deadline = (2 * arrived.unwrap_or_default()).max(MIN_DEADLINE);
     let has_stalled = waits.iter().any(|wait| wait.ending() == Ending::Stalled);
-    Ok((has_stalled && deadline < rules.deadline).then_some(Rules { deadline }))
+    Ok((has_stalled && deadline < rules.deadline).then_some(Rules { deadline, ..rules }))
 }

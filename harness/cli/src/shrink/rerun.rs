@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
 use danso_engine::record::progress::Interrupt;
-use danso_vocab::stored::{Rules, RunOptions, RunPlan};
+use danso_vocab::stored::{Promise, Rules, RunOptions, RunPlan};
 use danso_vocab::{Anomaly, History, Plan, Results, Value, Verdict};
 
 use super::schedule::{Recurrence, Steps, described, in_milliseconds, minimize};
@@ -19,6 +19,7 @@ use crate::common::error::usage;
 use crate::common::files::write_whole;
 use crate::common::observer::Observer;
 use crate::common::shell;
+use crate::plan::planner::expect::NO_RECOVERY;
 use crate::plan::{headline, settings};
 use crate::run::repeat::{Attempt, Frequency, Repeat, anomalies};
 use crate::run::{child, stored};
@@ -391,6 +392,13 @@ fn expect(plan: &mut Plan, wanted: &BTreeSet<String>) {
     let planted = plan.target.options.get("bug").is_some_and(|bug| *bug != Value::Nil);
     plan.expect.verdict = if planted { Verdict::Invalid } else { Verdict::Valid };
     plan.expect.anomalies = if planted { wanted.iter().cloned().collect() } else { Vec::new() };
+    // The test promises what a hunt has assumed only if its anomaly needs that.
+    let promise = if wanted.contains(NO_RECOVERY) { Promise::Test } else { Promise::None };
+    RunOptions::edit(&mut plan.target.options, |options| {
+        if let Some(rules) = options.rules.as_mut().filter(|it| it.promise == Promise::Hunt) {
+            rules.promise = promise;
+        }
+    });
 }
 
 /// The description of the anomaly in this run.

@@ -11,7 +11,7 @@ use std::time::Duration;
 use anyhow::Context;
 use danso_engine::nemesis;
 use danso_vocab::plan::{Expect, Resilience};
-use danso_vocab::stored::{ChosenSettings, InspectionRequest, Rules, RunOptions};
+use danso_vocab::stored::{ChosenSettings, InspectionRequest, Promise, Rules, RunOptions};
 use danso_vocab::{Fault, Injection, Nodes, Plan, Start, Value, Verdict};
 use toml_edit::{DocumentMut, Item, Table};
 
@@ -112,7 +112,8 @@ impl Trial<'_> {
             RunOptions::edit(options, |options| {
                 options.settings = ChosenSettings::default();
                 // A test file always gets the current rules.
-                options.rules.get_or_insert_default();
+                let deadline = options.rules.unwrap_or_default().deadline;
+                options.rules = Some(Rules { deadline, ..Rules::default() });
             });
         }
         let differs = [
@@ -206,8 +207,11 @@ fn without_faults(plan: &Plan) -> TestFile {
     }
     let RunOptions { target, rules, inspection, .. } = RunOptions::from_plan(plan);
     let mut options = given(&target);
-    let InspectionRequest { checks, logs_lack, assertions, .. } = inspection;
-    let rules = rules.filter(|rules| *rules != Rules::default());
+    let InspectionRequest { checks, logs_lack, assertions, refusals, .. } = inspection;
+    file.expect.extend(refusals.map(|refusals| ("refusals".to_owned(), refusals.into())));
+    let rules = rules.filter(|rules| {
+        rules.promise == Promise::Test || rules.deadline != Rules::default().deadline
+    });
     file.expect.extend(rules.map(|rules| ("deadline".to_owned(), time(rules.deadline))));
     file.checks = checks;
     file.expect.extend((!logs_lack.is_empty()).then(|| ("logs-lack".to_owned(), logs_lack.into())));

@@ -81,8 +81,9 @@ fn every_example_shows_its_anomaly() {
         let ran = shell(dir.path(), &(command.replace("| danso", "| $DANSO") + " --json"));
         assert_reported(&entry, &serde_json::from_str(&ran.exits(1).out).unwrap());
     }
-    let tested_below = RUNS.iter().map(|(name, _)| *name).chain(["dirty-read"]);
-    assert_eq!(described, tested_below.collect());
+    // The module `convergence` has the run of the last one.
+    let tested = RUNS.iter().map(|(name, _)| *name).chain(["dirty-read", "wrong-final-state"]);
+    assert_eq!(described, tested.collect());
 }
 
 #[test]
@@ -120,6 +121,8 @@ if bug == "assertion-violated":
     record = dict(hit=True, must_hit=True, condition=False, assert_type="always", message="sorted")
     with open(os.environ["ANTITHESIS_SDK_LOCAL_OUTPUT"], "w") as output:
         print(json.dumps({"antithesis_assert": record}), file=output)
+is_restarted = os.path.exists("started")
+open("started", "w")
 for number, line in enumerate(sys.stdin):
     message = json.loads(line)
     body = message["body"]
@@ -128,6 +131,8 @@ for number, line in enumerate(sys.stdin):
         sys.exit(1)
     if "echo" in body and bug == "unavailable" and number == 1:
         body.update(type="error", code=11)
+    if "echo" in body and bug == "no-recovery" and is_restarted:
+        continue
     if "echo" in body and bug == "wrong-echo":
         body.update(echo="hello")
     print(json.dumps({"src": message["dest"], "dest": message["src"], "body": body}), flush=True)
@@ -142,6 +147,14 @@ const RUNS: &[(&str, &[&str])] = &[
             r#"target.restart="always""#,
             r#"target.ready-timeout="10s""#,
             r#"fault=[{kind="kill", args={at="100ms", for="100ms"}}]"#,
+        ],
+    ),
+    (
+        "no-recovery",
+        &[
+            "expect.deadline=1s",
+            "load.timeout=500ms",
+            r#"fault=[{kind="kill", args={at="800ms", for="100ms"}}]"#,
         ],
     ),
     ("unavailable", &[r#"target.availability="total""#]),

@@ -76,7 +76,8 @@ class Client:
 #[test]
 fn outcomes_follow_the_method_and_an_exception_keeps_the_instance() {
     let (_turn, dir) = (turn(), tempfile::tempdir().unwrap());
-    let steps = "'login'; Row(decimal.Decimal(10), {2, 1}); later(); iter('ab'); b'x';
+    let steps = "'login'; Row(decimal.Decimal(10), {2, 1}); later(); iter('ab');
+        [b'x', {1: 2}.keys(), decimal.Decimal(1) / 3, __import__('datetime').timedelta(0, 1.5)];
         throw(KeyError); throw(ValueError); self.number;
         sys.exit(3); throw(ValueError); 'login'; self.number;
         throw(TimeoutError); setattr(self, 'reuse', False); self.number; throw(ValueError)";
@@ -87,7 +88,7 @@ fn outcomes_follow_the_method_and_an_exception_keeps_the_instance() {
             "ok {price:10,tags:[1,2]}",
             "ok awaited",
             "ok [a,b]",
-            "info UsageError: b'x' has no JSON form",
+            "ok [x,[1],0.3333333333333333333333333333,1.5]",
             "fail KeyError",
             "info ValueError: no",
             "ok 1",
@@ -110,8 +111,26 @@ fn an_instance_that_only_raises_is_replaced() {
     let client = "made = []\nclass Client:
     def __init__(self): made.append(self)
     def create(self, key, title): assert self is not made[0]";
-    run(dir.path(), client, 30, &[]).exits(0);
-    assert_outcomes(dir.path(), &["info AssertionError"; 3]);
+    let ran = run(dir.path(), client, 30, &[]);
+    ran.exits(2).says("failed an assertion of the client before any fault");
+    ran.says("an assertion of the client failed in create, at ").says(".py:4: ");
+    let failed = "info assertion-failed: ";
+    assert_outcomes(dir.path(), &[failed, failed, failed, "ok"]);
+}
+
+#[test]
+fn a_result_that_cannot_be_recorded_is_never_valid() {
+    let (_turn, dir) = (turn(), tempfile::tempdir().unwrap());
+    run(dir.path(), &scripted("'login'; object()"), 30, &[]).exits(2).says("unrecordable: <object");
+}
+
+#[test]
+fn a_constructor_can_use_the_event_loop_of_its_methods() {
+    let (_turn, dir) = (turn(), tempfile::tempdir().unwrap());
+    let client = "import asyncio\nclass Client:
+    def __init__(self): self.loop = asyncio.get_running_loop()
+    async def create(self, key, title): assert self.loop is asyncio.get_running_loop()";
+    run(dir.path(), client, 5, &[]).exits(0);
 }
 
 #[test]

@@ -177,14 +177,18 @@ fn spellings_and_encodings_are_read() {
 {:name \"shop\"
  :concurrency 2}
 2031-03-04 09:10:12,000{GMT}\tINFO\t[jepsen worker 0] jepsen.util: 0\t:invoke\t:write\t1
-2031-03-04 09:10:12,010{GMT}\tINFO\t[jepsen worker 0] jepsen.util: 0\t:ok\t:write\t1\n";
+2031-03-04 09:10:12,010{GMT}\tINFO\t[jepsen worker 0] jepsen.util: 0\t:ok\t:write\t1
+2031-03-04 09:10:12,020{GMT}\tINFO\t[jepsen worker 0] jepsen.util: 0\t:invoke\t:read\tnil
+2031-03-04 09:10:12,030{GMT}\tINFO\t[jepsen worker 0] jepsen.util: 0\t:ok\t:read\t1\n";
     register(log, &[]).exits(0);
     let object =
         "{:process :nemesis, :type :info, :f :start, :value #object[shop.Cut 0x5d1a \"cut\"]}
 {:process 0, :type :invoke, :f :write, :value 1}
-{:process 0, :type :ok, :f :write, :value 1}";
+{:process 0, :type :ok, :f :write, :value 1}
+{:process 0, :type :invoke, :f :read}
+{:process 0, :type :ok, :f :read, :value 1}";
     register(object, &[]).exits(0);
-    register(events(&["0 invoke write 1 0.5", "0 ok write 1 \"0.75\""]), &[]).exits(0);
+    register(events(&["0 invoke read null 0.5", "0 ok read null \"0.75\""]), &[]).exits(0);
     let stale = events(&[
         "0 invoke write 1 10",
         "0 ok write 1 20",
@@ -206,7 +210,7 @@ fn spellings_and_encodings_are_read() {
 #[test]
 fn several_histories_are_one_document() {
     let dir = tempfile::tempdir().unwrap();
-    let good = events(&["0 invoke write 1 10", "0 ok write 1 20"]);
+    let good = events(&["0 invoke read null 10", "0 ok read null 20"]);
     std::fs::write(dir.path().join("a"), good).unwrap();
     std::fs::write(dir.path().join("b"), events(MISSED)).unwrap();
     let args = ["check", "a", "b", "--model", "register", "--json"];

@@ -76,8 +76,9 @@ fn a_pending_job_is_neither_lost_nor_done() {
     };
     check("exactly-once", "", "a b").exits(0);
     check("at-least-once", "a", "a a b d").exits(0);
-    check("at-least-once", "b", "a").exits(2).says("still pending");
-    check("exactly-once", "a", "a b").exits(2).says("still pending");
+    assert_eq!(check("at-least-once", "b", "a").exits(75).out, "b\n");
+    assert_eq!(check("exactly-once", "a", "a b").exits(75).out, "a\n");
+    check("exactly-once", "a b", "").exits(2).says("no job has taken effect");
     let all = "a is lost\nc was rejected, but took effect\nd took effect more than once\n";
     assert_eq!(check("exactly-once", "b", "c d d").exits(1).out, all);
     check("exactly-once", "; false | cat", "a b").exits(2).says("exited with 1");

@@ -155,7 +155,7 @@ fn odd_answers_have_the_outcome_they_should() {
     said.exits(0);
     assert!(counts["fail"].as_u64() > Some(0) && counts["info"] == 0, "{counts}");
     let (said, counts) = run(&sometimes(r#""type": "ecoh_ok""#));
-    said.exits(0);
+    said.exits(2).says("`ecoh_ok`, not `echo_ok`");
     assert!(counts["info"].as_u64() > Some(0) && counts["fail"] == 0, "{counts}");
     let (said, _) = run(r#"if "echo" in b: r["echo"] = b["echo"][:-1]"#);
     said.exits(1).says("was sent, but");

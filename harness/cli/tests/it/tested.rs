@@ -46,17 +46,17 @@ fn bursts_find_a_race_at_a_low_rate() {
 }
 
 #[test]
-fn a_service_that_does_not_write_after_a_crash_is_unknown() {
+fn a_service_that_does_not_write_after_a_crash_has_not_recovered() {
     let dir = tempfile::tempdir().unwrap();
     let kills = r#"fault=[{kind="kill", args={at=["1s", "1800ms"], for="200ms"}}]"#;
     for (mode, error) in [("read-only", "http-500"), ("unavailable", "http-503")] {
         let ran =
             run(dir.path(), &[kills, "expect.deadline=1s", &format!("target.env.MODE={mode}")]);
-        ran.exits(2).says("no take has succeeded since F0").says(error);
+        ran.exits(1).says("no take has succeeded since F0").says(error);
         ran.says("expect.deadline = 1s").says("not reached: take (no success after healing)");
     }
     let checked = danso(dir.path(), &["check", "danso-runs/latest", "--trust"]);
-    checked.exits(2).says("no take has succeeded since F0");
+    checked.exits(1).says("no take has succeeded since F0");
 }
 
 #[test]

@@ -3,14 +3,19 @@
 //! A worker's process is retired after an `info`, since that operation may still take effect; a
 //! new process with new clients takes its place. Only a client that asks for it is kept.
 
+mod closing;
 mod slots;
 mod values;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use danso_vocab::{Call, Event, Generator, Name, NodeId, Outcome, Process, Rng, Step, Time};
+use danso_sandbox::task::lock;
+use danso_vocab::stored::{ErrorCode, InspectionRequest};
+use danso_vocab::{
+    Call, Event, Generator, Name, NodeId, Outcome, Process, Rng, Step, Time, warning,
+};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
@@ -19,6 +24,7 @@ use self::slots::Slots;
 use crate::cluster::Cluster;
 use crate::record::progress::Monitor;
 use crate::record::recorder::Recorder;
+use crate::record::recovery::ErrorClass;
 use crate::run::resilience::RetryPolicy;
 use crate::target::deadline;
 use crate::target::refusal;
@@ -39,6 +45,9 @@ const MAX_BACKOFF: Duration = Duration::from_millis(50);
 const RECOVERY_BACKOFF: Duration = Duration::from_millis(200);
 const MAX_UNPAUSED_ERRORS: u32 = 5;
 
+/// The most failed assertions of clients that get a warning, each on another line.
+const MAX_ASSERTIONS: usize = 20;
+
 /// The context that all workers share.
 #[derive(Clone)]
 pub(crate) struct WorkerContext {
@@ -52,9 +61,25 @@ pub(crate) struct WorkerContext {
     pub(crate) retry_policy: Arc<RetryPolicy>,
     /// Operations without side effects: indeterminate ones are recorded as `fail`.
     pub(crate) reads: Arc<BTreeSet<Name>>,
+    /// It has the refusals that the test declares.
+    pub(crate) inspection: Arc<InspectionRequest>,
+    /// The places of the assertions of clients that have failed.
+    pub(crate) assertions: Arc<Mutex<BTreeSet<String>>>,
 }
 
 impl WorkerContext {
+    /// Records a warning for the first failure of each assertion, so that every verdict shows it.
+    fn warn_of_assertion(&self, call: &Call, outcome: &Outcome) {
+        let (Outcome::Fail(error) | Outcome::Info(error)) = outcome else { return };
+        let Some((place, details)) = ErrorCode::failed_assertion(error) else { return };
+        let mut known = lock(&self.assertions);
+        if known.len() < MAX_ASSERTIONS && known.insert(place.to_owned()) {
+            let text =
+                format!("an assertion of the client failed in {}, at {place}: {details}", call.f);
+            self.recorder.record(&Event::Note(warning::note(&text)));
+        }
+    }
+
     fn handle(&self, index: u32) -> WorkerHandle {
         let recorder = self.recorder.clone();
         let record = Arc::new(move |note| {
@@ -72,25 +97,24 @@ pub(crate) struct Pace {
     began: Instant,
     /// Turns true when it is time to stop.
     over: watch::Receiver<bool>,
-    /// How long an operation may still take after that; `None` for as long as its timeout.
-    grace: Option<Duration>,
+    /// Turns true when pending operations are abandoned; `None` if they have their whole timeout.
+    abandon: Option<watch::Receiver<bool>>,
 }
 
 impl Pace {
     pub(crate) fn new(
         rate: Option<Rate>,
         over: watch::Receiver<bool>,
-        grace: Option<Duration>,
+        abandon: Option<watch::Receiver<bool>>,
     ) -> Pace {
-        Pace { rate, began: Instant::now(), over, grace }
+        Pace { rate, began: Instant::now(), over, abandon }
     }
 
     /// Completes when no operation may continue.
-    async fn cut_off(mut self) {
-        let Some(grace) = self.grace else { return std::future::pending().await };
+    async fn cut_off(&self) {
+        let Some(mut abandon) = self.abandon.clone() else { return std::future::pending().await };
         // An error means that the run is gone: there is nothing left to wait for.
-        let _ = self.over.wait_for(|over| *over).await;
-        sleep(grace).await;
+        let _ = abandon.wait_for(|abandon| *abandon).await;
     }
 }
 
@@ -114,13 +138,36 @@ impl Calls {
     }
 }
 
-/// The operations of one kind that succeeded.
+/// What became of the recorded operations of one kind.
 #[derive(Clone, Copy, Default)]
-pub(crate) struct Successes {
-    /// Their number during the load.
+pub(crate) struct Tally {
+    /// The number that succeeded during the load.
     pub(crate) in_load: u64,
-    /// When the last one of any phase was invoked.
-    pub(crate) last: Time,
+    /// When the first success ended.
+    pub(crate) first_ok: Option<Time>,
+    /// When the last success of any phase was invoked.
+    pub(crate) last_ok: Time,
+    /// When the last one was invoked that met an outage.
+    pub(crate) last_outage: Time,
+}
+
+impl Tally {
+    pub(crate) fn merge(&mut self, other: &Tally) {
+        self.in_load += other.in_load;
+        self.first_ok = self.first_ok.into_iter().chain(other.first_ok).min();
+        self.last_ok = self.last_ok.max(other.last_ok);
+        self.last_outage = self.last_outage.max(other.last_outage);
+    }
+}
+
+/// An operation that is not recorded.
+pub(crate) struct Attempt<'a> {
+    pub(crate) call: &'a Call,
+    /// Its node, unless the client chooses one.
+    pub(crate) node: Option<NodeId>,
+    pub(crate) began: Instant,
+    pub(crate) outcome: &'a Outcome,
+    pub(crate) class: Option<ErrorClass>,
 }
 
 /// One worker: a slot of the engine that outlives its processes.
@@ -133,7 +180,9 @@ pub(crate) struct Worker {
     /// The clients of its current process, by node.
     clients: BTreeMap<NodeId, Box<dyn Client>>,
     quick_failures: u32,
-    successes: BTreeMap<Name, Successes>,
+    tallies: BTreeMap<(Name, Option<NodeId>), Tally>,
+    /// Whether it made all closing operations of its last round.
+    has_closed: bool,
     /// The remaining calls of its load, once that has ended.
     load: Option<Calls>,
 }
@@ -150,7 +199,8 @@ impl Worker {
             node,
             clients,
             quick_failures: 0,
-            successes: BTreeMap::new(),
+            tallies: BTreeMap::new(),
+            has_closed: false,
             load: None,
         }
     }
@@ -190,9 +240,14 @@ impl Worker {
             .or_insert_with(|| self.context.handle(self.index).scope(connect))
     }
 
-    /// The successes of each kind of its recorded operations.
-    pub(crate) fn successes(&self) -> &BTreeMap<Name, Successes> {
-        &self.successes
+    /// Its recorded operations, by their kind and their [node](Worker::fixed_node).
+    pub(crate) fn tallies(&self) -> &BTreeMap<(Name, Option<NodeId>), Tally> {
+        &self.tallies
+    }
+
+    /// The node of a call, unless the client chooses one.
+    fn fixed_node(&mut self, call: &Call) -> Option<NodeId> {
+        recorded_node(self.client().destination(call), self.node, true)
     }
 
     /// Works until the generator is done or time is over; returns itself for the next phase. Its
@@ -200,29 +255,28 @@ impl Worker {
     pub(crate) async fn work(mut self, mut calls: Calls, mut pace: Pace) -> Worker {
         let mut slots = pace.rate.map(|rate| Slots::new(rate, self.context.workers, self.index));
         while let Some(call) = self.next_call(&mut calls, &mut slots, &mut pace).await {
-            let outcome = self.invoke(&call, &mut calls, &pace).await;
+            let (outcome, _) = self.invoke(&call, &mut calls, &pace).await;
             calls.generator.observe(&call, &outcome);
         }
         self.load.get_or_insert(calls);
         self
     }
 
-    /// Continues the calls of its load without recording them. `report` receives each with its
-    /// outcome, and whether that is a refusal.
+    /// Continues the calls of its load without recording them. `report` receives each.
     pub(crate) async fn resume_load(
         mut self,
         mut pace: Pace,
-        report: impl Fn(&Call, &Outcome, bool),
+        report: impl Fn(&Attempt<'_>),
     ) -> Worker {
         let Some(mut calls) = self.load.take() else { return self };
         let mut errors = 0;
         while let Some(call) = self.next_call(&mut calls, &mut None, &mut pace).await {
-            let performed = self.perform(&call, &mut calls.retries, &pace);
-            let (outcome, is_refusal) = refusal::scope(performed).await;
-            report(&call, &outcome, is_refusal);
+            let (node, began) = (self.fixed_node(&call), Instant::now());
+            let (outcome, class) = self.perform(&call, &mut calls.retries, &pace).await;
+            report(&Attempt { call: &call, node, began, outcome: &outcome, class });
             let outcome = self.conclude(&call, outcome);
             calls.generator.observe(&call, &outcome);
-            if !matches!(outcome, Outcome::Ok(_)) && !is_refusal {
+            if class.is_some_and(|class| class != ErrorClass::Refusal) {
                 errors += 1;
                 if errors > MAX_UNPAUSED_ERRORS {
                     sleep_until_due(&mut pace.over, Instant::now() + RECOVERY_BACKOFF).await;
@@ -297,7 +351,12 @@ impl Worker {
     }
 
     /// Performs a call, and records it.
-    async fn invoke(&mut self, call: &Call, calls: &mut Calls, pace: &Pace) -> Outcome {
+    async fn invoke(
+        &mut self,
+        call: &Call,
+        calls: &mut Calls,
+        pace: &Pace,
+    ) -> (Outcome, Option<ErrorClass>) {
         let (process, may_retry) = (self.process, self.context.retry_policy.may_retry());
         let node = recorded_node(self.client().destination(call), self.node, may_retry);
         let start =
@@ -306,36 +365,51 @@ impl Worker {
         requests
             .iter()
             .for_each(|it| it.begin(values::operation(call, node, start, calls.key_seed)));
-        let outcome = self.perform(call, &mut calls.retries, pace).await;
+        let kind = (call.f.clone(), self.fixed_node(call));
+        let (outcome, class) = self.perform(call, &mut calls.retries, pace).await;
         requests.iter().for_each(|it| it.end(start));
         let answered_by = self.client().answered_by(call).filter(|_| node.is_none());
         let outcome = self.conclude(call, outcome);
         let complete = Event::Complete { process, outcome: outcome.clone() };
         let end = self.context.recorder.record_answered(&complete, answered_by);
         self.context.monitor.count(&outcome);
-        if matches!(outcome, Outcome::Ok(_)) {
+        let tally = self.tallies.entry(kind).or_default();
+        if class.is_none() {
             self.context.cluster.acknowledged.add(self.context.reads.contains(&*call.f));
-            let successes = self.successes.entry(call.f.clone()).or_default();
-            successes.in_load += u64::from(self.load.is_none());
-            successes.last = start;
+            tally.in_load += u64::from(self.load.is_none());
+            tally.first_ok.get_or_insert(end);
+            tally.last_ok = start;
+        } else if class == Some(ErrorClass::Outage) {
+            tally.last_outage = start;
         }
         self.slow_down(&outcome, end - start).await;
-        outcome
+        (outcome, class)
     }
 
-    async fn perform(&mut self, call: &Call, chance: &mut Rng, pace: &Pace) -> Outcome {
+    async fn perform(
+        &mut self,
+        call: &Call,
+        chance: &mut Rng,
+        pace: &Pace,
+    ) -> (Outcome, Option<ErrorClass>) {
         let (limit, retry_policy) = (self.context.timeout, self.context.retry_policy.clone());
         let ready_timeout = self.context.cluster.target.timeouts.ready_timeout();
         let expired = expiry(self.client().startup_for(call), ready_timeout, limit);
         let destination = self.client().destination(call);
         let node = if let Destination::Always(other) = destination { other } else { self.node };
+        let inspection = self.context.inspection.clone();
         let called = retry_policy.call(self.client(), node, call, chance);
-        tokio::select! {
-            biased;
-            outcome = deadline::scope("load.timeout", limit, called) => outcome,
-            outcome = expired => outcome,
-            () = pace.clone().cut_off() => Outcome::Info("load-ended".into()),
-        }
+        let limited = async {
+            tokio::select! {
+                biased;
+                outcome = deadline::scope("load.timeout", limit, called) => outcome,
+                outcome = expired => outcome,
+                () = pace.cut_off() => Outcome::Info(ErrorCode::LoadEnded.word().into()),
+            }
+        };
+        let (outcome, class) = refusal::scope(&inspection, limited).await;
+        self.context.warn_of_assertion(call, &outcome);
+        (outcome, class)
     }
 
     /// The outcome to record. Retires the process if the call may still take effect.

@@ -1,5 +1,6 @@
 //! Repeats the final reads, and the checks that ask for it, as [`crate::run::late`] describes.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use danso_sandbox::task;
@@ -11,7 +12,7 @@ use crate::cluster::inspect::Check;
 use crate::cluster::inspect::command::Shell;
 use crate::cluster::inspect::notes::{CheckResult, Recorded};
 use crate::run::interpreter::Worker;
-use crate::run::late::{AGREEING_ROUNDS, Backlog, Wait};
+use crate::run::late::{AGREEING_ROUNDS, Backlog, Ending, Wait};
 
 /// The shortest pause between two executions of a check.
 const CHECK_PAUSE: Duration = Duration::from_millis(500);
@@ -40,6 +41,8 @@ impl Controller {
                 && round.backlog.missing == 0
                 && (self.cluster.is_broken() || ended + self.setup.closing_timeout > deadline);
             let next = wait.next(ended, late.pause).filter(|_| !is_futile);
+            let watches = late.watches && began < deadline && wait.ending() == Ending::Complete;
+            let next = next.or(watches.then_some(deadline));
             if !self.await_round("final reads", &wait, since, next).await {
                 return Ok(workers);
             }
@@ -71,17 +74,31 @@ impl Controller {
     ) -> (CheckResult, Option<NodeId>) {
         let deadline = self.cluster.rules.unwrap_or_default().deadline;
         let mut wait = Wait::new(Some(position), deadline, AGREEING_ROUNDS);
-        let since = Instant::now();
+        let is_v3 = self.plan.rules_since_v3().is_some();
+        // The deadline is that of the run, but only its last third can show whether there is progress.
+        let spent =
+            if is_v3 { self.healed().elapsed().min(wait.last_third()) } else { Duration::ZERO };
+        let since = Instant::now() - spent;
+        let mut backlogs = BTreeSet::new();
         loop {
-            let began = if wait.rounds.is_empty() { Duration::ZERO } else { since.elapsed() };
+            let began = if wait.rounds.is_empty() { spent } else { since.elapsed() };
             let run = check.run(position, shell, &self.setup.target, &self.cluster.members);
-            let (result, node) = self.cluster.for_nodes(&[], Box::pin(run)).await;
+            let (mut result, node) = self.cluster.for_nodes(&[], Box::pin(run)).await;
+            result.is_pending &= is_v3;
             if !check.repeat {
                 return (result, node);
             }
-            let missing = if result.holds == Some(false) { result.distance.max(1) } else { 0 };
-            let backlog = Backlog { missing, example: result.why.clone(), ..Backlog::default() };
-            self.note(wait.push(began, result.holds.is_some(), backlog).note());
+            if result.is_pending {
+                backlogs.insert(result.digest);
+            }
+            let lacks = result.holds == Some(false) || result.is_pending;
+            let backlog = Backlog {
+                missing: if lacks { result.distance.max(1) } else { 0 },
+                states: backlogs.len() as u64,
+                example: result.why.clone(),
+                is_invalid: false,
+            };
+            self.note(wait.push(began, lacks || result.holds.is_some(), backlog).note());
             let next = wait.next(since.elapsed(), CHECK_PAUSE);
             if !self.await_round(&check.name, &wait, since, next).await {
                 return (result, node);
@@ -100,6 +117,9 @@ impl Controller {
         let (Some(next), Some(last)) = (next, wait.rounds.last()) else { return false };
         let left = wait.deadline.saturating_sub(since.elapsed()).as_secs();
         self.setup.monitor.set_detail(Some(match last.backlog.missing {
+            0 if wait.ending() == Ending::Complete => {
+                format!("watching for duplicates for {left} s")
+            }
             0 if last.whole => format!("{subject}: confirming"),
             0 => format!("{subject}: no answer; waiting up to {left} s more"),
             missing => format!("{subject}: {missing} missing; waiting up to {left} s more"),

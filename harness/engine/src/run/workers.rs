@@ -1,22 +1,24 @@
 //! The phases in which workers invoke operations: the load, with its faults, and the closing
 //! operations.
 
+use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
 use danso_sandbox::network::Party;
 use danso_sandbox::task;
-use danso_vocab::{Rng, WorkerInfo};
+use danso_vocab::{Note, Rng, WorkerInfo};
 use futures_util::future::{select_all, try_join_all};
 use tokio::sync::watch;
 use tokio::task::{JoinHandle, JoinSet};
+use tokio::time::Instant;
 
-use super::{Controller, Generators, RunError};
+use super::{CLOSING_STOPPED, CLOSING_TIMEOUT, Controller, Generators, RunError};
 use crate::run::interpreter::{Calls, Pace, Rate, Worker, WorkerContext};
 use crate::schedule::{self, InjectionContext, Sequences, Timetable};
 use crate::target::Startup;
 
-/// How long operations may still run after the end of the load, even if their timeout is longer.
+/// The least time that pending operations get after the end of a phase.
 pub(super) const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long the closing operations of a run with points retry if a node did not start again. Hunts
 /// and their replays make many such runs.
@@ -37,6 +39,8 @@ impl Controller {
             timeout: self.plan.load.timeout,
             retry_policy: self.retry_policy.clone(),
             reads: Arc::new(self.setup.reads.clone()),
+            inspection: Arc::new(self.plan.inspection().clone()),
+            assertions: Arc::default(),
         };
         (0..context.workers).map(|index| Worker::new(index, context.clone())).collect()
     }
@@ -47,7 +51,9 @@ impl Controller {
         let (end, over) = watch::channel(false);
         let seed = self.cluster.rules.map(|_| Rng::new(self.plan.seed).split("starts").seed());
         let rate = self.plan.load.rate.map(|per_second| Rate { per_second, seed });
-        let pace = Pace::new(rate, over.clone(), Some(DRAIN_TIMEOUT));
+        let (abandon, abandoned) = watch::channel(false);
+        let pace = Pace::new(rate, over.clone(), Some(abandoned));
+        let drain = self.abandon_later(over.clone(), abandon);
         let timer = async {
             // A client that does not announce that it is ready shows it by its first answer, so
             // workers run already. The time of the load and of its faults begins after that.
@@ -69,10 +75,37 @@ impl Controller {
             end.send_replace(true);
             faults.await
         };
-        let working = self.run_workers(workers, &self.setup.load, "load", pace);
+        let working = async {
+            tokio::select! {
+                workers = self.run_workers(workers, &self.setup.load, "load", pace) => workers,
+                never = drain => match never {},
+            }
+        };
         let (faults, workers) = tokio::join!(biased; timer, working);
         faults.map_err(|error| RunError::Internal(format!("the schedule panicked: {error}")))?;
         workers
+    }
+
+    /// Abandons the operations that are still pending long after the load is `over`: after the time of
+    /// the deadline, unless the run is to end early.
+    async fn abandon_later(
+        &self,
+        mut over: watch::Receiver<bool>,
+        abandon: watch::Sender<bool>,
+    ) -> Infallible {
+        // The caller owns the sender, so this cannot fail.
+        drop(over.wait_for(|over| *over).await);
+        tokio::time::sleep(DRAIN_TIMEOUT).await;
+        if let Some(rules) = self.plan.rules_since_v3().filter(|_| !self.cluster.is_broken()) {
+            self.setup.monitor.set_detail(Some("waiting for pending operations".to_owned()));
+            tokio::select! {
+                () = tokio::time::sleep(rules.deadline.saturating_sub(DRAIN_TIMEOUT)) => {}
+                () = self.setup.interrupt.wait() => {}
+                () = self.setup.stop_load.wait() => {}
+            }
+        }
+        abandon.send_replace(true);
+        std::future::pending().await
     }
 
     /// Completes when the time of the load is over, and enough operations have succeeded.
@@ -130,7 +163,7 @@ impl Controller {
             sequences,
             timetable: Arc::new(Timetable::new(&self.plan.schedule, self.plan.load.time)),
             last_fault: self.last_fault.clone(),
-            start: tokio::time::Instant::now(),
+            start: Instant::now(),
             over,
         }
     }
@@ -182,6 +215,7 @@ impl Controller {
     /// Runs the closing operations, at full speed.
     pub(super) async fn closing(&self, workers: Vec<Worker>) -> Result<Vec<Worker>, RunError> {
         self.phase("closing");
+        self.healed.get_or_init(Instant::now);
         match &self.setup.late {
             Some(late) => self.await_effects(workers, late).await,
             None => Ok(self.closing_round(workers, &self.setup.closing).await?.0),
@@ -196,16 +230,48 @@ impl Controller {
     ) -> Result<(Vec<Worker>, bool), RunError> {
         let (end, over) = watch::channel(false);
         let pace = Pace::new(None, over, None);
-        let is_futile = self.cluster.points.are_recorded() && self.cluster.is_broken();
-        let timeout = if is_futile { FUTILE_CLOSING } else { self.setup.closing_timeout };
-        let working = self.run_workers(workers, generators, "closing", pace);
+        let rules = self.plan.rules_since_v3();
+        // What the workload itself needs beyond the usual time, such as a long pause.
+        let usual = rules.map_or(CLOSING_TIMEOUT, |rules| rules.deadline.max(CLOSING_TIMEOUT));
+        let extra = self.setup.closing_timeout.saturating_sub(usual);
+        let deadline = rules.map(|rules| rules.deadline + extra);
+        let timeout = match self.cluster.is_broken() {
+            true if self.cluster.points.are_recorded() => FUTILE_CLOSING,
+            true => self.setup.closing_timeout.min(CLOSING_TIMEOUT + extra),
+            false => self.setup.closing_timeout,
+        };
+        let working = async {
+            let Some(deadline) = deadline else {
+                return self.run_workers(workers, generators, "closing", pace).await;
+            };
+            let work = workers.into_iter().map(|worker| {
+                let calls = self.calls(&worker, generators, "closing");
+                worker.close(calls, pace.clone(), self.healed() + deadline)
+            });
+            self.join_workers(work).await
+        };
         tokio::pin!(working);
-        tokio::select! {
-            done = &mut working => return Ok((done?, true)),
-            () = tokio::time::sleep(timeout) => {}
-            () = self.setup.interrupt.wait() => {}
-        }
+        let in_time = tokio::select! {
+            done = &mut working => Some(done?),
+            () = tokio::time::sleep(timeout) => None,
+            () = self.setup.interrupt.wait() => None,
+        };
         end.send_replace(true);
-        Ok((working.await?, false))
+        let (workers, is_in_time) = match in_time {
+            Some(workers) => (workers, true),
+            None => (working.await?, false),
+        };
+        let Some(deadline) = deadline else { return Ok((workers, is_in_time)) };
+        let finished = workers.iter().all(Worker::has_closed);
+        if !finished {
+            let limit = if is_in_time { deadline } else { timeout };
+            self.note(Note::new(CLOSING_STOPPED, limit.as_millis() as i64));
+        }
+        Ok((workers, finished))
+    }
+
+    /// When the closing operations began. The deadline counts from then.
+    pub(super) fn healed(&self) -> Instant {
+        *self.healed.get_or_init(Instant::now)
     }
 }

@@ -1,53 +1,113 @@
 //! Refusals: answers such as "sold out", with which a working system declines an operation. The
-//! history has them as `fail`, like errors that had no effect.
+//! history has them like errors, but they show that the system has recovered.
 
 use std::cell::Cell;
 
 use danso_vocab::Outcome;
-use danso_vocab::stored::ErrorCode;
+use danso_vocab::stored::{ErrorCode, InspectionRequest};
+
+use crate::record::recovery::ErrorClass;
 
 /// The codes of errors that are refusals in every client. Details may follow a colon.
-const CODES: [ErrorCode; 3] = [ErrorCode::Declined, ErrorCode::Mismatch, ErrorCode::Insufficient];
+const REFUSALS: [ErrorCode; 3] =
+    [ErrorCode::Declined, ErrorCode::Mismatch, ErrorCode::Insufficient];
+/// The codes with which danso's clients say that no complete answer arrived.
+const UNANSWERED: [&str; 7] = [
+    "timeout",
+    "attempt-timeout",
+    "no-connection",
+    "no-response",
+    "connection-lost",
+    "connection-broken",
+    "broken-response",
+];
 
 tokio::task_local! {
-    static DECLARED: Cell<bool>;
+    static REPORTED: Cell<ErrorClass>;
+}
+
+fn report(class: ErrorClass) {
+    // Outside of `scope`, nothing distinguishes refusals from errors.
+    let _ = REPORTED.try_with(|reported| reported.set(class));
 }
 
 /// Reports that the current operation got a response which the test declares as a refusal.
 pub fn declare() {
-    // Outside of `scope`, nothing distinguishes refusals from errors.
-    let _ = DECLARED.try_with(|declared| declared.set(true));
+    report(ErrorClass::Refusal);
 }
 
-/// Performs an operation. Returns its outcome, and whether that is a refusal.
-pub(crate) async fn scope(operation: impl Future<Output = Outcome>) -> (Outcome, bool) {
+/// Reports that by its protocol, the error of the current operation is not a refusal.
+pub fn rule_out() {
+    report(ErrorClass::Outage);
+}
+
+/// Whether the code of this error makes it a refusal.
+pub fn has_code(error: &str) -> bool {
+    REFUSALS.iter().any(|code| code.is_code_of(error))
+}
+
+/// Performs an operation. Returns its outcome, and the class of its error if it has one.
+pub(crate) async fn scope(
+    test: &InspectionRequest,
+    operation: impl Future<Output = Outcome>,
+) -> (Outcome, Option<ErrorClass>) {
     let classified = async {
         let outcome = operation.await;
-        let has_code = |error: &str| CODES.iter().any(|code| code.is_code_of(error));
-        let is_refusal =
-            matches!(&outcome, Outcome::Fail(error) if DECLARED.with(Cell::get) || has_code(error));
-        (outcome, is_refusal)
+        let class = classify(&outcome, REPORTED.with(Cell::get), test);
+        (outcome, class)
     };
-    DECLARED.scope(Cell::new(false), classified).await
+    REPORTED.scope(Cell::new(ErrorClass::Unclear), classified).await
+}
+
+fn classify(
+    outcome: &Outcome,
+    reported: ErrorClass,
+    test: &InspectionRequest,
+) -> Option<ErrorClass> {
+    let (Outcome::Fail(error) | Outcome::Info(error)) = outcome else { return None };
+    let is_definite = matches!(outcome, Outcome::Fail(_));
+    let of_client = [ErrorCode::AssertionFailed, ErrorCode::ClientDied, ErrorCode::LoadEnded];
+    Some(match test.declares_refusal(error) {
+        Some(true) => ErrorClass::Refusal,
+        _ if is_definite && (reported == ErrorClass::Refusal || has_code(error)) => {
+            ErrorClass::Refusal
+        }
+        _ if of_client.iter().any(|code| code.is_code_of(error)) => ErrorClass::Unclear,
+        _ if ErrorCode::is_dropped_result(error) => ErrorClass::Unclear,
+        Some(false) => ErrorClass::Outage,
+        None if reported == ErrorClass::Outage => ErrorClass::Outage,
+        None if UNANSWERED.contains(&ErrorCode::word_of(error)) => ErrorClass::Outage,
+        None => ErrorClass::Unclear,
+    })
 }
 
 #[cfg(test)]
 mod tests {
+    use super::ErrorClass::{Outage, Refusal, Unclear};
     use super::*;
 
     #[tokio::test]
-    async fn a_refusal_is_definite_and_declared() {
-        for (outcome, is_declared, expected) in [
-            (Outcome::Fail("http-409".into()), true, true),
-            (Outcome::Info("http-409".into()), true, false),
-            (Outcome::Fail("declined: sold out".into()), false, true),
-            (Outcome::Fail("no-connection: declined".into()), false, false),
+    async fn an_error_is_unclear_unless_the_client_or_the_test_says_what_it_is() {
+        let listed =
+            InspectionRequest { refusals: Some(vec!["SoldOut".into()]), ..Default::default() };
+        for (outcome, reported, expected) in [
+            (Outcome::Fail("http-409".into()), Refusal, [Refusal, Refusal]),
+            (Outcome::Info("http-409".into()), Refusal, [Unclear, Outage]),
+            (Outcome::Info("http-500".into()), Outage, [Outage, Outage]),
+            (Outcome::Fail("declined: sold out".into()), Unclear, [Refusal, Refusal]),
+            (Outcome::Fail("no-connection: declined".into()), Unclear, [Outage, Outage]),
+            (Outcome::Info("SoldOut: seat 7".into()), Unclear, [Unclear, Refusal]),
+            (Outcome::Info("load-ended".into()), Unclear, [Unclear, Unclear]),
         ] {
-            let operation = async {
-                is_declared.then(declare);
-                outcome.clone()
-            };
-            assert_eq!(scope(operation).await.1, expected, "{outcome:?}");
+            for (test, expected) in
+                [&InspectionRequest::default(), &listed].into_iter().zip(expected)
+            {
+                let operation = async {
+                    report(reported);
+                    outcome.clone()
+                };
+                assert_eq!(scope(test, operation).await.1, Some(expected), "{outcome:?}");
+            }
         }
     }
 }

@@ -17,6 +17,16 @@ pub enum ErrorCode {
     Declined,
     /// An account or a stock has too little.
     Insufficient,
+    /// The system answered, but the client could not convert the response.
+    BadResponse,
+    /// The response exceeds the limit of the client.
+    ResponseTooLong,
+    /// The client has a result that a history cannot store.
+    Unrecordable,
+    /// An assertion in the client failed. The details begin with its file and line.
+    AssertionFailed,
+    /// The run stopped waiting for the operation before its timeout.
+    LoadEnded,
 }
 
 impl ErrorCode {
@@ -29,6 +39,11 @@ impl ErrorCode {
             ErrorCode::Mismatch => "mismatch",
             ErrorCode::Declined => "declined",
             ErrorCode::Insufficient => "insufficient",
+            ErrorCode::BadResponse => "bad-response",
+            ErrorCode::ResponseTooLong => "response-too-long",
+            ErrorCode::Unrecordable => "unrecordable",
+            ErrorCode::AssertionFailed => "assertion-failed",
+            ErrorCode::LoadEnded => "load-ended",
         }
     }
 
@@ -44,6 +59,17 @@ impl ErrorCode {
             ErrorCode::Unsupported => error.starts_with(self.word()),
             _ => ErrorCode::word_of(error) == self.word(),
         }
+    }
+
+    /// Whether an operation with this error got an answer that the history lacks.
+    pub fn is_dropped_result(error: &str) -> bool {
+        use ErrorCode::{BadResponse, ResponseTooLong, Unrecordable};
+        [BadResponse, ResponseTooLong, Unrecordable].iter().any(|code| code.is_code_of(error))
+    }
+
+    /// The place and the text of the assertion whose failure this error reports.
+    pub fn failed_assertion(error: &str) -> Option<(&str, &str)> {
+        error.strip_prefix(ErrorCode::AssertionFailed.word())?.strip_prefix(": ")?.split_once(": ")
     }
 
     /// A stored error without its details. Systems and clients have further codes of their own.

@@ -11,6 +11,8 @@ pub struct InspectionRequest {
     pub logs_lack: Vec<String>,
     /// `expect.assertions`.
     pub assertions: bool,
+    /// `expect.refusals`. An empty list says that no error is a refusal.
+    pub refusals: Option<Vec<String>>,
     /// The folder of the test file, if there are checks and the target does not have it as `dir`.
     pub dir: Option<String>,
 }
@@ -18,7 +20,15 @@ pub struct InspectionRequest {
 impl InspectionRequest {
     /// Whether it asks for nothing.
     pub fn is_empty(&self) -> bool {
-        self.checks.is_empty() && self.logs_lack.is_empty() && !self.assertions
+        self.checks.is_empty()
+            && self.logs_lack.is_empty()
+            && !self.assertions
+            && self.refusals.is_none()
+    }
+
+    /// Whether the test declares this error as a refusal; `None` if it does not list its refusals.
+    pub fn declares_refusal(&self, error: &str) -> Option<bool> {
+        Some(self.refusals.as_ref()?.iter().any(|text| error.contains(text.as_str())))
     }
 
     pub(super) fn from_stored(stored: &Value) -> InspectionRequest {
@@ -29,6 +39,7 @@ impl InspectionRequest {
             checks: list("check").to_vec(),
             logs_lack: list("logs-lack").iter().map(text).collect(),
             assertions: get("assertions").and_then(Value::bool).unwrap_or_default(),
+            refusals: get("refusals").map(|_| list("refusals").iter().map(text).collect()),
             dir: get("dir").map(text),
         }
     }
@@ -42,6 +53,7 @@ impl InspectionRequest {
             ("check", (!self.checks.is_empty()).then(|| self.checks.clone().into())),
             ("logs-lack", (!self.logs_lack.is_empty()).then(|| self.logs_lack.clone().into())),
             ("assertions", self.assertions.then_some(true.into())),
+            ("refusals", self.refusals.clone().map(Value::from)),
             ("dir", self.dir.clone().map(Value::Str)),
         ];
         let given = entries.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?)));

@@ -5,26 +5,49 @@ use std::time::Duration;
 use crate::Value;
 
 /// The version that new plans record. Plans without one have version 1.
-const VERSION: i64 = 2;
+const VERSION: i64 = 3;
 
-/// Version 2 of the rules: operations start in bursts, generated faults wait until nodes serve, final
-/// reads wait for late effects, and each kind of operation must succeed again after the last fault.
-/// A plan without them runs, and is judged, as in the release that wrote it.
+/// A plan runs, and is judged, as in the release that wrote it.
+///
+/// | version | adds |
+/// | --- | --- |
+/// | 2 | operations start in bursts, generated faults wait until nodes serve, final reads wait for late effects, and each kind of operation must succeed again after the last fault |
+/// | 3 | pending operations and closing reads continue until the deadline, recovery is judged at each node and can be an anomaly, and results that were dropped make a run `unknown` |
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Rules {
+    /// 2 or later.
+    pub version: i64,
     /// `expect.deadline`: how long a run waits for late effects, and for operations to succeed again.
     pub deadline: Duration,
+    /// Whether the system must have recovered by then.
+    pub promise: Promise,
+}
+
+/// Who says that the system recovers within the deadline.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Promise {
+    /// The deadline is the default.
+    None,
+    /// A hunt assumes it, so that it can find the cause as for any other anomaly.
+    Hunt,
+    /// The test sets `expect.deadline`.
+    Test,
 }
 
 impl Default for Rules {
     fn default() -> Rules {
-        Rules { deadline: Duration::from_secs(30) }
+        Rules { version: VERSION, deadline: Duration::from_secs(30), promise: Promise::None }
     }
 }
 
 impl Rules {
     /// The longest deadline.
     pub const MAX_DEADLINE: Duration = Duration::from_secs(3600);
+
+    /// These rules, if they include those of version 3.
+    pub fn since_v3(self) -> Option<Rules> {
+        (self.version >= 3).then_some(self)
+    }
 
     /// Fails unless this danso knows the version of these rules. Under others, the run could get a
     /// wrong verdict.
@@ -48,11 +71,23 @@ impl Rules {
         let ms = stored.get("deadline-ms").and_then(Value::int);
         let deadline = ms.and_then(|ms| u64::try_from(ms).ok()).map(Duration::from_millis);
         let deadline = deadline.unwrap_or(Rules::default().deadline);
-        Rules { deadline: deadline.min(Self::MAX_DEADLINE) }
+        let promise = match stored.get("promised-by").and_then(Value::str) {
+            Some("test") => Promise::Test,
+            Some("hunt") => Promise::Hunt,
+            _ => Promise::None,
+        };
+        let version = stored.get("version").and_then(Value::int).unwrap_or(2);
+        Rules { version, deadline: deadline.min(Self::MAX_DEADLINE), promise }
     }
 
     pub(super) fn to_stored(self) -> Value {
         let ms = i64::try_from(self.deadline.as_millis()).unwrap_or(i64::MAX);
-        Value::from_entries([("version", VERSION.into()), ("deadline-ms", ms.into())])
+        let (version, deadline) = (("version", self.version.into()), ("deadline-ms", ms.into()));
+        let by = match self.promise {
+            Promise::None => return Value::from_entries([version, deadline]),
+            Promise::Hunt => "hunt",
+            Promise::Test => "test",
+        };
+        Value::from_entries([version, deadline, ("promised-by", by.into())])
     }
 }

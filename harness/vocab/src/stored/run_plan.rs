@@ -32,6 +32,11 @@ impl RunPlan {
         self.options.rules
     }
 
+    /// The same, but `None` for version 2 too.
+    pub fn rules_since_v3(&self) -> Option<Rules> {
+        self.rules()?.since_v3()
+    }
+
     /// Its checks, log patterns and assertions.
     pub fn inspection(&self) -> &InspectionRequest {
         &self.options.inspection
@@ -174,7 +179,8 @@ mod tests {
         );
         assert_eq!(options.target, [("hz".to_owned(), 7.into())].into());
         assert_eq!(options.settings.changed(), options.target);
-        assert_eq!(options.rules, Some(Rules { deadline: Duration::from_millis(1500) }));
+        let deadline = Duration::from_millis(1500);
+        assert_eq!(options.rules, Some(Rules { version: 2, deadline, ..Rules::default() }));
         assert_eq!(options.inspection.logs_lack, ["x"]);
         assert!(options.records_points);
     }

@@ -1,18 +1,18 @@
 //! Whether a run tested what it was meant to test. Any gap makes the verdict `unknown`, and is
 //! reported with the errors that clients received.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use danso_engine::nemesis;
-use danso_vocab::event::note;
 use danso_vocab::stored::RunPlan;
-use danso_vocab::{Finding, History, Note, Op, Time};
-use danso_workloads::{custom, saga};
+use danso_vocab::{Finding, History, Op, Time};
+use danso_workloads::saga;
 
+use super::case::{Case, phase};
 use super::errors::quoted;
 use super::faults::in_force;
 use super::status::JudgedFault;
-use super::{asked_for, effects, postponed, recovery, system};
+use super::{asked_for, closing, effects, evidence, postponed, recovery};
 use crate::plan::workload::Operation;
 
 /// The name of the finding.
@@ -24,36 +24,30 @@ const MAX_RARE: usize = 3;
 /// Operations of Jepsen that always end with `info`.
 const NEVER_OK: [&str; 2] = ["crash", "debug-topic-partitions"];
 
-/// Whether the run tested what it was meant to test.
-pub(super) fn coverage(
-    history: &History,
-    plan: Option<&RunPlan>,
-    ops: &[Operation],
-    faults: &[JudgedFault],
-    interrupted: Option<&str>,
-) -> Finding {
-    let mut missing = Vec::new();
-    if let Some(reason) = interrupted {
-        missing.push(format!("the run was cut short: {reason}"));
-    } else if phase(history, "load").is_none() && plan.is_some_and(crashes_first_start) {
-        let why = not_recovered(history).unwrap_or("a node exited");
+/// Why the history is not that of a whole run.
+pub(super) fn incomplete(case: Case<'_>) -> Vec<String> {
+    let cut = case.interrupted.map(|reason| format!("the run was cut short: {reason}"));
+    let empty = case.history.is_empty().then(|| "the history has no operation".to_owned());
+    cut.into_iter().chain(empty).collect()
+}
+
+/// Kinds of operations that never succeeded, and too few successes in all.
+pub(super) fn too_few_successes(case: Case<'_>, plan: &RunPlan) -> Vec<String> {
+    let mut missing = never_succeeded(case.history, plan, case.ops);
+    missing.extend(too_few(case.history, plan));
+    missing
+}
+
+/// Whether the run tested what it was meant to test, if the rules have found this `missing`.
+pub(super) fn finding(case: Case<'_>, mut missing: Vec<String>) -> Finding {
+    let Case { history, plan, faults, interrupted, .. } = case;
+    if interrupted.is_none()
+        && phase(history, "load").is_none()
+        && plan.is_some_and(crashes_first_start)
+    {
+        let why = closing::not_recovered(history).unwrap_or("a node exited");
         let reason = format!("the load never began: after a crash of the first start, {why}");
         return Finding::unknown(NAME, reason);
-    }
-    if history.is_empty() {
-        missing.push("the history has no operation".to_owned());
-    }
-    if let Some(plan) = plan {
-        missing.extend(never_succeeded(history, plan, ops));
-        missing.extend(too_few(history, plan));
-        if interrupted.is_none() {
-            missing.extend(after_healing(history, plan).or_else(|| unread_keys(history, plan)));
-            missing.extend(recovery::missing(history, plan, faults));
-            missing.extend(during_faults(history, plan, faults));
-        }
-        missing.extend(effects::missing(plan, faults));
-        missing.extend(postponed::missing(history, plan, faults));
-        missing.extend(lost(history));
     }
     if missing.is_empty() && !history.ops().any(Op::is_ok) {
         let errors = quoted(history.ops());
@@ -72,14 +66,12 @@ pub(super) fn coverage(
         }
     }];
     reasons.extend(postponed::remark(history));
-    if let Some(plan) = plan.filter(|plan| stopped_closing(history, plan).is_some()) {
-        let limit = danso_vocab::time::human(crate::plan::closing::timeout(plan));
-        reasons.push(format!(
-            "the closing operations were stopped after {limit}, so some were not made"
-        ));
+    if let Some(plan) = plan {
+        reasons.extend(closing::remarks(history, plan));
+        reasons.extend(evidence::remarks(case, plan));
     }
     reasons.extend(rarely_succeeded(history));
-    reasons.extend(recovery::remarks(history));
+    reasons.extend(recovery::remarks(case));
     Finding::valid(NAME, reasons.join("; "))
 }
 
@@ -139,109 +131,18 @@ fn too_few(history: &History, plan: &RunPlan) -> Option<String> {
 }
 
 /// Nodes of unknown state, because the connection to their host was lost.
-fn lost(history: &History) -> impl Iterator<Item = String> + '_ {
+pub(super) fn lost(history: &History) -> impl Iterator<Item = String> + '_ {
     let lost = history.notes().filter(|(_, _, n)| n.f == danso_engine::target::remote::NODE_LOST);
     let nodes: BTreeSet<danso_vocab::NodeId> = lost.flat_map(|(_, _, n)| n.nodes.clone()).collect();
     nodes.into_iter().map(|node| format!("the connection to the host of {node} was lost"))
 }
 
-/// When a phase of the run began.
-pub(super) fn phase(history: &History, name: &str) -> Option<Time> {
-    let is = |n: &Note| n.f == note::PHASE && n.value.str() == Some(name);
-    history.notes().find_map(|(_, time, n)| is(n).then_some(time))
-}
-
-/// Problems with the closing operations, which read back what the system holds once all faults are
-/// healed.
-fn after_healing(history: &History, plan: &RunPlan) -> Option<String> {
-    let Some(from) = phase(history, "closing") else {
-        return Some("the run never reached its closing operations".to_owned());
-    };
-    let closing = || history.ops().filter(|op| op.inv_time() >= from);
-    let total = closing().count();
-    if total == 0 {
-        if plan.workload.name != custom::NAME || !system::judges_results(plan) {
-            return Some("there are no closing operations".to_owned());
-        }
-        return not_recovered(history).map(|why| format!("after healing, {why}"));
-    }
-    let limit = crate::plan::closing::timeout(plan);
-    if danso_workloads::promises_final_reads(&plan.workload.params)
-        && timed_out(history, plan, from) == Some(true)
-    {
-        let nodes = not_recovered(history).map_or_else(String::new, |why| format!("; {why}"));
-        let (limit, errors) = (danso_vocab::time::human(limit), quoted(closing()));
-        return Some(format!("the final reads did not finish within {limit}{errors}{nodes}"));
-    }
-    let ok = closing().filter(|op| op.is_ok()).count();
-    let least = plan.expect.ok_rate;
-    if ok as f64 / total as f64 >= least || answered(history, plan, from) {
-        return None;
-    }
-    let nodes = not_recovered(history).map_or_else(String::new, |why| format!("; {why}"));
-    Some(format!(
-        "after healing only {ok} of {total} operations succeeded, less than expect.ok-rate = \
-         {least}{}{nodes}",
-        quoted(closing()),
-    ))
-}
-
-/// When the closing operations began, if they were still being made at their time limit.
-fn stopped_closing(history: &History, plan: &RunPlan) -> Option<Time> {
-    let from = phase(history, "closing")?;
-    let last = history.ops().map(|op| op.res_time().unwrap_or(op.inv_time())).max()?;
-    let is_late = last >= from + crate::plan::closing::timeout(plan).mul_f64(0.95);
-    (is_late && timed_out(history, plan, from)?).then_some(from)
-}
-
-/// The objects of a `[workload]` that no closing operation reached before the time limit.
-fn unread_keys(history: &History, plan: &RunPlan) -> Option<String> {
-    let from = stopped_closing(history, plan).filter(|_| plan.workload.name == custom::NAME)?;
-    let [used, read] = [false, true].map(|is_closing| {
-        let ops = history.ops().filter(|op| op.is_ok() && (op.inv_time() >= from) == is_closing);
-        ops.filter_map(Op::key).collect::<BTreeSet<_>>()
-    });
-    let (unread, all) = (used.difference(&read).count(), used.len());
-    let limit = danso_vocab::time::human(crate::plan::closing::timeout(plan));
-    (unread > 0).then(|| {
-        format!("{unread} of {all} keys were not read back within {limit}: use fewer keys, or more clients")
-    })
-}
-
-/// Whether the time limit stopped the last round of closing operations; `None` if they never ended.
-fn timed_out(history: &History, plan: &RunPlan, from: Time) -> Option<bool> {
-    let took = phase(history, "end")? - from;
-    // The finding on late effects reports damaged notes.
-    let wait = crate::plan::closing::wait(plan).and_then(|wait| wait.recorded(history).ok());
-    let last = wait.and_then(|mut wait| wait.rounds.pop());
-    Some(last.map_or(took >= crate::plan::closing::timeout(plan), |last| !last.whole))
-}
-
-/// Why a node was not ready after healing, if one was not.
-fn not_recovered(history: &History) -> Option<&str> {
-    let notes = history.notes().filter(|(_, _, n)| n.f == danso_engine::cluster::NOT_RECOVERED);
-    notes.filter_map(|(_, _, n)| n.value.str()).next()
-}
-
-/// Whether every closing operation finally succeeded, however often it was tried. Only applies if
-/// they were not stopped by the time limit: otherwise some may not have been tried at all.
-fn answered(history: &History, plan: &RunPlan, from: Time) -> bool {
-    if timed_out(history, plan, from) != Some(false) {
-        return false;
-    }
-    let workers = plan.load.workers().max(1);
-    let mut last = BTreeMap::new();
-    for op in history.ops().filter(|op| op.inv_time() >= from) {
-        // A worker's next process has its number plus that of all workers.
-        let call = (op.process().0 % workers, op.f_id(), op.key_id(), op.arg_id());
-        let latest = last.entry(call).or_insert((op.inv_rank(), op.is_ok()));
-        *latest = (*latest).max((op.inv_rank(), op.is_ok()));
-    }
-    last.values().all(|(_, ok)| *ok)
-}
-
 /// Faults during which fewer operations succeeded than the test requires.
-fn during_faults(history: &History, plan: &RunPlan, faults: &[JudgedFault]) -> Vec<String> {
+pub(super) fn during_faults(
+    history: &History,
+    plan: &RunPlan,
+    faults: &[JudgedFault],
+) -> Vec<String> {
     let missed = plan.schedule.injections.iter().zip(faults).filter_map(|(injection, fault)| {
         let least = nemesis::ok_rate(&injection.fault).filter(|least| *least > 0.0)?;
         let (start, stop) = in_force(history, fault)?;

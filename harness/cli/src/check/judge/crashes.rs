@@ -16,7 +16,7 @@ use super::subject::{Judged, Subject};
 use super::unsupported;
 use crate::plan::planner::expect::CRASHED;
 
-const NAME: &str = "nodes";
+pub(super) const NAME: &str = "nodes";
 /// A fault may terminate a node up to this long after it was healed.
 const AFTERMATH: Duration = Duration::from_secs(2);
 /// A node that ends this soon has failed to start, unless it has answered a client.
@@ -67,7 +67,14 @@ pub(super) fn judge(
             continue;
         }
         let node = note.nodes.first().copied();
-        if note.f == note::NODE_CRASHED && !run.is_during_fault(time, note) {
+        if note.f == note::NODE_CRASHED
+            && let Some(FaultReport { id, kind, .. }) = run.excuse(time, note)
+        {
+            let status = text(note, "status");
+            excused.extend(node.map(|node| {
+                format!("{node} terminated with {status}, which fault {id} ({kind}) allows")
+            }));
+        } else if note.f == note::NODE_CRASHED {
             match node.and_then(|node| Some((node, run.failed_call(node, time)?))) {
                 Some((node, id)) => excused.push(format!(
                     "{node} terminated after the failed call of fault {id}, which is allowed"
@@ -120,7 +127,7 @@ fn output(note: &Note, is_start: bool) -> String {
     }
 }
 
-fn anomaly(name: &'static str, because: String, output: &str) -> Anomaly {
+pub(super) fn anomaly(name: &'static str, because: String, output: &str) -> Anomaly {
     let explain = output.lines().map(str::to_owned).collect();
     Anomaly { name: name.into(), key: None, ops: Vec::new(), because, explain, figure: None }
 }
@@ -311,10 +318,8 @@ impl Run<'_> {
     /// that it needs to start.
     fn must_recover(&self, node: NodeId, time: Time) -> bool {
         let changes_cluster = |(injection, fault): &(&Injection, &FaultReport)| {
-            let fault_of = |kinds: &[&str]| kinds.contains(&&*injection.fault.kind);
             fault.start.is_some()
-                && (fault_of(&["membership", "byzantine", "custom"])
-                    || injection.fault.args.get("wipe") == Some(&true.into())
+                && (nemesis::changes_members(&injection.fault)
                     || fault.nodes.contains(&node) && may_crash_nodes(injection))
         };
         let is_crash = |injection: &Injection| CRASHES.contains(&&*injection.fault.kind);

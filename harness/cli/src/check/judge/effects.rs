@@ -34,6 +34,11 @@ fn planned<'a>(
     plan.schedule.injections.iter().zip(faults).filter(|(_, fault)| !is_left_out(fault))
 }
 
+/// The faults that began and were never healed, even if danso drew them.
+pub(super) fn never_healed(faults: &[JudgedFault]) -> Vec<String> {
+    described(faults.iter().filter(|fault| fault.status() == FaultStatus::NeverHealed))
+}
+
 /// Why the faults have not tested the system; empty if they have.
 pub(super) fn missing(plan: &Plan, faults: &[JudgedFault]) -> Vec<String> {
     let mut missing = described(required_without_effect(plan, faults));
@@ -129,8 +134,7 @@ fn not_reached(faults: &[JudgedFault]) -> Vec<String> {
 }
 
 /// Scheduled faults without an observed effect, except those that another fault explains. Of faults
-/// that wait for the same log line one is enough: how often a node prints it cannot be known. A
-/// fault that began and was never healed always counts, even if danso drew it.
+/// that wait for the same log line one is enough: how often a node prints it cannot be known.
 fn required_without_effect<'a>(plan: &'a Plan, faults: &'a [JudgedFault]) -> Vec<&'a JudgedFault> {
     let trigger = |(injection, fault): (&'a Injection, &'a JudgedFault)| match &injection.start {
         Start::At(_) => None,
@@ -145,7 +149,7 @@ fn required_without_effect<'a>(plan: &'a Plan, faults: &'a [JudgedFault]) -> Vec
                 || trigger((injection, fault)).is_some_and(|it| triggered.contains(&it))
                 || !expects_failover(&injection.fault) && masked(fault, faults)
         };
-        !fault.took_effect() && (open || !excused())
+        !fault.took_effect() && !open && !excused()
     });
     without.map(|(_, fault)| fault).collect()
 }

@@ -8,12 +8,14 @@ use danso_engine::run::late::{Ending, Wait};
 use danso_vocab::event::note;
 use danso_vocab::stored::RunPlan;
 use danso_vocab::{Anomaly, Finding, History, Note, Verdict};
-use danso_workloads::{late, standard_name};
+use danso_workloads::{custom, late, standard_name};
 
 use crate::plan::{closing, lookup};
 
 /// The name of the finding.
 const NAME: &str = "late effects";
+/// The words before and after the size of a backlog.
+const EFFECTS: (&str, &str) = ("", "effect");
 
 /// Qualifies the findings of the checkers, and adds one if something came late or may still come.
 pub(super) fn judge(history: &History, plan: &RunPlan, findings: &mut Vec<Finding>) {
@@ -28,7 +30,11 @@ pub(super) fn judge(history: &History, plan: &RunPlan, findings: &mut Vec<Findin
     if wait.rounds.is_empty() && has_ended && !is_interrupted {
         return;
     }
-    let (ending, words) = (wait.ending(), described(&wait, "the final reads"));
+    // A model that is a program cannot count effects.
+    let is_program = plan.workload.name == custom::NAME
+        && plan.workload.params.get("model").is_some_and(|model| model.map().is_some());
+    let unit = if is_program { ("effects on ", "key") } else { EFFECTS };
+    let (ending, words) = (wait.ending(), in_units(&wait, "the final reads", unit));
     let mut is_explained = false;
     for finding in lacking(findings).filter(|_| ending != Ending::Complete) {
         is_explained = true;
@@ -95,10 +101,15 @@ fn has_recent_reads(anomaly: &Anomaly, history: &History, wait: &Wait) -> bool {
 
 /// How the wait for `subject` ended, in words.
 pub(super) fn described(wait: &Wait, subject: &str) -> String {
+    in_units(wait, subject, EFFECTS)
+}
+
+fn in_units(wait: &Wait, subject: &str, (prefix, unit): (&str, &str)) -> String {
     let setting = format!("expect.deadline = {:?}", wait.deadline);
     let first = wait.first_lacking().map(|round| round.backlog.clone()).unwrap_or_default();
     let last = wait.rounds.last().cloned().unwrap_or_default();
-    let effects = |count: u64| format!("{count} effect{}", if count == 1 { "" } else { "s" });
+    let effects =
+        |count: u64| format!("{prefix}{count} {unit}{}", if count == 1 { "" } else { "s" });
     let (before, left) = (first.missing, effects(last.backlog.missing));
     let seconds = |time: Duration| format!("{:.1} s", time.as_secs_f64());
     match (wait.ending(), wait.last_progress()) {
@@ -114,13 +125,17 @@ pub(super) fn described(wait: &Wait, subject: &str) -> String {
         (Ending::Early, _) => {
             format!("what {subject} lacked may only be late: the run ended before {setting}")
         }
+        (Ending::Shrinking, _) if before == last.backlog.missing => format!(
+            "the system was still catching up after {setting}: {subject} lacked {left}, and kept \
+             changing; raise expect.deadline"
+        ),
         (Ending::Shrinking, _) => format!(
             "the system was still catching up after {setting}: {subject} lacked {left}, and \
              {before} at first; raise expect.deadline"
         ),
         (Ending::Stalled, Some(progress)) => format!(
             "{subject} still lacked {left} after {setting}, and {before} at first; nothing arrived \
-             after {}",
+             after the first {}",
             seconds(progress.after())
         ),
         (Ending::Stalled, None) => format!("{subject} still lacked {left} after {setting}"),

@@ -1,22 +1,31 @@
 //! Whether each kind of operation worked again after the last fault.
 
+use std::collections::BTreeMap;
+use std::time::Duration;
+
 use danso_engine::record::recovery::{Attempts, Recovery};
+use danso_engine::target::refusal;
 use danso_vocab::stored::{Rules, RunPlan};
 use danso_vocab::{FaultId, History, Op};
 
+use super::case::Case;
 use super::errors::quoted_counts;
 use super::status::JudgedFault;
 
-/// The kinds that ended in errors until the deadline.
+/// The kinds that were not tried, or that ended in errors until the deadline.
 pub(super) fn missing(history: &History, plan: &RunPlan, faults: &[JudgedFault]) -> Vec<String> {
-    let Some(Rules { deadline }) = plan.rules() else {
+    let Some(Rules { deadline, .. }) = plan.rules() else {
         return Vec::new();
     };
     let Some(recovery) = Recovery::from_history(history) else {
         let why = "the run ended before it had tried all operations again after the last fault";
         return Vec::from_iter(faults.iter().any(|it| it.stop.is_some()).then(|| why.to_owned()));
     };
-    let failed = recovery.kinds.iter().filter(|(_, attempts)| attempts.has_only_errors());
+    if plan.rules_since_v3().is_some() {
+        // These kinds have a finding of their own.
+        return Vec::new();
+    }
+    let failed = recovery.overall().filter(|(_, attempts)| attempts.has_only_errors());
     let words = failed.map(|(f, attempts)| {
         let last_ok = history.ops().filter(|op| op.is_ok() && op.f() == f).map(Op::inv_time).max();
         let later = faults.iter().filter(|fault| fault.stop > last_ok);
@@ -31,11 +40,46 @@ pub(super) fn missing(history: &History, plan: &RunPlan, faults: &[JudgedFault])
     words.collect()
 }
 
-/// The kinds of a valid run that did not succeed again.
-pub(super) fn remarks(history: &History) -> Vec<String> {
-    let recovery = Recovery::from_history(history).unwrap_or_default();
+/// The time from the end of the last fault until an operation had succeeded, and so had each kind at
+/// each node that first had errors. `None` without faults, or if the system did not recover.
+pub(super) fn duration(case: Case<'_>) -> Option<Duration> {
+    let healed = case.faults.iter().filter_map(|fault| fault.stop).max()?;
+    // For each kind and node: whether it had an error before its first success, and when that ended.
+    let mut kinds = BTreeMap::new();
+    for op in case.history.ops().filter(|op| op.inv_time() >= healed) {
+        match kinds.entry((op.f(), op.node())).or_insert((false, None)) {
+            (_, Some(_)) => {}
+            (_, first_ok) if op.is_ok() => *first_ok = op.res_time(),
+            (had_error, _) => *had_error |= !op.reason().is_some_and(refusal::has_code),
+        }
+    }
+    let mut kinds: Vec<_> = kinds.into_values().collect();
+    for attempts in Recovery::from_history(case.history).unwrap_or_default().kinds.values() {
+        if attempts.has_only_errors() {
+            return None;
+        }
+        kinds.push((!attempts.errors.is_empty(), attempts.first_ok));
+    }
+    let first = kinds.iter().filter_map(|(_, first_ok)| *first_ok).min();
+    let last =
+        kinds.iter().filter_map(|(had_error, first_ok)| first_ok.filter(|_| *had_error)).max();
+    Some(first.max(last)? - healed)
+}
+
+/// The kinds of a valid run that did not succeed again, or only late.
+pub(super) fn remarks(case: Case<'_>) -> Vec<String> {
+    let deadline = case.plan.and_then(RunPlan::rules_since_v3).map(|rules| rules.deadline);
+    let slow = deadline.zip(duration(case)).filter(|(deadline, took)| took > deadline);
+    let slow = slow.map(|(deadline, took)| {
+        format!(
+            "recovery took {:.1} s; expect.deadline = {deadline:?} begins only when the load has \
+             ended and all nodes are ready",
+            took.as_secs_f64()
+        )
+    });
+    let recovery = Recovery::from_history(case.history).unwrap_or_default();
     let since = since(recovery.after);
-    let without_success = recovery.kinds.iter().filter(|(_, attempts)| attempts.ok == 0);
+    let without_success = recovery.overall().filter(|(_, it)| it.ok == 0 && !it.has_only_errors());
     let words = without_success.map(|(f, attempts)| match attempts.refused {
         0 => format!("{f} was not tested after {since}: the workload no longer called it"),
         n => format!(
@@ -43,13 +87,13 @@ pub(super) fn remarks(history: &History) -> Vec<String> {
             errors(attempts)
         ),
     });
-    words.collect()
+    words.chain(slow).collect()
 }
 
 fn since(fault: Option<FaultId>) -> String {
     fault.map_or_else(|| "the last restart of a node".to_owned(), |id| id.to_string())
 }
 
-fn errors(attempts: &Attempts) -> String {
+pub(super) fn errors(attempts: &Attempts) -> String {
     quoted_counts(attempts.errors.iter().map(|(error, count)| (error.as_str(), *count)))
 }

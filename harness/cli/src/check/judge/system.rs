@@ -13,6 +13,7 @@ use danso_vocab::{Anomaly, Finding, History};
 use danso_workloads::custom;
 
 use super::subject::{Judged, Subject};
+use crate::check::uncompared;
 
 /// The names of the findings.
 pub(super) const NAMES: [&str; 3] = [checks::NAME, logs::NAME, assertions::NAME];
@@ -34,12 +35,23 @@ pub(super) fn findings(history: &History, plan: &RunPlan) -> Vec<Judged> {
     judged.into_iter().zip(NAMES).filter_map(finding).collect()
 }
 
-/// `unknown` if no checker has made `findings`, and no check or assertion takes their place.
-pub(super) fn unchecked(plan: &RunPlan, findings: &[Finding]) -> Option<Finding> {
-    let why = "nothing checks the results: add `model` to [workload], or a [[check]]";
-    let is_unchecked = plan.workload.name == custom::NAME
-        && findings.iter().all(|it| it.checker == custom::Creation::CHECKER);
-    (is_unchecked && !judges_results(plan)).then(|| Finding::unknown(checks::NAME, why))
+/// `unknown` if no checker has compared a result, and no check or assertion takes their place.
+pub(super) fn unchecked(plan: Option<&RunPlan>, findings: &[Finding]) -> Option<Finding> {
+    let mut of_results =
+        findings.iter().filter(|it| it.checker != custom::Creation::CHECKER).peekable();
+    let why = match (plan, of_results.peek()) {
+        (Some(plan), _) if judges_results(plan) => return None,
+        (Some(plan), None) if plan.workload.name == custom::NAME => {
+            "nothing checks the results: add `model` to [workload], or a [[check]]"
+        }
+        (Some(plan), _) if plan.rules_since_v3().is_none() => return None,
+        (_, Some(_)) => of_results.all(uncompared::is_marked).then_some(
+            "no result was compared, since the model has none for the operations that succeeded: a \
+                 read must succeed, and the model must return its result",
+        )?,
+        (_, None) => return None,
+    };
+    Some(Finding::unknown(checks::NAME, why))
 }
 
 /// Whether checks or assertions judge what the operations did.

@@ -63,7 +63,7 @@ fn is_atom(value: &Value) -> bool {
 
 /// Adds a value and everything in it. Text that is a number also counts as that number, since the
 /// keys of a table are text.
-fn add_parts(value: &Value, values: &mut BTreeSet<Value>) {
+pub(super) fn add_parts(value: &Value, values: &mut BTreeSet<Value>) {
     if values.contains(value) {
         return;
     }

@@ -87,9 +87,31 @@ pub(super) fn decide(decision: &Decision<'_>, history: &History) -> Result<Findi
     let chosen = chosen(decision, history);
     let (solved, others) = split(history, &chosen);
     if solved.is_empty() {
+        decision.history(history)
+    } else {
+        by_parts(decision, history, &solved, &others)
+    }
+}
+
+/// As [`decide`], for one key that gets a solver if the model is a Python class.
+pub(super) fn decide_with_solver(
+    decision: &Decision<'_>,
+    history: &History,
+) -> Result<Finding, Failure> {
+    if lock(decision.shared).session.driver().is_none() {
         return decision.history(history);
     }
-    let rows = solved.iter().chain([&others]).filter(|rows| !rows.is_empty());
+    by_parts(decision, history, &[(0..history.len() as u32).collect()], &[])
+}
+
+fn by_parts(
+    decision: &Decision<'_>,
+    history: &History,
+    solved: &[Vec<u32>],
+    others: &[u32],
+) -> Result<Finding, Failure> {
+    let chosen = chosen(decision, history);
+    let rows = solved.iter().map(Vec::as_slice).chain([others]).filter(|rows| !rows.is_empty());
     let histories: Option<Vec<_>> = rows.map(|it| restrict(history, it, History::NEVER)).collect();
     let Some(histories) = histories else { return Ok(Finding::unknown(NAME, INSEPARABLE)) };
     let samples = solver::samples(history, &chosen);
@@ -209,7 +231,7 @@ fn search(
 }
 
 /// The result of a decision that is stopped after this time, and whether it was stopped.
-fn within<T>(
+pub(super) fn within<T>(
     decision: &Decision<'_>,
     time: Duration,
     work: impl FnOnce(&Decision<'_>) -> T,

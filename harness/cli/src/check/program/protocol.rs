@@ -35,11 +35,16 @@ pub(super) enum Line {
     Restart,
 }
 
+/// The result of an operation that has happened, but whose result is not compared. `machine.py` has it too.
+pub(super) const UNCOMPARED: &str = "danso:uncompared";
+
 /// What danso's Python driver says about the methods of a class.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Driver {
     /// Those with a parameter `result`.
     pub(super) chosen: Vec<String>,
+    /// Those without that parameter that return nothing.
+    pub(super) void: Vec<String>,
     /// Those that spread a list although their first parameter could take it, with that parameter.
     pub(super) ambiguous: Vec<(String, String)>,
 }
@@ -84,6 +89,22 @@ pub(super) enum Expected {
 }
 
 impl Expected {
+    /// Sorts the lists of `seen` whose order does not count.
+    pub(super) fn sort(&self, seen: &mut Value) {
+        match (self, seen) {
+            (Expected::Unordered(_), Value::List(items)) => items.sort(),
+            (Expected::List(own), Value::List(items)) => {
+                own.iter().zip(items).for_each(|(own, item)| own.sort(item));
+            }
+            (Expected::Map(own) | Expected::Partial(own), Value::Map(entries)) => {
+                for (key, entry) in entries {
+                    own.get(key).into_iter().for_each(|own| own.sort(entry));
+                }
+            }
+            _ => {}
+        }
+    }
+
     fn new(value: Value) -> Expected {
         let all = |items: Vec<Value>| items.into_iter().map(Expected::new).collect();
         let fields = |entries: BTreeMap<String, Value>| {
@@ -111,6 +132,7 @@ impl Expected {
     pub(super) fn allows(&self, seen: &Value) -> bool {
         match (self, seen) {
             (Expected::Any, _) | (Expected::Void, Value::Nil) => true,
+            (_, Value::Str(seen)) if seen == UNCOMPARED => true,
             (Expected::Exactly(value), _) => value == seen,
             (Expected::Decimal(text), Value::Int(_)) => {
                 codec::json::number(text).as_ref() == Some(seen)
@@ -267,6 +289,14 @@ fn driver(fields: &Value) -> Option<Driver> {
     let ambiguous = fields.get("ambiguous")?.map()?.clone().into_iter();
     Some(Driver {
         chosen: fields.get("chosen")?.list()?.iter().cloned().map(text).collect(),
+        void: fields
+            .get("void")
+            .and_then(Value::list)
+            .unwrap_or_default()
+            .iter()
+            .cloned()
+            .map(text)
+            .collect(),
         ambiguous: ambiguous.map(|(method, first)| (method, text(first))).collect(),
     })
 }

@@ -64,7 +64,7 @@ pub(super) fn follow(
                 for (outcome, (expected, after)) in (0..).zip(answer.outcomes()) {
                     let is_void = *expected == Expected::Void;
                     match result {
-                        Some(seen) if is_void && !seen.is_nil() && *seen != *op.arg() => {
+                        Some(seen) if is_void && !expected.allows(seen) && *seen != *op.arg() => {
                             refusal = Refusal::Void(question, seen.clone());
                         }
                         Some(seen) if !is_void && !expected.allows(seen) => {}

@@ -181,7 +181,7 @@ impl Transition<'_> {
             let is_allowed = match (expected, ret) {
                 (_, Ret::Unknown) => true,
                 // Jepsen and others repeat the argument of an operation that has no result.
-                (Expected::Void, Ret::Saw(seen)) if !seen.is_nil() && seen != self.arg => {
+                (Expected::Void, Ret::Saw(seen)) if !expected.allows(seen) && seen != self.arg => {
                     self.shared
                         .notes
                         .doubt

@@ -108,6 +108,21 @@ impl CallSearch {
         !table.points.is_empty() && self.spent < advance + others.mul_f64(ratio)
     }
 
+    /// Whether the load of a run has made a call that writes, and at which a fault is allowed.
+    pub(in crate::hunt) fn can_hit_writing_call(
+        &self,
+        tally: &PointTally,
+        observed: &Observation,
+    ) -> bool {
+        tally.calls().any(|(_, name, row)| {
+            name.parse::<Point>().is_ok_and(|point| {
+                row.during_load
+                    && observed.effects.writes.contains(&point)
+                    && self.sequencers.values().any(|it| !possible(it, &point, row).is_empty())
+            })
+        })
+    }
+
     /// The table of the calls at which a fault is allowed.
     pub(in crate::hunt) fn report(&self, tally: &PointTally) -> CrashPoints {
         let words = |actions: &dyn Fn(&PointAction) -> bool| {

@@ -47,6 +47,14 @@ impl Purpose {
         !self.experiments.is_empty()
     }
 
+    /// Whether one of its faults was injected at a call that writes.
+    pub(in crate::hunt) fn has_hit_writing_call(&self, observed: &Observation) -> bool {
+        self.experiments.iter().any(|(name, experiment)| {
+            observed.effects.writes.contains(&experiment.site.point)
+                && observed.sequences.get(name).is_some_and(|run| run.is_injected == Some(true))
+        })
+    }
+
     /// Whether hardly any of its faults reached its point.
     pub(in crate::hunt) fn was_futile(&self, observed: &Observation) -> bool {
         let injected = observed.sequences.values().filter(|run| run.is_injected == Some(true));

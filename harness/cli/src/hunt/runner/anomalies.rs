@@ -14,7 +14,7 @@ use crate::hunt::findings::Origin;
 use crate::hunt::points::{Observation, Purpose};
 use crate::hunt::regression::{self, Regression};
 use crate::hunt::{conditions, tests_folder};
-use crate::plan::planner::expect::CRASHED;
+use crate::plan::planner::expect::{CRASHED, NO_RECOVERY};
 use crate::plan::settings;
 
 /// A run with anomalies.
@@ -61,7 +61,8 @@ impl HuntState<'_> {
         let (known, mut new) = self.findings.recognize(identities, plan, &conditions);
         let is_named =
             |identity: &String| self.options.until.iter().any(|n| n == name_of(identity));
-        let is_goal = self.options.until_found || new.iter().any(is_named);
+        let is_assumed = self.doubts.assumed.is_some() && new.iter().all(|it| it == NO_RECOVERY);
+        let is_goal = self.options.until_found && !is_assumed || new.iter().any(is_named);
         // The test is to show the anomaly that the user has named.
         let is_alone = is_goal && !self.options.until_found;
 

@@ -12,6 +12,10 @@ use crate::plan::spec::no_such;
 
 /// The anomaly of a node that terminated unexpectedly.
 pub(crate) const CRASHED: &str = "node-crashed";
+/// The anomaly of a system that does not work at the deadline.
+pub(crate) const NO_RECOVERY: &str = "no-recovery";
+/// The anomaly of final reads that no order of the writes explains.
+pub(crate) const WRONG_FINAL_STATE: &str = "wrong-final-state";
 /// The anomaly of a run in which fewer operations succeeded than its test requires.
 pub(crate) const UNAVAILABLE: &str = "unavailable";
 
@@ -27,8 +31,10 @@ pub(super) fn resolve(
     params: &Params,
 ) -> Result<Expect, (usize, String)> {
     let checkers = (workload.checkers)(params);
-    let of_runs = [CRASHED, danso_engine::cluster::NOT_RECOVERED, UNAVAILABLE];
+    let of_runs = [CRASHED, danso_engine::cluster::NOT_RECOVERED, NO_RECOVERY, UNAVAILABLE];
     let usual = checkers.iter().flat_map(|checker| checker.anomalies()).copied();
+    let usual =
+        usual.chain(danso_workloads::custom::program_level(params).map(|_| WRONG_FINAL_STATE));
     let usual: Vec<&str> = usual.chain(of_runs).chain(inspection::ANOMALIES).collect();
     let is_possible = |name: &str| {
         usual.contains(&name) || checkers.iter().any(|checker| can_report(&**checker, name))

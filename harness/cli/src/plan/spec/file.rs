@@ -8,7 +8,7 @@ use danso_config::{ConfigError, TimeSpan};
 use danso_engine::nemesis::Request;
 use danso_vocab::Verdict;
 use danso_vocab::plan::Resilience;
-use danso_vocab::stored::{InspectionRequest, Rules};
+use danso_vocab::stored::{InspectionRequest, Promise, Rules};
 
 use super::tables::{
     AnyTable, BundledTarget, ChosenFaults, ExpectedVerdict, FaultTable, IpFamily, OneOrMore,
@@ -202,7 +202,9 @@ fn resilience(table: &ResilienceTable) -> Result<Resilience, ConfigError> {
 
 fn rules(deadline: Option<TimeSpan>) -> Result<Rules, ConfigError> {
     let mut rules = Rules::default();
-    rules.deadline = deadline.map_or(rules.deadline, |time| time.0);
+    if let Some(time) = deadline {
+        (rules.deadline, rules.promise) = (time.0, Promise::Test);
+    }
     if rules.deadline.as_millis() == 0 || rules.deadline > Rules::MAX_DEADLINE {
         let why = format!("expect.deadline is {:?}, but must be from 1ms to 1h", rules.deadline);
         return Err(ConfigError::new(why).within(&["expect", "deadline"]));

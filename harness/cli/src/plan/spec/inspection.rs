@@ -17,6 +17,11 @@ impl Spec {
         }
         let patterns = file.expect.logs_lack.as_ref();
         self.inspection.logs_lack = patterns.map(OneOrMore::to_vec).unwrap_or_default();
+        self.inspection.refusals = file.expect.refusals.as_ref().map(OneOrMore::to_vec);
+        if self.inspection.refusals.iter().flatten().any(|text| text.trim().is_empty()) {
+            let why = "an empty text would make every error a refusal: write [] if there are none";
+            return Err(ConfigError::new(why).at("refusals").at("expect"));
+        }
         if file.assertions.is_some() && file.expect.assertions.is_some() {
             let why = "`assertions` is also in [expect]: remove one";
             return Err(ConfigError::new(why).at("assertions"));

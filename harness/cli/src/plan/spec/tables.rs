@@ -283,9 +283,14 @@ pub(super) struct ExpectTable {
     #[schemars(example = 100, extend("default" = 1))]
     pub(super) min_ops: Option<u64>,
     /// How long a run waits after healing for effects that may be late, and for each kind of operation
-    /// to succeed again. At most an hour.
-    #[schemars(example = &"2m", extend("default" = "30s"))]
+    /// to succeed again. At most an hour. If you set it, a system that has not recovered by then has the
+    /// anomaly `no-recovery`. Otherwise a run waits 30 s.
+    #[schemars(example = &"2m")]
     pub(super) deadline: Option<TimeSpan>,
+    /// Texts in the errors with which the working system declines an operation. With this list, even
+    /// an empty one, any other error can show `no-recovery`.
+    #[schemars(example = json!(["SoldOut", "http-402"]))]
+    pub(super) refusals: Option<OneOrMore>,
     /// Regular expressions. A line in the output or the log files of a node that matches one is the
     /// anomaly `log-matched`.
     #[schemars(example = json!(["panicked", "DATA RACE"]))]

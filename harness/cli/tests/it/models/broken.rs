@@ -27,19 +27,19 @@ fn a_broken_step_is_unknown_and_explained() {
 
 #[test]
 fn a_model_need_not_handle_orders_that_real_time_excludes() {
-    check("Broken", &["add 1", "throw 1"]).exits(0);
+    check("Broken", &["add 1", "throw 1", "size -> 0"]).exits(0);
     check("Shapes", &[r#"pay-in {"account": "a"} -> 1"#, "again", r#"del "a" -> 0"#]).exits(1);
 }
 
 #[test]
 fn a_file_that_cannot_be_loaded_is_bad_input() {
     let dir = tempfile::tempdir().unwrap();
-    write_history(dir.path(), &["read"]);
+    write_history(dir.path(), &["read -> 1"]);
     let check = |text: &str, model: &str| {
         std::fs::write(dir.path().join("json.py"), text).unwrap();
         danso(dir.path(), &["check", "history.jsonl", "--model", model])
     };
-    let one = "class A:\r\n    def read(self): return None\r\n";
+    let one = "class A:\r\n    def read(self): return 1\r\n";
     check(&format!("\u{feff}{one}"), "json.py").exits(0);
     check("class A(:\n", "json.py").exits(254).says("SyntaxError").says("json.py\", line 1");
     let impure = format!("import os\n{one}    def __init__(self): self.x = os.urandom(16)\n");

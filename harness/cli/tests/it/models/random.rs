@@ -29,6 +29,7 @@ struct Op {
 }
 
 const WITHOUT_ARGUMENT: [&str; 4] = ["read", "dequeue", "ids", "take"];
+const WITHOUT_RESULT: [&str; 3] = ["write", "enqueue", "delete"];
 
 fn with(state: &State, entry: (i64, i64)) -> State {
     [state.as_slice(), &[entry]].concat()
@@ -181,7 +182,12 @@ fn verdicts_of_one_process(dir: &Path, files: &[String], model: &str) -> Vec<Str
 }
 
 fn word(object: &Object, ops: &[Op]) -> &'static str {
-    if has_order(object, &State::new(), ops) { "valid" } else { "invalid" }
+    let is_compared = |op: &Op| op.result.is_some() && !WITHOUT_RESULT.contains(&op.f);
+    match has_order(object, &State::new(), ops) {
+        true if ops.iter().any(is_compared) => "valid",
+        true => "unknown",
+        false => "invalid",
+    }
 }
 
 #[test]

@@ -5,9 +5,12 @@
 //! | with `want` | status 0, and this output | status 0, and other output | any other status |
 //! | without | status 0 | status 1, as `test`, `grep` and `diff` have it | any other status |
 //!
+//! With status 75, a command says that work is pending, and prints that work or its amount.
+//!
 //! The status is not trusted where standard error shows that it hides a failure: see
 //! [`hidden_failure`]. A query is like a command with `want`, which is empty by default.
 
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -22,6 +25,9 @@ use crate::target::{Fut, Member};
 /// The maximum numbers of lines that are recorded of the output, and of standard error.
 const MAX_OUTPUT_LINES: usize = 40;
 const MAX_ERROR_LINES: usize = 15;
+
+/// The exit status for pending work: `EX_TEMPFAIL` of sysexits.h.
+const PENDING: i32 = 75;
 
 /// One `[[check]]`.
 pub struct Check {
@@ -123,7 +129,13 @@ fn of_command(command: &str, want: Option<&str>, finished: &Finished) -> CheckRe
     let errors = lines(stderr);
     let last_error =
         || errors.last().map(|line| format!(": {}", clipped(line))).unwrap_or_default();
+    // Without output, a backlog that moves would look like one that does not.
+    let is_pending = *status == Ok(PENDING) && !output.is_empty() && !is_cut;
     let (holds, why) = match (status, want) {
+        _ if is_pending => (None, format!("it reports as pending {}", quoted(&output, false))),
+        (Ok(PENDING), _) => {
+            (None, format!("with exit status {PENDING} it must print the amount of pending work"))
+        }
         (Err(why), _) => (None, why.clone()),
         (Ok(status @ (0 | 1)), _)
             if (*status == 0 || want.is_none())
@@ -150,8 +162,16 @@ fn of_command(command: &str, want: Option<&str>, finished: &Finished) -> CheckRe
     };
     let errors = &errors[errors.len().saturating_sub(MAX_ERROR_LINES)..];
     let errors = errors.iter().map(|line| clipped(line)).collect();
-    let distance = distance(&output, &lines(want.unwrap_or_default()));
+    let distance = match output[..] {
+        [amount] if is_pending => amount.parse().unwrap_or(1),
+        _ if is_pending => output.len() as u64,
+        _ => distance(&output, &lines(want.unwrap_or_default())),
+    };
+    let hashes =
+        output.iter().map(|line| BuildHasherDefault::<DefaultHasher>::new().hash_one(line));
     CheckResult {
+        is_pending,
+        digest: hashes.fold(0, u64::wrapping_add),
         holds,
         why,
         distance,

@@ -62,6 +62,9 @@ pub struct CheckResult {
     pub name: String,
     /// Whether it holds; `None` if it could not run.
     pub holds: Option<bool>,
+    /// Whether it cannot tell yet, because the system has work left.
+    #[serde(default, rename = "pending", skip_serializing_if = "std::ops::Not::not")]
+    pub is_pending: bool,
     /// The reason, as in `it exited with status 1`.
     pub why: String,
     /// The first lines of its standard output, or its first rows.
@@ -71,6 +74,9 @@ pub struct CheckResult {
     /// How far its output is from the expected one. Only the rounds of a repeated check record it.
     #[serde(skip)]
     pub distance: u64,
+    /// A hash of the lines of its output, in any order. It shows whether pending work has changed.
+    #[serde(skip)]
+    pub digest: u64,
 }
 
 impl Recorded for CheckResult {

@@ -68,6 +68,9 @@ pub(super) fn parse_numbered_response(
         Some("info") => Outcome::Info(words("unknown").into()),
         _ => return bad("its type is none of ok, fail, info"),
     };
+    if answer.get("outage") == Some(&Value::Bool(true)) {
+        danso_engine::target::refusal::rule_out();
+    }
     Ok((number, outcome))
 }
 

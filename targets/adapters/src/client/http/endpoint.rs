@@ -100,6 +100,8 @@ impl Exchange<'_> {
                 session.end();
             } else if failed && is_refusal(status) {
                 refusal::declare();
+            } else if status >= 500 {
+                refusal::rule_out();
             }
             if !failed && self.claim(status) {
                 self.record(step, &answered, &unexpected::beginning(response).await);

@@ -38,6 +38,15 @@ pub(super) fn judge(
                 facts.extend(wait.first_lacking().and(waited));
                 held.push(name);
             }
+            None if result.is_pending => gaps.push(match waited {
+                Some(_) if is_decided => {
+                    format!("the check `{name}` is undecided while work is pending")
+                }
+                Some(waited) => waited,
+                None => {
+                    format!("the check `{name}` is undecided: {why}; set repeat = true to wait")
+                }
+            }),
             None => gaps.push(format!("the check `{name}` could not run: {why}")),
             Some(false) => {
                 let on = node.map(|node| format!(" on {node}")).unwrap_or_default();

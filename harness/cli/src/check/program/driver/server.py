@@ -37,6 +37,7 @@ class Server:
         methods = [self.steps.method(name) for name in operations(model) if name not in hidden]
         python = {
             "chosen": [method.name for method in methods if method.takes_result],
+            "void": [method.name for method in methods if method.returns_nothing() and not method.takes_result],
             "ambiguous": {method.name: method.names[0] for method in methods if method.is_ambiguous},
         }
         greeting = {"model": model.__name__, "operations": operations(model), "describes": True}

@@ -11,6 +11,7 @@ use super::{Observation, SequenceRun};
 use crate::hunt::chain;
 use crate::hunt::conditions::Conditions;
 use crate::plan::inspection::CHECK_VIOLATED;
+use crate::plan::planner::expect::NO_RECOVERY;
 
 /// A node that crashes this soon after a sequence has not recovered from it.
 const RECOVERY: Duration = Duration::from_secs(10);
@@ -38,7 +39,10 @@ impl Dating {
         let during_load = || ops().filter_map(|op| op.res_time()).filter(|time| *time < heal);
         let times = during_load().max().into_iter().chain(during_load().min()).collect();
         // A check also sees what a system did for an operation after it had acknowledged that.
-        let end = if anomaly.name == CHECK_VIOLATED { history.end() } else { ends.max()? };
+        let end = match &*anomaly.name {
+            CHECK_VIOLATED | NO_RECOVERY => history.end(),
+            _ => ends.max()?,
+        };
         Some(Dating::Operations { period: (first, end), times })
     }
 

@@ -24,6 +24,9 @@ from .world import MISSING, Eager
 # If an operation has never answered, its result may look like one of so many records of other operations.
 MAX_RECORDS = 3
 
+# The result of an operation that has happened, but whose result is not compared.
+UNCOMPARED = "danso:uncompared"
+
 
 class State(NamedTuple):
     term: Term
@@ -190,7 +193,7 @@ class Machine:
         if not op.is_ok and not heap.is_changed():
             # It need not have happened.
             raise Impossible
-        if returned is None and method.returns_nothing():
+        if returned is None and method.returns_nothing() or op.seen == UNCOMPARED:
             returned = ...
         if op.is_ok:
             mark = len(heap.undo)

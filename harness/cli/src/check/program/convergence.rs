@@ -1,0 +1,255 @@
+//! [`Convergence`]: eventual consistency for a model that is a program. The final reads of each key must
+//! show one state, which some order of its writes leaves; for `last-write`, an order in real time.
+//!
+//! Both are reduced to linearizability. An order in real time is quick to find or refute. Any order of n
+//! writes may take 2^n states to refute, so a weaker claim comes first: that some writes, among them one
+//! given write, explain the reads. The summaries of the solver refute that without trying each subset.
+
+mod object;
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use danso_checkers::late::{MISSING, STATES};
+use danso_reports::inert_line;
+use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, Verdict};
+
+use self::object::{Object, Orders};
+use super::session::{Answer, Failure, Given, Question, Session};
+use super::steps::lock;
+use super::{MODEL_ERRORS, ProgramChecker, Trust, is_void, message};
+use crate::check::uncompared;
+use crate::plan::planner::expect::WRONG_FINAL_STATE;
+
+const NAME: &str = "consistency";
+/// The time for a first search of any order, which decides keys with few writes.
+const FIRST_SEARCH: Duration = Duration::from_millis(300);
+/// How many writes are tried as the lost one, and the time for each.
+const MAX_SUSPECTS: usize = 4;
+const SUSPECT_TIME: Duration = Duration::from_secs(8);
+/// The most characters of an operation, and the most operations, in an explanation.
+const MAX_CHARS: usize = 200;
+const MAX_SHOWN: usize = 12;
+
+/// See the [module](self).
+pub(crate) struct Convergence {
+    pub(super) model: ProgramChecker,
+    pub(super) has_real_time: bool,
+    /// Whether it only tells a run to read again. It then counts a key as missing that is hard to decide.
+    pub(super) is_measuring: bool,
+}
+
+/// One check.
+struct Search<'a> {
+    model: &'a ProgramChecker,
+    chosen: BTreeSet<String>,
+    limits: &'a Limits,
+}
+
+impl Search<'_> {
+    fn decide(&self, objects: &[Object<'_>], orders: Orders, time: Option<Duration>) -> Finding {
+        let prefers_solver = matches!(orders, Orders::Including(_));
+        let model = ProgramChecker { time, prefers_solver, ..self.model.clone() };
+        // A key has several searches, which the display would count as keys.
+        let limits = Limits { progress: Default::default(), ..self.limits.clone() };
+        model.check(&object::history(objects, orders, &self.chosen), &limits)
+    }
+
+    /// A refutation of the weaker claim, with the write that it needs, if it needs one.
+    fn lost_write<'h>(&self, object: &Object<'h>) -> Option<Option<Op<'h>>> {
+        let suspects = object.suspects().into_iter().take(MAX_SUSPECTS).map(Some);
+        [None].into_iter().chain(suspects).find(|write| {
+            let (object, orders) =
+                (std::slice::from_ref(object), Orders::Including(write.map(Op::id)));
+            self.decide(object, orders, Some(SUSPECT_TIME)).verdict == Verdict::Invalid
+        })
+    }
+}
+
+fn initial_question(session: &mut Session, op: Op<'_>) -> Question {
+    Question { state: 0, call: session.call(op.f(), &op.arg()), result: Given::Nothing }
+}
+
+impl Convergence {
+    fn orders(&self) -> &'static str {
+        if self.has_real_time { "real-time order" } else { "order" }
+    }
+
+    /// The writes whose results the model needs, and whether it has no result for any final read.
+    fn inspect(
+        &self,
+        objects: &[Object<'_>],
+        limits: &Limits,
+    ) -> Result<(BTreeSet<String>, bool), Failure> {
+        self.model.with_session(|shared| {
+            let session = &mut lock(shared).session;
+            session.limit(&limits.stop, limits.memory);
+            session.load()?;
+            let (mut asked, mut chosen) = (BTreeSet::new(), session.needing_results());
+            for op in objects.iter().flat_map(|it| &it.writes).filter(|op| asked.insert(op.f())) {
+                let question = initial_question(session, *op);
+                if session.chooses(op.f()) || matches!(*session.ask(question)?, Answer::NeedsResult)
+                {
+                    chosen.insert(op.f().to_owned());
+                }
+            }
+            Ok((chosen, objects.iter().flat_map(|it| &it.reads).all(|op| is_void(session, op.f()))))
+        })
+    }
+
+    /// The number of distinct answers. A set in another order is no progress; the model's result in its
+    /// initial state shows which lists are sets.
+    fn states(&self, answers: &[Op<'_>]) -> Result<u64, Failure> {
+        self.model.with_session(|shared| {
+            let (session, mut states) = (&mut lock(shared).session, BTreeSet::new());
+            for op in answers {
+                let mut seen = op.ret().unwrap_or_default().into_owned();
+                let question = initial_question(session, *op);
+                if let [(expected, _), ..] = session.ask(question)?.outcomes() {
+                    expected.sort(&mut seen);
+                }
+                states.insert((op.node(), op.key_id(), op.f_id(), op.arg_id(), seen));
+            }
+            Ok(states.len() as u64)
+        })
+    }
+
+    /// The anomaly of one key; an error is the finding that leaves it undecided. Only the first anomaly
+    /// `is_needed` for the verdict, so later keys get no long search.
+    fn anomaly(
+        &self,
+        search: &Search<'_>,
+        object: &Object<'_>,
+        is_needed: bool,
+    ) -> Result<Option<Anomaly>, Box<Finding>> {
+        let decide = |orders, time| search.decide(std::slice::from_ref(object), orders, time);
+        let mut finding = decide(Orders::RealTime, None);
+        if finding.verdict != Verdict::Valid && !self.has_real_time {
+            finding = decide(Orders::Any, Some(FIRST_SEARCH));
+        }
+        if finding.verdict != Verdict::Valid && is_needed && !self.is_measuring {
+            if let Some(write) = search.lost_write(object) {
+                return Ok(Some(self.explain(object, write)));
+            }
+            if finding.verdict == Verdict::Unknown && !self.has_real_time {
+                finding = decide(Orders::Any, None);
+            }
+        }
+        match finding.verdict {
+            Verdict::Valid => Ok(None),
+            Verdict::Unknown if !self.is_measuring => Err(Box::new(finding)),
+            Verdict::Unknown | Verdict::Invalid => Ok(Some(self.explain(object, None))),
+        }
+    }
+
+    fn explain(&self, Object { writes, reads }: &Object<'_>, lost: Option<Op<'_>>) -> Anomaly {
+        let key = reads[0].key().map(std::borrow::Cow::into_owned);
+        let of_key = key.as_ref().map(|key| format!(" of key {key}")).unwrap_or_default();
+        let line = |op: &Op<'_>| inert_line(&op.to_string(), MAX_CHARS);
+        let because = match lost {
+            _ if self.is_measuring => {
+                format!("the final reads{of_key} do not show all writes yet")
+            }
+            Some(write) => format!(
+                "the final reads{of_key} lack the effect of an acknowledged write, in any order of the writes: {}",
+                line(&write)
+            ),
+            None => format!(
+                "no {} of the {} writes{of_key} explains all final reads",
+                self.orders(),
+                writes.len()
+            ),
+        };
+        let reads = &reads[..reads.len().min(MAX_SHOWN / 2)];
+        let writes = lost.map_or_else(
+            || writes[writes.len().saturating_sub(MAX_SHOWN - reads.len())..].to_vec(),
+            |it| vec![it],
+        );
+        let shown: Vec<_> = reads.iter().chain(&writes).collect();
+        let (ops, explain) = shown.into_iter().map(|op| (op.id(), line(op))).unzip();
+        Anomaly { name: WRONG_FINAL_STATE.into(), key, ops, because, explain, figure: None }
+    }
+}
+
+impl Checker for Convergence {
+    fn name(&self) -> &'static str {
+        NAME
+    }
+
+    fn decides(&self) -> &'static str {
+        "the final reads agree, and follow from some order of the writes"
+    }
+
+    fn anomalies(&self) -> &'static [&'static str] {
+        &[WRONG_FINAL_STATE]
+    }
+
+    fn violations_are_final(&self) -> Result<(), &'static str> {
+        Err("only the final reads are checked")
+    }
+
+    fn check(&self, history: &History, limits: &Limits) -> Finding {
+        if self.model.trust == Trust::Withheld {
+            return Finding::unknown(NAME, self.model.check(history, limits).reason);
+        }
+        let reads = self.model.connection.reads.get().map_or(&[][..], Vec::as_slice);
+        let (mut objects, answers) = object::objects(history, reads);
+        let unread = objects.extract_if(.., |object| object.reads.is_empty());
+        let unread = unread.filter(|object| object.writes.iter().any(|op| op.is_ok())).count();
+        let inspected = self.inspect(&objects, limits);
+        let ((chosen, is_void), states) = match inspected
+            .and_then(|it| Ok((it, self.states(&answers)?)))
+        {
+            Ok(inspected) => inspected,
+            Err(failure) => return Finding::unknown(NAME, message(failure)).stat(MODEL_ERRORS, 1),
+        };
+        let search = Search { model: &self.model, chosen, limits };
+        let (mut anomalies, mut undecided) = (Vec::new(), None);
+        if objects.len() < 2
+            || search.decide(&objects, Orders::RealTime, None).verdict != Verdict::Valid
+        {
+            for object in &objects {
+                match self.anomaly(&search, object, anomalies.is_empty()) {
+                    Ok(anomaly) => anomalies.extend(anomaly),
+                    Err(finding) => undecided = undecided.or(Some(*finding)),
+                }
+            }
+        }
+        // A command may ask for a result only in some states, and has then received none.
+        if self.inspect(&objects, limits).is_ok_and(|(chosen, _)| chosen != search.chosen) {
+            return Finding::unknown(
+                NAME,
+                "the model needs the result of a write in some states only: let it always ask for it",
+            );
+        }
+        let missing = anomalies.len() as u64;
+        let mut finding = match undecided {
+            _ if missing > 0 => {
+                Finding::invalid(NAME, anomalies).stat(MISSING, missing).stat(STATES, states)
+            }
+            Some(finding) if limits.stop.is_tripped() && !self.has_real_time => Finding {
+                stats: finding.stats,
+                ..Finding::unknown(
+                    NAME,
+                    "time was up before an order of the writes was found that explains the final reads: lower ops-per-key, raise --timeout, or require last-write",
+                )
+            },
+            Some(finding) => Finding { checker: NAME.into(), ..finding },
+            None if unread > 0 || objects.is_empty() => Finding::unknown(
+                NAME,
+                "not every key has a final read: the workload needs one with reads = true",
+            ),
+            None => Finding::valid(
+                NAME,
+                format!(
+                    "the final reads agree, and follow from some {} of the writes; the results of the load were not compared",
+                    self.orders()
+                ),
+            ),
+        };
+        if is_void {
+            uncompared::mark(&mut finding);
+        }
+        finding
+    }
+}

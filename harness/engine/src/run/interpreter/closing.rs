@@ -1,0 +1,83 @@
+//! The closing operations of a worker, since version 3 of the rules: they continue until the
+//! deadline, whether or not their generator repeats them.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use danso_vocab::stored::ErrorCode;
+use danso_vocab::{Call, NodeId, Outcome};
+use tokio::time::Instant;
+
+use super::{Calls, Pace, RECOVERY_BACKOFF, Worker, sleep_until_due};
+use crate::record::recovery::ErrorClass;
+
+/// After the deadline, a worker gives up when this many calls in a row have met an outage.
+const MAX_LATE_OUTAGES: u32 = 3;
+
+impl Worker {
+    /// Makes the calls of a round, and then repeats the reads that failed.
+    pub(crate) async fn close(
+        mut self,
+        mut calls: Calls,
+        mut pace: Pace,
+        deadline: Instant,
+    ) -> Worker {
+        self.has_closed = false;
+        let (mut failed, mut late_outages) = (BTreeMap::new(), 0);
+        while let Some(call) = self.next_call(&mut calls, &mut None, &mut pace).await {
+            let is_late = Instant::now() >= deadline;
+            let (outcome, class) = self.invoke(&call, &mut calls, &pace).await;
+            calls.generator.observe(&call, &outcome);
+            late_outages =
+                if is_late && class == Some(ErrorClass::Outage) { late_outages + 1 } else { 0 };
+            if late_outages >= MAX_LATE_OUTAGES {
+                return self;
+            }
+            let id = (self.node, call.f.clone(), call.key.clone(), call.arg.clone());
+            if let Some(earlier) = failed.get_mut(&id) {
+                // The generator decides how often it makes this call.
+                *earlier = None;
+            } else if self.is_worth_repeating(&call, &outcome, class) {
+                failed.insert(id, Some((self.node, call)));
+            }
+        }
+        self.has_closed = !*pace.over.borrow();
+        let mut failed: VecDeque<(NodeId, Call)> = failed.into_values().flatten().collect();
+        while let Some((node, call)) = failed.pop_front()
+            && Instant::now() < deadline
+            && !*pace.over.borrow()
+        {
+            self.node = node;
+            let (outcome, class) = self.invoke(&call, &mut calls, &pace).await;
+            if self.is_worth_repeating(&call, &outcome, class) {
+                failed.push_back((node, call));
+                sleep_until_due(&mut pace.over, Instant::now() + RECOVERY_BACKOFF).await;
+            }
+        }
+        self
+    }
+
+    /// Whether it made all closing operations of its last round.
+    pub(crate) fn has_closed(&self) -> bool {
+        self.has_closed
+    }
+
+    /// Whether this is a read without an answer, by a worker that its node has served and may serve again.
+    fn is_worth_repeating(
+        &mut self,
+        call: &Call,
+        outcome: &Outcome,
+        class: Option<ErrorClass>,
+    ) -> bool {
+        let Outcome::Fail(error) = outcome else { return false };
+        let is_answered = class == Some(ErrorClass::Refusal)
+            || ErrorCode::is_dropped_result(error)
+            || ErrorCode::AssertionFailed.is_code_of(error);
+        let node = self.fixed_node(call);
+        let cluster = &self.context.cluster;
+        self.context.reads.contains(&*call.f)
+            && !is_answered
+            && self.tallies.iter().any(|((_, at), tally)| *at == node && tally.in_load > 0)
+            && !cluster.is_broken()
+            && node.is_none_or(|node| !cluster.has_crashed(node))
+    }
+}
