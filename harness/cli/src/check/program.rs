@@ -11,6 +11,7 @@
 //! | `ids.rs`, `solver.rs` | such results for a Python class, by symbolic execution |
 //! | `replay.rs` | confirms a verdict on a Python object that is never copied |
 //! | `reads.rs` | a wrong `reads = true` |
+//! | `convergence.rs` | eventual consistency |
 
 mod convergence;
 mod decide;

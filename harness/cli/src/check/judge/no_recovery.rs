@@ -134,8 +134,8 @@ fn of_operation(
         rules.deadline,
         recovery::errors(attempts)
     );
-    let ops = last_ok.into_iter().chain(failed().next()).map(Op::id).collect();
-    let legend = "these are its last success and the next attempt; the counted errors are those after the closing operations";
+    let ops = failed().take(1).chain(last_ok).map(Op::id).collect();
+    let legend = "these are its first failure and its last success; the counted errors are those after the closing operations";
     Failure {
         anomaly: Anomaly { ops, explain: vec![legend.to_owned()], ..anomaly(because) },
         doubt,
