@@ -223,12 +223,12 @@ fn a_suite_can_contain_hunts() {
     let _turn = turn();
     let dir = tempfile::tempdir().unwrap();
     let suite = "[defaults]\ntime = \"20s\"\n\
-                 [[test]]\ntarget = \"noop\"\nworkload = \"register\"\nhunt = \"2s\"\ntime = \"500ms\"\n\
+                 [[test]]\ntarget = \"raft-kv\"\nworkload = \"register\"\nfaults = \"kill\"\nhunt = \"20s\"\ntime = \"3s\"\n\
                  [[test]]\nname = \"found\"\ntarget = \"queue\"\nbug = \"phantom\"\nhunt = \"3s\"\n\
                  time = \"2s\"\nexpect = { verdict = \"invalid\", anomaly = \"unexpected-message\" }\n";
     std::fs::write(dir.path().join("s.toml"), suite).unwrap();
     let said = danso(dir.path(), &["suite", "s.toml", "--seed", "1"]);
-    said.exits(0).says("noop/register/auto/hunt/seed-").says("2 passed");
+    said.exits(0).says("raft-kv/register/kill/hunt/seed-").says("2 passed");
     let folder = dir.path().join("danso-suites/latest");
     let page = std::fs::read_to_string(folder.join("index.html")).unwrap();
     let reports: Vec<&str> =
