@@ -97,7 +97,7 @@ impl Convergence {
         })
     }
 
-    /// The number of distinct answers. A set in another order is no progress; the model's result in its
+    /// The number of distinct answers. A reordered set is the same answer; the model's result in its
     /// initial state shows which lists are sets.
     fn states(&self, answers: &[Op<'_>]) -> Result<u64, Failure> {
         self.model.with_session(|shared| {

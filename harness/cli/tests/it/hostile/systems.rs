@@ -120,13 +120,13 @@ fn what_does_not_come_up_is_one_clear_line() {
             "it has not printed `serving` yet",
         ),
         (
-            &[probe, "target.env.MODE=long", "network=none", "target.patience=10s"],
+            &[probe, "target.env.MODE=long", "network=none", "target.ready-timeout=10s"],
             255,
             "has more than 1048576 bytes",
         ),
         // A probe reads the whole response. Whether a gigabyte arrives within its timeout depends on the machine.
         (
-            &[probe, "target.env.MODE=huge", "network=none", "target.patience=3s"],
+            &[probe, "target.env.MODE=huge", "network=none", "target.ready-timeout=3s"],
             255,
             "n1 does not serve after 3s",
         ),
