@@ -45,13 +45,14 @@ fn main() {
             if !words.iter().all(|word| name.contains(word)) {
                 continue;
             }
-            for (wanted, history) in models::histories(model, shape) {
+            let histories = models::histories(model, shape).into_iter();
+            for ((wanted, history), place) in histories.zip(["", "", " at the end"]) {
                 let limit = if full { 10.0 * seconds } else { seconds };
                 let (verdict, spent, mib) = measure(&*checker, &history, limit);
                 assert!([wanted, Verdict::Unknown].contains(&verdict), "{name} is {verdict}");
                 let is_decided = verdict == wanted && spent <= limit;
                 if each || full || !is_decided {
-                    println!("  {name} {wanted}: {verdict} after {spent:.2} s, {mib} MiB");
+                    println!("  {name} {wanted}{place}: {verdict} after {spent:.2} s, {mib} MiB");
                 }
                 let total = &mut totals[CLIENTS.iter().position(|it| *it == clients).unwrap()];
                 (all, total.1) = (all + 1, total.1 + 1);

@@ -132,3 +132,37 @@ impl Object for Log {
         Some(())
     }
 }
+
+/// A log whose appends report no offsets, and which is read as a whole.
+#[derive(Default)]
+pub(crate) struct List(Vec<Value>);
+
+impl Object for List {
+    fn draw(&mut self, source: &mut Source, _: usize) -> Option<Call> {
+        // Reads become rare, so that the history grows in proportion to its operations.
+        Some(match source.below(2 + self.0.len() as i64 / 10) {
+            0 => Call::new("read", ()),
+            _ => Call::new("append", source.value()),
+        })
+    }
+
+    fn apply(&mut self, call: &Call, _: usize) -> Outcome {
+        if call.f == "read" {
+            return ok(self.0.clone());
+        }
+        self.0.push(call.arg.clone());
+        ok(())
+    }
+
+    fn closing(&self) -> Option<Call> {
+        Some(Call::new("read", ()))
+    }
+
+    /// The last entries are missing.
+    fn falsify(&self, ops: &mut [Record], at: usize) -> Option<()> {
+        let all = ops[at].ret()?.list()?;
+        let lost = &last_before(ops, &ops[at], |op| op.is("append"))?.call.arg;
+        ops[at].outcome = ok(all[..all.iter().position(|it| it == lost)?].to_vec());
+        Some(())
+    }
+}

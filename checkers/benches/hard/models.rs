@@ -12,15 +12,22 @@ mod stores;
 use danso_checkers::{AnyChecker, CHECKERS, find};
 use danso_vocab::{History, Model, Ret, Value, Verdict};
 
-use collections::{Container, Leaves, Log, Set};
+use collections::{Container, Leaves, List, Log, Set};
 use numbers::{Bank, Counter, Lock, Tickets};
 use simulation::{Object, Shape, history, plant, simulate};
 use stores::{Kv, Register, Transactions};
 
+/// The model `append-log`, with other operations.
+const LIST: &str = "append-log/list";
+
 /// All models of linearizability, and those of transactions on registers and lists.
 pub(crate) fn names() -> impl Iterator<Item = &'static str> {
     let is_object = |name: &&str| checker(name).object().is_some();
-    CHECKERS.iter().map(|spec| spec.name).filter(is_object).chain(["rw-register", "list-append"])
+    CHECKERS.iter().map(|spec| spec.name).filter(is_object).chain([
+        "rw-register",
+        "list-append",
+        LIST,
+    ])
 }
 
 pub(crate) fn checker(model: &str) -> AnyChecker {
@@ -29,21 +36,24 @@ pub(crate) fn checker(model: &str) -> AnyChecker {
         "lin-bank" => Bank::INITIAL.balances(),
         _ => Value::Nil,
     };
-    find(model).unwrap().starting(initial).unwrap()
+    find(if model == LIST { "append-log" } else { model }).unwrap().starting(initial).unwrap()
 }
 
-/// A correct history, and the same with one violation. None if the shape has repeated values, and
-/// the clients of this model choose no values.
+/// A correct history, the same with a violation after three quarters, and with one at the very end.
+/// None if the shape has repeated values, and the clients of this model choose no values.
 pub(crate) fn histories(model: &str, shape: Shape) -> Vec<(Verdict, History)> {
     let without_values = || without_values(model).filter(|_| shape.repeated == 0);
     let Some(mut object) = with_values(model).or_else(without_values) else {
         assert!(shape.repeated > 0, "there is no simulation of {model}");
         return Vec::new();
     };
-    let mut ops = simulate(&mut *object, shape);
-    let correct = history(&ops);
-    plant(&*object, &mut ops);
-    vec![(Verdict::Valid, correct), (Verdict::Invalid, history(&ops))]
+    let ops = simulate(&mut *object, shape);
+    let violated = |from: usize| {
+        let mut ops = ops.clone();
+        plant(&*object, &mut ops, from);
+        (Verdict::Invalid, history(&ops))
+    };
+    vec![(Verdict::Valid, history(&ops)), violated(ops.len() * 3 / 4), violated(ops.len())]
 }
 
 pub(crate) fn with_values(model: &str) -> Option<Box<dyn Object>> {
@@ -61,6 +71,7 @@ pub(crate) fn with_values(model: &str) -> Option<Box<dyn Object>> {
         "max-priority-queue" => container(Leaves::Greatest),
         "bag" => container(Leaves::Any),
         "lin-set" => Box::<Set>::default(),
+        LIST => Box::<List>::default(),
         "append-log" => Box::<Log>::default(),
         _ => return None,
     })

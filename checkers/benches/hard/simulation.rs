@@ -149,9 +149,8 @@ pub(crate) fn simulate(object: &mut dyn Object, shape: Shape) -> Vec<Record> {
     ops
 }
 
-/// Plants one violation, after three quarters of the operations if possible.
-pub(crate) fn plant(object: &dyn Object, ops: &mut [Record]) {
-    let from = ops.len() * 3 / 4;
+/// Plants one violation, at the first possible operation from this one on, or else at the last.
+pub(crate) fn plant(object: &dyn Object, ops: &mut [Record], from: usize) {
     let mut places = (from..ops.len()).chain((0..from).rev());
     places.find_map(|at| object.falsify(ops, at)).expect("some result can be falsified");
 }

@@ -1,9 +1,10 @@
-//! [`Offsets`]: append-only logs, in linear time. The procedure is our own.
+//! [`Offsets`]: append-only logs, without a search. The procedure is our own.
 //!
 //! Offsets are the order of the appends. So first every offset must have one value, and every value
 //! must have been appended (`claims.rs`). An offset below the greatest that no append reported
-//! belongs to an append of unknown outcome: the one that appended the value read there, or else the
-//! missing offsets are assigned to the remaining ones in order of invocation. Then real time: an
+//! belongs to the one that appended the value read there. Acknowledged appends that nothing shows get
+//! the other offsets by earliest deadline, or follow the last one; offsets that are still missing go
+//! to appends of unknown outcome, in order of invocation. Then real time: an
 //! append comes after the invocations of all appends with smaller offsets, and of all operations
 //! that saw the log without it; and that instant must not be after its own completion, nor after
 //! the completion of any operation that saw it.
@@ -14,16 +15,16 @@ mod tests;
 
 use danso_checkers_common::index::{OptionIdx, Row};
 use danso_vocab::Op;
+use rustc_hash::FxHashSet;
 
 use super::ranks::{begins, ends};
 use super::{DecideOptions, Decision, NoOrder, Polynomial, Refuted, Subhistory, Unsupported};
 use crate::alphabet::numbers::offset;
 use claims::{Claims, LogRead, Offset};
 
-/// Decides an [`AppendLog`](crate::models::AppendLog) if every append either reports its offset or
-/// is read somewhere; appends of unknown outcome are exempt. Unsupported if nil was appended, and sometimes
-/// if a value was appended twice and not every offset of it is known. O(n) plus the sizes of all
-/// lists read; about 30 bytes per operation.
+/// Decides an [`AppendLog`](crate::models::AppendLog). Unsupported if nil was appended, and sometimes
+/// if a value was appended twice and not every offset of it is known. O(n log n) plus the sizes of
+/// all lists read; about 30 bytes per operation.
 #[derive(Clone, Debug, Default)]
 pub struct Offsets;
 
@@ -35,6 +36,7 @@ impl Polynomial for Offsets {
     fn anomalies(&self) -> &'static [&'static str] {
         &[
             "stale-read",
+            "lost-write",
             "future-read",
             "aborted-read",
             "thin-air",
@@ -124,7 +126,21 @@ fn inverted(part: &Subhistory<'_>, claims: &Claims, due: Op<'_>, late: Op<'_>) -
     // A read that shows what had not been appended is wrong itself.
     let [first, other] =
         if due.f() == "read" && late.f() != "read" { [due, late] } else { [late, due] };
-    Refuted(proven(part, claims, [Row::from(first), Row::from(other)]))
+    let mut rows = proven(part, claims, [Row::from(first), Row::from(other)]);
+    let lacks_it = |row: &Row| {
+        let read = Some(part.op(*row)).filter(|op| op.f() == "read" && op.arg().is_nil());
+        read.and_then(|op| op.ret())
+            .is_some_and(|all| !all.list().unwrap_or_default().contains(&due.arg()))
+    };
+    if claims.unseen.contains(&Row::from(due)) && !rows.iter().any(lacks_it) {
+        // It is this late only because the earlier offsets are taken.
+        let earlier = claims.spots.iter().take_while(|spot| spot.row.get() != Some(Row::from(due)));
+        let others =
+            earlier.flat_map(|spot| [spot.row, spot.claimed, spot.due]).filter_map(OptionIdx::get);
+        let mut listed: FxHashSet<Row> = rows.iter().copied().collect();
+        rows.extend(others.filter(|row| listed.insert(*row)));
+    }
+    Refuted(rows)
 }
 
 /// Up to `offset`, more appends are missing than there are appends of unknown outcome that began

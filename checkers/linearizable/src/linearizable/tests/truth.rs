@@ -116,6 +116,15 @@ const KINDS: &[Kind] = &[
         "{} although {} had finished {}before it began and had {}, and no order of these {} operations explains both",
         |s, p| ended(s.op(p[1]), s.op(p[0])),
     ),
+    ("{} lacks {} although {} had finished {}before it began{}", |s, p| {
+        let (x, append, value) = (s.op(p[0]), s.op(p[2]), p[1].to_owned());
+        let has = |op: Op<'_>| op.f() == "read" && op.is_ok() && read(op).contains(&value);
+        let returns = s.happened().any(|op| !ended(op, x) && has(op));
+        ended(append, x)
+            && written(append).contains(&value)
+            && !has(x)
+            && returns == p[4].is_empty()
+    }),
     // The tests of `violation/counterexample.rs` compare these with brute force.
     ("{}, but the model expects {}", |s, p| s.op(p[0]).is_ok()),
     ("{}, in the result of {}: {}", |s, p| s.op(p[1]).is_ok()),

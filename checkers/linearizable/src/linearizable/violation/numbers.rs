@@ -11,6 +11,8 @@
 //! | | `skipped` | too few operations can have come before one with a number |
 //! | | `thin-air` | the same, whatever the others did |
 
+use std::cell::LazyCell;
+
 use danso_checkers_common::brief::brief;
 use danso_vocab::{Op, Status, Value};
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -104,9 +106,10 @@ pub(super) fn log(case: &PatternCase<'_, '_>) -> Option<Pattern> {
         }
         return case.pattern("divergent-offset", [other.item], because);
     }
+    let too_often = LazyCell::new(|| too_often(case, &entries));
     let moved = |entry: &&Entry<'_>| {
         by_value.get(entry.value).is_some_and(|it| it.at != entry.at)
-            && is_too_often(case, &entries, entry.value)
+            && too_often.contains(entry.value)
     };
     if let Some(Entry { at, item, value, .. }) = entries.iter().find(moved) {
         let (who, whose, there) = (case.who(x), case.whose(item), by_value[value].at);
@@ -119,6 +122,9 @@ pub(super) fn log(case: &PatternCase<'_, '_>) -> Option<Pattern> {
     let reads = case.class(x).f == "read";
     let earlier = case.others().filter(|item| item.res < x.inv).max_by_key(|item| item.res);
     let later = case.others().filter(|item| case.class(item).f == "append" && item.inv > x.res);
+    if let Some(pattern) = earlier.filter(|_| reads).and_then(|earlier| lacking(case, earlier)) {
+        return Some(pattern);
+    }
     if let Some(earlier) = earlier {
         let name = if reads { "stale-read" } else { "reordered" };
         let mut because = case.although(earlier);
@@ -141,13 +147,34 @@ pub(super) fn log(case: &PatternCase<'_, '_>) -> Option<Pattern> {
     too_few(case, *by_offset.keys().max()?, 0)
 }
 
+/// A read of the whole log that lacks an earlier append, which reported no offset.
+fn lacking(case: &PatternCase<'_, '_>, append: &Item) -> Option<Pattern> {
+    let (read, value) = (case.object.op(case.x), &case.class(append).arg);
+    let is_silent = case.class(append).f == "append" && case.ret(append).and_then(offset).is_none();
+    if !is_silent || !read.arg().is_nil() || shows(read, value) {
+        return None;
+    }
+    let is_lost = !case.whole.ops().any(|op| op.res_rank() > read.inv_rank() && shows(op, value));
+    let because = format!(
+        "{} lacks {} although {} had finished {} it began{}",
+        case.who(case.x),
+        brief(value),
+        case.whose(append),
+        before(case.object, append, case.x),
+        if is_lost { "; no later read has it" } else { "" }
+    );
+    case.pattern(if is_lost { "lost-write" } else { "stale-read" }, [append], because)
+}
+
+/// Whether an operation reads this value from a log.
+fn shows(op: Op<'_>, value: &Value) -> bool {
+    let has = |ret: &Value| ret == value || ret.list().is_some_and(|all| all.contains(value));
+    op.f() == "read" && op.ret().is_some_and(|ret| has(&ret))
+}
+
 /// The acknowledged append of an entry, if another one has replaced it and no read shows it again.
 fn lost<'h>(case: &PatternCase<'_, 'h>, entry: &Entry<'_>, by: &Entry<'_>) -> Option<Op<'h>> {
     let (old, new) = (case.object.op(entry.item), case.object.op(by.item));
-    let shows = |op: Op<'_>, value: &Value| {
-        let has = |ret: &Value| ret == value || ret.list().is_some_and(|all| all.contains(value));
-        op.f() == "read" && op.ret().is_some_and(|ret| has(&ret))
-    };
     let later = || case.whole.ops().filter(|op| op.inv_rank() > old.res_rank());
     let is_replaced = old.res_rank() < new.inv_rank() || later().any(|op| shows(op, by.value));
     let is_gone = !later().any(|op| op.res_rank() >= new.inv_rank() && shows(op, entry.value));
@@ -159,13 +186,23 @@ fn lost<'h>(case: &PatternCase<'_, 'h>, entry: &Entry<'_>, by: &Entry<'_>) -> Op
     append.filter(|_| is_replaced && is_gone && entry.value != by.value)
 }
 
-/// Whether a value is at more offsets than it was appended.
-fn is_too_often(case: &PatternCase<'_, '_>, entries: &[Entry<'_>], value: &Value) -> bool {
-    let seen = entries.iter().filter(|entry| entry.value == value).map(|entry| entry.at);
-    let appends = |op: &Op<'_>| op.f() == "append" && op.status() != Status::Fail;
-    let appends = || case.whole.ops().filter(appends).filter(|op| *op.arg() == *value);
-    let known = appends().filter_map(|op| op.ret().as_deref().and_then(offset));
-    known.chain(seen).collect::<FxHashSet<i64>>().len() > appends().count()
+/// The values that are at more offsets than they were appended.
+fn too_often<'c>(case: &PatternCase<'_, '_>, entries: &[Entry<'c>]) -> FxHashSet<&'c Value> {
+    let mut values = FxHashMap::<&Value, (FxHashSet<i64>, usize)>::default();
+    for entry in entries {
+        values.entry(entry.value).or_default().0.insert(entry.at);
+    }
+    for op in case.whole.ops().filter(|op| op.f() == "append" && op.status() != Status::Fail) {
+        if let Some((offsets, appends)) = values.get_mut(&*op.arg()) {
+            offsets.extend(op.ret().as_deref().and_then(offset));
+            *appends += 1;
+        }
+    }
+    values
+        .into_iter()
+        .filter(|(_, (offsets, appends))| offsets.len() > *appends)
+        .map(|it| it.0)
+        .collect()
 }
 
 /// What an operation reports about an offset.

@@ -2,6 +2,8 @@
 //! it.
 
 use std::borrow::Cow;
+use std::cmp::Reverse;
+use std::collections::BinaryHeap;
 
 use danso_checkers_common::index::{OptionIdx, Row};
 use danso_checkers_common::index_types;
@@ -64,6 +66,8 @@ pub(super) struct Claims {
     pub(super) spots: IndexVec<Offset, LogEntry>,
     /// Appends of unknown outcome that no operation saw, by invocation.
     pub(super) unknown: Vec<Row>,
+    /// Acknowledged appends whose offsets no operation reports, by invocation.
+    pub(super) unseen: Vec<Row>,
     /// Reads and what they saw.
     pub(super) saw: Vec<(Row, LogRead)>,
     /// Whether a read shows a repeated value at an offset that no append reported.
@@ -111,8 +115,81 @@ impl Claims {
             }
         }
         parser.assign(guess)?;
-        parser.observers();
-        Ok(parser.claims)
+        let mut claims = parser.claims;
+        claims.observers(part.history);
+        if !claims.unseen.is_empty() {
+            claims.place_unseen(part);
+            claims.observers(part.history);
+        }
+        Ok(claims)
+    }
+
+    /// For each offset, the first completion of an operation that needs it to be filled.
+    fn deadlines(&self, part: &Subhistory<'_>) -> Vec<u32> {
+        let mut deadlines = vec![u32::MAX; self.spots.len() + 1];
+        for (at, spot) in self.spots.iter().enumerate().rev() {
+            let rows = [spot.row, spot.due].into_iter().filter_map(OptionIdx::get);
+            deadlines[at] = rows.map(|row| ends(part.op(row))).fold(deadlines[at + 1], u32::min);
+        }
+        deadlines
+    }
+
+    /// Gives each free offset to the unseen append that ends first, among those that begin before the
+    /// offset must be filled. The rest follows the last offset. Exchanging two appends shows that no
+    /// other choice does better.
+    fn place_unseen(&mut self, part: &Subhistory<'_>) {
+        let deadlines = self.deadlines(part);
+        let by_end = |row: &Row| Reverse((ends(part.op(*row)), *row));
+        let (mut waiting, mut begun) = (self.unseen.iter().peekable(), BinaryHeap::new());
+        for (spot, deadline) in self.spots.iter_mut().zip(deadlines).filter(|it| it.0.row.is_none())
+        {
+            while let Some(row) = waiting.next_if(|row| begins(part.op(**row)) < deadline) {
+                begun.push(by_end(row));
+            }
+            if let Some(Reverse((_, row))) = begun.pop() {
+                spot.row = row.into();
+            }
+        }
+        begun.extend(waiting.map(by_end));
+        while let Some(Reverse((_, row))) = begun.pop() {
+            self.spots.push(LogEntry { row: row.into(), ..LogEntry::default() });
+        }
+    }
+
+    /// Records for each offset the operation that saw it first and the one that missed it last.
+    fn observers(&mut self, history: &History) {
+        let spots = &mut self.spots;
+        let due = |spot: &mut LogEntry, row: Row| {
+            let end = |row: Row| ends(row.op(history));
+            if spot.due.get().is_none_or(|due| end(row) < end(due)) {
+                spot.due = row.into();
+            }
+        };
+        let late = |spot: Option<&mut LogEntry>, row: Row| {
+            let begin = |row: Row| begins(row.op(history));
+            // An offset past the end of the log is empty for every read and needs no record.
+            let Some(spot) = spot else { return };
+            if spot.late.get().is_none_or(|late| begin(row) > begin(late)) {
+                spot.late = row.into();
+            }
+        };
+        for &(row, saw) in &self.saw {
+            match saw {
+                LogRead::Nothing => {
+                    let at = row.op(history).arg().int();
+                    if let Some(at) = at.and_then(|at| usize::try_from(at).ok()) {
+                        late(spots.get_mut(at), row);
+                    }
+                }
+                LogRead::Value(at) => due(&mut spots[at], row),
+                LogRead::All(len) => {
+                    if let Some(last) = (len as usize).checked_sub(1) {
+                        due(&mut spots[last], row);
+                    }
+                    late(spots.get_mut(len as usize), row);
+                }
+            }
+        }
     }
 }
 
@@ -223,6 +300,7 @@ impl<'h> Parser<'_, 'h> {
         let is_open =
             |op: &Op<'_>| op.f() == "append" && op.ret().as_deref().and_then(offset).is_none();
         let mut open: Vec<Op<'h>> = self.part.happened().filter(is_open).collect();
+        self.check_lost(&open)?;
         if guess && !shown.is_empty() {
             let assigned = self.guess(&shown, &open)?;
             open.retain(|op| !assigned.contains(&Row::from(*op)));
@@ -232,6 +310,9 @@ impl<'h> Parser<'_, 'h> {
             match self.item(value).given {
                 // Assigned to this append, since there is no other.
                 given if given.is_some() => {}
+                _ if op.is_ok() && (guess || shown.is_empty()) => {
+                    self.claims.unseen.push(Row::from(op))
+                }
                 _ if op.is_ok() => {
                     return Err(unsupported(op, "has an offset that no operation reports"));
                 }
@@ -241,8 +322,34 @@ impl<'h> Parser<'_, 'h> {
         Ok(())
     }
 
-    /// Gives the offsets of each repeated value to its appends in order, as far as possible to those
-    /// that took effect. Returns the appends that got one.
+    /// Fails if a read of the whole log lacks one of these appends that had been acknowledged. That
+    /// holds for any assignment of offsets.
+    fn check_lost(&mut self, open: &[Op<'h>]) -> Result<(), NoOrder> {
+        let mut firsts = FxHashMap::default();
+        for (at, spot) in self.claims.spots.iter().enumerate().filter(|_| !open.is_empty()) {
+            firsts.entry(spot.value.get()).or_insert(at);
+        }
+        // For each length, the append that ends first among those that such a list lacks.
+        let mut lacking = vec![(u32::MAX, None); self.claims.spots.len() + 1];
+        for op in open.iter().filter(|op| op.is_ok()) {
+            let at =
+                firsts.get(&Some(self.number(op.arg_id()))).map_or(lacking.len() - 1, |at| *at);
+            lacking[at] = lacking[at].min((ends(*op), Some(Row::from(*op))));
+        }
+        (1..lacking.len()).rev().for_each(|at| lacking[at - 1] = lacking[at - 1].min(lacking[at]));
+        for &(read, saw) in &self.claims.saw {
+            if let LogRead::All(len) = saw
+                && let (end, Some(append)) = lacking[len as usize]
+                && end < begins(self.part.op(read))
+            {
+                return Err(Refuted(vec![read, append]));
+            }
+        }
+        Ok(())
+    }
+
+    /// Gives each offset of a repeated value to the append of it that ends first, among those that
+    /// begin before the offset must be filled. Returns the appends that got one.
     fn guess(
         &mut self,
         shown: &FxHashMap<ValueIdx, Vec<Offset>>,
@@ -250,55 +357,25 @@ impl<'h> Parser<'_, 'h> {
     ) -> Result<FxHashSet<Row>, NoOrder> {
         let (mut appends, mut assigned) = (FxHashMap::<_, Vec<_>>::default(), FxHashSet::default());
         open.iter().for_each(|op| appends.entry(self.number(op.arg_id())).or_default().push(*op));
+        self.claims.observers(self.part.history);
+        let deadlines = self.claims.deadlines(self.part);
         for (value, offsets) in shown {
-            let mut all = appends.remove(value).unwrap_or_default();
-            all.sort_by_key(|op| !op.is_ok());
-            let why = || Unsupported("a value was read more often than it was appended".to_owned());
-            let chosen = all.get_mut(..offsets.len()).ok_or_else(why)?;
-            chosen.sort_by_key(|op| op.inv_rank());
-            for (at, op) in offsets.iter().zip(chosen) {
-                self.claims.spots[*at].row = Row::from(*op).into();
-                assigned.insert(Row::from(*op));
+            let mut waiting = appends.remove(value).unwrap_or_default().into_iter().peekable();
+            let mut begun = BinaryHeap::new();
+            for at in offsets {
+                while let Some(op) =
+                    waiting.next_if(|op| begun.is_empty() || begins(*op) < deadlines[at.index()])
+                {
+                    begun.push(Reverse((ends(op), Row::from(op))));
+                }
+                let why =
+                    || Unsupported("a value was read more often than it was appended".to_owned());
+                let Reverse((_, row)) = begun.pop().ok_or_else(why)?;
+                self.claims.spots[*at].row = row.into();
+                assigned.insert(row);
             }
         }
         Ok(assigned)
-    }
-
-    /// Records for each offset the operation that saw it first and the one that missed it last.
-    fn observers(&mut self) {
-        let history: &History = self.part.history;
-        let spots = &mut self.claims.spots;
-        let due = |spot: &mut LogEntry, row: Row| {
-            let end = |row: Row| ends(row.op(history));
-            if spot.due.get().is_none_or(|due| end(row) < end(due)) {
-                spot.due = row.into();
-            }
-        };
-        let late = |spot: Option<&mut LogEntry>, row: Row| {
-            let begin = |row: Row| begins(row.op(history));
-            // An offset past the end of the log is empty for every read and needs no record.
-            let Some(spot) = spot else { return };
-            if spot.late.get().is_none_or(|late| begin(row) > begin(late)) {
-                spot.late = row.into();
-            }
-        };
-        for &(row, saw) in &self.claims.saw {
-            match saw {
-                LogRead::Nothing => {
-                    let at = row.op(history).arg().int();
-                    if let Some(at) = at.and_then(|at| usize::try_from(at).ok()) {
-                        late(spots.get_mut(at), row);
-                    }
-                }
-                LogRead::Value(at) => due(&mut spots[at], row),
-                LogRead::All(len) => {
-                    if let Some(last) = (len as usize).checked_sub(1) {
-                        due(&mut spots[last], row);
-                    }
-                    late(spots.get_mut(len as usize), row);
-                }
-            }
-        }
     }
 }
 

@@ -73,6 +73,19 @@ fn agrees_with_the_oracle() {
 }
 
 #[test]
+fn decides_unique_appends_that_report_no_offsets() {
+    let tally = trial().fuzz("offsets unreported", 8_000, |rng| {
+        let behaviour = |state: &mut Vec<i64>, call: &Call| {
+            behave(state, call).map(|result| if call.f == "append" { Value::Nil } else { result })
+        };
+        let shape = Shape { behaviour, ..shape(rng) };
+        simulate::history(rng, &shape)
+    });
+    tally.shows_both();
+    assert!(tally.unsupported * 8 < tally.valid + tally.refuted, "{tally:?}");
+}
+
+#[test]
 fn agrees_with_the_search_on_longer_histories() {
     trial().longer("offsets longer", 100, |rng| {
         let behaviour = |state: &mut Vec<i64>, call: &Call| {
@@ -168,6 +181,11 @@ fn each_way_to_be_wrong_has_its_name() {
         case(&[append(1, None), append(2, Some(2)), append(3, None)]),
         ("skipped".into(), vec![1, 0])
     );
+    let silent = ("append", Value::from(1), Some(Value::Nil));
+    let [empty, full] =
+        [vec![], vec![1]].map(|all: Vec<i64>| ("read", Value::Nil, Some(all.into())));
+    assert_eq!(case(&[silent.clone(), empty.clone()]), ("lost-write".into(), vec![1, 0]));
+    assert_eq!(case(&[silent, empty, full]), ("stale-read".into(), vec![1, 0]));
     let twice = [append(1, None), read(0, 1.into()), read(1, 1.into())];
     assert_eq!(case(&twice), ("duplicate-delivery".into(), vec![2, 0, 1]));
 }
