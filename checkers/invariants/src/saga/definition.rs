@@ -101,6 +101,7 @@ impl Definition {
             kind: step.kind,
             optional: false,
             idempotent: false,
+            item: None,
         });
         table.steps = steps.collect();
         table

@@ -26,10 +26,10 @@ mod failed_outcomes;
 mod families;
 mod files;
 mod illustration;
+mod items;
 mod journals;
 mod judge;
 mod log;
-mod meaning;
 mod order;
 mod quantities;
 mod recorded;
@@ -39,7 +39,6 @@ mod rows;
 mod rules;
 mod run;
 mod spans;
-mod status;
 mod survey;
 #[cfg(test)]
 mod tests;
@@ -87,10 +86,12 @@ impl SagaTable {
         outcomes: &BTreeMap<String, SagaOutcome>,
     ) -> BTreeSet<String> {
         let log = self.log_of(reads, outcomes.keys());
-        let effects = log.by_saga();
+        let (effects, items) = (log.by_saga(), items::Items::new(self, &log));
         let unfinished = log.sagas.iter_enumerated().filter(|(at, saga)| {
             let case = Case::new(self, &log, *at, effects.of(*at));
-            case.is_unfinished(outcomes.get(&*saga.id).copied())
+            let (outcome, mut is_unfinished) = (outcomes.get(&*saga.id).copied(), false);
+            items.for_each(&case, |it| is_unfinished |= it.is_unfinished(outcome));
+            is_unfinished
         });
         unfinished.map(|(_, saga)| saga.id.to_string()).collect()
     }

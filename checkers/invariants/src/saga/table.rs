@@ -143,6 +143,8 @@ pub(super) struct TableStep {
     pub(super) optional: bool,
     /// Repeated rows of it are one effect.
     pub(super) idempotent: bool,
+    /// It occurs once for each value of this field.
+    pub(super) item: Option<Field>,
 }
 
 /// A step, or its compensation.
@@ -348,7 +350,12 @@ impl SagaTable {
     /// The fields of rows with ids, names and amounts.
     pub(super) fn value_fields(&self) -> impl Iterator<Item = &Field> {
         let amounts = self.conserved.iter().flat_map(|it| [&it.amount, &it.object]).flatten();
-        [&self.effect.saga, &self.effect.step].into_iter().chain(&self.effect.id).chain(amounts)
+        let items = self.steps.iter().filter_map(|step| step.item.as_ref());
+        [&self.effect.saga, &self.effect.step]
+            .into_iter()
+            .chain(&self.effect.id)
+            .chain(amounts)
+            .chain(items)
     }
 
     /// The steps with this property.

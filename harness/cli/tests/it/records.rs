@@ -4,6 +4,7 @@ mod effects;
 mod expected;
 mod fields;
 mod limits;
+mod outcomes;
 mod traces;
 
 use crate::harness::{danso, project};

@@ -47,7 +47,7 @@ pub use decoded::{CsvRow, Decoded, RowSink, RowsEnd, split_row};
 pub use detection::sniff;
 pub use fields::FieldRole;
 #[doc(hidden)]
-pub use fields::words;
+pub use fields::{field_kind, outcomes, status, words};
 pub use format::{FileFormat, Format};
 pub use options::{Order, ReadOptions, TimeUnit};
 pub use order::Disorder;

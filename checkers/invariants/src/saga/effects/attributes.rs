@@ -4,7 +4,7 @@ use danso_vocab::Value;
 use danso_vocab::codec::history::words::plain;
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::attempt::Attempt;
+use super::attempt::{Attempt, Uncertainty};
 use super::clock::Interval;
 use super::log::{self, Claim, Defect, Effect, Log, Movement, Place, Row, SagaIdx};
 use super::verdict::{Remarks, Sagas};
@@ -56,6 +56,16 @@ impl Draft {
         self.effect.action
     }
 
+    /// Adds a reason why its outcome is unknown, if it failed.
+    pub(super) fn doubt(&mut self, why: Uncertainty) {
+        self.effect.uncertainty = why.max(self.effect.uncertainty);
+    }
+
+    /// Its action and its item.
+    pub(super) fn subject(&self) -> (Action, Option<&str>) {
+        (self.effect.action, self.effect.item.as_deref())
+    }
+
     /// The amount of a batch is not that of one saga.
     pub(super) fn without_amounts(&self) -> Draft {
         let mut draft = self.clone();
@@ -88,6 +98,7 @@ impl Attributes {
             .chain(&mut effect.id)
             .chain(&mut effect.ignore)
             .chain(amounts.flatten())
+            .chain(table.steps.iter_mut().filter_map(|step| step.item.as_mut()))
             .for_each(convert);
         let steps = table.steps.iter().flat_map(|step| step.undo.iter().chain([&step.name]));
         let names = steps.chain(table.outcomes.keys()).cloned().collect();
@@ -168,7 +179,12 @@ impl Attributes {
         if attempt == Attempt::Done {
             let row = Value::Map(others.into_iter().collect());
             reading.survey.add(&self.table, &row, reading.rows.len() as u32, false);
-            reading.rows.push(Row { saga, action: effect.action, place: effect.place });
+            reading.rows.push(Row {
+                saga,
+                action: effect.action,
+                place: effect.place,
+                is_done: true,
+            });
         }
         log.add(Effect { saga, attempt, time, ..effect }, id);
     }

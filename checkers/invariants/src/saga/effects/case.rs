@@ -4,7 +4,7 @@ use danso_vocab::codec::saga_row::SagaRow;
 use danso_vocab::{OpId, Value};
 
 use super::clock::Interval;
-use super::log::{Attempt, Claim, Effect, EffectIdx, Log, Place, Saga, SagaIdx};
+use super::log::{Attempt, Claim, Effect, EffectIdx, Log, Place, Saga, SagaIdx, Uncertainty};
 use super::resolution::OUTCOMES;
 use super::verdict::Remarks;
 use crate::saga::precedence::{Edge, Event};
@@ -124,6 +124,10 @@ pub(super) struct Case<'a> {
     /// Whether the clocks may have their suspected resolutions.
     pub(super) may_be_rounded: bool,
     pub(super) journal: Option<&'a dyn Journal>,
+    /// In a projection, the first and last effects of the whole saga.
+    bounds: &'a [EffectIdx],
+    /// In a projection, whether a step that a commit needs was compensated for some item.
+    pub(super) is_aborting: bool,
 }
 
 impl<'a> Case<'a> {
@@ -131,6 +135,20 @@ impl<'a> Case<'a> {
         table: &'a SagaTable,
         log: &'a Log,
         saga: SagaIdx,
+        effects: &'a [EffectIdx],
+    ) -> Case<'a> {
+        Case::from_effects(table, log, &log.sagas[saga], effects)
+    }
+
+    /// This saga with only these effects. `bounds` has the first and last ones of the whole.
+    pub(super) fn projection(&self, effects: &'a [EffectIdx], bounds: &'a [EffectIdx]) -> Case<'a> {
+        Case { bounds, ..Case::from_effects(self.table, self.log, self.saga, effects) }
+    }
+
+    fn from_effects(
+        table: &'a SagaTable,
+        log: &'a Log,
+        saga: &'a Saga,
         effects: &'a [EffectIdx],
     ) -> Case<'a> {
         let (mut proven, mut attempted, mut firsts) = ([0; 2], [0; 2], Vec::<&Effect>::new());
@@ -153,7 +171,7 @@ impl<'a> Case<'a> {
         Case {
             table,
             log,
-            saga: &log.sagas[saga],
+            saga,
             effects,
             applied,
             compensations,
@@ -163,6 +181,8 @@ impl<'a> Case<'a> {
             may_repeat: 0,
             may_be_rounded: false,
             journal: None,
+            bounds: &[],
+            is_aborting: false,
         }
     }
 
@@ -213,7 +233,12 @@ impl<'a> Case<'a> {
 
     /// Its timestamps, with their sources.
     pub(super) fn moments(&self) -> impl Iterator<Item = (usize, Interval)> + use<'a> {
-        self.all().filter_map(Effect::moment).chain(self.saga.moments())
+        self.all().chain(self.bounds()).filter_map(Effect::moment).chain(self.saga.moments())
+    }
+
+    fn bounds(&self) -> impl Iterator<Item = &'a Effect> + use<'a> {
+        let log = self.log;
+        self.bounds.iter().map(move |at| &log.effects[*at])
     }
 
     /// Whether the step `j` must be compensated before the step `i`. It need not if the saga may have
@@ -251,6 +276,18 @@ impl<'a> Case<'a> {
         [self.attempted[0] & lasting & !self.applied & !self.compensations, 0]
     }
 
+    /// A step that timed out in a saga that did not complete, and whose compensation is missing.
+    pub(super) fn uncompensated_timeout(&self) -> Option<&'a Effect> {
+        let refused = self.all().filter(|it| it.action.is_undo && it.attempt == Attempt::Refused);
+        let steps = refused.fold(self.unproven()[0], |steps, it| steps & !it.action.mask())
+            & self.table.mask(|step| step.undo.is_some());
+        self.all().find(|it| {
+            it.is_uncertain(Uncertainty::Timeout)
+                && !it.action.is_undo
+                && steps & it.action.mask() != 0
+        })
+    }
+
     /// The steps after which a saga must complete: pivots, and retriable steps without a compensation,
     /// unless a step that may still fail needs them.
     fn irrevocable(&self) -> u32 {
@@ -266,7 +303,7 @@ impl<'a> Case<'a> {
         self.applied & self.irrevocable()
     }
 
-    fn mandatory(&self) -> u32 {
+    pub(super) fn mandatory(&self) -> u32 {
         self.table.mask(|step| !step.optional)
     }
 
@@ -311,6 +348,7 @@ impl<'a> Case<'a> {
             it.action.is_undo && it.attempt == Attempt::Refused && !steps[it.action.step()].optional
         };
         let is_aborting = self.compensations & self.mandatory() != 0
+            || self.is_aborting
             || self.lacking() & !self.attempted[0] != 0 && self.all().any(is_refused_undo);
         if self.pivots() == 0 && (is_aborted || is_aborting) {
             for j in members(self.in_force()) {
@@ -336,7 +374,8 @@ impl<'a> Case<'a> {
     pub(super) fn is_unfinished(&self, outcome: Option<SagaOutcome>) -> bool {
         let gaps = self.gaps(outcome);
         let is_decided = gaps.iter().any(|gap| matches!(gap.due, Due::Before(_)));
-        outcome == Some(SagaOutcome::Open) || !gaps.is_empty() && !is_decided
+        outcome == Some(SagaOutcome::Open)
+            || (!gaps.is_empty() || self.uncompensated_timeout().is_some()) && !is_decided
     }
 
     /// The report that it has not ended, unless it has. In a journal, the end follows the decision.

@@ -1,6 +1,6 @@
 //! An anomaly of one saga: its rows, with those of the violation marked, and its graph.
 
-use danso_checkers_common::brief::joined;
+use danso_checkers_common::brief::{brief, joined};
 use danso_vocab::codec::saga_row::{RowResult, SagaRow};
 use danso_vocab::figure::Graph;
 use danso_vocab::{Anomaly, Figure, OpId};
@@ -8,7 +8,7 @@ use danso_vocab::{Anomaly, Figure, OpId};
 use super::case::{Case, Coverage, Due};
 use super::clock::Interval;
 use super::diagram::OUTCOME;
-use super::log::{Attempt, Effect, Movement, Place};
+use super::log::{Attempt, Effect, Movement, Place, Uncertainty};
 use super::quantities;
 use super::verdict::counted;
 use super::violation::{Mark, Violation};
@@ -65,7 +65,8 @@ impl Case<'_> {
         self.insert_missing(&mark, &mut rows);
         let mut explain: Vec<String> =
             rows.iter().map(|(_, row)| row.to_string()).chain(omitted).collect();
-        if self.all().any(|effect| effect.attempt == Attempt::Failed) {
+        if self.all().any(|it| it.attempt == Attempt::Failed && it.uncertainty != Uncertainty::Cut)
+        {
             explain
                 .push("the saga is illegal whether or not its failed attempts took effect".into());
         }
@@ -123,11 +124,14 @@ impl Case<'_> {
                 RowResult::NoEffect
             }
             Attempt::Done => RowResult::Done,
+            Attempt::Failed if effect.uncertainty == Uncertainty::Cut => RowResult::Done,
             Attempt::Failed => RowResult::Failed,
             Attempt::Refused => RowResult::Refused,
         };
         let mut row = SagaRow::new(&self.service(step), self.table.name(action), result);
-        row.amounts = amounts(self.table, step, &effect.moves);
+        let item = effect.item.iter().map(|item| format!("item {}", brief(item)));
+        let moved = Some(amounts(self.table, step, &effect.moves)).filter(|it| !it.is_empty());
+        row.amounts = item.chain(moved).collect::<Vec<_>>().join(", ");
         row
     }
 

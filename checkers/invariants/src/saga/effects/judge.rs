@@ -7,15 +7,17 @@
 
 use danso_vocab::{Finding, Limits};
 use index_vec::Idx;
+use rustc_hash::FxHashSet;
 
-use super::case::{Case, Coverage, Proof};
+use super::case::{Case, Coverage, Due, Gap, Proof};
 use super::clock::length;
-use super::log::Attempt;
+use super::items::Items;
+use super::log::{Attempt, Uncertainty};
 use super::quantities::{self, Audit};
 use super::rules::{self, Misnamed, Ruling};
 use super::verdict::Totals;
 use super::violation::{Mark, Violation};
-use crate::saga::table::{Action, SagaOutcome, SagaTable};
+use crate::saga::table::{Action, Export, SagaOutcome, SagaTable, members};
 
 /// Sagas judged between two checks of the stop flag.
 pub(super) const POLL_INTERVAL: usize = 4_096;
@@ -32,7 +34,9 @@ pub(super) fn decide(
     let misnamed: Vec<_> = (0..table.steps.len()).map(misnamed).collect();
     let mut totals = Totals { remarks: evidence.remarks(), ..Totals::default() };
     let mut audit = Audit::new(table);
-    let rounding = log.clock.suspected_resolution();
+    let (rounding, items) = (log.clock.suspected_resolution(), Items::new(table, log));
+    totals.remarks.notes.extend(items.note(table, log));
+    let sagas = Judge { evidence, misnamed: &misnamed, rounding, items };
     for saga in log.sagas.indices() {
         if Idx::index(saga) % POLL_INTERVAL == 0 && limits.stop.is_tripped() {
             let (done, all) = (saga.raw(), log.sagas.len());
@@ -40,13 +44,7 @@ pub(super) fn decide(
         }
         let case = &Case::new(table, log, saga, effects.of(saga));
         if case.saga.is_unnamed && table.shared_data {
-            possibly_foreign(
-                case,
-                evidence,
-                &misnamed,
-                log.unjudged.contains_key(&saga),
-                &mut totals,
-            );
+            possibly_foreign(case, &sagas, log.unjudged.contains_key(&saga), &mut totals);
         } else if evidence.has_starts()
             && case.saga.start.is_none()
             && !case.saga.is_unnamed
@@ -56,12 +54,7 @@ pub(super) fn decide(
         } else if let Some(why) = log.unjudged.get(&saga) {
             totals.undecided.entry(why.to_string()).or_default().add(&case.saga.id);
         } else {
-            let (weaker, doubt) = with_doubtful_order(case, evidence, &misnamed, rounding).unzip();
-            let judged = weaker.as_ref().unwrap_or(case);
-            let mut ruling = judge(judged, evidence, &misnamed, Vec::new(), &mut totals);
-            if let Some(doubt) = doubt {
-                ruling.lacks(doubt);
-            }
+            let ruling = sagas.judge(case, &mut totals);
             count(case, ruling, &mut totals);
             quantities::note_missing(case, &mut totals.remarks);
         }
@@ -73,6 +66,86 @@ pub(super) fn decide(
         Some(why) => totals.remarks.doubts.push(format!("the states were not checked: {why}")),
     }
     totals.finding(name, table, log)
+}
+
+/// What the sagas of a run or of files are judged with.
+struct Judge<'a> {
+    evidence: &'a dyn Coverage,
+    misnamed: &'a Misnamed,
+    /// The resolution that timestamps may have.
+    rounding: Option<i128>,
+    items: Items,
+}
+
+impl Judge<'_> {
+    /// Judges all projections of one saga, and adds its anomalies to the totals.
+    fn judge(&self, saga: &Case<'_>, totals: &mut Totals) -> Ruling {
+        let (evidence, misnamed) = (self.evidence, self.misnamed);
+        let (mut whole, mut reported) = (Ruling::default(), FxHashSet::default());
+        let mut ends = [false; 2];
+        self.items.for_each(saga, |case| {
+            let (weaker, doubt) =
+                with_doubtful_order(case, evidence, misnamed, self.rounding).unzip();
+            let case = weaker.as_ref().unwrap_or(case);
+            let mut ruling = try_readings(case, evidence, misnamed, Vec::new());
+            if let Some(doubt) = doubt {
+                ruling.lacks(doubt);
+            }
+            question_attempts(case, evidence, &mut ruling);
+            for mut violation in ruling.violations.drain(..) {
+                violation.because += &case.item_words(&self.items, &violation.mark);
+                if reported.insert(violation.because.clone()) {
+                    totals.tally.add(violation.name, || case.anomaly(evidence, violation));
+                }
+            }
+            if !case.is_complete() {
+                ends[0] |= case.mandatory() != 0;
+            } else {
+                ends[1] |= case.pivots() != 0 || !case.gaps(Some(SagaOutcome::Aborted)).is_empty();
+            }
+            ruling.unproven = case.unproven();
+            whole.merge(ruling);
+        });
+        if ends == [true; 2] && reported.is_empty() && !whole.is_unfinished {
+            let why = "it has no outcome, and is complete for only some of its items";
+            whole.lacks(Proof::No(why.to_owned()));
+        }
+        if !ends[0] {
+            quantities::compare_sums(saga, evidence, &mut whole);
+        }
+        record(saga, evidence, whole, totals)
+    }
+}
+
+/// Keeps a saga from being valid if a span may be cut, or if a step that timed out may be in force.
+fn question_attempts(case: &Case<'_>, evidence: &dyn Coverage, ruling: &mut Ruling) {
+    let table = case.table;
+    if let Some(cut) = case.all().find(|it| it.is_uncertain(Uncertainty::Cut)) {
+        ruling.violations.retain(|it| attempted(case, it).is_none());
+        ruling.doubt = None;
+        ruling.lacks(match table.export {
+            Some(Export::Window) => Proof::Cut,
+            _ => Proof::No(format!(
+                "the export may lack the inner span with the result of {}; if it has every span, \
+                 set export = \"complete\"",
+                table.name(cut.action)
+            )),
+        });
+    } else if !ruling.is_unfinished
+        && ruling.violations.is_empty()
+        && let Some(step) = case.uncompensated_timeout()
+    {
+        let action = Action::undo(step.action.step());
+        let due = if case.claim().is_some() { Due::WithOutcome } else { Due::AfterRecovery };
+        let (name, undo) = (table.name(step.action), table.name(action));
+        ruling.lacks(match evidence.proves(case, Gap { anomaly: "missing-compensation", action, due }) {
+            proof @ (Proof::Cut | Proof::TooEarly) => proof,
+            Proof::Yes | Proof::No(_) => Proof::No(format!(
+                "{name} timed out and may have taken effect, but was not compensated by {undo}; \
+                 compensate steps that time out, or check the rows of the service itself"
+            )),
+        });
+    }
 }
 
 /// The saga without the order that repeated rows or the resolution `rounding` may explain, if that
@@ -104,7 +177,7 @@ fn with_doubtful_order<'a>(
     Some((weaker, doubt))
 }
 
-/// Judges one saga, and adds its anomalies to the totals. `known` has the violations that only this
+/// Judges one saga without items, and adds its anomalies to the totals. `known` has the violations that only this
 /// kind of evidence can show.
 pub(super) fn judge(
     case: &Case<'_>,
@@ -112,6 +185,18 @@ pub(super) fn judge(
     misnamed: &Misnamed,
     known: Vec<Violation>,
     totals: &mut Totals,
+) -> Ruling {
+    let mut ruling = try_readings(case, evidence, misnamed, known);
+    quantities::compare_sums(case, evidence, &mut ruling);
+    record(case, evidence, ruling, totals)
+}
+
+/// The violations that remain, whichever failed attempts took effect.
+fn try_readings(
+    case: &Case<'_>,
+    evidence: &dyn Coverage,
+    misnamed: &Misnamed,
+    known: Vec<Violation>,
 ) -> Ruling {
     let mut ruling = rules::apply(case, evidence, misnamed, known);
     let failed = case.all().find(|effect| effect.attempt == Attempt::Failed);
@@ -140,11 +225,25 @@ pub(super) fn judge(
             ruling.violations.retain(is_certain);
         }
     }
-    quantities::compare(case, evidence, &mut ruling);
+    quantities::compare_compensations(case, &mut ruling);
+    ruling
+}
+
+/// Moves the violations of a saga to the totals.
+fn record(
+    case: &Case<'_>,
+    evidence: &dyn Coverage,
+    mut ruling: Ruling,
+    totals: &mut Totals,
+) -> Ruling {
     for violation in ruling.violations.drain(..) {
         totals.tally.add(violation.name, || case.anomaly(evidence, violation));
     }
-    totals.compensations += u64::from(case.compensated().count_ones());
+    for step in members(case.compensated()) {
+        case.for_each_item(step, |it| {
+            totals.compensations += u64::from(it.compensated() >> step & 1)
+        });
+    }
     for (count, is_unknown) in totals.unordered.iter_mut().zip(ruling.unordered) {
         *count += u64::from(is_unknown);
     }
@@ -179,15 +278,9 @@ fn has_legal_reading(
 }
 
 /// Counts a saga of this run or of another user of the system. It proves nothing either way.
-fn possibly_foreign(
-    case: &Case<'_>,
-    evidence: &dyn Coverage,
-    misnamed: &Misnamed,
-    is_doubtful: bool,
-    totals: &mut Totals,
-) {
+fn possibly_foreign(case: &Case<'_>, sagas: &Judge<'_>, is_doubtful: bool, totals: &mut Totals) {
     let mut own = Totals::default();
-    let ruling = judge(case, evidence, misnamed, Vec::new(), &mut own);
+    let ruling = sagas.judge(case, &mut own);
     if is_doubtful || ruling.doubt.is_some() || own.tally.counts().next().is_some() {
         let why = "its effects may be wrong or incomplete, and it may belong to a `start` that \
                    returned no id or to another user of the system";
@@ -231,7 +324,7 @@ fn count(case: &Case<'_>, ruling: Ruling, totals: &mut Totals) {
         }
     }
     if !ruling.is_unfinished {
-        for (sagas, steps) in totals.unproven.iter_mut().zip(case.unproven()) {
+        for (sagas, steps) in totals.unproven.iter_mut().zip(ruling.unproven) {
             if steps != 0 {
                 sagas.add(id);
             }

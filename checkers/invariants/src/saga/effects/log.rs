@@ -1,6 +1,6 @@
 //! [`Log`]: the effects and outcomes of all sagas, whatever they were read from.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use danso_checkers_common::brief::{brief, joined};
@@ -21,6 +21,7 @@ use crate::saga::table::condition::{is_blank, setting};
 use crate::saga::table::{Action, Field, Reported, SagaTable, decimal};
 
 pub use super::attempt::Attempt;
+pub(super) use super::attempt::Uncertainty;
 
 /// The number of different unknown names that are kept.
 const MAX_NAMES: usize = 1_000;
@@ -61,6 +62,10 @@ pub(super) struct Effect {
     pub(super) saga: SagaIdx,
     pub(super) action: Action,
     pub(super) attempt: Attempt,
+    /// Of a failed attempt.
+    pub(super) uncertainty: Uncertainty,
+    /// Its item, if its step occurs once for each.
+    pub(super) item: Option<Arc<str>>,
     pub(super) time: Option<Interval>,
     pub(super) place: Place,
     /// What it moves of each conserved quantity; empty if its step moves none.
@@ -78,10 +83,22 @@ pub(super) struct Details {
     bad_amount: Option<String>,
 }
 
+/// What takes effect at most once: an action of a saga, for one item.
+type Occurrence = (SagaIdx, Action, Option<Arc<str>>);
+
 impl Effect {
+    fn occurrence(&self) -> Occurrence {
+        (self.saga, self.action, self.item.clone())
+    }
+
     /// The source of its timestamp, and that timestamp.
     pub(super) fn moment(&self) -> Option<(usize, Interval)> {
         Some((self.action.step(), self.time?))
+    }
+
+    /// Whether it is a failed attempt of this kind.
+    pub(super) fn is_uncertain(&self, why: Uncertainty) -> bool {
+        self.attempt == Attempt::Failed && self.uncertainty == why
     }
 
     pub(super) fn is_proven(&self) -> bool {
@@ -160,6 +177,7 @@ pub(super) struct Row {
     pub(super) saga: SagaIdx,
     pub(super) action: Action,
     pub(super) place: Place,
+    pub(super) is_done: bool,
 }
 
 /// What is known about rows apart from their effects, until they are reviewed.
@@ -207,7 +225,11 @@ pub(super) struct Log {
     elsewhere: [u32; 2],
     ids: FxHashMap<Arc<str>, SagaIdx>,
     /// The values of `effect.id`.
-    effect_ids: FxHashSet<(SagaIdx, Action, Box<str>)>,
+    effect_ids: FxHashSet<(Occurrence, Box<str>)>,
+    /// The steps that have each item of a saga.
+    item_steps: FxHashMap<(SagaIdx, Arc<str>), u32>,
+    /// The sets of steps that have an item in common.
+    pub(super) shared_items: BTreeSet<u32>,
 }
 
 impl Log {
@@ -319,7 +341,7 @@ impl Log {
             let effect = effect(table, row, saga, action, time, place);
             if effect.attempt != Attempt::Refused {
                 reading.survey.add(table, row, reading.rows.len() as u32, has_time);
-                reading.rows.push(Row { saga, action, place });
+                reading.rows.push(Row { saga, action, place, is_done: effect.is_proven() });
             }
             self.add(effect, effect_id);
         }
@@ -361,8 +383,13 @@ impl Log {
                 values.push(value);
             }
         }
+        if let Some(item) = &effect.item {
+            let steps = self.item_steps.entry((effect.saga, item.clone())).or_default();
+            *steps |= effect.action.mask();
+            self.shared_items.extend((steps.count_ones() > 1).then_some(*steps));
+        }
         let id = id.filter(|_| effect.is_proven());
-        if id.is_none_or(|id| self.effect_ids.insert((effect.saga, effect.action, id))) {
+        if id.is_none_or(|id| self.effect_ids.insert((effect.occurrence(), id))) {
             self.seen[usize::from(effect.action.is_undo)] |= effect.action.mask();
             let at = self.effects.push(effect);
             self.reading.updated.extend(implies_step.then_some(at));
@@ -376,14 +403,17 @@ impl Log {
             return;
         }
         let proven = self.effects.iter().filter(|effect| effect.is_proven());
-        let mut known: FxHashSet<_> = proven.map(|effect| (effect.saga, effect.action)).collect();
+        let mut known: FxHashSet<_> = proven.map(Effect::occurrence).collect();
         for at in updated {
-            let Effect { saga, action, time, place, ref moves, .. } = self.effects[at];
-            let (action, attempt, moves) =
-                (Action::forward(action.step()), Attempt::Done, moves.clone());
-            if known.insert((saga, action)) {
+            let undo = self.effects[at].clone();
+            let step = Effect {
+                action: Action::forward(undo.action.step()),
+                attempt: Attempt::Done,
+                ..undo
+            };
+            if known.insert(step.occurrence()) {
                 self.reading.unordered.extend([at, self.effects.next_idx()]);
-                self.add(Effect { saga, action, attempt, time, place, moves, details: None }, None);
+                self.add(step, None);
             }
         }
     }
@@ -476,7 +506,11 @@ pub(super) fn effect(
     let failure = if attempt == Attempt::Failed { attempt::failure(fields, row) } else { None };
     let details = (implies_step || failure.is_some() || bad_amount.is_some())
         .then(|| Box::new(Details { implies_step, failure, bad_amount }));
-    Effect { saga, action, attempt, time, place, moves, details }
+    let uncertainty =
+        Uncertainty::timeout_if(attempt == Attempt::Failed && attempt::shows_timeout(table, row));
+    let item = table.steps[action.step()].item.as_ref().and_then(|field| field.text(row));
+    let item = item.map(|text| cells::canonical_id(&text).into());
+    Effect { saga, action, attempt, uncertainty, item, time, place, moves, details }
 }
 
 fn text(cell: &Value) -> String {

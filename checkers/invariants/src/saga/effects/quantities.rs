@@ -11,7 +11,7 @@ use danso_vocab::{OpId, Value};
 use super::balance::{Balance, Bounds, NAME, differ, of};
 use super::case::{Case, Coverage, Proof};
 use super::clock::number;
-use super::log::{Attempt, Effect, Movement};
+use super::log::{Attempt, Effect, Movement, Place};
 use super::rules::Ruling;
 use super::verdict::{Remarks, Totals};
 use super::violation::{Mark, Violation};
@@ -35,11 +35,13 @@ impl<'a> Audit<'a> {
     pub(super) fn add(&mut self, case: &Case<'_>) {
         for (q, quantity) in self.table.conserved.iter().enumerate() {
             for step in members(quantity.steps()) {
-                if let Ok(net) = &mut self.net[q]
-                    && let Err(why) = add_step(case, q, step, net)
-                {
-                    self.net[q] = Err(why);
-                }
+                case.for_each_item(step, |case| {
+                    if let Ok(net) = &mut self.net[q]
+                        && let Err(why) = add_step(case, q, step, net)
+                    {
+                        self.net[q] = Err(why);
+                    }
+                });
             }
         }
     }
@@ -118,18 +120,14 @@ pub(super) fn words(moved: &Movement) -> String {
     format!("{amount}{}", of(moved.object.as_deref().unwrap_or_default()))
 }
 
-/// Compares the amounts within one saga.
-pub(super) fn compare(case: &Case<'_>, evidence: &dyn Coverage, ruling: &mut Ruling) {
+fn violation(case: &Case<'_>, quantity: &Quantity, what: &str, places: Vec<Place>) -> Violation {
+    let because = format!(" does not conserve {}: {what}", quantity.name);
+    Violation::new(case, NAME, &because, Mark::Rows(places, "amounts differ"))
+}
+
+/// Compares what the compensations of a saga without items return with what their steps moved.
+pub(super) fn compare_compensations(case: &Case<'_>, ruling: &mut Ruling) {
     for (q, quantity) in case.table.conserved.iter().enumerate() {
-        let mut report = |what: String, places| {
-            let because = format!(" does not conserve {}: {what}", quantity.name);
-            ruling.violations.push(Violation::new(
-                case,
-                NAME,
-                &because,
-                Mark::Rows(places, "amounts differ"),
-            ));
-        };
         let steps = |mask: u32| members(mask).filter_map(|i| case.first(Action::forward(i)));
         for step in steps(quantity.steps() & case.compensations) {
             let Some(undo) = case.first(Action::undo(step.action.step())) else { continue };
@@ -139,22 +137,47 @@ pub(super) fn compare(case: &Case<'_>, evidence: &dyn Coverage, ruling: &mut Rul
             {
                 let [a, b] = [step, undo].map(|it| case.table.name(it.action));
                 let what = format!("{a} moved {}, but {b} returned {}", words(moved), words(back));
-                report(what, vec![step.place, undo.place]);
+                ruling.violations.push(violation(
+                    case,
+                    quantity,
+                    &what,
+                    vec![step.place, undo.place],
+                ));
             }
         }
+    }
+}
+
+/// Compares what a complete saga takes with what it gives, for all its items.
+pub(super) fn compare_sums(case: &Case<'_>, evidence: &dyn Coverage, ruling: &mut Ruling) {
+    for (q, quantity) in case.table.conserved.iter().enumerate() {
         if quantity.give == 0 || !case.is_complete() {
             continue;
         }
-        let (kept, is_committed) =
-            (quantity.steps() & !case.compensations, case.saga.committed.is_some());
-        // An optional step may still follow while the saga has no outcome.
-        let is_final = is_committed || quantity.steps() & !(kept & case.applied) == 0;
-        let is_proven = members(kept).all(|i| match case.applied & 1 << i {
-            0 => !case.was_attempted(Action::forward(i)),
-            _ if is_committed && !case.table.steps[i].optional => true,
-            _ => !case.was_attempted(Action::undo(i)),
-        });
-        let sum = |mask: u32| steps(mask & kept).map(|it| it.moves[q].amount).sum::<Option<i128>>();
+        let is_committed = case.saga.committed.is_some();
+        let (mut kept, mut is_proven, mut moved) = (0, true, Vec::new());
+        for i in members(quantity.steps()) {
+            case.for_each_item(i, |item| {
+                if item.compensations & 1 << i != 0 {
+                    return;
+                }
+                let first = item.first(Action::forward(i));
+                kept |= 1 << i;
+                moved.extend(first.map(|it| (it.action.mask(), it.moves[q].amount, it.place)));
+                is_proven &= match first {
+                    None => !item.was_attempted(Action::forward(i)),
+                    Some(_) if is_committed && !case.table.steps[i].optional => true,
+                    Some(_) => !item.was_attempted(Action::undo(i)),
+                };
+            });
+        }
+        // An optional step or a further item may still follow while the saga has no outcome.
+        let single = case.table.mask(|step| step.item.is_none());
+        let is_final = is_committed || quantity.steps() & !(kept & case.applied & single) == 0;
+        let sum = |steps: u32| {
+            let own = moved.iter().filter(|(step, ..)| step & steps != 0);
+            own.map(|(_, amount, _)| *amount).sum::<Option<i128>>()
+        };
         if let Some((taken, given)) = sum(quantity.take).zip(sum(quantity.give))
             && is_final
             && is_proven
@@ -166,10 +189,14 @@ pub(super) fn compare(case: &Case<'_>, evidence: &dyn Coverage, ruling: &mut Rul
                 0 => Some(Action::forward(i)),
                 _ => case.table.steps[i].undo.as_ref().map(|_| Action::undo(i)),
             });
+            let absent = absent.chain(members(kept & !single).map(Action::forward));
             let mut proofs = absent.map(|action| evidence.proves_absent(case, action));
             match proofs.find(|proof| !matches!(proof, Proof::Yes)) {
                 Some(doubt) => _ = ruling.lacks(doubt),
-                None => report(what, steps(kept).map(|it| it.place).collect()),
+                None => {
+                    let places = moved.iter().map(|(.., place)| *place).collect();
+                    ruling.violations.push(violation(case, quantity, &what, places));
+                }
             }
         }
     }

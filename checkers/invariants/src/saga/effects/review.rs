@@ -13,7 +13,7 @@ use rustc_hash::FxHashMap;
 
 use self::doubts::Review;
 use super::cells;
-use super::log::{Defect, Log, Place, SagaIdx};
+use super::log::{Attempt, Defect, Log, Place, SagaIdx};
 use super::survey::Column;
 use super::verdict::Remarks;
 use crate::saga::table::condition::{key, quoted};
@@ -35,6 +35,7 @@ pub(super) fn review(
     let (effects, unjudged) = (log.by_saga(), std::mem::take(&mut log.unjudged));
     let mut review = Review { table, log, effects, origin, show, remarks, unjudged };
     missing_fields(&mut review);
+    missing_items(&mut review);
     unused::review(&mut review);
     defects(&mut review);
     spellings(&mut review);
@@ -86,6 +87,24 @@ fn missing_fields(review: &mut Review<'_>) {
                 .doubts
                 .extend(field.iter().map(|it| lacks(it, &format!("conserved.{key}"))));
         }
+    }
+}
+
+/// Questions the rows that do not say which item they are about.
+fn missing_items(review: &mut Review<'_>) {
+    let (table, log) = (review.table, review.log);
+    for (i, field) in
+        table.steps.iter().enumerate().filter_map(|(i, it)| Some((i, it.item.as_ref()?)))
+    {
+        let lacking = log.effects.iter().filter(|it| {
+            it.action.step() == i && it.item.is_none() && it.attempt != Attempt::Refused
+        });
+        let Some(first) = lacking.clone().next() else { continue };
+        let (name, place) = (table.name(first.action), (review.show)(first.place));
+        let why = format!(
+            "{name} ({place}) has no item in `{field}`; record it, or correct `item` of the step"
+        );
+        review.doubt(lacking.map(|it| it.saga), why);
     }
 }
 

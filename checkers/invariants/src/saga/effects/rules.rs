@@ -27,9 +27,23 @@ pub(super) struct Ruling {
     pub(super) doubt: Option<String>,
     /// Whether the order of some steps is unknown, and that of some compensations.
     pub(super) unordered: [bool; 2],
+    /// The failed steps, and the failed compensations, that it must not have had.
+    pub(super) unproven: [u32; 2],
 }
 
 impl Ruling {
+    /// Adds the result of one of its projections, apart from the violations.
+    pub(super) fn merge(&mut self, part: Ruling) {
+        self.is_unfinished |= part.is_unfinished;
+        self.is_open |= part.is_open;
+        self.is_cut |= part.is_cut;
+        self.doubt = self.doubt.take().or(part.doubt);
+        for side in 0..2 {
+            self.unordered[side] |= part.unordered[side];
+            self.unproven[side] |= part.unproven[side];
+        }
+    }
+
     /// Records that the saga lacks something, and returns whether that is proven.
     pub(super) fn lacks(&mut self, proof: Proof) -> bool {
         self.is_unfinished = true;

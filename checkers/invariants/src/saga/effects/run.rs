@@ -334,7 +334,8 @@ impl Coverage for Run<'_> {
         let is_due = match gap.due {
             Due::Before(action) => case.first(action).is_some_and(|effect| {
                 let previous = self.service(action.step()).previous;
-                let is_seen = self.seen_before.contains(&(effect.saga, action));
+                let is_seen =
+                    effect.item.is_none() && self.seen_before.contains(&(effect.saga, action));
                 self.ended_before(effect.place, read)
                     || is_seen && previous.is_some_and(|op| op.res_rank() < read.inv_rank())
             }),

@@ -21,7 +21,7 @@ use self::marks::Marks;
 use self::owners::{Owner, Owners};
 use self::temporal::{Role, Workflows};
 use self::tree::{Node, NodeIdx, Tree};
-use super::attempt::Attempt;
+use super::attempt::{Attempt, Uncertainty};
 use super::attributes::{Attributes, Draft, Reports};
 use super::clock::Interval;
 use super::log::{Claim, Log, Place, SagaIdx};
@@ -220,7 +220,12 @@ impl Spans {
             (Some(action), _) => attempts.of(span.at, action),
             // The worker may have crashed, or may export its span later.
             (None, Role::Schedule(_)) if !self.workflows.answered.contains(&span.at) => {
-                vec![Evidence { attempt: Attempt::Failed, time: node.time, is_confirmation: false }]
+                vec![Evidence {
+                    attempt: Attempt::Failed,
+                    uncertainty: Uncertainty::Timeout,
+                    time: node.time,
+                    is_confirmation: false,
+                }]
             }
             (None, _) => Vec::new(),
         }
@@ -231,14 +236,17 @@ impl Spans {
         let (mut done, mut precise) = (FxHashSet::default(), FxHashSet::default());
         for (saga, evidence, draft, _) in &effects {
             if evidence.attempt == Attempt::Done && !evidence.is_confirmation {
-                done.insert((*saga, draft.action()));
+                done.insert((*saga, draft.subject()));
             }
             precise.extend(evidence.time.filter(|it| it.start % MILLISECOND != 0).map(|_| *saga));
         }
-        for (saga, Evidence { attempt, time, is_confirmation }, draft, is_batch) in effects {
-            if !is_confirmation || done.insert((saga, draft.action())) {
+        for (saga, Evidence { attempt, uncertainty, time, is_confirmation }, draft, is_batch) in
+            effects
+        {
+            if !is_confirmation || done.insert((saga, draft.subject())) {
                 let time = time.map(|time| unrounded(time, !precise.contains(&saga)));
-                let draft = if is_batch { draft.without_amounts() } else { draft.clone() };
+                let mut draft = if is_batch { draft.without_amounts() } else { draft.clone() };
+                draft.doubt(uncertainty);
                 self.fields.add(draft, saga, attempt, time, log);
             }
         }

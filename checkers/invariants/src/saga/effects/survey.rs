@@ -2,11 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use danso_vocab::Value;
+use danso_vocab::codec::history::field_kind::{FieldKind, Meaning};
 use danso_vocab::codec::history::words;
+use danso_vocab::{Status, Value};
 
-use super::attempt::Attempt;
-use super::meaning::{Meaning, Topic};
 use crate::saga::moment::Moment;
 use crate::saga::table::condition::{ANY, is_blank};
 use crate::saga::table::{Field, SagaTable, scalar};
@@ -23,7 +22,7 @@ const MAX_CHARS: usize = 200;
 /// The rows that have one value in a field.
 pub(super) struct Group {
     pub(super) meaning: Meaning,
-    /// Their numbers, in order; none if the value suggests nothing.
+    /// Their numbers, in order.
     pub(super) rows: Vec<u32>,
 }
 
@@ -32,7 +31,7 @@ pub(super) struct Column {
     pub(super) field: Field,
     /// The words of its name, and of those of the objects around it.
     pub(super) words: Vec<String>,
-    pub(super) topic: Topic,
+    pub(super) kind: FieldKind,
     /// Whether the table reads it, or says to ignore it.
     pub(super) is_used: bool,
     /// Its dates in the rows that have no timestamp, with the numbers of those.
@@ -42,6 +41,8 @@ pub(super) struct Column {
     pub(super) filled: usize,
     /// [`ANY`] stands for those that are too many.
     pub(super) values: BTreeMap<String, Group>,
+    /// Whether it has more values, which suggest no failure.
+    pub(super) has_more: bool,
 }
 
 /// The fields of rows, by their JSON pointers.
@@ -90,7 +91,7 @@ impl Walk<'_> {
         match (self.survey.columns.get_mut(&self.path), value) {
             (Some(column), _) if column.is_used => {}
             (Some(column), Value::Map(entries))
-                if column.topic != Topic::Error && depth < MAX_DEPTH =>
+                if column.kind != FieldKind::Error && depth < MAX_DEPTH =>
             {
                 entries.iter().for_each(|(name, it)| self.field(name, it, depth + 1));
             }
@@ -101,11 +102,11 @@ impl Walk<'_> {
     }
 
     fn discover(&mut self, name: &str, value: &Value, depth: usize) {
-        let topic = Topic::new(&words::split(name));
-        if self.survey.columns.len() >= MANY_FIELDS * if topic <= Topic::Undo { 2 } else { 1 } {
+        let kind = FieldKind::new(&words::split(name));
+        if self.survey.columns.len() >= MANY_FIELDS * if kind <= FieldKind::Undo { 2 } else { 1 } {
             return;
         }
-        let is_plain = depth == 0 && topic != Topic::Position && !name.starts_with('/');
+        let is_plain = depth == 0 && kind != FieldKind::Position && !name.starts_with('/');
         let field = Field::new(if is_plain { name } else { &self.path });
         let effect = &self.table.effect;
         let is_it = |it: &Field| {
@@ -117,12 +118,13 @@ impl Walk<'_> {
         let column = Column {
             field,
             words,
-            topic,
+            kind,
             is_used,
             dates: Vec::new(),
             present: 0,
             filled: 0,
             values,
+            has_more: false,
         };
         self.survey.columns.insert(self.path.clone(), column);
     }
@@ -138,21 +140,22 @@ impl Column {
         }
         self.present += 1;
         self.filled += usize::from(!text.is_empty());
-        if self.topic.is_switch() && date().is_some() {
+        if self.kind.is_switch() && date().is_some() {
             text = ANY;
         }
         if !self.values.contains_key(text) {
-            let mut meaning = self.topic.meaning(text);
-            let is_harmless = matches!(meaning, Meaning::None | Meaning::Attempt(Attempt::Done));
+            let mut meaning = self.kind.meaning(text);
+            let is_harmless = matches!(meaning, Meaning::None | Meaning::Outcome(Status::Ok));
             if is_harmless && self.values.len() >= MAX_VALUES && !text.is_empty() {
+                self.has_more = true;
                 return;
             }
             if self.values.len() >= 2 * MAX_VALUES && !text.is_empty() {
-                (text, meaning) = (ANY, Meaning::Attempt(Attempt::Failed));
+                (text, meaning) = (ANY, Meaning::Outcome(Status::Info));
             }
             self.values.entry(text.to_owned()).or_insert(Group { meaning, rows: Vec::new() });
         }
-        if let Some(group) = self.values.get_mut(text).filter(|it| it.meaning != Meaning::None) {
+        if let Some(group) = self.values.get_mut(text) {
             group.rows.push(row);
         }
     }

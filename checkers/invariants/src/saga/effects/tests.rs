@@ -3,6 +3,7 @@
 mod attempts;
 mod exports;
 mod files;
+mod items;
 mod oracle;
 mod random;
 mod runs;

@@ -8,9 +8,10 @@ mod run;
 use std::collections::BTreeMap;
 
 use danso_vocab::Value;
+use danso_vocab::codec::history::words;
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::attempt::Attempt;
+use super::attempt::{Attempt, Uncertainty};
 use super::attributes::{Attributes, Draft, Reports};
 use super::clock::Interval;
 use super::families::{self, Member};
@@ -146,6 +147,9 @@ impl Histories {
             PREFIXES.iter().find_map(|it| table.action(&format!("{it}{}", task.name)))
         })?;
         let mut draft = self.fields.draft(&row, action, place);
+        draft.doubt(Uncertainty::timeout_if(
+            task.has_timed_out || words::is_timeout(&task.error_type),
+        ));
         // Results are often sentences, and those of compensations words such as `cancelled`.
         let is_prose = task.result.str().is_some_and(|it| action.is_undo || it.contains(' '));
         draft.others.retain(|(name, value)| name == "result" && !value.is_nil() && !is_prose);

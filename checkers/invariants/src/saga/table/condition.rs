@@ -6,8 +6,7 @@ use danso_vocab::codec::json;
 
 use super::field::{Field, scalar};
 
-/// The value that stands for all except empty ones.
-pub(in crate::saga) const ANY: &str = "*";
+pub(in crate::saga) use danso_vocab::codec::history::field_kind::ANY;
 
 /// For each field, the values of which a row must have one.
 pub(in crate::saga) type Condition = Vec<(Field, Vec<String>)>;

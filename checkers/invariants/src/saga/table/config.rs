@@ -107,6 +107,10 @@ pub(super) struct SagaStep {
     #[schemars(example = true)]
     #[serde(default)]
     pub(super) idempotent: bool,
+    /// The field of its rows with an item, such as a line of an order. The step then occurs, and is
+    /// compensated, once for each item.
+    #[schemars(example = &"/sku")]
+    pub(super) item: Option<Scalar>,
 }
 
 /// The fields of a row of `effects`.

@@ -143,6 +143,7 @@ fn step(item: SagaStep, earlier: &[TableStep]) -> Parsed<TableStep> {
         kind,
         optional: item.optional,
         idempotent: item.idempotent,
+        item: item.item.map(|field| Field::new(&field.0)),
     })
 }
 

@@ -5,11 +5,14 @@
 //! carries meaning ([`doubt`]), the file is rejected with the `--field` options to try ([`role`]).
 
 mod doubt;
+pub mod field_kind;
 mod flags;
 mod groups;
 mod names;
+pub mod outcomes;
 mod reason;
 mod role;
+pub mod status;
 mod survey;
 pub mod words;
 

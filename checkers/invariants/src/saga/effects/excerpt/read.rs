@@ -7,7 +7,7 @@ use danso_vocab::{History, Value};
 use super::{ATTEMPTS, EXCERPT_FIELD, Excerpt, FORMAT, OUTCOMES};
 use crate::saga::effects::clock::{Clock, Interval};
 use crate::saga::effects::illustration::illustrate;
-use crate::saga::effects::log::{Claim, Effect, Log, Movement, Place};
+use crate::saga::effects::log::{Claim, Effect, Log, Movement, Place, Uncertainty};
 use crate::saga::effects::resolution::{self, Resolutions};
 use crate::saga::table::{Action, SagaTable, decimal};
 
@@ -60,18 +60,23 @@ impl Excerpt {
                 "this version reads shrunk sagas of format {FORMAT}; upgrade danso"
             ));
         }
-        let actions = |name: &str| -> Result<Vec<Action>, String> {
-            let names =
-                line.get(name).map_or(Some(&[][..]), Value::list).ok_or_else(|| wrong(name))?;
+        let actions = |name: &str, list: Option<&Value>| -> Result<Vec<Action>, String> {
+            let names = list.map_or(Some(&[][..]), Value::list).ok_or_else(|| wrong(name))?;
             names.iter().map(|it| action(table, it.str().ok_or_else(|| wrong(name))?)).collect()
         };
         let flag =
             |name| line.get(name).map_or(Some(false), Value::bool).ok_or_else(|| wrong(name));
+        let steps =
+            |actions: Vec<Action>| actions.iter().fold(0, |mask, action| mask | action.mask());
+        let mut log = Log::default();
+        for group in line.get("same-items").and_then(Value::list).unwrap_or_default() {
+            log.shared_items.insert(steps(actions("same-items", Some(group))?));
+        }
         Ok(Excerpt {
-            log: Log::default(),
+            log,
             places: Vec::new(),
-            absent: actions("absent")?,
-            repeated: actions("may-repeat")?.iter().fold(0, |mask, action| mask | action.mask()),
+            absent: actions("absent", line.get("absent"))?,
+            repeated: steps(actions("may-repeat", line.get("may-repeat"))?),
             is_stuck: flag("stuck")?,
             is_orphan: flag("orphan")?,
             deadline: text(line, "deadline")?.to_owned(),
@@ -104,7 +109,22 @@ impl Excerpt {
             let attempt =
                 ATTEMPTS.iter().find(|it| it.0 == result).ok_or_else(|| wrong("result"))?.1;
             let moves = moves(table, row)?;
-            self.log.add(Effect { saga, action, attempt, time, place, moves, details: None }, None);
+            let item = text(row, "item").ok().map(Into::into);
+            let uncertainty = row.get("cut").map_or(Uncertainty::Error, |_| Uncertainty::Cut);
+            self.log.add(
+                Effect {
+                    saga,
+                    action,
+                    attempt,
+                    uncertainty,
+                    item,
+                    time,
+                    place,
+                    moves,
+                    details: None,
+                },
+                None,
+            );
             action.step()
         };
         resolutions.0[source] = number(row, "resolution")?.unwrap_or(0).max(resolutions.0[source]);

@@ -5,7 +5,8 @@ use danso_vocab::Value;
 use super::{ATTEMPTS, EXCERPT_FIELD, FORMAT, OUTCOMES};
 use crate::saga::effects::case::{Case, Coverage, Due, Gap, Proof};
 use crate::saga::effects::clock::{Interval, number};
-use crate::saga::effects::log::{Effect, Place};
+use crate::saga::effects::items::Items;
+use crate::saga::effects::log::{Effect, Place, Uncertainty};
 use crate::saga::effects::resolution;
 use crate::saga::table::{Action, SagaTable, members};
 
@@ -61,19 +62,21 @@ fn effect(table: &SagaTable, effect: &Effect) -> Vec<(&'static str, Option<Value
     vec![
         ("step", Some(table.name(effect.action).into())),
         ("result", attempt.map(|(name, _)| (*name).into())),
+        ("item", effect.item.as_deref().map(Value::from)),
+        ("cut", effect.is_uncertain(Uncertainty::Cut).then_some(Value::Bool(true))),
         ("moves", (!effect.moves.is_empty()).then(|| object(moves))),
     ]
 }
 
-/// The first line: what the rest of the evidence proves about a saga.
-fn proven(case: &Case<'_>, evidence: &dyn Coverage) -> Value {
-    let (table, clock) = (case.table, &case.log.clock);
+/// The effects that a saga without items is proven to lack.
+fn absent(case: &Case<'_>, evidence: &dyn Coverage) -> Vec<Action> {
+    let table = case.table;
     let gaps = case.gaps(case.claim().map(|(outcome, _)| outcome));
     let is_absent = |action: &Action| {
-        let (action, due) = (*action, Due::AfterRecovery);
+        let (action, step, due) = (*action, &table.steps[action.step()], Due::AfterRecovery);
         let proof = match gaps.iter().find(|gap| gap.action == action) {
             Some(gap) => evidence.proves(case, *gap),
-            None if table.steps[action.step()].optional && case.is_complete() => {
+            None if (step.optional || step.item.is_some()) && case.is_complete() => {
                 evidence.proves_absent(case, action)
             }
             // It becomes necessary if a failed attempt took effect.
@@ -83,17 +86,30 @@ fn proven(case: &Case<'_>, evidence: &dyn Coverage) -> Value {
     };
     let undos = members(table.mask(|step| step.undo.is_some())).map(Action::undo);
     let actions = (0..table.steps.len()).map(Action::forward).chain(undos);
-    let absent = actions.filter(|it| case.first(*it).is_none()).filter(is_absent);
-    let absent: Vec<_> = absent.map(|action| table.name(action)).collect();
-    let repeated = evidence.may_repeat(case).map(|(steps, _)| {
+    let may_lack = |it: &Action| case.first(*it).is_none() || table.steps[it.step()].item.is_some();
+    actions.filter(may_lack).filter(is_absent).collect()
+}
+
+/// The first line: what the rest of the evidence proves about a saga.
+fn proven(case: &Case<'_>, evidence: &dyn Coverage) -> Value {
+    let (table, clock) = (case.table, &case.log.clock);
+    let (items, mut lacking) = (Items::new(table, case.log), Vec::new());
+    items.for_each(case, |projection| lacking.extend(absent(projection, evidence)));
+    lacking.sort_unstable_by_key(|action| (action.is_undo, action.step));
+    lacking.dedup();
+    let absent: Vec<_> = lacking.into_iter().map(|action| table.name(action)).collect();
+    let names = |steps: u32| -> Value {
         members(steps).map(|i| table.steps[i].name.as_str()).collect::<Vec<_>>().into()
-    });
+    };
+    let shared: Vec<Value> = items.shared().map(names).collect();
+    let repeated = evidence.may_repeat(case).map(|(steps, _)| names(steps));
     let stuck = case.open().map(|open| evidence.proves_stuck(case, open));
     let flag = |is_set: bool| is_set.then_some(Value::Bool(true));
     object([
         (EXCERPT_FIELD, Some(FORMAT.into())),
         ("absent", Some(absent.into())),
         ("may-repeat", repeated),
+        ("same-items", (!shared.is_empty()).then(|| shared.into())),
         ("stuck", flag(matches!(stuck, Some(Proof::Yes)))),
         (
             "orphan",

@@ -171,6 +171,8 @@ fn copy_effects(
             saga,
             action,
             attempt,
+            uncertainty: Default::default(),
+            item: None,
             time: None,
             place,
             moves: all.moves(at),

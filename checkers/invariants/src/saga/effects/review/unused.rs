@@ -2,16 +2,18 @@
 //! settings that would use them.
 
 use danso_checkers_common::brief::{brief, joined};
+use danso_vocab::Status;
+use danso_vocab::codec::history::field_kind::{FieldKind, Meaning};
+use danso_vocab::codec::history::outcomes::{MIN_SETTING_ROWS, Suggestion, UnusedField};
 use danso_vocab::codec::history::words;
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::doubts::{Origin, Review};
-use crate::saga::effects::attempt::Attempt;
+use crate::saga::effects::attempt::{self, Attempt};
 use crate::saga::effects::log::{Row, SagaIdx};
-use crate::saga::effects::meaning::{Meaning, Topic};
-use crate::saga::effects::survey::{Column, Group, MAX_VALUES};
+use crate::saga::effects::survey::{Column, MAX_VALUES};
 use crate::saga::table::condition::{ANY, Condition, key, quoted, setting};
-use crate::saga::table::{Field, Reported, SagaOutcome, SagaTable};
+use crate::saga::table::{Action, Field, Reported, SagaOutcome, SagaTable};
 
 /// The number of unused fields that a verdict names.
 const MAX_LISTED: usize = 8;
@@ -23,6 +25,10 @@ struct Entry<'c> {
     text: &'c str,
     rows: Vec<&'c Row>,
     attempt: Attempt,
+    /// Whether the other values may be the ones that mark failures.
+    is_guess: bool,
+    /// Whether it is a truth value of a boolean field that no condition names.
+    is_flag: bool,
     /// Whether it suggests a compensation in rows that were read as steps.
     is_undo: bool,
 }
@@ -38,30 +44,34 @@ struct Proposal<'c> {
     failed: Condition,
     fields: Vec<&'c Field>,
     example: Option<String>,
-    failed_rows: FxHashSet<u32>,
+    failed_rows: FxHashSet<*const Row>,
     sagas: Vec<SagaIdx>,
 }
 
 pub(super) fn review(review: &mut Review<'_>) {
     let (fields, survey) = (&review.table.effect, &review.log.reading.survey);
     let mut columns: Vec<&Column> = survey.columns.values().filter(|it| it.filled > 0).collect();
-    columns.sort_by_key(|column| column.topic);
+    columns.sort_by_key(|column| column.kind);
     let mut sizes = FxHashMap::<SagaIdx, usize>::default();
     review.log.reading.rows.iter().for_each(|row| *sizes.entry(row.saga).or_default() += 1);
+    let mut totals = FxHashMap::<Action, u64>::default();
+    let done = review.log.reading.rows.iter().filter(|row| row.is_done);
+    done.for_each(|row| *totals.entry(row.action).or_default() += 1);
     let (mut proposal, mut names, mut has_status) = (Proposal::default(), Vec::new(), false);
     for column in columns {
         let is_outcome = review.origin == Origin::Files && fields.outcome.is(&column.field);
         let is_named = fields.condition_fields().any(|field| field.is(&column.field));
-        let mut entries = entries(review, column);
+        let mut entries = entries(review, column, &totals);
         entries.retain(|it| {
             !is_outcome || !it.text.is_empty() && !review.table.outcomes.contains_key(it.text)
         });
         // The error of an earlier attempt stays in a row whose status has changed.
         let is_stale = has_status && column.words.iter().any(|it| it == "last" || it == "previous");
-        if !is_named && is_about_sagas(review, column, &entries, &sizes) {
+        let is_flag = entries.iter().any(|it| it.is_flag) && !is_outcome;
+        if !is_named && !is_flag && is_about_sagas(review, column, &entries, &sizes) {
             ask_for_outcomes(review, column, &entries);
-        } else if !is_stale {
-            has_status |= column.topic <= Topic::Success;
+        } else if !is_stale || is_flag {
+            has_status |= column.kind <= FieldKind::Success;
             proposal.add(review, column, &entries);
         }
         if !is_outcome && !is_named && !proposal.fields.iter().any(|it| it.is(&column.field)) {
@@ -79,24 +89,64 @@ pub(super) fn review(review: &mut Review<'_>) {
     }
 }
 
-fn entries<'c>(review: &Review<'c>, column: &'c Column) -> Vec<Entry<'c>> {
-    let (table, all) = (review.table, &review.log.reading.rows);
-    let rows = |group: &Group| group.rows.iter().map(|at| &all[*at as usize]).collect::<Vec<_>>();
-    let sagas = |group: &Group| rows(group).iter().map(|it| it.saga).collect::<FxHashSet<_>>();
-    let groups = || column.values.iter().filter(|(text, _)| !text.is_empty());
-    let has_success = groups().any(|(_, it)| it.meaning == Meaning::Attempt(Attempt::Done));
-    let most_common = groups()
-        .filter(|(_, it)| matches!(it.meaning, Meaning::Unknown | Meaning::Flag))
-        .max_by_key(|(text, it)| (it.rows.len(), words::truth(text)));
-    // Amounts can look like HTTP statuses, and the states of a country are no statuses either.
-    let has_amounts = column.topic == Topic::Position
-        && !column.values.keys().any(|it| matches!(it.as_str(), "200" | "201" | "202" | "204"));
-    let has_places = column.words.last().is_some_and(|it| it == "state")
-        && groups().all(|(text, _)| text.len() == 2 && text != "KO");
-    let has_flags = groups().all(|(_, it)| it.meaning == Meaning::Flag);
-    let entry = |(text, group): (&'c String, &'c Group)| {
-        let rows = rows(group);
-        let is_usual = most_common.is_some_and(|(usual, _)| usual == text) && !has_success;
+/// What the values of a field suggest, by the rules that histories have too.
+fn suggestions(
+    review: &Review<'_>,
+    column: &Column,
+    groups: &[(&str, Vec<&Row>)],
+    totals: &FxHashMap<Action, u64>,
+) -> (Vec<Suggestion>, bool) {
+    let mut filled = FxHashMap::<Action, u64>::default();
+    let rows = groups.iter().filter(|(text, _)| !text.is_empty()).flat_map(|(_, rows)| rows);
+    rows.filter(|row| row.is_done).for_each(|row| *filled.entry(row.action).or_default() += 1);
+    let done = |rows: &[&Row]| rows.iter().filter(|row| row.is_done).count() as u64;
+    let is_sparse = column.filled < review.log.reading.rows.len();
+    let field = UnusedField {
+        path: &column.field.name(),
+        values: groups.iter().map(|(text, rows)| (*text, done(rows))).collect(),
+        has_more: column.has_more,
+        is_sparse,
+        is_partial: !column.has_more && filled.iter().any(|(action, with)| *with < totals[action]),
+        may_be_setting: !is_sparse || filled.values().all(|with| *with >= MIN_SETTING_ROWS),
+        has_effects: true,
+        is_stated: !review.table.effect.done.is_empty(),
+    };
+    (field.suggestions(column.kind), field.is_boolean())
+}
+
+/// The values of a field with their rows. A row that lacks a boolean field has the empty one.
+fn groups<'c>(column: &'c Column, all: &'c [Row]) -> Vec<(&'c str, Vec<&'c Row>)> {
+    let rows = |numbers: &[u32]| numbers.iter().map(|at| &all[*at as usize]).collect::<Vec<_>>();
+    let mut groups: Vec<_> =
+        column.values.iter().map(|(text, it)| (&**text, rows(&it.rows))).collect();
+    if column.values.keys().all(|text| words::truth(text) == Some(true)) {
+        let present: FxHashSet<u32> =
+            column.values.values().flat_map(|it| &it.rows).copied().collect();
+        let actions: FxHashSet<Action> =
+            present.iter().map(|at| all[*at as usize].action).collect();
+        let lacking = (0..)
+            .zip(all)
+            .filter(|(at, row)| actions.contains(&row.action) && !present.contains(at));
+        let lacking: Vec<&Row> = lacking.map(|(_, row)| row).collect();
+        groups.extend((!lacking.is_empty()).then_some(("", lacking)));
+    }
+    groups
+}
+
+/// `totals` has the number of rows of each action that count as done.
+fn entries<'c>(
+    review: &Review<'c>,
+    column: &'c Column,
+    totals: &FxHashMap<Action, u64>,
+) -> Vec<Entry<'c>> {
+    let (table, groups) = (review.table, groups(column, &review.log.reading.rows));
+    let (suggestions, is_boolean) = suggestions(review, column, &groups, totals);
+    let is_named = table.effect.condition_fields().any(|field| field.is(&column.field));
+    let meaning = |text: &str| column.values.get(text).map_or(Meaning::None, |it| it.meaning);
+    let has_success = groups
+        .iter()
+        .any(|(text, _)| !text.is_empty() && meaning(text) == Meaning::Outcome(Status::Ok));
+    let entry = |((text, rows), suggestion): ((&'c str, Vec<&'c Row>), Suggestion)| {
         let stem =
             text.get(..STEM).map(str::to_lowercase).filter(|_| words::split(text).len() == 1);
         let actions: FxHashSet<_> = rows.iter().map(|row| row.action).collect();
@@ -105,36 +155,25 @@ fn entries<'c>(review: &Review<'c>, column: &'c Column) -> Vec<Entry<'c>> {
                 && !text.to_lowercase().ends_with("ing")
                 && actions.iter().all(|it| table.name(*it).to_lowercase().contains(&stem))
         });
-        // A flag that changes within a saga, and only in those that do not complete.
-        let marks_aborts = || {
-            let (own, usual) =
-                (sagas(group), most_common.map(|it| sagas(it.1)).unwrap_or_default());
-            let is_troubled = |saga: &SagaIdx| {
-                let case = review.case(*saga);
-                !case.is_complete() || case.has_repeats() || case.saga.aborted.is_some()
-            };
-            !own.is_disjoint(&usual)
-                && (column.topic == Topic::Position || own.iter().all(is_troubled))
-        };
-        let attempt = match group.meaning {
-            _ if repeats_step || has_places => Attempt::Done,
-            _ if has_amounts && words::http_status(text).is_some() => Attempt::Done,
-            Meaning::Attempt(attempt) | Meaning::Undo(attempt) => attempt,
-            Meaning::Unknown
-                if !is_usual && (column.topic != Topic::Code || groups().count() <= 4) =>
-            {
-                Attempt::Failed
-            }
-            Meaning::Flag if has_flags && !is_usual && marks_aborts() => Attempt::Failed,
-            Meaning::Unknown | Meaning::Flag | Meaning::None => Attempt::Done,
-        };
-        let is_undo = matches!(group.meaning, Meaning::Undo(_))
+        let is_undo = matches!(meaning(text), Meaning::Undo(_))
             && !repeats_step
             && !(column.words.iter().any(|it| it == "next") && table.action(text).is_some())
             && actions.iter().any(|action| !action.is_undo);
-        Entry { text, rows, attempt, is_undo }
+        let attempt = match meaning(text) {
+            _ if repeats_step || is_boolean && (is_named || is_undo) => Attempt::Done,
+            Meaning::Outcome(outcome) if text == ANY => outcome.into(),
+            _ => suggestion.outcome.into(),
+        };
+        Entry {
+            text,
+            rows,
+            attempt,
+            is_guess: suggestion.is_guess,
+            is_flag: is_boolean && !is_named,
+            is_undo,
+        }
     };
-    column.values.iter().map(entry).collect()
+    groups.into_iter().zip(suggestions).map(entry).collect()
 }
 
 /// Whether a field has the status of whole sagas: each has one value in all its rows, and the name,
@@ -146,7 +185,7 @@ fn is_about_sagas(
     sizes: &FxHashMap<SagaIdx, usize>,
 ) -> bool {
     let table = review.table;
-    if column.topic != Topic::Status {
+    if column.kind != FieldKind::Status {
         return false;
     }
     let mut owners = words::split(&table.effect.saga.name());
@@ -170,11 +209,11 @@ fn is_about_sagas(
 pub(super) fn likely_outcome(table: &SagaTable, word: &str) -> Reported {
     let known = table.outcomes.iter().find(|(known, _)| known.eq_ignore_ascii_case(word));
     let plain = words::plain(word);
-    known.map(|(_, meaning)| *meaning).unwrap_or_else(|| match Topic::Status.meaning(word) {
+    known.map(|(_, meaning)| *meaning).unwrap_or_else(|| match FieldKind::Status.meaning(word) {
         _ if plain.ends_with("ing") || matches!(&*plain, "started" | "inprogress" | "new" | "") => {
             Reported::Open
         }
-        Meaning::Attempt(Attempt::Done) | Meaning::Unknown => Reported::Committed,
+        Meaning::Outcome(Status::Ok) | Meaning::Unknown => Reported::Committed,
         _ => Reported::Aborted,
     })
 }
@@ -241,16 +280,15 @@ impl<'c> Proposal<'c> {
             })
         };
         let is_undo = |it: &Entry<'_>| it.is_undo && !is_given(it);
-        let is_failed = |it: &Entry<'_>| it.attempt != Attempt::Done && fields.done.is_empty();
+        let is_failed =
+            |it: &Entry<'_>| it.attempt != Attempt::Done && (it.is_flag || fields.done.is_empty());
         let Some(first) = entries.iter().find(|it| is_undo(it) || is_failed(it)) else { return };
         self.fields.push(&column.field);
         let doubtful =
             || entries.iter().filter(|it| is_undo(it) || is_failed(it)).flat_map(|it| &it.rows);
         self.sagas.extend(doubtful().map(|row| row.saga));
         // The more common of two unknown words may be the one for failure.
-        let unknown = entries.iter().filter(|it| {
-            matches!(column.values[it.text].meaning, Meaning::Unknown | Meaning::Flag)
-        });
+        let unknown = entries.iter().filter(|it| it.is_guess);
         self.sagas.extend(unknown.flat_map(|it| &it.rows).map(|row| row.saga));
         let undo_rows: FxHashSet<_> = entries
             .iter()
@@ -273,24 +311,31 @@ impl<'c> Proposal<'c> {
         }
         let known = self.failed_rows.len();
         self.failed_rows.extend(
-            entries.iter().filter(|it| is_failed(it)).flat_map(|it| &column.values[it.text].rows),
+            entries
+                .iter()
+                .filter(|it| is_failed(it))
+                .flat_map(|it| &it.rows)
+                .map(|row| std::ptr::from_ref(*row)),
         );
         if self.failed_rows.len() > known {
             let mut done = condition(&|it| !is_failed(it) && !is_whole(it))
                 .pop()
                 .map_or(Vec::new(), |it| it.1);
-            if done.len() >= MAX_VALUES / 2 && column.topic != Topic::Status {
+            if done.len() >= MAX_VALUES / 2 && column.kind != FieldKind::Status {
                 // Free text has no list of values for success.
                 self.refused = condition(&is_failed);
             } else {
-                done.extend((column.present < all.len()).then(String::new));
+                let is_absent =
+                    column.present < all.len() && entries.iter().all(|it| !it.text.is_empty());
+                done.extend(is_absent.then(String::new));
                 done.extend(done.is_empty().then(|| usual_success(column, first.text).to_owned()));
                 self.done.push((column.field.clone(), done));
             }
             if self.failed.is_empty() && self.refused.is_empty() {
                 self.refused = condition(&|it| it.attempt == Attempt::Refused);
-                let is_timeout = |it: &Entry<'_>| it.text.to_lowercase().contains("time");
-                self.failed = condition(&|it| is_failed(it) && !is_timeout(it));
+                self.failed = condition(&|it| {
+                    is_failed(it) && !attempt::is_timeout(&column.field.name(), it.text)
+                });
             }
         }
         self.example.get_or_insert_with(|| {
@@ -307,7 +352,7 @@ impl<'c> Proposal<'c> {
                 all.iter().filter(|row| sagas.contains(&row.saga)).count() == first.rows.len();
             let or = match is_constant
                 && first.rows.len() > sagas.len()
-                && column.topic == Topic::Status
+                && column.kind == FieldKind::Status
                 && review.origin == Origin::Files
             {
                 true => format!(
@@ -351,10 +396,10 @@ impl<'c> Proposal<'c> {
 
 /// A value for success, where all rows have one like `failure`.
 fn usual_success(column: &Column, failure: &str) -> &'static str {
-    match (column.topic, words::truth(failure)) {
+    match (column.kind, words::truth(failure)) {
         (_, Some(true)) => "false",
         (_, Some(false)) => "true",
-        (Topic::Error, _) => "",
+        (FieldKind::Error, _) => "",
         _ if words::http_status(failure).is_some() => "200",
         _ => "ok",
     }

@@ -9,14 +9,15 @@ use rustc_hash::FxHashSet;
 
 use super::span::SpanKind;
 use super::tree::{NodeIdx, TraceIdx, Tree, bit};
-use crate::saga::effects::attempt::Attempt;
+use crate::saga::effects::attempt::{Attempt, Uncertainty};
 use crate::saga::effects::clock::Interval;
-use crate::saga::table::{Action, SagaTable};
+use crate::saga::table::{Action, Export, SagaTable};
 
 /// One attempt of a step or compensation.
 #[derive(Clone, Copy)]
 pub(super) struct Evidence {
     pub(super) attempt: Attempt,
+    pub(super) uncertainty: Uncertainty,
     pub(super) time: Option<Interval>,
     /// Whether `effect.done` accepts its failing status, which then confirms an earlier effect.
     pub(super) is_confirmation: bool,
@@ -41,8 +42,12 @@ pub(super) struct Attempts<'a> {
     unanswered: FxHashSet<(TraceIdx, u64)>,
     /// The targets of requests to a coordinator.
     coordinators: FxHashSet<u64>,
-    /// The actions that have a span whose result is in the spans inside it.
-    wrapped: u64,
+    /// The number of spans of the same action around each span.
+    depth: IndexVec<NodeIdx, u32>,
+    /// The actions and depths of the spans whose results are in the spans inside them.
+    wrapped: FxHashSet<(Action, u32)>,
+    /// Whether the export has every span.
+    is_complete: bool,
     /// From the first end to the last start: a span outside of this may have been cut by the export.
     uncut: Option<Interval>,
 }
@@ -56,7 +61,12 @@ impl<'a> Attempts<'a> {
             node.action.is_some() || node.marks.is_request || node.kind != SpanKind::Internal
         };
         let (mut outer, mut inside) = (tree.table(None), tree.table(Inside::default()));
+        let (mut depth, mut step) = (tree.table(0), tree.table(None::<NodeIdx>));
         for &(at, parent) in &order {
+            step[at] =
+                parent.and_then(|it| if nodes[it].action.is_some() { Some(it) } else { step[it] });
+            let same = step[at].filter(|it| nodes[*it].action == nodes[at].action);
+            depth[at] = same.map_or(0, |it| depth[it] + 1);
             outer[at] = parent.and_then(|it| if is_part(it) { Some(it) } else { outer[it] });
         }
         // A consumer is inside the producer that it links to, which the second pass carries upwards.
@@ -79,7 +89,7 @@ impl<'a> Attempts<'a> {
             .collect();
         let parts = Rows::new(nodes.len(), pairs.iter().copied());
         let (mut unanswered, mut coordinators, mut wrapped) =
-            (FxHashSet::default(), FxHashSet::default(), 0);
+            (FxHashSet::default(), FxHashSet::default(), FxHashSet::default());
         for (at, node) in nodes.iter_enumerated() {
             let (marks, own) = (node.marks, node.action.map_or(0, bit));
             if marks.is_request && marks.attempt() == Attempt::Failed && parts.of(at).is_empty() {
@@ -91,13 +101,26 @@ impl<'a> Attempts<'a> {
             if inside[at].actions & own != 0
                 || parts.of(at).iter().any(|it| nodes[*it].marks.is_request)
             {
-                wrapped |= own;
+                wrapped.extend(node.action.map(|action| (action, depth[at])));
             }
         }
         let times = || nodes.iter().filter_map(|node| node.time).filter(|_| !is_torn);
         let uncut = times().map(|it| it.end).min().zip(times().map(|it| it.start).max());
         let uncut = uncut.map(|(start, end)| Interval { start, end });
-        Attempts { tree, table, inside, outer, parts, unanswered, coordinators, wrapped, uncut }
+        let is_complete = table.export == Some(Export::Complete) && !is_torn;
+        Attempts {
+            tree,
+            table,
+            inside,
+            outer,
+            parts,
+            unanswered,
+            coordinators,
+            depth,
+            wrapped,
+            is_complete,
+            uncut,
+        }
     }
 
     /// The attempts that the span of an action adds to those of the spans inside it.
@@ -129,7 +152,10 @@ impl<'a> Attempts<'a> {
         let node = &self.tree.nodes[top];
         let is_inside =
             node.time.zip(self.uncut).is_some_and(|(time, uncut)| time.start >= uncut.start);
-        is_inside && node.parent_id.is_none() && node.links.is_empty() && node.action.is_none()
+        (is_inside || self.is_complete)
+            && node.parent_id.is_none()
+            && node.links.is_empty()
+            && node.action.is_none()
     }
 
     /// What a span proves alone.
@@ -141,7 +167,8 @@ impl<'a> Attempts<'a> {
             attempt => attempt,
         };
         let is_confirmation = attempt == Attempt::Done && marks.response == Some(Attempt::Refused);
-        Evidence { attempt, time, is_confirmation }
+        let uncertainty = Uncertainty::timeout_if(marks.has_timed_out);
+        Evidence { attempt, uncertainty, time, is_confirmation }
     }
 
     /// A client that got no definite response has the attempts of its servers.
@@ -201,8 +228,12 @@ impl<'a> Attempts<'a> {
             })
             .collect();
         if marks.declared.is_some() || results.is_empty() {
-            return if marks.is_unset() && self.may_be_cut(at, action) { failed } else { own };
+            let is_cut = marks.is_unset() && self.may_be_cut(at, action);
+            return if is_cut { Evidence { uncertainty: Uncertainty::Cut, ..failed } } else { own };
         }
+        let uncertainty =
+            results.iter().map(|(_, it)| it.uncertainty).fold(own.uncertainty, Ord::max);
+        let failed = Evidence { uncertainty, ..failed };
         if results.iter().all(|(_, it)| it.attempt == Attempt::Refused) {
             // A query of a database or a message may be the effect.
             let has_other_parts = self.parts.of(at).iter().any(|it| !nodes[*it].marks.is_request);
@@ -228,12 +259,15 @@ impl<'a> Attempts<'a> {
 
     /// Whether the export may lack the inner span that has the result.
     fn may_be_cut(&self, at: NodeIdx, action: Action) -> bool {
-        let Some(time) = self.tree.nodes[at].time else { return false };
+        let Some(time) = self.tree.nodes[at].time.filter(|_| !self.is_complete) else {
+            return false;
+        };
         let is_first = self.uncut.is_some_and(|uncut| time.start < uncut.start);
         let is_last = self.uncut.is_none_or(|uncut| time.end >= uncut.end);
         let follows = action.is_undo || self.table.steps[action.step()].needs != 0;
-        self.wrapped & bit(action) != 0 && (is_first || is_last)
-            || self.wrapped != 0 && is_first && follows
+        let depth = self.depth[at];
+        self.wrapped.contains(&(action, depth)) && (is_first || is_last)
+            || is_first && follows && self.wrapped.iter().any(|(_, other)| *other == depth)
     }
 
     /// Whether it is in the handler of a request for this step alone, which was refused.

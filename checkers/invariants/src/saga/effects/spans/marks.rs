@@ -3,12 +3,12 @@
 use std::hash::BuildHasher;
 
 use danso_vocab::Value;
+use danso_vocab::codec::history::{status, words};
 use rustc_hash::FxBuildHasher;
 
 use super::span::{SpanKind, TraceSpan};
 use crate::saga::effects::attempt::Attempt;
 use crate::saga::effects::attributes::Attributes;
-use crate::saga::effects::status;
 use crate::saga::table::scalar;
 
 const HTTP_STATUS: [&str; 2] = ["http.response.status_code", "http.status_code"];
@@ -33,6 +33,8 @@ pub(super) struct Marks {
     /// What `effect.done` and `effect.refused` say, if it has their attributes.
     pub(super) declared: Option<Attempt>,
     pub(super) has_error: bool,
+    /// Whether its code or its error says that it stopped waiting.
+    pub(super) has_timed_out: bool,
     pub(super) is_ok: bool,
     /// Whether it is one side of an HTTP request or a remote procedure call.
     pub(super) is_request: bool,
@@ -60,7 +62,7 @@ impl Marks {
         });
         // gRPC sends its errors with the HTTP status 200.
         let response = rpc.map(|it| it.map(status::grpc)).or(http.map(|it| it.map(status::http)));
-        let response = response.map(|it| it.unwrap_or(Attempt::Failed));
+        let response = response.map(|it| it.map_or(Attempt::Failed, Attempt::from));
         // The error status of a client only repeats the code that `effect.done` accepts.
         let is_accepted = response.is_some_and(|it| it != Attempt::Done)
             && HTTP_STATUS.iter().chain(&RPC_STATUS).any(|name| fields.decides_by(name));
@@ -73,6 +75,9 @@ impl Marks {
             response,
             declared: declared.filter(|it| *it != Attempt::Done || !new.span.failed || is_accepted),
             has_error: new.span.failed || has_exception && !new.is_ok,
+            has_timed_out: rpc.flatten().is_some_and(status::is_grpc_timeout)
+                || http.flatten().is_some_and(status::is_http_timeout)
+                || (new.span.failed || has_exception) && error_is_timeout(new),
             is_ok: new.is_ok,
             is_request: response.is_some()
                 || new.kind != SpanKind::Internal && (method.is_some() || system.is_some()),
@@ -96,6 +101,24 @@ impl Marks {
     pub(super) fn is_unset(self) -> bool {
         self.response.is_none() && self.declared.is_none() && !self.has_error && !self.is_ok
     }
+}
+
+/// Whether the description of its status, an error or an exception names a timeout.
+fn error_is_timeout(new: &TraceSpan) -> bool {
+    let attributes = ERRORS.iter().chain(&["otel.status_description"]);
+    let parts =
+        ["status", "events", "logs", "annotations"].iter().filter_map(|it| new.record.get(it));
+    let mut values: Vec<&Value> =
+        attributes.filter_map(|it| new.span.attributes.get(it)).chain(parts).collect();
+    while let Some(value) = values.pop() {
+        // The further lines of a stack trace quote code, such as `timeout=5`.
+        if value.str().and_then(|text| text.lines().next()).is_some_and(words::is_timeout) {
+            return true;
+        }
+        values.extend(value.list().into_iter().flatten());
+        values.extend(value.map().into_iter().flat_map(|map| map.values()));
+    }
+    false
 }
 
 fn is_set(value: &Value) -> bool {

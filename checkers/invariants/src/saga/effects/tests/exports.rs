@@ -66,7 +66,8 @@ fn the_proposed_settings_decide_failed_attempts() {
     ] {
         let text = export(column, values, "hold free! aborted");
         let mut effect = proposed(&check("", &text), "; set");
-        expect(&check(&effect, &export(column, values, "hold pay! free aborted")), "valid", "");
+        let verdict = if values[1] == "timeout" { "unknown" } else { "valid" };
+        expect(&check(&effect, &export(column, values, "hold pay! free aborted")), verdict, "");
         if !is_refusal {
             effect = format!("{effect}, {}", proposed(&check(&effect, &text), "take effect, set"));
         }
@@ -80,7 +81,7 @@ fn the_proposed_settings_decide_failed_attempts() {
 fn harmless_fields_are_only_named() {
     for (column, values) in [
         ("host", ["web-1", "error-2"]),
-        ("is_vip", ["true", "false"]),
+        ("is_vip", ["true", "true"]),
         ("attempt", ["1", "0"]),
         ("amount", ["200", "500"]),
         ("state", ["OK", "CA"]),

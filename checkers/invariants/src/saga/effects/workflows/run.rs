@@ -46,6 +46,8 @@ pub struct WorkflowTask {
     pub is_completed: bool,
     /// Whether there were earlier attempts.
     pub was_retried: bool,
+    /// Whether an attempt timed out.
+    pub has_timed_out: bool,
     /// Its first argument.
     pub input: Value,
     /// What it returned.

@@ -1,12 +1,11 @@
 //! What the name and the values of an unused field suggest. This only decides whether to ask the
 //! user, and which setting to propose.
 
-use danso_vocab::codec::history::words;
+use super::{status, words};
+use crate::Status;
 
-use super::attempt::Attempt;
-use super::status;
-use crate::saga::table::condition::ANY;
-
+/// Stands for a value that is not empty, and whose text does not matter.
+pub const ANY: &str = "*";
 const SUCCESSES: &str = "complete finished executed confirmed approved processed passed pass \
     succeed fulfilled settled";
 const REFUSALS: &str = "refused rejected declined denied forbidden unauthorized insufficient \
@@ -34,10 +33,12 @@ fn is_undo(word: &str) -> bool {
 
 /// What the name of a field suggests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Topic {
+pub enum FieldKind {
+    /// It has a word or a code for the outcome.
     Status,
     /// It is set if the step succeeded.
     Success,
+    /// It has a gRPC status.
     Grpc,
     /// It may be an outcome, but also a product's code or a booking's number.
     Code,
@@ -47,99 +48,112 @@ pub(super) enum Topic {
     Undo,
     /// A cell without a name.
     Position,
+    /// Its name suggests nothing.
     Other,
+    /// It describes the request, so words in it are not outcomes.
     Harmless,
 }
 
 /// What a value suggests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Meaning {
-    Attempt(Attempt),
+pub enum Meaning {
+    /// The request had this outcome.
+    Outcome(Status),
     /// The row is that of a compensation.
-    Undo(Attempt),
+    Undo(Status),
     /// A word of a status that is not known.
     Unknown,
-    /// A truth value in a field whose name suggests nothing.
-    Flag,
+    /// It suggests nothing.
     None,
 }
 
-impl Topic {
-    /// The topic of the field with these words in its own name.
-    pub(super) fn new(name: &[String]) -> Topic {
+impl FieldKind {
+    /// The kind of the field with these words in its own name.
+    pub fn new(name: &[String]) -> FieldKind {
         let has = |list: &str| name.iter().any(|word| is_in(list, word));
         let ends = |list: &str| name.last().is_some_and(|word| is_in(list, word));
         let is_alone = name.len() == 1;
         match () {
-            () if is_alone && name[0].parse::<usize>().is_ok() => Topic::Position,
-            () if has("grpc rpc") && has("status code") => Topic::Grpc,
-            () if has(HARMLESS_NAMES) && !ends("status result outcome error") => Topic::Harmless,
+            () if is_alone && name[0].parse::<usize>().is_ok() => FieldKind::Position,
+            () if has("grpc rpc") && has("status code") => FieldKind::Grpc,
+            () if has(HARMLESS_NAMES) && !ends("status result outcome error") => {
+                FieldKind::Harmless
+            }
             () if has(
                 "error errors err errno errmsg exception failure failed fault stacktrace traceback",
             ) || has("rejected refused declined skipped timedout timed") =>
             {
-                Topic::Error
+                FieldKind::Error
             }
             () if has("status statuscode state outcome verdict disposition")
                 && !ends("at time message text") =>
             {
-                Topic::Status
+                FieldKind::Status
             }
             () if name
                 .iter()
                 .any(|word| is_undo(word) || is_in("rolled cancelled canceled", word)) =>
             {
-                if has("needs can has requires") { Topic::Harmless } else { Topic::Undo }
+                if has("needs can has requires") { FieldKind::Harmless } else { FieldKind::Undo }
             }
             () if has(
                 "ok success succeeded successful done completed applied committed acked accepted",
             ) || has(SUCCESSES) =>
             {
-                Topic::Success
+                FieldKind::Success
             }
             () if ends("result rc http response exitcode returncode")
                 || ends("code") && (is_alone || has("http exit return response result")) =>
             {
-                Topic::Code
+                FieldKind::Code
             }
-            () => Topic::Other,
+            () => FieldKind::Other,
         }
     }
 
     /// Whether it only matters that such a field is set.
-    pub(super) fn is_switch(self) -> bool {
-        matches!(self, Topic::Success | Topic::Error | Topic::Undo)
+    pub fn is_switch(self) -> bool {
+        matches!(self, FieldKind::Success | FieldKind::Error | FieldKind::Undo)
     }
 
     /// What this text suggests in such a field. It is empty if the field is.
-    pub(super) fn meaning(self, text: &str) -> Meaning {
-        let done_if =
-            |is_done| Meaning::Attempt(if is_done { Attempt::Done } else { Attempt::Failed });
+    pub fn meaning(self, text: &str) -> Meaning {
+        let done_if = |is_done| Meaning::Outcome(if is_done { Status::Ok } else { Status::Info });
         let (truth, number) = (words::truth(text), text.trim_end_matches(".0").parse::<i64>().ok());
         match (self, words::http_status(text), number) {
-            (Topic::Harmless, ..) => Meaning::None,
-            (Topic::Error, ..) => done_if(truth == Some(false) || words::reports_no_error(text)),
-            (Topic::Success | Topic::Status, ..) if text.is_empty() => done_if(false),
-            (Topic::Success, ..) => truth.map(done_if).or(self.word(text)).unwrap_or(done_if(true)),
-            (Topic::Undo, ..) if truth == Some(true) || text == ANY => Meaning::Undo(Attempt::Done),
-            (Topic::Undo, ..) => Meaning::None,
-            (Topic::Grpc, _, Some(code)) => Meaning::Attempt(status::grpc(code)),
-            (Topic::Status | Topic::Code | Topic::Position, Some(code), _) => {
-                Meaning::Attempt(status::http(code.into()))
+            (FieldKind::Harmless, ..) => Meaning::None,
+            (FieldKind::Error, ..) => {
+                done_if(truth == Some(false) || words::reports_no_error(text))
+            }
+            (FieldKind::Success | FieldKind::Status, ..) if text.is_empty() => done_if(false),
+            (FieldKind::Success, ..) => {
+                truth.map(done_if).or(self.word(text)).unwrap_or(done_if(true))
+            }
+            (FieldKind::Undo, ..) if truth == Some(true) || text == ANY => {
+                Meaning::Undo(Status::Ok)
+            }
+            (FieldKind::Undo, ..) => Meaning::None,
+            (FieldKind::Grpc, _, Some(code)) => Meaning::Outcome(status::grpc(code)),
+            (FieldKind::Status | FieldKind::Code | FieldKind::Position, Some(code), _) => {
+                Meaning::Outcome(status::http(code.into()))
             }
             (_, Some(code), _) if text.starts_with("HTTP") => {
-                Meaning::Attempt(status::http(code.into()))
+                Meaning::Outcome(status::http(code.into()))
             }
-            (Topic::Status, _, Some(_)) | (Topic::Code, _, Some(-128..100)) => Meaning::Unknown,
-            (Topic::Status | Topic::Code, ..) if truth.is_some() => done_if(truth == Some(true)),
-            _ if truth.is_some() => Meaning::Flag,
-            (Topic::Status, ..) => self.word(text).unwrap_or(Meaning::Unknown),
+            (FieldKind::Status, _, Some(_)) | (FieldKind::Code, _, Some(-128..100)) => {
+                Meaning::Unknown
+            }
+            (FieldKind::Status | FieldKind::Code, ..) if truth.is_some() => {
+                done_if(truth == Some(true))
+            }
+            _ if truth.is_some() => Meaning::None,
+            (FieldKind::Status, ..) => self.word(text).unwrap_or(Meaning::Unknown),
             _ => self.word(text).unwrap_or(Meaning::None),
         }
     }
 
     fn word(self, text: &str) -> Option<Meaning> {
-        let is_status = self <= Topic::Code;
+        let is_status = self <= FieldKind::Code;
         // Ids, numbers and dates make up most values.
         if !is_status && text.bytes().filter(u8::is_ascii_digit).count() * 3 > text.len() {
             return None;
@@ -148,9 +162,9 @@ impl Topic {
         let (whole, is_short) = (parts.concat(), parts.len() <= 3);
         parts.push(whole.clone());
         let has = |list: &str| parts.iter().any(|word| is_in(list, word));
-        let attempt = match status::grpc_code(text).filter(|_| is_status && whole != "aborted") {
+        let outcome = match status::grpc_code(text).filter(|_| is_status && whole != "aborted") {
             Some(code) => Some(status::grpc(code)),
-            None if has(REFUSALS) && is_short && !has("connection") => Some(Attempt::Refused),
+            None if has(REFUSALS) && is_short && !has("connection") => Some(Status::Fail),
             None if has(FAILURES)
                 || has(REFUSALS)
                 || words::reports_failure(text)
@@ -158,18 +172,18 @@ impl Topic {
                 || is_status
                     && (words::mentions_failure(text) && !is_undo(&whole) || has("not")) =>
             {
-                Some(Attempt::Failed)
+                Some(Status::Info)
             }
             None if has(SUCCESSES) || parts.iter().any(|word| words::is_success(word)) => {
-                Some(Attempt::Done)
+                Some(Status::Ok)
             }
             None => None,
         };
         // `refundable` and `compensatable` describe a step.
         match is_short && !whole.ends_with("ble") && parts.iter().any(|word| is_undo(word)) {
-            true if whole.ends_with("ing") => Some(Meaning::Undo(Attempt::Failed)),
-            true => Some(Meaning::Undo(attempt.unwrap_or(Attempt::Done))),
-            false => attempt.map(Meaning::Attempt),
+            true if whole.ends_with("ing") => Some(Meaning::Undo(Status::Info)),
+            true => Some(Meaning::Undo(outcome.unwrap_or(Status::Ok))),
+            false => outcome.map(Meaning::Outcome),
         }
     }
 }

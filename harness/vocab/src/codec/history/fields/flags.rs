@@ -1,14 +1,41 @@
-//! Unused fields that may state the outcome of an operation.
+//! The options for an unused field that may state the outcome of an operation.
 
-use super::names::{Topic, failure_value};
+use super::names::Topic;
+use super::outcomes::{MIN_SETTING_ROWS, UnusedField};
 use super::reason::Reason;
 use super::survey::{Place, Survey, Unused, ValueCount};
 use super::{option, words};
+use crate::Status;
 
 /// Why a field may state outcomes, if it may.
 pub(super) fn reason<'s>(survey: &Survey, field: &'s Unused) -> Option<Reason<'s>> {
-    let (place, text) = if field.is_flag() { flag(survey, field) } else { status(survey, field) }?;
+    let uses = || survey.totals.iter().enumerate().map(|(f, total)| (field.usage(f).ok, total));
+    let is_sparse = uses().any(|(with, total)| with < total.ok);
+    let unused = UnusedField {
+        path: &field.path,
+        values: successful(field).map(|seen| (&*seen.text, seen.ok)).collect(),
+        has_more: field.has_more,
+        is_sparse,
+        is_partial: uses().any(|(with, total)| (1..total.ok).contains(&with)),
+        may_be_setting: !is_sparse && survey.totals.len() > 1
+            || uses().all(|(with, total)| {
+                with == 0
+                    || words::answers(&total.f)
+                    || total.f != "cas" && with >= MIN_SETTING_ROWS
+            }),
+        has_effects: false,
+        is_stated: field.usage.iter().any(|usage| usage.stated > 0),
+    };
+    let (place, text) = match unused.is_boolean() {
+        true => flag(survey, field, &unused).or_else(|| timed_out(field)),
+        false => status(field, &unused),
+    }?;
     Some(Reason { fields: vec![&field.path], place, text })
+}
+
+/// The values in operations that count as successful.
+fn successful(field: &Unused) -> impl Iterator<Item = &ValueCount> {
+    field.values.iter().filter(|seen| seen.ok > 0)
 }
 
 /// The options that give one value of a field an outcome.
@@ -22,42 +49,8 @@ fn marks(field: &Unused, value: &str) -> String {
 }
 
 /// A truth value that distinguishes operations which all count as successful.
-fn flag(survey: &Survey, field: &Unused) -> Option<(Place, String)> {
-    let count = |truth: bool| -> u64 {
-        field.usage.iter().map(|usage| usage.truths[usize::from(truth)].0).sum()
-    };
-    let named = failure_value(&field.path);
-    let everywhere =
-        survey.totals.iter().enumerate().all(|(f, total)| field.usage(f).ok >= total.ok);
-    let suspect = match (count(false), count(true)) {
-        // An operation that timed out must not count as failed.
-        (_, 0) if named == Some(true) => return timed_out(field),
-        (0, 0) => return None,
-        (1.., 1..) => named.unwrap_or(count(true) <= count(false)),
-        (no, _) => {
-            let truth = no == 0;
-            let mut uses = survey.totals.iter().enumerate().filter(|(f, _)| field.usage(*f).ok > 0);
-            // Programs leave out false, so true in some operations is a difference.
-            let partial = truth && uses.clone().any(|(f, total)| field.usage(f).ok < total.ok);
-            // A setting such as `sync` is in all operations of some names.
-            let setting = |(f, total): (usize, &super::survey::Total)| {
-                words::answers(&total.f) || total.f != "cas" && field.usage(f).ok >= 3
-            };
-            let harmless = match named {
-                Some(bad) => bad != truth && !partial,
-                None => {
-                    !partial
-                        && (!field.has_text
-                            || everywhere && survey.totals.len() > 1
-                            || uses.all(setting))
-                }
-            };
-            if harmless {
-                return None;
-            }
-            named.unwrap_or(truth)
-        }
-    };
+fn flag(survey: &Survey, field: &Unused, unused: &UnusedField<'_>) -> Option<(Place, String)> {
+    let (suspect, is_guess) = unused.failing_truth(unused.kind())?;
     let first = |truth: bool| {
         let truths = field.usage.iter().map(|usage| usage.truths[usize::from(truth)]);
         truths.filter(|(count, _)| *count > 0).map(|(_, place)| place).min()
@@ -69,7 +62,7 @@ fn flag(survey: &Survey, field: &Unused) -> Option<(Place, String)> {
         "`{path}` is {here} here, in an operation that counts as successful: try {}",
         marks(field, &suspect.to_string())
     );
-    if named.is_none() {
+    if is_guess {
         text += &format!(" (or the same with `:{}`)", !suspect);
         let mut totals = survey.totals.iter().enumerate();
         if totals.any(|(f, total)| words::answers(&total.f) && field.usage(f).ok > 0) {
@@ -97,7 +90,7 @@ fn timed_out(field: &Unused) -> Option<(Place, String)> {
 }
 
 /// Words or codes that distinguish operations which all count as successful.
-fn status(survey: &Survey, field: &Unused) -> Option<(Place, String)> {
+fn status(field: &Unused, unused: &UnusedField<'_>) -> Option<(Place, String)> {
     let path = &field.path;
     if let Some((text, place)) = &field.failure {
         let fix = match field.topic {
@@ -109,42 +102,9 @@ fn status(survey: &Survey, field: &Unused) -> Option<(Place, String)> {
         );
         return Some((*place, text));
     }
-    let values: Vec<&ValueCount> = field.values.iter().filter(|seen| seen.ok > 0).collect();
-    let levels = values.iter().all(|seen| words::is_level(&seen.text))
-        && values.iter().any(|seen| !seen.text.eq_ignore_ascii_case("error"));
-    if field.topic.is_metadata() || levels {
-        return None;
-    }
-    let mut totals = survey.totals.iter().enumerate();
-    let sparse = totals.clone().any(|(f, total)| field.usage(f).ok < total.ok);
-    let partial = totals.any(|(f, total)| (1..total.ok).contains(&field.usage(f).ok));
-    let named = field.topic == Topic::Outcome;
-    // Text in only some operations of one name may be an error message.
-    let unexplained = partial
-        && field.has_text
-        && field.topic == Topic::Unknown
-        && field.usage.iter().all(|usage| usage.stated == 0);
-    let codes =
-        !field.has_more && values.iter().all(|seen| words::http_status(&seen.text).is_some());
-    let good = |seen: &ValueCount| words::is_success(&seen.text) || named && seen.text == "0";
-    // Numbers are codes only if the most usual one is among them.
-    let has_good = values.iter().any(|seen| match field.has_text {
-        true => good(seen),
-        false => codes && seen.text.starts_with("200"),
-    });
-    let others = || values.iter().filter(|seen| !good(seen));
-    let worded = others().find(|seen| words::mentions_failure(&seen.text));
-    let differs = values.len() > 1 || sparse;
-    let seen = match worded {
-        Some(seen) if differs || named => seen,
-        _ if unexplained
-            || has_good && !field.has_more
-            || named && (values.len() > 1 || partial || codes || sparse && field.has_text) =>
-        {
-            others().min_by_key(|seen| seen.ok)?
-        }
-        _ => return None,
-    };
+    let suggestions = successful(field).zip(unused.suggestions(unused.kind()));
+    let failures = suggestions.filter(|(_, it)| it.outcome != Status::Ok);
+    let (seen, _) = failures.min_by_key(|(seen, it)| (it.is_guess, seen.ok))?;
     let understood = |seen: &ValueCount| {
         let text = &seen.text;
         words::outcome(text).is_some()
@@ -153,7 +113,7 @@ fn status(survey: &Survey, field: &Unused) -> Option<(Place, String)> {
     };
     let fix = if field.values.iter().all(understood) {
         option(path, "status")
-    } else if sparse && !has_good {
+    } else if unused.is_sparse && !successful(field).any(|seen| words::is_success(&seen.text)) {
         format!("{} if it is an error, {}", option(path, "error"), marks(field, &seen.text))
     } else {
         marks(field, &seen.text)

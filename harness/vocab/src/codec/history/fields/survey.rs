@@ -6,7 +6,7 @@ use std::hash::Hasher;
 use rustc_hash::{FxHashMap, FxHashSet, FxHasher};
 
 use super::names::Topic;
-use super::{FieldId, Role, words};
+use super::{FieldId, Role, outcomes, words};
 use crate::codec::json;
 use crate::{Status, Value};
 
@@ -173,8 +173,7 @@ impl Survey {
         let hash = digest(text);
         let mut value = field.values.iter().position(|seen| seen.hash == hash);
         if value.is_none() {
-            let number = text.starts_with(|c: char| c.is_ascii_digit() || c == '-')
-                && text.bytes().all(|b| b.is_ascii_digit() || b"-+.,:/ TZe".contains(&b));
+            let number = !outcomes::is_text(text);
             field.has_text |= !number;
             field.has_fraction |= number && !text.ends_with(".0") && text.contains(['.', ',']);
             if field.values.len() < MAX_DISTINCT_VALUES {
@@ -365,10 +364,9 @@ impl Unused {
         self.usage.get(f).copied().unwrap_or_default()
     }
 
-    /// Whether all its values are truth values. Counts such as `retries` may be just 0 and 1.
+    /// Whether all its values are truth values.
     pub(super) fn is_flag(&self) -> bool {
-        let counts = !self.has_text && self.topic.is_metadata();
-        let counts = counts && super::names::failure_value(&self.path).is_none();
-        !counts && !self.has_more && self.values.iter().all(|seen| seen.truth.is_some())
+        !self.has_more
+            && outcomes::is_boolean(&self.path, self.values.iter().map(|seen| &*seen.text))
     }
 }

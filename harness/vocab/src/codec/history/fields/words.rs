@@ -102,6 +102,12 @@ pub fn reports_failure(text: &str) -> bool {
         || text == "timeout"
 }
 
+/// Whether the text of an error says that a request timed out.
+pub fn is_timeout(text: &str) -> bool {
+    let text = plain(&text.chars().take(400).collect::<String>());
+    ["timeout", "timedout", "deadline"].iter().any(|word| text.contains(word))
+}
+
 /// Whether text contains a word for a failure or an unknown outcome.
 pub fn mentions_failure(text: &str) -> bool {
     const WORDS: &str = "timeout timedout deadline expired fail failed failure error err exception \

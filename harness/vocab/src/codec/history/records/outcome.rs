@@ -4,7 +4,7 @@ use super::cell::brief;
 use super::column::Column;
 use super::record::{Record, RecordError};
 use crate::Status;
-use crate::codec::history::fields::{Fields, Mark, option, words};
+use crate::codec::history::fields::{Fields, Mark, option, status, words};
 
 /// The outcome that a record states.
 #[derive(Debug, Default)]
@@ -19,16 +19,13 @@ pub(super) struct StatedOutcome {
     pub(super) notable: Option<(String, Mark)>,
 }
 
-/// What an HTTP status says about an operation (RFC 9110, RFC 6585).
+/// What an HTTP status says about an operation.
 fn http(code: u16, f: &str) -> Mark {
     match code {
-        200..=299 => Mark::Ok,
         404 | 410 if words::answers(f) => Mark::Missing,
         // The response to a second attempt, after the first one has removed the object.
         404 | 410 if matches!(f, "delete" | "remove") => Mark::Info,
-        400..=407 | 409..=417 | 421..=423 | 426 | 428 | 429 | 431 => Mark::Fail,
-        // A gateway may give up while the server continues, and 303 follows a request that worked.
-        _ => Mark::Info,
+        _ => mark(status::http(code.into())),
     }
 }
 
@@ -106,7 +103,7 @@ pub(super) fn stated(
         Some((Mark::Missing, _)) if !words::answers(f) => {}
         // A flag for refusals may be set because the request ended with an error.
         Some((Mark::Fail, text))
-            if error.is_some() && word.is_none() && is_timeout(error.as_deref()) =>
+            if word.is_none() && error.as_deref().is_some_and(words::is_timeout) =>
         {
             say(Mark::Info, text)
         }
@@ -131,11 +128,6 @@ pub(super) fn stated(
     });
     stated.reason = error.map(|text| text.into_owned()).or(body.map(|(_, text)| text));
     Ok(stated)
-}
-
-fn is_timeout(error: Option<&str>) -> bool {
-    let error = brief(error.unwrap_or_default()).to_lowercase();
-    ["timeout", "timed out", "deadline"].iter().any(|word| error.contains(word))
 }
 
 /// How a word or code was read, for a note.

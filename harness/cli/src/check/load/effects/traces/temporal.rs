@@ -6,6 +6,7 @@ use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use danso_checkers::saga::{WorkflowEnd, WorkflowRun, WorkflowTask};
 use danso_vocab::Value;
+use danso_vocab::codec::history::words;
 use danso_vocab::codec::{ReadError, json};
 
 use super::detect::event_type;
@@ -178,6 +179,7 @@ impl Replay {
             task.ok_or("the event that scheduled this one is missing: export the whole history")?;
         task.end = task.end.max(event.time);
         task.child = task.child.take().or(execution(field(attributes, "workflowExecution")));
+        task.has_timed_out |= change == "timedout" || shows_timeout(attributes);
         if change == "started" {
             task.was_retried = number(field(attributes, "attempt")) > Some(1);
             // Only the last attempt has an event. Other tasks may begin before theirs.
@@ -206,9 +208,22 @@ impl Replay {
         task.was_retried = attempts.iter().any(|(it, key)| number(field(it, key)) > Some(1));
         (task.start, task.input, task.result) = (start, detail("input"), detail("result"));
         task.is_completed = field(attributes, "failure").is_nil();
+        task.has_timed_out = shows_timeout(attributes);
         task.error_type = error_type(attributes);
         Ok(())
     }
+}
+
+/// Whether the failure of an attempt or of the previous one, or a cause of either, is a timeout.
+fn shows_timeout(attributes: &Value) -> bool {
+    ["failure", "lastFailure"].into_iter().any(|name| {
+        let causes =
+            std::iter::successors(Some(field(attributes, name)), |it| Some(field(it, "cause")));
+        causes.take_while(|it| !it.is_nil()).any(|failure| {
+            !field(failure, "timeoutFailureInfo").is_nil()
+                || words::is_timeout(&text(failure, "message"))
+        })
+    })
 }
 
 fn error_type(attributes: &Value) -> String {
