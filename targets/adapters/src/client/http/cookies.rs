@@ -3,6 +3,8 @@
 //! All nodes count as one site behind a load balancer that terminates TLS, so `Domain` and `Secure`
 //! do not restrict a cookie. Paths and expiry follow RFC 6265.
 
+mod date;
+
 use std::collections::BTreeSet;
 
 use cookie_store::{CookieStore, RawCookie};
@@ -34,8 +36,9 @@ fn url(path: &str) -> Url {
 /// The cookies that a response sets. Malformed ones are ignored, as in a browser.
 pub(super) fn set_by(headers: &HeaderMap) -> impl Iterator<Item = RawCookie<'static>> {
     let lines = headers.get_all(SET_COOKIE).iter();
-    lines
-        .filter_map(|it| RawCookie::parse(String::from_utf8_lossy(it.as_bytes()).into_owned()).ok())
+    lines.filter_map(|it| {
+        RawCookie::parse(date::normalize(&String::from_utf8_lossy(it.as_bytes()))).ok()
+    })
 }
 
 impl Jar {
@@ -73,9 +76,10 @@ impl Jar {
         self.store.iter_any().map(|it| it.value_trimmed().to_owned()).collect()
     }
 
-    /// Whether a cookie of the login has reached the end of its lifetime.
+    /// Whether the login has set cookies, and all have reached the end of their lifetimes.
     pub(super) fn has_login_expired(&self) -> bool {
-        self.of_login.iter().any(|(path, name)| !self.store.contains(SITE, path, name))
+        !self.of_login.is_empty()
+            && self.of_login.iter().all(|(path, name)| !self.store.contains(SITE, path, name))
     }
 
     /// Removes the cookies of the login.
@@ -83,5 +87,19 @@ impl Jar {
         for (path, name) in std::mem::take(&mut self.of_login) {
             self.store.remove(SITE, &path, &name);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_cookie_expires_alone() {
+        let mut jar = Jar::default();
+        let lines = ["sid=1", "notice=2; Max-Age=1", "old=3", "old=; Expires=1 Jan 1970 0:0:0 UTC"];
+        jar.store("/", &lines.iter().map(|it| (SET_COOKIE, it.parse().unwrap())).collect(), true);
+        danso_testing::wait::until("the notice expires", || jar.pairs("/") == ["sid=1"]);
+        assert!(!jar.has_login_expired());
     }
 }

@@ -51,7 +51,7 @@ impl Session {
     pub(super) fn begin_login(&self) -> bool {
         let is_needed = match *self.login.borrow() {
             LoginState::Needed => true,
-            LoginState::Done => self.jar().has_login_expired(),
+            LoginState::Done => self.jar().has_login_expired() && self.saved.values().is_empty(),
             LoginState::Running | LoginState::Failed(_) => false,
         };
         if is_needed {

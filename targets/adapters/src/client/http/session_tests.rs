@@ -38,6 +38,11 @@ fn with_login() -> Json {
     })
 }
 
+fn with_cookies_only() -> Json {
+    let step = |path: &str| json!({ "send": format!("POST {path}"), "ok": { "200": "text" } });
+    json!({ "cookies": true, "login": step("/login"), "ops": { "f": step("/f") } })
+}
+
 struct Site {
     http: Http,
     port: u16,
@@ -135,10 +140,10 @@ async fn a_lost_session_is_replaced_and_no_operation_is_sent_twice() {
 }
 
 #[tokio::test]
-async fn an_expired_cookie_ends_the_session_but_a_deleted_one_does_not() {
+async fn the_expiry_of_the_last_cookie_ends_the_session_but_a_deletion_does_not() {
     let deleted = (200, "Set-Cookie: csrf=; Max-Age=0\r\n", "1");
     let expiring = (200, "Set-Cookie: sid=x; Max-Age=2\r\n", "1");
-    let site = Site::new(&with_login(), &[GRANT, deleted, expiring]).await;
+    let site = Site::new(&with_cookies_only(), &[GRANT, deleted, expiring]).await;
     site.call(0, "f").await;
     assert!(site.client(0).startup().is_none());
     site.call(0, "f").await;
