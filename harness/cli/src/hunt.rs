@@ -24,6 +24,7 @@ mod regression;
 mod runner;
 mod search;
 mod selection;
+mod servers;
 mod site;
 mod sometimes;
 mod store;

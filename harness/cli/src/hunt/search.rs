@@ -210,6 +210,7 @@ impl PlanSearch {
         if !first {
             self.system.hold_connections(mode, &mut plan, &mut rng);
         }
+        self.system.protect_servers(mode, &mut plan);
         self.novelty.add(&plan);
         Ok(Proposal { live: self.is_live(&plan), plan, purpose: Purpose::default() })
     }

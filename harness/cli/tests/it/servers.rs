@@ -90,3 +90,35 @@ fn mistakes_name_their_line_and_the_fix() {
     let empty = danso(dir.path(), &["plan", "t.toml", "--set", "target.job.0.command=[]"]);
     empty.exits(254).says("a job needs `command` or `image`");
 }
+
+#[test]
+fn a_hunt_leaves_the_files_of_a_server_alone() {
+    if !crate::harness::has_programs(&["redis-server"]) {
+        return;
+    }
+    let (_turn, dir) = (turn(), tempfile::tempdir().unwrap());
+    let text = "workload = 'set'
+        load = { processes = 2, rate = 40, time = '3s' }
+        target = { kind = 'process', role = [{ name = 'db', use = 'redis' }] }
+        [client]
+        kind = 'redis'
+        ops.add = { send = 'SADD s {value}', ok = 'nil' }
+        ops.read = { send = 'SMEMBERS s', ok = 'each int' }";
+    std::fs::write(dir.path().join("t.toml"), text).unwrap();
+    let ran = danso(
+        dir.path(),
+        &[
+            "hunt",
+            "t.toml",
+            "--faults",
+            "kill,truncate",
+            "--budget",
+            "15s",
+            "--seed",
+            "1",
+            "--json",
+        ],
+    );
+    assert!(ran.code != Some(1) && ran.out.contains("kill"), "{}", ran.describe());
+    assert!(!ran.out.contains("appendonly"), "{}", ran.out);
+}

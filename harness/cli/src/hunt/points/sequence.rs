@@ -74,6 +74,8 @@ pub(super) struct Sequencer {
     capabilities: Capabilities,
     nodes: Vec<NodeId>,
     spared: Vec<NodeId>,
+    /// The roles with `use`.
+    servers: BTreeSet<String>,
     /// The actions that the test allows at a point.
     pub(super) actions: Vec<PointAction>,
     /// Those that it allows at a call between services.
@@ -123,6 +125,7 @@ impl Sequencer {
             partitions: is_allowed(&"partition"),
             crashes_first_start: !spec.excludes(Exclusion::FirstStart),
             commit: None,
+            servers: crate::hunt::servers::roles(&plan.target.options),
             stateless: BTreeSet::new(),
             outage: ["kill", "power-failure", "stop"].into_iter().find(is_allowed),
             overlaps: !style.keep_quorum
@@ -141,10 +144,12 @@ impl Sequencer {
         self.capabilities.roles.of(node).unwrap_or_default()
     }
 
-    /// The nodes of a service that faults may affect.
+    /// The nodes of a service at whose points faults may begin.
     pub(super) fn nodes_of(&self, service: &str) -> Vec<NodeId> {
         let nodes = self.nodes.iter().copied().filter(|node| !self.spared.contains(node));
-        nodes.filter(|node| self.service_of(*node) == service).collect()
+        nodes
+            .filter(|node| self.service_of(*node) == service && !self.servers.contains(service))
+            .collect()
     }
 
     /// Makes the faults of another schedule spare what this test spares.

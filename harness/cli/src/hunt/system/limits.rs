@@ -4,11 +4,12 @@ use std::collections::BTreeSet;
 
 use danso_engine::target::capabilities::Need;
 use danso_sandbox::network::Ability;
-use danso_vocab::{NodeId, Plan, Rng, Value};
+use danso_vocab::{NodeId, Plan, Rng, Schedule, Value};
 
 use super::{DEFAULT_RATE, HuntedSystem};
 use crate::common::error::usage;
 use crate::hunt::mode::ClusterSize;
+use crate::hunt::servers;
 use crate::plan::parts::stored_workload;
 use crate::plan::planner;
 use crate::plan::spec::Spec;
@@ -44,7 +45,7 @@ impl HuntedSystem {
         self.sizes().all(|size| size.nodes == 1)
     }
 
-    /// The roles whose nodes are all spared, in every mode.
+    /// The roles whose points are not searched in any mode: they are spared, or have `use`.
     pub(in crate::hunt) fn spared_services(&self) -> BTreeSet<String> {
         let (mut spared, mut affected) = (BTreeSet::new(), BTreeSet::new());
         for size in self.sizes() {
@@ -54,7 +55,20 @@ impl HuntedSystem {
                 services.insert(size.capabilities.roles.of(node).unwrap_or_default().to_owned());
             }
         }
-        &spared - &affected
+        let servers = self.modes.iter().map(|mode| servers::roles(&mode.spec.options));
+        &(&spared - &affected) | &servers.reduce(|a, b| &a & &b).unwrap_or_default()
+    }
+
+    /// Restricts the faults of a random schedule to those that roles with `use` must tolerate.
+    pub(in crate::hunt) fn protect_servers(&self, mode: usize, plan: &mut Plan) {
+        let (roles, count) = (servers::roles(&plan.target.options), plan.target.nodes());
+        let all = &self.capabilities(mode, count).roles;
+        let mut nodes = NodeId::all(count);
+        nodes.retain(|node| all.of(*node).is_some_and(|role| roles.contains(role)));
+        if !nodes.is_empty() {
+            plan.schedule =
+                Schedule::new(servers::protect(plan.schedule.injections.clone(), &nodes));
+        }
     }
 
     /// Whether it is one of danso's own targets.
