@@ -53,6 +53,7 @@ pub use self::all::Disks;
 pub use self::crash::{Aftermath, ChangeList, Crash, CrashModel, Keep, Loss, Subset};
 pub(crate) use self::enter::enter;
 pub(crate) use self::helper::helper;
+pub use self::message::PageCache;
 pub use self::message::Stats;
 pub use self::node::{Disk, DiskKind, RuleId};
 pub use self::rules::{DiskFault, MAX_DELAY, Op, Rule, RuleStats};

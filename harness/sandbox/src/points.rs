@@ -24,6 +24,7 @@ mod calls;
 mod catalog;
 mod command_line;
 mod descriptors;
+mod eviction;
 mod first_start;
 mod message;
 mod naming;

@@ -3,7 +3,7 @@
 use std::io;
 use std::sync::Arc;
 
-use danso_sandbox::disk::DiskKind;
+use danso_sandbox::disk::{DiskKind, PageCache};
 use danso_sandbox::network::{Ability, Party};
 use danso_sandbox::points::{Equipment, Peers, Points, Requests};
 use danso_vocab::stored::RunOptions;
@@ -30,6 +30,7 @@ impl Cluster {
             triggers.filter_map(|trigger| trigger.point).partition(|at| at.is_request);
         let records_all = RunOptions::from_plan(plan).records_points;
         let warning = self.intercept(records_all, !at_system_calls.is_empty(), recorder)?;
+        self.set_page_cache()?;
         let is_visible = self.network.backend().can(Ability::Calls) && self.members.len() > 1;
         if records_all && is_visible || !at_requests.is_empty() {
             let role = |node| Some((node, self.roles.of(node)?.to_owned()));
@@ -42,6 +43,16 @@ impl Cluster {
             self.holds_requests = !at_requests.is_empty();
         }
         Ok(warning)
+    }
+
+    /// Gives the disks the rules of the plan, once it is known whether calls are intercepted.
+    pub(crate) fn set_page_cache(&self) -> Result<(), String> {
+        let cache = match self.rules.and_then(|rules| rules.since_v3()) {
+            None => PageCache::WholeFiles,
+            Some(_) if self.points.intercept_syncs() => PageCache::Linux,
+            Some(_) => PageCache::UnseenEvictions,
+        };
+        self.disks.set_cache(cache).map_err(|error| error.to_string())
     }
 
     /// Intercepts the system calls of nodes, as far as the plan and the disks need that.

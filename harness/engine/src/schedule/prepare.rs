@@ -124,6 +124,7 @@ impl Cluster {
                 disk.map(Arc::new).map_err(|e| format!("its disk: {e}"))
             };
             self.disks.add(self.on_each(remote, "disk.log", open).await?);
+            self.set_page_cache()?;
             if nemesis::uses_posix(schedule) {
                 self.disks.track_posix().map_err(|e| e.to_string())?;
             }

@@ -55,6 +55,15 @@ impl Disks {
         self.0.get().into_iter().flatten().try_for_each(|(_, disk)| disk.track_posix())
     }
 
+    /// Calls [`Disk::set_cache`] for all disks that are not on loop devices.
+    ///
+    /// # Errors
+    /// As that function.
+    pub fn set_cache(&self, cache: super::message::PageCache) -> io::Result<()> {
+        let disks = self.0.get().into_iter().flatten().map(|(_, disk)| disk);
+        disks.filter(|disk| disk.way() == DiskKind::Fuse).try_for_each(|disk| disk.set_cache(cache))
+    }
+
     /// Syncs the disks of all other nodes, one after the other.
     ///
     /// # Errors

@@ -117,6 +117,8 @@ impl Backend {
             | Request::Syncfs { .. }
             | Request::Stats
             | Request::RecordUnsupported(_)
+            | Request::SetCache(_)
+            | Request::Evict(..)
             | Request::TrackPosix => {
                 Err("a disk on a loop device supports only power failures".to_owned())
             }
@@ -238,6 +240,20 @@ impl Server {
             Request::TrackPosix => {
                 self.store.sync_all().context("sync")?;
                 self.store.names().tracks_posix = true;
+                Ok(Response::Done)
+            }
+            Request::SetCache(cache) => {
+                *crate::task::lock(&self.store.cache) = cache;
+                Ok(Response::Done)
+            }
+            Request::Evict(id, range) => {
+                // A file that the disk does not know has no dropped pages.
+                if let Ok(inode) = self.store.table.get(id)
+                    && self.store.evict(&inode, &range).context("evict")?
+                {
+                    // An error means that the kernel does not have the inode cached.
+                    let _ = self.notifier.inval_inode(INodeNo(id), 0, 0);
+                }
                 Ok(Response::Done)
             }
             Request::RecordUnsupported(call) => {

@@ -10,6 +10,20 @@ use serde::{Deserialize, Serialize};
 use super::crash::{Aftermath, Crash};
 use super::rules::{Rule, RuleStats};
 
+/// How a disk imitates the page cache.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum PageCache {
+    /// A synchronous write syncs only its pages. Those that a failed sync has dropped stay readable
+    /// until they are evicted, except with `O_DIRECT`.
+    #[default]
+    Linux,
+    /// The same where evictions cannot be intercepted: any read that reaches the disk may follow one.
+    UnseenEvictions,
+    /// For plans before version 3 of the rules: a synchronous write syncs its whole file, and dropped
+    /// pages stay readable until the power fails.
+    WholeFiles,
+}
+
 /// In place of the controller's process ID: the process that started the helper, whichever it is.
 pub(super) const PARENT_PROCESS: i32 = 0;
 
@@ -34,6 +48,10 @@ pub(super) enum Request {
     Crash(Crash, u64),
     /// Keep what power failures of the model `posix` need.
     TrackPosix,
+    /// Follow these rules.
+    SetCache(PageCache),
+    /// Remove the dropped pages in this range of the file with this inode number from the cache.
+    Evict(u64, std::ops::Range<u64>),
     /// Drop cached names.
     Refresh,
     /// Report the calls that the disk lacks.

@@ -307,20 +307,20 @@ impl Filesystem for Mounted {
         handle: FileHandle,
         offset: u64,
         size: u32,
-        _: OpenFlags,
+        flags: OpenFlags,
         _: Option<LockOwner>,
         reply: ReplyData,
     ) {
         let verdict = self.store.fault_for_handle(Op::Read, handle.0, 0);
         self.run(verdict, move |store| {
-            let bytes = give!(reply, store.read(handle.0, offset, size, verdict));
+            let bytes = give!(reply, store.read(handle.0, offset, size, flags.0, verdict));
             reply.data(&bytes);
         });
     }
 
     fn write(
         &self,
-        _: &Request,
+        request: &Request,
         id: INodeNo,
         handle: FileHandle,
         offset: u64,
@@ -333,8 +333,11 @@ impl Filesystem for Mounted {
         if kind.contains(WriteFlags::FUSE_WRITE_KILL_SUIDGID) {
             give!(reply, self.store.drop_privileges(id.0));
         }
-        let mode =
-            WriteMode { flags: flags.0, is_mapped: kind.contains(WriteFlags::FUSE_WRITE_CACHE) };
+        let mode = WriteMode {
+            flags: flags.0,
+            thread: request.pid(),
+            is_mapped: kind.contains(WriteFlags::FUSE_WRITE_CACHE),
+        };
         let data = &data[..give!(reply, self.store.accepted(handle.0, offset, data.len(), mode))];
         let end = offset + data.len() as u64;
         let verdict = self.store.fault_for_handle(Op::Write, handle.0, end);
@@ -371,8 +374,9 @@ impl Filesystem for Mounted {
     fn fsync(&self, request: &Request, _: INodeNo, handle: FileHandle, _: bool, reply: ReplyEmpty) {
         let verdict =
             self.unless_own(request, || self.store.fault_for_handle(Op::Sync, handle.0, 0));
+        let thread = request.pid();
         self.run(verdict, move |store| {
-            give!(reply, store.sync(handle.0, verdict));
+            give!(reply, store.sync(handle.0, thread, verdict));
             reply.ok();
         });
     }

@@ -9,7 +9,7 @@ use std::time::Duration;
 use serde::de::DeserializeOwned;
 
 use super::crash::{Aftermath, Crash, Keep, Loss};
-use super::message::{PARENT_PROCESS, Request, Stats, SyncOutcome};
+use super::message::{PARENT_PROCESS, PageCache, Request, Stats, SyncOutcome};
 use super::rules::{Rule, RuleStats};
 use crate::helper::Helper;
 use crate::mount_namespace::MountNamespace;
@@ -206,6 +206,22 @@ impl Disk {
     /// If the disk is on a loop device, or the helper is gone.
     pub fn track_posix(&self) -> io::Result<()> {
         self.ask(&Request::TrackPosix)
+    }
+
+    /// Chooses the rules of the page cache. To be called before the node starts.
+    ///
+    /// # Errors
+    /// If the disk is on a loop device, or the helper is gone.
+    pub fn set_cache(&self, cache: PageCache) -> io::Result<()> {
+        self.ask(&Request::SetCache(cache))
+    }
+
+    /// Performs `POSIX_FADV_DONTNEED` for the file with this inode number; FUSE does not pass it on.
+    ///
+    /// # Errors
+    /// As [`Disk::set_cache`].
+    pub fn evict(&self, inode: u64, range: std::ops::Range<u64>) -> io::Result<()> {
+        self.ask(&Request::Evict(inode, range))
     }
 
     /// Shows directories that were replaced from outside at once. To be called while the node is down.

@@ -7,6 +7,8 @@ use std::ops::Range;
 pub(super) const PAGE: u64 = 4096;
 /// Bytes in a sector: the unit that a disk writes atomically.
 pub(super) const SECTOR: u64 = 512;
+/// All bytes of any file.
+pub(super) const WHOLE: Range<u64> = 0..u64::MAX;
 
 /// The end of each range by its start. No two of them touch.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

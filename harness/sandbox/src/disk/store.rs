@@ -10,6 +10,7 @@ mod xattr;
 use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};
 use std::fs::File;
+use std::ops::Range;
 use std::os::fd::OwnedFd;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -23,6 +24,7 @@ pub(super) use self::data::{Opened, WriteMode};
 pub(super) use self::tree::{NewEntry, Owner};
 use super::entries::CachedEntries;
 use super::inode::{Inode, InodeTable};
+use super::message::PageCache;
 use super::names::Names;
 use super::rules::{Op, OpFault, Rules};
 use super::unsupported::Unsupported;
@@ -56,6 +58,7 @@ pub(super) struct Store {
     /// progress during a power failure.
     age: RwLock<u64>,
     pub(super) counts: Counts,
+    pub(super) cache: Mutex<PageCache>,
 }
 
 /// Counts of operations.
@@ -83,13 +86,24 @@ pub(super) struct Handle {
     direct: bool,
     /// The offset at which a short write with `O_DIRECT` has just ended.
     short_end: Mutex<Option<u64>>,
+    /// What each thread has just written with `O_DSYNC`. The sync that the kernel sends next for that
+    /// thread is meant for this range, but FUSE does not say so.
+    sync_ranges: Mutex<BTreeMap<u32, Range<u64>>>,
     /// For a directory: its entries when it was last read from the beginning.
     entries: Mutex<Vec<Entry>>,
 }
 
 impl Handle {
     fn new(inode: Arc<Inode>, file: Option<File>, age: u64, direct: bool) -> Handle {
-        Handle { inode, file, age, direct, short_end: Mutex::default(), entries: Mutex::default() }
+        Handle {
+            inode,
+            file,
+            age,
+            direct,
+            short_end: Mutex::default(),
+            sync_ranges: Mutex::default(),
+            entries: Mutex::default(),
+        }
     }
 }
 
@@ -123,6 +137,7 @@ impl Store {
             order,
             age: RwLock::new(0),
             counts: Counts::default(),
+            cache: Mutex::default(),
         }
     }
 

@@ -1,6 +1,7 @@
 //! [`Unsynced`]: the changes of a file since it was last durable, in order. They go straight to the
 //! file; each keeps the bytes that it replaced, so that a power failure can revert it.
 
+mod partial;
 mod restore;
 
 use std::collections::BTreeMap;
@@ -169,15 +170,15 @@ impl Unsynced {
         self.replace(Vec::new());
     }
 
-    /// Makes the size durable, and marks the dirty pages as clean without writing them.
-    pub(super) fn drop_pages(&mut self, file: &File) -> io::Result<()> {
-        let dirty: Ranges = self.written().aligned(PAGE).collect();
+    /// As [`Unsynced::commit_pages`], but marks the dirty pages as clean without writing them.
+    pub(super) fn drop_pages(&mut self, file: &File, range: &Range<u64>) -> io::Result<()> {
+        let dirty: Ranges = self.written().within(range).aligned(PAGE).collect();
         let pages = dirty.iter().flat_map(|range| split(range, PAGE));
         let (intact, now) = (self.intact(), self.current_size());
         let mut pages: Vec<_> = pages.map(|page| Edit::new(WRITE, page, intact, now)).collect();
         self.save_durable(file, &mut pages)?;
         self.dropped.extend(pages.into_iter().map(|page| (page.span.start, page.old)));
-        self.commit();
+        self.commit_pages(range);
         Ok(())
     }
 

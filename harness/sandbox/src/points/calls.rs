@@ -6,7 +6,7 @@ use libc::c_long;
 #[cfg(target_arch = "x86_64")]
 use libc::{SYS_renameat, SYS_sync_file_range};
 
-use super::refused;
+use super::{eviction, refused};
 use crate::seccomp::Condition::{Has, Lacks};
 use crate::seccomp::{Condition, Rule, UNREPORTED};
 #[cfg(not(target_arch = "x86_64"))]
@@ -129,12 +129,12 @@ const OLDER_CALLS: &[Call] = &[];
 
 /// The rules that report these calls.
 pub(super) fn rules() -> Vec<Rule> {
-    all().map(rule).chain([refused::IOCTL]).collect()
+    all().map(rule).chain([eviction::RULE, refused::IOCTL]).collect()
 }
 
 /// The rules that report only the calls that do not reach a FUSE disk.
 pub(super) fn sync_rules() -> Vec<Rule> {
-    SYNCS.iter().map(rule).chain([refused::IOCTL, refused::FALLOCATE]).collect()
+    SYNCS.iter().map(rule).chain([eviction::RULE, refused::IOCTL, refused::FALLOCATE]).collect()
 }
 
 fn all() -> impl Iterator<Item = &'static Call> {

@@ -101,6 +101,8 @@ pub(super) enum Report {
     Held { call: u64, arms: Vec<u64>, point: String, preceding: Vec<String>, during_start: bool },
     /// A call that a FUSE disk lacks is held until the controller has recorded it.
     Refused { call: u64, name: String },
+    /// A call that removes pages of a file from the cache waits until the disk knows that.
+    Evict { call: u64, inode: u64, range: std::ops::Range<u64> },
     /// What follows the name of the node in a warning.
     Warning(String),
     /// A `sync` or `syncfs` waits until the controller has synced the node's disk.

@@ -115,6 +115,12 @@ impl State {
                     disk.record_unsupported(name).map_err(|error| error.to_string())?;
                 }
             }
+            Report::Evict { call, inode, range } => {
+                let _call = HeldCall::new(from.clone(), call);
+                if let Some(disk) = self.disk(node).filter(|disk| disk.way() == DiskKind::Fuse) {
+                    disk.evict(inode, range).map_err(|error| error.to_string())?;
+                }
+            }
             Report::Warning(text) => self.warn(node, text),
             Report::Sync { call, can_fail } => {
                 let call = HeldCall::new(from.clone(), call);

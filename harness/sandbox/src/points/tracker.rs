@@ -17,7 +17,7 @@ use super::catalog::Catalog;
 use super::first_start::FirstStartWatch;
 use super::message::{Channel, Command, Counters, PRECEDING, PointSpec, Report};
 use super::naming::{Meaning, Namer, can_fail};
-use super::{calls, command_line, refused};
+use super::{calls, command_line, eviction, refused};
 use crate::seccomp::{Listener, Notification};
 
 /// No probe may follow a restart. It is over when the node answers a client, or after this time.
@@ -38,6 +38,7 @@ struct ArmedPoint {
 #[derive(Debug)]
 enum Step {
     Refused(&'static str),
+    Evict(u64, std::ops::Range<u64>),
     SyncWrappers,
     /// A point, and the arms of the first start that name the calling process.
     Point(Point, Vec<u64>),
@@ -149,12 +150,18 @@ impl Tracker {
             self.report(listener, Report::FirstStart(report))?;
         }
         let mut steps = VecDeque::new();
+        let is_on_disk = || {
+            caller.file(calls::Operand::Fd(0)).is_ok_and(|file| self.namer.inside(&file).is_some())
+        };
         if let Some(name) = refused::name(call.number(), call.args)
-            && caller
-                .file(calls::Operand::Fd(0))
-                .is_ok_and(|file| self.namer.inside(&file).is_some())
+            && is_on_disk()
         {
             steps.push_back(Step::Refused(name));
+        } else if call.number() == eviction::RULE.number && is_on_disk() {
+            steps.extend(
+                eviction::target(caller.thread, call.args)
+                    .map(|(inode, range)| Step::Evict(inode, range)),
+            );
         }
         let warning = match meaning {
             Some(Ok(Meaning::Point(point))) => {
@@ -223,6 +230,7 @@ impl Tracker {
         while let Some(step) = steps.pop_front() {
             let held = match step {
                 Step::Refused(name) => Some(Report::Refused { call, name: name.to_owned() }),
+                Step::Evict(inode, range) => Some(Report::Evict { call, inode, range }),
                 Step::SyncWrappers => Some(Report::SyncWrappers { call }),
                 Step::Point(point, naming) => self.reached(listener, call, point, &naming)?,
                 Step::Sync { can_fail } => Some(Report::Sync { call, can_fail }),

@@ -14,6 +14,8 @@ use crate::model::{Model, look, overwrite, shape};
 #[test]
 fn after_a_power_failure_exactly_what_was_synced_is_there() {
     let Some(bench) = Bench::new() else { return };
+    // The model has the rules of stored plans; `states.rs` covers the syncs of ranges.
+    bench.disk.set_cache(danso_sandbox::disk::PageCache::WholeFiles).unwrap();
     let mut rng = Rng::new(7);
     let mut model = Model::new();
     let (mut steps, mut lost, mut undone) = (0, 0, 0);

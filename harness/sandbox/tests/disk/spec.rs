@@ -37,6 +37,8 @@ struct File {
     cache: Vec<u8>,
     /// The stored contents with all truncations, but without any unsynced write.
     clean: Vec<u8>,
+    /// The size after its last truncation or sync.
+    committed_size: usize,
     dirty_pages: BTreeSet<usize>,
     dirty_sectors: BTreeSet<usize>,
     possible: BTreeSet<Stored>,
@@ -82,8 +84,9 @@ impl File {
         }
     }
 
-    /// Any dirty sector may be written at any time, as a whole; the file grows to include it.
-    fn write_back(&mut self) {
+    /// Any dirty sector may be written at any time, as a whole; the file grows to include it. With
+    /// `posix` it may keep its size, and a lost truncation protects only the pages after its own.
+    fn write_back(&mut self, is_posix: bool) {
         let cache = self.cache.clone();
         for start in self.dirty_sectors.clone().into_iter().map(|sector| sector * SECTOR) {
             let end = cache.len().min(start + SECTOR);
@@ -91,6 +94,15 @@ impl File {
                 if start < end && stored.frozen.is_none_or(|first| start + SECTOR <= first) {
                     stored.cells.resize(end.max(stored.cells.len()), 0);
                     stored.cells[start..end].copy_from_slice(&cache[start..end]);
+                }
+            });
+            self.maybe(|stored| {
+                if is_posix
+                    && stored.frozen.is_none_or(|first| start < first.next_multiple_of(PAGE))
+                {
+                    for (at, cell) in stored.cells.iter_mut().enumerate().skip(start).take(SECTOR) {
+                        *cell = cache.get(at).copied().unwrap_or(0);
+                    }
                 }
             });
         }
@@ -102,6 +114,7 @@ impl File {
             self.clean[at] = if succeeds { self.cache[at] } else { self.clean[at] };
         }
         (self.dirty_pages, self.dirty_sectors) = Default::default();
+        self.committed_size = self.cache.len();
         self.possible = [Stored { cells: self.clean.clone(), ..Stored::default() }].into();
     }
 }
@@ -135,19 +148,24 @@ impl Spec {
         let file = self.files.get_mut(&id).unwrap();
         file.dirty_pages.extend(cells.clone().map(|cell| cell / PAGE));
         file.touch(0..0);
-        file.write_back();
+        file.write_back(self.is_posix);
         if cells.end > file.cache.len() {
             file.cache.resize(cells.end, 0);
             file.clean.resize(cells.end, 0);
+        }
+        // With `posix`, the file may grow without its data: page by page, up to the end of the write.
+        for size in
+            (1..=cells.end).filter(|it| self.is_posix && (it % PAGE == 0 || *it == cells.end))
+        {
             file.maybe(|stored| {
-                if self.is_posix && stored.frozen.is_none() {
-                    stored.cells.resize(cells.end, 0);
+                if stored.frozen.is_none() {
+                    stored.cells.resize(size.max(stored.cells.len()), 0);
                 }
             });
         }
         file.cache[cells.clone()].fill(value);
         file.touch(cells);
-        file.write_back();
+        file.write_back(self.is_posix);
     }
 
     /// A truncation happens entirely or not at all, and only after the earlier ones of its file.
@@ -158,21 +176,26 @@ impl Spec {
             // The kernel clears the rest of the last page.
             file.dirty_pages.insert(size / PAGE);
             file.touch(0..0);
-            file.write_back();
+            file.write_back(self.is_posix);
         }
         for stored in std::mem::take(&mut file.possible) {
             if stored.frozen.is_none() {
-                let mut cells = stored.cells.clone();
-                cells.resize(if size > before { size } else { size.min(cells.len()) }, 0);
-                file.possible.insert(Stored { cells, frozen: None, names: self.changes.len() });
+                for grows in [size > before, size > before || self.is_posix] {
+                    let mut cells = stored.cells.clone();
+                    cells.resize(if grows { size } else { size.min(cells.len()) }, 0);
+                    file.possible.insert(Stored { cells, frozen: None, names: self.changes.len() });
+                }
             }
             let frozen = Some(stored.frozen.unwrap_or(size).min(size).min(before));
             file.possible.insert(Stored { frozen, ..stored });
         }
         file.cache.resize(size, 0);
         file.clean.resize(size, 0);
+        file.committed_size = size;
         file.dirty_sectors.retain(|sector| sector * SECTOR < size);
-        file.write_back();
+        let cleared = size..before.min(size.next_multiple_of(PAGE));
+        file.dirty_sectors.extend(cleared.filter(|_| self.is_posix).map(|cell| cell / SECTOR));
+        file.write_back(self.is_posix);
     }
 
     /// A sync of a file or directory, or one that fails and drops the pages of a file.
@@ -182,6 +205,28 @@ impl Spec {
             self.syncs.push((id, self.changes.len()));
         }
         file.into_iter().for_each(|file| file.sync(succeeds));
+    }
+
+    /// The sync of a write with `O_DSYNC`: its pages, the size that they need, and all truncations.
+    pub(crate) fn sync_range(&mut self, id: usize, cells: Range<usize>) {
+        self.syncs.push((id, self.changes.len()));
+        let file = self.files.get_mut(&id).unwrap();
+        let pages =
+            cells.start / PAGE * PAGE..cells.end.next_multiple_of(PAGE).min(file.cache.len());
+        file.clean[pages.clone()].copy_from_slice(&file.cache[pages.clone()]);
+        file.dirty_pages.retain(|page| !pages.contains(&(page * PAGE)));
+        file.dirty_sectors.retain(|sector| !pages.contains(&(sector * SECTOR)));
+        for stored in
+            std::mem::take(&mut file.possible).into_iter().filter(|it| it.frozen.is_none())
+        {
+            for least in [cells.end, pages.end.max(file.committed_size)] {
+                let mut stored = stored.clone();
+                stored.cells.resize(stored.cells.len().max(least), 0);
+                let synced = pages.start..pages.end.min(stored.cells.len());
+                stored.cells[synced.clone()].copy_from_slice(&file.cache[synced]);
+                file.possible.insert(stored);
+            }
+        }
     }
 
     /// Whether a power failure may leave this state.

@@ -1,10 +1,12 @@
 //! Random programs and power failures of every kind, compared with the [specification](crate::spec).
 
 use std::fs::{self, File, OpenOptions, Permissions};
-use std::os::unix::fs::{FileExt, PermissionsExt};
+use std::os::fd::AsRawFd;
+use std::os::unix::fs::{FileExt, OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
+use std::time::SystemTime;
 
-use danso_sandbox::disk::{Crash, CrashModel, DiskFault, Keep, Op, Subset};
+use danso_sandbox::disk::{Crash, CrashModel, DiskFault, DiskKind, Keep, Op, Subset};
 use danso_vocab::Rng;
 use nix::fcntl::{AT_FDCWD, FallocateFlags, RenameFlags, fallocate, renameat2};
 
@@ -55,13 +57,17 @@ fn state(root: &Path) -> State {
 impl Program<'_> {
     /// Begins with a file that ends shortly before a page does, and a directory with an empty file.
     fn new(bench: &Bench) -> Program<'_> {
-        bench.reset(|root| {
+        let fill = |root: &Path| {
             fs::write(root.join("a"), [1; 15 * CELL]).unwrap();
             fs::create_dir(root.join("b")).unwrap();
             fs::write(root.join("b/a"), []).unwrap();
             ["a", "b", "b/a"].iter().zip(1..).for_each(|(name, id)| mark(&root.join(name), id));
-        });
-        let state = state(&bench.data);
+        };
+        match bench.disk.way() {
+            DiskKind::Fuse => bench.reset(fill),
+            DiskKind::Loop => bench.inside(|_| bench.reset(fill)),
+        }
+        let state = bench.inside(state);
         let specs = [false, true].map(|is_posix| Spec::new(is_posix, &state));
         Program { bench, specs, next: 4, steps: Vec::new(), is_ambiguous: false }
     }
@@ -92,7 +98,7 @@ impl Program<'_> {
         let allocate = |flags| {
             fallocate(&file, flags, (start * CELL) as i64, ((end - start) * CELL) as i64).unwrap();
         };
-        match rng.below(9) {
+        match rng.below(11) {
             kind @ 0..=2 if size > 0 && start != size => {
                 let to = if kind == 0 { 0 } else { start };
                 file.set_len((to * CELL) as u64).unwrap();
@@ -107,6 +113,18 @@ impl Program<'_> {
             3 => {
                 allocate(FallocateFlags::empty());
                 self.record(format!("allocate {id} {end}"), |it| it.truncate(id, end));
+            }
+            kind @ (4 | 5) => {
+                let cells = if kind == 4 { start..end } else { 0..1 };
+                let mut options = OpenOptions::new();
+                let file =
+                    options.write(true).custom_flags(libc::O_DSYNC).open(self.path(id)).unwrap();
+                file.write_all_at(&vec![value; cells.len() * CELL], (cells.start * CELL) as u64)
+                    .unwrap();
+                return self.record(format!("write with O_DSYNC {id} {cells:?} {value}"), |it| {
+                    it.write(id, cells.clone(), value);
+                    it.sync_range(id, cells.clone());
+                });
             }
             _ => {
                 file.write_all_at(&vec![value; (end - start) * CELL], (start * CELL) as u64)
@@ -150,7 +168,8 @@ impl Program<'_> {
 
     fn sync(&mut self, is_file: bool, rng: &mut Rng) {
         let Some(id) = self.pick(is_file, rng) else { return };
-        let (disk, succeeds) = (&self.bench.disk, rng.chance(3, 5));
+        let disk = &self.bench.disk;
+        let succeeds = rng.chance(3, 5) || disk.way() == DiskKind::Loop;
         let failure = rule(DiskFault::DropPages(libc::EIO), &[Op::Sync], &[]);
         let failure = (!succeeds).then(|| disk.add(failure).unwrap());
         assert_eq!(File::open(self.path(id)).unwrap().sync_all().is_ok(), succeeds);
@@ -168,6 +187,29 @@ impl Program<'_> {
                 (false, true) => self.change_file(rng),
                 (false, false) => self.change_name(rng),
             }
+            if self.bench.disk.way() == DiskKind::Loop {
+                self.write_back(rng);
+            }
+        }
+    }
+
+    /// Does what a kernel may do at any time: writes a page back, or commits the journal.
+    fn write_back(&mut self, rng: &mut Rng) {
+        if let Some(id) = self.pick(true, rng).filter(|_| rng.chance(1, 4)) {
+            let (file, page) = (File::open(self.path(id)).unwrap(), rng.below(2) as i64);
+            let flags = libc::SYNC_FILE_RANGE_WRITE | libc::SYNC_FILE_RANGE_WAIT_AFTER;
+            // SAFETY: the call takes no pointers.
+            assert_eq!(
+                unsafe { libc::sync_file_range(file.as_raw_fd(), page * 4096, 4096, flags) },
+                0
+            );
+            self.steps.push(format!("write back page {page} of {id}"));
+        }
+        if rng.chance(1, 4) {
+            let root = File::open(&self.bench.data).unwrap();
+            root.set_modified(SystemTime::UNIX_EPOCH).unwrap();
+            root.sync_all().unwrap();
+            self.steps.push("commit the journal".to_owned());
         }
     }
 }
@@ -214,6 +256,28 @@ fn every_state_is_one_that_its_model_allows() {
         assert_eq!((stats.files, stats.held, stats.changes, bench.trash()), (0, 0, 0, 0), "{case}");
     }
     assert!(posix_only > cases / 20, "{posix_only}");
+}
+
+#[test]
+#[ignore = "nightly"]
+fn every_state_of_ext4_is_one_that_posix_allows() {
+    const CASES: u64 = 2_000;
+    let Some(bench) = Bench::on_loop(|_| {}) else { return };
+    let (mut with_loss, mut forbidden) = (0, Vec::new());
+    for seed in 0..CASES {
+        let (mut rng, mut program) = (Rng::new(seed), Program::new(&bench));
+        bench.inside(|_| program.run(&mut rng));
+        let before = bench.inside(state);
+        bench.disk.crash(Keep::default(), seed).unwrap();
+        let after = bench.inside(state);
+        with_loss += u64::from(after != before);
+        if !program.specs[1].allows(&after) {
+            forbidden.push(format!("{seed}: {:?}\n{after:?}", program.steps));
+        }
+    }
+    forbidden.sort_by_key(String::len);
+    assert!(forbidden.is_empty(), "{} states:\n{}", forbidden.len(), forbidden.join("\n"));
+    assert!(with_loss > CASES / 4, "{with_loss}");
 }
 
 #[test]

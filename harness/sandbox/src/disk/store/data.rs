@@ -1,6 +1,7 @@
 //! File contents: reading, writing, sizes, syncing.
 
 use std::fs::File;
+use std::ops::Range;
 use std::os::unix::fs::FileExt;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -11,8 +12,9 @@ use nix::fcntl::{FallocateFlags, OFlag, fallocate};
 
 use super::{Handle, MAX_UNSYNCED_BYTES, Store};
 use crate::disk::inode::Inode;
+use crate::disk::message::PageCache;
 use crate::disk::names::errno;
-use crate::disk::ranges::PAGE;
+use crate::disk::ranges::{PAGE, WHOLE, align};
 use crate::disk::rules::{Op, OpFault};
 use crate::disk::unsynced::{Edit, Unsynced, read_some};
 use crate::task::lock;
@@ -32,6 +34,8 @@ pub(in crate::disk) struct WriteMode {
     pub(in crate::disk) flags: i32,
     /// Whether the kernel writes back a memory map.
     pub(in crate::disk) is_mapped: bool,
+    /// The calling thread, or 0 if it is unknown.
+    pub(in crate::disk) thread: u32,
 }
 
 impl Store {
@@ -78,14 +82,21 @@ impl Store {
         number: u64,
         offset: u64,
         size: u32,
+        flags: i32,
         verdict: OpFault,
     ) -> Result<Vec<u8>> {
         let _power = self.power();
         let handle = self.handle(number)?;
         verdict.allow()?;
+        if *lock(&self.cache) == PageCache::UnseenEvictions {
+            self.evict(&handle.inode, &align(&(offset..offset + u64::from(size)), PAGE))?;
+        }
         let mut bytes = vec![0; size as usize];
         let done = read_some(handle.file()?, &mut bytes, offset).map_err(errno)?;
         bytes.truncate(done);
+        if flags & libc::O_DIRECT != 0 && *lock(&self.cache) != PageCache::WholeFiles {
+            lock(&handle.inode.unsynced).iter().for_each(|it| it.read_disk(offset, &mut bytes));
+        }
         self.flip(&handle, offset, &mut bytes, verdict);
         self.counts.reads.fetch_add(1, Ordering::Relaxed);
         Ok(bytes)
@@ -144,9 +155,27 @@ impl Store {
         self.change(&handle.inode, file, edit, || file.write_all_at(bytes, offset).map_err(errno))?;
         self.counts.writes.fetch_add(1, Ordering::Relaxed);
         self.counts.bytes.fetch_add(bytes.len() as u64, Ordering::Relaxed);
-        if handle.direct && mode.flags & (libc::O_DSYNC | libc::O_SYNC) != 0 {
-            self.commit(&handle.inode)?;
+        self.after_write(&handle, offset..offset + bytes.len() as u64, mode)
+    }
+
+    /// Syncs a synchronous write, or notes its range for the sync that follows.
+    fn after_write(&self, handle: &Handle, span: Range<u64>, mode: WriteMode) -> Result<()> {
+        if mode.is_mapped {
+            return Ok(());
         }
+        let earlier = lock(&handle.sync_ranges).remove(&mode.thread);
+        if mode.flags & (libc::O_DSYNC | libc::O_SYNC) == 0 {
+            return Ok(());
+        }
+        let is_whole = mode.thread == 0 || *lock(&self.cache) == PageCache::WholeFiles;
+        let pages = if is_whole { WHOLE } else { align(&span, PAGE) };
+        if handle.direct {
+            return self.commit(&handle.inode, &pages);
+        }
+        // The kernel sends a long write in parts.
+        let pages =
+            earlier.map_or(pages.clone(), |it| it.start.min(pages.start)..it.end.max(pages.end));
+        lock(&handle.sync_ranges).insert(mode.thread, pages);
         Ok(())
     }
 
@@ -246,24 +275,45 @@ impl Store {
     }
 
     /// Syncs a file.
-    pub(in crate::disk) fn sync(&self, number: u64, verdict: OpFault) -> Result<()> {
+    pub(in crate::disk) fn sync(&self, number: u64, thread: u32, verdict: OpFault) -> Result<()> {
         let power = self.power();
         let handle = self.handle(number)?;
         self.counts.syncs.fetch_add(1, Ordering::Relaxed);
+        let pages = lock(&handle.sync_ranges).remove(&thread).unwrap_or(WHOLE);
         if verdict.drops_pages && handle.age == *power {
-            let file = handle.file()?;
-            let dropped =
-                self.update(&handle.inode, |slot| slot.as_mut().map(|it| it.drop_pages(file)));
-            dropped.transpose().map_err(errno)?;
+            self.drop_pages(&handle.inode, &pages)?;
             // Only the data fails: the journal is written.
             self.change_names(|names| names.sync(None))?;
         }
         verdict.allow()?;
-        if verdict.lie || handle.age != *power { Ok(()) } else { self.commit(&handle.inode) }
+        if verdict.lie || handle.age != *power {
+            Ok(())
+        } else {
+            self.commit(&handle.inode, &pages)
+        }
     }
 
-    fn commit(&self, inode: &Arc<Inode>) -> Result<()> {
-        self.update(inode, |slot| slot.as_mut().map(Unsynced::commit));
+    /// Marks the dirty pages in this range as clean without writing them.
+    pub(super) fn drop_pages(&self, inode: &Arc<Inode>, pages: &Range<u64>) -> Result<()> {
+        let file = inode.reopen(OFlag::O_RDONLY)?;
+        let dropped =
+            self.update(inode, |slot| slot.as_mut().map(|it| it.drop_pages(&file, pages)));
+        dropped.transpose().map(drop).map_err(errno)
+    }
+
+    /// Removes the dropped pages in this range of a file from the cache. Returns whether there were any.
+    pub(in crate::disk) fn evict(&self, inode: &Arc<Inode>, range: &Range<u64>) -> Result<bool> {
+        if *lock(&self.cache) == PageCache::WholeFiles {
+            return Ok(false);
+        }
+        self.update(inode, |slot| match slot.as_mut().filter(|it| !it.dropped().is_empty()) {
+            Some(it) => it.evict(&inode.reopen(OFlag::O_RDWR)?, range).map_err(errno),
+            None => Ok(false),
+        })
+    }
+
+    fn commit(&self, inode: &Arc<Inode>, pages: &Range<u64>) -> Result<()> {
+        self.update(inode, |slot| slot.as_mut().map(|it| it.commit_pages(pages)));
         self.change_names(|names| names.sync(None))
     }
 

@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
 
 use nix::Result;
-use nix::fcntl::OFlag;
 
 use super::Store;
 use crate::disk::message::SyncOutcome;
-use crate::disk::names::{Names, errno};
+use crate::disk::names::Names;
+use crate::disk::ranges::WHOLE;
 use crate::disk::unsynced::Unsynced;
 
 impl Store {
@@ -32,10 +32,7 @@ impl Store {
         for inode in self.unsynced_files() {
             let fault = fault_for(&self.path(&inode, None));
             if fault.drops_pages {
-                let file = inode.reopen(OFlag::O_RDONLY)?;
-                let dropped =
-                    self.update(&inode, |slot| slot.as_mut().map(|it| it.drop_pages(&file)));
-                dropped.transpose().map_err(errno)?;
+                self.drop_pages(&inode, &WHOLE)?;
             } else if fault.lie || fault.errno.is_some() {
                 continue;
             } else {
