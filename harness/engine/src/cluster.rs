@@ -3,6 +3,7 @@
 mod acknowledged;
 mod containers;
 mod first_start;
+mod foreign;
 pub mod inspect;
 mod jobs;
 mod leaders;

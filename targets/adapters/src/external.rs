@@ -335,6 +335,10 @@ impl NodeSettings for External {
         None
     }
 
+    fn ports(&self, _: NodeId) -> Option<Vec<u16>> {
+        None
+    }
+
     fn host_names(&self, _: NodeId) -> Vec<String> {
         Vec::new()
     }

@@ -28,9 +28,9 @@ pub(crate) struct DoctorArgs {
     /// Remove the unpacked layers of container images from the cache.
     #[arg(long, conflicts_with = "clean")]
     empty_images: bool,
-    /// Folder with run folders.
-    #[arg(long, value_name = "DIR", default_value = "danso-runs")]
-    out: PathBuf,
+    /// Folder with runs, hunts or suites. Default: danso-runs, danso-hunts and danso-suites.
+    #[arg(long, value_name = "DIR")]
+    out: Option<PathBuf>,
     /// Print the answer as JSON; all other output goes to stderr (see `danso help json`).
     #[arg(long)]
     pub(crate) json: bool,
@@ -75,7 +75,7 @@ impl Feature {
 /// Prints which faults work here. `--clean` reverts the changes that killed runs left behind.
 pub(crate) fn doctor(args: &DoctorArgs) -> anyhow::Result<Exit> {
     if args.clean {
-        return clean::clean(&args.out, args.json);
+        return clean::clean(args.out.as_deref(), args.json);
     }
     if args.empty_images {
         return images::empty(args.json);

@@ -4,6 +4,9 @@ use std::path::Path;
 
 use anyhow::Context;
 
+/// The folders in which commands store their results by default.
+pub(crate) const OUTPUT_FOLDERS: [&str; 3] = ["danso-runs", "danso-hunts", "danso-suites"];
+
 /// Writes a file so that it exists completely or not at all.
 ///
 /// # Errors

@@ -106,7 +106,7 @@ fn reason_to_skip(folder: &Path, out: Option<&Path>) -> Option<&'static str> {
     let has = |name: &str| folder.join(name).is_file();
     if folder.is_symlink() {
         Some("a symbolic link")
-    } else if ["danso-runs", "danso-suites", "danso-hunts"].iter().any(|it| folder.ends_with(it))
+    } else if crate::common::files::OUTPUT_FOLDERS.iter().any(|it| folder.ends_with(it))
         || out.is_some_and(|out| folder.canonicalize().is_ok_and(|it| it == out))
         || has("plan.json") && has("history.jsonl")
         || has("index.html") && (has("hunt.json") || has("suite.json"))

@@ -1,5 +1,7 @@
 //! Nodes on other machines: see [`lab`](crate::lab). Needs root; skipped with a notice otherwise.
 
+mod daemons;
+
 use std::fs::write;
 use std::path::Path;
 

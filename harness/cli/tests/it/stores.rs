@@ -70,3 +70,27 @@ fn sqlite_survives_a_power_failure_only_in_its_durable_modes() {
         run("sqlite", &format!("settings.mode={mode}")).unwrap().exits(0);
     }
 }
+
+#[test]
+fn a_store_that_reads_the_disk_after_a_failed_fsync_loses_nothing() {
+    let (_turn, dir) = (turn(), new_store());
+    std::fs::write(dir.path().join("my_db_store.py"), include_str!("programs/paged_store.py"))
+        .unwrap();
+    let test = "extends = 'my-db.toml'
+        load = { time = '120s', timeout = '20s' }
+        [[fault]]
+        kind = 'fail-call'
+        args = { point = 'fsync log', nth = 10, drop-pages = true, for = '1ms', label = 'eio' }
+        [[fault]]
+        kind = 'power-failure'
+        args = { point = 'fsync log', nth = 40, after = 'eio', for = '10ms', ends-load = true }";
+    std::fs::write(dir.path().join("t.toml"), test).unwrap();
+    for (reads, code) in [("cached", 1), ("evicted", 0), ("direct", 0)] {
+        let set = format!("target.env.READS={reads}");
+        let ran = danso(dir.path(), &["run", "t.toml", "--seed", "1", "--set", &set]);
+        if ran.lacks_fault() {
+            return;
+        }
+        ran.exits(code);
+    }
+}

@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 use danso_sandbox::task;
 use danso_sandbox::task::lock;
 use danso_vocab::NodeId;
+use danso_vocab::stored::Rules;
 use tokio::runtime::Handle;
 use tokio::time::sleep;
 
@@ -44,6 +45,8 @@ struct Exits {
     starts: u32,
     /// Whether a fault that may crash nodes has affected it.
     may_crash: bool,
+    /// When such a fault healed, if it has run since: its reaction may still be an exit.
+    outlived_fault: Option<Instant>,
     count: u32,
     /// The exits in a row that came within [`MAX_UPTIME`] of a start.
     in_a_row: u32,
@@ -90,6 +93,7 @@ impl Cluster {
         if closed || self.holds(node, Hold::Down) > holds || self.processes.pid(node).is_some() {
             return Ok(false);
         }
+        self.check_servers_have_ended(&[node]).await?;
         self.start_delayed(node, delay)?;
         if self.is_held(node, Hold::Paused) {
             self.processes.pause(node).await.map_err(|e| e.to_string())?;
@@ -106,6 +110,7 @@ impl Cluster {
         self.exits(node, |exits| {
             (exits.up_since, exits.pending) = (Some(Instant::now()), false);
             exits.starts += 1;
+            exits.outlived_fault = None;
         });
     }
 
@@ -134,12 +139,24 @@ impl Cluster {
         stderr: &str,
         runtime: &Handle,
     ) -> bool {
-        let Some(delay) = self.target.nodes.restart_delay(node) else { return false };
+        let Some(delay) = self.target.nodes.restart_delay(node) else {
+            let healed = self.exits(node, |exits| exits.outlived_fault.take());
+            if healed.is_some_and(|healed| healed.elapsed() < MAX_UPTIME) {
+                self.exits(node, |exits| exits.pending = true);
+                self.start_after(node, READY_POLL_INTERVAL, runtime);
+            }
+            return false;
+        };
         let delay = self.exits(node, |exits| {
             let line = stderr.lines().rfind(|line| !line.trim().is_empty());
             exits.last_words = line.map_or(status.to_owned(), |line| format!("{status}: {line}"));
             exits.add(delay, Instant::now())
         });
+        self.start_after(node, delay, runtime);
+        true
+    }
+
+    fn start_after(self: &Arc<Self>, node: NodeId, delay: Duration, runtime: &Handle) {
         let cluster = Arc::downgrade(self);
         runtime.spawn(task::boxed(async move {
             sleep(delay).await;
@@ -150,7 +167,12 @@ impl Cluster {
                 tracing::warn!(%node, error, "cannot be restarted");
             }
         }));
-        true
+    }
+
+    /// Notes that `node` still runs at the end of a fault after which it may exit.
+    pub(crate) fn outlived_fault(&self, node: NodeId) {
+        let now = self.rules.and_then(Rules::since_v3).map(|_| Instant::now());
+        self.exits(node, |exits| exits.outlived_fault = now);
     }
 
     /// Whether `node` has exited and would be restarted if no fault kept it down.

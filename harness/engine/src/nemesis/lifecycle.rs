@@ -126,6 +126,7 @@ pub(super) async fn restart_crashed(
 ) -> Result<Vec<String>, String> {
     let mut revived = Vec::new();
     for node in nodes {
+        cluster.outlived_fault(*node);
         let ended = cluster.processes.pid(*node).is_none();
         if ended && cluster.start_unless(*node, Duration::ZERO, 0).await? {
             revived.push(format!("{node} had terminated and was restarted"));

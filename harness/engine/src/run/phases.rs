@@ -78,6 +78,10 @@ impl Controller {
         let mut facts = result?;
         redacted?;
         facts.teardown = since.elapsed();
+        if left.is_none() {
+            let nodes = self.cluster.nodes();
+            self.cluster.check_servers_have_ended(&nodes).await.map_err(RunError::Start)?;
+        }
         facts.left = left;
         Ok(facts)
     }

@@ -21,6 +21,7 @@ impl Controller {
             return platform.open(folders, observer).await;
         }
         let Some(remote) = self.setup.network.remote() else { return Ok(()) };
+        self.cluster.check_ports_are_free().await?;
         intend(undo::ON_HOSTS, remote.traces())?;
         remote.settle().await?;
         self.cluster.prepare_remote(&self.plan.schedule, &remote).await

@@ -225,6 +225,9 @@ pub trait NodeSettings: Send + Sync {
     /// The host names of `node` besides those that follow from its role.
     fn host_names(&self, node: NodeId) -> Vec<String>;
 
+    /// The ports of `node`, if they may be fewer than those of the target.
+    fn ports(&self, node: NodeId) -> Option<Vec<u16>>;
+
     /// Glob patterns of the log files of `node`.
     fn logs(&self, node: &Member) -> Vec<String>;
 }

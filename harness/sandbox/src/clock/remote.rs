@@ -1,6 +1,6 @@
 //! [`RemoteClock`]: the clock of a node on another machine. There, `danso internal clocks PAGE
-//! MARK` changes the page and reads the clocks of all processes that have the mark in their
-//! environment.
+//! MARK LIMIT` changes the page and reads the clocks of all processes that have the mark in their
+//! environment, or this hard limit of file locks.
 
 use std::io::{self, BufRead, Write};
 use std::path::Path;
@@ -102,8 +102,8 @@ fn unexpected(answer: &Response) -> String {
 
 /// The helper's `main`: answers until its input ends.
 pub(crate) fn clocks(args: Args) -> ExitCode {
-    let [page, mark] = args.as_slice() else {
-        print_error("clocks: expected a page and a mark as arguments");
+    let [page, mark, limit] = args.as_slice() else {
+        print_error("clocks: expected a page, a mark and a limit as arguments");
         return ExitCode::from(254);
     };
     let clock = Clock::create(Path::new(page)).map_err(|e| format!("{}: {e}", page.display()));
@@ -111,7 +111,7 @@ pub(crate) fn clocks(args: Args) -> ExitCode {
         let Ok(line) = line else { break };
         let request = serde_json::from_str(&line).map_err(|e| e.to_string());
         let answer = request.and_then(|request| match &clock {
-            Ok(clock) => answer(clock, request, mark.as_encoded_bytes()),
+            Ok(clock) => answer(clock, request, mark.as_encoded_bytes(), &limit.to_string_lossy()),
             Err(reason) => Err(reason.clone()),
         });
         let said = serde_json::to_string(&answer).map_err(io::Error::from);
@@ -122,7 +122,7 @@ pub(crate) fn clocks(args: Args) -> ExitCode {
     ExitCode::SUCCESS
 }
 
-fn answer(clock: &Clock, request: Request, mark: &[u8]) -> Result<Response, String> {
+fn answer(clock: &Clock, request: Request, mark: &[u8], limit: &str) -> Result<Response, String> {
     Ok(match request {
         Request::Apply(skew) => Response::Applied(clock.apply(skew)?),
         Request::Lift(layer) => {
@@ -134,7 +134,8 @@ fn answer(clock: &Clock, request: Request, mark: &[u8]) -> Result<Response, Stri
             Response::Done
         }
         Request::Read => {
-            let seen = ClockReadings::take(&marked(mark), |pid| inside::read(pid, clock.token()));
+            let seen =
+                ClockReadings::take(&marked(mark, limit), |pid| inside::read(pid, clock.token()));
             let reading = |r: Reading| (r.pid.as_raw(), r.wall_ns, r.monotonic_ns);
             Response::ClockReadings(seen.readings.into_iter().map(reading).collect(), seen.others)
         }
@@ -146,12 +147,16 @@ fn answer(clock: &Clock, request: Request, mark: &[u8]) -> Result<Response, Stri
 }
 
 /// The processes with this mark, without danso's own, which have true clocks.
-fn marked(mark: &[u8]) -> Vec<Pid> {
+fn marked(mark: &[u8], limit: &str) -> Vec<Pid> {
     let program = |pid: &str| std::fs::read_link(format!("/proc/{pid}/exe")).ok();
     let own = program("self");
     let has = |pid: &Pid| {
         let environment = std::fs::read(format!("/proc/{pid}/environ")).unwrap_or_default();
-        environment.split(|byte| *byte == 0).any(|variable| variable.starts_with(mark))
+        let limits = std::fs::read_to_string(format!("/proc/{pid}/limits")).unwrap_or_default();
+        let locks = limits.lines().find_map(|line| line.strip_prefix("Max file locks"));
+        (locks.and_then(|line| line.split_whitespace().nth(1)) == Some(limit)
+            || environment.split(|byte| *byte == 0).any(|variable| variable.starts_with(mark)))
+            && procfs::is_alive(*pid)
             && program(&pid.to_string()) != own
     };
     procfs::pids().into_iter().filter(has).collect()
@@ -191,7 +196,7 @@ mod tests {
             std::process::Command::new("sleep").arg("60").env(name, value).spawn().unwrap()
         };
         let mut children = [start(format!("{value}7")), start("other".to_owned())];
-        let found = marked(mark.as_bytes());
+        let found = marked(mark.as_bytes(), "1");
         let pid = Pid::from_raw(children[0].id().cast_signed());
         for child in &mut children {
             child.kill().unwrap();

@@ -129,6 +129,10 @@ impl NodeSettings for ProcessTarget {
         role.grace.or(role.image.as_ref().map(|_| image::GRACE))
     }
 
+    fn ports(&self, node: NodeId) -> Option<Vec<u16>> {
+        Some(self.recipe(node).ports.clone())
+    }
+
     fn host_names(&self, node: NodeId) -> Vec<String> {
         self.recipe(node).host_names.clone()
     }

@@ -1,7 +1,9 @@
 //! The scripts for the shells on the hosts. POSIX, and commands that every Linux has.
 //!
-//! All processes of a node carry a mark in their environment; they are found by it, whatever they
-//! fork and whichever session they create. Only a process that clears its environment is missed.
+//! All processes of a node inherit a mark: their hard limit of file locks, which Linux has not enforced
+//! since 2.4.25 (getrlimit(2)). It needs no privileges, and survives a new session, user, environment
+//! and process title. The soft limit distinguishes the starts of the node. PAM may reset limits, so a
+//! process also belongs to the node if it has a second mark in its environment, or if its parent does.
 
 use std::fmt::Write;
 use std::path::Path;
@@ -9,6 +11,7 @@ use std::path::Path;
 use danso_engine::target::NodeCommand;
 use danso_engine::target::script::quote;
 use danso_sandbox::remote::{RemoteAction, RemoteHelper};
+use danso_vocab::Rng;
 
 /// The environment variable with the mark.
 const VARIABLE: &str = "DANSO_HOST_NODE";
@@ -49,24 +52,53 @@ impl RunMarker {
         format!("{variable}={}-{}.", self.token, self.node)
     }
 
+    /// The limit of file locks that marks the processes of this node: a random number of 18 digits.
+    fn limit(&self) -> u64 {
+        const LEAST: u64 = 10_u64.pow(17);
+        LEAST + Rng::new(0).split(&self.token).split(&self.node).below(9 * LEAST)
+    }
+
     /// The variables that both scripts use.
     fn names(&self) -> String {
         format!(
-            "T={} B={} N={} I={} E={} H={}\n",
+            "T={} B={} N={} I={} E={} H={} L={} K='[0-9]+'\n",
             quote(&self.token),
             quote(&self.folder),
             self.table(),
             quote(&self.interface()),
             quote(&self.assignment(VARIABLE)),
             quote(&self.assignment(HELPER)),
+            self.limit(),
         )
     }
 }
 
 /// Functions for the processes that carry the mark. `of_it`: lists them. `state`: the state of one.
-/// `end_all`: kills them and waits until they are gone; prints their ids.
+/// `end_all`: kills them and waits until they are gone; prints their ids. `mark`: marks this shell.
+/// `end_shell`: kills the main shell, unless another process has its id by now.
 const PROCESSES: &str = r#"
-of_it() { grep -lsaF -e "$E" /proc/[0-9]*/environ | sed 's/[^0-9]//g'; }
+[ "$(getconf LONG_BIT 2>/dev/null)" != 32 ] || L=${L%?????????}
+mark() {
+  for o in x w; do ulimit -S -$o $$ && ulimit -H -$o $L && break; done 2>/dev/null
+  grep -qE "^Max file locks +$$ +$L " /proc/self/limits
+}
+pids() { sed 's/[^0-9]//g' | sort -un; }
+of_it() (
+  new=$({
+    grep -lsaF -e "$E" /proc/[0-9]*/environ
+    [ -z "$L" ] || grep -lsE "^Max file locks +$K +$L " /proc/[0-9]*/limits
+  } | pids)
+  all=
+  while [ -n "$new" ]; do
+    parents=
+    for p in $new; do all="$all /proc/$p/status" parents="$parents|$p"; done
+    new=$(grep -lsE "^PPid:.(${parents#?})\$" /proc/[0-9]*/status | pids)
+  done
+  [ -z "$all" ] || grep -lsE '^State:.[^ZX]|^Threads:.([2-9]|[0-9][0-9])' $all | pids
+)
+birth() { set -- $(sed 's/.*) //' /proc/$$/stat 2>/dev/null); echo "${20}"; }
+born=$(birth)
+end_shell() { [ "$(birth)" != "$born" ] || kill -9 $$; }
 state() { sed 's/.*) //;s/ .*//' "/proc/$1/stat" 2>/dev/null; }
 tired() { i=$((i + 1)); if [ $i -gt 100 ]; then return 0; fi; sleep 0.05; return 1; }
 end_all() {
@@ -116,14 +148,13 @@ settle() {
   [ ! -d "$B" ] || return 0
   mkdir -m 700 "$B" "$B/data" && echo 0 > "$B/beat" || return 1
   dog </dev/null >/dev/null 2>&1 &
-  echo $! > "$B/dog"
 }
 dog() {
   last= missed=0
   while sleep 1; [ -d "$B" ]; do
     now=$(cat "$B/beat")
     if [ "$now" = "$last" ]; then missed=$((missed + 1)); else missed=0 last=$now; fi
-    if [ $missed -gt 25 ]; then rm -f "$B/dog"; leave; kill -9 $$; exit; fi
+    if [ $missed -gt 25 ]; then leave; end_shell; exit; fi
   done
 }
 # The interfaces that lead to these addresses and to danso.
@@ -187,11 +218,8 @@ leave() {
     fi
   fi
   end_all >/dev/null || { echo "processes $(of_it) do not end"; bad=1; }
-  (E=$H; end_all) >/dev/null || { echo "helpers $(E=$H; of_it) do not end"; bad=1; }
-  if [ $bad = 0 ] && [ -d "$B" ]; then
-    [ ! -e "$B/dog" ] || kill "$(cat "$B/dog")" 2>/dev/null
-    rm -rf "$B" || bad=1
-  fi
+  (E=$H L=; end_all) >/dev/null || { echo "helpers $(E=$H L=; of_it) do not end"; bad=1; }
+  [ $bad != 0 ] || rm -rf "$B" || bad=1
   return $bad
 }
 filter() { [ -d "$B" ] && : > "$B/filter" && $S nft -f -; }
@@ -252,7 +280,7 @@ pub(super) fn node(folder: &Path, command: &NodeCommand, files: &[(String, Strin
     // It detects the end of the connection, and kills what this very shell has started: the node
     // may have been started again by then. A process that is just being started has no mark yet.
     // Its output would have no reader.
-    script += "(trap '' HUP PIPE; E=$E$$.; cat <&3; kill -9 $$; \
+    script += "(trap '' HUP PIPE; E=$E$$. K=$$; cat <&3; end_shell; \
                for n in 1 2 3 4 5; do end_all; sleep 0.2; done) >/dev/null 2>&1 &\n\
                dead=$!\nexec 3<&-\n";
     let _ = write!(script, "set -- {}", quote(&command.program.to_string_lossy()));
@@ -264,11 +292,11 @@ pub(super) fn node(folder: &Path, command: &NodeCommand, files: &[(String, Strin
                set -- \"$B/danso\" internal clocked --node \"$B/clock\" \"$@\"\n\
                [ ! -e \"$B/disk\" ] || set -- \"$B/danso\" internal enter \"$B/disk\" \"$@\"\n";
     // In the foreground: a shell makes background processes ignore SIGINT.
-    script += "env \"$E$$.\"";
+    script += "(mark && exec env \"$E$$.\"";
     for (name, value) in &command.env {
         let _ = write!(script, " {}", quote(&format!("{name}={value}")));
     }
-    script += " setsid \"$@\"";
+    script += " setsid \"$@\")";
     // ssh itself exits with 255 when it fails.
     script += "\nstatus=$?; [ $status != 255 ] || status=254\n";
     script += "while [ -n \"$(of_it)\" ]; do sleep 0.2; done\nkill -9 $dead\nexit $status\n";
@@ -280,7 +308,12 @@ pub(super) fn helper(mark: &RunMarker, helper: RemoteHelper) -> String {
     let file = |name: &str| quote(&format!("{}/{name}", mark.folder));
     let args = match helper {
         RemoteHelper::Clock => {
-            format!("clocks {} {}", file("clock"), quote(&mark.assignment(VARIABLE)))
+            format!(
+                "clocks {} {} {}",
+                file("clock"),
+                quote(&mark.assignment(VARIABLE)),
+                mark.limit()
+            )
         }
         RemoteHelper::Disk => format!("disk {}", file("disk")),
     };
@@ -316,6 +349,7 @@ pub(super) const CAN_RUN: &str = r#"
 for c in setsid grep sed env sort mkdir cat sleep head; do
   command -v $c >/dev/null || { echo "it has no \`$c\`"; exit 1; }
 done
+(mark) || { echo "its shell cannot set the limit of file locks, which must be unlimited"; exit 1; }
 "#;
 
 /// Fails with the name of a missing requirement if network faults cannot be injected there. The

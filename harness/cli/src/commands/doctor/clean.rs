@@ -8,6 +8,7 @@ use serde::Serialize;
 
 use crate::commands::exit::Exit;
 use crate::common::error::usage;
+use crate::common::files::OUTPUT_FOLDERS;
 use crate::terminal::{json, say};
 
 /// Something that a run left behind, and what was done about it.
@@ -28,8 +29,9 @@ enum ActionOutcome {
     Failed,
 }
 
-/// Cleans up behind every dead run under `out`.
-pub(super) fn clean(out: &Path, as_json: bool) -> anyhow::Result<Exit> {
+/// Cleans up behind every dead run under `out`, or else under the default folders.
+pub(super) fn clean(out: Option<&Path>, as_json: bool) -> anyhow::Result<Exit> {
+    let folders = out.map_or(OUTPUT_FOLDERS.map(PathBuf::from).into(), |out| vec![out.to_owned()]);
     let mut actions = Vec::new();
     let mut record = |log: Option<&Path>, outcome, message: String| {
         let log = log.map(|log| log.display().to_string());
@@ -39,7 +41,7 @@ pub(super) fn clean(out: &Path, as_json: bool) -> anyhow::Result<Exit> {
         }
         actions.push(Action { log, outcome, message });
     };
-    for log in logs(out) {
+    for log in logs(folders.clone()) {
         revert_all(&log, |outcome, message| record(Some(&log), outcome, message))?;
     }
     // Processes outlive a controller only if its helpers were killed with it.
@@ -50,7 +52,8 @@ pub(super) fn clean(out: &Path, as_json: bool) -> anyhow::Result<Exit> {
         }
     }
     if actions.iter().all(|action| action.outcome == ActionOutcome::Running) {
-        say!("nothing to clean under {}", out.display());
+        let names: Vec<_> = folders.iter().map(|folder| folder.display().to_string()).collect();
+        say!("nothing to clean under {}", names.join(", "));
     }
     if as_json {
         json::print(&serde_json::json!({ "actions": actions }))?;
@@ -90,14 +93,20 @@ fn revert_all(log: &Path, mut record: impl FnMut(ActionOutcome, String)) -> anyh
     Ok(())
 }
 
-/// The undo logs of the run folders under `out`.
-fn logs(out: &Path) -> Vec<PathBuf> {
-    let folders = |dir: &Path| -> Vec<PathBuf> {
-        let entries = std::fs::read_dir(dir).into_iter().flatten().flatten();
-        entries.map(|e| e.path()).filter(|p| p.is_dir() && !p.is_symlink()).collect()
-    };
-    let runs = folders(out).into_iter().flat_map(|name| folders(&name));
-    let mut logs: Vec<_> = runs.map(|run| run.join("undo.log")).filter(|l| l.exists()).collect();
+/// The undo logs of the runs under these folders, at any depth. A run folder is not entered, since the
+/// files of its nodes may have any name.
+fn logs(mut folders: Vec<PathBuf>) -> Vec<PathBuf> {
+    let mut logs = Vec::new();
+    while let Some(folder) = folders.pop() {
+        let log = folder.join("undo.log");
+        if log.exists() {
+            logs.push(log);
+        } else if !folder.join("plan.json").exists() {
+            let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
+            folders
+                .extend(entries.map(|it| it.path()).filter(|it| it.is_dir() && !it.is_symlink()));
+        }
+    }
     logs.sort();
     logs
 }
@@ -121,4 +130,22 @@ fn undo(leftover: &Leftover, elsewhere: bool, paused: bool) -> Result<String, St
         say!("{line}");
     }
     Ok(how)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn runs_are_found_at_any_depth_but_not_inside_each_other() {
+        let dir = tempfile::tempdir().unwrap();
+        let runs = ["hunts/kv/1/runs/4/kv/1", "runs/kv/1", "suites/1/2/kv/1", "runs/kv/1/nodes/n1"];
+        let all = runs.map(|run| dir.path().join(run).join("undo.log"));
+        for log in &all {
+            std::fs::create_dir_all(log.parent().unwrap()).unwrap();
+            std::fs::write(log, "").unwrap();
+        }
+        std::os::unix::fs::symlink("kv/1", dir.path().join("runs/latest")).unwrap();
+        assert_eq!(logs(vec![dir.path().to_owned()]), all[..3]);
+    }
 }

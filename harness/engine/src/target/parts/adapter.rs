@@ -113,6 +113,10 @@ impl NodeSettings for Adapter {
         self.0.grace_period(node)
     }
 
+    fn ports(&self, _: NodeId) -> Option<Vec<u16>> {
+        None
+    }
+
     fn host_names(&self, node: NodeId) -> Vec<String> {
         self.0.host_names(node)
     }
