@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use danso_checkers_common::brief::{brief, joined};
 
 use super::case::Case;
-use super::log::{EffectIdx, Log};
+use super::log::{Attempt, Effect, EffectIdx, Log};
 use super::violation::Mark;
 use crate::saga::table::{SagaTable, members};
 
@@ -120,7 +120,12 @@ impl<'a> Case<'a> {
                 items.entry(item).or_default().push(at);
             }
         }
-        items.retain(|_, all| all.iter().any(|at| !self.log.effects[*at].action.is_undo));
+        let is_tried = |it: &Effect| {
+            let is_skipped =
+                it.attempt == Attempt::Refused && self.table.steps[it.action.step()].optional;
+            !it.action.is_undo && !is_skipped
+        };
+        items.retain(|_, all| all.iter().any(|at| is_tried(&self.log.effects[*at])));
         items
     }
 

@@ -376,7 +376,7 @@ impl Log {
         if let Some(text) = bad_amount {
             self.reading.defect(Defect::Amount, &self.sagas[effect.saga].id, &text, effect.place);
         }
-        if let Some((field, value)) = failure.filter(|_| effect.attempt == Attempt::Failed) {
+        if let Some((field, value)) = failure.filter(|_| effect.is_uncertain(Uncertainty::Error)) {
             let (first, values) =
                 self.failures.entry(effect.action).or_insert_with(|| (field.clone(), Vec::new()));
             if values.len() < MAX_FIELDS && !values.contains(&value) && first.is(&field) {

@@ -7,9 +7,11 @@
 mod doubts;
 mod unused;
 
+use std::collections::BTreeMap;
+
 use danso_checkers_common::brief::brief;
 use danso_vocab::codec::history::words::plain;
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use self::doubts::Review;
 use super::cells;
@@ -39,6 +41,7 @@ pub(super) fn review(
     unused::review(&mut review);
     defects(&mut review);
     spellings(&mut review);
+    item_spellings(&mut review);
     units(&mut review);
     log.unjudged = review.unjudged;
     log.reading = Default::default();
@@ -228,6 +231,25 @@ fn spellings(review: &mut Review<'_>) {
             merged,
             "the ids seem to be rounded to 15 digits; export them as text".to_owned(),
         );
+    }
+}
+
+/// Questions sagas in which a step or compensation may have an item only in another spelling.
+fn item_spellings(review: &mut Review<'_>) {
+    let mut actions = BTreeMap::<_, BTreeMap<&str, FxHashSet<Action>>>::new();
+    for effect in &review.log.effects {
+        if let Some(item) = effect.item.as_deref() {
+            let spellings = actions.entry((effect.saga, cells::loose_id(item))).or_default();
+            spellings.entry(item).or_default().insert(effect.action);
+        }
+    }
+    let pairs = actions.iter().filter_map(|((saga, _), spellings)| {
+        let ((a, of_a), (b, of_b)) = (spellings.first_key_value()?, spellings.last_key_value()?);
+        of_a.is_disjoint(of_b).then_some((*saga, [a, b].map(brief)))
+    });
+    if let Some((_, [a, b])) = pairs.clone().next() {
+        let why = format!("`{a}` and `{b}` may be one item; write each item in one way");
+        review.doubt(pairs.map(|(saga, _)| saga), why);
     }
 }
 

@@ -51,6 +51,7 @@ fn both_question_the_same_unused_fields() {
 fn a_flag_is_questioned_beside_a_status_until_it_is_declared() {
     let rows =
         "saga,step,status,denied\ns,a,ok,false\ns,b,ok,true\ns,c,ok,false\ns,committed,ok,\n";
+    check_saga("rows.csv", rows, "effect.done.status = 'ok'").says("; set `refused = { denied");
     for (effect, code) in [
         ("done = { status = 'ok' }", 2),
         ("done = { status = 'ok' }, ignore = ['denied']", 0),

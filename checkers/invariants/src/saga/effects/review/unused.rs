@@ -321,8 +321,12 @@ impl<'c> Proposal<'c> {
             let mut done = condition(&|it| !is_failed(it) && !is_whole(it))
                 .pop()
                 .map_or(Vec::new(), |it| it.1);
-            if done.len() >= MAX_VALUES / 2 && column.kind != FieldKind::Status {
-                // Free text has no list of values for success.
+            let has_status = !fields.done.is_empty() || doubtful().any(|row| row.place.span != 0);
+            let is_timeout = attempt::is_timeout(&column.field.name(), first.text);
+            if done.len() >= MAX_VALUES / 2 && column.kind != FieldKind::Status
+                || first.is_flag && has_status && !is_timeout
+            {
+                // Free text has no list of values for success, and `done` would override a status.
                 self.refused = condition(&is_failed);
             } else {
                 let is_absent =

@@ -68,6 +68,10 @@ fn the_proposed_settings_decide_failed_attempts() {
         let mut effect = proposed(&check("", &text), "; set");
         let verdict = if values[1] == "timeout" { "unknown" } else { "valid" };
         expect(&check(&effect, &export(column, values, "hold pay! free aborted")), verdict, "");
+        if verdict == "unknown" {
+            assert!(!check(&effect, &text).reason.contains("refused"), "a timeout is no refusal");
+            continue;
+        }
         if !is_refusal {
             effect = format!("{effect}, {}", proposed(&check(&effect, &text), "take effect, set"));
         }

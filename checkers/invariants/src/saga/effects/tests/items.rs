@@ -38,9 +38,19 @@ fn each_item_occurs_and_is_compensated_once() {
         ("reserve:x reserve:y pack:x charge pack:y committed", "wrong-step-order", "(item y)"),
         ("reserve:x reserve:y pack:x pack:y committed", "lost-step", "(in all 1 lost-step)"),
         ("reserve:x reserve:y pack:box charge committed", "valid", "no item in common"),
+        ("reserve:007 release:7 aborted", "unknown", "may be one item"),
         ("reserve:x release aborted", "unknown", "release (steps.csv:3) has no item in `sku`"),
     ] {
         expect(&check_file(table(ORDER), &item_rows(words), false), result, reason);
+    }
+}
+
+#[test]
+fn an_item_that_an_optional_step_refused_is_skipped() {
+    let keys = ORDER.replacen("item =", "optional = true, item =", 1) + "effect.refused.amount = 0";
+    for (amount, result) in [(0, "valid"), (2, "lost-step")] {
+        let rows = item_rows(&format!("reserve:x:2 reserve:y:{amount} pack:x charge committed"));
+        expect(&check_file(table(&keys), &rows, false), result, "");
     }
 }
 

@@ -358,7 +358,19 @@ impl<'h> Parser<'_, 'h> {
         let (mut appends, mut assigned) = (FxHashMap::<_, Vec<_>>::default(), FxHashSet::default());
         open.iter().for_each(|op| appends.entry(self.number(op.arg_id())).or_default().push(*op));
         self.claims.observers(self.part.history);
-        let deadlines = self.claims.deadlines(self.part);
+        let mut deadlines = self.claims.deadlines(self.part);
+        // When k appends of a value have ended, k of its offsets are filled.
+        for (value, offsets) in shown {
+            let mut all: Vec<u32> =
+                appends.get(value).into_iter().flatten().map(|op| ends(*op)).collect();
+            all.sort_unstable();
+            for (at, end) in offsets.iter().zip(all) {
+                deadlines[at.index()] = end.min(deadlines[at.index()]);
+            }
+        }
+        (1..deadlines.len())
+            .rev()
+            .for_each(|at| deadlines[at - 1] = deadlines[at - 1].min(deadlines[at]));
         for (value, offsets) in shown {
             let mut waiting = appends.remove(value).unwrap_or_default().into_iter().peekable();
             let mut begun = BinaryHeap::new();
