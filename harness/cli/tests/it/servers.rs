@@ -105,20 +105,14 @@ fn a_hunt_leaves_the_files_of_a_server_alone() {
         ops.add = { send = 'SADD s {value}', ok = 'nil' }
         ops.read = { send = 'SMEMBERS s', ok = 'each int' }";
     std::fs::write(dir.path().join("t.toml"), text).unwrap();
-    let ran = danso(
-        dir.path(),
-        &[
-            "hunt",
-            "t.toml",
-            "--faults",
-            "kill,truncate",
-            "--budget",
-            "15s",
-            "--seed",
-            "1",
-            "--json",
-        ],
-    );
-    assert!(ran.code != Some(1) && ran.out.contains("kill"), "{}", ran.describe());
+    let command = "hunt t.toml --faults kill,disk-full --budget 15s --seed 1 --json";
+    let ran = danso(dir.path(), &command.split(' ').collect::<Vec<_>>());
+    assert!(matches!(ran.code, Some(0 | 2)), "{}", ran.describe());
+    let hunt: serde_json::Value = serde_json::from_str(&ran.out).unwrap();
+    let was_injected = |kind: &str| {
+        let fault = hunt["faults"].as_array().unwrap().iter().find(|it| it["kind"] == kind);
+        fault.unwrap()["lifetimes"].as_array().unwrap().iter().any(|runs| runs != 0)
+    };
+    assert!(was_injected("kill") && !was_injected("disk-full"), "{}", ran.out);
     assert!(!ran.out.contains("appendonly"), "{}", ran.out);
 }
