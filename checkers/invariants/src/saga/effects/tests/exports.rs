@@ -69,7 +69,7 @@ fn the_proposed_settings_decide_failed_attempts() {
         let verdict = if values[1] == "timeout" { "unknown" } else { "valid" };
         expect(&check(&effect, &export(column, values, "hold pay! free aborted")), verdict, "");
         if verdict == "unknown" {
-            assert!(!check(&effect, &text).reason.contains("refused"), "a timeout is no refusal");
+            assert!(!check(&effect, &text).reason.contains("refused"), "must not be a refusal");
             continue;
         }
         if !is_refusal {
