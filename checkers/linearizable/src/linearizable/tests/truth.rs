@@ -315,6 +315,9 @@ impl<'h> Scene<'_, 'h> {
         if more.is_empty() {
             return true;
         }
+        if let Some(p) = fill("; none saw {} any more", more) {
+            return !self.readers(p[0]).any(|op| op.is_ok() && op.res_rank() > m.inv_rank());
+        }
         let word = |text: &str| text.split(' ').next().and_then(|n| n.parse().ok()).unwrap_or(0);
         let again = self.readers(value).filter(|op| op.inv_rank() > x.res_rank()).count();
         let enough = again >= word(more.trim_start_matches("; ")).max(1);

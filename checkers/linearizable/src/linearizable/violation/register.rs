@@ -251,9 +251,23 @@ impl<'c, 'h> RegisterCase<'c, 'h> {
             || saw().next().is_none() && !self.object.items.iter().any(|it| saw_new(&it));
         let (v, u) = (self.v(), self.object.value(new));
         let plain = self.missed(m);
+        let after = || self.object.items.iter().filter(|it| it.is_required() && it.inv > m.res);
+        let sees_old = |item: &&Item| self.object.needs(item) == Some(self.value);
+        // While some clients see a third value, the old one is stale and the write need not be lost.
+        let last = after().filter(sees_old).map(|it| it.inv).max();
+        let is_overtaken = after().any(|it| {
+            Some(it.res) < last
+                && self.object.needs(it).is_some_and(|it| it != self.value && it != new)
+        });
+        let other = after().filter(|it| !sees_old(it)).map(|it| it.res).max();
+        let is_final = after().filter(|it| Some(it.inv) > other).count() > 1;
         let (name, because) = match (self.object.access(&self.x), self.again(new), seen) {
             _ if self.element.is_some() => (self.name_in_set()?, plain),
             (Some(Access::Swaps { .. }), ..) => ("lost-update", plain),
+            _ if is_overtaken && !is_final => ("stale-read", plain),
+            (_, None, _) if is_final && is_unseen() => {
+                ("lost-write", format!("{plain}; none saw {u} any more"))
+            }
             (_, Some(again), _) if is_unseen() => {
                 ("lost-write", format!("{plain}; {again} {v} as well, and none saw {u} any more"))
             }
