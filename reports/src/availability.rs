@@ -113,7 +113,7 @@ pub(crate) fn measure(record: &Record<'_>) -> Option<Availability> {
     let mut spans: Vec<(usize, Span)> = spans.enumerate().collect();
     // The operations in progress are found in one pass.
     spans.sort_by_key(|(_, span)| span.start);
-    let mut history = Sent::new(record.history);
+    let mut history = Sent::new(record);
     let (mut quiet, mut has_quiet) = (RequestsByAccess::default(), false);
     let mut kinds = BTreeMap::<String, (u64, [RequestsByAccess; 2])>::new();
     let mut measured = BTreeMap::new();
@@ -131,7 +131,7 @@ pub(crate) fn measure(record: &Record<'_>) -> Option<Availability> {
         history.each(span, |op, which, age| {
             let affected = op.node().is_some_and(|node| fault.window.nodes.contains(&node));
             sides[usize::from(!affected)].0[which].push(op, span, age);
-            if let Some(node) = op.node() {
+            if let Some(node) = crate::serving_node(op) {
                 nodes.entry(node).or_default().0[which].push(op, span, age);
             }
         });
@@ -255,8 +255,11 @@ struct Sent<'h> {
 }
 
 impl<'h> Sent<'h> {
-    fn new(history: &'h History) -> Sent<'h> {
-        let reads = history.fs().map(access::only_reads).collect();
+    fn new(record: &Record<'h>) -> Sent<'h> {
+        let (history, ops) =
+            (record.history, record.plan.and_then(|plan| plan.workload.params.get("ops")));
+        let declared = |f| Some(ops?.get(f)?.get("reads") == Some(&true.into()));
+        let reads = history.fs().map(|f| declared(f).or(access::only_reads(f))).collect();
         let ages = staleness::measure(history).unwrap_or_default();
         Sent { history, reads, ages, next: 0, open: Vec::new() }
     }

@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use danso_vocab::Verdict;
 use danso_vocab::codec::call_row::CallRow;
+use danso_vocab::stored::Explanation;
 
 pub use page::html;
 pub use points::{CrashPoint, CrashPoints, PointTrials};
@@ -145,6 +146,8 @@ pub struct Found {
     pub needs: Vec<Condition>,
     /// The state of the disk after the closest power failure.
     pub writes: Option<UnsyncedWrites>,
+    /// What happened in its run.
+    pub explanation: Option<Explanation>,
     /// The calls behind it.
     pub diagram: Vec<CallRow>,
     /// Other anomalies with the same cause.
@@ -179,9 +182,11 @@ impl Found {
 
     /// What is known about its cause: lines, each with a title.
     pub fn circumstances(&self) -> Vec<(&'static str, String)> {
+        let timing = self.explanation.as_ref().map(|it| &it.timing).filter(|it| !it.is_empty());
         let mut lines = vec![match (&self.trigger, &self.suspect) {
             (Some(trigger), _) => ("after", trigger.clone()),
             (None, Some(guess)) => ("cause", format!("unknown; {}: {guess}", self.guess())),
+            (None, None) if let Some(timing) = timing => ("occurred", timing.clone()),
             (None, None) if self.test.is_some() => ("cause", "see the test".to_owned()),
             (None, None) => ("cause", "unknown; the report lists the faults of the run".to_owned()),
         }];
@@ -193,7 +198,10 @@ impl Found {
         lines.extend(self.needs.iter().map(|Condition { what, exclude }| {
             let advice =
                 format!("if that need not be tolerated, set hunt.exclude = [\"{exclude}\"]");
-            ("needs", format!("{what}, in all runs so far; {advice}"))
+            (
+                if self.times > 1 || self.test.is_some() { "needs" } else { "seen with" },
+                format!("{what}, in all runs so far; {advice}"),
+            )
         }));
         lines.extend(self.settings.clone().map(|settings| ("settings", settings)));
         lines

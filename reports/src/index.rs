@@ -132,6 +132,7 @@ fn failure(test: &Test) -> Markup {
     html! {
         article .card.(class(test.outcome)) {
             h3 { (badge(test.outcome)) " " (name(test)) small { (seconds(test.took())) } }
+            @if let Some(it) = test.explanation() { p .because { b { (inert::clip(&it.headline, 300)) } } }
             p .because { (inert::clip(&test.reason, 1000)) }
             @if let Some(flaky) = test.flakiness() {
                 p { strong { (flaky) } ", all with seed " (test.seed) ". Runs: " (tries(test)) }
@@ -164,7 +165,7 @@ fn matrix(suite: &Suite) -> Markup {
         suite.tests.iter().filter(here).collect::<Vec<_>>()
     };
     html! {
-        div .scroller tabindex="0" role="region" aria-labelledby="matrix-title" {
+        div .scroller tabindex="0" role="group" aria-labelledby="matrix-title" {
             table .matrix {
                 thead { tr {
                     th scope="col" { "Target" } th scope="col" { "Workload" }
@@ -212,7 +213,7 @@ fn list(suite: &Suite) -> Markup {
     tests.sort_by_key(|t| std::cmp::Reverse((suite.is_bad(t.outcome), t.outcome.is_over())));
     let chosen = suite.tests.iter().any(|t| t.chosen.is_some());
     html! {
-        div .scroller tabindex="0" role="region" aria-labelledby="tests-title" {
+        div .scroller tabindex="0" role="group" aria-labelledby="tests-title" {
             table .tests {
                 thead { tr {
                     th scope="col" { "Outcome" } th scope="col" { "Test" }
@@ -327,6 +328,7 @@ mod tests {
             faults: "kill".to_owned(),
             outcome,
             tries: vec![Try {
+                explanation: None,
                 outcome,
                 reason: String::new(),
                 verdict: Some(danso_vocab::Verdict::Valid),

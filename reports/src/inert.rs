@@ -17,6 +17,7 @@ pub(crate) fn clip(text: impl Display, max: usize) -> String {
     let (shown, left_out) = cut(&text.to_string(), max);
     match left_out {
         0 => shown,
+        1 => format!("{shown}… (1 more character)"),
         n => format!("{shown}… ({n} more characters)"),
     }
 }

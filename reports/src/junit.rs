@@ -133,7 +133,9 @@ impl Xml {
 
 /// What to do about a failure.
 fn details(test: &Test) -> String {
-    let mut out = String::new();
+    let explained = test.explanation().map(|it| &it.lines);
+    let mut out: String =
+        explained.into_iter().flatten().map(|line| inert::line(line) + "\n").collect();
     let mut field = |name: &str, words: &str| {
         if !words.is_empty() {
             let _ = writeln!(out, "{name:<12}{}", inert::clip(words, MAX_TEXT_CHARS));

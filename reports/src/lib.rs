@@ -26,6 +26,7 @@ pub mod browse;
 pub mod calls;
 pub mod catalog;
 mod counts;
+pub mod explanation;
 mod explorer;
 mod fault_count;
 mod figure;
@@ -47,6 +48,7 @@ mod saga;
 mod section;
 mod staleness;
 pub mod suite;
+mod summary;
 pub mod tested;
 mod text;
 mod timeline;
@@ -61,7 +63,8 @@ pub use index::index;
 pub use junit::junit;
 pub use node_names::NodeNames;
 pub use page::html;
-pub use text::{saga_lines, text};
+pub use summary::Summary;
+pub use text::{details, reasoning, text};
 
 /// The data of a run or a check.
 #[derive(Clone, Copy, Debug)]
@@ -80,6 +83,11 @@ pub struct Record<'a> {
 
 /// The note of a node that exited on its own and is restarted, as the engine writes it.
 const NODE_EXITED: &str = "node-exited";
+
+/// The node that answered an operation, or else the one that it was sent to.
+fn serving_node(op: danso_vocab::Op<'_>) -> Option<NodeId> {
+    op.answered_by().or(op.node())
+}
 
 impl Record<'_> {
     /// The names of its nodes.

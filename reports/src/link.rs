@@ -37,7 +37,7 @@ pub(crate) fn prose(record: &Record<'_>, text: &str) -> Markup {
     html! {
         @for token in tokens(text) {
             @match token {
-                Token::Text(words) => (words),
+                Token::Text(words) => (crate::layout::with_code(words)),
                 Token::Op(words, id) => (op(record, id, words)),
                 // Elsewhere `T1` may be a value, or a step of a saga.
                 Token::Transaction(words, id) if is_transaction(record, id) => (op(record, id, words)),

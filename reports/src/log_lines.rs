@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use danso_vocab::codec::saga_row::SagaRow;
 use danso_vocab::event::note;
+use danso_vocab::stored::FailedRehearsal;
 use danso_vocab::{Anomaly, History, Results, Time};
 
 use crate::{Stamped, saga};
@@ -36,6 +37,10 @@ pub fn select(lines: &[(Time, &str)], history: &History, results: &Results) -> V
         .flat_map(|a| times.nearest(&periods(history, results, a), ANOMALY_LINES))
         .collect();
 
+    if FailedRehearsal::from_history(history).is_some() {
+        kept.extend(lines.len().saturating_sub(ANOMALY_LINES)..lines.len());
+    }
+
     let crashes = history.notes().filter(|(_, _, what)| what.f == note::NODE_CRASHED);
     let faults = results.faults.iter().flat_map(|fault| [fault.start, fault.stop]).flatten();
     let events = crashes.map(|(_, time, _)| time).chain(faults).take(EVENT_LINES);
@@ -48,8 +53,8 @@ pub fn select(lines: &[(Time, &str)], history: &History, results: &Results) -> V
     kept.into_iter().map(|position| stamped(lines[position])).collect()
 }
 
-/// The periods of the first operations of an anomaly. The rows of a saga are read much later, so
-/// their own times count: those of the anomaly itself, then the last ones.
+/// The periods of the first operations of an anomaly, and of the faults between them. The rows of a
+/// saga are read much later, so their own times count: those of the anomaly itself, then the last ones.
 pub(crate) fn periods(history: &History, results: &Results, anomaly: &Anomaly) -> Vec<Period> {
     let mut rows = SagaRow::from_anomaly(anomaly);
     rows.sort_by_key(|row| !row.problem.is_empty());
@@ -62,7 +67,12 @@ pub(crate) fn periods(history: &History, results: &Results, anomaly: &Anomaly) -
         return periods;
     }
     let ops = anomaly.ops.iter().filter_map(|id| history.op(*id)).take(MAX_OPS);
-    ops.map(|op| (op.inv_time(), op.res_time().unwrap_or(op.inv_time()))).collect()
+    let mut periods: Vec<Period> =
+        ops.map(|op| (op.inv_time(), op.res_time().unwrap_or(op.inv_time()))).collect();
+    let extent = periods.iter().map(|it| it.0).min()..periods.iter().map(|it| it.1).max();
+    let between = results.faults.iter().filter(|fault| extent.contains(&fault.start));
+    periods.extend(between.filter_map(|fault| fault.start.zip(fault.stop)).take(MAX_OPS));
+    periods
 }
 
 /// The times of lines with their positions, in the order of time.

@@ -1,5 +1,7 @@
 //! [`NodeNames`]: nodes as users know them, `hotel/n3`.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use danso_vocab::{Fault, NodeId, Nodes, Plan, Value};
 
 use crate::inert;
@@ -40,15 +42,48 @@ impl NodeNames {
         self.role(node).map_or_else(|| node.to_string(), |role| format!("{role}/{node}"))
     }
 
+    /// The name of a party to a call: that of its node, if its role has only one.
+    pub(crate) fn of_party(&self, party: &str) -> String {
+        let own: Vec<_> = (1..).zip(&self.0).filter(|(_, role)| *role == party).collect();
+        match (&own[..], party.split_once('/').and_then(|(_, node)| node.parse().ok())) {
+            (_, Some(node)) => self.name(node),
+            ([(node, _)], _) => self.name(NodeId(*node)),
+            _ => inert::brief(party, MAX_ROLE_CHARS),
+        }
+    }
+
     /// The names of these nodes.
     pub fn join(&self, nodes: &[NodeId], separator: &str) -> String {
         nodes.iter().map(|node| self.name(*node)).collect::<Vec<_>>().join(separator)
     }
 
+    /// `n2 | n1 n3`, if these arguments of a fault cut all links between some groups and no others.
+    pub(crate) fn sides(&self, args: &Value) -> Option<String> {
+        let node = |name: &Value| name.str()?.parse::<NodeId>().ok();
+        let mut cut = BTreeMap::<NodeId, BTreeSet<NodeId>>::new();
+        for link in args.get("cut")?.list()? {
+            let [from, to] = link.list()? else { return None };
+            cut.entry(node(to)?).or_default();
+            cut.entry(node(from)?).or_default().insert(node(to)?);
+        }
+        let side =
+            |far: &BTreeSet<NodeId>| cut.keys().copied().filter(|it| !far.contains(it)).collect();
+        let mut sides: Vec<Vec<NodeId>> =
+            Vec::from_iter(cut.values().map(side).collect::<BTreeSet<_>>());
+        sides.sort_by_key(Vec::len);
+        let words: Vec<_> = sides.iter().map(|side| self.join(side, " ")).collect();
+        (sides.len() > 1 && sides.concat().len() == cut.len()).then(|| words.join(" | "))
+    }
+
     /// The nodes that a planned fault selects: `web/n2,web/n3`, `the current leaders of db`.
     pub fn selected(&self, fault: &Fault, separator: &str) -> String {
         let words = match &fault.nodes {
-            Nodes::These(nodes) => return self.join(nodes, separator),
+            Nodes::These(nodes) => {
+                let sides = self.sides(&fault.args).filter(|sides| {
+                    sides.split([' ', '|']).filter(|it| !it.is_empty()).count() == nodes.len()
+                });
+                return sides.unwrap_or_else(|| self.join(nodes, separator));
+            }
             Nodes::Primaries if fault.args.get("primary").is_some() => {
                 "one of the current leaders".to_owned()
             }

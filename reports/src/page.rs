@@ -4,16 +4,17 @@ use std::sync::LazyLock;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use danso_vocab::stored::Explanation;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use sha2::{Digest as _, Sha256};
 
-use crate::section::{SECTIONS, banner};
-use crate::{Record, explorer, inert};
+use crate::section::{SECTIONS, TABS, banner, tab};
+use crate::{Record, explanation, explorer, inert};
 
 const STYLE: &str = concat!(include_str!("page/style.css"), include_str!("page/explorer.css"));
 
 /// The page's own script, in one scope; no other script runs on it.
-const SCRIPT: &str = concat!(
+const SOURCE: &str = concat!(
     "\"use strict\";(()=>{\n",
     include_str!("page/data.js"),
     include_str!("page/text.js"),
@@ -28,25 +29,71 @@ const SCRIPT: &str = concat!(
     include_str!("page/input.js"),
     include_str!("page/controls.js"),
     include_str!("page/timeline.js"),
+    include_str!("page/tabs.js"),
     include_str!("page/main.js"),
     include_str!("page/copy.js"),
     "})();\n"
 );
 
+/// The script without its indentation and its comments of one line.
+static SCRIPT: LazyLock<String> = LazyLock::new(|| {
+    let is_comment =
+        |line: &str| line.starts_with("//") || line.starts_with("/**") && line.ends_with("*/");
+    SOURCE
+        .lines()
+        .map(str::trim)
+        .filter(|line| !is_comment(line))
+        .flat_map(|line| [line, "\n"])
+        .collect()
+});
+
+/// The most kinds of anomalies that are explained on the page.
+const MAX_EXPLAINED: usize = 8;
+
 /// The page loads nothing and runs no script but its own, whatever a target sent.
 static POLICY: LazyLock<String> = LazyLock::new(|| {
-    let hash = STANDARD.encode(Sha256::digest(SCRIPT));
+    let hash = STANDARD.encode(Sha256::digest(&*SCRIPT));
     format!(
         "default-src 'none'; style-src 'unsafe-inline'; script-src 'sha256-{hash}'; \
          img-src data:; base-uri 'none'; form-action 'none'"
     )
 });
 
+/// The section with the explanations. The banner has the headline of the first.
+fn explained(record: &Record<'_>, explanations: &[Explanation]) -> Markup {
+    html! {
+        section #explanation data-tab=(tab("explanation")) aria-label="What happened" {
+            @for (at, it) in explanations.iter().take(MAX_EXPLAINED).enumerate() {
+                @let content = html! {
+                    @if !it.name.is_empty() {
+                        p .definition {
+                            b { (it.name) }
+                            @if let Some(key) = &it.key { " on key " (key) }
+                            @if it.count > 1 { " (" (it.count) " in all)" }
+                            ". " (it.definition)
+                        }
+                    }
+                    (explanation::html::render(Some(record), it, &format!("step-{at}")))
+                };
+                @if at == 0 { (content) } @else { details { summary { "Also: " (it.headline) } (content) } }
+            }
+        }
+    }
+}
+
 /// The report as one self-contained page. It needs no network, and is readable without its script.
 pub fn html(record: &Record<'_>) -> String {
     let sections: Vec<_> =
         SECTIONS.iter().filter_map(|section| Some((section, (section.render)(record)?))).collect();
-    let state = banner::BannerState::from_results(record.results);
+    let explanations = explanation::explain(record);
+    let ids = || {
+        explanations
+            .first()
+            .map(|_| "explanation")
+            .into_iter()
+            .chain(sections.iter().map(|it| it.0.id))
+    };
+    let state = banner::BannerState::from_record(record);
     let title = format!("{} · {} · danso", state.word(), inert::brief(record.title, 80));
     let page: Markup = html! {
         (DOCTYPE)
@@ -64,15 +111,19 @@ pub fn html(record: &Record<'_>) -> String {
             }
             body {
                 a .skip href="#main" { "Skip to the findings" }
-                (banner::render(record))
+                (banner::render(record, explanations.first()))
                 nav aria-label="Sections" {
-                    @for (section, _) in &sections {
-                        a href={ "#" (section.id) } { (section.title) }
+                    @for (name, _) in TABS {
+                        @if let Some(id) = ids().find(|id| tab(id) == name) {
+                            a href={ "#" (id) } data-tab=(name) { (name) }
+                        }
                     }
+                    a #all href="#all" data-tab="All" { "All" }
                 }
                 main #main {
+                    @if !explanations.is_empty() { (explained(record, &explanations)) }
                     @for (section, content) in &sections {
-                        section id=(section.id) aria-labelledby={ (section.id) "-title" } {
+                        section id=(section.id) data-tab=(tab(section.id)) aria-labelledby={ (section.id) "-title" } {
                             h2 id={ (section.id) "-title" } { (section.title) }
                             (content)
                         }
@@ -84,7 +135,7 @@ pub fn html(record: &Record<'_>) -> String {
                 }
                 @if let Some(data) = explorer::data(record) {
                     (data)
-                    script { (PreEscaped(SCRIPT)) }
+                    script { (PreEscaped(&*SCRIPT)) }
                 }
             }
         }

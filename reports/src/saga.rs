@@ -8,7 +8,6 @@ use std::time::Duration;
 use danso_vocab::codec::call_row::CallRow;
 use danso_vocab::codec::saga_row::{RowResult, SagaRow};
 use danso_vocab::stored::RunFacts;
-use danso_vocab::time::human;
 use danso_vocab::{Anomaly, History, Results, Time, Timestamp};
 use maud::{Markup, html};
 
@@ -155,7 +154,12 @@ impl SagaView {
             return Vec::new();
         };
         let mut faults = windows::all(record);
-        faults.retain(|fault| distance(fault, from, to) <= MARGIN);
+        // A missing row has no time, so a later fault may still have prevented it.
+        let is_complete =
+            self.entries.iter().filter(|it| it.is_marked()).all(|it| it.time.is_some());
+        faults.retain(|fault| {
+            distance(fault, from, to) <= MARGIN && (fault.start <= last.0 || !is_complete)
+        });
         faults.sort_by_key(|fault| {
             (distance(fault, first.0, last.0), fault.start.0.abs_diff(first.0.0))
         });
@@ -163,22 +167,10 @@ impl SagaView {
         faults
     }
 
-    /// `F2 kill hotel/n2 began 6 ms after book_hotel`
-    fn nearest(&self) -> Option<String> {
-        let (fault, [(time, row), _]) = (self.faults.first()?, self.focus()?);
-        let when = match time {
-            _ if time < fault.start => format!("began {} after", human(fault.start - time)),
-            _ if time > fault.stop => format!("healed {} before", human(time - fault.stop)),
-            _ => "was active during".to_owned(),
-        };
-        Some(format!("{} {when} {}", fault.label(), inert::clip(&row.step, 60)))
-    }
-
     /// The table and the diagram of the anomaly with this number.
     pub(crate) fn render(&self, record: &Record<'_>, number: usize) -> Markup {
         html! {
             h4 { "Rows of the saga" }
-            @if let Some(nearest) = self.nearest() { p .nearest { "Nearest fault: " (nearest) "." } }
             (table::render(record, self, number))
             (diagram::render(self, number))
         }
@@ -224,7 +216,6 @@ impl SagaView {
             shown.take(2 * MAX_TEXT_ENTRIES).map(|(_, entry)| line(entry)).collect();
         let omitted = self.entries.len() - lines.len();
         lines.extend((omitted > 0).then(|| format!("… and {omitted} more in the report")));
-        lines.extend(self.nearest().map(|nearest| format!("nearest fault: {nearest}")));
         lines
     }
 }

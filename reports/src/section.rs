@@ -31,6 +31,19 @@ pub(crate) struct Section {
     pub(crate) render: fn(&Record<'_>) -> Option<Markup>,
 }
 
+/// The tabs, each with the anchors of its sections. The last one has all others.
+pub(crate) const TABS: [(&str, &[&str]); 4] = [
+    ("Result", &["explanation", "anomalies", "system", "levels", "tested"]),
+    ("Timeline", &["timeline", "time", "faults", "availability"]),
+    ("Logs", &["nodes", "events"]),
+    ("Details", &[]),
+];
+
+/// The name of the tab with this section.
+pub(crate) fn tab(id: &str) -> &'static str {
+    TABS.iter().find(|(_, ids)| ids.contains(&id)).unwrap_or(&TABS[TABS.len() - 1]).0
+}
+
 /// All sections except the banner, which starts every page.
 pub(crate) const SECTIONS: &[Section] = &[
     Section { id: "anomalies", title: "Anomalies", render: anomalies::render },

@@ -6,6 +6,7 @@ mod stored;
 use std::time::Duration;
 
 use danso_vocab::Verdict;
+use danso_vocab::stored::Explanation;
 
 pub use stored::{read, write};
 
@@ -76,6 +77,8 @@ pub struct Test {
 /// One run of a test.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Try {
+    /// What happened, if it found an anomaly.
+    pub explanation: Option<Box<Explanation>>,
     /// Its outcome.
     pub outcome: Outcome,
     /// One sentence: the reason.
@@ -142,6 +145,11 @@ impl Outcome {
 }
 
 impl Test {
+    /// That of the run which decides its outcome.
+    pub fn explanation(&self) -> Option<&Explanation> {
+        self.decisive()?.explanation.as_deref()
+    }
+
     /// The total duration of its tries.
     pub fn took(&self) -> Duration {
         self.tries.iter().map(|t| t.took).sum()

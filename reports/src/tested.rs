@@ -2,6 +2,7 @@
 
 use danso_vocab::Value;
 use danso_vocab::results::FaultReport;
+use danso_vocab::words::counted;
 
 use crate::label::percent;
 use crate::notes::never_held;
@@ -63,8 +64,8 @@ pub(crate) fn aspects(record: &Record<'_>) -> Vec<Aspect> {
         let served = get(stat::SERVED_MS).zip(get(stat::LOAD_MS));
         let served =
             served.map(|(part, all)| format!("nodes served {} of the time", percent(part, all)));
-        let changes =
-            get(stat::LEADER_CHANGES).map(|n| format!("{} of leader", counted(n, "change")));
+        let changes = get(stat::LEADER_CHANGES)
+            .map(|n| format!("at least {} of leader", counted(n, "change")));
         let healed = get(stat::AFTER_HEALING)
             .map(|n| format!("{} succeeded after the last fault", counted(n, "operation")));
         let recovery = get(stat::RECOVERY_MS)
@@ -118,8 +119,4 @@ fn listed(why: &str, mut names: impl Iterator<Item = impl std::fmt::Display>) ->
         more => format!(" and {more} more"),
     };
     (!named.is_empty()).then(|| format!("{}{more} ({why})", named.join(", ")))
-}
-
-fn counted(count: u64, noun: &str) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }

@@ -1,18 +1,20 @@
-//! The report in a few lines, for a terminal or a log.
+//! The tables and the checkers' own reasoning, which `--verbose` prints before the summary.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
+use danso_vocab::Time;
 use danso_vocab::codec::call_row::CallRow;
 use danso_vocab::codec::saga_row::SagaRow;
 use danso_vocab::time::human;
-use danso_vocab::{Time, warning};
 
 use crate::anomaly_count::AnomalyCount;
 use crate::counts::op_stats;
+use crate::explanation::explain;
 use crate::notes::never_held;
 use crate::saga::{self, SagaView};
 use crate::section::levels::sentences;
+use crate::summary::Summary;
 use crate::windows::nodes;
 use crate::{Record, calls, catalog, inert, responses, tested};
 
@@ -23,14 +25,15 @@ const MAX_OPS: usize = 12;
 const MAX_FAULTS: usize = 40;
 const MAX_ASSERTIONS: usize = 20;
 const MAX_RESPONSES: usize = 5;
-const MAX_WARNINGS: usize = 10;
 
-/// The maximum number of lines of a model's traceback and output.
-const MAX_TRACEBACK_LINES: usize = 60;
-
-/// A short summary without colours: anomalies, counts, faults; at the end, where users look first,
-/// verdict, reason and the command that reproduces the run. Nothing in it can affect a terminal.
+/// The details and the summary, without colours. Nothing in it can affect a terminal.
 pub fn text(record: &Record<'_>) -> String {
+    let summary = Summary::from_record(record, &explain(record), true).lines(false);
+    summary.iter().fold(details(record), |all, line| all + &line.text + "\n")
+}
+
+/// The first anomalies as their checkers describe them, the counts of operations, and the faults.
+pub fn details(record: &Record<'_>) -> String {
     let results = record.results;
     let mut out = Lines(String::new());
     out.field("record", inert::clip(record.title, 200));
@@ -62,35 +65,16 @@ pub fn text(record: &Record<'_>) -> String {
     if never_held.len() > MAX_ASSERTIONS {
         out.continuation(format!("… and {} more", never_held.len() - MAX_ASSERTIONS));
     }
-    for warning in warning::all(record.history).iter().take(MAX_WARNINGS) {
-        out.field("warning", inert::clip(warning, 1200));
-    }
-    let mut reason = results.reason.clone();
-    // The reason of a broken model continues with its traceback.
-    for finding in results.findings.iter().filter(|it| it.stats.contains_key("model-errors")) {
-        let Some((first, traceback)) = finding.reason.split_once('\n') else { continue };
-        for (i, line) in traceback.lines().take(MAX_TRACEBACK_LINES).enumerate() {
-            out.field(
-                if i == 0 { "model" } else { "" },
-                inert::clip(line.replace('\t', "    "), 240),
-            );
-        }
-        reason = reason.replace(&finding.reason, first);
-    }
     if let Some(line) = tested::line(record) {
         out.field("tested", line);
     }
-    out.field("verdict", results.verdict.word());
-    if let Some(why) = &results.interrupted {
-        let why = inert::clip(why, 600);
-        out.field("interrupted", if why.is_empty() { "the run was interrupted" } else { &why });
-    }
-    if !reason.is_empty() {
-        out.field("reason", inert::clip(&reason, 1200));
-    }
-    if !results.reproduce.is_empty() {
-        out.field("reproduce", inert::line(&results.reproduce));
-    }
+    out.0
+}
+
+/// Only the anomalies of the details.
+pub fn reasoning(record: &Record<'_>) -> String {
+    let mut out = Lines(String::new());
+    anomalies(record, &mut out);
     out.0
 }
 
@@ -107,7 +91,7 @@ impl Lines {
 }
 
 /// The explanation of an anomaly for a terminal, if it has the rows of a saga.
-pub fn saga_lines(record: &Record<'_>, anomaly: &danso_vocab::Anomaly) -> Option<Vec<String>> {
+fn saga_lines(record: &Record<'_>, anomaly: &danso_vocab::Anomaly) -> Option<Vec<String>> {
     let rows = SagaView::new(record, anomaly)?.lines();
     let first_row = anomaly.explain.iter().position(|line| SagaRow::from_line(line).is_some());
     let others = saga::other_lines(anomaly);

@@ -45,7 +45,7 @@ pub(crate) fn render(
         figure .timeline aria-labelledby={ "timeline-" (number) } {
             div .pane {
                 (lanes(&layout, top, height))
-                div .scroller tabindex="0" role="region" aria-label="Timeline, scrolls sideways" {
+                div .scroller tabindex="0" role="group" aria-label="Timeline, scrolls sideways" {
                     svg width=(layout.width) height=(height) viewBox={ "0 0 " (layout.width) " " (height) } role="group"
                         aria-label=(caption) {
                         (background(&layout, &bands, top, height))

@@ -193,7 +193,7 @@ impl<'h> UnknownOps<'h> {
             return String::new();
         }
         let what: Vec<String> = self.ignored.iter().map(|(f, n)| format!("{n} {f}")).collect();
-        format!("; ignored, since they do not matter here: {}", what.join(", "))
+        format!("; not judged by this checker: {}", what.join(", "))
     }
 
     /// Names the unknown operations, and says how to fix the history.

@@ -451,7 +451,7 @@ impl Decider {
             Finding::valid(
                 name,
                 format!(
-                    "{ok} operations{on} are linearizable ({}, decided by {})",
+                    "{ok} operations{on} are linearizable (model {}, algorithm {})",
                     self.model.name(),
                     by.keys().copied().collect::<Vec<_>>().join(" and ")
                 ),

@@ -58,6 +58,7 @@ pub fn main() -> ExitCode {
         Ok(cli) => cli,
         Err(error) => return exit::from_clap(&error),
     };
+    terminal::init_verbosity(cli.verbose);
     if cli.command.reserves_stdout() {
         terminal::reserve_stdout();
     }

@@ -29,9 +29,9 @@ pub(crate) fn headline(plan: &Plan) -> String {
     let rate = plan.load.rate.map_or("full speed".to_owned(), |r| format!("{r} ops/s"));
     let settings = settings::described(plan).map_or_else(String::new, |it| format!("; {it}"));
     format!(
-        "seed {}: {} of {}{bug}, {} doing {} at {rate} for {:?}, {}{settings}",
+        "seed {}: {} of {}{bug}, {} with the workload {} at {rate} for {:?}, {}{settings}",
         plan.seed,
-        count(plan.target.nodes().into(), "node"),
+        count(plan.target.nodes(), "node"),
         plan.system(),
         count(plan.load.workers() as usize, "client"),
         plan.workload.name,

@@ -13,12 +13,34 @@ pub(crate) mod summary;
 pub(crate) mod table;
 
 use std::any::Any;
+use std::io::IsTerminal;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use console::{Style, style};
 
 /// Whether stdout is reserved for a JSON document.
 static STDOUT_IS_RESERVED: AtomicBool = AtomicBool::new(false);
+
+/// Whether `--verbose` was given.
+static IS_VERBOSE: AtomicBool = AtomicBool::new(false);
+
+/// Prints details from now on, if the flag or `DANSO_VERBOSE` asks for them.
+pub(crate) fn init_verbosity(flag: bool) {
+    let variable = std::env::var_os("DANSO_VERBOSE").is_some_and(|it| !it.is_empty() && it != "0");
+    IS_VERBOSE.store(flag || variable, Ordering::Relaxed);
+}
+
+pub(crate) fn is_verbose() -> bool {
+    IS_VERBOSE.load(Ordering::Relaxed)
+}
+
+/// Whether [`print`] writes to a terminal.
+fn prints_to_terminal() -> bool {
+    match STDOUT_IS_RESERVED.load(Ordering::Relaxed) {
+        true => std::io::stderr().is_terminal(),
+        false => std::io::stdout().is_terminal(),
+    }
+}
 
 /// Lets `NO_COLOR` override `CLICOLOR_FORCE`, as it does in clap's help.
 pub(crate) fn init_colours() {
@@ -82,6 +104,12 @@ pub(crate) struct Terminal;
 impl Observer for Terminal {
     fn message(&self, line: &str) {
         say!("{line}");
+    }
+
+    fn detail(&self, line: &str) {
+        if is_verbose() {
+            say!("{line}");
+        }
     }
 
     fn notice(&self, line: &str) {

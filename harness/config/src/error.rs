@@ -117,9 +117,19 @@ impl de::Error for ConfigError {
     }
 }
 
+/// The number of known names up to which a message lists them although it suggests one.
+const MAX_LISTED: usize = 24;
+
 fn unknown(what: &str, name: &str, known: &[&str]) -> String {
     let fix = similar(name, known).map(|near| format!("; did you mean `{near}`?"));
-    format!("unknown {what} `{name}`, expected {}{}", choice(known), fix.unwrap_or_default())
+    match fix {
+        Some(fix) if known.len() > MAX_LISTED => format!("unknown {what} `{name}`{fix}"),
+        fix => format!(
+            "unknown {what} `{name}`, expected {}{}",
+            choice(known),
+            fix.unwrap_or_default()
+        ),
+    }
 }
 
 /// The known names, as they follow the word "expected".

@@ -345,7 +345,36 @@ impl Cluster {
         let lines = self.member(node)?.printed.last_lines();
         let name = self.roles.label(node);
         error.extend(lines.iter().map(|line| format!("\n  {name} {line}")));
+        error.extend(self.start_advice(node).map(|advice| format!("\n  {name} {advice}")));
         Err(error)
+    }
+
+    /// What may be wrong with the command or the probe of a local node that has not become ready.
+    fn start_advice(&self, node: NodeId) -> Option<String> {
+        if self.network.remote().is_some() || !self.target.starts() {
+            return None;
+        }
+        let Some(pid) = self.processes.pid(node) else {
+            let command = self.target.program.command(self.member(node).ok()?).ok()??;
+            let is_here =
+                |arg: &&String| !arg.starts_with('/') && std::path::Path::new(arg).is_file();
+            let file = command.args.iter().find(is_here).filter(|_| command.dir.is_none())?;
+            return Some(format!(
+                "runs in its data folder: for a file beside the test, write {{dir}}/{file}"
+            ));
+        };
+        let addresses = danso_sandbox::process::listening(pid)?;
+        let ports = self.target.nodes.ports(node).unwrap_or_else(|| self.target.ports.clone());
+        let wanted = self.network.listen(node, *ports.first()?);
+        let fits = addresses
+            .iter()
+            .any(|it| *it == wanted || it.ip().is_unspecified() && it.port() == wanted.port());
+        let all = addresses.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
+        Some(match fits {
+            true => format!("listens on {all}: check its `ready` probe"),
+            false if all.is_empty() => "listens on no TCP port".to_owned(),
+            false => format!("listens on {all}, but not on {wanted}: pass it {{ip}} and {{port}}"),
+        })
     }
 
     /// The current leaders; `None` if they cannot be determined in time.

@@ -21,6 +21,7 @@ pub mod late;
 mod observe;
 mod phases;
 mod recovery;
+mod rehearsal;
 mod remote;
 mod resilience;
 mod rounds;
@@ -78,8 +79,19 @@ pub struct LateEffects {
     pub watches: bool,
 }
 
+/// What a run needs to let one client perform some operations alone, before the load.
+#[derive(Clone)]
+pub struct Rehearsal {
+    /// Whether the history on the disk has a violation that no later operation can explain.
+    pub is_violated: Arc<dyn Fn() -> bool + Send + Sync>,
+    /// The name of each operation, and the place in the test file that defines its request.
+    pub places: Vec<(String, String)>,
+}
+
 /// What a run needs in addition to its plan.
 pub struct Setup {
+    /// It is left out if the plan has faults at explicit times or points.
+    pub rehearsal: Option<Rehearsal>,
     /// The definition of the system under test.
     pub target: Arc<TargetParts>,
     /// The network, already open.

@@ -26,6 +26,7 @@ pub use self::readiness::NODE_READY;
 use self::resolve::{Source, resolve_nodes};
 pub(crate) use self::sequence::Sequences;
 pub(crate) use self::timetable::Timetable;
+pub(crate) use self::timetable::is_generated;
 pub use self::timetable::{FAULTS_SKIPPED, awaits_nodes};
 use crate::cluster::Cluster;
 use crate::nemesis::{self, Active, When};

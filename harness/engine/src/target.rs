@@ -12,6 +12,8 @@
 //! | `worker` | what a client knows of its worker |
 
 pub mod action;
+#[doc(hidden)]
+pub mod answer;
 pub mod capabilities;
 pub mod deadline;
 mod member;

@@ -51,7 +51,8 @@ class HuntResult(Assertions):
         for found in self.found:
             rows += [("anomaly", f"{', '.join(found.anomalies)}: {found.reason}"), ("reproduce", found.reproduce)]
         rows = [*(rows or [("reproduce", self.reproduce)]), ("report", str(self.report))]
-        lines = [f"{self.verdict}: {self.reason}", *(f"{label:<11}{text}" for label, text in rows)]
+        explanation = self.data["found"][0].get("explanation", {}).get("lines", []) if self.found else []
+        lines = [f"{self.verdict}: {self.reason}", *explanation, *(f"{label:<11}{text}" for label, text in rows)]
         return "\n".join(map(printable, lines))
 
     def __repr__(self) -> str:

@@ -90,11 +90,12 @@ class Result(Assertions):
         return [found.name for found in self.anomalies]
 
     def __str__(self) -> str:
-        rows = [("anomaly", str(anomaly)) for anomaly in self.anomalies]
+        kinds = self.data.get("explanations", [])
+        rows = [("anomaly", str(self.anomalies[kind["anomaly"]]).split("\n")[0]) for kind in kinds if kind["name"]]
         rows += [("note", printable(note)) for note in self.notes]
         if self.report is not None:
             rows += [("reproduce", self.reproduce), ("report", str(self.report))]
-        lines = [f"{self.verdict}: {printable(self.reason)}"]
+        lines = [f"{self.verdict}: {printable(self.reason)}", *(kinds[0]["lines"] if kinds else [])]
         lines += [f"{label:<11}{text}".replace("\n", "\n" + " " * 11) for label, text in rows]
         return "\n".join(lines)
 

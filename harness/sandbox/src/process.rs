@@ -23,6 +23,7 @@ mod isolation;
 mod launch_spec;
 mod limits;
 pub mod line_times;
+mod listening;
 mod manager;
 mod mark;
 mod node_events;
@@ -49,6 +50,7 @@ pub fn clean() -> Vec<Result<String, String>> {
 pub use isolation::{Isolation, probe};
 pub use launch_spec::{LaunchSpec, Limit, LimitedResource};
 pub use limits::{LoweredLimit, LoweredLimits, open_files};
+pub use listening::listening;
 pub use manager::ProcessManager;
 pub use node_events::{Death, Listener, NodeEvent, NodeEventKind, words};
 pub use output::{LOG_CAP, LogLine};

@@ -312,7 +312,7 @@ impl<'h> Op<'h> {
         Some(self.history.rows[self.row].node).filter(|n| *n > 0).map(NodeId)
     }
 
-    /// The node that answered, if the client followed redirections and [`Op::node`] is unknown.
+    /// The node that answered, if the client followed redirections to another than [`Op::node`].
     /// It is for reports only: the system chose this node, so a final read cannot return to it,
     /// and checkers must not take it for a replica.
     pub fn answered_by(self) -> Option<NodeId> {

@@ -45,6 +45,8 @@ pub mod traffic;
 pub mod value;
 pub mod verdict;
 pub mod warning;
+#[doc(hidden)]
+pub mod words;
 pub mod workload;
 
 pub use call::{Call, Name};

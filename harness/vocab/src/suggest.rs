@@ -2,9 +2,15 @@
 
 /// The number of known names up to which a message lists them even though it suggests one.
 const MAX_LISTED: usize = 12;
+/// Words that the manual uses in its prose, and the names that they stand for.
+const SYNONYMS: [(&str, &str); 2] = [("clients", "processes"), ("crash", "kill")];
 
 /// The most similar known name, if `name` may be a misspelling of it or one of its words.
 pub fn similar<'a>(name: &str, known: &[&'a str]) -> Option<&'a str> {
+    let synonym = SYNONYMS.iter().find(|(other, _)| *other == name);
+    if let Some(own) = synonym.and_then(|(_, own)| known.iter().find(|known| *known == own)) {
+        return Some(own);
+    }
     let ranked = known.iter().map(|k| (strsim::damerau_levenshtein(name, k), *k));
     let is_near = |(distance, k): &(usize, &str)| *distance <= 1 + name.len().max(k.len()) / 3;
     let nearest = ranked.clone().min().filter(is_near);

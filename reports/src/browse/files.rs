@@ -89,7 +89,7 @@ pub(super) fn table(path: &str, files: &[File], prefix: &str) -> Markup {
         }
     };
     html! {
-        div .scroller tabindex="0" role="region" aria-label="Files" {
+        div .scroller tabindex="0" role="group" aria-label="Files" {
             table {
                 thead { tr { th { "Name" } th .num { "Size" } } }
                 tbody {

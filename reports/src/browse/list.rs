@@ -70,7 +70,7 @@ impl Choice {
     }
 }
 
-/// A suite's page in the list of runs.
+/// The page of a suite or a hunt in the list of runs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Listed {
     /// Its folder, relative to the folder that is served.
@@ -96,6 +96,8 @@ pub struct List<'a> {
     pub targets: Vec<&'a str>,
     /// All workloads.
     pub workloads: Vec<&'a str>,
+    /// All hunts.
+    pub hunts: &'a [Listed],
     /// All suites.
     pub suites: &'a [Listed],
     /// A notice for the reader.
@@ -124,12 +126,13 @@ pub fn list(list: &List<'_>) -> String {
                 }
             } @else { (table(list.runs)) (pages(list)) }
         }
-        @if !list.suites.is_empty() {
-            section aria-labelledby="suites" {
-                h2 #suites { "Suites" }
+        @let kinds = [("hunts", "Hunts", "report", list.hunts), ("suites", "Suites", "index", list.suites)];
+        @for (id, title, file, all) in kinds.into_iter().filter(|kind| !kind.3.is_empty()) {
+            section aria-labelledby=(id) {
+                h2 id=(id) { (title) }
                 ul {
-                    @for suite in list.suites {
-                        li { a href={ (address("/files/", &suite.path)) "/index.html" } { (inert::clip(&suite.path, 200)) } }
+                    @for it in all {
+                        li { a href={ (address("/files/", &it.path)) "/" (file) ".html" } { (inert::clip(&it.path, 200)) } }
                     }
                 }
             }
@@ -167,7 +170,7 @@ fn filters(list: &List<'_>) -> Markup {
 fn table(runs: &[&Run]) -> Markup {
     html! {
         form method="get" action="/compare" {
-            div .scroller tabindex="0" role="region" aria-label="Runs, newest first" {
+            div .scroller tabindex="0" role="group" aria-label="Runs, newest first" {
                 table .runs {
                     thead {
                         tr {

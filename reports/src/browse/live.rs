@@ -80,7 +80,7 @@ pub fn live(about: &Live<'_>) -> String {
                 @for (node, how) in &about.nodes { div { dt { (inert::clip(node, 20)) } dd { (inert::clip(how, 80)) } } }
             }
             (chart(about.seconds))
-            div .scroller tabindex="0" role="region" aria-label="Operations by name" {
+            div .scroller tabindex="0" role="group" aria-label="Operations by name" {
                 table {
                     thead { tr { th { "Operation" } th .num { "ok" } th .num { "fail" } th .num { "info" } } }
                     tbody {

@@ -53,7 +53,7 @@ pub(super) fn build(record: &Record<'_>, index: &Index<'_>, shown: &Selection<'_
     }
     let entry = |op: Op<'_>| {
         let first_caller = || Some(index.calls_of(op.id()).next()?.logged.caller);
-        op.node().or(op.answered_by()).or_else(first_caller)
+        crate::serving_node(op).or_else(first_caller)
     };
     let ops = shown.ops.iter().filter_map(|id| record.history.op(*id));
     let ops: Vec<(Op<'_>, NodeId)> = ops.filter_map(|op| Some((op, entry(op)?))).collect();

@@ -192,7 +192,7 @@ fn columns<'h>(
         took.push(encoded_latency(op));
         close.push(op.res_index().map_or(0, |i| u64::from(i - op.id().0) + 1));
         process.push(u64::from(op.process().0));
-        node.push(op.node().or(op.answered_by()).map_or(0, |n| u64::from(n.0)));
+        node.push(crate::serving_node(op).map_or(0, |n| u64::from(n.0)));
         kind.push(u64::from(op.f_id()) * 3 + op.status() as u64);
         key.push(values.number(history, op.key_id()));
         arg.push(values.number(history, Some(op.arg_id())));

@@ -77,8 +77,8 @@ fn states(record: &Record<'_>, orders: &[Order], later: bool) -> Markup {
         @if same { "Operation " (link::op(record, refused, refused.to_string())) " had to come next" }
         @else { "Another operation had to come next" }
         @if later { ". These orders end in the state" @if states.len() > 1 { "s" } " " }
-        @else if states.len() == 1 { ". The only state possible then was " }
-        @else { ". The " (states.len()) " states possible then were " }
+        @else if states.len() == 1 { ". With only these operations, the state then was " }
+        @else { ". With only these operations, the " (states.len()) " states possible then were " }
         @for (i, state) in states.iter().take(MAX_STATES).enumerate() {
             @if i > 0 { (separator) }
             (named(state))

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use danso_vocab::point::Point;
+use danso_vocab::words::counted;
 use maud::{Markup, html};
 
 use super::points::{self, CrashPoint, CrashPoints};
@@ -50,9 +51,9 @@ impl CrashPoints {
                 count => format!("; untried calls that only a start makes: {count}"),
             };
             format!(
-                "{pair}: {} of {} calls tried, with {} of their {} actions; faults: {}{starts}",
+                "{pair}: {} of {} tried, with {} of their {} actions; faults: {}{starts}",
                 sum(|call| call.is_tried().into()),
-                calls.len(),
+                counted(calls.len(), "call"),
                 sum(CrashPoint::tried_actions),
                 sum(|call| call.possible.len()),
                 sum(|call| call.faults() as usize),

@@ -8,6 +8,7 @@ use maud::{Markup, html};
 
 use super::{Found, Hunt, calls, points};
 use crate::index::{frame, link};
+use crate::layout::with_code;
 use crate::{catalog, inert};
 
 /// The size of the plot.
@@ -90,12 +91,12 @@ fn head(hunt: &Hunt) -> Markup {
         ("Seed", hunt.seed.to_string()),
     ];
     html! {
-        header .banner.(class) {
+        header .banner.(class).explained[!hunt.found.is_empty()] {
             div .verdict {
                 div {
                     p .title { "Hunt on " (inert::clip(&hunt.name, 200)) }
                     h1 { (words) }
-                    p .reason { (inert::clip(&hunt.reason, 600)) }
+                    p .reason { (with_code(&inert::clip(&hunt.reason, 600))) }
                 }
             }
             dl .facts {
@@ -120,11 +121,15 @@ fn anomaly(found: &Found) -> Markup {
                 span .name { (inert::clip(names, 300)) }
                 small { "after " (seconds(found.after)) ", run " (found.lifetime) }
             }
+            @if let Some(explanation) = &found.explanation {
+                p .because { b { (explanation.headline) } }
+                (crate::explanation::html::render(None, explanation, ""))
+            }
+            p .because { (with_code(&inert::clip(&found.reason, 1000))) }
             // A cause may follow the name.
             @for name in found.anomalies.iter().filter_map(|it| it.split(':').next()).collect::<BTreeSet<_>>() {
                 (catalog::definition(name, None))
             }
-            p .because { (inert::clip(&found.reason, 1000)) }
             @if !found.diagram.is_empty() {
                 (crate::calls::figure(&found.diagram, &format!("calls-{}", found.lifetime)))
             }
@@ -147,7 +152,7 @@ fn anomaly(found: &Found) -> Markup {
             }
             @if !found.recurs.is_empty() {
                 p {
-                    @if found.test.is_some() { "The smallest test reproduces it in " }
+                    @if found.test.is_some() { "Its test reproduces it in " }
                     (inert::clip(&found.recurs, 400))
                 }
             }
@@ -208,7 +213,7 @@ fn faults(hunt: &Hunt) -> Markup {
             (tried) " of " (all) " combinations of a fault and the nodes it affects took effect. \
              Each cell counts runs."
         }
-        div .scroller tabindex="0" role="region" aria-labelledby="faults-title" {
+        div .scroller tabindex="0" role="group" aria-labelledby="faults-title" {
             table {
                 thead { tr {
                     th scope="col" { "Fault" }

@@ -223,7 +223,7 @@ pub(super) fn rows(table: &CrashPoints, title: &str) -> Markup {
     let mut points: Vec<&CrashPoint> = table.points.iter().collect();
     points.sort_by_key(|point| (!point.has_anomaly(), !point.is_reachable()));
     html! {
-        div .scroller tabindex="0" role="region" aria-labelledby=(title) {
+        div .scroller tabindex="0" role="group" aria-labelledby=(title) {
             table {
                 thead { tr {
                     th scope="col" { "Point" }

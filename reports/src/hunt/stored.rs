@@ -62,6 +62,8 @@ struct StoredFound<'a> {
     needs: &'a [Condition],
     writes: Option<&'a UnsyncedWrites>,
     diagram: Vec<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    explanation: Option<danso_vocab::stored::Explanation>,
     related: Vec<StoredFound<'a>>,
     after_ms: u128,
     lifetime: u32,
@@ -82,6 +84,7 @@ fn stored_found(found: &Found) -> StoredFound<'_> {
         suspect: found.suspect.as_deref(),
         needs: &found.needs,
         writes: found.writes.as_ref(),
+        explanation: found.explanation.clone(),
         diagram: if found.diagram.is_empty() {
             Vec::new()
         } else {

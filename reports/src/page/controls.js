@@ -2,7 +2,7 @@
 
 /** The view controls: row grouping, hiding of non-matching operations, zoom, anomaly navigation. */
 function viewControls(on, timeline, compact) {
-  const button = (words, title, act) => el("button", { type: "button", title, "aria-label": title, onclick: act }, words);
+  const button = (words, title, act) => el("button", { type: "button", title, "aria-label": /\w/.test(words) ? `${words}: ${title}` : title, onclick: act }, words);
   const keyed = ops.key.some((key) => key > 0), noded = ops.node.some((node) => node > 0);
   const by = el("label", {}, "rows", el("select", { name: "rows", onchange: (event) => on.by(event.target.value) },
     el("option", { value: "process" }, "by process"),

@@ -86,6 +86,9 @@ function band(context, frame, fault, y) {
   words(context, frame, faultLabel(fault) + (fault.healed ? "" : " (not healed)"), x0, x1, y + BAND - 6);
 }
 
+/** The nanoseconds between two polls of the leaders. */
+const LEADER_POLL = 1e9;
+
 /** Up is a thin line, leading a thick one; down an empty box, crashed a full one, paused hatched. */
 function nodeLane(context, frame, lane, y) {
   const { colours, x } = frame, middle = y + NODE / 2;
@@ -97,7 +100,12 @@ function nodeLane(context, frame, lane, y) {
   for (const [from, to] of lane.leads.filter(inSight)) {
     const x0 = x(from), x1 = Math.max(x(to), x0 + 2), start = Math.max(x0, frame.left);
     context.fillStyle = colours.valid;
-    context.fillRect(x0, middle - 2.5, x1 - x0, 5);
+    // Leaders are polled, so each change happened at some time in the interval before it was seen.
+    const earliest = x(Math.max(0, from - LEADER_POLL)), certain = Math.max(x0 + 2, x(to - LEADER_POLL));
+    context.globalAlpha = 0.3;
+    context.fillRect(earliest, middle - 2.5, x1 - earliest, 5);
+    context.globalAlpha = 1;
+    context.fillRect(x0, middle - 2.5, certain - x0, 5);
     if (Math.min(x1, frame.width) - start < 9 * charWidth) continue;
     context.fillStyle = colours.sunk;
     context.fillRect(start + 6, y, 6.6 * charWidth, NODE);
@@ -115,7 +123,7 @@ function nodeLane(context, frame, lane, y) {
     if (state === "paused") hatch(context, frame, x0, x1, y + 1, NODE - 3);
     context.strokeRect(x0 + 0.5, y + 1.5, Math.max(1, x1 - x0 - 1), NODE - 4);
     context.fillStyle = state === "crashed" ? colours.panel : colours.ink;
-    const leads = lane.leads.some(([a, b]) => a < to && b > from) ? ", leader" : "";
+    const leads = lane.leads.some(([a, b]) => a < to && b > from) ? ", leader at the last poll" : "";
     words(context, frame, state + leads, x0, x1, y + NODE - 4);
   }
 }
@@ -176,6 +184,6 @@ function headTooltip(x, y, { from, to, left, width }) {
   const lane = nodeLanes[Math.floor((row - bands * BAND) / NODE)];
   const state = lane?.states.findLast(([a, b]) => has(a, b));
   if (!state) return undefined;
-  const leads = lane.leads.some(([a, b]) => has(a, b)) ? ", leader" : "";
+  const leads = lane.leads.some(([a, b]) => has(a, b)) ? ", leader at the last poll" : "";
   return [`${nodeName(lane.node)} ${state[2]}${leads}`, `${formatTime(state[0])} to ${formatTime(state[1])}`, formatDuration(state[1] - state[0])];
 }

@@ -2,6 +2,7 @@
 
 const timeline = startTimeline(document.getElementById("explorer"));
 window.danso = { timeline };
+startTabs();
 
 document.addEventListener("click", (event) => {
   const link = event.target.closest?.('a[href="#timeline"]');
@@ -12,6 +13,7 @@ document.addEventListener("click", (event) => {
 function followAddress() {
   const named = /^#op-(\d+)$/.exec(location.hash);
   if (!named) return;
+  showTab(document.getElementById("timeline"));
   document.getElementById("timeline").scrollIntoView();
   find(Number(named[1]), timeline.close);
 }
@@ -30,6 +32,8 @@ function follow(link) {
   const { op, from, to } = link.dataset;
   const card = /^anomaly-(\d+)$/.exec(link.closest('[id^="anomaly-"]')?.id ?? "");
   if (card) timeline.mark(Number(card[1]) - 1);
+  // After the browser has moved the focus to the section, so that the keys of the timeline work.
+  setTimeout(() => document.querySelector("#explorer canvas[tabindex]")?.focus({ preventScroll: true }));
   const stretch = from !== undefined && to !== undefined;
   if (stretch) {
     const [start, end] = [Number(from) - origin, Number(to) - origin], margin = (end - start) * 0.1;

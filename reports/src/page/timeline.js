@@ -308,7 +308,7 @@ function startTimeline(root) {
   wheelInput(body.canvas, root, timeline);
   wheelInput(head.canvas, root, timeline);
   keyInput(root, timeline);
-  new ResizeObserver(() => refresh()).observe(root);
+  new ResizeObserver(() => root.clientWidth > 0 && refresh()).observe(root);
   matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => {
     colours = readColours();
     overview.stale = true;

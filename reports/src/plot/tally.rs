@@ -98,7 +98,7 @@ impl<'h> Tally<'h> {
             let (own, status) = (op.res_time().unwrap_or(op.inv_time()), at(op.status()));
             let slot = slots.index(own.secs());
             outcomes[slot][status] += 1;
-            if let Some(node) = op.node() {
+            if let Some(node) = crate::serving_node(op) {
                 if nodes.len() <= node.index() {
                     nodes.resize_with(node.index() + 1, || None);
                 }

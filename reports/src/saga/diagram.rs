@@ -108,7 +108,7 @@ pub(super) fn render(view: &SagaView, number: usize) -> Markup {
                         text x=(left - GAP) y=(middle(lane) + 4) text-anchor="end" { (name) }
                     }
                 }
-                div .scroller tabindex="0" role="region" aria-label="Rows by service, scrolls sideways" {
+                div .scroller tabindex="0" role="group" aria-label="Rows by service, scrolls sideways" {
                     svg width=(width) height=(height) viewBox={ "0 0 " (width) " " (height) } role="img" aria-label=(caption) {
                         @for (row, band) in bands.iter().enumerate() {
                             @let length = band.end.unwrap_or(width) - band.start;

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use danso_vocab::results::FaultReport;
-use danso_vocab::stored::{Expectation, RunFacts};
+use danso_vocab::stored::{Expectation, Explanation, FailedRehearsal, RunFacts};
 use danso_vocab::{Results, Verdict, warning};
 use maud::{Markup, html};
 
@@ -29,7 +29,17 @@ pub(crate) enum BannerState {
 impl BannerState {
     /// A violation counts even if the run did not end; any other verdict of an interrupted run is
     /// incomplete.
-    pub(crate) fn from_results(results: &Results) -> BannerState {
+    /// A failed rehearsal ends a run early, but with a result.
+    pub(crate) fn from_record(record: &Record<'_>) -> BannerState {
+        match BannerState::from_results(record.results) {
+            BannerState::Interrupted if FailedRehearsal::from_history(record.history).is_some() => {
+                BannerState::Unknown
+            }
+            state => state,
+        }
+    }
+
+    fn from_results(results: &Results) -> BannerState {
         match (results.verdict, &results.interrupted) {
             (Verdict::Invalid, _) => BannerState::Invalid,
             (_, Some(_)) => BannerState::Interrupted,
@@ -97,18 +107,18 @@ impl BannerState {
 }
 
 /// The head of the page.
-pub(crate) fn render(record: &Record<'_>) -> Markup {
+pub(crate) fn render(record: &Record<'_>, explanation: Option<&Explanation>) -> Markup {
     let results = record.results;
-    let state = BannerState::from_results(results);
+    let state = BannerState::from_record(record);
     html! {
-        header .banner.(state.word()) {
+        header .banner.(state.word()).explained[explanation.is_some()] {
             div .verdict {
                 (state.sign())
                 div {
                     p .title { (inert::clip(record.title, 200)) }
                     div .headline {
                         h1 { (state.word()) }
-                        @if let Some(more) = qualifier(record, state) { p .qualifier { (more) } }
+                        @if let Some(more) = explanation.map(|it| &*it.headline).or(qualifier(record, state)) { p .qualifier { (more) } }
                     }
                     p .reason { (link::prose(record, &reason(results, state))) }
                     @if let Some(note) = note(record, state) { p .note { (note) } }

@@ -55,7 +55,7 @@ fn nodes<'r>(record: &Record<'r>) -> Vec<Node<'r>> {
     }
     let mut requests: BTreeMap<NodeId, Counts> = BTreeMap::new();
     for op in record.history.ops() {
-        if let Some(id) = op.node() {
+        if let Some(id) = crate::serving_node(op) {
             requests.entry(id).or_default().add(op.status());
         }
     }

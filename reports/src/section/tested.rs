@@ -16,14 +16,13 @@ pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
                     td .prose { (aspect.words.as_deref().unwrap_or(aspect.otherwise)) }
                 }
             }
-            tr {
+            @if left_out || !missed.is_empty() { tr {
                 th scope="row" { "not reached" }
                 td .prose {
                     @for line in &missed { div { (line) } }
                     @if left_out { div { "the faults that " a href="#reproduce" { "the plan omits" } } }
-                    @else if missed.is_empty() { "nothing" }
                 }
-            }
+            } }
         } }
     };
     Some(scroller("What was tested", &table))

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use danso_vocab::Verdict;
 use danso_vocab::codec::FORMAT;
+use danso_vocab::stored::Explanation;
 use serde::{Deserialize, Serialize};
 
 use super::{Outcome, State, Suite, Test, Try};
@@ -47,6 +48,8 @@ struct StoredTry {
     anomalies: Vec<String>,
     took_ms: u64,
     folder: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    explanation: Option<Box<Explanation>>,
 }
 
 const RUNNING: &str = "running";
@@ -80,6 +83,7 @@ pub fn write(suite: &Suite) -> Vec<u8> {
 
 fn store(test: &Test) -> StoredTest {
     let store = |t: &Try| StoredTry {
+        explanation: t.explanation.clone(),
         outcome: t.outcome.word().to_owned(),
         reason: t.reason.clone(),
         verdict: t.verdict.map(|v| v.word().to_owned()),
@@ -140,6 +144,7 @@ fn load(test: StoredTest) -> Result<Test, String> {
             Verdict::from_word(&word).ok_or_else(|| format!("`{word}` is not a verdict"))
         };
         Ok::<_, String>(Try {
+            explanation: t.explanation,
             outcome: outcome(&t.outcome)?,
             reason: t.reason,
             verdict: t.verdict.map(verdict).transpose()?,
@@ -180,6 +185,7 @@ mod tests {
     #[test]
     fn a_suite_reads_as_it_was_written() {
         let tried = |outcome, verdict| Try {
+            explanation: None,
             outcome,
             reason: "p4 read 2".to_owned(),
             verdict,

@@ -49,6 +49,7 @@ fn all_views_say_how_many_are_shown() {
         folder: "runs",
         choice: &Choice::default(),
         runs: &[&run],
+        hunts: &[],
         found: 1,
         all: 1,
         pages: 1,

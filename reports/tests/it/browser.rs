@@ -33,7 +33,7 @@ impl Desk {
     fn open(&self, name: &str, sample: &Sample) -> Page {
         let path = self.folder.join(format!("{name}.html"));
         std::fs::write(&path, sample.html()).unwrap();
-        self.browser.open(&format!("file://{}", path.display()))
+        self.browser.open(&format!("file://{}#all", path.display()))
     }
 }
 
@@ -73,4 +73,22 @@ fn picture(page: &mut Page, name: &str) {
     page.dark(false);
     page.size(1280, 800);
     page.pdf(&folder.join(format!("{name}.pdf")));
+}
+
+#[test]
+fn tabs_and_steps_can_be_selected() {
+    let Some(desk) = Desk::new() else { return };
+    let mut page = desk.open("tabs", &crate::sample::invalid());
+    let shown = |selector| format!("document.querySelector('{selector}').offsetHeight > 0");
+    page.click("nav [data-tab=Result]");
+    assert_eq!(page.eval(&shown("#timeline")), false);
+    assert_eq!(page.eval(&shown(".wrong .moment")), true);
+    page.click(".proof .at-fault label");
+    assert_eq!(page.eval(&shown(".at-fault .moment")), true);
+    assert_eq!(page.eval(&shown(".wrong .moment")), false);
+    page.click(".proof .wrong label");
+    page.click(".wrong .moment a[data-op]");
+    page.wait_for(&shown("#timeline"));
+    assert_eq!(page.eval(&shown("#explanation")), false);
+    assert_eq!(page.console(), [""; 0]);
 }

@@ -190,7 +190,11 @@ fn a_stuck_search_shows_orders_and_states() {
     assert_eq!(count(&page, "ol", "order"), 2);
     assert_eq!(count(&page, "li", "refused"), 2);
     assert_eq!(page.tag("s").count(), 2, "what cannot come next is struck out");
-    assert!(page.text.contains("The 2 states possible then were k3 = 33, k3 = 29"));
+    assert!(
+        page.text.contains(
+            "With only these operations, the 2 states possible then were k3 = 33, k3 = 29"
+        )
+    );
     assert!(page.text.contains("… 26 more"), "a common beginning is not told at length");
 }
 

@@ -118,6 +118,7 @@ fn rule(name: &str) -> &'static Rule {
 
 fn tried(outcome: Outcome, reason: &str) -> Try {
     Try {
+        explanation: None,
         outcome,
         reason: reason.to_owned(),
         verdict: Some(Verdict::Invalid),

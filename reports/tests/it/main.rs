@@ -5,6 +5,7 @@
 mod anomaly_count;
 mod big;
 mod browser;
+mod explanation;
 mod explorer;
 mod figures;
 mod hostile;

@@ -21,7 +21,7 @@ impl Page {
     }
 }
 
-const VOID: [&str; 2] = ["meta", "link"];
+const VOID: [&str; 3] = ["meta", "link", "input"];
 
 /// Reads a page; panics if it is not well formed.
 pub(crate) fn read(html: &str) -> Page {

@@ -26,6 +26,7 @@ fn a_failing_run_is_described_from_verdict_to_environment() {
     assert_eq!(
         headings(&page),
         [
+            "explanation",
             "anomalies",
             "tested",
             "reproduce",
@@ -174,6 +175,8 @@ fn the_page_is_self_contained() {
                 "href" => assert!(value.starts_with('#') || value.starts_with("data:"), "{value}"),
                 "style" => {
                     let place = value.strip_prefix("left:").and_then(|v| v.strip_suffix("px"));
+                    let place =
+                        place.or(value.strip_prefix("--lanes:")).or(value.strip_prefix("--lane:"));
                     assert!(place.is_some_and(|p| p.parse::<i32>().is_ok()), "{value}");
                 }
                 "src" | "srcset" | "action" => panic!("attribute {name}"),

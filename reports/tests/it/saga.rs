@@ -31,9 +31,9 @@ fn a_fault_is_shown_between_the_rows() {
         "-- F0 partition n1 began at 5.000 s",
         "-- F0 partition n1 healed at 9.500 s",
         "book at 9.600 s  <- repeated",
-        "nearest fault: F0 partition n1 began 6.0 ms after book",
     ];
-    assert_eq!(lines[..5], expected);
+    assert_eq!(lines[..4], expected);
+    assert!(text.contains("after a partition of n1."), "{text}");
     let mut rest = &*page;
     for part in [
         "Rows of the saga",
@@ -50,12 +50,16 @@ fn a_fault_is_shown_between_the_rows() {
 
 #[test]
 fn only_faults_near_known_times_are_named() {
-    assert!(repeated("book", ["06", "07"]).text().contains("n1 was active during book"));
-    assert!(!repeated("book", ["01", "02"]).text().contains("nearest fault"));
+    assert!(repeated("book", ["06", "07"]).text().contains("during a partition of n1"));
+    let just_before = repeated("book", ["04.8", "04.9"]).text();
+    assert!(
+        just_before.contains("before any fault") && !just_before.contains("-- F0"),
+        "{just_before}"
+    );
     let after_the_run = repeated("book", ["58", "59"]).text();
     assert!(
         after_the_run.contains("book at 2026-03-02T09:00:58Z")
-            && !after_the_run.contains("nearest fault")
+            && !after_the_run.contains("a partition of")
     );
 }
 

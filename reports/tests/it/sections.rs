@@ -54,7 +54,8 @@ fn the_banner_of_every_end() {
     says(
         &banner(&sample::invalid()),
         &format!(
-            "register under partitions | invalid | Operation | #2944 | read 853 from k3, although \
+            "register under partitions | invalid | Stale read at n3, during a partition of n1. \
+             | Operation | #2944 | read 853 from k3, although \
              | #2925 | had already replaced 853 by 870 and ended before the read began. | {RUN} | \
              {ops} | {faults} | Anomalies | 1 | {AGAIN}"
         ),

@@ -4,6 +4,7 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use danso_engine::target::answer;
 use danso_vocab::codec::json;
 use danso_vocab::{Name, NodeId, Outcome, Value};
 
@@ -69,7 +70,9 @@ impl Nodes {
         body: Option<&Value>,
         timeout: Duration,
     ) -> Reply {
-        let url = format!("http://{}{path}", self.addresses[node % self.addresses.len()]);
+        let node = node % self.addresses.len();
+        let url = format!("http://{}{path}", self.addresses[node]);
+        answer::report_node(None);
         let request = match method {
             Method::Get => self.http.get(url),
             Method::Put => self.http.put(url),
@@ -86,6 +89,7 @@ impl Nodes {
             Err(error) if error.is_connect() => return Reply::ConnectFailed,
             Err(_) => return Reply::NoResponse,
         };
+        answer::report_node(Some(NodeId(node as u16 + 1)));
         let status = response.status().as_u16();
         match response.bytes().await {
             Ok(bytes) => {

@@ -158,12 +158,12 @@ pub(crate) fn advice(results: &Results) -> Option<&'static str> {
     };
     let is_run = results.seed.is_some();
     Some(match (results.findings.iter().any(of_the_run), is_run) {
-        (true, true) => "unknown is not valid: fix the causes listed above and run again",
-        (true, false) => "unknown is not valid: this history tests too little",
+        (true, true) => "nothing is proven: fix the causes listed above and run again",
+        (true, false) => "nothing is proven: this history tests too little",
         (false, true) => {
-            "unknown is not valid: the run is complete, but its history could not be decided"
+            "nothing is proven: the run is complete, but its history could not be decided"
         }
-        (false, false) => "unknown is not valid: the history could not be decided",
+        (false, false) => "nothing is proven: the history could not be decided",
     })
 }
 

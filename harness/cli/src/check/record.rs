@@ -1,20 +1,39 @@
 //! The content of a report: a run or a history, its results, the machine.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 
 use danso_reports::{NodeLog, Record};
-use danso_vocab::Results;
+use danso_vocab::stored::Explanation;
+use danso_vocab::{Results, Verdict, codec};
 
 use crate::check::load;
 use crate::check::load::Loaded;
 
 /// The page.
 pub(crate) fn html(loaded: &Loaded, results: &Results) -> anyhow::Result<String> {
-    let logs = match (&loaded.run_dir, &loaded.plan) {
+    Ok(danso_reports::html(&record(loaded, results, &logs(loaded, results))))
+}
+
+/// The explanation of each kind of anomaly.
+pub(crate) fn explain(loaded: &Loaded, results: &Results) -> Vec<Explanation> {
+    if results.verdict == Verdict::Valid {
+        return Vec::new();
+    }
+    danso_reports::explanation::explain(&record(loaded, results, &logs(loaded, results)))
+}
+
+/// The explanations that a run has stored; none if it has no results.
+pub(crate) fn stored_explanations(run: &Path) -> Vec<Explanation> {
+    let bytes = std::fs::read(run.join("results.json")).ok();
+    bytes.and_then(|bytes| codec::results::read_explanations(&bytes).ok()).unwrap_or_default()
+}
+
+fn logs(loaded: &Loaded, results: &Results) -> Vec<NodeLog> {
+    match (&loaded.run_dir, &loaded.plan) {
         (Some(run_dir), Some(plan)) => load::logs(run_dir, plan, &loaded.history, results),
         _ => Vec::new(),
-    };
-    Ok(danso_reports::html(&record(loaded, results, &logs)))
+    }
 }
 
 /// The content of a report.

@@ -50,6 +50,7 @@ pub(crate) fn bench(args: &BenchArgs) -> anyhow::Result<Exit> {
         let nodes = NodeId::all(plan.target.nodes());
         let network = prepared.open(&NetworkSpec::new(nodes, parts.target.ports.clone()))?;
         let launch = Launch {
+            places: Vec::new(),
             plan: &plan,
             parts: &parts,
             exe: &exe,

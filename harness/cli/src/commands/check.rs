@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueEnum};
 use danso_checkers::linearizable::Algorithm;
+use danso_vocab::stored::Explanation;
 use danso_vocab::stored::RunFacts;
 use danso_vocab::{History, Op, Results, Value, codec};
 use serde_json::json;
@@ -100,9 +101,8 @@ pub(crate) fn check(args: &CheckArgs) -> anyhow::Result<Exit> {
         let name = path.display().to_string();
         let checked = check_one(path, more, args, &budget, selected.clone(), saga.as_ref());
         let (exit, document) = match checked {
-            Ok((exit, results)) if many && args.json => {
-                let mut document: serde_json::Value =
-                    serde_json::from_slice(&codec::results::write(&results))?;
+            Ok((exit, stored)) if many && args.json => {
+                let mut document: serde_json::Value = serde_json::from_slice(&stored)?;
                 document["history"] = name.into();
                 (exit, document)
             }
@@ -151,7 +151,7 @@ fn check_one(
     budget: &Budget,
     mut selected: Option<SelectedChecker>,
     saga: Option<&BTreeMap<String, Value>>,
-) -> anyhow::Result<(Exit, Results)> {
+) -> anyhow::Result<(Exit, Vec<u8>)> {
     let budget = &budget.started();
     let mut options = args.read.options(more);
     options.read.verbatim = selected.as_ref().is_some_and(SelectedChecker::is_program);
@@ -239,15 +239,17 @@ fn check_one(
             }
         }
     }
+    let explanations = record::explain(&loaded, &results);
+    let stored = codec::results::write_explained(&results, &explanations);
     if args.json {
         loaded.notices.iter().for_each(|notice| say_on_stderr!("note: {}: {notice}", loaded.name));
         if args.read.merge || args.histories.len() == 1 {
-            print!("{}", String::from_utf8_lossy(&codec::results::write(&results)));
+            print!("{}", String::from_utf8_lossy(&stored));
         }
     } else {
-        print(&loaded, &results, took);
+        print(&loaded, &results, &explanations, took);
     }
-    Ok((exit, results))
+    Ok((exit, stored))
 }
 
 /// A hint where the anomaly is a read of a value from before the first operation, unless the anomaly
@@ -282,7 +284,12 @@ fn began_with(history: &History, results: &Results) -> Option<String> {
     ))
 }
 
-fn print(loaded: &Loaded, results: &Results, took: std::time::Duration) {
+fn print(
+    loaded: &Loaded,
+    results: &Results,
+    explanations: &[Explanation],
+    took: std::time::Duration,
+) {
     let operations = text::count(loaded.history.len(), "operation");
     match loaded.unread {
         Some(_) => say!("{}: not checked", loaded.name),
@@ -291,5 +298,5 @@ fn print(loaded: &Loaded, results: &Results, took: std::time::Duration) {
     for notice in &loaded.notices {
         say!("note: {notice}");
     }
-    summary::print(loaded, results);
+    summary::print(loaded, results, explanations, &[]);
 }

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use clap::{Parser, Subcommand};
 use clap_complete::Shell;
+use danso_reports::explanation::text::{COLUMNS, wrap};
 
 use crate::commands::bench::BenchArgs;
 use crate::commands::check::CheckArgs;
@@ -26,12 +27,48 @@ use crate::commands::verify::VerifyArgs;
 /// Chaos testing and consistency checking in one binary.
 #[derive(Parser)]
 #[command(name = "danso", version, max_term_width = 100, after_help = EXIT_CODES, disable_help_subcommand = true)]
+#[command(help_template = help_template())]
 pub(crate) struct Cli {
     #[command(subcommand)]
     pub(crate) command: Command,
+    /// Also print the tables of operations, faults and points, and the reasoning of the checkers.
+    #[arg(long, global = true)]
+    pub(crate) verbose: bool,
+}
+
+/// The commands by task, as `--help` lists them.
+const TASKS: [(&str, &[&str]); 4] = [
+    ("Test a system", &["new", "run", "hunt", "check", "suite", "maelstrom"]),
+    ("Examine a result", &["report", "serve", "replay", "shrink", "compare", "verify"]),
+    ("Look things up", &["help", "list", "plan", "doctor"]),
+    ("Other", &["schema", "completions", "man", "bench", "node"]),
+];
+
+/// The template of the main help, since clap has no groups of commands.
+fn help_template() -> String {
+    let commands = Command::augment_subcommands(clap::Command::new("danso"));
+    let (heading, literal) =
+        (commands.get_styles().get_header(), commands.get_styles().get_literal());
+    let mut text = "{about}\n\n{usage-heading} {usage}\n".to_owned();
+    for (task, names) in TASKS {
+        text += &format!("\n{heading}{task}:{heading:#}\n");
+        for name in names {
+            let about = commands.find_subcommand(name).and_then(clap::Command::get_about);
+            let lines = wrap(&about.map(ToString::to_string).unwrap_or_default(), COLUMNS - 15, 2);
+            text += &format!(
+                "  {literal}{name:<11}{literal:#}  {}\n",
+                lines.join(&format!("\n{:15}", ""))
+            );
+        }
+    }
+    text + &format!("\n{heading}Options:{heading:#}\n{{options}}{{after-help}}")
 }
 
 const EXIT_CODES: &str = "\
+Examples:
+  danso run raft-kv --bug stale-read     see danso find a planted bug
+  danso new app shop                     write a test, then: danso run shop.toml
+
 Exit codes: 0 valid, 1 invalid (an anomaly was found), 2 unknown,
 254 bad usage or bad input, 255 internal or environment failure.";
 
@@ -198,4 +235,21 @@ pub(crate) enum MaelstromCommand {
     /// Write a test file for these flags and run it.
     #[command(after_help = MAELSTROM_EXAMPLES)]
     Test(MaelstromArgs),
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use clap::CommandFactory;
+
+    use super::*;
+
+    #[test]
+    fn the_help_has_a_task_for_each_command() {
+        let cli = Cli::command();
+        let all = cli.get_subcommands().filter(|it| !it.is_hide_set()).map(clap::Command::get_name);
+        let listed = TASKS.iter().flat_map(|(_, names)| names.iter().copied());
+        assert_eq!(all.collect::<BTreeSet<_>>(), listed.collect());
+    }
 }

@@ -28,8 +28,6 @@ Exit codes: 0 no anomaly, 1 an anomaly was found, 2 unknown: interrupted, or too
 /// Where to hunt, and for how long.
 #[derive(Args)]
 pub(crate) struct HuntArgs {
-    #[command(flatten)]
-    test: TestArgs,
     /// Start no more clusters after this time, not even to shrink an anomaly.
     #[arg(long, value_name = "TIME", default_value = "10m")]
     budget: String,
@@ -58,6 +56,8 @@ pub(crate) struct HuntArgs {
     /// Print results as JSON; all other output goes to stderr (see `danso help json`).
     #[arg(long)]
     pub(crate) json: bool,
+    #[command(flatten, next_help_heading = "The test")]
+    test: TestArgs,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -92,7 +92,7 @@ pub(crate) fn hunt(args: HuntArgs) -> anyhow::Result<Exit> {
     })?;
     // Only now: the network is chosen while the process has a single thread.
     let interrupt = signals::listen()?;
-    let (hunt, folder) = prepared.run(&interrupt, &mut HuntScreen::new())?;
+    let (hunt, folder) = prepared.run(&interrupt, &mut HuntScreen::new(budget))?;
     terminal::hunt::summary(&hunt, &folder);
     if args.json {
         json::print_stored(&danso_reports::hunt::write(&hunt), &folder)?;

@@ -17,7 +17,7 @@ use crate::terminal::{Terminal, say};
 #[derive(Args)]
 pub(crate) struct ReportArgs {
     /// The run folder.
-    #[arg(value_name = "RUN")]
+    #[arg(value_name = "RUN", default_value = "danso-runs/latest")]
     run: PathBuf,
     /// If the run has no results yet, start its model, if that is a program. It can do whatever you can.
     #[arg(long)]

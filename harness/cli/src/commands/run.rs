@@ -7,6 +7,7 @@ use danso_engine::record::run_dir::RunDir;
 use danso_engine::target::capabilities::{Capabilities, Need};
 use danso_sandbox::network::{self, Ability, Choice};
 use danso_vocab::point::{self, PointTable};
+use danso_vocab::stored::{Explanation, FailedRehearsal};
 use danso_vocab::{NodeId, Plan, Verdict, codec};
 
 use crate::commands::args::{LimitArgs, TestArgs};
@@ -20,44 +21,49 @@ use crate::plan::parts::Parts;
 use crate::plan::spec::{Spec, is_test_file};
 use crate::plan::{headline, planner};
 use crate::run::junit;
-use crate::run::launch::Launch;
+use crate::run::launch::{FinishedRun, Launch};
 use crate::run::live_check::LiveCheck;
 use crate::terminal::{Terminal, github, json, points, say, summary};
 
 #[derive(Args, Clone, Default)]
 pub(crate) struct RunArgs {
-    #[command(flatten)]
+    #[command(flatten, next_help_heading = "The test")]
     pub(crate) test: TestArgs,
     /// Folder for run folders.
-    #[arg(long, value_name = "DIR", default_value = "danso-runs")]
+    #[arg(
+        help_heading = "Recording and output",
+        long,
+        value_name = "DIR",
+        default_value = "danso-runs"
+    )]
     pub(crate) out: PathBuf,
     /// Capture the packets of each node in nodes/*.pcap.
-    #[arg(long)]
+    #[arg(help_heading = "Recording and output", long)]
     pub(crate) pcap: bool,
     /// Record the sender, receiver, size and fate of messages in traffic.jsonl.
-    #[arg(long)]
+    #[arg(help_heading = "Recording and output", long)]
     pub(crate) traffic: bool,
     /// List the file operations and writes to peers at which faults can begin.
-    #[arg(long)]
+    #[arg(help_heading = "Recording and output", long)]
     pub(crate) points: bool,
     /// Check during the run and end the load at the first violation. The complete history is
     /// checked again after the run.
-    #[arg(long)]
+    #[arg(help_heading = "Recording and output", long)]
     pub(crate) check_live: bool,
     /// Delete the data folders of the nodes after a valid run. History, logs and report stay.
-    #[arg(long)]
+    #[arg(help_heading = "Recording and output", long)]
     pub(crate) discard_data: bool,
     /// Print results as JSON; all other output goes to stderr (see `danso help json`).
-    #[arg(long)]
+    #[arg(help_heading = "Recording and output", long)]
     pub(crate) json: bool,
-    #[command(flatten)]
+    #[command(flatten, next_help_heading = "Limits of the checker")]
     pub(crate) limits: LimitArgs,
 }
 
 /// Runs a test.
 pub(crate) fn run(args: &RunArgs) -> anyhow::Result<Exit> {
     let budget = args.limits.budget()?;
-    let mut plan = plan(&args.test.options())?;
+    let (mut plan, places) = plan(&args.test.options())?;
     if args.points {
         point::record(&mut plan);
     }
@@ -93,6 +99,7 @@ pub(crate) fn run(args: &RunArgs) -> anyhow::Result<Exit> {
         pcap: args.pcap,
         traffic: args.traffic,
         live_check,
+        places,
         interrupt,
         reproduce: reproduce(&plan),
         observer: &Terminal,
@@ -102,19 +109,49 @@ pub(crate) fn run(args: &RunArgs) -> anyhow::Result<Exit> {
         points::print(&table);
         points::print_serving_processes(&ended.loaded.history);
     }
-    summary::print(&ended.loaded, &ended.results);
-    ended.ensure_complete()?;
-    say!("report      {}", ended.run_dir.report().display());
+    let complete = ended.ensure_complete();
+    let last =
+        [("report", ended.run_dir.report().display().to_string()), ("next", next(args, &ended))];
+    summary::print(
+        &ended.loaded,
+        &ended.results,
+        &ended.explanations,
+        if complete.is_ok() { &last } else { &[] },
+    );
+    complete?;
     if args.discard_data && ended.results.verdict == Verdict::Valid {
         discard_data(&ended.run_dir, &plan);
     }
-    let mut suite = junit::from_run(&plan, &ended.loaded, &ended.results);
+    let mut suite = junit::from_run(&plan, &ended.loaded, &ended.results, &ended.explanations);
     suite.file = Some(args.test.test.clone()).filter(|file| is_test_file(file));
     github::report(&suite)?;
     if args.json {
-        json::print_stored(&codec::results::write(&ended.results), ended.run_dir.root())?;
+        json::print_stored(
+            &codec::results::write_explained(&ended.results, &ended.explanations),
+            ended.run_dir.root(),
+        )?;
     }
     Ok(Exit::from_verdict(ended.results.verdict))
+}
+
+/// The command that finds out more, with its purpose; empty if there is none.
+fn next(args: &RunArgs, ended: &FinishedRun) -> String {
+    let test = &args.test.test;
+    match (ended.results.verdict, ended.explanations.first()) {
+        (Verdict::Valid, _) if !test.ends_with(".json") => {
+            format!("{}  # tries other faults", shell::quote(["danso", "hunt", test]))
+        }
+        (_, Some(Explanation { next: Some(next), .. })) => {
+            let run = shell::quote([&*args.out.join("latest").to_string_lossy()]);
+            format!("{next} {run}  # which faults it needs")
+        }
+        _ if FailedRehearsal::from_history(&ended.loaded.history).is_some() => {
+            "danso help clients".to_owned()
+        }
+        (Verdict::Invalid, Some(first)) => shell::quote(["danso", "help", &first.name]),
+        (Verdict::Unknown, None) => "danso help unknown".to_owned(),
+        _ => String::new(),
+    }
 }
 
 /// Deletes the data folders of the nodes. A folder that stays does not change the verdict.
@@ -129,19 +166,22 @@ fn discard_data(run_dir: &RunDir, plan: &Plan) {
     }
 }
 
-/// The requested plan: drawn, or read from a plan.json.
-fn plan(args: &TestOptions) -> anyhow::Result<Plan> {
+/// The requested plan: drawn, or read from a plan.json. Also the places of its operations.
+fn plan(args: &TestOptions) -> anyhow::Result<(Plan, Vec<(String, String)>)> {
     if Path::new(&args.test).extension().is_some_and(|e| e.eq_ignore_ascii_case("json")) {
         let only_file = TestOptions { test: args.test.clone(), ..TestOptions::default() };
         if *args != only_file {
             return Err(usage("a plan.json is complete: it takes no further settings"));
         }
         let bytes = std::fs::read(&args.test).map_err(|e| usage(format!("{}: {e}", args.test)))?;
-        return codec::plan::read(&bytes).map_err(|e| usage(format!("{}: {e}", args.test)));
+        let plan = codec::plan::read(&bytes).map_err(|e| usage(format!("{}: {e}", args.test)))?;
+        return Ok((plan, Vec::new()));
     }
     let spec = Spec::from_options(args)?;
     let seed = planner::seed_or_random(spec.seed)?;
-    planner::draw(&spec, seed)
+    let plan = planner::draw(&spec, seed)?;
+    let places = spec.places_of_operations(&plan);
+    Ok((plan, places))
 }
 
 /// The command that reproduces the run.

@@ -7,15 +7,17 @@ use clap::Args;
 
 use crate::commands::exit::Exit;
 use crate::common::error::usage;
+use crate::common::files::OUTPUT_FOLDERS;
 use crate::serve;
 use crate::serve::ServeOptions;
 
 /// Where from, and for whom.
 #[derive(Args)]
 pub(crate) struct ServeArgs {
-    /// The folder with run folders.
-    #[arg(value_name = "DIR", default_value = "danso-runs")]
-    dir: PathBuf,
+    /// The folder with runs, hunts or suites. Default: the first of danso-runs, danso-hunts and
+    /// danso-suites that exists.
+    #[arg(value_name = "DIR")]
+    dir: Option<PathBuf>,
     /// The address to listen on. Any address except a loopback address lets others read every run:
     /// there is no password.
     #[arg(long, value_name = "ADDRESS", default_value_t = IpAddr::V4(Ipv4Addr::LOCALHOST))]
@@ -36,8 +38,10 @@ Examples:
 
 /// Serves until it is stopped.
 pub(crate) fn serve(args: &ServeArgs) -> anyhow::Result<Exit> {
-    let shown = args.dir.display();
-    let folder = args.dir.canonicalize().map_err(|e| {
+    let usual = OUTPUT_FOLDERS.map(PathBuf::from);
+    let dir = args.dir.as_ref().or(usual.iter().find(|it| it.is_dir())).unwrap_or(&usual[0]);
+    let shown = dir.display();
+    let folder = dir.canonicalize().map_err(|e| {
         usage(format!(
             "{shown}: {e}; name the folder that run folders are in, as in `danso serve DIR`"
         ))

@@ -10,7 +10,7 @@ use danso_checkers::saga::TableChecker;
 use danso_checkers::shrink::{Refusal, Without};
 use danso_vocab::certificate::Certifier;
 use danso_vocab::stored::RunPlan;
-use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Value, Verdict};
+use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Results, Value, Verdict};
 use serde_json::json;
 
 use crate::check::budget::Budget;
@@ -28,7 +28,7 @@ use crate::plan::parts::stored_workload;
 use crate::plan::spec::duration;
 use crate::shrink::history::{ShrunkHistory, small};
 use crate::shrink::rerun::{self, RerunOptions};
-use crate::terminal::{Terminal, say};
+use crate::terminal::{Terminal, is_verbose, say, summary};
 
 /// Examples of `--help`.
 pub(crate) const EXAMPLES: &str = "\
@@ -50,7 +50,7 @@ and there is nothing to shrink, 2 if the verdict is unknown.";
 #[command(mut_args(without_transactions))]
 pub(crate) struct ShrinkArgs {
     /// A history in any known format, or a run folder; `-` is standard input.
-    #[arg(value_name = "HISTORY|RUN")]
+    #[arg(value_name = "HISTORY|RUN", default_value = "danso-runs/latest")]
     history: PathBuf,
     /// More files of the same history, with --merge.
     #[arg(value_name = "HISTORY")]
@@ -288,10 +288,11 @@ fn print(
         "{}{on}: {left} of {of} operations show it ({tried} parts checked in {took:.2?})",
         anomaly.name
     );
-    for line in small.lines(&danso_reports::NodeNames::new(loaded.plan.as_ref())) {
+    let lines = small.lines(&danso_reports::NodeNames::new(loaded.plan.as_ref()));
+    for line in lines.iter().filter(|_| is_verbose()) {
         say!("  {line}");
     }
-    explain(&small.history, anomaly);
+    explain(loaded, &small.shrunk.anomaly);
     say!("minimal     {}", small.claim());
     say!("shrunk      {}", args.out.display());
     let file = args.out.to_string_lossy();
@@ -300,13 +301,22 @@ fn print(
     say!("check       {}", shell::quote(words));
 }
 
-fn explain(history: &History, anomaly: &Anomaly) {
-    let results = &judge::judge(history, None, &[], Vec::new(), None);
-    let record = danso_reports::Record { title: "", plan: None, history, results, logs: &[] };
-    say!("{}", anomaly.because);
-    for line in danso_reports::saga_lines(&record, anomaly).as_ref().unwrap_or(&anomaly.explain) {
-        say!("  {line}");
+/// Prints an anomaly of this history, with the faults and logs of its run.
+fn explain(loaded: &Loaded, anomaly: &Anomaly) {
+    let results = &Results {
+        verdict: Verdict::Invalid,
+        findings: vec![Finding::invalid("", vec![anomaly.clone()])],
+        ..loaded.results.clone().unwrap_or_default()
+    };
+    if is_verbose() {
+        danso_reports::reasoning(&record::record(loaded, results, &[]))
+            .lines()
+            .for_each(|line| say!("{line}"));
     }
+    let explanation = record::explain(loaded, results).into_iter().next();
+    let mut summary = danso_reports::Summary::new(results.verdict, explanation, true);
+    summary.add("reason", &anomaly.because);
+    summary::show(&summary);
 }
 
 fn as_json(small: &ShrunkHistory, out: &Path) -> serde_json::Value {

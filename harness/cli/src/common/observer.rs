@@ -12,6 +12,9 @@ pub(crate) trait Observer: Sync {
     /// A line of the command's regular output.
     fn message(&self, line: &str);
 
+    /// A line that only `--verbose` shows.
+    fn detail(&self, _line: &str) {}
+
     /// A diagnostic line.
     fn notice(&self, line: &str);
 
@@ -21,8 +24,8 @@ pub(crate) trait Observer: Sync {
 
 /// Work that takes time, with the counters of its progress.
 pub(crate) enum Activity {
-    /// A cluster is running.
-    Running(Arc<Monitor>),
+    /// A cluster is running, with a load of this length.
+    Running(Arc<Monitor>, std::time::Duration),
     /// A history is being checked.
     Checking(Progress),
     /// A plan is being run up to `total` times.

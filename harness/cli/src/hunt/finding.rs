@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use danso_engine::record::progress::Interrupt;
-use danso_reports::hunt::UnsyncedWrites;
+use danso_reports::hunt::{Found, UnsyncedWrites};
 use danso_vocab::codec::call_row::CallRow;
 use danso_vocab::{Anomaly, Plan, Results};
 
@@ -14,6 +14,7 @@ use super::conditions::Conditions;
 use super::site::Experiment;
 use super::template::template;
 use crate::check::judge::Subjects;
+use crate::check::record;
 use crate::plan::planner::expect::CRASHED;
 use crate::run::child;
 use crate::run::repeat::Frequency;
@@ -48,21 +49,24 @@ pub(super) fn identities(results: &Results, subjects: &Subjects) -> BTreeSet<Str
     all.collect()
 }
 
-/// The evidence of an anomaly with one of these names. The reason of the run may be another one.
-pub(super) fn reason(results: &Results, names: &BTreeSet<String>) -> String {
+/// The explanation of an anomaly with one of these names in the folder of a run, with its sentence and
+/// its sequence diagram. The reason of the run may be about another one.
+pub(super) fn explained(run: &Path, results: &Results, names: &BTreeSet<String>) -> Found {
     let all = || results.findings.iter().flat_map(|finding| &finding.anomalies);
-    let is_named = |anomaly: &&Anomaly| names.contains(&*anomaly.name);
-    match all().find(is_named).filter(|_| !all().all(|anomaly| is_named(&anomaly))) {
-        Some(anomaly) => anomaly.because.clone(),
-        None => results.reason.clone(),
+    let explanation =
+        record::stored_explanations(run).into_iter().find(|it| names.contains(&it.name));
+    let position = explanation
+        .as_ref()
+        .map(|it| it.anomaly)
+        .or_else(|| all().position(|it| names.contains(&*it.name)));
+    let anomaly = position.and_then(|position| all().nth(position));
+    let is_reason = position == Some(0) && all().all(|it| names.contains(&*it.name));
+    Found {
+        reason: anomaly.filter(|_| !is_reason).map_or(&results.reason, |it| &it.because).clone(),
+        diagram: anomaly.map(CallRow::from_anomaly).unwrap_or_default(),
+        explanation,
+        ..Found::default()
     }
-}
-
-/// The sequence diagram of the first anomaly with one of these names that has one.
-pub(super) fn diagram(results: &Results, names: &BTreeSet<String>) -> Vec<CallRow> {
-    let all = results.findings.iter().flat_map(|finding| &finding.anomalies);
-    let named = all.filter(|anomaly| names.contains(&*anomaly.name));
-    named.map(CallRow::from_anomaly).find(|rows| !rows.is_empty()).unwrap_or_default()
 }
 
 /// Whether an anomaly with one of these names shares an operation or a key with one of the `others`.
@@ -211,9 +215,9 @@ pub(super) fn shrink_history(
 fn smallest(test: &Path, summary: ShrinkSummary, output: &str) -> Reproducer {
     let plan = test.with_extension("json");
     let file = [test.to_owned(), plan].into_iter().find(|file| file.is_file());
-    let ShrinkSummary { rate, settings } = summary;
+    let ShrinkSummary { rate, settings, is_whole } = summary;
     let words = match &file {
-        Some(_) => rate.map(|rate| rate.to_string()),
+        Some(_) => rate.map(|rate| format!("{rate}{}", if is_whole { "; not shrunk" } else { "" })),
         None => output.lines().map(str::trim).rfind(|line| !line.is_empty()).map(str::to_owned),
     };
     let words = words.unwrap_or_default();
@@ -264,11 +268,11 @@ mod tests {
             "not again in 2 runs"
         );
         std::fs::write(&test, "").unwrap();
-        ShrinkSummary { rate: Some(Frequency { found: 2, of: 3 }), settings: None }
+        ShrinkSummary { rate: Some(Frequency { found: 2, of: 3 }), ..ShrinkSummary::default() }
             .write(&file)
             .unwrap();
         let found = smallest(&test, summary(), "any words");
-        assert_eq!(found.words, "2 of 3 runs (67 %, 95 % interval 21–94 %)");
+        assert_eq!(found.words, "2 of 3 runs (67 %; in the long run probably 21–94 %)");
         assert_eq!(found.rate, Some(Frequency { found: 2, of: 3 }));
         assert_eq!(found.file.as_ref(), Some(&test));
         assert_eq!(free_file(dir.path(), "stale-read", &[]), dir.path().join("stale-read-2.toml"));

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use danso_engine::nemesis;
 use danso_reports::hunt::{Hunt, Undecided};
+use danso_vocab::results::FaultReport;
 use danso_vocab::{Plan, Results, Value, Verdict};
 
 use super::doubts::Doubts;
@@ -88,6 +89,16 @@ impl ActionTallies {
             let is_over = nemesis::is_action(&injection.fault) && report.stop.is_some();
             let name = injection.fault.args.get("name").and_then(Value::str);
             let Some(name) = name.filter(|_| is_over) else { continue };
+            let overlaps = |other: &FaultReport| {
+                other.id != report.id
+                    && other.took_effect()
+                    && other.start <= report.stop
+                    && (other.stop.is_none() || report.start <= other.stop)
+            };
+            // Another fault may explain the error.
+            if !report.took_effect() && results.faults.iter().any(overlaps) {
+                continue;
+            }
             let error = self.0.entry(name.to_owned()).or_insert(Some(String::new()));
             *error = (error.is_some() && !report.took_effect()).then(|| report.effect.clone());
         }

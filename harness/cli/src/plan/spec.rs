@@ -238,6 +238,15 @@ impl Spec {
         self.origins.report(error)
     }
 
+    /// The name of each operation of `[workload.ops]`, and the place in the file that defines its request.
+    pub(crate) fn places_of_operations(&self, plan: &danso_vocab::Plan) -> Vec<(String, String)> {
+        let names = plan.workload.params.get("ops").and_then(Value::map).into_iter().flatten();
+        let place = |f: &String| {
+            Some((f.clone(), self.origins.file.as_ref()?.of_key(&["client", "ops", f])?))
+        };
+        names.filter_map(|(f, _)| place(f)).collect()
+    }
+
     /// An error about a part of the test, at its position in the file if it has one, or in the text
     /// that was typed.
     pub(crate) fn blame(&self, about: Option<ErrorSubject>, message: &str) -> anyhow::Error {

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use danso_reports::suite::{State, Suite, Test, Try};
+use danso_vocab::stored::Explanation;
 use danso_vocab::{Plan, Results};
 
 use super::outcome::{anomalies, judged};
@@ -10,7 +11,12 @@ use crate::check::judge::expectation::wanted;
 use crate::check::load::Loaded;
 
 /// A finished run.
-pub(crate) fn from_run(plan: &Plan, loaded: &Loaded, results: &Results) -> Suite {
+pub(crate) fn from_run(
+    plan: &Plan,
+    loaded: &Loaded,
+    results: &Results,
+    explanations: &[Explanation],
+) -> Suite {
     let (outcome, reason) = judged(plan, results, None);
     let took = std::time::Duration::from_nanos(loaded.history.end().0);
     let injections = plan.schedule.injections.iter();
@@ -28,6 +34,7 @@ pub(crate) fn from_run(plan: &Plan, loaded: &Loaded, results: &Results) -> Suite
         outcome,
         reason: reason.clone(),
         tries: vec![Try {
+            explanation: explanations.first().cloned().map(Box::new),
             outcome,
             reason,
             verdict: Some(results.verdict),

@@ -9,13 +9,14 @@ use anyhow::Context;
 use danso_engine::nemesis::{self, DrawContext};
 use danso_engine::record::progress::{Interrupt, Monitor};
 use danso_engine::record::run_dir::RunDir;
+use danso_engine::run::Rehearsal;
 use danso_engine::target::capabilities::{Capabilities, Need};
 use danso_engine::{RunError, RunStats, Setup};
 use danso_sandbox::network::{
     Ability, Backend, Ip, Network, Prepared, Shortfall, Spec as NetworkSpec,
 };
 use danso_vocab::event::note;
-use danso_vocab::stored::{RunFacts, RunPlan};
+use danso_vocab::stored::{Explanation, RunFacts, RunPlan};
 use danso_vocab::{History, NodeId, Plan, Results, Value, codec, warning};
 
 use crate::check::budget::Budget;
@@ -44,6 +45,8 @@ pub(crate) struct Launch<'a> {
     pub(crate) pcap: bool,
     pub(crate) traffic: bool,
     pub(crate) live_check: Option<LiveCheck>,
+    /// The name of each operation, and the place in the test file that defines its request.
+    pub(crate) places: Vec<(String, String)>,
     pub(crate) interrupt: Interrupt,
     /// The command that reproduces the run.
     pub(crate) reproduce: String,
@@ -55,6 +58,7 @@ pub(crate) struct FinishedRun {
     pub(crate) run_dir: RunDir,
     pub(crate) loaded: Loaded,
     pub(crate) results: Results,
+    pub(crate) explanations: Vec<Explanation>,
     /// Why the history is incomplete, if it is.
     torn: Option<String>,
     stored: anyhow::Result<()>,
@@ -104,7 +108,7 @@ impl Launch<'_> {
             }
             false => (network.backend().word(), network.describe()),
         };
-        self.observer.message(&format!("network: {word}: {about}"));
+        self.observer.detail(&format!("network: {word}: {about}"));
         let network_handle = network.clone();
         if let Some(live_check) = &mut self.live_check {
             live_check.follow(run_dir.root())?;
@@ -121,8 +125,8 @@ impl Launch<'_> {
                 .message(&format!("left on hosts: {left}; `danso doctor --clean` removes it"));
         }
         let live_result = self.live_check.take().map(LiveCheck::finish);
-        live_result.iter().for_each(|text| self.observer.message(&format!("live check  {text}")));
-        self.observer.message("checking…");
+        live_result.iter().for_each(|text| self.observer.detail(&format!("live check  {text}")));
+        self.observer.detail("checking…");
         // The cause of the interruption may have prevented its record in the history.
         let interrupted = self.interrupt.raised();
         let (loaded, mut results) = conclude(&run_dir, self.parts, self.budget, interrupted)?;
@@ -145,9 +149,10 @@ impl Launch<'_> {
         };
         recorded.store(&mut results);
         results.reproduce.clone_from(&self.reproduce);
-        let stored = store(&run_dir, &loaded, &results);
+        let explanations = record::explain(&loaded, &results);
+        let stored = store(&run_dir, &loaded, &results, &explanations);
         let torn = facts.is_none().then(|| results.interrupted.clone().unwrap_or_default());
-        Ok(FinishedRun { run_dir, loaded, results, torn, stored })
+        Ok(FinishedRun { run_dir, loaded, results, explanations, torn, stored })
     }
 
     /// Runs the plan and records the history.
@@ -163,6 +168,7 @@ impl Launch<'_> {
         let Parts { target, workload, connect, .. } = self.parts;
         let RunGenerators { load, closing, again } = self.parts.generators(&monitor);
         let setup = Setup {
+            rehearsal: self.rehearsal(run_dir),
             target: target.clone(),
             network,
             run_dir: run_dir.clone(),
@@ -181,8 +187,25 @@ impl Launch<'_> {
             load_ops: load_ops().map_err(RunError::Start)?,
             monitor: monitor.clone(),
         };
-        let _activity = self.observer.begin(Activity::Running(monitor));
+        let _activity = self.observer.begin(Activity::Running(monitor, self.plan.load.time));
         danso_engine::run(&RunPlan::new(self.plan), setup)
+    }
+
+    /// Only the operations of a test file are rehearsed, and only if they are expected to be correct.
+    fn rehearsal(&self, run_dir: &RunDir) -> Option<Rehearsal> {
+        let is_wanted = matches!(self.parts.workload.source, WorkloadSource::Table(_))
+            && self.plan.expect.verdict == danso_vocab::Verdict::Valid
+            && RunPlan::new(self.plan).rules_since_v3().is_some();
+        is_wanted.then(|| {
+            // Without a model whose violations are final, only errors end the rehearsal.
+            let (check, run) =
+                (LiveCheck::from_parts(self.parts, self.budget).ok(), run_dir.root().to_owned());
+            let check = std::sync::Mutex::new(check);
+            let is_violated = move || {
+                danso_sandbox::task::lock(&check).take().is_some_and(|check| check.once(&run))
+            };
+            Rehearsal { is_violated: Arc::new(is_violated), places: self.places.clone() }
+        })
     }
 
     /// The network that the run requires.
@@ -254,12 +277,18 @@ pub(crate) fn conclude(
 }
 
 /// Stores results, report and junit.xml; each completely or not at all.
-fn store(run_dir: &RunDir, loaded: &Loaded, results: &Results) -> anyhow::Result<()> {
-    let stored = write_whole(&run_dir.results(), &codec::results::write(results));
+fn store(
+    run_dir: &RunDir,
+    loaded: &Loaded,
+    results: &Results,
+    explanations: &[Explanation],
+) -> anyhow::Result<()> {
+    let stored =
+        write_whole(&run_dir.results(), &codec::results::write_explained(results, explanations));
     let html = record::html(loaded, results);
     let stored = stored.and(html.and_then(|html| write_whole(&run_dir.report(), html.as_bytes())));
     let Some(plan) = &loaded.plan else { return stored };
-    let junit = danso_reports::junit(&junit::from_run(plan, loaded, results));
+    let junit = danso_reports::junit(&junit::from_run(plan, loaded, results, explanations));
     stored.and(write_whole(&run_dir.root().join("junit.xml"), junit.as_bytes()))
 }
 

@@ -114,6 +114,13 @@ impl LiveCheck {
         Ok(())
     }
 
+    /// Whether the history of this run folder has a violation now. If it cannot be read, the check
+    /// after the run says so.
+    pub(crate) fn once(self, run: &Path) -> bool {
+        load::load_run(run)
+            .is_ok_and(|loaded| violation(&loaded.history, &self.checkers, &self.limits).is_some())
+    }
+
     /// Ends it. Returns its result in one sentence; the rest is left to the check after the run.
     pub(crate) fn finish(self) -> String {
         let Some(Following { running, thread }) = self.following else {

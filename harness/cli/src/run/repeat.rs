@@ -142,7 +142,7 @@ impl Frequency {
     }
 }
 
-/// As in `4 of 5 runs (80 %, 95 % interval 38–96 %)`.
+/// As in `4 of 5 runs (80 %; in the long run probably 38–96 %)`.
 impl fmt::Display for Frequency {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         let percent = |share: f64| (share * 100.0).round();
@@ -150,7 +150,7 @@ impl fmt::Display for Frequency {
         let runs = if self.of == 1 { "run" } else { "runs" };
         write!(
             out,
-            "{} of {} {runs} ({} %, 95 % interval {}–{} %)",
+            "{} of {} {runs} ({} %; in the long run probably {}–{} %)",
             self.found,
             self.of,
             percent(self.share()),
@@ -167,10 +167,10 @@ mod tests {
     #[test]
     fn a_rate_says_how_sure_it_is() {
         let rate = |found, of| Frequency { found, of }.to_string();
-        assert_eq!(rate(4, 5), "4 of 5 runs (80 %, 95 % interval 38–96 %)");
-        assert_eq!(rate(0, 5), "0 of 5 runs (0 %, 95 % interval 0–43 %)");
-        assert_eq!(rate(1, 1), "1 of 1 run (100 %, 95 % interval 21–100 %)");
-        assert_eq!(rate(0, 0), "0 of 0 runs (0 %, 95 % interval 0–100 %)");
+        assert_eq!(rate(4, 5), "4 of 5 runs (80 %; in the long run probably 38–96 %)");
+        assert_eq!(rate(0, 5), "0 of 5 runs (0 %; in the long run probably 0–43 %)");
+        assert_eq!(rate(1, 1), "1 of 1 run (100 %; in the long run probably 21–100 %)");
+        assert_eq!(rate(0, 0), "0 of 0 runs (0 %; in the long run probably 0–100 %)");
         let (low, high) = Frequency { found: 50, of: 100 }.interval();
         assert!((low - 0.403_8).abs() < 1e-3 && (high - 0.596_2).abs() < 1e-3);
     }

@@ -166,6 +166,7 @@ async fn list(app: Arc<App>, query: Option<&str>) -> PageResult {
             targets: names(|run| &run.target),
             workloads: names(|run| &run.workload),
             suites: &all.suites,
+            hunts: &all.hunts,
             note: all.cut.then(|| note.to_owned()),
         })))
     })
@@ -341,7 +342,7 @@ async fn file(app: Arc<App>, path: String, asked: HeaderMap) -> PageResult {
     on_disk(app, move |app| match app.root.find(&place).map_err(|_| missing())? {
         Found::Folder(_) => folder(app, &place),
         Found::File(file, about) => {
-            let ours = report && app.runs.is_run(&above)
+            let ours = report && (app.runs.is_run(&above) || app.runs.is_hunt(&above))
                 || name == "index.html" && app.runs.is_suite(&above);
             Ok(match ours {
                 true => files::stored_page(file, about.len()),

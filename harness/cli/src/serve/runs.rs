@@ -46,6 +46,7 @@ pub(super) struct All {
     /// The newest first.
     pub(super) runs: Vec<Arc<Run>>,
     pub(super) suites: Vec<Listed>,
+    pub(super) hunts: Vec<Listed>,
     /// Whether the search reached its limit.
     pub(super) cut: bool,
 }
@@ -81,6 +82,9 @@ impl Runs {
                 places.push(place);
                 continue;
             }
+            if is_hunt(&listed) {
+                found.hunts.push(Listed { path: place.to_string() });
+            }
             if is_suite(&listed) {
                 found.suites.push(Listed { path: place.to_string() });
             }
@@ -91,6 +95,7 @@ impl Runs {
         }
         found.runs = places.iter().filter_map(|place| self.read(place).ok()).collect();
         found.runs.sort_by(|a, b| (&b.began, &b.path).cmp(&(&a.began, &a.path)));
+        found.hunts.sort_by(|a, b| b.path.cmp(&a.path));
         found.suites.sort_by(|a, b| b.path.cmp(&a.path));
         let mut known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
         let exists: std::collections::HashSet<&RelativePath> = places.iter().collect();
@@ -103,6 +108,11 @@ impl Runs {
         let mut above = place.upwards();
         above.next().is_some_and(|place| self.has(&place, is_run))
             && !above.any(|place| self.has(&place, is_run))
+    }
+
+    /// Whether there is a hunt's folder at a path, and not inside the files of a run.
+    pub(super) fn is_hunt(&self, place: &RelativePath) -> bool {
+        self.has(place, is_hunt) && !place.upwards().any(|place| self.has(&place, is_run))
     }
 
     /// Whether there is a suite's folder at a path, and not inside the files of a run.
@@ -201,6 +211,10 @@ fn has(listed: &[Entry], name: &str) -> bool {
 fn is_run(listed: &[Entry]) -> bool {
     has(listed, "plan.json")
         && ["danso.log", "history.jsonl", "results.json"].iter().any(|name| has(listed, name))
+}
+
+fn is_hunt(listed: &[Entry]) -> bool {
+    has(listed, "hunt.json") && has(listed, "report.html")
 }
 
 fn is_suite(listed: &[Entry]) -> bool {

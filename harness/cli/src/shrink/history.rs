@@ -121,8 +121,9 @@ impl ShrunkHistory {
         let needed = named(&|without| *without == Without::Unfounded);
         if !needed.is_empty() {
             let all = one_of(&needed);
-            claims
-                .push(format!("without {all} the rest proves nothing, for it needs what is gone"));
+            claims.push(format!(
+                "without {all}, a violation of the rest would not prove one of the whole history"
+            ));
         }
         let other = named(&|without| matches!(without, Without::Other(_)));
         if !other.is_empty() {

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
+use danso_engine::nemesis::Trigger;
 use danso_engine::record::progress::Interrupt;
 use danso_vocab::stored::{Promise, Rules, RunOptions, RunPlan};
 use danso_vocab::{Anomaly, History, Plan, Results, Value, Verdict};
@@ -13,7 +14,7 @@ use super::schedule::{Recurrence, Steps, described, in_milliseconds, minimize};
 use super::settings::{Relevance, to_defaults};
 use super::summary::ShrinkSummary;
 use super::{deadline, sequence, test_file};
-use crate::check::load;
+use crate::check::{load, record};
 use crate::common::clock::now;
 use crate::common::error::usage;
 use crate::common::files::write_whole;
@@ -125,15 +126,28 @@ pub(crate) fn shrink(
     let why = runner.over().map_or_else(String::new, |why| format!(" ({why})"));
     observer.message(&format!("smallest    {}{why}", described(&smallest)));
     let mut confirmed = runner.confirm(smallest, options.confirm)?;
-    let mut summary = ShrinkSummary { rate: confirmed.rate, settings: None };
+    let mut summary =
+        ShrinkSummary { rate: confirmed.rate, settings: None, is_whole: confirmed.plan == plan };
     // What the trials lacked may only have been late.
     if trial_rules.is_some() && confirmed.folder.is_none() {
         observer.message("no run with the whole deadline confirmed it: keeping the original plan");
         relevance = Relevance::new(&plan);
         confirmed = Confirmed { plan, rate: None, folder: Some(run.to_owned()) };
     }
-    let Confirmed { plan: small, rate, folder } = confirmed;
+    let Confirmed { plan: mut small, rate, folder } = confirmed;
+    // If a single run is all the evidence, the faults that it did not reach played no part.
+    if summary.is_whole
+        && rate.is_none_or(|rate| rate.of <= 1)
+        && let (_, Some(failed)) = stored::read(folder.as_deref().unwrap_or(run))?
+        && let Some(last) = failed.faults.iter().rposition(|fault| fault.start.is_some())
+        && small.schedule.injections.iter().all(|it| Trigger::from_fault(&it.fault).is_timed())
+    {
+        small.schedule.injections.truncate(last + 1);
+    }
     relevance.disregard(&runner.too_rare);
+    let explanations = folder.as_deref().map(record::stored_explanations).unwrap_or_default();
+    let explanation = explanations.iter().find(|it| wanted.contains(&it.name));
+    explanation.iter().flat_map(|it| &it.lines).for_each(|line| observer.message(line));
     let shown = shown(folder.as_deref().or(runner.recurred.as_ref().map(|(f, _)| f.as_path())));
     let mut heading = heading(&original, &small, &wanted, shown.as_deref(), rate, run);
     summary.settings = relevance.described(&small);

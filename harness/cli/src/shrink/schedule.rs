@@ -8,6 +8,7 @@
 use std::time::Duration;
 
 use danso_engine::nemesis::{self, Trigger};
+use danso_engine::nemesis::{after_ready, set_after_ready};
 use danso_vocab::{Injection, Plan, Schedule, Start, Time};
 
 use super::sequence;
@@ -268,6 +269,8 @@ pub(crate) fn in_milliseconds(plan: &Plan) -> Plan {
         injection.lasts = rounded(injection.lasts).max(Duration::from_millis(1));
         let (Start::At(time) | Start::OnLog { from: time, .. }) = &mut injection.start;
         *time = Time::from(rounded(time.since_start()));
+        let serves = after_ready(&injection.fault).map(rounded);
+        set_after_ready(&mut injection.fault, serves);
     }
     let mut plan = with(plan, injections);
     let last = plan.schedule.injections.iter().map(end).max().unwrap_or_default();

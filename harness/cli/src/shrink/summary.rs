@@ -16,6 +16,8 @@ pub(crate) struct ShrinkSummary {
     pub(crate) rate: Option<Frequency>,
     /// Which settings it needs, if that was found out.
     pub(crate) settings: Option<String>,
+    /// Whether no smaller plan was found.
+    pub(crate) is_whole: bool,
 }
 
 impl ShrinkSummary {

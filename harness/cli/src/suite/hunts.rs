@@ -7,6 +7,7 @@ use std::time::Instant;
 use anyhow::Context;
 use danso_engine::record::progress::Interrupt;
 use danso_reports::suite::{Outcome, Try};
+use danso_vocab::stored::Explanation;
 use danso_vocab::{Anomaly, Finding, Plan, Results, Verdict};
 use serde::Deserialize;
 
@@ -28,6 +29,7 @@ struct Stored {
 #[derive(Deserialize)]
 struct StoredFound {
     anomalies: Vec<String>,
+    explanation: Option<Box<Explanation>>,
 }
 
 /// Runs a hunt; `root` is the folder of the suite.
@@ -51,6 +53,7 @@ pub(super) fn run(
         let bytes = std::fs::read(folder.join("hunt.json")).ok()?;
         serde_json::from_slice::<Stored>(&bytes).ok()
     });
+    let explanation = stored.as_ref().and_then(|stored| stored.found.first()?.explanation.clone());
     let results = stored.filter(|_| matches!(status.code(), Some(0..=2))).and_then(results);
     let (outcome, reason) = match &results {
         Some(results) => {
@@ -71,6 +74,7 @@ pub(super) fn run(
         reason,
         verdict: results.as_ref().map(|results| results.verdict),
         anomalies: results.as_ref().map(anomalies).unwrap_or_default(),
+        explanation,
         took: since.elapsed(),
         folder,
     })

@@ -5,6 +5,7 @@ use std::path::Path;
 use danso_reports::suite::{Outcome, Try};
 use danso_vocab::{Verdict, codec};
 
+use crate::check::record;
 use crate::common::error::ERROR_LABEL;
 use crate::run::child::ChildResult;
 use crate::run::outcome::{anomalies, judged};
@@ -28,7 +29,9 @@ pub(super) fn tried(ended: &ChildResult, root: &Path) -> Try {
         .as_ref()
         .map(|folder| folder.strip_prefix(root).unwrap_or(folder).to_string_lossy().into_owned());
     let verdict = results.map(|r| r.verdict);
-    Try { outcome, reason, verdict, anomalies, took: ended.took, folder }
+    let explanations = ended.folder.as_deref().map(record::stored_explanations).unwrap_or_default();
+    let explanation = explanations.into_iter().next().map(Box::new);
+    Try { explanation, outcome, reason, verdict, anomalies, took: ended.took, folder }
 }
 
 /// The exit code of `danso run`.

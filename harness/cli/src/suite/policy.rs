@@ -195,6 +195,7 @@ mod tests {
 
     fn tried(outcome: Outcome, anomaly: &str, seconds: u64) -> Try {
         Try {
+            explanation: None,
             outcome,
             reason: String::new(),
             verdict: None,

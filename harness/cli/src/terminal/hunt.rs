@@ -4,11 +4,14 @@
 use std::path::Path;
 use std::time::Duration;
 
+use danso_reports::Summary;
 use danso_reports::hunt::{CrashPoints, Found, Hunt};
 use danso_reports::inert_line;
 
+use crate::common::text::count;
 use crate::hunt::HuntObserver;
-use crate::terminal::status_line::StatusLine;
+use crate::terminal::is_verbose;
+use crate::terminal::status_line::{StatusLine, time_left};
 use crate::terminal::{escape, say};
 
 /// How often a line is printed if the output is not a terminal.
@@ -21,12 +24,12 @@ const MAX_NAMED: usize = 6;
 const MAX_POINTS: usize = 100;
 const MAX_POINT_CHARS: usize = 60;
 
-/// The display of a running hunt.
-pub(crate) struct HuntScreen(StatusLine);
+/// The display of a running hunt, and its budget.
+pub(crate) struct HuntScreen(StatusLine, Duration);
 
 impl HuntScreen {
-    pub(crate) fn new() -> HuntScreen {
-        HuntScreen(StatusLine::new(LINE_INTERVAL))
+    pub(crate) fn new(budget: Duration) -> HuntScreen {
+        HuntScreen(StatusLine::new(LINE_INTERVAL), budget)
     }
 }
 
@@ -40,12 +43,14 @@ impl HuntObserver for HuntScreen {
         let (names, reason) =
             (inert_line(&names, MAX_REASON_CHARS), inert_line(&found.reason, MAX_REASON_CHARS));
         self.message(&format!("found       {names} after {after:.1} s, run {}", found.lifetime));
-        self.message(&format!("            {reason}"));
-        circumstances(found).for_each(|line| self.message(&line));
+        if is_verbose() {
+            self.message(&format!("            {reason}"));
+            circumstances(found).for_each(|line| self.message(&line));
+        }
     }
 
     fn tick(&mut self, hunt: &Hunt, doing: &str) {
-        self.0.show(|| progress(hunt, doing));
+        self.0.show(|| progress(hunt, doing, self.1));
     }
 }
 
@@ -57,24 +62,18 @@ fn circumstances(found: &Found) -> impl Iterator<Item = String> {
     found.circumstances().into_iter().map(line)
 }
 
-fn progress(hunt: &Hunt, doing: &str) -> String {
-    let (tried, of) = hunt.combinations();
-    let points = match hunt.crash_points.points.len() {
-        0 => String::new(),
-        all => format!("{} of {all} crash points  ", hunt.crash_points.tried()),
-    };
-    let calls = match hunt.calls.points.len() {
-        0 => String::new(),
-        all => format!("{} of {all} calls  ", hunt.calls.tried()),
-    };
-    format!(
-        "{:>5.0} s  {} runs, {doing}  {points}{calls}coverage: {}  {tried} of {of} faults × roles  \
-         {} found",
-        hunt.took.as_secs_f64(),
-        hunt.lifetimes.total(),
-        coverage(hunt),
-        hunt.found.len(),
-    )
+fn progress(hunt: &Hunt, doing: &str, budget: Duration) -> String {
+    let left = time_left(budget.saturating_sub(hunt.took));
+    format!("{left}  {} found  {}  {doing}", hunt.found.len(), tried(hunt))
+}
+
+/// `4 runs, 3 of 6 crash points`
+fn tried(hunt: &Hunt) -> String {
+    let tables = [(&hunt.crash_points, "crash point"), (&hunt.calls, "call")].into_iter();
+    let tables = tables.filter(|(table, _)| !table.points.is_empty());
+    tables.fold(count(hunt.lifetimes.total(), "run"), |all, (table, noun)| {
+        format!("{all}, {} of {}", table.tried(), count(table.points.len(), noun))
+    })
 }
 
 fn coverage(hunt: &Hunt) -> String {
@@ -89,12 +88,69 @@ fn coverage(hunt: &Hunt) -> String {
 
 /// The result.
 pub(crate) fn summary(hunt: &Hunt, root: &Path) {
+    let first = hunt.found.first();
+    let explanation = first.and_then(|found| found.explanation.clone());
+    let mut summary = Summary::new(hunt.verdict, explanation, is_verbose());
+    if is_verbose() {
+        details(hunt, root);
+    } else {
+        add_briefly(hunt, &mut summary);
+    }
+    for (name, error) in &hunt.failed_actions {
+        summary.add(
+            "warning",
+            &inert_line(
+                &format!("the action {name} succeeded in no run: {error}"),
+                MAX_REASON_CHARS,
+            ),
+        );
+    }
+    summary.add("verdict", hunt.verdict.word());
+    summary.add("reason", &inert_line(&hunt.reason, 2 * MAX_REASON_CHARS));
+    summary.add("reproduce", &hunt.reproduce);
+    summary.add("report", &root.join("report.html").to_string_lossy());
+    let here = format!(" {}/", std::env::current_dir().unwrap_or_else(|_| ".".into()).display());
+    summary.add("next", &first.map_or("", |found| &found.reproduce).replacen(&here, " ", 1));
+    super::summary::show(&summary);
+}
+
+/// A line for each anomaly, what is known about the cause of the first, and what was tested.
+fn add_briefly(hunt: &Hunt, summary: &mut Summary) {
+    let runs = count(hunt.lifetimes.total(), "run");
+    for (at, found) in hunt.found.iter().enumerate() {
+        let names = inert_line(&found.anomalies.join(", "), MAX_REASON_CHARS);
+        summary.add("anomaly", &format!("{names}, in {} of {runs}", found.times));
+        let lines = found.circumstances().into_iter().filter(|_| at == 0);
+        // The explanation has the others.
+        for (name, text) in
+            lines.filter(|(name, _)| ["after", "needs", "seen with", "settings"].contains(name))
+        {
+            summary.add(name, &inert_line(&text, MAX_REASON_CHARS));
+        }
+    }
+    if hunt.found.is_empty() {
+        let (effective, all) = hunt.combinations();
+        summary.add(
+            "tested",
+            &format!("{}; {effective} of {all} combinations of a fault and a role", tried(hunt)),
+        );
+        for runs in hunt.undecided.iter().take(2) {
+            summary.add(
+                "unknown",
+                &format!("{} × {}", runs.times, inert_line(&runs.reason, MAX_REASON_CHARS)),
+            );
+        }
+    }
+}
+
+/// The tables, and all that is known about each anomaly.
+fn details(hunt: &Hunt, root: &Path) {
     super::print("");
     point_table(&hunt.crash_points);
     call_table(&hunt.calls);
     for found in &hunt.found {
         let names = inert_line(&found.anomalies.join(", "), MAX_REASON_CHARS);
-        say!("anomaly     {names}, in {} of {} runs", found.times, hunt.lifetimes.total());
+        say!("anomaly     {names}, in {} of {}", found.times, count(hunt.lifetimes.total(), "run"));
         say!("            {}", inert_line(&found.reason, MAX_REASON_CHARS));
         if !found.diagram.is_empty() {
             danso_reports::calls::lines(&found.diagram)
@@ -149,14 +205,6 @@ pub(crate) fn summary(hunt: &Hunt, root: &Path) {
         "faults      {tried} of {of} combinations of a fault and a role took effect{}",
         missing(hunt)
     );
-    for (name, error) in &hunt.failed_actions {
-        let line = format!("the action {name} succeeded in no run: {error}");
-        say!("warning     {}", inert_line(&line, MAX_REASON_CHARS));
-    }
-    say!("verdict     {}", hunt.verdict);
-    say!("reason      {}", inert_line(&hunt.reason, 2 * MAX_REASON_CHARS));
-    say!("reproduce   {}", inert_line(&hunt.reproduce, 2000));
-    say!("report      {}", root.join("report.html").display());
 }
 
 /// A line for each point: the runs that reached it, the injections of each action, and the result.

@@ -9,7 +9,7 @@ use danso_sandbox::task;
 use danso_vocab::Progress;
 
 use crate::common::observer::Activity;
-use crate::terminal::status_line::StatusLine;
+use crate::terminal::status_line::{StatusLine, time_left};
 
 /// How often a terminal is refreshed.
 const REFRESH_INTERVAL: Duration = Duration::from_millis(250);
@@ -29,9 +29,8 @@ impl ProgressDisplay {
     /// Shows the progress of a run at once, and that of other work if it takes long enough.
     pub(super) fn new(activity: Activity) -> ProgressDisplay {
         match activity {
-            Activity::Running(monitor) => {
-                let mut last = (Duration::ZERO, 0);
-                ProgressDisplay::showing(move |elapsed| Some(running(&monitor, elapsed, &mut last)))
+            Activity::Running(monitor, load) => {
+                ProgressDisplay::showing(move |elapsed| Some(running(&monitor, elapsed, load)))
             }
             Activity::Checking(progress) => ProgressDisplay::showing(move |elapsed| {
                 (elapsed >= SHOW_AFTER).then(|| checked(&progress, elapsed))
@@ -75,20 +74,18 @@ fn show(mut line: impl FnMut(Duration) -> Option<String>, stopped: &mpsc::Receiv
     }
 }
 
-/// The progress of a run. `last` is the time of the previous call, and the number of operations
-/// then.
-fn running(monitor: &Monitor, elapsed: Duration, last: &mut (Duration, u64)) -> String {
-    let counts = monitor.counts();
-    let rate = (counts.total() - last.1) as f64 / (elapsed - last.0).as_secs_f64();
-    *last = (elapsed, counts.total());
+/// The progress of a run whose load has this length.
+fn running(monitor: &Monitor, elapsed: Duration, load: Duration) -> String {
+    let (counts, phase) = (monitor.counts(), monitor.phase());
+    let left = load.checked_sub(monitor.time_in_phase()).filter(|_| phase == "load");
+    let left = left.map(|left| format!(", {}", time_left(left))).unwrap_or_default();
     let active = monitor.active();
     let faults =
         if active.is_empty() { String::new() } else { format!("  ! {}", active.join(", ")) };
     let detail = monitor.detail().map(|detail| format!("  {detail}")).unwrap_or_default();
     format!(
-        "{:>5.1} s  {:<8}  {rate:>6.0} ops/s  {} ok  {} fail  {} info{faults}{detail}",
+        "{:>5.1} s  {phase}{left}  {} ok  {} failed  {} unknown{faults}{detail}",
         elapsed.as_secs_f64(),
-        monitor.phase(),
         counts.ok,
         counts.fail,
         counts.info,

@@ -7,6 +7,15 @@ use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 
 use crate::terminal::{escape, say_on_stderr};
 
+/// In a pipe, the time between two lines doubles up to this.
+const MAX_PAUSE: Duration = Duration::from_secs(60);
+
+/// `1:15 left`
+pub(super) fn time_left(left: Duration) -> String {
+    let seconds = left.as_millis().div_ceil(1000);
+    format!("{}:{:02} left", seconds / 60, seconds % 60)
+}
+
 /// A line that is updated in place. Where stderr is not a terminal, it becomes a new line now and
 /// then.
 pub(crate) struct StatusLine {
@@ -23,7 +32,7 @@ impl StatusLine {
         let target =
             if moving { ProgressDrawTarget::stderr() } else { ProgressDrawTarget::hidden() };
         let bar = ProgressBar::with_draw_target(None, target);
-        if let Ok(style) = ProgressStyle::with_template("{spinner} {msg}") {
+        if let Ok(style) = ProgressStyle::with_template("{spinner} {wide_msg}") {
             bar.set_style(style);
         }
         StatusLine { bar, moving, pause, printed: Instant::now() }
@@ -45,6 +54,7 @@ impl StatusLine {
         } else {
             say_on_stderr!("{}", text());
             self.printed = Instant::now();
+            self.pause = (self.pause * 2).min(MAX_PAUSE).max(self.pause);
         }
     }
 

@@ -124,6 +124,7 @@ pub(crate) fn summary(suite: &Suite, root: &Path) {
     super::print("");
     for test in suite.bad().into_iter().rev() {
         super::print(&format!("{} {}", word(test.outcome), shown(&test.name)));
+        test.explanation().iter().for_each(|it| say!("        {}", it.headline));
         say!("        {}", danso_reports::inert_line(&test.reason, 1000));
         if let Some(flaky) = test.flakiness() {
             say!("        {flaky}, all with seed {}", test.seed);

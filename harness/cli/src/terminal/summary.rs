@@ -1,21 +1,47 @@
 //! The summary of a run or of a checked history.
 
+use danso_reports::Summary;
+use danso_reports::explanation::text::Tone;
 use danso_vocab::Results;
+use danso_vocab::stored::Explanation;
 
-use super::say;
 use crate::check::load::Loaded;
 use crate::check::{judge, record};
-use crate::terminal::escape;
+use crate::terminal::{escape, is_verbose};
 
-/// Prints the most important results.
-pub(crate) fn print(loaded: &Loaded, results: &Results) {
+/// Prints the explanation and the verdict, followed by these named lines.
+pub(crate) fn print(
+    loaded: &Loaded,
+    results: &Results,
+    explanations: &[Explanation],
+    more: &[(&'static str, String)],
+) {
     let record = record::record(loaded, results, &[]);
-    super::print(&escape::lines(&danso_reports::text(&record)));
-    let expected = loaded.plan.as_ref().and_then(|plan| judge::expectation::outcome(plan, results));
-    if let Some(words) = expected {
-        say!("expected    {words}");
+    if is_verbose() {
+        super::print(&escape::lines(&danso_reports::details(&record)));
     }
-    if let Some(advice) = judge::advice(results) {
-        say!("{advice}");
+    let mut summary = Summary::from_record(&record, explanations, is_verbose());
+    if let Some(words) =
+        loaded.plan.as_ref().and_then(|plan| judge::expectation::outcome(plan, results))
+    {
+        summary.add("expected", &words.to_string());
+    }
+    summary.add("note", judge::advice(results).filter(|_| is_verbose()).unwrap_or_default());
+    more.iter().for_each(|(name, text)| summary.add(name, text));
+    show(&summary);
+}
+
+/// Prints a summary, in colour on a terminal.
+pub(crate) fn show(summary: &Summary) {
+    for line in summary.lines(super::prints_to_terminal()) {
+        let style = super::plain_style();
+        let style = match line.tone {
+            Tone::Plain => style,
+            Tone::Faint => style.dim(),
+            Tone::Warning => style.yellow(),
+            Tone::Wrong => style.red().bold(),
+            Tone::Good => style.green().bold(),
+        };
+        super::print(&style.apply_to(escape::line(&line.text)).to_string());
     }
 }

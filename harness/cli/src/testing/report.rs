@@ -14,6 +14,7 @@ pub struct Report {
     name: String,
     seed: u64,
     results: Results,
+    explanation: Vec<String>,
     folder: PathBuf,
     page: PathBuf,
     network: &'static str,
@@ -32,6 +33,7 @@ impl Report {
             name,
             seed,
             results: ended.results,
+            explanation: ended.explanations.into_iter().take(1).flat_map(|it| it.lines).collect(),
             folder: ended.run_dir.root().to_owned(),
             page: ended.run_dir.report(),
             network,
@@ -105,13 +107,14 @@ impl Report {
         self
     }
 
-    /// The reason, the path of the report and the command that reproduces the run.
+    /// The reason, the explanation, the path of the report and the command that reproduces the run.
     fn reported(&self) -> String {
         format!(
-            "{} with seed {}: {}\nreport     {}\nreproduce  {}",
+            "{} with seed {}: {}\n{}report     {}\nreproduce  {}",
             self.name,
             self.seed,
             self.reason(),
+            self.explanation.iter().flat_map(|line| [line, "\n"]).collect::<String>(),
             self.page.display(),
             self.results.reproduce
         )

@@ -285,7 +285,7 @@ fn the_corrected_shop_is_valid_at_every_call() {
     require!(has_switch(), "the network switch: `danso doctor` says how to enable it");
     let (_turn, dir) = (turn(), shop());
     let ran = danso(dir.path(), &["hunt", "fixed.toml", "--budget", "1m"]);
-    ran.exits(0).says("shop -> payments: 1 of 1 calls tried");
+    ran.exits(0).says("shop -> payments: 1 of 1 call tried");
 }
 
 #[test]

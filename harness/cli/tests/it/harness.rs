@@ -98,7 +98,8 @@ impl Ran {
 fn outside_of_github(program: &str) -> Command {
     let mut command = Command::new(program);
     command.env_remove("GITHUB_ACTIONS").env_remove("GITHUB_STEP_SUMMARY");
-    command.env("PATH", search_path());
+    // Most tests look at details; the others use `briefly`.
+    command.env("PATH", search_path()).env("DANSO_VERBOSE", "1");
     command
 }
 
@@ -156,6 +157,11 @@ pub(crate) fn shell(dir: &Path, script: &str) -> Ran {
     let mut command = outside_of_github("bash");
     command.args(["-ec", script]).current_dir(dir).env("DANSO", DANSO);
     Ran::new(&command.output().unwrap())
+}
+
+/// Like [`shell`], with the output that users get without `--verbose`.
+pub(crate) fn briefly(dir: &Path, script: &str) -> Ran {
+    shell(dir, &format!("unset DANSO_VERBOSE NO_COLOR CLICOLOR CLICOLOR_FORCE\n{script}"))
 }
 
 /// Like [`shell`], in a new network namespace with only a loopback interface, where every port is

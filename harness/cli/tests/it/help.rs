@@ -29,7 +29,7 @@ fn topics_are_listed_by_part() {
     let words = start.exits(0).out.lines().filter_map(|line| line.split_whitespace().next());
     assert_eq!(
         words.collect::<Vec<_>>(),
-        ["Start:", "installation", "tutorial", "concepts", "reports"]
+        ["Start:", "overview", "installation", "tutorial", "concepts", "reports"]
     );
 }
 
@@ -92,11 +92,11 @@ fn every_command_has_a_man_page() {
         |name: &str| std::fs::read_to_string(dir.path().join(format!("man1/{name}.1"))).unwrap();
     assert_eq!(danso(dir.path(), &["man"]).exits(0).out, page("danso"));
     let help = danso(dir.path(), &["--help"]).out;
-    let (_, commands) = help.split_once("Commands:\n").unwrap();
+    let (_, commands) = help.split_once("Test a system:\n").unwrap();
     let lines = commands
         .lines()
-        .take_while(|line| !line.is_empty())
-        .filter(|line| !line.starts_with("   "));
+        .take_while(|line| *line != "Options:")
+        .filter(|line| line.starts_with("  ") && !line.starts_with("   "));
     let commands: Vec<_> = lines.filter_map(|line| line.split_whitespace().next()).collect();
     assert!(commands.contains(&"run"), "{commands:?}");
     for command in commands {

@@ -10,6 +10,7 @@ use danso::vocab::{
     Anomaly, FaultId, Finding, IsolationLevel, IsolationLevels, LevelStatus, NodeId, OpId, Results,
     Time, Verdict, codec,
 };
+use danso_vocab::stored::Explanation;
 use serde_json::Value;
 
 use crate::harness::{Ran, danso, latest, project, results, shell, turn};
@@ -78,7 +79,11 @@ fn nested(heading: &str, parts: &[(&str, &str)]) -> Vec<(String, String)> {
 fn results_table() -> Vec<(String, String)> {
     nested(
         "results.json",
-        &[("checkers[].anomalies[].figure", "Figures"), ("faults[]", "Injections")],
+        &[
+            ("checkers[].anomalies[].figure", "Figures"),
+            ("faults[]", "Injections"),
+            ("explanations[]", "Explanations"),
+        ],
     )
 }
 
@@ -167,7 +172,9 @@ fn the_page_has_exactly_the_fields_of_results() {
         environment: [(text(), text())].into(),
         interrupted: Some(text()),
     };
-    let document = serde_json::from_slice(&codec::results::write(&results)).unwrap();
+    let explanation = Explanation { steps: vec![Default::default()], ..Explanation::default() };
+    let document =
+        serde_json::from_slice(&codec::results::write_explained(&results, &[explanation])).unwrap();
     assert_eq!(documented(&document, &results_table()), NO_FIELDS);
 }
 
@@ -198,7 +205,13 @@ fn a_suite_prints_its_tests_and_their_results() {
     assert_eq!(listed["tests"][0]["name"], "t");
     let ran = danso(dir.path(), &["suite", "s.toml", "--json"]);
     let suite = stored(document(&ran, 1), "suite.json");
-    assert_eq!(documented(&suite, &table("suite.json")), NO_FIELDS);
+    assert_eq!(
+        documented(
+            &suite,
+            &nested("suite.json", &[("tests[].tries[].explanation", "Explanations")])
+        ),
+        NO_FIELDS
+    );
     assert_eq!(suite["tests"][0]["outcome"], "failed");
     assert!(ran.err.contains("FAIL"), "{}", ran.err);
 }
@@ -212,7 +225,7 @@ fn a_hunt_prints_what_it_found() {
     let hunt = "hunt t.toml --until-found --shrink 0s --jobs 1 --guide behaviour --json";
     let ran = danso(dir.path(), &hunt.split(' ').collect::<Vec<_>>());
     let hunt = stored(document(&ran, 1), "hunt.json");
-    let mut fields = table("hunt.json");
+    let mut fields = nested("hunt.json", &[("found[].explanation", "Explanations")]);
     let of_calls = |(field, kind): (String, String)| {
         Some((format!("calls.{}", field.strip_prefix("crash_points.")?), kind))
     };
@@ -230,7 +243,7 @@ fn a_hunt_prints_what_it_found() {
     ];
     unseen.retain(|field| !empty.iter().any(|list| field.starts_with(list)));
     assert_eq!(unseen, NO_FIELDS);
-    assert!(ran.err.contains("in 1 of 1 runs"), "{}", ran.err);
+    assert!(ran.err.contains("in 1 of 1 run"), "{}", ran.err);
 }
 
 #[test]

@@ -19,7 +19,7 @@ fn a_plan_runs_again_and_rates_are_reported() {
     plan(dir.path());
     let said = counted(dir.path(), 50, &["replay", "plan.json", "-n", "2"]);
     said.exits(0).says("run 2 of 2").says("before: no results were stored");
-    said.says("any anomaly in 0 of 2 runs (0 %, 95 % interval 0–66 %)");
+    said.says("any anomaly in 0 of 2 runs (0 %; in the long run probably 0–66 %)");
     let reports = said.out.lines().filter_map(|line| line.split("  ").nth(1));
     let reports: Vec<PathBuf> =
         reports.filter(|r| r.ends_with("report.html")).map(|r| dir.path().join(r)).collect();

@@ -84,7 +84,7 @@ fn reports_of_real_runs_open_and_lead_into_the_timeline() {
         ("empty", empty, "unknown"),
     ];
     for (name, report, word) in reports {
-        let mut page = browser.open(&format!("file://{}", report.display()));
+        let mut page = browser.open(&format!("file://{}#all", report.display()));
         let heading = page.eval("document.querySelector('h1').textContent");
         assert!(heading.as_str().unwrap().starts_with(word), "{name}: {heading}");
         for width in [1280, 390] {

@@ -178,6 +178,7 @@ struct Attempt<'a> {
 impl Attempt<'_> {
     async fn perform(mut self, mut over: HealSignal) -> Effect {
         let (action, log, node) = (self.action, &self.cluster.actions, self.node);
+        let pid = self.cluster.processes.pid(node);
         let done = self.steps(&action.run, 1, Instant::now() + action.timeout).await;
         let mut words = match &done {
             Ok(result) if result.is_empty() => format!("succeeded on {node}"),
@@ -186,6 +187,10 @@ impl Attempt<'_> {
         };
         log.update(&action.name, |log| match &done {
             Ok(_) => log.succeeded = true,
+            // The end of the node explains the error.
+            Err(_)
+                if self.cluster.is_held(node, Hold::Down)
+                    || self.cluster.processes.pid(node) != pid => {}
             Err(error) => (log.failures, log.last_error) = (log.failures + 1, error.clone()),
         });
         if !action.undo.is_empty() {

@@ -2,6 +2,7 @@
 //! is overtaken only by messages on other connections.
 
 use danso_sandbox::network::{Ability, Block, ConnectionFilter, HeldConnection, Policy};
+use danso_vocab::words::counted;
 use danso_vocab::{NodeId, Value};
 
 use super::active::{Active, Effect, Inject, inject};
@@ -98,8 +99,10 @@ fn effect(report: &HeldConnection, port: Option<u16>) -> Effect {
     let to_port = port.map(|port| format!(" to port {port}")).unwrap_or_default();
     let words = match (ends, candidates) {
         (Some((from, to)), _) => format!(
-            "{held} packets of the connection between {from} and {to} held back; {passed} packets \
-             of their other connections passed"
+            "{} of the connection between {from} and {to} held back; {} \
+             of their other connections passed",
+            counted(held, "packet"),
+            counted(passed, "packet")
         ),
         (None, 0) => format!("no TCP connection{to_port} carried data"),
         (None, 1) => format!("only 1 TCP connection{to_port} carried data"),

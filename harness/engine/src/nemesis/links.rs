@@ -189,11 +189,14 @@ impl ShapedLinks {
             Block::Open => now.touched.saturating_sub(self.before.touched),
             _ => 0,
         };
-        let (unit, ended) = match self.cluster.network.backend() {
-            Backend::Proxy => ("chunks, connections or responses", "held back"),
-            _ if self.policy.block == Block::Hold => ("packets", "held back"),
-            _ => ("packets", "dropped"),
+        let (one, unit, ended) = match self.cluster.network.backend() {
+            Backend::Proxy => {
+                ("chunk, connection or response", "chunks, connections or responses", "held back")
+            }
+            _ if self.policy.block == Block::Hold => ("packet", "packets", "held back"),
+            _ => ("packet", "packets", "dropped"),
         };
+        let unit = if matches!((stopped, touched), (1, 0) | (_, 1)) { one } else { unit };
         let words = match (stopped, touched) {
             (0, 0) if self.policy.block == Block::Open => "no traffic matched".to_owned(),
             (0, 0) => "no packets were sent over the cut links".to_owned(),

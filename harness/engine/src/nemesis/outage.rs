@@ -118,7 +118,7 @@ pub(super) async fn run_blocking<T: Send + 'static>(
 /// What was lost in a power failure, in words.
 pub(super) fn describe_loss(loss: &Loss) -> String {
     if loss.files + loss.changes == 0 {
-        return "nothing was lost".to_owned();
+        return "lost nothing".to_owned();
     }
     let count =
         |number: u64, noun: &str| format!("{number} {noun}{}", if number == 1 { "" } else { "s" });

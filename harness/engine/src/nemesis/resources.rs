@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use danso_sandbox::process::cgroup::{CgroupEvents, Controller, Groups, LimitId};
+use danso_vocab::words::times;
 use danso_vocab::{NodeId, Value};
 
 use super::active::{Active, Effect, inject, none_failed};
@@ -110,13 +111,14 @@ async fn apply_limit(
         let mut words = Vec::new();
         for (Limited { node, before, .. }, seen) in limits.iter().zip(seen) {
             let seen = seen.map_err(|e| e.to_string())?;
-            let times = seen.times.saturating_sub(before.times);
+            let count = seen.times.saturating_sub(before.times);
             let killed = seen.killed.saturating_sub(before.killed);
-            observed &= times + killed > 0;
+            observed &= count + killed > 0;
             words.push(match controller {
-                Controller::Cpu => format!("{node} was throttled {times} times"),
+                Controller::Cpu => format!("{node} was throttled {}", times(count)),
                 Controller::Memory => format!(
-                    "{node} was refused memory {times} times, {killed} of its processes killed"
+                    "{node} was refused memory {}, {killed} of its processes killed",
+                    times(count)
                 ),
             });
         }

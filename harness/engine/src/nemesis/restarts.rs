@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use danso_vocab::words::times;
 use danso_vocab::{NodeId, Value};
 
 use super::active::{Active, Effect, inject, none_failed};
@@ -178,7 +179,7 @@ async fn crash(
             break;
         }
     }
-    let words: Vec<_> = kills.iter().map(|(n, k)| format!("{n} was killed {k} times")).collect();
+    let words: Vec<_> = kills.iter().map(|(n, k)| format!("{n} was killed {}", times(k))).collect();
     Ok(Effect { observed: kills.values().all(|k| *k > 0), words: words.join(", ") })
 }
 
@@ -215,7 +216,7 @@ async fn kill_on_start(
     if let Some(error) = failed {
         return Err(error);
     }
-    let words = format!("{}; then {again} times within moments of a start", first.join(", "));
+    let words = format!("{}; then {} within moments of a start", first.join(", "), times(again));
     Ok(Effect { observed: first.len() == nodes.len() && again > 0, words })
 }
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
 
 use danso_sandbox::task::lock;
 use danso_vocab::history::Counts;
@@ -16,6 +17,7 @@ pub struct Monitor {
     fail: AtomicU64,
     info: AtomicU64,
     phase: Mutex<String>,
+    entered: Mutex<Option<Instant>>,
     detail: Mutex<Option<String>>,
     active: Mutex<BTreeMap<FaultId, String>>,
 }
@@ -30,10 +32,15 @@ impl Monitor {
         }
     }
 
-    /// The current phase: `starting`, `load`, `heal`, `closing`, `end`, `checks`, `recovery` or
+    /// The current phase: `starting`, `rehearsal`, `load`, `heal`, `closing`, `end`, `checks`, `recovery` or
     /// `stopping`.
     pub fn phase(&self) -> String {
         lock(&self.phase).clone()
+    }
+
+    /// How long the current phase has lasted.
+    pub fn time_in_phase(&self) -> Duration {
+        lock(&self.entered).map(|since| since.elapsed()).unwrap_or_default()
     }
 
     /// What the current phase is waiting for, if that is known.
@@ -62,6 +69,7 @@ impl Monitor {
 
     pub(crate) fn enter(&self, phase: &str) {
         phase.clone_into(&mut lock(&self.phase));
+        *lock(&self.entered) = Some(Instant::now());
         self.set_detail(None);
     }
 

@@ -153,6 +153,16 @@ impl Recorder {
             inner.failed = Some(reason);
         }
     }
+
+    /// Writes the events so far to the file.
+    pub(crate) fn flush(&self) {
+        let mut inner = lock(&self.inner);
+        if inner.failed.is_none()
+            && let Err(error) = inner.writer.sink().flush()
+        {
+            self.fail(&mut inner, &error);
+        }
+    }
 }
 
 impl Drop for Recorder {
@@ -168,12 +178,7 @@ fn flush_often(recorder: &Weak<Recorder>) {
     loop {
         std::thread::sleep(FLUSH_INTERVAL);
         let Some(recorder) = recorder.upgrade() else { return };
-        let mut inner = lock(&recorder.inner);
-        if inner.failed.is_none()
-            && let Err(error) = inner.writer.sink().flush()
-        {
-            recorder.fail(&mut inner, &error);
-        }
+        recorder.flush();
     }
 }
 

@@ -4,6 +4,7 @@
 //! new process with new clients takes its place. Only a client that asks for it is kept.
 
 mod closing;
+mod rehearsal;
 mod slots;
 mod values;
 
@@ -19,6 +20,7 @@ use danso_vocab::{
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
+pub(super) use self::rehearsal::MAX_FAILING;
 pub(crate) use self::slots::Rate;
 use self::slots::Slots;
 use crate::cluster::Cluster;
@@ -26,6 +28,7 @@ use crate::record::progress::Monitor;
 use crate::record::recorder::Recorder;
 use crate::record::recovery::ErrorClass;
 use crate::run::resilience::RetryPolicy;
+use crate::target::answer::{self, Answer};
 use crate::target::deadline;
 use crate::target::refusal;
 use crate::target::startup::{ExpectedCall, Startup, expiry};
@@ -185,6 +188,8 @@ pub(crate) struct Worker {
     has_closed: bool,
     /// The remaining calls of its load, once that has ended.
     load: Option<Calls>,
+    /// During a rehearsal: the invocation of its last operation, and what the client reported.
+    rehearsed: Option<(Time, Answer)>,
 }
 
 impl Worker {
@@ -202,6 +207,7 @@ impl Worker {
             tallies: BTreeMap::new(),
             has_closed: false,
             load: None,
+            rehearsed: None,
         }
     }
 
@@ -298,7 +304,9 @@ impl Worker {
         while !*pace.over.borrow() {
             let Some(call) = &calls.next else {
                 let slot = slots.as_mut().map(|slots| slots.peek(pace.began.elapsed()));
-                calls.key_seed = self.key_seed(slot.and_then(|slot| slot.burst), &mut calls.keys);
+                let same_key = self.rehearsed.as_ref().map(|_| 0);
+                calls.key_seed =
+                    self.key_seed(slot.and_then(|slot| slot.burst).or(same_key), &mut calls.keys);
                 calls.rng.set_burst(calls.key_seed);
                 match calls.generator.next(&mut calls.rng) {
                     Step::Invoke(call) => calls.next = Some(call),
@@ -366,9 +374,15 @@ impl Worker {
             .iter()
             .for_each(|it| it.begin(values::operation(call, node, start, calls.key_seed)));
         let kind = (call.f.clone(), self.fixed_node(call));
-        let (outcome, class) = self.perform(call, &mut calls.retries, pace).await;
+        let ((outcome, class), answer) =
+            answer::scope(self.rehearsed.is_some(), self.perform(call, &mut calls.retries, pace))
+                .await;
         requests.iter().for_each(|it| it.end(start));
-        let answered_by = self.client().answered_by(call).filter(|_| node.is_none());
+        let answered_by =
+            self.client().answered_by(call).or(answer.node).filter(|it| Some(*it) != node);
+        if let Some(last) = &mut self.rehearsed {
+            *last = (start, answer);
+        }
         let outcome = self.conclude(call, outcome);
         let complete = Event::Complete { process, outcome: outcome.clone() };
         let end = self.context.recorder.record_answered(&complete, answered_by);

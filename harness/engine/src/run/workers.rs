@@ -48,6 +48,20 @@ impl Controller {
     /// Runs the load and injects the faults at the same time.
     pub(super) async fn load(&self, workers: Vec<Worker>) -> Result<Vec<Worker>, RunError> {
         let (workers, startups) = self.start_clients(workers).await?;
+        let with_calls = |worker| {
+            let calls = self.calls(&worker, &self.setup.load, "load");
+            (worker, calls)
+        };
+        let mut workers: Vec<_> = workers.into_iter().map(with_calls).collect();
+        if let Some(rehearsal) = &self.setup.rehearsal
+            && self.plan.schedule.injections.iter().all(schedule::is_generated)
+        {
+            let (worker, calls) = workers.remove(0);
+            workers.insert(0, self.rehearse(rehearsal, worker, calls).await?);
+            if self.setup.interrupt.raised().is_some() {
+                return Ok(Vec::new());
+            }
+        }
         let (end, over) = watch::channel(false);
         let seed = self.cluster.rules.map(|_| Rng::new(self.plan.seed).split("starts").seed());
         let rate = self.plan.load.rate.map(|per_second| Rate { per_second, seed });
@@ -76,8 +90,9 @@ impl Controller {
             faults.await
         };
         let working = async {
+            let work = workers.into_iter().map(|(worker, calls)| worker.work(calls, pace.clone()));
             tokio::select! {
-                workers = self.run_workers(workers, &self.setup.load, "load", pace) => workers,
+                workers = self.join_workers(work) => workers,
                 never = drain => match never {},
             }
         };

@@ -23,6 +23,14 @@ pub fn awaits_nodes(schedule: &Schedule) -> bool {
     schedule.injections.iter().any(|it| is_timed(it) && nemesis::after_ready(&it.fault).is_some())
 }
 
+/// Whether danso has drawn the time of an injection, so that it may begin later.
+pub(crate) fn is_generated(injection: &Injection) -> bool {
+    let fault = &injection.fault;
+    is_timed(injection)
+        && (nemesis::after_ready(fault).is_some()
+            || RequiredEffect::from_fault(fault) != RequiredEffect::Each)
+}
+
 fn is_timed(injection: &Injection) -> bool {
     matches!(injection.start, Start::At(_)) && Trigger::from_fault(&injection.fault).is_timed()
 }
@@ -41,9 +49,7 @@ impl Timetable {
     pub(crate) fn new(schedule: &Schedule, load: Duration) -> Timetable {
         let awaits_nodes = awaits_nodes(schedule);
         let is_movable = |(_, it): &(usize, Injection)| {
-            let is_generated = nemesis::after_ready(&it.fault).is_some()
-                || RequiredEffect::from_fault(&it.fault) != RequiredEffect::Each;
-            awaits_nodes && is_generated && is_timed(it) && planned_start(it) <= load
+            awaits_nodes && is_generated(it) && planned_start(it) <= load
         };
         let movable = schedule.injections.iter().cloned().enumerate().filter(is_movable).collect();
         Timetable { movable, load, released: watch::Sender::default() }

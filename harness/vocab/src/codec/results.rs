@@ -9,6 +9,7 @@ use super::json::{AsJson, FromJson};
 use super::{FORMAT, ReadError, check_format};
 use crate::history::Counts;
 use crate::results::FaultReport;
+use crate::stored::Explanation;
 use crate::{
     Anomaly, FaultId, Finding, IsolationLevel, IsolationLevels, LevelStatus, Name, NodeId, OpId,
     Results, Time, Verdict,
@@ -90,6 +91,34 @@ struct StoredCounts {
 
 /// The bytes of `results.json`.
 pub fn write(results: &Results) -> Vec<u8> {
+    write_explained(results, &[])
+}
+
+#[derive(Serialize)]
+struct Explained<'a, V> {
+    #[serde(flatten)]
+    stored: Stored<V>,
+    #[serde(skip_serializing_if = "<[_]>::is_empty")]
+    explanations: &'a [Explanation],
+}
+
+/// The explanations of a `results.json`; none if an earlier release wrote it.
+///
+/// # Errors
+/// If it is malformed.
+#[doc(hidden)]
+pub fn read_explanations(bytes: &[u8]) -> serde_json::Result<Vec<Explanation>> {
+    #[derive(Deserialize)]
+    struct Part {
+        #[serde(default)]
+        explanations: Vec<Explanation>,
+    }
+    serde_json::from_slice(bytes).map(|part: Part| part.explanations)
+}
+
+/// The bytes of `results.json`, with the field `explanations`.
+#[doc(hidden)]
+pub fn write_explained(results: &Results, explanations: &[Explanation]) -> Vec<u8> {
     let stored = Stored {
         format: FORMAT,
         verdict: results.verdict.word().to_owned(),
@@ -110,7 +139,8 @@ pub fn write(results: &Results) -> Vec<u8> {
             .collect(),
         environment: results.environment.clone(),
     };
-    let mut bytes = serde_json::to_vec_pretty(&stored).unwrap_or_default();
+    let mut bytes =
+        serde_json::to_vec_pretty(&Explained { stored, explanations }).unwrap_or_default();
     bytes.push(b'\n');
     bytes
 }

@@ -288,10 +288,10 @@ impl HistoryBuilder {
     }
 
     /// Records the node that answers the open operation of `process`, unless its invocation names
-    /// a node.
+    /// the same.
     pub(crate) fn answered_by(&mut self, process: Process, node: NodeId) {
         let ProcessState::Open(row) = self.open_ops.get(process.0) else { return };
-        if self.scattered.is_none() && self.history.rows[row as usize].node == 0 {
+        if self.scattered.is_none() && self.history.rows[row as usize].node != node.0 {
             self.history.answered_by.insert(self.history.events[row as usize].inv_index, node);
         }
     }

@@ -12,7 +12,7 @@ const VERSION: i64 = 3;
 /// | version | adds |
 /// | --- | --- |
 /// | 2 | operations start in bursts, generated faults wait until nodes serve, final reads wait for late effects, and each kind of operation must succeed again after the last fault |
-/// | 3 | pending operations and closing reads continue until the deadline, recovery is judged at each node and can be an anomaly, results that were dropped make a run `unknown`, and the disk syncs and evicts single pages |
+/// | 3 | pending operations and closing reads continue until the deadline, recovery is judged at each node and can be an anomaly, results that were dropped make a run `unknown`, one client rehearses the operations of a test file, and the disk syncs and evicts single pages |
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Rules {
     /// 2 or later.

@@ -56,7 +56,7 @@ fn verdict(side: &Side<'_>) -> Markup {
 /// A table with a column for each side.
 fn table(label: &str, head: &str, rows: &[ComparisonRow]) -> Markup {
     html! {
-        div .scroller tabindex="0" role="region" aria-label=(label) {
+        div .scroller tabindex="0" role="group" aria-label=(label) {
             table {
                 thead { tr { th { (head) } th { "First run" } th { "Second run" } } }
                 tbody {

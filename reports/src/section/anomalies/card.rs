@@ -40,7 +40,9 @@ pub(super) fn render(record: &Record<'_>, found: &NumberedAnomaly<'_>) -> Markup
             @let first = matches!(anomaly.figure, Some(Figure::Graph(_)));
             @if let Some(drawn) = drawn.as_ref().filter(|_| first) { (drawn) }
             @if saga.is_none() {
-                @if let Some(picture) = timeline::render(record, anomaly, number, roles) { (picture) }
+                @if let Some(picture) = timeline::render(record, anomaly, number, roles) {
+                    details { summary { "Other operations at that time" } (picture) }
+                }
                 @if !ops.is_empty() { (table(record, &ops, number, anomaly)) }
             } @else if !ops.is_empty() {
                 details { summary { "The operations that show these rows" } (table(record, &ops, number, anomaly)) }
@@ -107,7 +109,7 @@ fn row(record: &Record<'_>, op: Op<'_>, first: bool, keyed: bool, anomaly: &Anom
         tr .anomaly[first] {
             th .num scope="row" title=(raw(op)) { (link::op(record, op.id(), op.id().to_string())) }
             td { (op.process()) }
-            td { (op.node().or(op.answered_by()).map_or_else(never, |node| record.names().name(node))) }
+            td { (crate::serving_node(op).map_or_else(never, |node| record.names().name(node))) }
             td .value { (inert::clip(op.f(), 60)) }
             @if keyed { td .value { @if let Some(key) = op.key() { (label::value(&key)) } } }
             td .value { @if !op.arg().is_nil() { (label::relevant(&op.arg(), anomaly)) } }

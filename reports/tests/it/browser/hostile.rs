@@ -12,6 +12,7 @@ use crate::hostile::{SHARP, poisoned};
 fn suite(sharp: &str) -> Suite {
     let text = || sharp.to_owned();
     let tried = Try {
+        explanation: None,
         outcome: Outcome::Failed,
         reason: text(),
         verdict: Some(Verdict::Invalid),

@@ -3,6 +3,7 @@
 use danso_checkers_common::brief::{brief, joined};
 use danso_vocab::codec::saga_row::{RowResult, SagaRow};
 use danso_vocab::figure::Graph;
+use danso_vocab::words::counted;
 use danso_vocab::{Anomaly, Figure, OpId};
 
 use super::case::{Case, Coverage, Due};
@@ -10,7 +11,6 @@ use super::clock::Interval;
 use super::diagram::OUTCOME;
 use super::log::{Attempt, Effect, Movement, Place, Uncertainty};
 use super::quantities;
-use super::verdict::counted;
 use super::violation::{Mark, Violation};
 use crate::saga::picture::Picture;
 use crate::saga::precedence::Event;

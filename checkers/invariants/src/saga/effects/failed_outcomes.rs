@@ -2,11 +2,12 @@
 //!
 //! The status of an abort often says why the saga was aborted, so alone it still counts.
 
+use danso_vocab::words::counted;
 use rustc_hash::FxHashSet;
 
 use super::attempt::Attempt;
 use super::log::{Claim, Log, SagaIdx};
-use super::verdict::{Remarks, counted};
+use super::verdict::Remarks;
 use crate::saga::table::Reported;
 
 const CONTRADICTION: &str = "it has both outcomes, but one has the status of a failed attempt; add \

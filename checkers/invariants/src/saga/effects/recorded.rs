@@ -7,6 +7,7 @@ use danso_checkers_common::brief::{brief, joined};
 use danso_vocab::codec::history::RowSink;
 use danso_vocab::codec::history::words::plain;
 use danso_vocab::history::IllFormed;
+use danso_vocab::words::counted;
 use danso_vocab::{History, Value};
 
 use super::attempt::{self, Attempt};
@@ -16,7 +17,7 @@ use super::illustration::illustrate;
 use super::log::{self, Claim, Defect, Log, Place, SagaIdx};
 use super::review::{Origin, review};
 use super::spans::{Span, Spans, TraceSpan};
-use super::verdict::{Remarks, counted};
+use super::verdict::Remarks;
 use super::workflows::{Histories, WorkflowRun};
 use super::{failed_outcomes, rows};
 use crate::saga::table::{Action, Reported, SagaTable};

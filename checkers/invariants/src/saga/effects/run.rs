@@ -16,6 +16,7 @@ use std::time::Duration;
 
 use danso_checkers_common::brief::{brief, joined};
 use danso_vocab::event::note;
+use danso_vocab::words::counted;
 use danso_vocab::{History, Op, OpId, Status, Time, Value};
 use rustc_hash::FxHashSet;
 
@@ -24,7 +25,7 @@ use super::clock::duration;
 use super::log::{Claim, Log, Place, SagaIdx};
 use super::review::{Origin, review};
 use super::unnamed::UnnamedStarts;
-use super::verdict::{Remarks, counted};
+use super::verdict::Remarks;
 use crate::saga::table::{Action, Reported, SagaTable, members, scalar, unwrapped};
 use crate::saga::timestamps::has_clock_faults;
 

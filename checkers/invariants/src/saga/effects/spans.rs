@@ -14,6 +14,7 @@ mod tree;
 use std::borrow::Cow;
 
 use danso_checkers_common::brief::brief;
+use danso_vocab::words::counted;
 use rustc_hash::FxHashSet;
 
 use self::attempts::{Attempts, Evidence};
@@ -25,7 +26,7 @@ use super::attempt::{Attempt, Uncertainty};
 use super::attributes::{Attributes, Draft, Reports};
 use super::clock::Interval;
 use super::log::{Claim, Log, Place, SagaIdx};
-use super::verdict::{Remarks, counted};
+use super::verdict::Remarks;
 use crate::saga::table::{Action, Export, Reported, SagaTable};
 
 pub use self::span::{Span, SpanKind, TraceSpan};

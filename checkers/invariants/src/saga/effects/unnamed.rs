@@ -4,11 +4,12 @@
 //! did not complete. Which belongs to which is unknown, so they are counted.
 
 use danso_checkers_common::brief::brief;
+use danso_vocab::words::counted;
 use danso_vocab::{Op, Status};
 
 use super::case::Case;
 use super::log::Log;
-use super::verdict::{Remarks, counted};
+use super::verdict::Remarks;
 use crate::saga::table::{SagaOutcome, SagaTable};
 
 #[derive(Default)]

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use danso_checkers_common::brief::{brief, joined};
 use danso_vocab::Finding;
+use danso_vocab::words::counted;
 
 use super::log::Log;
 use crate::saga::table::SagaTable;
@@ -51,11 +52,6 @@ impl std::fmt::Display for Sagas {
             count => write!(out, "{count} sagas ({}, …)", self.first),
         }
     }
-}
-
-/// `1 row`, `2 rows`.
-pub(super) fn counted(count: u64, noun: &str) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
 /// The results of all sagas.

@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 
 use danso_vocab::Value;
 use danso_vocab::codec::history::words;
+use danso_vocab::words::counted;
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::attempt::{Attempt, Uncertainty};
@@ -16,7 +17,7 @@ use super::attributes::{Attributes, Draft, Reports};
 use super::clock::Interval;
 use super::families::{self, Member};
 use super::log::{Claim, Log, Place, SagaIdx};
-use super::verdict::{Remarks, Sagas, counted};
+use super::verdict::{Remarks, Sagas};
 use crate::saga::table::{Reported, SagaTable};
 
 pub use self::run::{WorkflowEnd, WorkflowRun, WorkflowTask};

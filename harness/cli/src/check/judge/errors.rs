@@ -33,7 +33,7 @@ pub(super) fn quoted_counts<'e>(errors: impl Iterator<Item = (&'e str, u64)>) ->
     let others: u64 = errors.iter().skip(MAX_QUOTED).map(|(_, count)| count).sum();
     let mut words: Vec<_> = errors.iter().take(MAX_QUOTED).map(|(e, n)| one(e, *n)).collect();
     if others > 0 {
-        words.push(format!("{others} others"));
+        words.push(format!("{others} more"));
     }
     format!(" (errors: {})", words.join(", "))
 }

@@ -7,6 +7,7 @@ use danso_engine::nemesis::{CrashState, FIRST_START, Trigger, When};
 use danso_vocab::event::note;
 use danso_vocab::point::{POINT_MISSED, Point, PointTable};
 use danso_vocab::stored::FaultStatus;
+use danso_vocab::words::times;
 use danso_vocab::{FaultId, Finding, History, NodeId, Note, Time, Value};
 
 /// The most recorded points that a message lists.
@@ -135,10 +136,6 @@ pub(super) fn missed_at_first_start(
         words += &format!(" and {} more", recorded.len() - MAX_LISTED);
     }
     words
-}
-
-fn times(count: u64) -> String {
-    if count == 1 { "once".to_owned() } else { format!("{count} times") }
 }
 
 /// How different two points are: the edit distance of their names, without the directories that

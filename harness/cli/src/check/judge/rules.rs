@@ -1,5 +1,6 @@
 //! The rules of the judge, in the order in which they apply. `docs/guarantees/verdicts.md` has the same table.
 
+use danso_vocab::stored::FailedRehearsal;
 use danso_vocab::stored::RunPlan;
 use danso_vocab::{Finding, Verdict};
 
@@ -72,7 +73,7 @@ const RULES: &[(&str, Cause, Step)] = &[
     ("operations after healing", System, FinalGaps(|it, plan| recovery::missing(it.history, plan, it.faults))),
     ("operations during faults", System, FinalGaps(|it, plan| coverage::during_faults(it.history, plan, it.faults))),
     ("healing", System, RunGaps(|it, _| effects::never_healed(it.faults))),
-    ("effects of faults", Missed, RunGaps(|it, plan| effects::missing(plan, it.faults))),
+    ("effects of faults", Missed, RunGaps(missing_effects)),
     ("postponed faults", Missed, RunGaps(|it, plan| Vec::from_iter(postponed::missing(it.history, plan, it.faults)))),
     ("hosts", Test, RunGaps(|it, _| coverage::lost(it.history).collect())),
     ("load", Test, Coverage),
@@ -82,6 +83,14 @@ const RULES: &[(&str, Cause, Step)] = &[
 fn explain(case: Case<'_>, findings: &mut [Finding]) {
     outcomes::suspect_wrong_failures(case.history, findings);
     points::explain(case.history, findings);
+}
+
+/// After a failed rehearsal no fault was to begin, and the rule "interruption" applies.
+fn missing_effects(case: Case<'_>, plan: &RunPlan) -> Vec<String> {
+    match FailedRehearsal::from_history(case.history).and(case.interrupted) {
+        Some(_) => Vec::new(),
+        None => effects::missing(plan, case.faults),
+    }
 }
 
 fn inspected(case: Case<'_>, plan: &RunPlan, findings: &mut Vec<Finding>) {

@@ -314,7 +314,9 @@ impl Decision<'_> {
                 let name = lock(self.shared).session.name();
                 Finding::valid(
                     NAME,
-                    format!("{ok} operations{on} are linearizable ({name}, decided by search)"),
+                    format!(
+                        "{ok} operations{on} are linearizable (model {name}, algorithm search)"
+                    ),
                 )
             });
         Finding { stats, ..finding }

@@ -34,7 +34,7 @@ pub(super) fn shrink(
             loaded.name,
             first.name
         );
-        explain(&loaded.history, first);
+        explain(loaded, first);
         return Ok(Exit::Invalid);
     };
     write_whole(&args.out, small.file.as_bytes())?;
@@ -66,7 +66,11 @@ pub(super) fn shrink(
             anomaly.name,
             text::count(small.history.len(), "row")
         );
-        explain(&small.history, anomaly);
+        let mut same = whole
+            .anomalies
+            .iter()
+            .filter(|it| (&it.name, &it.key) == (&anomaly.name, &anomaly.key));
+        explain(loaded, same.next().unwrap_or(first));
         let (file, run) = (args.out.to_string_lossy(), args.history.to_string_lossy());
         say!("shrunk      {file}");
         let table = args.saga.as_deref().unwrap_or(&run);

@@ -80,7 +80,7 @@ impl HuntState<'_> {
             suspects: suspects(&names_of(&found.anomalies)),
             at_calls: Vec::new(),
             names: names_of(&found.anomalies),
-            reason: finding::reason(results, &names_of(&found.anomalies)),
+            reason: finding::explained(folder, results, &names_of(&found.anomalies)).reason,
             test,
         };
         let makes_tests = !self.options.shrink.is_zero();
@@ -110,20 +110,18 @@ impl HuntState<'_> {
         }
 
         let found = Found {
-            reason: finding::reason(results, &names),
             settings: settings::described(plan),
             trigger: origin.cause.as_ref().map(ToString::to_string),
             suspect: guess.and_then(|it| it.experiment).map(|it| it.to_string()),
             needs: conditions::described(&origin.conditions),
             writes: observed.writes(&names),
-            diagram: finding::diagram(results, &names),
             anomalies: new,
             after: self.hunt.took,
             lifetime: number,
             times: 1,
             reproduce: shell::quote(["danso", "replay", &folder.to_string_lossy()]),
             folder: Some(self.relative(folder)),
-            ..Found::default()
+            ..finding::explained(folder, results, &names)
         };
         self.observer.found(&found);
         if makes_tests {

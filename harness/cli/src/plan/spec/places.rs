@@ -91,6 +91,11 @@ impl Places {
         usage(format!("{}: {}{}", self.position(error), error.why, hint.unwrap_or_default()))
     }
 
+    /// The place of a key, or of the nearest table around it.
+    pub(super) fn of_key(&self, path: &[&str]) -> Option<String> {
+        self.nearest(path).map(|(file, found)| file.at(found.key.start))
+    }
+
     /// The position of the setting of an error. If it is not in the file, that of the nearest
     /// enclosing one, or else the start of the file. The column is that of the name if the name is
     /// unknown, otherwise that of the value.

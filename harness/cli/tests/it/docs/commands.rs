@@ -7,8 +7,8 @@ use std::path::Path;
 use danso_testing::{retry, skip};
 
 use crate::harness::{
-    DANSO, Ran, conclusive, has_programs, latest, nightly, project, shell, shell_in_own_network,
-    turn,
+    DANSO, Ran, briefly, conclusive, has_programs, latest, nightly, project, shell,
+    shell_in_own_network, turn,
 };
 
 /// The operations that must succeed before the load of a valid run ends.
@@ -132,7 +132,7 @@ fn run_with_servers(dir: &Path, block: &str) -> Option<Ran> {
 /// Runs a command of a page in `dir`. The caller compares its exit code.
 pub(crate) fn run(dir: &Path, command: &str) -> Ran {
     assert!(!starts_server(command), "only `works` runs blocks with servers: {command}");
-    let run = |script: &str| shell(dir, &with_path(script));
+    let run = |script: &str| briefly(dir, &with_path(script));
     if !starts_runs(command) || expected(command) != 0 {
         return run(command);
     }

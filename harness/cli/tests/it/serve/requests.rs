@@ -82,6 +82,20 @@ fn a_suite_is_listed_with_its_runs() {
 }
 
 #[test]
+fn a_hunt_is_listed() {
+    let dir = tempfile::tempdir().unwrap();
+    let hunt = dir.path().join("kv/20260101T000000Z-7");
+    std::fs::create_dir_all(&hunt).unwrap();
+    std::fs::write(hunt.join("hunt.json"), "{}").unwrap();
+    std::fs::write(hunt.join("report.html"), "<h1>a hunt</h1>").unwrap();
+    let server = Server::start(dir.path());
+    let address = "/files/kv/20260101T000000Z-7/report.html";
+    assert!(server.get("/").body.contains(address));
+    let head = server.get(address).head;
+    assert!(head.contains("content-type: text/html") && head.contains("policy: sandbox"), "{head}");
+}
+
+#[test]
 fn nothing_outside_and_nothing_foreign_is_shown() {
     let dir = tempfile::tempdir().unwrap();
     std::fs::write(dir.path().join("secret"), "secret").unwrap();

@@ -45,7 +45,7 @@ fn the_node_that_answered_is_not_the_node_of_the_operation() {
     }
     let history = read(writer.sink(), Tail::Strict).unwrap().history;
     let nodes: Vec<_> = history.ops().map(|op| (op.node(), op.answered_by())).collect();
-    assert_eq!(nodes, [(None, answered), (None, answered), (sent, None), (None, answered)]);
+    assert_eq!(nodes, [(None, answered), (None, answered), (sent, answered), (None, answered)]);
 }
 
 #[test]

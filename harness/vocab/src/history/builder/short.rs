@@ -142,7 +142,7 @@ impl HistoryBuilder {
         };
         let same = (self.short.fs.is(event.f, f) || event.f.read(|text| h.fs.get(f) == text))
             && event.key.is_none_or(is_key);
-        let names_node = event.node != 0 && h.rows[row as usize].node == 0;
+        let names_node = event.node != 0 && h.rows[row as usize].node != event.node;
         if !same || names_node {
             return None;
         }

@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use danso_engine::target::answer;
 use danso_engine::target::refusal;
 use danso_engine::target::worker::WorkerHandle;
 use danso_vocab::stored::ErrorCode;
@@ -88,7 +89,17 @@ impl Exchange<'_> {
             session.sent().add_request(&request, true);
         }
         let sent = http.send(request.try_clone().expect("the body is in memory")).await;
-        let response = sent.map_err(|error| transport::outcome(&error))?;
+        let response = match sent {
+            Ok(response) => response,
+            Err(error) => {
+                self.report(
+                    step,
+                    &Answered { request, status: 0, headers: Default::default() },
+                    &[],
+                );
+                return Err(transport::outcome(&error));
+            }
+        };
         let status = response.status().as_u16();
         let answered = Answered { request, status, headers: response.headers().clone() };
         if shared.cookies {
@@ -103,8 +114,16 @@ impl Exchange<'_> {
             } else if status >= 500 {
                 refusal::rule_out();
             }
-            if !failed && self.claim(status) {
-                self.record(step, &answered, &unexpected::beginning(response).await);
+            let is_first = !failed && self.claim(status);
+            if failed {
+                answer::declare_error();
+            }
+            if is_first || answer::wants_exchanges() {
+                let body = unexpected::beginning(response).await;
+                self.report(step, &answered, &body);
+                if is_first {
+                    self.record(step, &answered, &body);
+                }
             }
             let word = format!("http-{status}").into();
             return Err(if failed { Outcome::Fail(word) } else { Outcome::Info(word) });
@@ -124,6 +143,7 @@ impl Exchange<'_> {
                 }
             }
         }
+        self.report(step, &answered, &body);
         if matches!(result, Err(Outcome::Info(_))) && self.claim(status) {
             self.record(step, &answered, &body);
         }
@@ -183,13 +203,35 @@ impl Exchange<'_> {
     }
 
     fn record(&self, step: &HttpStep, answered: &Answered, body: &[u8]) {
-        let Endpoint { worker: Some(worker), node, shared, .. } = self.endpoint else { return };
+        let Endpoint { worker: Some(worker), node, .. } = self.endpoint else { return };
+        let (body, secrets) = self.shown(step, answered, body);
+        (worker.record)(answered.note(&self.call.f, body, secrets).nodes([*node]));
+    }
+
+    /// Passes the request and the response of an operation on to a rehearsal.
+    fn report(&self, step: &HttpStep, answered: &Answered, body: &[u8]) {
+        if !self.is_login {
+            answer::report_exchange(|| {
+                let (body, secrets) = self.shown(step, answered, body);
+                answered.exchange(body, secrets)
+            });
+        }
+    }
+
+    /// The body that may be recorded, and the secrets to remove from it.
+    fn shown<'b>(
+        &self,
+        step: &HttpStep,
+        answered: &Answered,
+        body: &'b [u8],
+    ) -> (&'b [u8], Credentials) {
+        let shared = &self.endpoint.shared;
         let may_grant = (self.is_login || step.saves()) && answered.status < 400;
         let body = if may_grant && !body.is_empty() { WITHHELD.as_bytes() } else { body };
         let mut secrets = self.secrets(answered);
         secrets.extend(self.saved.values().values().map(plain));
         // A page for debugging may list the sessions of other workers.
         secrets.extend(shared.sessions().values().flat_map(|session| session.secrets()));
-        (worker.record)(answered.note(&self.call.f, body, secrets).nodes([*node]));
+        (body, secrets)
     }
 }

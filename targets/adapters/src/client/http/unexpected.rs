@@ -51,25 +51,45 @@ pub(super) struct Answered {
     pub(super) headers: HeaderMap,
 }
 
+/// The beginning of a body as text. Adds the secrets that it has.
+fn text(body: &[u8], secrets: &mut Credentials) -> String {
+    let body = &body[..body.len().min(MAX_BYTES)];
+    match serde_json::from_slice(body) {
+        // Written again, so that a secret is escaped in only one way.
+        Ok(json) => {
+            secrets.add_json(&json, false);
+            json.to_string()
+        }
+        Err(_) => String::from_utf8_lossy(body).into_owned(),
+    }
+}
+
+fn clean(text: &str, secrets: &Credentials) -> String {
+    let mut text = secrets.redact(text.trim());
+    if let Some((end, _)) = text.char_indices().nth(MAX_CHARS) {
+        text.replace_range(end.., "…");
+    }
+    text
+}
+
 impl Answered {
+    /// The request without its query, and the response. The status 0 stands for none.
+    pub(super) fn exchange(&self, body: &[u8], mut secrets: Credentials) -> [String; 2] {
+        let (method, path) = (self.request.method(), self.request.url().path());
+        let sent = match self.request.body().and_then(|body| body.as_bytes()).unwrap_or_default() {
+            [] if !method.is_safe() => "(no body)".to_owned(),
+            sent => text(sent, &mut secrets),
+        };
+        let response =
+            (self.status != 0).then(|| format!("{} {}", self.status, text(body, &mut secrets)));
+        [format!("{method} {path} {sent}"), response.unwrap_or_default()]
+            .map(|it| clean(&it, &secrets))
+    }
+
     /// The note for the operation `f`. Queries are left out, since they may hold secrets.
     pub(super) fn note(&self, f: &str, body: &[u8], mut secrets: Credentials) -> Note {
-        let body = &body[..body.len().min(MAX_BYTES)];
-        let body = match serde_json::from_slice(body) {
-            // Written again, so that a secret is escaped in only one way.
-            Ok(json) => {
-                secrets.add_json(&json, false);
-                json.to_string()
-            }
-            Err(_) => String::from_utf8_lossy(body).into_owned(),
-        };
-        let clean = |text: &str| {
-            let mut text = secrets.redact(text.trim());
-            if let Some((end, _)) = text.char_indices().nth(MAX_CHARS) {
-                text.replace_range(end.., "…");
-            }
-            Value::Str(text)
-        };
+        let body = text(body, &mut secrets);
+        let clean = |text: &str| Value::Str(clean(text, &secrets));
         let location = self.headers.get(LOCATION).filter(|_| (300..400).contains(&self.status));
         let location = location.and_then(|it| it.to_str().ok()?.split(['?', '#', ';']).next());
         let request = format!("{} {}", self.request.method(), self.request.url().path());

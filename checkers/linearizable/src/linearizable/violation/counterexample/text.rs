@@ -39,8 +39,12 @@ impl Finder<'_, '_> {
         explain.extend(self.excluded(example, &items));
         explain.extend(match self.prefix.len() - items.len() {
             0 => None,
-            1 => Some("the one other operation until then does not explain it".to_owned()),
-            n => Some(format!("no order of the {n} other operations until then explains it")),
+            1 => Some(
+                "one more operation until then is not shown, and does not explain it".to_owned(),
+            ),
+            n => Some(format!(
+                "{n} more operations until then are not shown; no order of them explains it"
+            )),
         });
         let others = items.iter().rev().filter(|item| item.row != self.x.row);
         Anomaly {

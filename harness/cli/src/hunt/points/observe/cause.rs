@@ -132,6 +132,12 @@ impl Observation {
         let mut suspects = Vec::from_iter(self.cause(names));
         suspects.extend(names.iter().filter_map(|name| Some(self.drawn.get(name)?.0.as_str())));
         for dating in datings() {
+            if let Dating::Operations { period: (from, to), .. } = dating {
+                let mut losses = self.crash_states.iter().filter(|it| !it.1.lost.is_empty());
+                let time = losses.find(|it| (from..=to).contains(&&it.0)).map(|it| it.0);
+                let own = begun.iter().find(|(_, run)| time.is_some_and(|it| it <= run.period.1));
+                suspects.extend(own.map(|(name, _)| *name));
+            }
             // A write is most often lost by the next crash, even if it is read much later.
             if let (Dating::Operations { .. }, Some(first)) = (dating, dating.times().last()) {
                 let next = begun.iter().find(|(_, run)| run.period.1 >= *first);

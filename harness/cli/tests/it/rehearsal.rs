@@ -1,0 +1,81 @@
+//! A mistake in the test of the tutorial ends its run before the load, with the fact that reveals it.
+
+use tempfile::TempDir;
+
+use crate::harness::{Ran, briefly, latest, project, results, shell, turn};
+use crate::tutorial::blocks;
+
+/// Runs the test with these replacements and arguments.
+fn run(edits: &[(&str, &str)], args: &str) -> (Ran, TempDir) {
+    let (_turn, dir) = (turn(), tempfile::tempdir().unwrap());
+    let mut page = std::fs::read_to_string(project().join("docs/start/tutorial.md")).unwrap();
+    for (right, wrong) in edits {
+        assert!(page.contains(right), "{right}");
+        page = page.replacen(right, wrong, 1);
+    }
+    for (_, script) in &blocks(&page)[..3] {
+        shell(dir.path(), script).exits(0);
+    }
+    (briefly(dir.path(), &format!("$DANSO run bank.toml --seed 1 {args}")), dir)
+}
+
+const WRONG_FIELD: (&str, &str) = ("at /balance", "at /total");
+/// On a busy machine, the rehearsal may have time for only one operation.
+const ONLY_READS: &str = "--set workload.ops.deposit.weight=0";
+
+#[test]
+fn a_wrong_result_is_shown_with_its_response_and_its_line() {
+    let (ran, dir) = run(&[WRONG_FIELD], ONLY_READS);
+    ran.exits(1).says("request: GET /accounts/k").says(r#"response: 200 {"balance":0}"#);
+    ran.says("bank.toml:22:1").says("the test itself may be wrong").says("without any fault");
+    let run = latest(dir.path());
+    assert!(results(&run)["faults"].as_array().unwrap().iter().all(|it| it["start_ns"].is_null()));
+    assert!(std::fs::read_to_string(run.join("junit.xml")).unwrap().contains("response: 200"));
+    briefly(dir.path(), "$DANSO check danso-runs/latest --trust").exits(1).says("response: 200");
+}
+
+#[test]
+fn an_operation_that_only_fails_is_shown_with_the_output_of_its_node() {
+    let (ran, _dir) =
+        run(&[(r#" body = "{value|json}","#, "")], "--set workload.ops.balance.weight=0");
+    ran.exits(2)
+        .says("deposit never succeeded at n1")
+        .says("(no body)")
+        .says("n1 printed: TypeError");
+}
+
+#[test]
+fn secrets_in_a_response_are_not_shown() {
+    let header = (
+        "kind = \"http\"\n",
+        "kind = \"http\"\nheaders = { Authorization = \"Bearer open-sesame\" }\n",
+    );
+    let echo = (r#"{"balance": "#, r#"{"echo": self.headers["Authorization"], "balance": "#);
+    let (ran, dir) = run(&[WRONG_FIELD, header, echo], ONLY_READS);
+    let history = std::fs::read_to_string(latest(dir.path()).join("history.jsonl")).unwrap();
+    assert!(!(history + &ran.exits(1).says("\"echo\"").out).contains("open-sesame"), "{}", ran.out);
+}
+
+#[test]
+fn tests_that_expect_an_anomaly_or_time_their_faults_have_no_rehearsal() {
+    let timed = (
+        r#"faults = "kill""#,
+        r#"fault = [{ kind = "pause", args = { at = ["500ms"], for = "100ms" } }]"#,
+    );
+    for (edits, args) in [
+        (&[WRONG_FIELD][..], "--faults none --set expect.verdict=invalid"),
+        (&[WRONG_FIELD, timed], ""),
+    ] {
+        let (ran, dir) = run(edits, &format!("{ONLY_READS} --time 1s {args}"));
+        ran.exits(1);
+        assert!(results(&latest(dir.path()))["interrupted"].is_null(), "{}", ran.out);
+    }
+}
+
+#[test]
+fn a_node_that_is_not_ready_is_shown_with_its_addresses() {
+    let (ran, _dir) =
+        run(&[(r#""{ip}", "{port}""#, r#""127.0.0.1", "0""#)], "--set target.patience=8s");
+    ran.exits(255).says("listens on 127.0.0.1:").says("pass it {ip} and {port}");
+    run(&[("{dir}/bank.py", "bank.py")], "").0.exits(255).says("write {dir}/bank.py");
+}

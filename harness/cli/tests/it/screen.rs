@@ -1,0 +1,146 @@
+//! One screen says what happened: the end of the output on a terminal, and the top of a report.
+
+use std::path::Path;
+
+use danso_browser::Browser;
+
+use crate::harness::{Ran, briefly, conclusive, danso, finds_bug, latest, project, results, turn};
+
+/// Runs the rest of its command line on a pseudo-terminal.
+const ON_TERMINAL: &str = "TERM=xterm python3 -c 'import os, pty, sys
+sys.exit(os.WEXITSTATUS(pty.spawn(sys.argv[1:])))'";
+
+fn on_terminal(dir: &Path, variables: &str, args: &str) -> Ran {
+    briefly(dir, &format!("{variables} {ON_TERMINAL} sh -c \"$DANSO {args} 2> stderr.txt\""))
+}
+
+/// Fails unless the output from the line that begins with `first` fits into so many rows of 80
+/// columns, and one more for each further kind of anomaly.
+#[track_caller]
+fn assert_fits(ran: &Ran, first: &str, rows: usize) {
+    let lines: Vec<_> = ran.out.lines().skip_while(|line| !line.starts_with(first)).collect();
+    let used: usize = lines.iter().map(|line| line.chars().count().div_ceil(80).max(1)).sum();
+    let further = lines.iter().filter(|line| line.starts_with("anomaly ")).skip(1).count();
+    assert!((1..=rows + further).contains(&used), "{used} rows:\n{}", ran.out);
+    for name in ["verdict ", "reason ", "reproduce ", "report "] {
+        assert!(lines.iter().any(|line| line.starts_with(name)), "no {name}:\n{}", ran.out);
+    }
+}
+
+/// Fails unless the first proof of a page is on its first screen, and within the width of a phone.
+#[track_caller]
+fn assert_visible(browser: &Browser, report: &Path) {
+    let mut page = browser.open(&format!("file://{}", report.display()));
+    for (width, height) in [(1366, 768), (390, 9000)] {
+        page.size(width, height);
+        let hidden = "[...document.querySelector('.proof').querySelectorAll('time, .lanes > span')]
+            .filter(e => (r => !r.width || r.left < 0 || r.right > innerWidth || r.bottom > innerHeight)(e.getBoundingClientRect())
+                || e.scrollWidth > e.clientWidth + 4).map(e => e.textContent)";
+        assert_eq!(page.eval(hidden), serde_json::json!([]), "{} at {width}", report.display());
+    }
+    assert_eq!(page.console(), [""; 0]);
+}
+
+/// Runs a canary, tests both screens, and returns its explanation.
+fn explained(canary: &str) -> serde_json::Value {
+    let (_turn, dir) = (turn(), tempfile::tempdir().unwrap());
+    std::os::unix::fs::symlink(project().join("ci"), dir.path().join("ci")).unwrap();
+    let ran = finds_bug(5, |seed| {
+        on_terminal(dir.path(), "NO_COLOR=1", &format!("run ci/canary/{canary}.toml --seed {seed}"))
+    });
+    assert_fits(&ran, "✗", 24);
+    let run = latest(dir.path());
+    Browser::start().iter().for_each(|it| assert_visible(it, &run.join("report.html")));
+    results(&run)["explanations"][0].take()
+}
+
+#[test]
+fn a_stale_read_is_shown_with_its_partition_and_the_nodes_that_answered() {
+    let explanation = explained("raft-kv/stale-read");
+    assert!(
+        explanation["headline"].as_str().unwrap().contains("a partition of n"),
+        "{explanation}"
+    );
+    let steps = explanation["steps"].as_array().unwrap();
+    let wrong = steps.iter().find(|step| step["wrong"] == true).unwrap();
+    let is_elsewhere =
+        |it: &serde_json::Value| it["kind"] == "operation" && it["node"] != wrong["node"];
+    assert!(steps.iter().any(is_elsewhere), "{explanation}");
+}
+
+#[test]
+#[ignore = "nightly"]
+fn proofs_of_all_kinds_fit_one_screen() {
+    for canary in [
+        "cache/sliding-ttl",
+        "crdt/merge-drops",
+        "lock/no-fencing",
+        "primary-kv/split-brain",
+        "queue/ack-early",
+        "quorum-kv/clock-wins",
+        "raft-kv/commit-minority",
+        "raft-kv/no-fsync-log",
+        "saga/charge-on-retry",
+        "saga/skip-compensation",
+        "shard-kv/write-skew",
+        "two-phase/forget-prepared",
+    ] {
+        let explanation = explained(canary);
+        assert_ne!(explanation["timing"], "", "{explanation}");
+    }
+}
+
+#[test]
+fn a_valid_run_ends_in_ten_rows() {
+    let (_turn, dir) = (turn(), tempfile::tempdir().unwrap());
+    let variables = "NO_COLOR=1 DANSO_LOAD_OPS=100";
+    let ran =
+        conclusive(|| on_terminal(dir.path(), variables, "run raft-kv --time 3s --faults kill"));
+    assert_fits(ran.exits(0), "tested", 10);
+    assert!(!ran.out.contains("median"), "{}", ran.out);
+    briefly(dir.path(), "$DANSO check danso-runs/latest --verbose").exits(0).says("median");
+}
+
+#[test]
+fn a_missing_fsync_is_a_lost_write_after_a_power_failure() {
+    let (_turn, dir) = (turn(), tempfile::tempdir().unwrap());
+    danso(dir.path(), &["new", "store", "db"]).exits(0);
+    if danso(dir.path(), &["plan", "db.toml"]).lacks_fault() {
+        return;
+    }
+    let hunt = "hunt db.toml --set target.env.BUG=no-sync --faults power-failure --until-found --shrink 0s";
+    let ran = on_terminal(dir.path(), "NO_COLOR=1", hunt);
+    ran.exits(1).says("power failure of n1").says("not synced, and lost").says("\nfound ");
+    assert_fits(&ran, "✗", 24);
+    let report = dir.path().join("danso-hunts/latest/report.html");
+    Browser::start().iter().for_each(|it| assert_visible(it, &report));
+}
+
+#[test]
+fn only_a_terminal_gets_colours() {
+    let dir = tempfile::tempdir().unwrap();
+    std::fs::copy(project().join("ci/examples/stale-read.edn"), dir.path().join("h.edn")).unwrap();
+    let check = "check h.edn --model cas-register";
+    let has_colour = |ran: Ran| ran.exits(1).says("Stale read").out.contains('\x1b');
+    assert!(has_colour(on_terminal(dir.path(), "", check)));
+    assert!(!has_colour(on_terminal(dir.path(), "NO_COLOR=1", check)));
+    assert!(!has_colour(briefly(dir.path(), &format!("$DANSO {check}"))));
+}
+
+#[test]
+fn a_write_is_lost_if_the_old_value_remains() {
+    for (reads, name) in [([3, 1, 1, 1], "lost-write"), ([1, 3, 1, 3], "stale-read")] {
+        let ops = [("write", 1), ("write", 2), ("read", 1), ("write", 3)]
+            .into_iter()
+            .chain(reads.map(|it| ("read", it)));
+        let events = |(f, value)| {
+            ["invoke", "ok"]
+                .map(|kind| format!("{{:process 1 :type :{kind} :f :{f} :value {value}}}\n"))
+        };
+        let dir = tempfile::tempdir().unwrap();
+        std::fs::write(dir.path().join("h.edn"), ops.flat_map(events).collect::<String>()).unwrap();
+        briefly(dir.path(), "$DANSO check h.edn --model register")
+            .exits(1)
+            .says(&format!("anomaly     {name}"));
+    }
+}

@@ -1,0 +1,58 @@
+//! [`Answer`]: what a client knows about its current operation besides the outcome.
+
+use std::cell::RefCell;
+
+use danso_vocab::NodeId;
+
+/// See the [module](self).
+#[derive(Default)]
+pub(crate) struct Answer {
+    /// The node that responded to its last request.
+    pub(crate) node: Option<NodeId>,
+    /// Whether the test declares its error.
+    pub(crate) is_declared: bool,
+    /// Its requests with their responses; `None` unless they are wanted.
+    pub(crate) exchanges: Option<Vec<[String; 2]>>,
+}
+
+tokio::task_local! {
+    static CURRENT: RefCell<Answer>;
+}
+
+fn update(change: impl FnOnce(&mut Answer)) {
+    // Outside of an operation, as in a login, there is nothing to report to.
+    let _ = CURRENT.try_with(|answer| change(&mut answer.borrow_mut()));
+}
+
+/// Reports the node that responded to the last request, or that none did.
+pub fn report_node(node: Option<NodeId>) {
+    update(|answer| answer.node = node);
+}
+
+/// Reports that the test declares the error of the current operation.
+pub fn declare_error() {
+    update(|answer| answer.is_declared = true);
+}
+
+/// Whether requests and responses are wanted, as they are in a rehearsal.
+pub fn wants_exchanges() -> bool {
+    CURRENT.try_with(|answer| answer.borrow().exchanges.is_some()).unwrap_or(false)
+}
+
+/// Reports a request and its response, without secrets. `texts` is only called if they are wanted.
+pub fn report_exchange(texts: impl FnOnce() -> [String; 2]) {
+    update(|answer| {
+        if let Some(all) = &mut answer.exchanges {
+            all.push(texts());
+        }
+    });
+}
+
+/// Performs an operation, and returns what its client reports as well.
+pub(crate) async fn scope<T>(
+    wants_exchanges: bool,
+    operation: impl Future<Output = T>,
+) -> (T, Answer) {
+    let answer = Answer { exchanges: wants_exchanges.then(Vec::new), ..Answer::default() };
+    CURRENT.scope(answer.into(), async { (operation.await, CURRENT.with(RefCell::take)) }).await
+}

@@ -1,0 +1,15 @@
+//! Numbers in messages.
+
+use std::fmt::Display;
+
+/// A number of things: `1 node`, `3 nodes`.
+pub fn counted(count: impl Display, noun: &str) -> String {
+    let count = count.to_string();
+    format!("{count} {noun}{}", if count == "1" { "" } else { "s" })
+}
+
+/// `once`, `3 times`.
+pub fn times(count: impl Display) -> String {
+    let count = count.to_string();
+    if count == "1" { "once".to_owned() } else { format!("{count} times") }
+}

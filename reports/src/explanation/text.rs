@@ -1,0 +1,158 @@
+//! An explanation in rows of 80 columns.
+
+use danso_vocab::Time;
+use danso_vocab::stored::{Explanation, ExplanationStep, StepKind};
+
+/// The width of a terminal.
+pub const COLUMNS: usize = 80;
+const MAX_NODE: usize = 16;
+/// A history whose times are all below this has only an order.
+const LEAST_TIME_NS: u64 = 1_000_000;
+
+/// How a line is emphasized.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Tone {
+    /// Not at all.
+    Plain,
+    /// It is less important.
+    Faint,
+    /// A fault, or a limit of the verdict.
+    Warning,
+    /// It shows the anomaly.
+    Wrong,
+    /// A valid verdict.
+    Good,
+}
+
+/// A line for a terminal. Nothing in its text can affect one.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Line {
+    /// Its emphasis.
+    pub tone: Tone,
+    /// Its text.
+    pub text: String,
+}
+
+/// Breaks text between words into at most `rows` rows of this width; `…` marks a cut.
+pub fn wrap(text: &str, width: usize, rows: usize) -> Vec<String> {
+    let (mut lines, mut rest) = (Vec::new(), text.trim_end());
+    while let Some((end, _)) = rest.char_indices().nth(width) {
+        if lines.len() + 1 >= rows {
+            lines.push(rest.chars().take(width - 1).chain(['…']).collect());
+            return lines;
+        }
+        let space = if rest[end..].starts_with(' ') { Some(end) } else { rest[..end].rfind(' ') };
+        let (line, after) = rest.split_at(space.filter(|at| *at > end / 3).unwrap_or(end));
+        lines.push(line.to_owned());
+        rest = after.trim_start();
+    }
+    lines.push(rest.to_owned());
+    lines
+}
+
+/// `#6129` or `F2`.
+pub(super) fn id(step: &ExplanationStep) -> String {
+    let op = step.op.filter(|_| step.kind != StepKind::Call).map(|op| format!("#{op}"));
+    step.fault.map(|fault| format!("F{fault}")).or(op).unwrap_or_default()
+}
+
+/// The time of a step, if the history has real times.
+pub(super) fn time(explanation: &Explanation, step: &ExplanationStep) -> String {
+    let is_timed = explanation.steps.iter().any(|it| it.time_ns >= Some(LEAST_TIME_NS));
+    step.time_ns.filter(|_| is_timed).map(|ns| Time(ns).to_string()).unwrap_or_default()
+}
+
+/// The positions of the steps, the most important first.
+pub(super) fn by_importance(explanation: &Explanation) -> Vec<usize> {
+    let steps = &explanation.steps;
+    let is_central = |step: &ExplanationStep| {
+        step.wrong || step.fault.is_some_and(|it| explanation.faults.contains(&it))
+    };
+    let central: Vec<usize> = (0..steps.len()).filter(|at| is_central(&steps[*at])).collect();
+    let wrong = steps.iter().rfind(|step| step.wrong).and_then(|step| step.op);
+    let mut order: Vec<usize> = (0..steps.len()).collect();
+    order.sort_by_key(|at| {
+        let step = &steps[*at];
+        let kind = match step.kind {
+            StepKind::Call if step.op.is_some() && step.op == wrong => StepKind::Effect,
+            StepKind::Fault | StepKind::Loss => StepKind::Call,
+            kind => kind,
+        };
+        (!is_central(step), kind, central.iter().map(|it| it.abs_diff(*at)).min())
+    });
+    order
+}
+
+fn step_lines(explanation: &Explanation, step: &ExplanationStep) -> Vec<Line> {
+    let widest = |text: &dyn Fn(&ExplanationStep) -> String| {
+        explanation.steps.iter().map(|it| text(it).chars().count()).max().unwrap_or(0)
+    };
+    let node = |step: &ExplanationStep| match step.kind {
+        StepKind::Fault | StepKind::Loss => "──".to_owned(),
+        _ => wrap(step.node.as_deref().unwrap_or_default(), MAX_NODE, 1).concat(),
+    };
+    let (times, nodes, ids) = (widest(&|it| time(explanation, it)), widest(&node), widest(&id));
+    let start = format!(
+        "{} {:>times$}  {:<nodes$}  ",
+        if step.wrong { '✗' } else { ' ' },
+        time(explanation, step),
+        node(step)
+    );
+    let indent = start.chars().count();
+    let width = COLUMNS.saturating_sub(indent + ids + 1).max(20);
+    let (tone, rows) = match step.kind {
+        _ if step.wrong => (Tone::Wrong, 3),
+        _ if step.fault.is_some() => (Tone::Warning, 2),
+        StepKind::Log => (Tone::Faint, 1),
+        _ => (Tone::Plain, 2),
+    };
+    let line = |(row, text): (usize, String)| match row {
+        0 => format!("{start}{text:<width$} {:>ids$}", id(step)).trim_end().to_owned(),
+        _ => format!("{:indent$}{text}", ""),
+    };
+    wrap(&step.text, width, rows)
+        .into_iter()
+        .enumerate()
+        .map(|it| Line { tone, text: line(it) })
+        .collect()
+}
+
+/// The headline, and as much of the rest as fits into so many rows.
+pub fn lines(explanation: &Explanation, rows: usize) -> Vec<Line> {
+    let paragraph = |tone, text: &str, rows| -> Vec<Line> {
+        let lines = wrap(text, COLUMNS - 2, rows).into_iter().filter(|line| !line.is_empty());
+        lines.map(|line| Line { tone, text: format!("  {line}") }).collect()
+    };
+    let mut all = paragraph(Tone::Wrong, &explanation.headline, 3);
+    all.iter_mut().take(1).for_each(|line| line.text.replace_range(..1, "✗"));
+    let steps: Vec<_> =
+        explanation.steps.iter().map(|step| step_lines(explanation, step)).collect();
+    let mut notes: Vec<_> =
+        explanation.notes.iter().flat_map(|it| paragraph(Tone::Plain, it, 2)).collect();
+    let is_needed = |at: &usize| explanation.steps[*at].kind != StepKind::Log;
+    let needed: usize = (0..steps.len()).filter(is_needed).map(|at| steps[at].len()).sum();
+    let mut room = rows.saturating_sub(all.len());
+    notes.truncate(room.saturating_sub(needed).max(room / 3));
+    room -= notes.len();
+    let definition = paragraph(Tone::Faint, &explanation.definition, 3);
+    if needed + definition.len() <= room {
+        room -= definition.len();
+        all.extend(definition);
+    }
+    room = room.saturating_sub(usize::from(needed > room));
+    let mut shown = by_importance(explanation);
+    shown.retain(|at| room.checked_sub(steps[*at].len()).inspect(|left| room = *left).is_some());
+    shown.sort_unstable();
+    let blank = || Line { tone: Tone::Plain, text: String::new() };
+    all.extend((room > 1).then(blank));
+    all.extend(shown.iter().flat_map(|at| steps[*at].clone()));
+    let omitted = (0..steps.len()).filter(|at| is_needed(at) && !shown.contains(at)).count();
+    all.extend((omitted > 0).then(|| Line {
+        tone: Tone::Faint,
+        text: format!("  … and {omitted} more in the report"),
+    }));
+    all.extend((room > 2 && !notes.is_empty()).then(blank));
+    all.extend(notes);
+    all.extend((room > 0).then(blank));
+    all
+}

@@ -1,0 +1,181 @@
+//! [`Summary`]: how a command ends on a terminal: one explanation, then named lines for people and scripts.
+
+use std::collections::BTreeSet;
+
+use danso_vocab::stored::Explanation;
+use danso_vocab::words::counted;
+use danso_vocab::{Verdict, warning};
+
+use crate::explanation::text::{self, COLUMNS, Line, Tone, wrap};
+use crate::section::levels::sentences;
+use crate::{Record, inert, responses, tested};
+
+/// The rows of a summary with an explanation, which leave one for the prompt; and those of a valid one.
+const ROWS: usize = 23;
+const VALID_ROWS: usize = 10;
+/// An explanation gets at least this many rows, and with `--verbose` at most the second number.
+const LEAST_ROWS: usize = 8;
+const VERBOSE_ROWS: usize = 200;
+/// The rows of the reason, if the explanation says the same.
+const REASON_ROWS: usize = 4;
+const NAME_WIDTH: usize = 12;
+const MAX_WARNINGS: usize = 10;
+const MAX_TRACEBACK_LINES: usize = 60;
+/// These lines have a command or a path, which must stay whole to be copied.
+const UNBROKEN: [&str; 5] = ["reproduce", "report", "next", "shrunk", "check"];
+/// These are left out of a valid summary that is too long, in this order.
+const OPTIONAL: [&str; 2] = ["next", "tested"];
+
+/// See the [module](self).
+#[derive(Clone, Debug)]
+pub struct Summary {
+    verdict: Verdict,
+    explanation: Option<Explanation>,
+    /// The lines before the explanation, and those after it.
+    before: Vec<(&'static str, String)>,
+    after: Vec<(&'static str, String)>,
+    is_verbose: bool,
+}
+
+impl Summary {
+    /// One without named lines. With `is_verbose`, nothing is left out for lack of room.
+    pub fn new(verdict: Verdict, explanation: Option<Explanation>, is_verbose: bool) -> Summary {
+        Summary { verdict, explanation, before: Vec::new(), after: Vec::new(), is_verbose }
+    }
+
+    /// That of a run or a check, up to the line `reproduce`. With `is_verbose`, it follows
+    /// [`details`](crate::details), and does not repeat them.
+    pub fn from_record(
+        record: &Record<'_>,
+        explanations: &[Explanation],
+        is_verbose: bool,
+    ) -> Summary {
+        let results = record.results;
+        let mut summary = Summary::new(results.verdict, explanations.first().cloned(), is_verbose);
+        for text in warning::all(record.history).iter().take(MAX_WARNINGS) {
+            summary.before.push(("warning", inert::clip(text, 1200)));
+        }
+        let mut reason = results.reason.clone();
+        // The reason of a broken model continues with its traceback.
+        for finding in results.findings.iter().filter(|it| it.stats.contains_key("model-errors")) {
+            let Some((first, traceback)) = finding.reason.split_once('\n') else { continue };
+            for (i, line) in traceback.lines().take(MAX_TRACEBACK_LINES).enumerate() {
+                summary.before.push((
+                    if i == 0 { "model" } else { "" },
+                    inert::clip(line.replace('\t', "    "), 240),
+                ));
+            }
+            reason = reason.replace(&finding.reason, first);
+        }
+        if !is_verbose {
+            summary.add_briefly(record, explanations);
+        }
+        summary.add("verdict", results.verdict.word());
+        if let Some(why) =
+            results.interrupted.as_ref().filter(|_| is_verbose || explanations.is_empty())
+        {
+            summary.add(
+                "interrupted",
+                &inert::clip(if why.is_empty() { "the run was interrupted" } else { why }, 600),
+            );
+        }
+        summary.add("reason", &inert::clip(&reason, 1200));
+        summary.add("reproduce", &results.reproduce);
+        summary
+    }
+
+    /// Adds the little of the details that a verdict needs.
+    fn add_briefly(&mut self, record: &Record<'_>, explanations: &[Explanation]) {
+        for explanation in explanations.iter().filter(|it| !it.name.is_empty()) {
+            let key =
+                explanation.key.as_ref().map(|key| format!(" on key {key}")).unwrap_or_default();
+            let count = (explanation.count > 1).then(|| format!(" ({} in all)", explanation.count));
+            self.add("anomaly", &format!("{}{key}{}", explanation.name, count.unwrap_or_default()));
+        }
+        if !explanations.is_empty() {
+            return;
+        }
+        for (checker, levels) in record.results.levels.iter().filter(|_| record.plan.is_none()) {
+            let name = if checker == "consistency" { "consistency" } else { "isolation" };
+            self.add(name, &sentences(levels).join(" "));
+        }
+        for response in responses::unexpected(record.history)
+            .iter()
+            .take(2)
+            .filter(|_| self.verdict != Verdict::Valid)
+        {
+            let body = response.body.split_whitespace().collect::<Vec<_>>().join(" ");
+            self.after
+                .push(("unexpected", format!("{} {}", response.heading, inert::brief(body, 120))));
+        }
+        let missed = tested::not_reached(record);
+        self.add("not reached", &missed.join(", "));
+        if record.plan.is_some() {
+            let faults = || record.results.faults.iter().filter(|fault| fault.took_effect());
+            let kinds: BTreeSet<_> = faults().map(|fault| &*fault.kind).collect();
+            let kinds = match kinds.len() {
+                0 => String::new(),
+                1..=3 => format!(" ({})", Vec::from_iter(kinds).join(", ")),
+                count => format!(" of {count} kinds"),
+            };
+            let (ops, faults) = (
+                counted(record.history.len() as u64, "operation"),
+                counted(faults().count() as u64, "fault"),
+            );
+            self.add(
+                "tested",
+                &format!("{ops} in {:.1} s, with {faults}{kinds}", record.history.end().secs()),
+            );
+        }
+    }
+
+    /// Adds a line with this name, unless the text is empty.
+    pub fn add(&mut self, name: &'static str, text: &str) {
+        self.after.extend((!text.is_empty()).then(|| (name, inert::line(text))));
+    }
+
+    /// Its lines. Unless they are `wrapped` for a terminal, each named line stays one, for scripts.
+    pub fn lines(&self, wrapped: bool) -> Vec<Line> {
+        let fields = |all: &[(&str, String)], wrapped| -> Vec<Line> {
+            all.iter().flat_map(|(name, text)| self.field(name, text, wrapped)).collect()
+        };
+        let height = |all: &[(&str, String)]| -> usize {
+            fields(all, true).iter().map(|it| it.text.chars().count().div_ceil(COLUMNS)).sum()
+        };
+        let mut after = self.after.clone();
+        for optional in
+            OPTIONAL.iter().filter(|_| self.verdict == Verdict::Valid && !self.is_verbose)
+        {
+            if height(&self.before) + height(&after) > VALID_ROWS {
+                after.retain(|(name, _)| name != optional);
+            }
+        }
+        let left = ROWS.saturating_sub(height(&self.before) + height(&after));
+        let rows = if self.is_verbose { VERBOSE_ROWS } else { left.max(LEAST_ROWS) };
+        let explanation =
+            self.explanation.as_ref().map(|it| text::lines(it, rows)).unwrap_or_default();
+        [fields(&self.before, wrapped), explanation, fields(&after, wrapped)].concat()
+    }
+
+    fn field(&self, name: &str, text: &str, wrapped: bool) -> Vec<Line> {
+        let tone = match (name, self.verdict) {
+            ("verdict", Verdict::Valid) => Tone::Good,
+            ("verdict", Verdict::Invalid) => Tone::Wrong,
+            ("verdict" | "warning" | "not reached", _) => Tone::Warning,
+            _ => Tone::Plain,
+        };
+        let is_limited = name == "reason" && self.explanation.is_some() && !self.is_verbose;
+        let rows =
+            wrap(text, COLUMNS - NAME_WIDTH, if is_limited { REASON_ROWS } else { usize::MAX });
+        let rows = match wrapped && !UNBROKEN.contains(&name) {
+            true => rows,
+            false if is_limited => wrap(text, REASON_ROWS * COLUMNS - NAME_WIDTH, 1),
+            false => vec![text.to_owned()],
+        };
+        let names = std::iter::once(name).chain(std::iter::repeat(""));
+        names
+            .zip(rows)
+            .map(|(name, row)| Line { tone, text: format!("{name:<NAME_WIDTH$}{row}") })
+            .collect()
+    }
+}
