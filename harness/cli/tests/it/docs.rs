@@ -17,6 +17,9 @@ fn the_first_test_file_is_shown_as_it_is() {
     let example = std::fs::read_to_string(project().join("docs/examples/kv.toml")).unwrap();
     assert!(document.contains(&example), "docs/examples/kv.toml is not shown as it is");
     assert!(example.lines().count() <= 30, "a newcomer's file is short");
+    let readme = std::fs::read_to_string(project().join("README.md")).unwrap();
+    assert!(readme.contains(&example), "the README does not show docs/examples/kv.toml");
+    assert!(readme.split_whitespace().count() <= 1000, "the README is too long");
 }
 
 #[test]

@@ -39,6 +39,7 @@ pages! {
     linearizability: Always,
     maelstrom: Nightly,
     models: Always,
+    overview: Always,
     replay_and_shrink: Always,
     reports: Always,
     rust: Always,
