@@ -2,6 +2,7 @@
 
 use crate::bursts::Bursts;
 use crate::event::{Event, Side};
+use crate::former::FormerBursts;
 use crate::kafka::TopicNames;
 use crate::multiplexed::Multiplexed;
 use crate::protocol::{Ids, Match, Protocol, Stop};
@@ -50,6 +51,7 @@ pub struct Decoder {
     protocol: Option<Box<dyn Protocol>>,
     /// The first bytes and their sender, while they are too few for the detection.
     undecided: Option<(Side, Vec<u8>)>,
+    former: Option<FormerBursts>,
     ids: Ids,
     topics: TopicNames,
 }
@@ -71,9 +73,18 @@ impl Decoder {
         while used < bytes.len()
             && let Some(protocol) = &mut self.protocol
         {
+            if let Some(former) = &mut self.former {
+                former.observe(side, &bytes[used..]);
+            }
             match protocol.step(side, &bytes[used..], &mut self.ids) {
                 Ok((length, None)) => used += length,
-                Ok((length, event)) => return (used + length, event),
+                Ok((length, Some(mut event))) => {
+                    if let (Event::Request(request), Some(former)) = (&mut event, &mut self.former)
+                    {
+                        request.former = former.take();
+                    }
+                    return (used + length, Some(event));
+                }
                 Err(Stop::Lost) => self.give_up(),
                 Err(Stop::Tls(length)) => {
                     self.protocol = Some(Box::<tls::Tls>::default());
@@ -87,7 +98,8 @@ impl Decoder {
     /// Continues with bursts, because some bytes are missing. Earlier requests get no replies.
     pub fn give_up(&mut self) {
         self.undecided = None;
-        self.protocol = Some(Box::new(Bursts::named_by_size()));
+        self.protocol = Some(Box::<Bursts>::default());
+        self.former = Some(FormerBursts::named_by_size());
     }
 
     /// Whether its calls are bursts: the protocol is encrypted or unknown, or could not be followed.
@@ -111,6 +123,7 @@ impl Decoder {
             self.undecided = Some((side, seen));
         } else {
             self.protocol = Some(Box::<Bursts>::default());
+            self.former = Some(FormerBursts::default());
         }
     }
 }

@@ -1,5 +1,7 @@
 //! What a decoder reports.
 
+use crate::former::FormerName;
+
 /// An end of a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Side {
@@ -25,6 +27,8 @@ pub struct Request {
     pub id: u64,
     /// The same for all requests that differ only in their values: one line, never empty.
     pub name: String,
+    /// Its name in the points of earlier versions.
+    pub former: FormerName,
     /// Whether it may change anything durably on its own, unlike a read or a statement in a
     /// transaction.
     pub has_effect: bool,

@@ -162,7 +162,7 @@ impl Kafka {
         };
         let has_effect = api.class == Class::Write || api.key == apis::SHARE_FETCH;
         let values = summary.values;
-        Ok(exchange.id.map(|id| Request { id, name, has_effect, transaction: None, values }))
+        Ok(exchange.id.map(|id| Request { id, name, has_effect, values, ..Request::default() }))
     }
 }
 

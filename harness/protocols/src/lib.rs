@@ -7,6 +7,7 @@ mod amqp;
 mod bursts;
 mod decoder;
 mod event;
+mod former;
 mod fuzzing;
 pub mod http;
 mod http2;
@@ -23,6 +24,7 @@ mod values;
 
 pub use decoder::Decoder;
 pub use event::{Event, Reply, Request, Side};
+pub use former::FormerName;
 #[doc(hidden)]
 pub use fuzzing::{fuzz, turns};
 pub use kafka::TopicNames;

@@ -105,7 +105,7 @@ impl Session {
             }
         };
         let (id, may_be_idle) = (ids.next(), may_be_idle && has_effect);
-        let request = Request { id, name, has_effect, transaction: None, values };
+        let request = Request { id, name, has_effect, values, ..Request::default() };
         self.expect(Awaited::Call { id, may_be_idle }, Some(request))
     }
 

@@ -57,7 +57,7 @@ impl Protocol for Tls {
         if kind != APPLICATION_DATA || previous == CHANGE_CIPHER_SPEC {
             return Ok((used, None));
         }
-        let name = || Some(format!("TLS, up to {} bytes", length.next_power_of_two()));
+        let name = || format!("TLS, up to {} bytes", length.next_power_of_two());
         Ok((used, self.turns.event(side, &[], ids, name)))
     }
 

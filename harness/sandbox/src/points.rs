@@ -19,6 +19,7 @@
 mod arm;
 mod attribution;
 mod call_log;
+mod call_names;
 mod caller;
 mod calls;
 mod catalog;

@@ -1,24 +1,30 @@
 //! Unknown protocols, and TLS.
 
+use danso_protocols::FormerName;
+
 use crate::talk::{NONE, Talk};
 
 #[test]
 fn turns_are_calls() {
     let mut talk = Talk::default();
     assert_eq!(talk.server("hello\r\n"), NONE);
-    assert_eq!(talk.client("put a job17 into the\0queue now"), ["0! put into the queue"]);
+    assert_eq!(talk.client("put a job17 into the\0queue now"), ["0! up to 32 bytes"]);
+    assert_eq!(talk.former, FormerName::Burst(Some("put into the queue".to_owned())));
     assert_eq!(talk.client("more"), NONE);
     assert_eq!(talk.server("ok"), ["0 reply"]);
     assert_eq!(talk.server("more"), NONE);
-    assert_eq!(talk.client([1; 5]), ["1! 8 bytes"]);
+    assert_eq!(talk.client([1; 5]), ["1! up to 8 bytes"]);
+    assert_eq!(talk.former, FormerName::Burst(Some("8 bytes".to_owned())));
     assert!(talk.decoder.is_opaque());
 }
 
 #[test]
-fn logins_are_left_out() {
+fn logins_are_calls_without_former_names() {
     for login in ["AUTH hunter\r\n", "CONNECT {}\r\n", "x saslStart", "{\"accessToken\":\"abc\"}"] {
         let mut talk = Talk::default();
-        assert_eq!([talk.client(login), talk.server("ok")], [NONE, NONE], "{login}");
+        let name = format!("0! up to {} bytes", login.len().next_power_of_two());
+        assert_eq!([talk.client(login), talk.server("ok")].concat(), [&name, "0 reply"]);
+        assert_eq!(talk.former, FormerName::Burst(None));
     }
 }
 
@@ -28,7 +34,8 @@ fn after_giving_up_ids_are_new_and_names_have_no_words() {
     talk.client("GET / HTTP/1.1\r\n\r\n");
     talk.decoder.give_up();
     assert_eq!(talk.server("HTTP/1.1 204 -\r\n\r\n"), NONE);
-    assert_eq!(talk.client("Cookie: hunter"), ["1! 16 bytes"]);
+    assert_eq!(talk.client("Cookie: hunter"), ["1! up to 16 bytes"]);
+    assert_eq!(talk.former, FormerName::Burst(Some("16 bytes".to_owned())));
 }
 
 #[test]

@@ -51,6 +51,6 @@ fn an_upgrade_is_followed_by_bursts() {
     let mut talk = Talk::default();
     talk.client("GET /socket HTTP/1.1\r\n\r\n");
     assert_eq!(talk.server("HTTP/1.1 101 -\r\n\r\n"), ["0 101"]);
-    assert_eq!(talk.client("masked"), ["1! 8 bytes"]);
+    assert_eq!(talk.client("masked"), ["1! up to 8 bytes"]);
     assert!(talk.decoder.is_opaque());
 }

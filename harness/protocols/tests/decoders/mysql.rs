@@ -198,5 +198,5 @@ fn tls_may_start_in_the_same_segment() {
 
 #[test]
 fn compression_leads_to_bursts() {
-    assert_eq!(logged_in(COMPRESS).client("hunter"), ["0! 8 bytes"]);
+    assert_eq!(logged_in(COMPRESS).client("hunter"), ["0! up to 8 bytes"]);
 }

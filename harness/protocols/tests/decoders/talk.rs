@@ -1,12 +1,14 @@
 //! [`Talk`]: feeds a decoder, and describes its events.
 
-use danso_protocols::{Decoder, Event, Side};
+use danso_protocols::{Decoder, Event, FormerName, Side};
 
 #[derive(Default)]
 pub(crate) struct Talk {
     pub(crate) decoder: Decoder,
     /// Those of the latest event.
     pub(crate) values: String,
+    /// That of the latest request.
+    pub(crate) former: FormerName,
 }
 
 impl Talk {
@@ -28,6 +30,7 @@ impl Talk {
             let (line, values) = match event {
                 None => continue,
                 Some(Event::Request(it)) => {
+                    self.former = it.former;
                     let effect = if it.has_effect { "!" } else { "" };
                     let transaction = it.transaction.map(|n| format!(" [{n}]")).unwrap_or_default();
                     (format!("{}{effect} {}{transaction}", it.id, it.name), it.values)

@@ -8,12 +8,13 @@ use std::sync::{Arc, Mutex};
 use std::time::Instant;
 
 use danso_protocols::{Event, Reply, Request};
-use danso_vocab::point::{Effects, LoggedCall, Message, PEER, PointRow};
+use danso_vocab::point::{Effects, LoggedCall, Message, PEER, Point, PointRow};
 use danso_vocab::{NodeId, Time};
 
 use super::arm::{ArmState, Held, HeldRequest, Hit};
 use super::attribution::{Attribution, Operation, Operations};
 use super::call_log::CallLog;
+use super::call_names::CallNames;
 use super::request_table::RequestTable;
 use crate::network::{CallObserver, Decision, HeldMessage, Network, Route};
 use crate::redact::{Search, with_secrets};
@@ -43,7 +44,7 @@ struct State {
     /// The number of calls so far.
     calls: u64,
     /// The calls without a reply, by connection and id, each with whether it is held.
-    pending: BTreeMap<(u64, u64), (Box<LoggedCall>, bool)>,
+    pending: BTreeMap<(u64, u64), (Box<LoggedCall>, CallNames, bool)>,
     /// For each open operation, the key in `pending` of the last call of each node.
     last_calls: BTreeMap<Time, BTreeMap<NodeId, (u64, u64)>>,
     /// The last transaction of each connection, and its operations.
@@ -111,7 +112,7 @@ impl Requests {
 
     /// Whether the callee has not replied to this call, and its connection still exists.
     pub fn is_pending(&self, held: &HeldRequest) -> bool {
-        lock(&self.0).pending.values().any(|(call, _)| call.number == held.number)
+        lock(&self.0).pending.values().any(|(call, ..)| call.number == held.number)
     }
 
     /// Makes [`Requests::contended_key`] return the seed of the key of this call.
@@ -136,7 +137,7 @@ impl Requests {
     /// If it could not be written.
     pub fn finish(&self) -> io::Result<u64> {
         let mut state = lock(&self.0);
-        for (call, _) in std::mem::take(&mut state.pending).into_values() {
+        for (call, ..) in std::mem::take(&mut state.pending).into_values() {
             state.write(call);
         }
         let log = state.log.take();
@@ -179,7 +180,8 @@ impl CallObserver for Requests {
     fn resumed(&mut self, connection: u64, sender: NodeId) {
         let mut state = lock(&self.0);
         let now = state.base.elapsed().into();
-        for (_, (call, is_held)) in state.pending.range_mut((connection, 0)..(connection + 1, 0)) {
+        for (_, (call, _, is_held)) in state.pending.range_mut((connection, 0)..(connection + 1, 0))
+        {
             if call.caller == sender && std::mem::take(is_held) {
                 call.delivered = Some(now);
             }
@@ -190,7 +192,8 @@ impl CallObserver for Requests {
         let mut state = lock(&self.0);
         state.transactions.remove(&connection);
         let range = (connection, 0)..(connection + 1, 0);
-        for (_, (mut call, _)) in state.pending.extract_if(range, |_, _| true).collect::<Vec<_>>() {
+        for (_, (mut call, ..)) in state.pending.extract_if(range, |_, _| true).collect::<Vec<_>>()
+        {
             call.is_cut = is_cut;
             state.write(call);
         }
@@ -204,13 +207,17 @@ fn without_secrets(text: String) -> String {
 impl State {
     /// Returns whether it is held.
     fn request(&mut self, route: Route, request: Request, hold: &dyn Fn() -> HeldMessage) -> bool {
-        let Request { id, name, has_effect, transaction, values } = request;
-        let name = without_secrets(self.operations.without_keys(name));
+        let Request { id, name, former, has_effect, transaction, values } = request;
         let role = |node| self.roles.get(&node).map_or(PEER, String::as_str);
-        let point = self.table.point(role(route.from), role(route.to), &name);
+        let names = CallNames::new(name, former, |name| {
+            let name = without_secrets(self.operations.without_keys(name));
+            Point::request(role(route.from), role(route.to), &name)
+        });
+        let during_start = !self.serving.contains(&route.from);
+        let point = self.table.point(&names.current, during_start);
         let mut call =
             Box::new(LoggedCall::new(point, route.from, route.to, self.base.elapsed().into()));
-        self.table.count(call.caller, &call.point, call.sent, !self.serving.contains(&call.caller));
+        self.table.count(call.caller, &call.point, call.sent, during_start);
         if has_effect && !self.table.effects.writes.contains(&call.point) {
             self.table.effects.writes.insert(call.point.clone());
         }
@@ -218,19 +225,19 @@ impl State {
         (call.number, call.connection) = (self.calls, route.connection);
         (call.transaction, call.has_effect) = (transaction, has_effect);
         Attribution { ops: call.ops, is_guess: call.is_guess } = self.attribute(&call, &values);
-        let is_held = self.offer(&call, Message::Request, hold);
+        let is_held = self.offer(&call, &names, Message::Request, hold);
         for op in call.ops.iter().filter(|op| self.operations.open(**op).is_some()) {
             self.last_calls.entry(*op).or_default().insert(call.caller, (route.connection, id));
         }
         if let Some(old) = id.checked_sub(MAX_OVERTAKEN)
-            && let Some((unanswered, _)) = self.pending.remove(&(route.connection, old))
+            && let Some((unanswered, ..)) = self.pending.remove(&(route.connection, old))
         {
             self.write(unanswered);
         }
         if self.pending.len() >= MAX_PENDING {
             self.write(call);
-        } else if let Some((earlier, _)) =
-            self.pending.insert((route.connection, id), (call, is_held))
+        } else if let Some((earlier, ..)) =
+            self.pending.insert((route.connection, id), (call, names, is_held))
         {
             self.write(earlier);
         }
@@ -255,7 +262,7 @@ impl State {
 
     /// Returns whether it is held.
     fn reply(&mut self, route: Route, reply: Reply, hold: &dyn Fn() -> HeldMessage) -> bool {
-        let Some((mut call, _)) = self.pending.remove(&(route.connection, reply.id)) else {
+        let Some((mut call, names, _)) = self.pending.remove(&(route.connection, reply.id)) else {
             return false;
         };
         (call.replied, call.status) =
@@ -267,7 +274,7 @@ impl State {
         if !reply.is_idle && !self.table.effects.answered.contains(&call.point) {
             self.table.effects.answered.insert(call.point.clone());
         }
-        let is_held = !reply.is_idle && self.offer(&call, Message::Reply, hold);
+        let is_held = !reply.is_idle && self.offer(&call, &names, Message::Reply, hold);
         self.write(call);
         is_held
     }
@@ -276,6 +283,7 @@ impl State {
     fn offer(
         &mut self,
         call: &LoggedCall,
+        names: &CallNames,
         message: Message,
         hold: &dyn Fn() -> HeldMessage,
     ) -> bool {
@@ -286,7 +294,7 @@ impl State {
             let counts = filter.message == message
                 && !(filter.skips_starts && during_start)
                 && armed.arm.nodes.contains(&call.caller)
-                && armed.arm.point.matches(&call.point)
+                && names.count_for(&armed.arm.point)
                 && !(filter.once_per_op && is_disturbed());
             counts.then(|| armed.count_call(call.caller)).flatten().map(|nth| (armed, nth))
         });

@@ -1,0 +1,96 @@
+//! [`FormerName`]: keeps the points of existing tests valid where the names of calls have changed.
+//!
+//! The rules for bursts in this file are those of earlier versions, and must not change.
+
+use crate::event::Side;
+use crate::values::{MAX_VALUES, first};
+
+/// The number of words in a name.
+const WORDS: usize = 4;
+/// A longer word is taken for a value.
+const MAX_WORD: usize = 24;
+
+/// How earlier versions named a request. It may contain secrets, and must not be stored or shown.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub enum FormerName {
+    /// As it is named now.
+    #[default]
+    Same,
+    /// By this name.
+    Other(String),
+    /// It was not a call.
+    NoCall,
+    /// Its connection was not decoded. It has a name if it is the first request of a burst that was
+    /// a call.
+    Burst(Option<String>),
+}
+
+/// Follows the turns of a connection that earlier versions did not decode.
+#[derive(Debug, Default)]
+pub(crate) struct FormerBursts {
+    hides_words: bool,
+    /// Whether the client has sent the latest data.
+    is_asking: bool,
+    /// The name of its latest turn, until a request has taken it.
+    name: Option<String>,
+}
+
+impl FormerBursts {
+    /// For the rest of a connection that could not be followed.
+    pub(crate) fn named_by_size() -> FormerBursts {
+        FormerBursts { hides_words: true, ..FormerBursts::default() }
+    }
+
+    pub(crate) fn observe(&mut self, side: Side, bytes: &[u8]) {
+        let was_asking = std::mem::replace(&mut self.is_asking, side == Side::Client);
+        if self.is_asking && !was_asking {
+            let start = first(bytes, MAX_VALUES);
+            self.name = (!tokens(start).any(is_login)).then(|| {
+                let words = if self.hides_words { String::new() } else { words(start) };
+                let size = bytes.len().next_power_of_two();
+                if words.is_empty() { format!("{size} bytes") } else { words }
+            });
+        }
+    }
+
+    /// The former name of the request that the latest data has completed.
+    pub(crate) fn take(&mut self) -> FormerName {
+        FormerName::Burst(self.name.take_if(|_| self.is_asking))
+    }
+}
+
+fn tokens(bytes: &[u8]) -> impl Iterator<Item = &[u8]> {
+    bytes.split(|byte| !byte.is_ascii_alphanumeric()).filter(|token| token.len() >= 3)
+}
+
+fn words(bytes: &[u8]) -> String {
+    let is_word = |word: &&[u8]| word.len() <= MAX_WORD && word.iter().all(u8::is_ascii_alphabetic);
+    let words = tokens(bytes).filter(is_word).take(WORDS);
+    words.map(String::from_utf8_lossy).collect::<Vec<_>>().join(" ")
+}
+
+fn is_login(token: &[u8]) -> bool {
+    const WHOLE: [&str; 7] = ["auth", "pass", "pwd", "connect", "amqplain", "apikey", "oauth"];
+    // These also occur in compounds, such as `saslStart` and `accessToken`.
+    const AFFIXES: [&str; 12] = [
+        "authent",
+        "authoriz",
+        "login",
+        "password",
+        "passwd",
+        "passcode",
+        "token",
+        "secret",
+        "sasl",
+        "digest",
+        "bearer",
+        "credential",
+    ];
+    let has_affix = |affix: &&str| {
+        let Some(rest) = token.len().checked_sub(affix.len()) else { return false };
+        token[..affix.len()].eq_ignore_ascii_case(affix.as_bytes())
+            || token[rest..].eq_ignore_ascii_case(affix.as_bytes())
+    };
+    WHOLE.iter().any(|word| token.eq_ignore_ascii_case(word.as_bytes()))
+        || AFFIXES.iter().any(has_affix)
+}
