@@ -39,6 +39,13 @@ pub struct Request {
     pub values: Vec<u8>,
 }
 
+impl Request {
+    /// One that prepares a connection or a transaction. It has no values, since they may be secret.
+    pub(crate) fn handshake(name: String) -> Request {
+        Request { name, former: FormerName::NoCall, ..Request::default() }
+    }
+}
+
 /// The part of a reply that tells the caller the result.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Reply {

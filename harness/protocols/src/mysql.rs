@@ -111,8 +111,8 @@ impl Mysql {
         let mut fields = Fields(&packet.body);
         let has_attributes = self.capabilities.has(Capabilities::QUERY_ATTRIBUTES);
         let mut run = |statement: &Statement, values, prepared| {
-            let request = self.transactions.run(statement);
-            let request = request.map(|request| Request { id: ids.next(), values, ..request });
+            let request = self.transactions.run(statement, values);
+            let request = request.map(|request| Request { id: ids.next(), ..request });
             let id = request.as_ref().map(|request| request.id);
             (Awaited::Results { id, prepared, counts_rows: statement.changes_only_rows() }, request)
         };

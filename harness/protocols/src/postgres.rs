@@ -129,8 +129,8 @@ impl Postgres {
         awaited: fn(Option<u64>) -> Awaited,
         ids: &mut Ids,
     ) -> Result<Option<Request>, Stop> {
-        let request = self.transactions.run(statement);
-        let request = request.map(|request| Request { id: ids.next(), values, ..request });
+        let request = self.transactions.run(statement, values);
+        let request = request.map(|request| Request { id: ids.next(), ..request });
         self.replies.expect(awaited(request.as_ref().map(|request| request.id)))?;
         Ok(request)
     }

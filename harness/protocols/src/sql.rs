@@ -1,5 +1,6 @@
 //! Names SQL statements and follows transactions, independently of the protocol that carries them.
 
+mod general;
 mod mysql;
 mod steps;
 mod text;

@@ -1,16 +1,20 @@
 //! [`Transactions`]: turns each [`Statement`] of a connection into a request.
 
+use super::general::{DDL, generalize, is_ddl};
 use super::mysql;
 use super::steps::{Step, steps};
 use super::text::text;
 use super::tokens::{Dialect, Token, tokens};
 use crate::event::Request;
+use crate::former::FormerName;
 use crate::name::{Members, bounded};
 
 /// The text of a query, which may consist of several statements, without its values.
 #[derive(Debug)]
 pub(crate) struct Statement {
     name: String,
+    /// Its name in earlier versions, if that differs.
+    former: Option<Box<str>>,
     steps: Vec<Step>,
 }
 
@@ -20,29 +24,28 @@ impl Statement {
         let sql = String::from_utf8_lossy(sql);
         let tokens = tokens(&sql, dialect);
         let tokens = if is_complete { &tokens } else { without_incomplete_end(&tokens) };
-        let (mut texts, mut all) = (Vec::new(), Vec::new());
+        let (mut texts, mut formers, mut all) = (Vec::new(), Vec::new(), Vec::new());
         let steps = if dialect.is_mysql { mysql::steps } else { steps };
         let is_compound = dialect.is_mysql && mysql::is_compound(tokens);
         let parts = tokens.split(|token| token.is(";") && !is_compound);
         for part in parts.filter(|part| !part.is_empty()) {
-            texts.push(text(part));
+            let former = text(part);
+            texts.push(if is_ddl(&former) { DDL.to_owned() } else { text(&generalize(part)) });
+            formers.push(former);
             all.extend(steps(part));
         }
-        // A batch repeats one statement for each of its rows.
-        texts.dedup();
         all.dedup();
         if all.is_empty() && !is_complete {
             return Statement::unknown();
         }
-        let mut name = texts.join("; ");
-        name.push_str(if is_complete { "" } else { " …" });
-        Statement { name: bounded(name), steps: all }
+        let (name, former) = (join(texts, is_complete), join(formers, is_complete));
+        Statement { former: (former != name).then(|| former.into()), name, steps: all }
     }
 
     /// A statement whose text is unavailable, and which may therefore be a write.
     pub(crate) fn unknown() -> Statement {
         let name = "unknown statement";
-        Statement { name: name.to_owned(), steps: vec![Step::Write(name.to_owned())] }
+        Statement { name: name.to_owned(), former: None, steps: vec![Step::Write(name.to_owned())] }
     }
 
     pub(crate) fn name(&self) -> &str {
@@ -57,15 +60,23 @@ impl Statement {
         self.steps.iter().all(|step| matches!(step, Step::Write(label) if changes_rows(label)))
     }
 
-    /// The approximate number of bytes that it occupies.
+    /// The approximate number of bytes that it occupies. Its former name is short and does not
+    /// count, so that it displaces no prepared statement.
     pub(crate) fn size(&self) -> usize {
         let label = |step: &Step| if let Step::Write(label) = step { label.capacity() } else { 0 };
         let labels: usize = self.steps.iter().map(label).sum();
-        size_of::<Self>()
+        size_of::<Self>() - size_of_val(&self.former)
             + self.name.capacity()
             + self.steps.capacity() * size_of::<Step>()
             + labels
     }
+}
+
+/// The name of a query that consists of these statements.
+fn join(mut texts: Vec<String>, is_complete: bool) -> String {
+    // A batch repeats one statement for each of its rows.
+    texts.dedup();
+    bounded(texts.join("; ") + if is_complete || texts == [DDL] { "" } else { " …" })
 }
 
 /// Removes what depends on where the text was cut: its last statement, or else its last list.
@@ -87,8 +98,8 @@ fn without_incomplete_end<'a, 'b>(tokens: &'a [Token<'b>]) -> &'a [Token<'b>] {
 #[derive(Debug, Default)]
 pub(crate) struct Transactions {
     count: u64,
-    /// The writes of the current transaction.
-    open: Option<Members>,
+    /// The writes of the current transaction, by their labels and by their former labels.
+    open: Option<(Members, Members)>,
     /// Whether autocommit is off, so that any read or write starts a transaction.
     begins_implicitly: bool,
 }
@@ -98,7 +109,7 @@ impl Transactions {
     pub(crate) fn set_open(&mut self, is_open: bool) {
         if is_open != self.open.is_some() {
             self.count += u64::from(is_open);
-            self.open = is_open.then(Members::default);
+            self.open = is_open.then(Default::default);
         }
     }
 
@@ -106,9 +117,9 @@ impl Transactions {
         self.begins_implicitly = !is_on;
     }
 
-    /// The request that runs `statement`, without its id and values; `None` if it makes no call.
-    pub(crate) fn run(&mut self, statement: &Statement) -> Option<Request> {
-        let mut request = Request::default();
+    /// The request that runs `statement`, without its id; `None` if it makes no call.
+    pub(crate) fn run(&mut self, statement: &Statement, values: Vec<u8>) -> Option<Request> {
+        let mut request = Request { values, ..Request::default() };
         let (mut commit, mut uses_data) = (None, false);
         for step in &statement.steps {
             if self.begins_implicitly && matches!(step, Step::Read | Step::Write(_)) {
@@ -129,19 +140,33 @@ impl Transactions {
                 (Step::Begin, _) => self.set_open(true),
                 (Step::Rollback, _) => self.set_open(false),
                 (Step::Read, _) => {}
-                (Step::Write(label), Some(writes)) => writes.add(label),
+                (Step::Write(label), Some((writes, former))) => {
+                    writes.add(if is_ddl(label) { DDL } else { label });
+                    former.add(label);
+                }
                 (Step::Write(_), None) => request.has_effect = true,
                 (Step::CommittedWrite, open) => (*open, request.has_effect) = (None, true),
                 (Step::Commit | Step::ImplicitCommit | Step::Autocommit(_), open) => {
-                    let writes = open.take().unwrap_or_default();
+                    let (writes, former) = open.take().unwrap_or_default();
                     request.has_effect |= !writes.is_empty();
                     if *step == Step::Commit || !writes.is_empty() {
-                        commit = Some(writes.name("COMMIT"));
+                        commit = Some((writes.name("COMMIT"), former.name("COMMIT")));
                     }
                 }
             }
         }
-        request.name = if uses_data { statement.name.clone() } else { commit? };
-        Some(request)
+        let (name, former) = match commit {
+            _ if uses_data => {
+                (statement.name.clone(), statement.former.as_deref().map(String::from))
+            }
+            Some((name, former)) => (name, Some(former)),
+            None if self.open.is_some() && statement.steps.contains(&Step::Begin) => {
+                let transaction = Some(self.count);
+                return Some(Request { transaction, ..Request::handshake("BEGIN".to_owned()) });
+            }
+            None => return None,
+        };
+        let former = former.filter(|it| *it != name).map_or(FormerName::Same, FormerName::Other);
+        Some(Request { name, former, ..request })
     }
 }

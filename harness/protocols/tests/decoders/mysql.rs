@@ -98,8 +98,8 @@ fn without_autocommit_statements_start_transactions() {
         ("COMMIT", "1! COMMIT (DELETE a) [1]"),
         ("BEGIN", "1! COMMIT (DELETE a) [1]"),
         ("SET @@session.autocommit=1", "1! COMMIT (DELETE a) [1]"),
-        ("DROP TABLE b", "1! DROP TABLE b [1]"),
-        ("DROP TEMPORARY TABLE b", "1 DROP TEMPORARY TABLE b [1]"),
+        ("DROP TABLE b", "1! DDL [1]"),
+        ("DROP TEMPORARY TABLE b", "1 DDL [1]"),
     ] {
         let mut talk = logged_in(0);
         assert_eq!(call(&mut talk, "SET autocommit = 0", 0, 0), NONE);
@@ -113,7 +113,10 @@ fn without_autocommit_statements_start_transactions() {
 fn both_phases_of_xa_have_effects() {
     let texts = ["XA START 'x'", "CALL f()", "XA END 'x'", "XA PREPARE 'x'", "XA COMMIT 'x'"];
     let names = logged_in(0).client(texts.map(query).concat());
-    assert_eq!(names, ["0 CALL f() [1]", "1! COMMIT (CALL f) [1]", "2! XA COMMIT ?"]);
+    assert_eq!(
+        names,
+        ["0 BEGIN [1]", "1 CALL f() [1]", "2! COMMIT (CALL f) [1]", "3! XA COMMIT ?"]
+    );
 }
 
 #[test]
@@ -122,8 +125,8 @@ fn a_deadlock_ends_the_transaction() {
     call(&mut talk, "BEGIN", 0, AUTOCOMMIT | IN_TRANSACTION);
     talk.client(query("CALL f()"));
     let (progress, error) = (b"\xff\xff\xff\x01", b"\xff\xbd\x04#40001hunter");
-    assert_eq!(talk.server(packets(&[progress, error])), ["0 error 1213"]);
-    assert_eq!(talk.client(query("CALL f()")), ["1! CALL f()"]);
+    assert_eq!(talk.server(packets(&[progress, error])), ["1 error 1213"]);
+    assert_eq!(talk.client(query("CALL f()")), ["2! CALL f()"]);
 }
 
 #[test]

@@ -1,7 +1,5 @@
 //! The messages of PostgreSQL.
 
-use danso_protocols::Side;
-
 use crate::talk::{NONE, Talk};
 
 pub(crate) fn message(tag: char, body: impl AsRef<[u8]>) -> Vec<u8> {
@@ -49,14 +47,14 @@ fn a_commit_is_named_by_its_writes() {
     let mut call = |text, tag, state| {
         [talk.client(query(text)), talk.server([done(tag), message('Z', state)].concat())].concat()
     };
-    assert_eq!(call("BEGIN", "BEGIN", "T"), NONE);
-    assert_eq!(call("DELETE FROM a", "DELETE 0", "T"), ["0 DELETE FROM a [1]", "0 DELETE 0 idle"]);
+    assert_eq!(call("BEGIN", "BEGIN", "T"), ["0 BEGIN [1]", "0 BEGIN"]);
+    assert_eq!(call("DELETE FROM a", "DELETE 0", "T"), ["1 DELETE FROM a [1]", "1 DELETE 0 idle"]);
     call("update public.\"b\" set n = 1", "UPDATE 1", "T");
     call("DELETE FROM a", "DELETE 1", "T");
-    let commit = ["3! COMMIT (DELETE a, UPDATE public.b) [1]", "3 COMMIT"];
+    let commit = ["4! COMMIT (DELETE a, UPDATE public.b) [1]", "4 COMMIT"];
     assert_eq!(call("COMMIT", "COMMIT", "I"), commit);
     call("BEGIN", "BEGIN", "T");
-    assert_eq!(call("END", "COMMIT", "I"), ["4 COMMIT [2]", "4 COMMIT"]);
+    assert_eq!(call("END", "COMMIT", "I"), ["6 COMMIT [2]", "6 COMMIT"]);
 }
 
 #[test]
@@ -73,13 +71,13 @@ fn an_execute_is_named_by_its_statement() {
 }
 
 #[test]
-fn a_pipelined_begin_is_consumed_with_the_call_and_starts_a_transaction() {
+fn a_pipelined_begin_is_a_call_and_starts_a_transaction() {
     let mut talk = logged_in();
     talk.client(message('S', ""));
     let sent = [parse("", "BEGIN"), execute(""), parse("", "CALL f()"), execute("")].concat();
-    assert_eq!(talk.decoder.feed(Side::Client, &sent).0, sent.len());
+    assert_eq!(talk.client(sent), ["0 BEGIN [1]", "1 CALL f() [1]"]);
     talk.server(message('Z', "I"));
-    assert_eq!(talk.client(query("COMMIT")), ["1! COMMIT (CALL f) [1]"]);
+    assert_eq!(talk.client(query("COMMIT")), ["2! COMMIT (CALL f) [1]"]);
 }
 
 #[test]

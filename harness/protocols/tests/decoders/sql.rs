@@ -1,5 +1,7 @@
 //! The names and the effects of statements.
 
+use danso_protocols::FormerName;
+
 use crate::postgres::{logged_in, message, query};
 
 /// The name, after `! ` for an effect; empty if the statement makes no call.
@@ -19,10 +21,11 @@ fn names_have_no_literals_or_comments() {
         ("TABLE t WHERE a IN (SELECT b, c)", "TABLE t WHERE a IN (SELECT b, c)"),
         (
             "INSERT INTO t(a,b) VALUES (NULL,true),(2,f(3)) RETURNING a, b",
-            "! INSERT INTO t(a, b) VALUES (?, true) RETURNING a, b",
+            "! INSERT INTO t(a, b) VALUES (?, ?) RETURNING a, b",
         ),
         ("SELECT md5(t1.a) FROM tmp_81, \"x\ny\"", "SELECT md5(t1.a) FROM tmp_#, \"x?y\""),
-        ("ALTER USER me PASSWORD 'hunter", "! ALTER USER me PASSWORD ?"),
+        ("ALTER USER me PASSWORD 'hunter", "! DDL"),
+        ("CALL f('hunter", "! CALL f(?"),
         ("SELECT t.a, t.b, t.c, t.d, t.e FROM t LIMIT 1", "SELECT … FROM t LIMIT ?"),
         ("DO $$ hunter $$", "! DO ?"),
     ] {
@@ -54,10 +57,11 @@ fn only_writes_have_effects() {
         "SELECT pay(?)",
         "SELECT id FROM jobs.take(?)",
         "WITH a AS (DELETE FROM b) TABLE a",
-        "TABLE a; DROP TABLE a",
+        "TABLE a; TRUNCATE a",
     ] {
         assert_eq!(call(write), format!("! {write}"));
     }
+    assert_eq!(call("TABLE a; DROP TABLE a"), "! TABLE a; DDL");
     assert_eq!(call("BEGIN; CALL f(); COMMIT"), "! BEGIN; CALL f(); COMMIT [1]");
 }
 
@@ -68,5 +72,41 @@ fn long_statements_have_short_and_stable_names() {
     for row in ["(1, 'a'), ", "(123, 'abcd'), "] {
         let name = call(&format!("INSERT INTO t VALUES {}", row.repeat(9_999)));
         assert_eq!(name, "! INSERT INTO t VALUES (?, ?) …");
+    }
+}
+
+#[test]
+fn constants_and_sizes_of_batches_do_not_change_names() {
+    for value in ["1", "true", "FALSE", "NULL", "'2020-01-01'::date"] {
+        let text = format!("UPDATE t SET a = {value} WHERE b IS NULL AND c IS NOT true");
+        assert_eq!(call(&text), "! UPDATE t SET a = ? WHERE b IS NULL AND c IS NOT true");
+    }
+    for (start, row, separator, end) in [
+        ("UPDATE t SET a = (CASE ", "WHEN (t.id = ?) THEN ?", " ", " ELSE ? END)::int"),
+        ("DELETE FROM t WHERE ", "(a = ? AND b = ?)", " OR ", ""),
+        ("INSERT INTO t ", "SELECT ?, ?", " UNION ALL ", " RETURNING a"),
+    ] {
+        for size in [1, 2, 50] {
+            let rows = vec![row; size].join(separator);
+            assert_eq!(call(&format!("{start}{rows}{end}")), format!("! {start}{row}{end}"));
+        }
+    }
+    let distinct = "TABLE t WHERE a = ? OR b = ?::numeric(?)";
+    assert_eq!(call(distinct), distinct);
+}
+
+#[test]
+fn statements_keep_their_former_names() {
+    let (mut talk, other) = (logged_in(), |name: &str| FormerName::Other(name.to_owned()));
+    for (text, name, former) in [
+        ("START TRANSACTION READ WRITE", "0 BEGIN [1]", FormerName::NoCall),
+        ("create table a (n int)", "1 DDL [1]", other("create table a (n int)")),
+        ("ALTER USER me PASSWORD 'x", "2 DDL [1]", other("ALTER USER me PASSWORD ?")),
+        ("CALL f(NULL, true)", "3 CALL f(?, ?) [1]", other("CALL f(?, true)")),
+        ("CALL f(1)", "4 CALL f(?) [1]", FormerName::Same),
+        ("END", "5! COMMIT (DDL, CALL f) [1]", other("COMMIT (CREATE a, ALTER USER, CALL f)")),
+    ] {
+        assert_eq!(talk.client(query(text)), [name]);
+        assert_eq!(talk.former, former);
     }
 }

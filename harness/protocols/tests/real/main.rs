@@ -211,7 +211,8 @@ fn postgres_drivers_give_the_same_names() {
     let folder = tempfile::tempdir().unwrap();
     let server = start_postgres(&programs, folder.path());
     let expected = [
-        "!CREATE TEMP TABLE t (id int UNIQUE, note text) -> CREATE TABLE",
+        "!DDL -> CREATE TABLE",
+        "BEGIN -> BEGIN",
         "INSERT INTO t VALUES (?, ?) -> INSERT 0 1",
         "UPDATE t SET note = ? WHERE id = ? -> UPDATE 0",
         "!COMMIT (INSERT t, UPDATE t) -> COMMIT",

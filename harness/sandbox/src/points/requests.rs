@@ -254,6 +254,10 @@ impl State {
         let Some(number) = call.transaction else { return own };
         let is_exact = !own.ops.is_empty() && !own.is_guess;
         let (known, shared) = self.transactions.entry(call.connection).or_default();
+        if *known != number && values.is_empty() {
+            // The statement after a `BEGIN` gives a better guess for the transaction.
+            return own;
+        }
         if *known != number || is_exact || shared.ops.is_empty() {
             (*known, *shared) = (number, own);
         }
