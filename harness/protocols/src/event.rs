@@ -1,6 +1,7 @@
 //! What a decoder reports.
 
 use crate::former::FormerName;
+use crate::name::bounded;
 
 /// An end of a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -43,6 +44,12 @@ impl Request {
     /// One that prepares a connection or a transaction. It has no values, since they may be secret.
     pub(crate) fn handshake(name: String) -> Request {
         Request { name, former: FormerName::NoCall, ..Request::default() }
+    }
+
+    /// A notification from a server, which has no reply.
+    pub(crate) fn push(id: u64, name: String, values: Vec<u8>) -> Request {
+        let (name, former) = (bounded(name), FormerName::NoCall);
+        Request { id, name, former, has_effect: true, transaction: None, values }
     }
 }
 

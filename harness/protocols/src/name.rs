@@ -43,6 +43,13 @@ pub(crate) fn part(bytes: &[u8]) -> &str {
     if text.is_empty() || normalize(text) == text { text } else { "#" }
 }
 
+/// The parts between dots, each as a [`part`], with one `#` for several in a row.
+pub(crate) fn dotted(bytes: &[u8]) -> String {
+    let mut parts: Vec<&str> = bytes.split(|byte| *byte == b'.').map(part).collect();
+    parts.dedup_by(|a, b| *a == "#" && *b == "#");
+    parts.join(".")
+}
+
 /// The first distinct members of a transaction, in order.
 #[derive(Debug, Default)]
 pub(crate) struct Members {

@@ -10,9 +10,10 @@ use self::frames::{Frames, Message, UNTAGGED};
 use self::prepared::Prepared;
 use self::replies::{Awaited, Replies};
 use crate::event::{Event, Request, Side};
+use crate::name::dotted;
 use crate::protocol::{Ids, Match, Progress, Protocol, Stop};
 use crate::sql::{Dialect, Statement, Transactions};
-use crate::values::{MAX_VALUES, first};
+use crate::values::{self, MAX_VALUES, first};
 
 /// The number of bytes of a statement that determine its name.
 const MAX_TEXT: usize = 16 << 10;
@@ -78,7 +79,7 @@ impl Protocol for Postgres {
                 let needs_rows = self.replies.needs_rows();
                 let (used, message) =
                     self.server.next(bytes, |tag| kept_of_reply(tag, needs_rows))?;
-                Ok((used, message.and_then(|message| self.reply(&message))))
+                Ok((used, message.and_then(|message| self.reply(&message, ids))))
             }
         }
     }
@@ -135,12 +136,18 @@ impl Postgres {
         Ok(request)
     }
 
-    fn reply(&mut self, message: &Message) -> Option<Event> {
+    fn reply(&mut self, message: &Message, ids: &mut Ids) -> Option<Event> {
         let reply = self.replies.receive(message.tag, Fields(&message.body));
         let mut fields = Fields(&message.body);
         match message.tag {
             // The state is out of date if the client has already sent further statements.
             b'Z' if self.replies.is_settled() => self.transactions.set_open(message.body != b"I"),
+            b'A' => {
+                let (_process, channel) = (fields.take(4), fields.string());
+                let (name, mut values) = (format!("NOTIFY {}", dotted(channel)), channel.to_vec());
+                values::push(&mut values, fields.string());
+                return Some(Event::Request(Request::push(ids.next(), name, values)));
+            }
             b'S' if fields.string() == b"standard_conforming_strings" => {
                 self.dialect.backslash_escapes = fields.string() == b"off";
             }
@@ -164,8 +171,9 @@ fn kept_of_request(tag: u8) -> Option<usize> {
 /// `W` is left out: it starts replication, which has no calls.
 fn kept_of_reply(tag: u8, needs_rows: bool) -> Option<usize> {
     match tag {
+        b'A' => Some(MAX_VALUES),
         b'D' if needs_rows => Some(MAX_VALUES),
         b'C' | b'E' | b'S' | b'Z' => Some(MAX_FIELDS),
-        _ => b"123ADGHIKNRTVcdnstv".contains(&tag).then_some(0),
+        _ => b"123DGHIKNRTVcdnstv".contains(&tag).then_some(0),
     }
 }

@@ -5,7 +5,7 @@ mod resp;
 
 use std::collections::VecDeque;
 
-use self::commands::{Command, command};
+use self::commands::{Command, command, key_pattern};
 use self::resp::{Message, Reader};
 use crate::event::{Event, Reply, Request, Side};
 use crate::name::Members;
@@ -45,6 +45,8 @@ enum Awaited {
         id: u64,
         may_be_idle: bool,
     },
+    /// Its reply has no values, since an error may quote a password.
+    Handshake(u64),
     /// This many replies that are not reported. They are counted, since a `MULTI` has no limit.
     Quiet(u64),
     Subscription,
@@ -66,6 +68,9 @@ impl Protocol for Redis {
             (Some(message), Side::Client) => {
                 self.session.request(message, ids)?.map(Event::Request)
             }
+            (Some(message), Side::Server) if self.session.take_push(message) => {
+                notification(message, ids).map(Event::Request)
+            }
             (Some(message), Side::Server) => self.session.reply(message).map(Event::Reply),
         };
         Ok((used, event))
@@ -80,6 +85,10 @@ impl Session {
         let (name, has_effect, values, may_be_idle) = match (command(message), &mut self.batch) {
             (Command::Unsupported, _) | (Command::Subscription, Some(_)) => return Err(Stop::Lost),
             (Command::Subscription, None) => return self.expect(Awaited::Subscription, None),
+            (Command::Handshake(name), None) => {
+                let request = Request { id: ids.next(), ..Request::handshake(name) };
+                return self.expect(Awaited::Handshake(request.id), Some(request));
+            }
             (Command::Call(call), None) => {
                 let mut values = Vec::new();
                 push_parts(&mut values, message, call.first_value);
@@ -125,15 +134,15 @@ impl Session {
     }
 
     fn reply(&mut self, message: &Message) -> Option<Reply> {
-        if self.take_push(message) {
-            return None;
-        }
         match self.awaited.pop_front()? {
             Awaited::Call { id, may_be_idle } => {
                 let is_idle = may_be_idle && message.is_empty;
                 let mut values = Vec::new();
                 push_parts(&mut values, message, 0);
                 Some(Reply { id, status: status(message), is_idle, values })
+            }
+            Awaited::Handshake(id) => {
+                Some(Reply { id, status: status(message), ..Reply::default() })
             }
             Awaited::Quiet(count @ 2..) => {
                 self.awaited.push_front(Awaited::Quiet(count - 1));
@@ -160,6 +169,20 @@ impl Session {
         }
         is_confirmation || !is_array || message.part(0).ends_with(b"message")
     }
+}
+
+/// The call of the server that a push is, if it has a published message or invalidates a cache.
+fn notification(message: &Message, ids: &mut Ids) -> Option<Request> {
+    let published = |channel| (format!("message {}", key_pattern(message.part(channel))), channel);
+    let (name, first_value) = match message.part(0) {
+        b"message" | b"smessage" => published(1),
+        b"pmessage" => published(2),
+        b"invalidate" => ("invalidate".to_owned(), 1),
+        _ => return None,
+    };
+    let mut values = Vec::new();
+    push_parts(&mut values, message, first_value);
+    Some(Request::push(ids.next(), name, values))
 }
 
 fn push_parts(out: &mut Vec<u8>, message: &Message, first: usize) {

@@ -135,9 +135,7 @@ fn pattern(bytes: &[u8]) -> String {
         .iter()
         .find_map(|mark| memchr::memmem::find(bytes, mark.as_bytes()).map(|at| at + mark.len()));
     let fixed = &bytes[..random.unwrap_or(bytes.len())];
-    let mut parts: Vec<&str> = fixed.split(|byte| *byte == b'.').map(name::part).collect();
-    parts.dedup_by(|a, b| *a == "#" && *b == "#");
-    parts.join(".") + if random.is_some() { "#" } else { "" }
+    name::dotted(fixed) + if random.is_some() { "#" } else { "" }
 }
 
 /// The unread part of a payload.

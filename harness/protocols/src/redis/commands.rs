@@ -8,6 +8,8 @@ const MAX_VERB: usize = 32;
 #[derive(Debug)]
 pub(super) enum Command {
     Call(Call),
+    /// It sets up the connection, and has this name.
+    Handshake(String),
     /// It concerns the connection or the server, and has one reply.
     Quiet,
     /// It is confirmed once for each channel.
@@ -40,10 +42,13 @@ pub(super) fn command(message: &Message) -> Command {
         | "SUNSUBSCRIBE" => Command::Subscription,
         "MONITOR" | "SYNC" | "PSYNC" => Command::Unsupported,
         "CLIENT" if message.part(1).eq_ignore_ascii_case(b"REPLY") => Command::Unsupported,
-        "HELLO" | "AUTH" | "CLIENT" | "PING" | "SELECT" | "INFO" | "COMMAND" | "ECHO" | "QUIT"
-        | "CONFIG" | "ACL" | "SCRIPT" | "FUNCTION" | "CLUSTER" | "SENTINEL" | "READONLY"
-        | "READWRITE" | "ASKING" | "ROLE" | "TIME" | "UNWATCH" | "REPLCONF" | "SLOWLOG"
-        | "LATENCY" | "MODULE" | "PUBSUB" | "DEBUG" => Command::Quiet,
+        "HELLO" | "AUTH" | "SELECT" | "READONLY" | "READWRITE" => Command::Handshake(verb),
+        "CLIENT" => {
+            Command::Handshake(word(message.part(1)).map_or(verb, |it| format!("CLIENT {it}")))
+        }
+        "PING" | "INFO" | "COMMAND" | "ECHO" | "QUIT" | "CONFIG" | "ACL" | "SCRIPT"
+        | "FUNCTION" | "CLUSTER" | "SENTINEL" | "ASKING" | "ROLE" | "TIME" | "UNWATCH"
+        | "REPLCONF" | "SLOWLOG" | "LATENCY" | "MODULE" | "PUBSUB" | "DEBUG" => Command::Quiet,
         _ => Command::Call(Call {
             name: bounded(call_name(&verb, message)),
             has_effect: !is_read(&verb),
@@ -100,7 +105,7 @@ fn call_name(verb: &str, message: &Message) -> String {
     name
 }
 
-fn key_pattern(key: &[u8]) -> String {
+pub(super) fn key_pattern(key: &[u8]) -> String {
     let mut pattern = String::new();
     for piece in key.split_inclusive(|byte| matches!(byte, b':' | b'/')) {
         match piece {

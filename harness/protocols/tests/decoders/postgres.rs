@@ -97,3 +97,13 @@ fn accepted_encryption_is_tls() {
     talk.server("S");
     assert_eq!(talk.client(b"\x16\x03\x01\0\x01a\x17\x03\x03\0\x02ab"), ["0! TLS, up to 2 bytes"]);
 }
+
+#[test]
+fn a_notification_is_a_call_of_the_server() {
+    let mut talk = logged_in();
+    talk.client(query("CALL f()"));
+    let sent = [done("CALL"), message('A', "\0\0\0\x07jobs.17\0op-3\0")].concat();
+    assert_eq!(talk.server(sent), ["1! NOTIFY jobs.#"]);
+    assert_eq!(talk.values, "jobs.17 op-3");
+    assert_eq!(talk.server(message('Z', "I")), ["0 CALL"]);
+}

@@ -1,5 +1,7 @@
 //! Redis.
 
+use danso_protocols::FormerName;
+
 use crate::talk::{NONE, Talk};
 
 /// Commands that are separated by `; `, with arguments that are separated by spaces.
@@ -32,13 +34,16 @@ fn names_have_no_values() {
 }
 
 #[test]
-fn replies_skip_logins_pushes_and_attributes() {
+fn replies_skip_pings_pushes_and_attributes() {
     let mut talk = Talk::default();
     let sent = commands("HELLO 3 AUTH me hunter; PING; BLPOP due 0; GET a; INCR a; TYPE a");
-    assert_eq!(talk.client(sent), ["0! BLPOP due", "1 GET a", "2! INCR a", "3 TYPE a"]);
-    assert_eq!(talk.server("%1\r\n+a\r\n*0\r\n+PONG\r\n>2\r\n+invalidate\r\n_\r\n"), NONE);
-    assert_eq!(talk.server("_\r\n|1\r\n+a\r\n:1\r\n$-1\r\n"), ["0 nil idle", "1 nil"]);
-    assert_eq!(talk.server("-WRONGTYPE hunter\r\n+hunter\r\n"), ["2 error WRONGTYPE", "3 string"]);
+    assert_eq!(talk.client(sent), ["0 HELLO", "1! BLPOP due", "2 GET a", "3! INCR a", "4 TYPE a"]);
+    assert_eq!(
+        talk.server("%1\r\n+a\r\n*0\r\n+PONG\r\n>2\r\n+invalidate\r\n_\r\n"),
+        ["0 array", "5! invalidate"]
+    );
+    assert_eq!(talk.server("_\r\n|1\r\n+a\r\n:1\r\n$-1\r\n"), ["1 nil idle", "2 nil"]);
+    assert_eq!(talk.server("-WRONGTYPE hunter\r\n+hunter\r\n"), ["3 error WRONGTYPE", "4 string"]);
 }
 
 #[test]
@@ -57,6 +62,18 @@ fn published_messages_are_not_replies() {
     talk.client(commands("LRANGE l 0 1; SUBSCRIBE a b; UNSUBSCRIBE; LRANGE l 0 1"));
     assert_eq!(talk.server(commands("message x")), ["0 array"]);
     let pushes = "subscribe a 1; subscribe b 2; message a x; unsubscribe a 1; unsubscribe b 0";
-    assert_eq!(talk.server(commands(pushes)), NONE);
+    assert_eq!(talk.server(commands(pushes)), ["2! message a"]);
+    assert_eq!((&*talk.values, &talk.former), ("a x", &FormerName::NoCall));
     assert_eq!(talk.server(commands("message x")), ["1 array"]);
+}
+
+#[test]
+fn handshakes_have_no_arguments_or_values() {
+    for name in ["HELLO", "AUTH", "SELECT", "CLIENT SETINFO"] {
+        let mut talk = Talk::default();
+        assert_eq!(talk.client(commands(&format!("{name} hunter"))), [format!("0 {name}")]);
+        assert_eq!((&*talk.values, &talk.former), ("", &FormerName::NoCall));
+        assert_eq!(talk.server("-ERR unknown command with hunter\r\n"), ["0 error ERR"]);
+        assert_eq!(talk.values, "");
+    }
 }

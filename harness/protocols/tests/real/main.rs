@@ -183,6 +183,7 @@ db.autocommit = True
 with contextlib.suppress(psycopg2.IntegrityError):
     run("INSERT INTO t VALUES (%s, %s)", (-1, None))
 run("SELECT note FROM t WHERE id IN (%s, %s)", (-1, 2))
+run("LISTEN jobs; NOTIFY jobs, 'private'")
 "#;
 
 const ASYNCPG: &str = r#"
@@ -199,6 +200,7 @@ async def main():
     with contextlib.suppress(asyncpg.UniqueViolationError):
         await db.execute("INSERT INTO t VALUES ($1, $2)", -1, None)
     await db.fetch("SELECT note FROM t WHERE id IN ($1, $2)", -1, 2)
+    await db.execute("LISTEN jobs; NOTIFY jobs, 'private'")
     await db.close()
 asyncio.run(main())
 "#;
@@ -218,6 +220,8 @@ fn postgres_drivers_give_the_same_names() {
         "!COMMIT (INSERT t, UPDATE t) -> COMMIT",
         "!INSERT INTO t VALUES (?, ?) -> error 23505",
         "SELECT note FROM t WHERE id IN (?) -> SELECT 1",
+        "!LISTEN jobs; NOTIFY jobs, ? -> NOTIFY",
+        "!NOTIFY jobs",
     ];
     assert_eq!(server.calls(PYTHON, &["-c", PSYCOPG]), expected);
     assert_eq!(server.calls(PYTHON, &["-c", ASYNCPG]), expected);
@@ -230,6 +234,16 @@ store.ping()
 store.set("payout:17", "private")
 store.pipeline().rpush("due", 17).sadd("seller:3", 17).execute()
 store.lpop("empty")
+"#;
+
+const REDIS_SUBSCRIBER: &str = r#"
+import redis
+store = redis.Redis("127.0.0.1", PORT, password="private")
+subscriber = store.pubsub()
+subscriber.psubscribe("news:*")
+next(subscriber.listen())
+store.publish("news:17", "private")
+next(subscriber.listen())
 "#;
 
 const REDIS_CLI: &str = "printf '%s\\n' PING 'SET payout:8 private' MULTI 'RPUSH due 8' \
@@ -245,8 +259,17 @@ fn redis_drivers_give_the_same_names() {
     let server = Server::start(Command::new("redis-server").current_dir(&folder).args(arguments));
     let expected =
         ["!SET payout:# -> OK", "!MULTI (RPUSH due, SADD seller:#) -> array", "!LPOP empty -> nil"];
-    assert_eq!(server.calls(PYTHON, &["-c", REDIS_PY]), expected);
-    assert_eq!(server.calls("sh", &["-c", REDIS_CLI]), expected);
+    let python = |script| {
+        let mut calls = server.calls(PYTHON, &["-c", script]);
+        // Only later versions of redis-py send it.
+        calls.retain(|call| !call.starts_with("CLIENT SETINFO"));
+        calls
+    };
+    let after = |handshake| [&["AUTH -> OK", handshake][..], &expected].concat();
+    assert_eq!(python(REDIS_PY), after("SELECT -> OK"));
+    assert_eq!(server.calls("sh", &["-c", REDIS_CLI]), after("HELLO -> array"));
+    let published = ["AUTH -> OK", "AUTH -> OK", "!PUBLISH news:# -> integer", "!message news:#"];
+    assert_eq!(python(REDIS_SUBSCRIBER), published);
 }
 
 const HTTP_SERVER: &str = r#"
