@@ -7,7 +7,7 @@ use crate::kafka::TopicNames;
 use crate::multiplexed::Multiplexed;
 use crate::protocol::{Ids, Match, Protocol, Stop};
 use crate::values::first;
-use crate::{amqp, http, http2, kafka, mysql, postgres, redis, tls};
+use crate::{amqp, http, http2, kafka, mongodb, mysql, nats, postgres, redis, tls};
 
 /// The number of bytes after which every detector has decided.
 const DETECTION_BYTES: usize = 32;
@@ -37,6 +37,16 @@ const DETECTORS: [Detector; 9] = [
         side: Side::Server,
         detect: http2::detect_settings,
         start: start::<Multiplexed<http2::Http2>>,
+    },
+];
+
+/// Further rows, for the protocols whose calls were bursts in earlier versions.
+const LATER_DETECTORS: [Detector; 2] = [
+    Detector { side: Side::Server, detect: nats::detect, start: start::<nats::Nats> },
+    Detector {
+        side: Side::Client,
+        detect: mongodb::detect,
+        start: start::<Multiplexed<mongodb::Mongodb>>,
     },
 ];
 
@@ -85,7 +95,10 @@ impl Decoder {
                     }
                     return (used + length, Some(event));
                 }
-                Err(Stop::Lost) => self.give_up(),
+                Err(Stop::Lost) => {
+                    self.protocol = Some(Box::<Bursts>::default());
+                    self.former.get_or_insert_with(FormerBursts::named_by_size);
+                }
                 Err(Stop::Tls(length)) => {
                     self.protocol = Some(Box::<tls::Tls>::default());
                     used += length;
@@ -111,9 +124,11 @@ impl Decoder {
     fn detect(&mut self, side: Side, bytes: &[u8]) {
         let (sender, earlier) = self.undecided.take().unwrap_or((side, Vec::new()));
         let seen = [&earlier, first(bytes, DETECTION_BYTES)].concat();
-        let rows = DETECTORS.iter().filter(|row| row.side == side && side == sender);
-        let find = |answer| rows.clone().find(|row| (row.detect)(&seen) == answer);
-        if let Some(row) = find(Match::Yes) {
+        let rows = DETECTORS.iter().chain(&LATER_DETECTORS).enumerate();
+        let rows = rows.filter(|(_, row)| row.side == side && side == sender);
+        let find = |answer| rows.clone().find(|(_, row)| (row.detect)(&seen) == answer);
+        if let Some((at, row)) = find(Match::Yes) {
+            self.former = (at >= DETECTORS.len()).then(FormerBursts::default);
             self.protocol = Some((row.start)(&self.topics));
             if self.feed(side, &earlier).1.is_some() {
                 // The decoder has failed already, and this unreported burst must get no reply.

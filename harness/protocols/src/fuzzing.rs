@@ -2,6 +2,7 @@
 
 use crate::decoder::Decoder;
 use crate::event::{Event, Side};
+use crate::former::FormerName;
 use crate::name::MAX_NAME;
 use crate::values::MAX_VALUES;
 
@@ -58,12 +59,16 @@ fn events(data: &[u8], size: usize) -> Vec<Event> {
     events
 }
 
-/// `event` without the values of a reply, which depend on what has arrived with an HTTP head.
+/// `event` without the values of a reply, which depend on what has arrived with an HTTP head,
+/// and without the name of a burst, which depends on its first piece.
 fn checked(mut event: Event, open: &mut Vec<u64>) -> Event {
     let (text, values) = match &mut event {
         Event::Request(request) => {
             assert!(open.last() < Some(&request.id));
             open.push(request.id);
+            if let FormerName::Burst(name) = &mut request.former {
+                *name = None;
+            }
             (&request.name, request.values.len())
         }
         Event::Reply(reply) => {

@@ -1,7 +1,7 @@
 //! Finds and names the calls in the bytes of a TCP connection.
 //!
 //! A [`Decoder`] does no I/O, and its memory is bounded. To add a protocol, implement the trait in
-//! `protocol.rs`, and add a row to the table in `decoder.rs`.
+//! `protocol.rs`, and add a row to `LATER_DETECTORS` in `decoder.rs`.
 
 mod amqp;
 mod bursts;
@@ -12,9 +12,11 @@ mod fuzzing;
 pub mod http;
 mod http2;
 mod kafka;
+mod mongodb;
 mod multiplexed;
 mod mysql;
 mod name;
+mod nats;
 mod postgres;
 mod protocol;
 mod redis;

@@ -13,7 +13,12 @@ const HEARTBEAT: u8 = 24;
 
 /// Recognizes a handshake record.
 pub(crate) fn detect(bytes: &[u8]) -> Match {
-    match_prefix(bytes, &[HANDSHAKE, 3])
+    match bytes {
+        // A MongoDB message of 790 bytes starts alike.
+        [HANDSHAKE, 3, 0, 0, ..] => Match::No,
+        [HANDSHAKE, 3] | [HANDSHAKE, 3, 0] => Match::Undecided,
+        _ => match_prefix(bytes, &[HANDSHAKE, 3]),
+    }
 }
 
 /// The decoder of a TLS connection.

@@ -1,16 +1,18 @@
 //! The events do not depend on how a stream is divided, and are well-formed for any stream.
 
-use danso_protocols::{Decoder, Event};
+use danso_protocols::{Decoder, Event, FormerName};
 use proptest::prelude::*;
 
 /// Connections of the drivers in `tests/real`.
-const RECORDED: [&str; 6] = [
+const RECORDED: [&str; 8] = [
     "mysql",
     "mysql-prepared",
     "mariadb-prepared",
     "kafka-metadata",
     "kafka-produce",
     "kafka-fetch",
+    "nats",
+    "mongodb",
 ];
 
 fn seed(name: impl std::fmt::Display) -> Vec<u8> {
@@ -34,6 +36,12 @@ fn events(seed: &[u8], sizes: &[usize]) -> Vec<Event> {
             // The values of an HTTP reply are those that have arrived with its head.
             if let (Some(Event::Reply(reply)), b'P') = (&mut event, seed[0]) {
                 reply.values.clear();
+            }
+            // The name of a burst depends on its first piece.
+            if let Some(Event::Request(request)) = &mut event
+                && let FormerName::Burst(name) = &mut request.former
+            {
+                *name = None;
             }
             events.extend(event.filter(|_| !decoder.is_opaque()));
         }

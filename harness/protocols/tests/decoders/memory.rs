@@ -7,7 +7,7 @@ use crate::postgres::{logged_in, parse};
 use crate::redis::commands;
 use crate::talk::Talk;
 use crate::{amqp, http2};
-use crate::{kafka, mysql};
+use crate::{kafka, mongodb, mysql, nats};
 
 const LIMIT: isize = 64 << 10;
 const GIGABYTE: usize = 1 << 30;
@@ -42,11 +42,16 @@ fn a_huge_body_is_skipped() {
     let piece = vec![b'a'; 1 << 20];
     let http = format!("PUT / HTTP/1.1\r\nContent-Length: {}\r\n\r\n", GIGABYTE + 2);
     let redis = format!("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n${GIGABYTE}\r\n");
+    let publish = format!("PUB a {GIGABYTE}\r\n");
+    let insert =
+        b"\x29\0\0\x40\0\0\0\0\0\0\0\0\xdd\x07\0\0\0\0\0\0\0\x14\0\0\x40\x02insert\0\x02\0\0\0a\0";
     let produce = [0, GIGABYTE + 2].map(|length| kafka::produce_head(1, "a", length)).concat();
     for (mut talk, start, name) in [
         (Talk::default(), http.as_bytes(), "0! PUT /"),
         (Talk::default(), redis.as_bytes(), "0! SET k"),
         (Talk::default(), &produce, "1! Produce a"),
+        (nats::greeted(), publish.as_bytes(), "0! PUB a"),
+        (mongodb::connected(), insert, "1! insert a"),
         (logged_in(), b"Q\x40\0\0\x0eCALL f('", "0! CALL f …"),
     ] {
         let before = USED.get();
@@ -152,4 +157,13 @@ fn deliveries_beyond_the_limit_are_named_but_not_remembered() {
         assert_eq!(talk.server(amqp::deliver("c", n + 1)), [format!("{n}! basic.deliver a")]);
     }
     assert_eq!(USED.get(), before);
+}
+
+#[test]
+fn unanswered_messages_of_nats_are_forgotten() {
+    let (mut talk, before) = (nats::greeted(), USED.get());
+    for n in 0..5_000 {
+        talk.client(format!("PUB a _INBOX.{n} 0\r\n\r\n"));
+    }
+    assert!(!talk.decoder.is_opaque() && USED.get() - before < LIMIT);
 }

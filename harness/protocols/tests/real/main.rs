@@ -3,7 +3,9 @@
 mod amqp;
 mod http2;
 mod kafka;
+mod mongodb;
 mod mysql;
+mod nats;
 
 use std::collections::BTreeMap;
 use std::io::{Read, Write};

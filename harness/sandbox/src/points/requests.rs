@@ -7,7 +7,7 @@ use std::path::Path;
 use std::sync::{Arc, Mutex};
 use std::time::Instant;
 
-use danso_protocols::{Event, Reply, Request};
+use danso_protocols::{Event, FormerName, Reply, Request};
 use danso_vocab::point::{Effects, LoggedCall, Message, PEER, Point, PointRow};
 use danso_vocab::{NodeId, Time};
 
@@ -167,7 +167,12 @@ impl CallObserver for Requests {
     fn message(&mut self, route: Route, event: Event, hold: &dyn Fn() -> HeldMessage) -> Decision {
         let mut state = lock(&self.0);
         // The bursts of a replication protocol have no useful names, and `send` points cover them.
-        if route.is_opaque && state.roles.get(&route.from) == state.roles.get(&route.to) {
+        // They also cover replication in the protocols that were bursts in earlier versions.
+        let was_burst =
+            matches!(event, Event::Request(Request { former: FormerName::Burst(_), .. }));
+        if (route.is_opaque || was_burst)
+            && state.roles.get(&route.from) == state.roles.get(&route.to)
+        {
             return Decision::Ignore;
         }
         let is_held = match event {

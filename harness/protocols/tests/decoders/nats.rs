@@ -1,0 +1,48 @@
+//! NATS.
+
+use danso_protocols::FormerName;
+
+use crate::talk::{NONE, Talk};
+
+pub(crate) fn greeted() -> Talk {
+    let mut talk = Talk::default();
+    assert_eq!(talk.server("INFO {}\r\n"), NONE);
+    talk
+}
+
+#[test]
+fn a_login_has_no_values_and_pings_are_not_calls() {
+    let mut talk = greeted();
+    assert_eq!(talk.client("CONNECT {\"pass\":\"hunter\"}\r\nPING\r\n"), ["0 CONNECT"]);
+    assert_eq!((&*talk.values, &talk.former), ("", &FormerName::Burst(None)));
+    assert_eq!(talk.server("PONG\r\nPING\r\nPONG\r\n"), ["0 ok"]);
+}
+
+#[test]
+fn a_message_to_the_reply_subject_is_the_reply() {
+    let mut talk = greeted();
+    let sent = "HPUB pay.17 _INBOX.a 22 26\r\nNATS/1.0\r\nA:hunter\r\n\r\nop-7\r\n";
+    assert_eq!(talk.client(sent), ["0! PUB pay.#"]);
+    assert_eq!(talk.values, "pay.17 op-7");
+    assert_eq!(talk.server("HMSG _INBOX.a 1 16 16\r\nNATS/1.0 100\r\n\r\n\r\n"), NONE);
+    assert_eq!(talk.server("MSG jobs 2 done.1 0\r\n\r\n"), ["1! MSG jobs"]);
+    assert_eq!(talk.server("MSG _INBOX.a 1 0\r\n\r\n".repeat(2)), ["0 reply", "2! MSG #"]);
+    assert_eq!(talk.client("PUB done.1 4\r\n+WPI\r\n"), ["3! PUB done.#"]);
+    assert_eq!(talk.client("pub\tdone.1  4\r\n+ACK\r\n"), ["1 reply"]);
+}
+
+#[test]
+fn the_first_call_of_a_turn_has_the_former_name() {
+    let mut talk = greeted();
+    for former in [Some("PUB events new".to_owned()), None] {
+        talk.client("PUB events 3\r\nnew\r\n");
+        assert_eq!(talk.former, FormerName::Burst(former));
+    }
+}
+
+#[test]
+fn tls_and_malformed_lines_lead_to_bursts() {
+    for sent in ["\x16\x03\x01\0\x04abcd", "HPUB a 2 1\r\n", "RMSG a b 0\r\n"] {
+        assert_eq!(greeted().client(sent), ["0! up to 16 bytes"]);
+    }
+}
