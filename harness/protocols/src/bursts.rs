@@ -33,7 +33,12 @@ impl Turns {
             }
             Side::Server => {
                 let (id, status) = (self.open.take()?, "reply".to_owned());
-                Some(Event::Reply(Reply { id, status, is_idle: false, values: values.to_vec() }))
+                Some(Event::Reply(Reply {
+                    id,
+                    status,
+                    values: values.to_vec(),
+                    ..Reply::default()
+                }))
             }
         }
     }

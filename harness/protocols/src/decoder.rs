@@ -89,9 +89,8 @@ impl Decoder {
             match protocol.step(side, &bytes[used..], &mut self.ids) {
                 Ok((length, None)) => used += length,
                 Ok((length, Some(mut event))) => {
-                    if let (Event::Request(request), Some(former)) = (&mut event, &mut self.former)
-                    {
-                        request.former = former.take();
+                    if let Some(former) = &mut self.former {
+                        former.label(&mut event);
                     }
                     return (used + length, Some(event));
                 }

@@ -62,6 +62,9 @@ pub struct Reply {
     pub status: String,
     /// Whether a request that can have an effect had none, such as a pop from an empty list.
     pub is_idle: bool,
+    /// Its name if earlier versions took it for a request, as they did with all that a client of
+    /// NATS sends. It must not be stored or shown.
+    pub former_request: Option<String>,
     /// As [`Request::values`].
     pub values: Vec<u8>,
 }

@@ -2,7 +2,7 @@
 //!
 //! The rules for bursts in this file are those of earlier versions, and must not change.
 
-use crate::event::Side;
+use crate::event::{Event, Side};
 use crate::values::{MAX_VALUES, first};
 
 /// The number of words in a name.
@@ -31,7 +31,7 @@ pub(crate) struct FormerBursts {
     hides_words: bool,
     /// Whether the client has sent the latest data.
     is_asking: bool,
-    /// The name of its latest turn, until a request has taken it.
+    /// The name of its latest turn, until an event has taken it.
     name: Option<String>,
 }
 
@@ -53,9 +53,13 @@ impl FormerBursts {
         }
     }
 
-    /// The former name of the request that the latest data has completed.
-    pub(crate) fn take(&mut self) -> FormerName {
-        FormerName::Burst(self.name.take_if(|_| self.is_asking))
+    /// Gives its former name to the event that the latest data has completed.
+    pub(crate) fn label(&mut self, event: &mut Event) {
+        let name = self.name.take_if(|_| self.is_asking);
+        match event {
+            Event::Request(request) => request.former = FormerName::Burst(name),
+            Event::Reply(reply) => reply.former_request = name,
+        }
     }
 }
 

@@ -73,6 +73,7 @@ fn checked(mut event: Event, open: &mut Vec<u64>) -> Event {
         }
         Event::Reply(reply) => {
             assert!(open.contains(&reply.id));
+            reply.former_request = None;
             open.retain(|id| *id != reply.id);
             (&reply.status, std::mem::take(&mut reply.values).len())
         }

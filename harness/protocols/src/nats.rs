@@ -63,7 +63,13 @@ impl Nats {
         {
             let status = code.map_or_else(|| "reply".to_owned(), |code| code.to_string());
             let values = operation.payload.clone();
-            return Some(Event::Reply(Reply { id, status, is_idle: code.is_some(), values }));
+            return Some(Event::Reply(Reply {
+                id,
+                status,
+                is_idle: code.is_some(),
+                values,
+                ..Reply::default()
+            }));
         }
         let id = ids.next();
         if let Some(subject) = &operation.reply_to {

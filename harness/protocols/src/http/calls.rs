@@ -106,7 +106,7 @@ impl Http {
         }
         let status = status(&text).ok_or(Stop::Lost)?;
         let values = body_at_hand(head, &bytes[span.length..]).to_vec();
-        Ok((span.length, Some(Event::Reply(Reply { id, status, is_idle: false, values }))))
+        Ok((span.length, Some(Event::Reply(Reply { id, status, values, ..Reply::default() }))))
     }
 }
 

@@ -112,12 +112,17 @@ impl Rpc {
         if let Some(values) = complete {
             values::push(&mut self.values, &values);
             if let Some(id) = self.further.take() {
-                events.reply(Reply { id, status: "message".to_owned(), is_idle: false, values });
+                events.reply(Reply {
+                    id,
+                    status: "message".to_owned(),
+                    values,
+                    ..Reply::default()
+                });
             }
         }
         for id in self.waiting().into_iter().flatten().filter(|_| is_last) {
             let values = std::mem::take(&mut self.values);
-            events.reply(Reply { id, status: self.status(), is_idle: false, values });
+            events.reply(Reply { id, status: self.status(), values, ..Reply::default() });
         }
     }
 

@@ -95,5 +95,5 @@ pub(super) fn reply(id: u64, kind: Kind, has_effect: bool, body: Document<'_>) -
     if kind == Kind::Data {
         push_values(&mut values, body);
     }
-    Reply { id, status, is_idle, values }
+    Reply { id, status, is_idle, values, ..Reply::default() }
 }

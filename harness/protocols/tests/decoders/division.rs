@@ -1,6 +1,6 @@
 //! The events do not depend on how a stream is divided, and are well-formed for any stream.
 
-use danso_protocols::{Decoder, Event, FormerName};
+use danso_protocols::{Decoder, Event, FormerName, Reply, Request};
 use proptest::prelude::*;
 
 /// Connections of the drivers in `tests/real`.
@@ -38,10 +38,12 @@ fn events(seed: &[u8], sizes: &[usize]) -> Vec<Event> {
                 reply.values.clear();
             }
             // The name of a burst depends on its first piece.
-            if let Some(Event::Request(request)) = &mut event
-                && let FormerName::Burst(name) = &mut request.former
-            {
-                *name = None;
+            match &mut event {
+                Some(
+                    Event::Request(Request { former: FormerName::Burst(name), .. })
+                    | Event::Reply(Reply { former_request: name, .. }),
+                ) => *name = None,
+                Some(Event::Request(_)) | None => {}
             }
             events.extend(event.filter(|_| !decoder.is_opaque()));
         }

@@ -73,7 +73,13 @@ impl Requests {
         base: Instant,
         log: &Path,
     ) -> io::Result<Requests> {
-        let requests = Requests(Arc::new(Mutex::new(State {
+        let requests = Requests::new(roles, base, Some(CallLog::create(log)?));
+        network.observe_calls(Box::new(requests.clone())).map_err(io::Error::other)?;
+        Ok(requests)
+    }
+
+    fn new(roles: BTreeMap<NodeId, String>, base: Instant, log: Option<CallLog>) -> Requests {
+        Requests(Arc::new(Mutex::new(State {
             base,
             roles,
             serving: BTreeSet::new(),
@@ -86,10 +92,8 @@ impl Requests {
             pending: BTreeMap::new(),
             last_calls: BTreeMap::new(),
             transactions: BTreeMap::new(),
-            log: Some(CallLog::create(log)?),
-        })));
-        network.observe_calls(Box::new(requests.clone())).map_err(io::Error::other)?;
-        Ok(requests)
+            log,
+        })))
     }
 
     /// Notes that a client has invoked an operation.
@@ -177,7 +181,11 @@ impl CallObserver for Requests {
         }
         let is_held = match event {
             Event::Request(request) => state.request(route, request, hold),
-            Event::Reply(reply) => state.reply(route, reply, hold),
+            Event::Reply(mut reply) => {
+                let former = state.former_request(route, &mut reply);
+                state.reply(route, reply, hold)
+                    || former.is_some_and(|request| state.request(route, request, hold))
+            }
         };
         if is_held { Decision::Hold } else { Decision::Pass }
     }
@@ -210,14 +218,31 @@ fn without_secrets(text: String) -> String {
 }
 
 impl State {
+    fn point(&self, route: Route, name: String) -> Point {
+        let role = |node| self.roles.get(&node).map_or(PEER, String::as_str);
+        let name = without_secrets(self.operations.without_keys(name));
+        Point::request(role(route.from), role(route.to), &name)
+    }
+
+    /// The request that earlier versions took this reply for, if an arm waits for that.
+    fn former_request(&self, route: Route, reply: &mut Reply) -> Option<Request> {
+        let former = reply.former_request.take()?;
+        let point = self.point(route, former.clone());
+        self.arms.iter().any(|armed| armed.arm.point.matches(&point)).then(|| Request {
+            // No reply has this id.
+            id: u64::MAX,
+            name: "reply".to_owned(),
+            former: FormerName::Other(former),
+            has_effect: true,
+            transaction: None,
+            values: reply.values.clone(),
+        })
+    }
+
     /// Returns whether it is held.
     fn request(&mut self, route: Route, request: Request, hold: &dyn Fn() -> HeldMessage) -> bool {
         let Request { id, name, former, has_effect, transaction, values } = request;
-        let role = |node| self.roles.get(&node).map_or(PEER, String::as_str);
-        let names = CallNames::new(name, former, |name| {
-            let name = without_secrets(self.operations.without_keys(name));
-            Point::request(role(route.from), role(route.to), &name)
-        });
+        let names = CallNames::new(name, former, |name| self.point(route, name));
         let during_start = !self.serving.contains(&route.from);
         let point = self.table.point(&names.current, during_start);
         let mut call =
@@ -322,5 +347,46 @@ impl State {
         if let Some(log) = &mut self.log {
             log.add(call);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use danso_protocols::{Decoder, Side};
+
+    use super::super::arm::{Arm, RequestFilter};
+    use super::*;
+
+    #[test]
+    fn arms_count_calls_by_former_names_and_beyond_the_limit_of_names() {
+        let [app, bus] = [1, 2].map(NodeId);
+        let roles = BTreeMap::from([(app, "app".to_owned()), (bus, "bus".to_owned())]);
+        let mut requests = Requests::new(roles, Instant::now(), None);
+        let arms =
+            ["app -> bus PUB done ACK", "app -> bus PUB last", "bus -> app MSG*", "* -> * *"];
+        let arms = arms.map(|point| {
+            let (point, nodes) = (point.parse().unwrap(), vec![app, bus]);
+            let arm = Arm { point, nodes, nth: u64::MAX, preceded_by: None, first_start: None };
+            let armed = Arc::new(ArmState::new(arm, RequestFilter::default()));
+            requests.arm(Arc::clone(&armed));
+            armed
+        });
+        let many = (0..400).map(|n| format!("PUB {}x 0\r\n\r\n", "job.".repeat(n)));
+        let sent = format!("{}PUB last 0\r\n\r\n", String::from_iter(many));
+        let mut decoder = Decoder::default();
+        for (side, from, to, mut text) in [
+            (Side::Server, bus, app, "INFO {}\r\nMSG jobs 1 done 0\r\n\r\n"),
+            (Side::Client, app, bus, "PUB done 4\r\n+ACK\r\n"),
+            (Side::Client, app, bus, &sent),
+        ] {
+            while let (used, Some(event)) = decoder.feed(side, text.as_bytes()) {
+                text = &text[used..];
+                let route = Route { connection: 0, from, to, is_opaque: false };
+                requests.message(route, event, &|| unreachable!());
+            }
+        }
+        assert_eq!(arms.map(|armed| armed.count()), [1; 4]);
+        let shown = format!("{:?}", requests.rows());
+        assert!(!shown.contains("ACK") && !shown.contains("last"));
     }
 }
