@@ -41,9 +41,23 @@ fn with_plain_values<'a>(mut tokens: &[Token<'a>]) -> Vec<Token<'a>> {
         {
             tokens = rest;
         }
+        // Drivers write an array that has only NULLs as a string.
+        if token.is("]")
+            && let Some(start) = start_of_array(&out)
+        {
+            out.truncate(start);
+            (token.kind, token.text) = (Kind::Value, "?");
+        }
         out.push(token);
     }
     out
+}
+
+/// The position of `ARRAY`, if `tokens` end with `(ARRAY[` and values.
+fn start_of_array(tokens: &[Token<'_>]) -> Option<usize> {
+    let bracket = tokens.iter().rposition(|token| token.kind != Kind::Value && !token.is(","))?;
+    let [.., open, word, last] = &tokens[..=bracket] else { return None };
+    (open.is("(") && word.is("ARRAY") && last.is("[")).then(|| bracket - 1)
 }
 
 /// Leaves out each clause that equals the one before it.

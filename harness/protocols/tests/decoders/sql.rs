@@ -91,6 +91,9 @@ fn constants_and_sizes_of_batches_do_not_change_names() {
             assert_eq!(call(&format!("{start}{rows}{end}")), format!("! {start}{row}{end}"));
         }
     }
+    for array in ["ARRAY[1, NULL]", "'{NULL}'"] {
+        assert_eq!(call(&format!("SELECT unnest(({array})::int[])")), "SELECT unnest((?)::int[])");
+    }
     let distinct = "TABLE t WHERE a = ? OR b = ?::numeric(?)";
     assert_eq!(call(distinct), distinct);
 }
