@@ -350,6 +350,7 @@ pub static NEMESES: &[&Nemesis] = &[
     &message::LOSE_REQUEST,
     &message::LOSE_REPLY,
     &message::DELIVER_LATE,
+    &message::CLOSE_AFTER_REPLY,
     &damage::FLIP,
     &damage::TRUNCATE,
     &snapshot::SNAPSHOT_RESTORE,

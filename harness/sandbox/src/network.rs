@@ -41,7 +41,7 @@ use danso_vocab::NodeId;
 use tokio::runtime::Handle;
 
 pub use self::ability::{Ability, table, table_text};
-pub use self::calls::{CallObserver, Close, Decision, HeldMessage, Route};
+pub use self::calls::{CallObserver, Close, Decision, HeldMessage, Route, Sent};
 pub use self::choice::Choice;
 pub use self::connection::{ConnectionFilter, Endpoint, HeldConnection, ReleaseConnection};
 pub use self::policy::{Block, Chance, Delay, Distribution, Http, HttpFault, Policy};

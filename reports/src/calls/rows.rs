@@ -223,10 +223,12 @@ fn faulted(
             let remark = match fault.text("close") {
                 "fin" => "dropped, the connection is closed",
                 "none" => "dropped, the caller keeps waiting",
+                "half-open" => "dropped, the connection is half-open",
                 _ => "dropped, the caller is reset",
             };
             rows = vec![request.clone(), lost(reply.clone(), remark)];
         }
+        "close-after-reply" => rows = vec![request.clone(), mark(reply.clone(), "then the connection is closed")],
         "deliver-late" => {
             rows = vec![held(request.clone(), "the caller is reset, the request is kept")];
             rows.extend(call.delivered.map(|time| {

@@ -66,6 +66,23 @@ const AT_MESSAGES: &[Case] = &[
     },
 ];
 
+/// The caller sends again after 3 s.
+const AFTER_TIMEOUTS: &[Case] = &[
+    Case {
+        name: "impatient/late",
+        kind: "stall",
+        args: "message = 'reply', outlast = true,",
+        shows: |call| call.outcome == "replied" && call.ended >= Some(call.sent + 3.0),
+    },
+    Case {
+        name: "impatient/rebooted",
+        kind: "lose-reply",
+        args: "close = 'half-open',",
+        shows: |call| call.outcome == "reset" && call.ended >= Some(call.sent + 3.0),
+    },
+    Case { name: "idle", kind: "close-after-reply", args: "", shows: |call| call.outcome == "replied, closed" },
+];
+
 const KILLS: &[Case] = &[
     Case {
         name: "caller/before",
@@ -95,7 +112,7 @@ const KILLS: &[Case] = &[
 
 /// The faults whose effect this module verifies from inside the nodes.
 pub(crate) fn kinds() -> impl Iterator<Item = &'static str> {
-    AT_MESSAGES.iter().chain(KILLS).map(|case| case.kind)
+    AT_MESSAGES.iter().chain(AFTER_TIMEOUTS).chain(KILLS).map(|case| case.kind)
 }
 
 /// Whether runs on this machine use the network `switch`, which sees calls.
@@ -214,6 +231,11 @@ fn lost_held_and_late_messages_show_inside_the_nodes() {
 }
 
 #[test]
+fn outlasted_timeouts_and_half_open_connections_show_inside_the_nodes() {
+    observe(AFTER_TIMEOUTS);
+}
+
+#[test]
 fn a_kill_of_either_end_drops_the_held_message() {
     observe(KILLS);
 }
@@ -301,6 +323,7 @@ fn mistakes_name_their_line_and_their_fix() {
         ("stall", "point = 'caller -> callee *', message = 'answer'", "request, reply"),
         ("stall", "point = 'fsync log', message = 'reply'", "only to calls between services"),
         ("kill", "point = 'fsync log', once-per-op = true", "only to calls between services"),
+        ("stall", "point = 'fsync log', outlast = true", "only to calls between services"),
         ("kill", "message = 'reply'", "needs a point"),
         ("kill", "point = '* -> * *', preceded-by = 'fsync log'", "only to system calls"),
         ("kill", "point = '* -> * *', first-start = '*'", "point on a file"),

@@ -17,6 +17,7 @@ use super::active::{Active, Effect, inject};
 use super::args::Args;
 use super::choices::Choices;
 use super::lifecycle::restart_crashed;
+use super::message::{reaction, sent_by_caller};
 use super::outage::run_blocking;
 use super::storage::{DROP_PAGES, ERRNO, errno};
 use super::{Arg, ArgKind, Nemesis, select::CALLERS};
@@ -41,6 +42,14 @@ const SHORT: Arg = Arg::new(
 .default("false")
 .example("true");
 
+const OUTLAST: Arg = Arg::new(
+    "outlast",
+    ArgKind::Boolean,
+    "at a call between services: after `for`, holds the message until its caller reacts, at most 10 s longer",
+)
+.default("false")
+.example("true");
+
 /// A call that takes long.
 pub(super) static STALL: Nemesis = Nemesis {
     needs: point_needs,
@@ -48,20 +57,32 @@ pub(super) static STALL: Nemesis = Nemesis {
     ..Nemesis::new(
         "stall",
         "holds the thread that reaches a point while the others continue, then lets it make its call",
-        &[CALLERS],
+        &[CALLERS, OUTLAST],
         |args| {
-            let hit = args.hit.take();
+            let (outlasts, hit) = (args.option(OUTLAST.name, false)?, args.hit.take());
+            let point = args.args.get(point::ARG).and_then(|it| it.str()?.parse::<Point>().ok());
+            if outlasts && point.is_some_and(|point| !point.is_request()) {
+                return Err("outlast applies only to calls between services".to_owned());
+            }
             inject(async move |cluster: Arc<Cluster>, _| {
                 let (hit, since) = (hit.ok_or(NO_POINT)?, Instant::now());
                 let node = hit.node;
                 let request = cluster.points.requests().zip(hit.request());
                 let contention = request.map(|(requests, held)| requests.contend(held));
+                let awaited = request.filter(|_| outlasts).map(|(requests, held)| (requests.clone(), sent_by_caller(held).position()));
                 Ok(Active::new(vec![node], Value::Nil, async move {
                     drop(contention);
+                    let caller = match awaited.zip(hit.request()) {
+                        Some(((requests, first), held)) => match reaction(&requests, held, first).await {
+                            true => ", when its caller had reacted",
+                            false => ", while its caller still waited",
+                        },
+                        None => "",
+                    };
                     let long = human(since.elapsed());
                     // The call was held in both cases.
                     let words = match hit.resume() {
-                        true => format!("the call continued after {long}"),
+                        true => format!("the call continued after {long}{caller}"),
                         false => format!("{node} ended before the call continued"),
                     };
                     Ok(Effect { observed: true, words })

@@ -1,11 +1,11 @@
-//! Faults of a message of a call between services: `lose-request`, `lose-reply` and `deliver-late`.
-//! Each does only what a connection that breaks can do.
+//! Faults of a message of a call between services: `lose-request`, `lose-reply`, `deliver-late` and
+//! `close-after-reply`. Each does only what a connection that breaks can do.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use danso_sandbox::network::{Ability, Close};
+use danso_sandbox::network::{Ability, Close, Sent};
 use danso_sandbox::points::{HeldRequest, Requests};
 use danso_vocab::Value;
 use danso_vocab::point::Message;
@@ -20,13 +20,16 @@ use crate::target::need::Need;
 
 /// How long a late request waits for its operation to complete, and then for its reply.
 const LATE_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long a message is held for its caller to react, and then for the caller's next call.
+const REACTION_TIMEOUT: Duration = Duration::from_secs(10);
+const AFTER_REACTION: Duration = Duration::from_millis(300);
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
-const CLOSES: [&str; 3] = ["reset", "fin", "none"];
+const CLOSES: [&str; 4] = ["reset", "fin", "none", "half-open"];
 const CLOSE: Arg = Arg::new(
     "close",
     ArgKind::Word(&CLOSES),
-    "how the caller's connection ends: by an RST, by a FIN, or not before the fault heals",
+    "how the caller's connection ends: by an RST, by a FIN, by an RST when the fault heals, or only when it sends again after that",
 )
 .default(r#""reset""#)
 .example(r#""fin""#);
@@ -67,19 +70,37 @@ pub(super) static LOSE_REPLY: Nemesis = nemesis(
     "drops the reply to a call between services, and ends the connection",
     &[CALLERS, CLOSE],
     |args| {
-        let (close, how) = match args.word(CLOSE.name, &CLOSES, |_| CLOSES[0])? {
-            "fin" => (Some(Close::Fin), "got a FIN"),
-            "none" => (None, "got nothing until it was reset"),
-            _ => (Some(Close::Reset), "was reset"),
+        let (close, is_silent, how) = match args.word(CLOSE.name, &CLOSES, |_| CLOSES[0])? {
+            "fin" => (Close::Fin, false, "got a FIN"),
+            "none" => (Close::Reset, true, "got nothing until it was reset"),
+            "half-open" => (Close::HalfOpen, true, "was left with a half-open connection"),
+            _ => (Close::Reset, false, "was reset"),
         };
         at_request(args, move |_, held| {
-            close.into_iter().for_each(|close| held.segments.cut(close));
+            if !is_silent {
+                held.segments.cut(close);
+            } else if close == Close::HalfOpen {
+                held.segments.reset_sender();
+            }
             move |held: HeldRequest| async move {
-                if close.is_none() {
-                    held.segments.cut(Close::Reset);
+                if is_silent {
+                    held.segments.cut(close);
                 }
                 format!("the reply was dropped, and the caller {how}")
             }
+        })
+    },
+);
+
+/// A connection that ends between two calls, as after a failover or an idle timeout.
+pub(super) static CLOSE_AFTER_REPLY: Nemesis = nemesis(
+    "close-after-reply",
+    "delivers the reply to a call between services, and then ends the connection",
+    &[CALLERS],
+    |args| {
+        at_request(args, |_, held| {
+            held.segments.resume_and_close();
+            |_| async { "the caller got the reply, and then a FIN".to_owned() }
         })
     },
 );
@@ -94,11 +115,11 @@ pub(super) static DELIVER_LATE: Nemesis = nemesis(
             let (contention, since) = (requests.contend(held), Instant::now());
             held.segments.reset_sender();
             move |held: HeldRequest| async move {
-                wait_while(|| requests.has_open_operation(&held)).await;
+                wait_while(LATE_TIMEOUT, || requests.has_open_operation(&held)).await;
                 let long = human(since.elapsed());
                 held.segments.resume();
                 drop(contention);
-                let has_ended = wait_while(|| requests.is_pending(&held)).await;
+                let has_ended = wait_while(LATE_TIMEOUT, || requests.is_pending(&held)).await;
                 held.segments.cut(Close::Reset);
                 let rest = if has_ended { "" } else { ", but not answered" };
                 format!("the caller was reset, and the request was delivered {long} later{rest}")
@@ -110,7 +131,7 @@ pub(super) static DELIVER_LATE: Nemesis = nemesis(
 /// The length of a fault that acts at once, unless its arguments have one.
 pub(super) fn default_length(kind: &str, args: &BTreeMap<String, Value>) -> Option<Duration> {
     let is_silent = args.get(CLOSE.name).and_then(Value::str) == Some("none");
-    let acts_at_once = kind == LOSE_REQUEST.kind || kind == LOSE_REPLY.kind && !is_silent;
+    let acts_at_once = [LOSE_REQUEST.kind, CLOSE_AFTER_REPLY.kind].contains(&kind) || kind == LOSE_REPLY.kind && !is_silent;
     (acts_at_once && !args.contains_key("for")).then_some(Duration::from_millis(1))
 }
 
@@ -134,9 +155,28 @@ where
     })
 }
 
+/// What the caller has sent on the connection of this call.
+pub(super) fn sent_by_caller(held: &HeldRequest) -> &Sent {
+    held.segments.sent()[usize::from(held.message == Message::Reply)]
+}
+
+/// Waits until the caller closes the connection or sends again, or its operation ends. `first` is
+/// its position when the hold began. Returns whether it has reacted.
+pub(super) async fn reaction(requests: &Requests, held: &HeldRequest, first: u32) -> bool {
+    let sent = sent_by_caller(held);
+    // On a connection that several calls share, more data is no reaction.
+    let (is_shared, was_open) = (sent.position() != first, requests.has_open_operation(held));
+    let is_waiting = || {
+        !sent.has_closed() && (is_shared || sent.position() == first) && (!was_open || requests.has_open_operation(held))
+    };
+    let has_reacted = wait_while(REACTION_TIMEOUT, is_waiting).await;
+    sleep(AFTER_REACTION).await;
+    has_reacted
+}
+
 /// Returns whether the condition has ended in time.
-async fn wait_while(condition: impl Fn() -> bool) -> bool {
-    let end = Instant::now() + LATE_TIMEOUT;
+async fn wait_while(limit: Duration, condition: impl Fn() -> bool) -> bool {
+    let end = Instant::now() + limit;
     while condition() && Instant::now() < end {
         sleep(POLL_INTERVAL).await;
     }
@@ -147,7 +187,7 @@ impl Nemesis {
     /// The message that it affects, if it is one of these faults.
     pub fn message(&self) -> Option<Message> {
         match self.kind {
-            kind if kind == LOSE_REPLY.kind => Some(Message::Reply),
+            kind if [LOSE_REPLY.kind, CLOSE_AFTER_REPLY.kind].contains(&kind) => Some(Message::Reply),
             kind => {
                 [LOSE_REQUEST.kind, DELIVER_LATE.kind].contains(&kind).then_some(Message::Request)
             }

@@ -2,6 +2,7 @@
 
 use std::fmt;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 
 use danso_protocols::{Event, Side};
 use danso_vocab::NodeId;
@@ -49,12 +50,16 @@ pub enum Close {
     Reset,
     /// By a FIN, as if its peer had closed the connection.
     Fin,
+    /// Only by the RST that answers its next segment, as if the host of its peer had rebooted.
+    HalfOpen,
 }
 
 /// What happens to a held message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Order {
     Resume,
+    /// It continues, directly followed by a FIN, and its sender is reset.
+    ResumeAndClose,
     /// It is dropped, and its sender is reset.
     Cut(Close),
     /// Its sender is reset. The receiver does not notice that, and nothing reaches the sender again.
@@ -74,16 +79,49 @@ pub(super) struct Ticket {
 /// Passes an order to the forwarding thread.
 pub(super) type Orders = Arc<dyn Fn(Ticket, Order) + Send + Sync>;
 
+/// What an end of a connection has sent, whether or not that has passed.
+#[derive(Debug, Default)]
+pub struct Sent {
+    /// The sequence number after its last byte.
+    pub(super) next: AtomicU32,
+    pub(super) has_closed: AtomicBool,
+}
+
+impl Sent {
+    /// A number that changes with new data, and not with retransmissions.
+    pub fn position(&self) -> u32 {
+        self.next.load(Ordering::Relaxed)
+    }
+
+    /// Whether it includes a FIN or an RST.
+    pub fn has_closed(&self) -> bool {
+        self.has_closed.load(Ordering::Relaxed)
+    }
+}
+
 /// A message that has not reached its receiver. It continues when this is dropped.
 pub struct HeldMessage {
     pub(super) ticket: Ticket,
     pub(super) orders: Orders,
+    /// By the client and by the server.
+    pub(super) sent: Arc<[Sent; 2]>,
 }
 
 impl HeldMessage {
+    /// What its sender and its receiver have sent on its connection.
+    pub fn sent(&self) -> [&Sent; 2] {
+        let sender = self.ticket.side as usize;
+        [&self.sent[sender], &self.sent[1 - sender]]
+    }
+
     /// Lets it continue, unless it was dropped.
     pub fn resume(&self) {
         (self.orders)(self.ticket, Order::Resume);
+    }
+
+    /// Lets it continue, and ends the connection before its receiver can send anything.
+    pub fn resume_and_close(&self) {
+        (self.orders)(self.ticket, Order::ResumeAndClose);
     }
 
     /// Ends the connection, and drops the message if it is still held.

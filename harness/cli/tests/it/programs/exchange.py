@@ -4,10 +4,12 @@ usage: exchange.py callee IP PORT
        exchange.py caller IP PORT CALLEE_IP NAME...
 
 For each operation, the caller makes one call for each name, on a new connection, until one fails.
+Calls named `impatient/…` send a blank line after 3 s without a reply.
 """
 
 import json
 import os
+import select
 import socket
 import sys
 import time
@@ -32,7 +34,11 @@ def call(name, op):
         log("sent", name, op)
         try:
             connection.sendall(f"{head}Content-Length: {len(body)}\r\n\r\n{body}".encode())
+            if name.startswith("impatient/") and not select.select([connection], [], [], 3)[0]:
+                connection.sendall(b"\r\n")
             outcome = "replied" if connection.recv(4096) else "closed"
+            if name == "idle" and select.select([connection], [], [], 0.3)[0] and not connection.recv(1):
+                outcome += ", closed"
         except ConnectionResetError:
             outcome = "reset"
         except TimeoutError:

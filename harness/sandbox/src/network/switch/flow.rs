@@ -4,12 +4,15 @@
 //! connection. No byte is forged, and none passes after one that is held or dropped. A flow uses
 //! neither descriptors nor the clock.
 
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
 use danso_protocols::{Decoder, Side, TopicNames};
 use danso_vocab::NodeId;
 
 use super::packet::{ACK, FIN, Layout, RST, SYN, long};
 use super::{reply, segment};
-use crate::network::calls::{Order, Orders, Ticket};
+use crate::network::calls::{Order, Orders, Sent, Ticket};
 use crate::network::{CallObserver, Close, Decision, HeldMessage, Route};
 
 /// The most bytes that wait in one direction. The sender retransmits those beyond it.
@@ -62,6 +65,7 @@ pub(super) struct Flow {
     pub(super) number: u64,
     /// The client and the server.
     ends: [End; 2],
+    sent: Arc<[Sent; 2]>,
     decoder: Option<Decoder>,
     holds: u64,
     is_reset: bool,
@@ -94,7 +98,7 @@ impl Flow {
             held: None,
             closed: None,
         });
-        Flow { key, number, ends, decoder: Some(Decoder::new(topics)), holds: 0, is_reset: false }
+        Flow { key, number, ends, sent: Arc::default(), decoder: Some(Decoder::new(topics)), holds: 0, is_reset: false }
     }
 
     /// The side that sends from this port of the switch.
@@ -123,7 +127,7 @@ impl Flow {
         let end = &mut self.ends[side as usize];
         if let Some(close) = end.closed {
             // The forged end may have been lost. After a FIN, only more data causes a reset.
-            if close == Close::Reset || !is_only_ack {
+            if close != Close::Fin || !is_only_ack {
                 let answer = reply::reset(frame, context.offset, layout);
                 answer.into_iter().for_each(|answer| self.send(other(side), answer, context));
             }
@@ -134,6 +138,13 @@ impl Flow {
             (end.decoded, end.passed) = (sequence.wrapping_add(1), sequence.wrapping_add(1));
         }
         let next = sequence.wrapping_add(layout.length() as u32 + u32::from(flags & FIN != 0));
+        let sent = &self.sent[side as usize];
+        if flags & SYN != 0 || is_after(next, sent.position()) {
+            sent.next.store(next, Ordering::Relaxed);
+        }
+        if flags & (FIN | RST) != 0 {
+            sent.has_closed.store(true, Ordering::Relaxed);
+        }
         if let Some(held) = end.held.as_mut().filter(|_| !is_only_ack) {
             let is_new = is_after(next, held.next) || flags & RST != 0;
             if is_new && !is_after(sequence, held.next) && held.bytes < MAX_HELD_BYTES {
@@ -185,7 +196,7 @@ impl Flow {
             let Some(event) = event else { continue };
             let route = Route { connection, from: end.node, to, is_opaque: decoder.is_opaque() };
             let ticket = Ticket { key: self.key, connection, side, hold: self.holds + 1 };
-            let hold = || HeldMessage { ticket, orders: context.orders.clone() };
+            let hold = || HeldMessage { ticket, orders: context.orders.clone(), sent: self.sent.clone() };
             match context.observer.message(route, event, &hold) {
                 Decision::Pass => {}
                 Decision::Hold => {
@@ -220,6 +231,12 @@ impl Flow {
                 }
                 self.ends[side as usize].closed = closed;
             }
+            Order::ResumeAndClose => {
+                // No later message may be held, since it would be dropped.
+                self.decoder = None;
+                self.apply(ticket, Order::Resume, context);
+                self.apply(ticket, Order::Cut(Close::Fin), context);
+            }
             Order::ResetSender => self.close(side, Close::Reset, context),
             Order::Cut(close) => {
                 self.close(side, Close::Reset, context);
@@ -238,7 +255,12 @@ impl Flow {
         }
         let (own, peer) = (&self.ends[side as usize], &self.ends[other(side) as usize]);
         if let Some(layout) = peer.syn.get(context.offset..).and_then(Layout::parse) {
-            let flags = ACK | if close == Close::Fin { FIN } else { RST };
+            let flags = match close {
+                Close::Reset => ACK | RST,
+                Close::Fin => ACK | FIN,
+                // Without it, a retransmission would soon get the RST.
+                Close::HalfOpen => ACK,
+            };
             let numbers = (peer.passed, own.passed);
             let forged = reply::like(&peer.syn, context.offset, layout, numbers, flags);
             self.send(other(side), forged, context);

@@ -142,6 +142,18 @@ fn a_late_request_arrives_after_its_sender_was_reset() {
 }
 
 #[test]
+fn a_retransmission_is_not_new_data() {
+    let mut world = World::new(vec![1], u32::MAX - 9);
+    let position = |world: &World| lock(&world.held)[0].sent()[0].position();
+    world.send(0, 0, REQUEST.len());
+    let first = position(&world);
+    world.send(0, REQUEST.len(), 0);
+    assert_eq!(position(&world), first);
+    world.send(0, 0, 1);
+    assert_ne!(position(&world), first);
+}
+
+#[test]
 fn the_number_of_flows_is_limited() {
     let mut flows = World::new(Vec::new(), 1).flows;
     (0..3 * MAX_FLOWS as u64).for_each(|key| flows.open(key, [(0, NodeId(1)), (1, NodeId(2))]));
@@ -153,7 +165,7 @@ proptest! {
     #[test]
     fn each_end_sees_a_prefix_of_the_bytes_of_the_other(
         holds in prop::collection::vec(1..=2 * CALLS, 0..4), first: u32, may_cut: bool,
-        steps in prop::collection::vec((0..14usize, 0..30usize, 0..100usize), 0..60),
+        steps in prop::collection::vec((0..15usize, 0..30usize, 0..100usize), 0..60),
     ) {
         let mut world = World::new(holds, first);
         for (step, again, length) in steps {
@@ -161,6 +173,7 @@ proptest! {
                 10 if may_cut => world.order(|held| held.cut(Close::Reset)),
                 11 if may_cut => world.order(|held| held.cut(Close::Fin)),
                 12 if may_cut => world.order(HeldMessage::reset_sender),
+                13 if may_cut => world.order(HeldMessage::resume_and_close),
                 10.. => world.order(HeldMessage::resume),
                 _ => world.send(step % 2, again, length),
             }
