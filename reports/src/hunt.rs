@@ -54,6 +54,8 @@ pub struct Hunt {
     pub excluded: Vec<String>,
     /// The administrative actions that succeeded in no run, each with its last error.
     pub failed_actions: BTreeMap<String, String>,
+    /// The time of the runs of each strategy.
+    pub strategies: BTreeMap<String, Duration>,
     /// Why runs were `unknown` or failed.
     pub undecided: Vec<Undecided>,
     /// The anomalies.

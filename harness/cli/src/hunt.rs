@@ -22,6 +22,7 @@ mod outcome;
 mod points;
 mod regression;
 mod runner;
+mod scheduler;
 mod search;
 mod selection;
 mod servers;

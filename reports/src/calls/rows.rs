@@ -228,7 +228,9 @@ fn faulted(
             };
             rows = vec![request.clone(), lost(reply.clone(), remark)];
         }
-        "close-after-reply" => rows = vec![request.clone(), mark(reply.clone(), "then the connection is closed")],
+        "close-after-reply" => {
+            rows = vec![request.clone(), mark(reply.clone(), "then the connection is closed")]
+        }
         "deliver-late" => {
             rows = vec![held(request.clone(), "the caller is reset, the request is kept")];
             rows.extend(call.delivered.map(|time| {

@@ -50,6 +50,10 @@ pub fn html(hunt: &Hunt) -> String {
                 h2 #behaviours-title { "Coverage" }
                 (growth(hunt))
             }
+            section #strategies aria-labelledby="strategies-title" {
+                h2 #strategies-title { "Time by strategy" }
+                (crate::layout::pairs(&Vec::from_iter(hunt.strategies.iter().map(|(name, time)| (name.clone(), seconds(*time))))))
+            }
             section #faults aria-labelledby="faults-title" {
                 h2 #faults-title { "Faults" }
                 @for (name, error) in &hunt.failed_actions {

@@ -27,6 +27,7 @@ struct StoredHunt<'a> {
     calls: &'a CrashPoints,
     excluded: &'a [String],
     failed_actions: &'a BTreeMap<String, String>,
+    strategies_ms: BTreeMap<&'a str, u128>,
     undecided: &'a [Undecided],
     found: Vec<StoredFound<'a>>,
 }
@@ -138,6 +139,11 @@ pub fn write(hunt: &Hunt) -> Vec<u8> {
         calls: &hunt.calls,
         excluded: &hunt.excluded,
         failed_actions: &hunt.failed_actions,
+        strategies_ms: hunt
+            .strategies
+            .iter()
+            .map(|(name, time)| (&**name, time.as_millis()))
+            .collect(),
         undecided: &hunt.undecided,
         found: hunt.found.iter().map(stored_found).collect(),
     };

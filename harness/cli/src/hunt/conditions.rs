@@ -22,6 +22,9 @@ pub(super) fn of_fault(fault: &Fault) -> Option<Exclusion> {
     match () {
         () if is_at_first_start(fault) => Some(Exclusion::FirstStart),
         () if fault.kind == PointAction::FailCall.kind() => Some(Exclusion::FailedCalls),
+        () if fault.args.get("close") == Some(&PointAction::HalfOpen.word().into()) => {
+            Some(Exclusion::HalfOpen)
+        }
         () => (fault.args.get(MODEL) == Some(&POSIX.into())).then_some(Exclusion::Posix),
     }
 }
@@ -47,6 +50,9 @@ pub(super) fn described(conditions: &Conditions) -> Vec<Condition> {
             Exclusion::Posix => ("posix", "a state that only the disk model posix allows"),
             Exclusion::FailedCalls => ("failed-calls", "a failed call or a short write"),
             Exclusion::FailedFsync => ("failed-fsync", "pages lost by a failed fsync"),
+            Exclusion::HalfOpen => {
+                ("half-open", "a half-open connection, which only a timeout or a keepalive detects")
+            }
             Exclusion::FirstStart => {
                 ("first-start", "a crash of the first start, or the loss of what it has not synced")
             }

@@ -14,6 +14,7 @@ mod observe;
 mod priority;
 mod purpose;
 mod replay;
+pub(super) mod replicas;
 mod sequence;
 mod setup;
 mod weight;
@@ -294,7 +295,7 @@ impl Enumeration {
             }
         }
         let has_recorded =
-            |setup: &&mut Setup| setup.plan.name == plan.name && !purpose.is_at_calls;
+            |setup: &&mut Setup| setup.plan.name == plan.name && !purpose.is_at_calls();
         for setup in self.setups.iter_mut().filter(has_recorded) {
             setup.add_run(observed);
         }
@@ -308,7 +309,7 @@ impl Enumeration {
             }
             self.surveying -= 1;
             self.spent.0 = (self.spent.0 + took).saturating_sub(RUN_TIME);
-        } else if purpose.is_enumeration() && !purpose.is_at_calls {
+        } else if purpose.has_experiments() && !purpose.is_at_calls() {
             self.spent.1 = (self.spent.1 + took).saturating_sub(RUN_TIME);
         }
         if let Some(used) = purpose.kind.and_then(|kind| self.kinds.get_mut(&kind)) {
@@ -319,7 +320,7 @@ impl Enumeration {
             let suspects = purpose.suspects(observed, &names);
             let first = suspects.first().cloned();
             let has_evidence = suspects.iter().any(|it| it.has_evidence);
-            if purpose.is_at_calls && !has_evidence && !observed.has_diagram(anomaly) {
+            if purpose.is_at_calls() && !has_evidence && !observed.has_diagram(anomaly) {
                 // Faults at calls follow each other too closely for the time to clear any.
                 for experiment in suspects.iter().filter_map(|it| it.experiment.as_ref()) {
                     tally.cell(experiment, plan).suspected.insert(anomaly.clone());

@@ -10,8 +10,9 @@ use std::time::{Duration, Instant};
 use danso_engine::record::progress::Interrupt;
 use danso_engine::record::run_dir::RunDir;
 use danso_reports::hunt::{Found, Growth, Hunt, html, write};
+use danso_vocab::Value;
 use danso_vocab::Verdict;
-use danso_vocab::stored::{Promise, RunFacts};
+use danso_vocab::stored::{Promise, RunFacts, RunOptions};
 
 use self::anomalies::InvalidRun;
 use super::doubts::Doubts;
@@ -36,6 +37,8 @@ use crate::run::repeat::anomalies;
 const REFRESH_INTERVAL: Duration = Duration::from_millis(200);
 /// After this many failures, and no history, the hunt ends.
 const MAX_FAILED_RUNS: u32 = 3;
+/// No run starts in less time than this.
+const LEAST_TIME: Duration = Duration::from_secs(5);
 
 /// The most runs whose warnings are printed.
 const MAX_WARNINGS: usize = 10;
@@ -66,6 +69,7 @@ pub(super) fn run(
     let modes = ModeTallies::new(search.system.mode_names());
     let mut doubts = Doubts::default();
     doubts.assumed = Some(search.system.spec(0).rules).filter(|it| it.promise == Promise::Hunt);
+    let untried = search.system.varied_settings();
     let mut state = HuntState {
         doubts,
         options,
@@ -76,7 +80,7 @@ pub(super) fn run(
         observer,
         since: Instant::now(),
         begun: 0,
-        took: Duration::ZERO,
+        untried,
         modes,
         sometimes: Sometimes::default(),
         actions: ActionTallies::default(),
@@ -182,8 +186,8 @@ struct HuntState<'a> {
     since: Instant,
     /// The number of runs that have started.
     begun: u32,
-    /// How long the last one with a load of fixed length took.
-    took: Duration,
+    /// The values of settings that no valid run has had.
+    untried: BTreeSet<(String, Value)>,
     modes: ModeTallies,
     doubts: Doubts,
     sometimes: Sometimes,
@@ -242,7 +246,7 @@ impl HuntState<'_> {
     fn goes_on(&self) -> bool {
         // The verdict depends on a repetition, so that may exceed the budget.
         let must_repeat = self.doubts.is_waiting() && self.found.is_empty();
-        (self.begun == 0 || self.took < self.left() || must_repeat)
+        (self.begun == 0 || self.left() > LEAST_TIME || must_repeat)
             && self.stop_runs.raised().is_none()
     }
 
@@ -284,9 +288,6 @@ impl HuntState<'_> {
             return remove(&out);
         }
         let Trial { plan, purpose, ended, seen } = trial;
-        if !purpose.is_enumeration() {
-            self.took = ended.took;
-        }
         let names = ended.results.as_ref().map(anomalies).unwrap_or_default();
         let nothing = Observation::default();
         let points = seen.as_ref().map_or(&nothing, |seen| &seen.points);
@@ -304,6 +305,8 @@ impl HuntState<'_> {
             && ended.results.iter().flat_map(|it| &it.faults).any(|fault| fault.took_effect())
         {
             self.doubts.tested = Some(tested);
+            let choice = RunOptions::from_plan(&plan).settings.choice;
+            self.untried.retain(|(name, value)| choice.get(name) != Some(value));
             self.doubts.has_tried_writing_call |= purpose.has_hit_writing_call(&points);
         }
         self.doubts.has_writing_calls |=
@@ -413,6 +416,11 @@ impl HuntState<'_> {
         {
             (self.hunt.verdict, self.hunt.reason) = (Verdict::Unknown, why);
         }
+        if self.hunt.verdict == Verdict::Valid && !self.untried.is_empty() {
+            let all: Vec<_> =
+                self.untried.iter().map(|(name, it)| format!("{name} = {it}")).collect();
+            self.hunt.reason += &format!("; settings not tried yet: {}", all.join(", "));
+        }
         self.write()?;
         Ok(self.hunt)
     }
@@ -429,6 +437,7 @@ impl HuntState<'_> {
         if self.search.system.may_have_calls() {
             self.hunt.calls = self.search.calls.report(&self.search.corpus.crash_points);
         }
+        self.hunt.strategies = self.search.scheduler.times();
         self.hunt.failed_actions = self.actions.never_succeeded();
         let root = self.run_dir.root();
         write_whole(&root.join("report.html"), html(&self.hunt).as_bytes())?;

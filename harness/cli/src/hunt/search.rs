@@ -2,7 +2,7 @@
 //! combine faults that were seldom combined. The more runs there were, the more schedules are
 //! derived from one that showed new coverage: at first nearly every run does.
 //! Every second run of a system that danso does not know well loses its leader for long.
-//! These runs share the time with those of the [`Enumeration`] of points.
+//! The [`Scheduler`] divides the time among these runs and those of the other strategies.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -15,27 +15,20 @@ use super::corpus::Corpus;
 use super::coverage::Coverage;
 use super::mutate::{MutationInput, mutate};
 use super::novelty::Novelty;
-use super::points::{CallSearch, Enumeration, Observation, Purpose};
+use super::points::{CallSearch, Enumeration, Observation, Purpose, replicas};
+use super::scheduler::{Offer, Scheduler, Strategy};
 use super::system::HuntedSystem;
 
 /// How many schedules are drawn for one that is used.
 const CANDIDATES: u32 = 8;
 /// After this many runs two of three schedules are derived from earlier ones, before that fewer.
 const WARM_UP_RUNS: u32 = 40;
-/// The time that the enumeration gets for one second of other runs: at first, after its important
-/// experiments, and in bundled targets, whose few points are soon tried.
-const ENUMERATION_RATIO: f64 = 3.0;
-const LATE_RATIO: f64 = 0.7;
-const BUNDLED_RATIO: f64 = 0.25;
-/// The same for a single node that can lose power: most of what can go wrong there depends on a point.
-const STORAGE_RATIO: f64 = 9.0;
-/// The time that it gets in advance, so that a short hunt makes experiments too.
-const ADVANCE: Duration = Duration::from_secs(20);
-/// A run that misses nearly all its calls counts this many times as long. The bursts of a binary protocol
-/// have many names that never recur, and would keep most of the time.
-const FUTILE_FACTOR: u32 = 8;
-/// The number of runs of a bundled target before it begins.
-const BUNDLED_HEAD_START: usize = 4;
+/// The relevance of crash points: in bundled targets, whose few points are soon tried; and on a single
+/// node that can lose power, where most of what can go wrong depends on a point.
+const BUNDLED_RELEVANCE: f64 = 1.0 / 12.0;
+const STORAGE_RELEVANCE: f64 = 3.0;
+/// The load of the run without faults.
+const CALM_LOAD: Duration = Duration::from_secs(3);
 
 /// The source of the plans of a hunt.
 pub(super) struct PlanSearch {
@@ -49,10 +42,9 @@ pub(super) struct PlanSearch {
     /// The number of the next run, counted from the first one of the corpus.
     next: u32,
     proposed: usize,
-    /// The number of times that the enumeration was asked for a run.
+    /// The number of times that a strategy was asked for a run.
     asked: u32,
-    /// The time of its runs and of the others. One that is running counts as long as a usual load.
-    spent: (Duration, Duration),
+    pub(super) scheduler: Scheduler,
     /// The times that the cluster took to serve again after faults, in order of length.
     recoveries: Vec<Duration>,
     /// For each test the anomalies that it has shown, each with the number of runs that showed it
@@ -71,7 +63,13 @@ pub(super) struct Proposal {
 }
 
 impl PlanSearch {
-    pub(super) fn new(system: HuntedSystem, corpus: Corpus, guided: bool, seed: u64) -> PlanSearch {
+    pub(super) fn new(
+        system: HuntedSystem,
+        mut corpus: Corpus,
+        guided: bool,
+        seed: u64,
+    ) -> PlanSearch {
+        corpus.crash_points.begin_hunt();
         let next = corpus.runs;
         let novelty = Novelty::new(corpus.kept.iter().map(|kept| &kept.plan));
         PlanSearch {
@@ -85,7 +83,7 @@ impl PlanSearch {
             next,
             proposed: 0,
             asked: 0,
-            spent: Default::default(),
+            scheduler: Scheduler::default(),
             recoveries: Vec::new(),
             anomalies: BTreeMap::new(),
             cut_short: Vec::new(),
@@ -97,42 +95,28 @@ impl PlanSearch {
     /// # Errors
     /// If none can be drawn.
     pub(super) fn next_run(&mut self, left: Duration) -> anyhow::Result<Proposal> {
-        let (ratio, advance, head_start) = match self.system.is_bundled() {
-            true => (BUNDLED_RATIO, Duration::ZERO, BUNDLED_HEAD_START),
-            // Every test gets a run early.
-            false if self.proposed < self.system.modes() => (1.0, ADVANCE, 1),
-            false if self.system.is_single() && self.system.kinds.contains("power-failure") => {
-                (STORAGE_RATIO, ADVANCE, 1)
-            }
-            false if self.enumeration.is_thorough() => (LATE_RATIO, ADVANCE, 1),
-            false => (ENUMERATION_RATIO, ADVANCE, 1),
-        };
         let mut run = None;
         if let Some(mode) = self.cut_short.pop() {
             let rng = self.rng.split(&format!("again-{mode}"));
             run = Some((self.system.draw(mode, false, &rng)?, Purpose::default()));
-        } else if self.calls.is_due(&self.corpus.crash_points, self.spent.0 + self.spent.1) {
-            let mut rng = self.rng.split(&format!("calls-{}-{}", self.next, self.asked));
-            self.asked += 1;
-            run =
-                self.calls.propose(&self.system, &mut self.corpus.crash_points, left, &mut rng)?;
         }
-        let is_due =
-            self.proposed >= head_start && self.spent.0 < advance + self.spent.1.mul_f64(ratio);
-        if run.is_none() && (self.enumeration.awaits_first_chain() || is_due) {
-            let mut rng = self.rng.split(&format!("points-{}-{}", self.next, self.asked));
-            self.asked += 1;
-            run = self.enumeration.propose(&self.system, &mut self.corpus, left, &mut rng)?;
+        let order = match self.scheduler.is_new() {
+            true => vec![Strategy::NoFaults],
+            false => self.scheduler.order(|strategy| self.offer(strategy)),
+        };
+        for strategy in order.into_iter().take_while(|it| *it != Strategy::Random) {
+            if run.is_none() {
+                run = self.ask(strategy, left)?;
+            }
         }
         let mut proposal = match run {
             Some((plan, purpose)) => Proposal { live: self.is_live(&plan), plan, purpose },
             None => self.propose()?,
         };
-        let expected = self.system.load();
-        *self.account(&proposal.purpose) += expected;
+        self.scheduler.begin(proposal.purpose.strategy);
         let has_points = self.enumeration.unavailable.is_none() || self.calls.unavailable.is_none();
         // Faults at calls record these anyway, and nodes are faster without the other points.
-        if has_points && !proposal.purpose.is_at_calls {
+        if has_points && !proposal.purpose.is_at_calls() {
             point::record(&mut proposal.plan);
         }
         Ok(proposal)
@@ -145,13 +129,72 @@ impl PlanSearch {
         is_possible && self.anomalies.get(&plan.name).is_none_or(BTreeMap::is_empty)
     }
 
-    /// The time of the runs with this purpose.
-    fn account(&mut self, purpose: &Purpose) -> &mut Duration {
-        match (purpose.is_at_calls, purpose.is_enumeration()) {
-            (true, _) => &mut self.calls.spent,
-            (false, true) => &mut self.spent.0,
-            (false, false) => &mut self.spent.1,
-        }
+    /// What a strategy has to offer, if it applies to this hunt.
+    fn offer(&self, strategy: Strategy) -> Option<Offer> {
+        let (system, runs) = (&self.system, self.scheduler.runs(strategy));
+        let (has_untried, relevance) = match strategy {
+            Strategy::NoFaults => return None,
+            Strategy::Calls(faults) => return self.calls.offer(faults, &self.corpus.crash_points),
+            // The time of a survey pays only with the experiments that follow it.
+            Strategy::CrashPoints
+                if self.enumeration.awaits_first_chain() && !system.has_services() =>
+            {
+                (true, f64::INFINITY)
+            }
+            Strategy::CrashPoints if system.is_bundled() => (true, BUNDLED_RELEVANCE),
+            Strategy::CrashPoints
+                if system.is_single() && system.kinds.contains("power-failure") =>
+            {
+                (true, STORAGE_RELEVANCE)
+            }
+            Strategy::CrashPoints => (!self.enumeration.is_thorough(), 1.0),
+            Strategy::Random => (self.proposed < system.modes(), 1.0),
+            _ if !self.guided || system.is_bundled() => return None,
+            Strategy::Rotation => (runs < replicas::STYLES, 1.0),
+            Strategy::SlowActions => (runs < system.modes(), 1.0),
+        };
+        Some(Offer { has_untried, relevance })
+    }
+
+    /// The next run of a strategy besides random schedules; `None` if it has none now.
+    fn ask(
+        &mut self,
+        strategy: Strategy,
+        left: Duration,
+    ) -> anyhow::Result<Option<(Plan, Purpose)>> {
+        let rng = &mut self.rng.split(&format!("points-{}-{}", self.next, self.asked));
+        self.asked += 1;
+        let (system, runs) = (&self.system, self.scheduler.runs(strategy));
+        let alone = |plan| (plan, Purpose::default());
+        let run = match strategy {
+            Strategy::NoFaults
+                if self.guided && system.has_services() && left > system.load() * 2 =>
+            {
+                let mut plan = system.draw(0, true, rng)?;
+                (plan.schedule, plan.load.time) =
+                    (Schedule::new(Vec::new()), CALM_LOAD.min(plan.load.time));
+                Some(alone(plan))
+            }
+            Strategy::NoFaults | Strategy::Random => None,
+            Strategy::Calls(faults) => self.calls.propose(
+                (faults, runs),
+                system,
+                &mut self.corpus.crash_points,
+                left,
+                rng,
+            )?,
+            Strategy::CrashPoints => {
+                self.enumeration.propose(system, &mut self.corpus, left, rng)?
+            }
+            Strategy::Rotation => {
+                replicas::rotation(system, &self.corpus.crash_points, runs, left, rng)?.map(alone)
+            }
+            Strategy::SlowActions => replicas::slow_actions(system, runs, left, rng)?.map(alone),
+        };
+        Ok(run.map(|(plan, mut purpose)| {
+            purpose.strategy = strategy;
+            (plan, purpose)
+        }))
     }
 
     /// The plan of the next run with a schedule of timed faults. It depends on the seed and the
@@ -262,7 +305,16 @@ impl PlanSearch {
             load: fresh.load.time,
             nodes: fresh.target.nodes(),
         };
-        [mutate(&input, rng), actions].concat()
+        let mut faults = mutate(&input, rng);
+        // The corpus may be that of a test which allowed more.
+        let mode = self.system.mode_of(fresh).unwrap_or_default();
+        let kinds = self.system.kinds_of(mode, fresh.target.nodes());
+        let is_allowed = |kind: &str| {
+            kinds.iter().any(|it| it == kind) || drawn.iter().any(|it| it.fault.kind == kind)
+        };
+        faults.retain(|injection| is_allowed(&injection.fault.kind));
+        nemesis::drop_orphans(&mut faults);
+        [if faults.is_empty() { drawn } else { faults }, actions].concat()
     }
 
     /// Adds what a run of this length showed about points, and the names of its anomalies.
@@ -276,11 +328,7 @@ impl PlanSearch {
         anomalies: &BTreeSet<String>,
         took: Duration,
     ) -> anyhow::Result<()> {
-        let expected = self.system.load();
-        let spent = self.account(run.1);
-        let is_futile = run.1.is_at_calls && run.1.was_futile(observed);
-        let charged = if is_futile { took * FUTILE_FACTOR } else { took };
-        *spent = (*spent + charged).saturating_sub(expected);
+        self.scheduler.end(run.1.strategy, took);
         if !anomalies.is_empty() && self.is_live(run.0) {
             self.cut_short.extend(self.system.mode_of(run.0));
         }
@@ -360,14 +408,17 @@ mod tests {
     }
 
     #[test]
-    fn a_run_that_reaches_no_call_costs_more() {
-        let (mut search, mut purpose) = (search(7, true), Purpose::default());
-        purpose.is_at_calls = true;
-        let (plan, took) = (search.propose().unwrap().plan, Duration::from_secs(60));
-        search
-            .learn_points((&plan, &purpose), &Observation::default(), &BTreeSet::new(), took)
-            .unwrap();
-        assert!(search.calls.spent > took * 2);
+    fn a_corpus_brings_back_no_fault_that_the_test_forbids() {
+        let mut earlier = search(7, true);
+        plans(&mut earlier);
+        earlier.corpus.runs = WARM_UP_RUNS;
+        let (test, faults) = ("raft-kv".to_owned(), Some("pause".to_owned()));
+        let system = HuntedSystem::new(&TestOptions { test, faults, ..TestOptions::default() });
+        let mut later = PlanSearch::new(system.unwrap(), earlier.corpus, true, 7);
+        for injection in plans(&mut later).iter().flat_map(|plan| &plan.schedule.injections) {
+            assert_eq!(injection.fault.kind, "pause");
+        }
+        assert!(later.corpus.kept.iter().any(|kept| kept.used > 0));
     }
 
     #[test]

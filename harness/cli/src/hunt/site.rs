@@ -96,10 +96,18 @@ pub(super) enum PointAction {
     HoldRequest,
     HoldReply,
     LoseRequest,
-    /// The reply is lost, and the caller gets an RST, a FIN, or nothing.
+    /// The reply is lost, and the caller gets an RST or a FIN.
     ReplyReset,
     ReplyFin,
-    ReplySilence,
+    /// The caller gets nothing. Released corpora have the action that this replaces.
+    #[serde(alias = "reply-silence")]
+    HalfOpen,
+    /// The replies to a call and to its next occurrences are lost.
+    FailedRetries,
+    CloseAfterReply,
+    /// A message is held until its caller reacts.
+    OutlastRequest,
+    OutlastReply,
     DeliverLate,
     /// An end is killed before the callee has the request, or after it has replied.
     KillCallerBefore,
@@ -110,14 +118,18 @@ pub(super) enum PointAction {
 
 impl PointAction {
     /// Those for calls between services, in the order in which they are tried.
-    pub(super) const AT_CALLS: [PointAction; 11] = [
+    pub(super) const AT_CALLS: [PointAction; 15] = [
         PointAction::ReplyReset,
         PointAction::DeliverLate,
         PointAction::HoldRequest,
         PointAction::ReplyFin,
         PointAction::LoseRequest,
         PointAction::HoldReply,
-        PointAction::ReplySilence,
+        PointAction::CloseAfterReply,
+        PointAction::OutlastReply,
+        PointAction::OutlastRequest,
+        PointAction::FailedRetries,
+        PointAction::HalfOpen,
         PointAction::KillCallerBefore,
         PointAction::KillCallerAfter,
         PointAction::KillCalleeAfter,
@@ -156,7 +168,11 @@ impl PointAction {
             PointAction::LoseRequest => ("lose-request", "lose-request"),
             PointAction::ReplyReset => ("reply-reset", "lose-reply"),
             PointAction::ReplyFin => ("reply-fin", "lose-reply"),
-            PointAction::ReplySilence => ("reply-silence", "lose-reply"),
+            PointAction::HalfOpen => ("half-open", "lose-reply"),
+            PointAction::FailedRetries => ("failed-retries", "lose-reply"),
+            PointAction::CloseAfterReply => ("close-after-reply", "close-after-reply"),
+            PointAction::OutlastRequest => ("outlast-request", "stall"),
+            PointAction::OutlastReply => ("outlast-reply", "stall"),
             PointAction::DeliverLate => ("deliver-late", "deliver-late"),
             PointAction::KillCallerBefore => ("kill-caller-before", "kill"),
             PointAction::KillCallerAfter => ("kill-caller-after", "kill"),
@@ -188,9 +204,13 @@ impl PointAction {
 
     /// Whether it waits for the reply of a call between services.
     pub(super) fn is_at_reply(self) -> bool {
-        use PointAction::{HoldReply, KillCalleeAfter, KillCallerAfter, ReplyReset};
-        matches!(self, HoldReply | KillCallerAfter | KillCalleeAfter)
-            || self.kind() == ReplyReset.kind()
+        use PointAction::{
+            CloseAfterReply, HoldReply, KillCalleeAfter, KillCallerAfter, OutlastReply, ReplyReset,
+        };
+        matches!(
+            self,
+            HoldReply | OutlastReply | CloseAfterReply | KillCallerAfter | KillCalleeAfter
+        ) || self.kind() == ReplyReset.kind()
     }
 
     /// Whether it only delays a message.

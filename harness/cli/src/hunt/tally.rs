@@ -40,6 +40,9 @@ pub(super) struct CallFacts {
     pub(super) during_start: bool,
     /// By the name of a test, how often the recent loads made it per minute.
     pub(super) rates: BTreeMap<String, u64>,
+    /// The actions after which an earlier hunt found an anomaly.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) failed_before: BTreeSet<PointAction>,
 }
 
 impl Row {
@@ -93,6 +96,19 @@ pub(super) fn situation_name(site: &Site) -> String {
 impl PointTally {
     pub(super) fn is_empty(&self) -> bool {
         self.rows().next().is_none()
+    }
+
+    /// Lets the counts of calls begin at zero, since the services may have changed.
+    pub(super) fn begin_hunt(&mut self) {
+        for row in self.0.values_mut().flat_map(BTreeMap::values_mut) {
+            let Some(CallFacts { mut failed_before, .. }) = row.call.take() else { continue };
+            let failed = row.cells.iter().filter(|cell| !cell.anomalies.is_empty());
+            failed_before.extend(failed.map(|cell| cell.action));
+            *row = Row {
+                call: Some(CallFacts { failed_before, ..CallFacts::default() }),
+                ..Row::default()
+            };
+        }
     }
 
     /// Counts a run that reached a point.

@@ -53,13 +53,11 @@ pub(super) fn run(proposal: Proposal, out: &Path, interrupt: &Interrupt) -> anyh
     let Proposal { plan, live, purpose } = proposal;
     let ended = run_plan(&plan, live, out, interrupt)?;
     let mut seen = match (&ended.results, &ended.folder) {
-        (Some(results), Some(folder)) => {
-            Some(seen(folder, &plan, results, !purpose.is_enumeration())?)
-        }
+        (Some(results), Some(folder)) => Some(seen(folder, &plan, results, purpose.is_random())?),
         _ => None,
     };
     if let Some(TrialResult { observed, points, .. }) = &mut seen {
-        if purpose.is_enumeration() {
+        if !purpose.is_random() {
             // No schedule can be derived from it, so its events are left for one that can.
             (observed.points, observed.recovery) = Default::default();
         }

@@ -80,7 +80,12 @@ const AFTER_TIMEOUTS: &[Case] = &[
         args: "close = 'half-open',",
         shows: |call| call.outcome == "reset" && call.ended >= Some(call.sent + 3.0),
     },
-    Case { name: "idle", kind: "close-after-reply", args: "", shows: |call| call.outcome == "replied, closed" },
+    Case {
+        name: "idle",
+        kind: "close-after-reply",
+        args: "",
+        shows: |call| call.outcome == "replied, closed",
+    },
 ];
 
 const KILLS: &[Case] = &[

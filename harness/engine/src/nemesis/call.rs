@@ -69,14 +69,18 @@ pub(super) static STALL: Nemesis = Nemesis {
                 let node = hit.node;
                 let request = cluster.points.requests().zip(hit.request());
                 let contention = request.map(|(requests, held)| requests.contend(held));
-                let awaited = request.filter(|_| outlasts).map(|(requests, held)| (requests.clone(), sent_by_caller(held).position()));
+                let awaited = request
+                    .filter(|_| outlasts)
+                    .map(|(requests, held)| (requests.clone(), sent_by_caller(held).position()));
                 Ok(Active::new(vec![node], Value::Nil, async move {
                     drop(contention);
                     let caller = match awaited.zip(hit.request()) {
-                        Some(((requests, first), held)) => match reaction(&requests, held, first).await {
-                            true => ", when its caller had reacted",
-                            false => ", while its caller still waited",
-                        },
+                        Some(((requests, first), held)) => {
+                            match reaction(&requests, held, first).await {
+                                true => ", when its caller had reacted",
+                                false => ", while its caller still waited",
+                            }
+                        }
                         None => "",
                     };
                     let long = human(since.elapsed());

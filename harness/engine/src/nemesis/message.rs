@@ -131,7 +131,8 @@ pub(super) static DELIVER_LATE: Nemesis = nemesis(
 /// The length of a fault that acts at once, unless its arguments have one.
 pub(super) fn default_length(kind: &str, args: &BTreeMap<String, Value>) -> Option<Duration> {
     let is_silent = args.get(CLOSE.name).and_then(Value::str) == Some("none");
-    let acts_at_once = [LOSE_REQUEST.kind, CLOSE_AFTER_REPLY.kind].contains(&kind) || kind == LOSE_REPLY.kind && !is_silent;
+    let acts_at_once = [LOSE_REQUEST.kind, CLOSE_AFTER_REPLY.kind].contains(&kind)
+        || kind == LOSE_REPLY.kind && !is_silent;
     (acts_at_once && !args.contains_key("for")).then_some(Duration::from_millis(1))
 }
 
@@ -167,7 +168,9 @@ pub(super) async fn reaction(requests: &Requests, held: &HeldRequest, first: u32
     // On a connection that several calls share, more data is no reaction.
     let (is_shared, was_open) = (sent.position() != first, requests.has_open_operation(held));
     let is_waiting = || {
-        !sent.has_closed() && (is_shared || sent.position() == first) && (!was_open || requests.has_open_operation(held))
+        !sent.has_closed()
+            && (is_shared || sent.position() == first)
+            && (!was_open || requests.has_open_operation(held))
     };
     let has_reacted = wait_while(REACTION_TIMEOUT, is_waiting).await;
     sleep(AFTER_REACTION).await;
@@ -187,7 +190,9 @@ impl Nemesis {
     /// The message that it affects, if it is one of these faults.
     pub fn message(&self) -> Option<Message> {
         match self.kind {
-            kind if [LOSE_REPLY.kind, CLOSE_AFTER_REPLY.kind].contains(&kind) => Some(Message::Reply),
+            kind if [LOSE_REPLY.kind, CLOSE_AFTER_REPLY.kind].contains(&kind) => {
+                Some(Message::Reply)
+            }
             kind => {
                 [LOSE_REQUEST.kind, DELIVER_LATE.kind].contains(&kind).then_some(Message::Request)
             }

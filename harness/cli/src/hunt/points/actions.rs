@@ -30,12 +30,13 @@ pub(super) fn allowed(spec: &Spec, kinds: &[String], nodes: u16) -> Vec<PointAct
 }
 
 /// Those for calls between services that go with these kinds of faults.
-pub(super) fn allowed_at_calls(kinds: &[String]) -> Vec<PointAction> {
+pub(super) fn allowed_at_calls(spec: &Spec, kinds: &[String]) -> Vec<PointAction> {
     let has = |name: &str| kinds.iter().any(|kind| kind == name);
     // TCP turns a short partition into a delay.
     let may_hold = has("hold") || has("delay") || has("partition");
     let allows = |action: &PointAction| match action {
-        PointAction::HoldRequest | PointAction::HoldReply => may_hold,
+        action if action.kind() == PointAction::Stall.kind() => may_hold,
+        PointAction::HalfOpen => has("reset") && !spec.excludes(Exclusion::HalfOpen),
         PointAction::DeliverLate => may_hold && has("reset"),
         action if action.is_crash() => has("kill"),
         _ => has("reset"),

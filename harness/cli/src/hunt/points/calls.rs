@@ -12,11 +12,12 @@ use danso_vocab::codec::call_row::CallRow;
 use danso_vocab::point::Point;
 use danso_vocab::{Plan, Rng, Schedule};
 
-use self::choice::{Call, Chain, FREQUENT, Turn, calls, choose, possible};
+use self::choice::{Call, Chain, FREQUENT, calls, choose, possible};
 use super::observe::Observation;
 use super::purpose::Purpose;
 use super::sequence::Sequencer;
 use crate::hunt::chain;
+use crate::hunt::scheduler::{CallFaults, Offer, Strategy};
 use crate::hunt::site::PointAction;
 use crate::hunt::system::HuntedSystem;
 use crate::hunt::tally::{self, PointTally};
@@ -24,13 +25,10 @@ use crate::hunt::tally::{self, PointTally};
 /// The bounds of the load of a run, and the load before its first experiment.
 const LOAD: (Duration, Duration) = (Duration::from_secs(3), Duration::from_secs(14));
 const WARM_UP: Duration = Duration::from_millis(200);
-/// The time that it gets for one second of other runs: while actions are untried, afterwards, and if
-/// only nodes of one role call each other.
-const RATIOS: [f64; 3] = [2.0, 0.5, 0.2];
-/// The time that it gets in advance, so that a short hunt tries the calls first.
-const ADVANCE: Duration = Duration::from_secs(40);
-/// After this many runs of a test, every second one has other settings and another load.
-const PLAIN_RUNS: usize = 4;
+/// The relevance of calls if only nodes of one role call each other.
+const AMONG_REPLICAS: f64 = 0.04;
+/// After this many runs of a test, every second one has another load.
+const PLAIN_RUNS: usize = 3;
 
 /// The source of experiments at calls.
 pub(in crate::hunt) struct CallSearch {
@@ -39,9 +37,6 @@ pub(in crate::hunt) struct CallSearch {
     is_enabled: bool,
     /// The cluster of each test that has made calls, by its name.
     sequencers: BTreeMap<String, Sequencer>,
-    runs: usize,
-    /// Their time.
-    pub(in crate::hunt) spent: Duration,
 }
 
 impl CallSearch {
@@ -51,8 +46,6 @@ impl CallSearch {
             unavailable: system.calls_unavailable(),
             is_enabled: guided && !system.is_bundled(),
             sequencers: BTreeMap::new(),
-            runs: 0,
-            spent: Duration::ZERO,
         }
     }
 
@@ -89,23 +82,13 @@ impl CallSearch {
         Ok(())
     }
 
-    /// Whether its turn has come, after this time of other runs.
-    pub(in crate::hunt) fn is_due(&self, tally: &PointTally, others: Duration) -> bool {
-        let table = self.report(tally);
-        let is_between_roles = |row: &CrashPoint| {
-            let point = row.point.parse::<Point>();
-            point
-                .is_ok_and(|it| it.as_request().is_some_and(|(caller, callee, _)| caller != callee))
-        };
-        let has_only_kills =
-            self.sequencers.values().flat_map(|it| &it.call_actions).all(|it| it.is_crash());
-        let (ratio, advance) = match table.points.iter().any(is_between_roles) {
-            true if table.untried_pairs() > 0 => (RATIOS[0], ADVANCE),
-            true if has_only_kills => (RATIOS[1], Duration::ZERO),
-            true => (RATIOS[1], ADVANCE),
-            false => (RATIOS[2], Duration::ZERO),
-        };
-        !table.points.is_empty() && self.spent < advance + others.mul_f64(ratio)
+    /// What runs with these faults have to offer, if any call allows them.
+    pub(in crate::hunt) fn offer(&self, faults: CallFaults, tally: &PointTally) -> Option<Offer> {
+        let all: Vec<Call> =
+            self.sequencers.iter().flat_map(|(test, it)| calls(it, tally, test, faults)).collect();
+        let relevance = if all.iter().any(Call::is_between_roles) { 1.0 } else { AMONG_REPLICAS };
+        (!all.is_empty())
+            .then(|| Offer { has_untried: all.iter().any(Call::has_untried), relevance })
     }
 
     /// Whether the load of a run has made a call that writes, and at which a fault is allowed.
@@ -145,28 +128,36 @@ impl CallSearch {
         CrashPoints { unavailable: self.unavailable.clone(), actions, points }
     }
 
-    /// The next run, whose load lasts at most `left`; `None` if there is nothing to try.
+    /// The run with these faults and this number, whose load lasts at most `left`;
+    /// `None` if there is nothing to try.
     ///
     /// # Errors
     /// If no plan can be drawn.
     pub(in crate::hunt) fn propose(
-        &mut self,
+        &self,
+        (faults, number): (CallFaults, usize),
         system: &HuntedSystem,
         tally: &mut PointTally,
         left: Duration,
         rng: &mut Rng,
     ) -> anyhow::Result<Option<(Plan, Purpose)>> {
-        let (mode, round) = (self.runs % system.modes(), self.runs / system.modes());
-        self.runs += 1;
-        let mut plan =
-            system.draw(mode, round < PLAIN_RUNS || round % 2 == 0, &rng.split("plan"))?;
+        let has_calls = |mode: &usize| {
+            let test = &system.spec(*mode).name;
+            self.sequencers.get(test).is_some_and(|it| !calls(it, tally, test, faults).is_empty())
+        };
+        let modes: Vec<usize> = (0..system.modes()).filter(has_calls).collect();
+        let Some(round) = number.checked_div(modes.len()) else { return Ok(None) };
+        let (mode, is_busy) = (modes[number % modes.len()], faults == CallFaults::Retries);
+        let mut plan = match is_busy || round < PLAIN_RUNS || round % 2 == 0 {
+            true => system.draw_load(mode, is_busy, &rng.split("plan"))?,
+            false => system.draw(mode, false, &rng.split("plan"))?,
+        };
         plan.load.rate = plan.load.rate.or(system.experiment_rate(mode, rng));
         plan.load.time = Duration::from_secs(left.as_secs()).clamp(LOAD.0, LOAD.1);
         let sequencer =
             Sequencer::new(&plan, system.spec(mode), system.kinds_of(mode, plan.target.nodes()))?;
-        let all = [false, true].map(|kills| calls(&sequencer, tally, &plan.name, kills));
-        let turn = Turn::new(round, &all[1]);
-        let (plan, purpose) = planned(&sequencer, plan, choose(all, turn, rng), rng)?;
+        let chains = choose(|it| calls(&sequencer, tally, &plan.name, it), faults, rng);
+        let (plan, purpose) = planned(&sequencer, plan, (faults, chains), rng)?;
         for (_, experiment) in &purpose.experiments {
             tally.cell(experiment, &plan).pending += 1;
         }
@@ -199,17 +190,21 @@ impl CallSearch {
         };
         let mut faults =
             diagram.iter().filter_map(|row| plan.schedule.injections.get(row.fault?.0 as usize));
-        let turns = match faults.any(|it| it.fault.kind == PointAction::Kill.kind()) {
-            true => [Turn::Kills, Turn::RareKills, Turn::Messages],
-            false => [Turn::Messages, Turn::Kills, Turn::RareKills],
-        };
+        let mut groups = [
+            CallFaults::Messages,
+            CallFaults::CallerKills,
+            CallFaults::RareKills,
+            CallFaults::CalleeKills,
+        ];
+        groups.rotate_left(faults.any(|it| it.fault.kind == PointAction::Kill.kind()).into());
         let (mut plan, mut rng) = (plan.clone(), Rng::new(plan.seed).split("narrow"));
         plan.load.time = LOAD.1;
         let mut runs = Vec::new();
-        for turn in turns {
-            let mut all = [false, true].map(|kills| calls(&sequencer, tally, &plan.name, kills));
-            all.iter_mut().for_each(|calls| calls.retain(is_suspect));
-            runs.push(planned(&sequencer, plan.clone(), choose(all, turn, &mut rng), &mut rng)?);
+        let suspects =
+            |it| calls(&sequencer, tally, &plan.name, it).into_iter().filter(is_suspect).collect();
+        for group in groups {
+            let chains = choose(suspects, group, &mut rng);
+            runs.push(planned(&sequencer, plan.clone(), (group, chains), &mut rng)?);
         }
         runs.retain(|(_, purpose)| purpose.has_experiments());
         Ok(runs)
@@ -220,7 +215,7 @@ impl CallSearch {
 fn planned(
     sequencer: &Sequencer,
     plan: Plan,
-    chosen: Vec<Chain>,
+    (faults, chosen): (CallFaults, Vec<Chain>),
     rng: &mut Rng,
 ) -> anyhow::Result<(Plan, Purpose)> {
     let (mut chains, mut experiments) = (Vec::new(), Vec::new());
@@ -236,6 +231,6 @@ fn planned(
         chains.push(sequences);
     }
     let schedule = Schedule::new(chain::in_parallel(chains, WARM_UP));
-    let purpose = Purpose { experiments, is_at_calls: true, ..Purpose::default() };
+    let purpose = Purpose { experiments, strategy: Strategy::Calls(faults), ..Purpose::default() };
     Ok((Plan { schedule, left_out: Vec::new(), ..plan }, purpose))
 }

@@ -5,10 +5,8 @@ use std::time::Duration;
 
 use super::kind::ChainKind;
 use super::observe::Observation;
+use crate::hunt::scheduler::Strategy;
 use crate::hunt::site::{Experiment, Situation};
-
-/// A run was futile if at most one in this many of its experiments took place.
-const FUTILE_RATIO: usize = 32;
 
 /// What a run is for.
 #[derive(Clone, Debug, Default)]
@@ -21,8 +19,7 @@ pub(in crate::hunt) struct Purpose {
     pub(super) survey: Option<Vec<Situation>>,
     /// The experiments, each with the name of its sequence.
     pub(super) experiments: Vec<(String, Experiment)>,
-    /// Whether these are at calls between services.
-    pub(in crate::hunt) is_at_calls: bool,
+    pub(in crate::hunt) strategy: Strategy,
 }
 
 /// A sequence of a chain that may have caused an anomaly.
@@ -37,9 +34,14 @@ pub(in crate::hunt) struct Suspect {
 }
 
 impl Purpose {
-    /// Whether the run belongs to the enumeration.
-    pub(in crate::hunt) fn is_enumeration(&self) -> bool {
-        self.setup.is_some() || !self.experiments.is_empty()
+    /// Whether the run has a random schedule, from which others can be derived.
+    pub(in crate::hunt) fn is_random(&self) -> bool {
+        self.strategy == Strategy::Random
+    }
+
+    /// Whether its experiments are at calls between services.
+    pub(in crate::hunt) fn is_at_calls(&self) -> bool {
+        matches!(self.strategy, Strategy::Calls(_))
     }
 
     /// Whether the run has faults at points.
@@ -53,12 +55,6 @@ impl Purpose {
             observed.effects.writes.contains(&experiment.site.point)
                 && observed.sequences.get(name).is_some_and(|run| run.is_injected == Some(true))
         })
-    }
-
-    /// Whether hardly any of its faults reached its point.
-    pub(in crate::hunt) fn was_futile(&self, observed: &Observation) -> bool {
-        let injected = observed.sequences.values().filter(|run| run.is_injected == Some(true));
-        injected.count() * FUTILE_RATIO <= self.experiments.len()
     }
 
     /// The sequences that may have caused the anomalies with these names, the most likely one first.
@@ -85,7 +81,7 @@ impl Purpose {
         let suspects = observed
             .suspects(anomalies)
             .into_iter()
-            .filter(|_| self.setup.is_some() || self.is_at_calls);
+            .filter(|_| self.setup.is_some() || self.is_at_calls());
         suspects.filter_map(suspect).collect()
     }
 }

@@ -93,7 +93,7 @@ impl Enumeration {
         }
         let plan = Plan { schedule: Schedule::new(injections), left_out: Vec::new(), ..plan };
         let purpose = Purpose { experiments, ..Purpose::default() };
-        Ok(Some((plan, purpose)).filter(|(_, purpose)| purpose.is_enumeration()))
+        Ok(Some((plan, purpose)).filter(|(_, purpose)| purpose.has_experiments()))
     }
 }
 

@@ -5,6 +5,7 @@
 mod calls;
 mod elections;
 mod fault;
+mod replicas;
 mod step;
 
 use std::collections::BTreeSet;
@@ -82,7 +83,8 @@ pub(super) struct Sequencer {
     pub(super) call_actions: Vec<PointAction>,
     /// The kind of fault by which nodes are ended, if the test allows one.
     outage: Option<&'static str>,
-    partitions: bool,
+    /// All kinds that it allows.
+    kinds: Vec<String>,
     /// Whether commands besides the nodes may create their files.
     has_setup: bool,
     pub(super) crashes_first_start: bool,
@@ -119,10 +121,9 @@ impl Sequencer {
         actions.retain(|action| actions::is_supported(*action, &capabilities));
         Ok(Sequencer {
             actions,
-            call_actions: actions::allowed_at_calls(&kinds),
+            call_actions: actions::allowed_at_calls(spec, &kinds),
             has_setup: plan.target.options.contains_key("setup")
                 || !capabilities.roles.names().is_empty(),
-            partitions: is_allowed(&"partition"),
             crashes_first_start: !spec.excludes(Exclusion::FirstStart),
             commit: None,
             servers: crate::hunt::servers::roles(&plan.target.options),
@@ -136,7 +137,12 @@ impl Sequencer {
             capabilities,
             nodes,
             spared,
+            kinds,
         })
+    }
+
+    fn allows(&self, kind: &str) -> bool {
+        self.kinds.iter().any(|known| known == kind)
     }
 
     /// The service of a node; empty if the test has no roles.

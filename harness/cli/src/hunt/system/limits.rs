@@ -12,12 +12,14 @@ use crate::hunt::mode::ClusterSize;
 use crate::hunt::servers;
 use crate::plan::parts::stored_workload;
 use crate::plan::planner;
-use crate::plan::spec::Spec;
+use crate::plan::spec::{Faults, Spec};
 
 /// A rate is not lowered below this: too few operations would be at risk during a fault.
 const MIN_RATE: u32 = 50;
 /// Nor is it raised above this.
 const MAX_RAISED_RATE: u32 = 200;
+/// Some runs have this many clients, and four times the rate.
+const MANY_CLIENTS: u32 = 32;
 
 impl HuntedSystem {
     /// The test of a mode.
@@ -101,6 +103,46 @@ impl HuntedSystem {
     /// Whether calls between services are worth mentioning.
     pub(in crate::hunt) fn may_have_calls(&self) -> bool {
         !self.is_bundled() && self.usual_nodes(0) > 1
+    }
+
+    /// Whether it has several roles, whose calls can be seen.
+    pub(in crate::hunt) fn has_services(&self) -> bool {
+        let roles = &self.capabilities(0, self.usual_nodes(0)).roles;
+        self.may_have_calls() && roles.names().len() > 1 && self.calls_unavailable().is_none()
+    }
+
+    /// The values of all settings besides their defaults.
+    pub(in crate::hunt) fn varied_settings(&self) -> BTreeSet<(String, Value)> {
+        let all = self.modes.iter().flat_map(|mode| &mode.spec.settings);
+        all.flat_map(|(name, it)| {
+            it.values.iter().skip(1).map(|value| (name.clone(), value.clone()))
+        })
+        .collect()
+    }
+
+    /// Draws a plan without faults, and with random settings. With `is_busy`, it has many clients
+    /// and a higher rate, as far as the user has not chosen these.
+    ///
+    /// # Errors
+    /// If it cannot be drawn.
+    pub(in crate::hunt) fn draw_load(
+        &self,
+        mode: usize,
+        is_busy: bool,
+        rng: &Rng,
+    ) -> anyhow::Result<Plan> {
+        let mode = &self.modes[mode];
+        let mut spec = mode.spec_with(&mode.draw_settings(&rng.split("settings")));
+        spec.faults = Faults::Kinds(Vec::new());
+        let seed = rng.split("plan").seed() >> 32;
+        let mut busy = spec.clone();
+        if is_busy && self.free_clients && spec.processes > 1 {
+            busy.processes *= (MANY_CLIENTS / spec.processes).max(1);
+            let raised = |usual: u32| usual.saturating_mul(4).min(DEFAULT_RATE).max(usual);
+            busy.rate = spec.rate.map(|usual| if self.free_rate { raised(usual) } else { usual });
+        }
+        // A workload may limit its clients.
+        planner::draw(&busy, seed).or_else(|_| planner::draw(&spec, seed))
     }
 
     /// These names of anomalies as results have them.

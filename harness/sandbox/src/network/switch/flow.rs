@@ -98,7 +98,15 @@ impl Flow {
             held: None,
             closed: None,
         });
-        Flow { key, number, ends, sent: Arc::default(), decoder: Some(Decoder::new(topics)), holds: 0, is_reset: false }
+        Flow {
+            key,
+            number,
+            ends,
+            sent: Arc::default(),
+            decoder: Some(Decoder::new(topics)),
+            holds: 0,
+            is_reset: false,
+        }
     }
 
     /// The side that sends from this port of the switch.
@@ -196,7 +204,8 @@ impl Flow {
             let Some(event) = event else { continue };
             let route = Route { connection, from: end.node, to, is_opaque: decoder.is_opaque() };
             let ticket = Ticket { key: self.key, connection, side, hold: self.holds + 1 };
-            let hold = || HeldMessage { ticket, orders: context.orders.clone(), sent: self.sent.clone() };
+            let hold =
+                || HeldMessage { ticket, orders: context.orders.clone(), sent: self.sent.clone() };
             match context.observer.message(route, event, &hold) {
                 Decision::Pass => {}
                 Decision::Hold => {

@@ -1,8 +1,8 @@
 //! Chooses the experiments of a run at calls.
 //!
 //! Each rare call has a chain of its own, so that no occurrence of it passes while another call is
-//! tried. The frequent ones take turns in two chains. Kills have runs of their own: they interrupt
-//! all operations, and so hide what another fault has caused.
+//! tried. The frequent ones take turns in two chains. That a call is taken for a read only
+//! postpones some of its actions.
 
 use std::time::Duration;
 
@@ -10,6 +10,7 @@ use danso_vocab::Rng;
 use danso_vocab::point::Point;
 
 use crate::hunt::points::sequence::Sequencer;
+use crate::hunt::scheduler::CallFaults;
 use crate::hunt::site::{Experiment, PointAction, Reach, Role, Site, Situation};
 use crate::hunt::tally::{PointTally, Row};
 
@@ -21,35 +22,21 @@ const LIKELY: u64 = 8;
 const WAIT: (Duration, Duration) = (Duration::from_secs(3), Duration::from_secs(10));
 /// The most rare calls of one run.
 const MAX_RARE: usize = 16;
-/// The experiments at frequent calls in one run: without kills, and with.
-const FREQUENT_EXPERIMENTS: (usize, usize) = (100, 24);
+/// A postponed action is tried once for this many tries of the others.
+const POSTPONEMENT: u32 = 8;
 
 /// Successive experiments, each with whether it spares operations that have had a fault.
 pub(super) type Chain = Vec<(Experiment, bool)>;
 
-/// What a run tries.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Turn {
-    /// All actions but kills.
-    Messages,
-    /// Kills at frequent calls keep the caller down for so long that rare calls hardly occur.
-    RareKills,
-    Kills,
-}
-
-impl Turn {
-    /// That of the run of a test with this number. Kills have fewer actions, and take longer, so they
-    /// get a third of the runs once each frequent call has had one.
-    pub(super) fn new(round: usize, kills: &[Call]) -> Turn {
-        let is_untried = |call: &Call| {
-            call.per_minute >= FREQUENT && call.actions.iter().all(|(_, attempts)| *attempts == 0)
-        };
-        match round % 6 {
-            1 => Turn::RareKills,
-            2 if kills.iter().any(is_untried) => Turn::Kills,
-            4 => Turn::Kills,
-            _ => Turn::Messages,
-        }
+/// The runs that try an action at a frequent call.
+fn group(action: PointAction) -> CallFaults {
+    match action {
+        PointAction::OutlastRequest | PointAction::OutlastReply => CallFaults::Timeouts,
+        PointAction::FailedRetries => CallFaults::Retries,
+        PointAction::HalfOpen => CallFaults::HalfOpen,
+        _ if action.kills_callee() => CallFaults::CalleeKills,
+        _ if action.is_crash() => CallFaults::CallerKills,
+        _ => CallFaults::Messages,
     }
 }
 
@@ -57,8 +44,7 @@ impl Turn {
 pub(super) struct Call {
     pub(super) site: Site,
     pub(super) per_minute: u64,
-    /// The number of runs that have made it.
-    runs: u32,
+    has_effect: bool,
     /// Whether an experiment has waited for it in vain. It may need another fault to occur.
     was_missed: bool,
     /// The actions to try, each with its attempts so far.
@@ -66,19 +52,17 @@ pub(super) struct Call {
 }
 
 /// How often an action is repeated, relative to the others. A race shows only if another client comes
-/// at the right time, and a silence takes long.
+/// at the right time.
 fn weight(action: PointAction) -> f64 {
     match action {
         PointAction::HoldRequest => 4.0,
         PointAction::HoldReply => 2.0,
-        PointAction::ReplySilence => 0.2,
         _ => 1.0,
     }
 }
 
-/// The actions that are possible at a call, and worth trying.
+/// The actions that are possible at a call.
 pub(super) fn possible(sequencer: &Sequencer, point: &Point, row: &Row) -> Vec<PointAction> {
-    use PointAction::{HoldReply, HoldRequest, LoseRequest};
     let (Some((caller, callee, _)), Some(facts)) = (point.as_request(), &row.call) else {
         return Vec::new();
     };
@@ -86,8 +70,7 @@ pub(super) fn possible(sequencer: &Sequencer, point: &Point, row: &Row) -> Vec<P
         [caller, callee].map(|it| !sequencer.ends(it)[1].is_empty());
     let is_possible = |action: &&PointAction| {
         let kills_caller = action.is_crash() && !action.kills_callee();
-        (facts.has_effect || matches!(action, HoldRequest | HoldReply | LoseRequest))
-            && (facts.is_answered || !action.is_at_reply())
+        (facts.is_answered || !action.is_at_reply())
             && (row.during_load || facts.during_start && kills_caller)
             && (may_kill_caller || !kills_caller)
             && (may_kill_callee || may_kill_caller && !action.kills_callee())
@@ -96,13 +79,25 @@ pub(super) fn possible(sequencer: &Sequencer, point: &Point, row: &Row) -> Vec<P
 }
 
 impl Call {
+    pub(super) fn has_untried(&self) -> bool {
+        self.actions.iter().any(|(action, attempts)| *attempts == 0 && !self.postpones(*action))
+    }
+
+    pub(super) fn is_between_roles(&self) -> bool {
+        self.site.point.as_request().is_some_and(|(caller, callee, _)| caller != callee)
+    }
+
+    /// Whether an action matters mostly if the call has an effect, and it seems to have none.
+    fn postpones(&self, action: PointAction) -> bool {
+        use PointAction::{DeliverLate, FailedRetries, OutlastRequest};
+        !self.has_effect
+            && (action.is_crash() || matches!(action, DeliverLate | FailedRetries | OutlastRequest))
+    }
+
     /// The index of the action that is furthest behind, and by how much.
     fn next(&self) -> Option<(f64, usize)> {
         let behind = |(i, (action, attempts)): (usize, &(PointAction, u32))| {
-            // The first silence comes after a second round of holds.
-            let attempts = f64::from(*attempts);
-            let delay = if *action == PointAction::ReplySilence { 0.4 } else { 0.0 };
-            (attempts / weight(*action) + delay, i)
+            (f64::from(*attempts) / weight(*action), i)
         };
         self.actions.iter().enumerate().map(behind).min_by(|a, b| a.0.total_cmp(&b.0))
     }
@@ -117,56 +112,70 @@ impl Call {
         let turn = *attempts as usize;
         *attempts += 1;
         let experiment = Experiment { turn, ..Experiment::new(self.site.clone(), reach, *action) };
-        Some((experiment, !self.was_missed && turn % 3 != 2))
+        // A handshake occurs only after the timeout of another call of its operation.
+        let needs_fault = self.was_missed || !is_frequent && group(*action) == CallFaults::Timeouts;
+        Some((experiment, !needs_fault && turn % 3 != 2))
     }
 }
 
-/// The calls of a test, with their kills or with their other actions.
+/// The calls of a test, with the actions that are due in a run of these faults.
 pub(super) fn calls(
     sequencer: &Sequencer,
     tally: &PointTally,
     test: &str,
-    kills: bool,
+    faults: CallFaults,
 ) -> Vec<Call> {
     let call = |(service, name, row): (&str, &str, &Row)| {
-        let (point, per_minute) =
-            (name.parse::<Point>().ok()?, *row.call.as_ref()?.rates.get(test)?);
-        let actions =
-            possible(sequencer, &point, row).into_iter().filter(|it| it.is_crash() == kills);
-        let actions: Vec<_> = actions.map(|action| (action, row.attempts(action))).collect();
+        let facts = row.call.as_ref()?;
+        let (point, per_minute) = (name.parse::<Point>().ok()?, *facts.rates.get(test)?);
+        let mut actions = possible(sequencer, &point, row);
+        let is_rare = row.during_load && per_minute < FREQUENT;
+        actions.retain(|it| {
+            faults == if is_rare && it.is_crash() { CallFaults::RareKills } else { group(*it) }
+        });
+        actions.sort_by_key(|action| !facts.failed_before.contains(action));
+        let actions = actions.into_iter().map(|action| (action, row.attempts(action))).collect();
         let (situation, role) = match row.during_load {
             true => (Situation::Load, Role::Any),
             false => (Situation::Restart, Role::Starting),
         };
         let site = Site { service: service.to_owned(), point, situation, role, opened_by: None };
         let was_missed = row.cells.iter().any(|cell| cell.missed > 0);
-        (!actions.is_empty()).then_some(Call {
-            site,
-            per_minute,
-            runs: row.runs,
-            was_missed,
-            actions,
-        })
+        Some(Call { site, per_minute, has_effect: facts.has_effect, was_missed, actions })
     };
-    tally.calls().filter_map(call).collect()
+    let mut all: Vec<Call> = tally.calls().filter_map(call).collect();
+    let likely = all.iter().filter(|call| call.per_minute >= LIKELY);
+    let others = likely.flat_map(|call| call.actions.iter().filter(|it| !call.postpones(it.0)));
+    let least = others.map(|(_, attempts)| *attempts).min().unwrap_or(u32::MAX);
+    for call in &mut all {
+        let is_due = |(action, attempts): &(PointAction, u32)| {
+            !call.postpones(*action) || attempts * POSTPONEMENT < least
+        };
+        call.actions = call.actions.iter().copied().filter(is_due).collect();
+    }
+    all.retain(|call| !call.actions.is_empty());
+    all
 }
 
-/// The chains of a run, from the calls without their kills and those with them.
-pub(super) fn choose([others, kills]: [Vec<Call>; 2], turn: Turn, rng: &mut Rng) -> Vec<Chain> {
-    if !others.is_empty() && (turn == Turn::Messages || kills.is_empty()) {
-        return chains(others, Turn::Messages, rng);
-    }
-    let needs_faults = turn == Turn::RareKills && kills.iter().any(|call| call.was_missed);
-    let mut all = chains(kills, if turn == Turn::Messages { Turn::Kills } else { turn }, rng);
+/// The chains of a run with these faults. `calls` gives those of any faults.
+pub(super) fn choose(
+    calls: impl Fn(CallFaults) -> Vec<Call>,
+    faults: CallFaults,
+    rng: &mut Rng,
+) -> Vec<Chain> {
+    let own = calls(faults);
+    // A call such as a compensation occurs only after another one has failed.
+    let needs_faults = faults == CallFaults::RareKills && own.iter().any(|call| call.was_missed);
+    let mut all = chains(own, faults, rng);
     if needs_faults {
-        // A call such as a compensation occurs only after another one has failed.
-        all.extend(chains(others, Turn::Messages, rng));
+        all.extend(chains(calls(CallFaults::Messages), CallFaults::Messages, rng));
     }
     all
 }
 
-fn chains(mut all: Vec<Call>, turn: Turn, rng: &mut Rng) -> Vec<Chain> {
+fn chains(mut all: Vec<Call>, faults: CallFaults, rng: &mut Rng) -> Vec<Chain> {
     rng.shuffle(&mut all);
+    all.sort_by_key(|call| !call.has_effect);
     let (starts, in_load): (Vec<_>, Vec<_>) =
         all.into_iter().partition(|it| it.site.role == Role::Starting);
     let (mut frequent, mut rare): (Vec<_>, Vec<_>) =
@@ -175,23 +184,19 @@ fn chains(mut all: Vec<Call>, turn: Turn, rng: &mut Rng) -> Vec<Chain> {
         let [a, b] = [a, b].map(|call| call.next().map_or(f64::MAX, |(behind, _)| behind));
         a.total_cmp(&b)
     };
-    // One that most runs lack probably follows a fault.
-    let runs = frequent.iter().map(|call| call.runs).max().unwrap_or(0);
-    let is_any_likely = rare.iter().any(|call| call.per_minute >= LIKELY && call.runs * 2 > runs);
-    rare.sort_by_key(|call| call.per_minute);
+    rare.sort_by_key(|call| (!call.has_effect, call.per_minute));
     rare.sort_by(by_turn);
-    let own_chain =
-        |mut call: Call| (0..call.actions.len() + 2).filter_map(|_| call.take()).collect();
+    let own_chain = |mut call: Call| {
+        let repetitions = if call.has_effect && faults != CallFaults::HalfOpen { 2 } else { 0 };
+        (0..call.actions.len() + repetitions).filter_map(|_| call.take()).collect()
+    };
     let mut chains: Vec<Vec<_>> = rare.into_iter().take(MAX_RARE).map(own_chain).collect();
-    if turn == Turn::RareKills && is_any_likely {
-        return chains;
-    }
-    if turn == Turn::Kills && !frequent.is_empty() {
-        // Periodic calls would keep their callers down.
-        chains.clear();
-    }
-    let length =
-        if turn == Turn::Messages { FREQUENT_EXPERIMENTS.0 } else { FREQUENT_EXPERIMENTS.1 };
+    // More than fit into a run, except that each half-open connection may block a thread for long.
+    let length = match faults {
+        CallFaults::Messages | CallFaults::Retries => 100,
+        CallFaults::HalfOpen => 2 * frequent.len(),
+        _ => 24,
+    };
     // A start makes its calls once, so they would look rare, and keep their node restarting.
     let is_tried = |call: &Call| call.actions.iter().all(|(_, attempts)| *attempts > 0);
     if frequent.iter().all(is_tried) {
@@ -199,8 +204,9 @@ fn chains(mut all: Vec<Call>, turn: Turn, rng: &mut Rng) -> Vec<Chain> {
     }
     let next = |_| frequent.iter_mut().min_by(|a, b| by_turn(a, b))?.take();
     // All clients use the key of a held call, so only one is held at a time.
+    let is_held = |it: PointAction| it.is_hold() || it == PointAction::OutlastReply;
     let (held, others): (Chain, Chain) =
-        (0..length).map_while(next).partition(|(it, _)| it.action.is_hold());
+        (0..length).map_while(next).partition(|(it, _)| is_held(it.action));
     chains.extend([held, others].into_iter().filter(|chain| !chain.is_empty()));
     chains
 }
@@ -209,30 +215,42 @@ fn chains(mut all: Vec<Call>, turn: Turn, rng: &mut Rng) -> Vec<Chain> {
 mod tests {
     use super::*;
     use crate::hunt::system::HuntedSystem;
+    use crate::hunt::tally::Cell;
     use crate::plan::options::TestOptions;
 
     /// The chains of a run in the example with two roles, of which `db` is spared.
-    fn chains(round: usize) -> Vec<Vec<String>> {
-        chains_after(round, false)
+    fn chains(faults: CallFaults) -> Vec<Vec<String>> {
+        chains_after(faults, |_| {}, |_| {})
     }
 
-    fn chains_after(round: usize, was_missed: bool) -> Vec<Vec<String>> {
+    /// The same after a run in which `count` has changed the cell of each experiment, and `then`.
+    fn chains_after(
+        faults: CallFaults,
+        count: fn(&mut Cell),
+        then: fn(&mut PointTally),
+    ) -> Vec<Vec<String>> {
         let test =
             concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/examples/services/services.toml");
-        let (test, faults) = (test.to_owned(), Some("kill".to_owned()));
+        let (test, kill) = (test.to_owned(), Some("kill".to_owned()));
         let set = vec!["schedule.spare=db".to_owned()];
         let system =
-            HuntedSystem::new(&TestOptions { test, faults, set, ..TestOptions::default() })
+            HuntedSystem::new(&TestOptions { test, faults: kill, set, ..TestOptions::default() })
                 .unwrap();
         let plan = system.draw(0, true, &Rng::new(1)).unwrap();
         let kinds = ["kill", "reset", "hold"].map(str::to_owned);
         let sequencer = Sequencer::new(&plan, system.spec(0), &kinds).unwrap();
+        let choose = |tally: &mut PointTally| {
+            for (name, rate) in [("PUT /rare", 20), ("PUT /#", 900), ("GET /#", 900)] {
+                let facts =
+                    tally.add_call("web", &Point::request("web", "db", name), true).unwrap();
+                (facts.has_effect, facts.is_answered) = (name != "GET /#", true);
+                facts.rates.insert(plan.name.clone(), rate);
+            }
+            choose(|it| calls(&sequencer, tally, &plan.name, it), faults, &mut Rng::new(1))
+        };
         let mut tally = PointTally::default();
-        for (name, rate) in [("PUT /rare", 20), ("PUT /#", 900), ("GET /#", 900)] {
-            let facts = tally.add_call("web", &Point::request("web", "db", name), true).unwrap();
-            (facts.has_effect, facts.is_answered) = (name != "GET /#", true);
-            facts.rates.insert(plan.name.clone(), rate);
-        }
+        choose(&mut tally).concat().iter().for_each(|(it, _)| count(tally.cell(it, &plan)));
+        then(&mut tally);
         let words = |chain: Vec<(Experiment, bool)>| {
             let word = |it: &Experiment| {
                 format!("{} {}", it.action.word(), it.site.point.as_request().unwrap().2)
@@ -242,39 +260,55 @@ mod tests {
             words.dedup();
             words
         };
-        let mut all = [false, true].map(|kills| calls(&sequencer, &tally, &plan.name, kills));
-        all.iter_mut().flatten().for_each(|call| call.was_missed = was_missed);
-        let turn = Turn::new(round, &all[1]);
-        choose(all, turn, &mut Rng::new(1)).into_iter().map(words).collect()
+        choose(&mut tally).into_iter().map(words).collect()
     }
 
     #[test]
-    fn a_rare_call_has_its_own_chain_and_a_read_only_some_actions() {
-        let [rare, held, others] = &chains(0)[..] else { panic!("{:?}", chains(0)) };
-        let frequent = [&held[..], others].concat();
+    fn a_rare_call_has_its_own_chain_and_a_supposed_read_loses_its_reply() {
+        let all = chains(CallFaults::Messages);
+        let [rare, held, others] = &all[..] else { panic!("{all:?}") };
         assert!(rare.len() == 7 && rare.iter().all(|it| it.ends_with("/rare")), "{rare:?}");
-        let reads: Vec<_> = frequent.iter().filter(|it| it.contains("GET")).collect();
-        assert_eq!(reads, ["hold-reply GET /#", "hold-request GET /#", "lose-request GET /#"]);
-        assert_eq!(frequent.len(), 3 + 7);
+        assert!(others.contains(&"reply-reset GET /#".to_owned()), "{others:?}");
+        assert_eq!((held.len(), others.len()), (4, 5 + 4));
+    }
+
+    #[test]
+    fn a_supposed_read_gets_its_other_actions_later() {
+        use CallFaults::{CallerKills, HalfOpen, Messages, Retries, Timeouts};
+        let runs = [Messages, Timeouts, CallerKills, Retries, HalfOpen].into_iter();
+        let tried =
+            runs.flat_map(|it| chains_after(it, |cell| cell.injected += 1, |_| {}).concat());
+        let possible = PointAction::AT_CALLS.iter().filter(|it| !it.kills_callee());
+        assert_eq!(tried.filter(|it| it.contains("GET")).count(), possible.count());
+    }
+
+    #[test]
+    fn the_counts_of_an_earlier_hunt_remove_nothing() {
+        let later =
+            chains_after(CallFaults::Messages, |cell| cell.injected += 50, PointTally::begin_hunt);
+        assert_eq!(later, chains(CallFaults::Messages));
     }
 
     #[test]
     fn a_call_that_kills_have_missed_is_provoked_by_other_faults() {
-        assert_eq!(chains_after(1, true), [chains(1), chains(0)].concat());
-    }
-
-    #[test]
-    fn untried_kills_come_before_repetitions() {
-        assert_eq!(chains(2), chains(4));
+        let both = [CallFaults::RareKills, CallFaults::Messages].map(chains).concat();
+        assert_eq!(chains_after(CallFaults::RareKills, |cell| cell.missed += 1, |_| {}), both);
     }
 
     #[test]
     fn a_spared_callee_is_never_killed() {
-        assert_eq!(chains(4), [["kill-caller-after PUT /#", "kill-caller-before PUT /#"]]);
+        assert_eq!(
+            chains(CallFaults::CallerKills),
+            [["kill-caller-after PUT /#", "kill-caller-before PUT /#"]]
+        );
+        assert!(chains(CallFaults::CalleeKills).is_empty());
     }
 
     #[test]
-    fn kills_at_rare_calls_first_have_a_run_of_their_own() {
-        assert_eq!(chains(1), [["kill-caller-after PUT /rare", "kill-caller-before PUT /rare"]]);
+    fn kills_at_rare_calls_have_a_run_of_their_own() {
+        assert_eq!(
+            chains(CallFaults::RareKills),
+            [["kill-caller-after PUT /rare", "kill-caller-before PUT /rare"]]
+        );
     }
 }

@@ -11,8 +11,9 @@ use crate::hunt::site::{Experiment, PointAction, Situation};
 
 /// The least time for which a message is held: long enough for other clients to overtake it.
 const HOLD: Duration = Duration::from_millis(300);
-/// The longest silence in place of a reply.
-const MAX_SILENCE: Duration = Duration::from_secs(4);
+/// The retries of a call that fail as well, and how long each is awaited.
+const RETRIES: [&str; 2] = ["second", "third"];
+const RETRY_WAIT: Duration = Duration::from_secs(1);
 
 impl Sequencer {
     /// The nodes of the role in the name of a call, and those of them that may be killed.
@@ -49,32 +50,44 @@ impl Sequencer {
             PointAction::HoldRequest | PointAction::HoldReply | PointAction::DeliverLate => {
                 hold.min((self.timeout / 2).max(HOLD))
             }
-            PointAction::ReplySilence => self.timeout.min(MAX_SILENCE),
+            PointAction::OutlastRequest | PointAction::OutlastReply => HOLD,
             _ => NO_OUTAGE,
         };
         let kills_caller = action.is_crash() && !action.kills_callee();
-        let mut fault = Step::new(action.kind(), POINT, lasts)
-            .with("point", site.point.to_string())
-            .with("reached-by", names(if kills_caller { &mortal } else { &callers }))
-            .with("once-per-op", once_per_op)
-            .time("armed-for", reach.wait);
+        let step = |label| {
+            Step::new(action.kind(), label, lasts)
+                .with("point", site.point.to_string())
+                .with("reached-by", names(if kills_caller { &mortal } else { &callers }))
+        };
+        let mut fault = step(POINT).with("once-per-op", once_per_op).time("armed-for", reach.wait);
         fault = match action {
-            PointAction::ReplyReset => fault,
+            PointAction::ReplyReset | PointAction::FailedRetries | PointAction::CloseAfterReply => {
+                fault
+            }
             PointAction::ReplyFin => fault.with("close", "fin"),
-            PointAction::ReplySilence => fault.with("close", "none"),
+            PointAction::HalfOpen => fault.with("close", action.word()),
+            PointAction::OutlastRequest => fault.with("outlast", true),
+            PointAction::OutlastReply => fault.with("outlast", true).with("message", "reply"),
             action if action.is_at_reply() => fault.with("message", "reply"),
             _ => fault,
         };
         if action.kills_callee() {
             fault = fault.with("nodes", "callee");
         }
-        let steps = match site.situation {
+        let mut steps = match site.situation {
             Situation::Restart => {
                 let restart = self.outage(FIRST, NO_OUTAGE).with("nodes", names(&mortal[..1]));
                 vec![restart.after_ops(FEW_OPS), fault.after(FIRST, "injected")]
             }
             _ => vec![fault.after_ops(FEW_OPS)],
         };
+        if *action == PointAction::FailedRetries {
+            let retry = |(previous, label)| {
+                step(label).after(previous, "injected").time("armed-for", RETRY_WAIT)
+            };
+            steps
+                .extend([POINT, RETRIES[0]].into_iter().zip(RETRIES).take(1 + turn % 2).map(retry));
+        }
         // Only a kill has to spare nodes.
         let mut affected = self.nodes.clone();
         affected.retain(|node| !action.is_crash() || !self.spared.contains(node));

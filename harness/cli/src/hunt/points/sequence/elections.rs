@@ -29,7 +29,7 @@ impl Sequencer {
             let lasts = if next.is_some() { NO_OUTAGE } else { self.failover() * 2 };
             // An isolated leader goes on to append entries; a killed one has no stale messages.
             let is_isolated =
-                self.partitions && (i == 0 || self.outage.is_none() || rng.chance(1, 2));
+                self.allows("partition") && (i == 0 || self.outage.is_none() || rng.chance(1, 2));
             let mut step = self.cut_off(label, lasts, is_isolated);
             if let Some(next) = next {
                 step = step.until(next, "injected");
