@@ -180,7 +180,11 @@ impl Proof {
             kind: StepKind::Effect,
             time_ns: time.map(|time| time.0),
             node: note.and(self.nodes.first().cloned()),
-            text: if is_check { "the check fails".to_owned() } else { inert::brief(&anomaly.because, 200) },
+            text: if is_check {
+                "the check fails".to_owned()
+            } else {
+                inert::brief(&anomaly.because, 200)
+            },
             wrong: true,
             ..ExplanationStep::default()
         });
