@@ -74,23 +74,27 @@ impl Decoder {
 
     /// Consumes bytes that `side` has sent, up to the end of the first event, or all of them if they
     /// complete none. Returns their number. A byte that completes several events is consumed with the
-    /// last of them, so the number can be zero for the others.
+    /// last of them, so the number can be zero for the others. It is also zero for a former reply.
     pub fn feed(&mut self, side: Side, bytes: &[u8]) -> (usize, Option<Event>) {
-        if self.protocol.is_none() && !bytes.is_empty() {
+        if bytes.is_empty() {
+            return (0, None);
+        }
+        if self.protocol.is_none() {
             self.detect(side, bytes);
         }
         let mut used = 0;
-        while used < bytes.len()
-            && let Some(protocol) = &mut self.protocol
-        {
-            if let Some(former) = &mut self.former {
-                former.observe(side, &bytes[used..]);
+        while used < bytes.len() {
+            if let Some(former) = &mut self.former
+                && let Some(reply) = former.observe(side, &bytes[used..])
+            {
+                return (used, Some(reply));
             }
+            let Some(protocol) = &mut self.protocol else { break };
             match protocol.step(side, &bytes[used..], &mut self.ids) {
                 Ok((length, None)) => used += length,
                 Ok((length, Some(mut event))) => {
                     if let Some(former) = &mut self.former {
-                        former.label(&mut event);
+                        former.label(&mut event, protocol.is_opaque());
                     }
                     return (used + length, Some(event));
                 }
@@ -104,7 +108,10 @@ impl Decoder {
                 }
             }
         }
-        (bytes.len(), None)
+        // An incomplete message may still become a call, which a point must not count twice.
+        let is_incomplete = self.protocol.as_ref().is_some_and(|it| it.is_client_in_message());
+        let former = self.former.as_mut().filter(|_| !is_incomplete);
+        (bytes.len(), former.and_then(FormerBursts::take_request))
     }
 
     /// Continues with bursts, because some bytes are missing. Earlier requests get no replies.
@@ -127,17 +134,26 @@ impl Decoder {
         let rows = rows.filter(|(_, row)| row.side == side && side == sender);
         let find = |answer| rows.clone().find(|(_, row)| (row.detect)(&seen) == answer);
         if let Some((at, row)) = find(Match::Yes) {
-            self.former = (at >= DETECTORS.len()).then(FormerBursts::default);
+            // The earlier bytes must not start a former burst now.
+            let former = self.former.take();
             self.protocol = Some((row.start)(&self.topics));
             if self.feed(side, &earlier).1.is_some() {
                 // The decoder has failed already, and this unreported burst must get no reply.
                 self.give_up();
+            } else if at >= DETECTORS.len() {
+                self.former = Some(former.unwrap_or_default());
             }
-        } else if seen.len() < DETECTION_BYTES && find(Match::Undecided).is_some() {
+        } else if seen.len() < DETECTION_BYTES
+            && let Some((at, _)) = find(Match::Undecided)
+        {
+            if at >= DETECTORS.len() {
+                // Earlier versions had decided on bursts by now.
+                self.former.get_or_insert_default();
+            }
             self.undecided = Some((side, seen));
         } else {
             self.protocol = Some(Box::<Bursts>::default());
-            self.former = Some(FormerBursts::default());
+            self.former.get_or_insert_default();
         }
     }
 }

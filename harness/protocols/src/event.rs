@@ -1,6 +1,6 @@
 //! What a decoder reports.
 
-use crate::former::FormerName;
+use crate::former::{FormerEvent, FormerName};
 use crate::name::bounded;
 
 /// An end of a connection.
@@ -19,6 +19,8 @@ pub enum Event {
     Request(Request),
     /// The other side has answered.
     Reply(Reply),
+    /// Only the points of earlier versions match it.
+    Former(FormerEvent),
 }
 
 /// A complete request.

@@ -25,6 +25,21 @@ pub enum FormerName {
     Burst(Option<String>),
 }
 
+/// A burst that earlier versions took for a message of a call.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum FormerEvent {
+    /// One of the client that has no call now, such as a ping. This former name must not be stored
+    /// or shown.
+    Request(String),
+    /// The server's next one after a former request. It precedes the events of its data.
+    Reply {
+        /// That of the request that has the former name; `None` if the burst has no request now.
+        id: Option<u64>,
+        /// As [`Request::values`](crate::Request::values).
+        values: Vec<u8>,
+    },
+}
+
 /// Follows the turns of a connection that earlier versions did not decode.
 #[derive(Debug, Default)]
 pub(crate) struct FormerBursts {
@@ -33,6 +48,10 @@ pub(crate) struct FormerBursts {
     is_asking: bool,
     /// The name of its latest turn, until an event has taken it.
     name: Option<String>,
+    /// Whether the next data of the server is a [`FormerEvent::Reply`].
+    awaits_reply: bool,
+    /// The id for that reply.
+    request: Option<u64>,
 }
 
 impl FormerBursts {
@@ -41,7 +60,8 @@ impl FormerBursts {
         FormerBursts { hides_words: true, ..FormerBursts::default() }
     }
 
-    pub(crate) fn observe(&mut self, side: Side, bytes: &[u8]) {
+    /// Notes more data, and returns the former reply that starts with it.
+    pub(crate) fn observe(&mut self, side: Side, bytes: &[u8]) -> Option<Event> {
         let was_asking = std::mem::replace(&mut self.is_asking, side == Side::Client);
         if self.is_asking && !was_asking {
             let start = first(bytes, MAX_VALUES);
@@ -51,15 +71,33 @@ impl FormerBursts {
                 if words.is_empty() { format!("{size} bytes") } else { words }
             });
         }
+        (!self.is_asking && std::mem::take(&mut self.awaits_reply)).then(|| {
+            let values = first(bytes, MAX_VALUES).to_vec();
+            Event::Former(FormerEvent::Reply { id: self.request, values })
+        })
     }
 
-    /// Gives its former name to the event that the latest data has completed.
-    pub(crate) fn label(&mut self, event: &mut Event) {
-        let name = self.name.take_if(|_| self.is_asking);
+    /// Gives its former name to the event that the latest data has completed. If `is_opaque`, the
+    /// event is a burst, which has the same reply as before.
+    pub(crate) fn label(&mut self, event: &mut Event, is_opaque: bool) {
         match event {
-            Event::Request(request) => request.former = FormerName::Burst(name),
-            Event::Reply(reply) => reply.former_request = name,
+            Event::Request(request) => {
+                request.former = FormerName::Burst(self.take_name(Some(request.id), !is_opaque));
+            }
+            Event::Reply(reply) => reply.former_request = self.take_name(None, true),
+            Event::Former(_) => {}
         }
+    }
+
+    /// The former request of the current turn, if no event has taken its name.
+    pub(crate) fn take_request(&mut self) -> Option<Event> {
+        self.take_name(None, true).map(|name| Event::Former(FormerEvent::Request(name)))
+    }
+
+    fn take_name(&mut self, request: Option<u64>, awaits_reply: bool) -> Option<String> {
+        let name = self.name.take_if(|_| self.is_asking)?;
+        (self.request, self.awaits_reply) = (request, awaits_reply);
+        Some(name)
     }
 }
 

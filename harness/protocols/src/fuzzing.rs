@@ -2,7 +2,7 @@
 
 use crate::decoder::Decoder;
 use crate::event::{Event, Side};
-use crate::former::FormerName;
+use crate::former::{FormerEvent, FormerName};
 use crate::name::MAX_NAME;
 use crate::values::MAX_VALUES;
 
@@ -51,7 +51,7 @@ fn events(data: &[u8], size: usize) -> Vec<Event> {
                 let (used, event) = decoder.feed(side, piece);
                 assert!(event.is_some() || used == piece.len());
                 piece = &piece[used..];
-                let event = event.map(|event| checked(event, &mut open));
+                let event = event.and_then(|event| checked(event, &mut open));
                 events.extend(event.filter(|_| !decoder.is_opaque()));
             }
         }
@@ -60,8 +60,8 @@ fn events(data: &[u8], size: usize) -> Vec<Event> {
 }
 
 /// `event` without the values of a reply, which depend on what has arrived with an HTTP head,
-/// and without the name of a burst, which depends on its first piece.
-fn checked(mut event: Event, open: &mut Vec<u64>) -> Event {
+/// and without the name of a burst, which depends on its first piece, as former events do.
+fn checked(mut event: Event, open: &mut Vec<u64>) -> Option<Event> {
     let (text, values) = match &mut event {
         Event::Request(request) => {
             assert!(open.last() < Some(&request.id));
@@ -77,8 +77,13 @@ fn checked(mut event: Event, open: &mut Vec<u64>) -> Event {
             open.retain(|id| *id != reply.id);
             (&reply.status, std::mem::take(&mut reply.values).len())
         }
+        Event::Former(FormerEvent::Reply { id, values }) => {
+            assert!(id.is_none_or(|id| open.contains(&id)) && values.len() <= MAX_VALUES);
+            return None;
+        }
+        Event::Former(FormerEvent::Request(_)) => return None,
     };
     assert!((1..=MAX_NAME).contains(&text.len()) && !text.contains(char::is_control), "{text:?}");
     assert!(values <= MAX_VALUES);
-    event
+    Some(event)
 }

@@ -26,7 +26,7 @@ mod values;
 
 pub use decoder::Decoder;
 pub use event::{Event, Reply, Request, Side};
-pub use former::FormerName;
+pub use former::{FormerEvent, FormerName};
 #[doc(hidden)]
 pub use fuzzing::{fuzz, turns};
 pub use kafka::TopicNames;

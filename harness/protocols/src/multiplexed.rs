@@ -92,6 +92,10 @@ impl<D: FrameDecoder> Protocol for Multiplexed<D> {
         let event = queue.pop_front();
         Ok((bytes.len() - usize::from(!queue.is_empty()), event))
     }
+
+    fn is_client_in_message(&self) -> bool {
+        !self.directions[Side::Client as usize].header.is_empty()
+    }
 }
 
 /// The value of up to eight bytes in network order.

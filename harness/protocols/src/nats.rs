@@ -49,6 +49,10 @@ impl Protocol for Nats {
         };
         Ok((used, event))
     }
+
+    fn is_client_in_message(&self) -> bool {
+        self.readers[Side::Client as usize].is_in_operation()
+    }
 }
 
 impl Nats {

@@ -45,6 +45,12 @@ pub(crate) trait Protocol: Debug + Send + Sync {
     /// the end of an event.
     fn step(&mut self, side: Side, bytes: &[u8], ids: &mut Ids) -> Result<Progress, Stop>;
 
+    /// Whether the client has sent only a part of its latest message. Only the protocols that were
+    /// bursts in earlier versions need to tell.
+    fn is_client_in_message(&self) -> bool {
+        false
+    }
+
     /// Whether its calls are bursts.
     fn is_opaque(&self) -> bool {
         false

@@ -16,6 +16,22 @@ fn turns_are_calls() {
     assert_eq!(talk.client([1; 5]), ["1! up to 8 bytes"]);
     assert_eq!(talk.former, FormerName::Burst(Some("8 bytes".to_owned())));
     assert!(talk.decoder.is_opaque());
+    assert_eq!(talk.former_events, NONE);
+}
+
+#[test]
+fn a_first_burst_that_could_start_mongodb_is_a_former_request() {
+    for (start, name) in [("?", "1 bytes"), ("x\x01\0\0ping", "ping")] {
+        for rest in ["", "and the rest"] {
+            let mut talk = Talk::default();
+            talk.client(start);
+            assert_eq!(talk.former_events, [name]);
+            talk.client(rest);
+            assert!(!matches!(talk.former, FormerName::Burst(Some(_))));
+            talk.server("ok");
+            assert_eq!(talk.former_events, [name, "reply None"]);
+        }
+    }
 }
 
 #[test]

@@ -37,12 +37,13 @@ fn events(seed: &[u8], sizes: &[usize]) -> Vec<Event> {
             if let (Some(Event::Reply(reply)), b'P') = (&mut event, seed[0]) {
                 reply.values.clear();
             }
-            // The name of a burst depends on its first piece.
+            // The name of a burst depends on its first piece, and so does whether it was a call.
             match &mut event {
                 Some(
                     Event::Request(Request { former: FormerName::Burst(name), .. })
                     | Event::Reply(Reply { former_request: name, .. }),
                 ) => *name = None,
+                Some(Event::Former(_)) => continue,
                 Some(Event::Request(_)) | None => {}
             }
             events.extend(event.filter(|_| !decoder.is_opaque()));

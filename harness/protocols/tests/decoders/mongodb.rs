@@ -58,3 +58,16 @@ fn compression_leads_to_bursts() {
     let compressed = sized(b"\0\0\0\0\0\0\0\0\xdc\x07\0\0hunter");
     assert_eq!(connected().client(compressed), ["1! up to 32 bytes"]);
 }
+
+#[test]
+fn a_heartbeat_is_a_former_request_unlike_the_start_of_a_call() {
+    let mut talk = connected();
+    for verb in ["ping", "find"] {
+        for piece in message(&[&text(verb, "")]).chunks(30) {
+            talk.client(piece);
+        }
+        talk.server(message(&[]));
+    }
+    assert_eq!(talk.former, FormerName::Burst(Some("find".to_owned())));
+    assert_eq!(talk.former_events, ["reply Some(0)", "ping", "reply None", "reply Some(1)"]);
+}

@@ -1,6 +1,6 @@
 //! [`Talk`]: feeds a decoder, and describes its events.
 
-use danso_protocols::{Decoder, Event, FormerName, Side};
+use danso_protocols::{Decoder, Event, FormerEvent, FormerName, Side};
 
 #[derive(Default)]
 pub(crate) struct Talk {
@@ -9,6 +9,8 @@ pub(crate) struct Talk {
     pub(crate) values: String,
     /// That of the latest request.
     pub(crate) former: FormerName,
+    /// The former events so far: the name of each request, and `reply` with its id for each reply.
+    pub(crate) former_events: Vec<String>,
 }
 
 impl Talk {
@@ -29,6 +31,13 @@ impl Talk {
             bytes = &bytes[used..];
             let (line, values) = match event {
                 None => continue,
+                Some(Event::Former(it)) => {
+                    self.former_events.push(match it {
+                        FormerEvent::Request(name) => name,
+                        FormerEvent::Reply { id, .. } => format!("reply {id:?}"),
+                    });
+                    continue;
+                }
                 Some(Event::Request(it)) => {
                     self.former = it.former;
                     let effect = if it.has_effect { "!" } else { "" };

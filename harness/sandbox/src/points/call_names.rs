@@ -8,6 +8,8 @@ pub(super) struct CallNames {
     pub(super) current: Point,
     /// Its point in earlier versions, if it was a call. It must not be stored or shown.
     former: Option<Point>,
+    /// Whether the burst that was its reply in earlier versions has been counted.
+    pub(super) has_former_reply: bool,
 }
 
 impl CallNames {
@@ -18,14 +20,20 @@ impl CallNames {
             FormerName::Other(name) | FormerName::Burst(Some(name)) => Some(point(name)),
             FormerName::NoCall | FormerName::Burst(None) => None,
         };
-        CallNames { current, former }
+        CallNames { current, former, has_former_reply: false }
     }
 
     /// A new name counts only if `armed` has its whole first word, so that `app -> db *` in an
     /// existing test counts the same calls as before.
     pub(super) fn count_for(&self, armed: &Point) -> bool {
+        if self.formerly_count_for(armed) {
+            return !self.has_former_reply;
+        }
+        armed.matches(&self.current) && first_word(armed) == first_word(&self.current)
+    }
+
+    pub(super) fn formerly_count_for(&self, armed: &Point) -> bool {
         self.former.as_ref().is_some_and(|former| armed.matches(former))
-            || armed.matches(&self.current) && first_word(armed) == first_word(&self.current)
     }
 }
 

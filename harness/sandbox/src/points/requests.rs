@@ -7,7 +7,7 @@ use std::path::Path;
 use std::sync::{Arc, Mutex};
 use std::time::Instant;
 
-use danso_protocols::{Event, FormerName, Reply, Request};
+use danso_protocols::{Event, FormerEvent, FormerName, Reply, Request};
 use danso_vocab::point::{Effects, LoggedCall, Message, PEER, Point, PointRow};
 use danso_vocab::{NodeId, Time};
 
@@ -24,6 +24,8 @@ use crate::task::lock;
 const MAX_PENDING: usize = 65_536;
 /// A call is logged without a reply after this many later ones on its connection. Some never get one.
 const MAX_OVERTAKEN: u64 = 4_096;
+/// The id of a burst that was a request only in earlier versions. A connection has at most one open.
+const FORMER_ID: u64 = u64::MAX;
 
 /// See the [module](self).
 #[derive(Clone)]
@@ -172,8 +174,10 @@ impl CallObserver for Requests {
         let mut state = lock(&self.0);
         // The bursts of a replication protocol have no useful names, and `send` points cover them.
         // They also cover replication in the protocols that were bursts in earlier versions.
-        let was_burst =
-            matches!(event, Event::Request(Request { former: FormerName::Burst(_), .. }));
+        let was_burst = matches!(
+            event,
+            Event::Request(Request { former: FormerName::Burst(_), .. }) | Event::Former(_)
+        );
         if (route.is_opaque || was_burst)
             && state.roles.get(&route.from) == state.roles.get(&route.to)
         {
@@ -182,9 +186,18 @@ impl CallObserver for Requests {
         let is_held = match event {
             Event::Request(request) => state.request(route, request, hold),
             Event::Reply(mut reply) => {
-                let former = state.former_request(route, &mut reply);
+                let former = reply.former_request.take();
+                let former =
+                    former.and_then(|name| state.former_request(route, name, &reply.values));
                 state.reply(route, reply, hold)
                     || former.is_some_and(|request| state.request(route, request, hold))
+            }
+            Event::Former(FormerEvent::Request(name)) => {
+                let former = state.former_request(route, name, &[]);
+                former.is_some_and(|request| state.request(route, request, hold))
+            }
+            Event::Former(FormerEvent::Reply { id, values }) => {
+                state.former_reply((route.connection, id.unwrap_or(FORMER_ID)), &values, hold)
             }
         };
         if is_held { Decision::Hold } else { Decision::Pass }
@@ -224,19 +237,49 @@ impl State {
         Point::request(role(route.from), role(route.to), &name)
     }
 
-    /// The request that earlier versions took this reply for, if an arm waits for that.
-    fn former_request(&self, route: Route, reply: &mut Reply) -> Option<Request> {
-        let former = reply.former_request.take()?;
+    /// The request that earlier versions took a burst for, if an arm waits for that.
+    fn former_request(&self, route: Route, former: String, values: &[u8]) -> Option<Request> {
         let point = self.point(route, former.clone());
         self.arms.iter().any(|armed| armed.arm.point.matches(&point)).then(|| Request {
-            // No reply has this id.
-            id: u64::MAX,
-            name: "reply".to_owned(),
+            id: FORMER_ID,
+            name: "burst".to_owned(),
             former: FormerName::Other(former),
             has_effect: true,
             transaction: None,
-            values: reply.values.clone(),
+            values: values.to_vec(),
         })
+    }
+
+    /// Offers the server's next burst after a call to the arms that match its former name. Returns
+    /// whether it is held.
+    fn former_reply(
+        &mut self,
+        key: (u64, u64),
+        values: &[u8],
+        hold: &dyn Fn() -> HeldMessage,
+    ) -> bool {
+        let Some((mut call, mut names, was_held)) = self.pending.remove(&key) else { return false };
+        let matches = |armed: &Point| names.formerly_count_for(armed);
+        let is_awaited = |armed: &Arc<ArmState>| {
+            armed.filter.message == Message::Reply && matches(&armed.arm.point)
+        };
+        if call.ops.is_empty() && self.arms.iter().any(is_awaited) {
+            Attribution { ops: call.ops, is_guess: call.is_guess } =
+                self.operations.of_reply(values);
+        }
+        let is_held = self.offer(&call, matches, Message::Reply, hold);
+        let is_complete = key.1 == FORMER_ID;
+        if is_held || is_complete {
+            (call.replied, call.status) = (Some(self.base.elapsed().into()), "reply".to_owned());
+        }
+        if is_complete {
+            self.write(call);
+        } else {
+            // Its real reply may follow.
+            names.has_former_reply = true;
+            self.pending.insert(key, (call, names, was_held));
+        }
+        is_held
     }
 
     /// Returns whether it is held.
@@ -244,18 +287,25 @@ impl State {
         let Request { id, name, former, has_effect, transaction, values } = request;
         let names = CallNames::new(name, former, |name| self.point(route, name));
         let during_start = !self.serving.contains(&route.from);
-        let point = self.table.point(&names.current, during_start);
+        let is_listed = id != FORMER_ID;
+        let point = if is_listed {
+            self.table.point(&names.current, during_start)
+        } else {
+            names.current.clone()
+        };
         let mut call =
             Box::new(LoggedCall::new(point, route.from, route.to, self.base.elapsed().into()));
-        self.table.count(call.caller, &call.point, call.sent, during_start);
-        if has_effect && !self.table.effects.writes.contains(&call.point) {
+        if is_listed {
+            self.table.count(call.caller, &call.point, call.sent, during_start);
+        }
+        if is_listed && has_effect && !self.table.effects.writes.contains(&call.point) {
             self.table.effects.writes.insert(call.point.clone());
         }
         self.calls += 1;
         (call.number, call.connection) = (self.calls, route.connection);
         (call.transaction, call.has_effect) = (transaction, has_effect);
         Attribution { ops: call.ops, is_guess: call.is_guess } = self.attribute(&call, &values);
-        let is_held = self.offer(&call, &names, Message::Request, hold);
+        let is_held = self.offer(&call, |armed| names.count_for(armed), Message::Request, hold);
         for op in call.ops.iter().filter(|op| self.operations.open(**op).is_some()) {
             self.last_calls.entry(*op).or_default().insert(call.caller, (route.connection, id));
         }
@@ -308,7 +358,8 @@ impl State {
         if !reply.is_idle && !self.table.effects.answered.contains(&call.point) {
             self.table.effects.answered.insert(call.point.clone());
         }
-        let is_held = !reply.is_idle && self.offer(&call, &names, Message::Reply, hold);
+        let is_held = !reply.is_idle
+            && self.offer(&call, |armed| names.count_for(armed), Message::Reply, hold);
         self.write(call);
         is_held
     }
@@ -317,7 +368,7 @@ impl State {
     fn offer(
         &mut self,
         call: &LoggedCall,
-        names: &CallNames,
+        matches: impl Fn(&Point) -> bool,
         message: Message,
         hold: &dyn Fn() -> HeldMessage,
     ) -> bool {
@@ -328,7 +379,7 @@ impl State {
             let counts = filter.message == message
                 && !(filter.skips_starts && during_start)
                 && armed.arm.nodes.contains(&call.caller)
-                && names.count_for(&armed.arm.point)
+                && matches(&armed.arm.point)
                 && !(filter.once_per_op && is_disturbed());
             counts.then(|| armed.count_call(call.caller)).flatten().map(|nth| (armed, nth))
         });
@@ -356,6 +407,65 @@ mod tests {
 
     use super::super::arm::{Arm, RequestFilter};
     use super::*;
+
+    const APP: NodeId = NodeId(1);
+    const BUS: NodeId = NodeId(2);
+
+    /// Has an arm that only counts for each of these names of `app -> bus`.
+    fn counting(names: &[&str], message: Message) -> Requests {
+        let roles = BTreeMap::from([(APP, "app".to_owned()), (BUS, "bus".to_owned())]);
+        let requests = Requests::new(roles, Instant::now(), None);
+        for name in names {
+            let (point, nodes) = (Point::request("app", "bus", name), vec![APP]);
+            let arm = Arm { point, nodes, nth: u64::MAX, preceded_by: None, first_start: None };
+            let filter = RequestFilter { message, ..RequestFilter::default() };
+            requests.arm(Arc::new(ArmState::new(arm, filter)));
+        }
+        requests
+    }
+
+    /// Passes the turns of a NATS connection after the greeting, with `|` between segments. Returns
+    /// the counts of the arms.
+    fn talk(requests: &mut Requests, connection: u64, turns: &[&str]) -> Vec<u64> {
+        let mut decoder = Decoder::default();
+        let sides = [(Side::Server, BUS, APP), (Side::Client, APP, BUS)].into_iter().cycle();
+        for ((side, from, to), turn) in sides.zip(["INFO {}\r\n"].iter().chain(turns)) {
+            for mut text in turn.split('|') {
+                while let (used, Some(event)) = decoder.feed(side, text.as_bytes()) {
+                    text = &text[used..];
+                    let route = Route { connection, from, to, is_opaque: false };
+                    requests.message(route, event, &|| unreachable!());
+                }
+            }
+        }
+        lock(&requests.0).arms.iter().map(|armed| armed.count()).collect()
+    }
+
+    #[test]
+    fn pings_count_for_former_points_and_are_not_listed() {
+        for message in [Message::Request, Message::Reply] {
+            let mut requests = counting(&["*", "PING", "PUB*"], message);
+            let turns = ["PING\r\n|PING\r\n", "PONG\r\n|PING\r\n", "PONG\r\n", "PONG\r\n"];
+            assert_eq!(talk(&mut requests, 0, &turns), [2, 1, 0]);
+            assert!(requests.rows().is_empty() && requests.effects().writes.is_empty());
+            assert!(lock(&requests.0).pending.is_empty());
+        }
+    }
+
+    #[test]
+    fn the_next_burst_is_the_reply_only_for_former_points() {
+        let names = ["*", "PUB*", "PUB pay INBOX", "PUB pay"];
+        let (sent, reply) = ("PUB pay _INBOX.a 1\r\n|x\r\n", "MSG _INBOX.a 1 0\r\n\r\n");
+        for (message, turns, counts) in [
+            (Message::Request, &[sent, reply][..], [1, 1, 1, 1]),
+            (Message::Reply, &[sent, reply], [1, 1, 1, 1]),
+            (Message::Reply, &[sent, "PING\r\n"], [1, 1, 1, 0]),
+            (Message::Reply, &[sent, "PING\r\n", "PONG\r\n", reply], [2, 1, 1, 1]),
+            (Message::Reply, &["", "MSG a 1 b 0\r\n\r\n", "PUB b 0\r\n\r\n", reply], [1, 1, 0, 0]),
+        ] {
+            assert_eq!(talk(&mut counting(&names, message), 0, turns), counts, "{turns:?}");
+        }
+    }
 
     #[test]
     fn arms_count_calls_by_former_names_and_beyond_the_limit_of_names() {
