@@ -84,6 +84,8 @@ impl Reader {
             self.operation.subject = fields.next()?.to_vec();
         }
         if matches!(verb, "PUB" | "MSG") {
+            // A truncated line has a wrong length, so its payload would be read as operations.
+            line.strip_suffix(b"\n")?;
             let total = number(fields.next_back()?)?;
             let headers = if verb == written { 0 } else { number(fields.next_back()?)? };
             self.left = [headers, total.checked_sub(headers)?, LINE_BREAK];

@@ -46,3 +46,10 @@ fn tls_and_malformed_lines_lead_to_bursts() {
         assert_eq!(greeted().client(sent), ["0! up to 16 bytes"]);
     }
 }
+
+#[test]
+fn the_payload_after_a_truncated_line_reaches_no_name() {
+    // Only the first digit of the length is within the limit.
+    let sent = format!("PUB {} 13\r\nabcSUB hunter\r\n", "a".repeat(4090));
+    assert_eq!(greeted().client(sent), ["0! up to 8192 bytes"]);
+}
