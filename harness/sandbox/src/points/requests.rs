@@ -20,7 +20,8 @@ use crate::network::{CallObserver, Decision, HeldMessage, Network, Route};
 use crate::redact::{Search, with_secrets};
 use crate::task::lock;
 
-/// The most calls that wait for their replies. Further ones are logged without.
+/// The most calls that wait for their replies, besides one for each connection. A further one
+/// displaces the oldest of its connection, which is logged without a reply.
 const MAX_PENDING: usize = 65_536;
 /// A call is logged without a reply after this many later ones on its connection. Some never get one.
 const MAX_OVERTAKEN: u64 = 4_096;
@@ -315,8 +316,13 @@ impl State {
             self.write(unanswered);
         }
         if self.pending.len() >= MAX_PENDING {
-            self.write(call);
-        } else if let Some((earlier, ..)) =
+            let range = (route.connection, 0)..(route.connection + 1, 0);
+            let oldest = self.pending.extract_if(range, |_, _| true).next();
+            if let Some((_, (unanswered, ..))) = oldest {
+                self.write(unanswered);
+            }
+        }
+        if let Some((earlier, ..)) =
             self.pending.insert((route.connection, id), (call, names, is_held))
         {
             self.write(earlier);
@@ -439,6 +445,18 @@ mod tests {
             }
         }
         lock(&requests.0).arms.iter().map(|armed| armed.count()).collect()
+    }
+
+    #[test]
+    fn unanswered_calls_leave_room_for_the_replies_of_other_connections() {
+        let mut requests = counting(&["PUB pay"], Message::Reply);
+        let unanswered = "PUB a 0\r\n\r\n".repeat(MAX_OVERTAKEN as usize);
+        for connection in 0..=MAX_PENDING as u64 / MAX_OVERTAKEN {
+            talk(&mut requests, connection, &[&unanswered]);
+        }
+        assert_eq!(lock(&requests.0).pending.len(), MAX_PENDING + 1);
+        let turns = ["PUB pay _INBOX.a 0\r\n\r\n", "MSG _INBOX.a 1 0\r\n\r\n"];
+        assert_eq!(talk(&mut requests, 99, &turns), [1]);
     }
 
     #[test]
