@@ -38,6 +38,9 @@ fn title(record: &Record<'_>, fault: &Window) -> String {
         if is_all { "all nodes".to_owned() } else { listed(&names) },
     );
     match &*kind {
+        "partition" if is_all && let Some(sides) = fault.names.sides(args(record, fault)) => {
+            format!("partition into {sides}")
+        }
         _ if nodes.is_empty() => format!("{kind} fault"),
         "partition" | "kill" | "pause" | "stop" | "stall" | "power-failure" | "crash-loop" => {
             format!("{} of {nodes}", kind.replace('-', " "))
@@ -139,8 +142,7 @@ pub(super) fn relate(
 /// The beginning of a fault, and the writes that it lost.
 fn steps(record: &Record<'_>, fault: &Window) -> Vec<ExplanationStep> {
     let notes = || record.history.notes();
-    let note = notes().find(|(_, _, note)| note.fault == Some(fault.id) && *note.f == fault.kind);
-    let args = note.as_ref().map_or(&Value::Nil, |(_, _, note)| &note.value);
+    let args = args(record, fault);
     let leader =
         notes().filter(|(_, time, note)| note.f == note::LEADER && *time <= fault.start).last();
     let mut details = Vec::from_iter(
@@ -170,7 +172,9 @@ fn steps(record: &Record<'_>, fault: &Window) -> Vec<ExplanationStep> {
         fault: Some(fault.id.0),
         ..ExplanationStep::default()
     };
-    details.insert(0, title(record, fault));
+    let title = title(record, fault);
+    details.retain(|it| !title.ends_with(it));
+    details.insert(0, title);
     let (lost, survived) = (writes(args, "lost"), writes(args, "survived"));
     let mut text = format!("not synced, and lost: {}", listed(&lost));
     text.extend((!survived.is_empty()).then(|| format!("; survived: {}", listed(&survived))));
@@ -190,4 +194,12 @@ fn writes(args: &Value, fate: &str) -> Vec<String> {
     let all = args.get("unsynced").and_then(|it| it.get(fate)?.list()).unwrap_or_default();
     let all = all.iter().filter_map(|it| it.str()?.split(',').next());
     Vec::from_iter(all.map(|it| inert::brief(it, 60)).collect::<BTreeSet<_>>())
+}
+
+/// The arguments in the note of its injection.
+fn args<'r>(record: &Record<'r>, fault: &Window) -> &'r Value {
+    let mut notes = record.history.notes().map(|(_, _, note)| note);
+    notes
+        .find(|note| note.fault == Some(fault.id) && *note.f == fault.kind)
+        .map_or(&Value::Nil, |note| &note.value)
 }

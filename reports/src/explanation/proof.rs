@@ -133,7 +133,11 @@ impl Proof {
             }
             // A result must not seem to precede a fault that it may have met.
             let (from, to) = period(op);
-            let is_late = op.is_ok() && faults.iter().any(|it| (from..to).contains(&it.start));
+            let is_late = op.is_ok()
+                && faults
+                    .iter()
+                    .flat_map(|it| [it.start, it.stop])
+                    .any(|it| (from..to).contains(&it));
             text.extend(is_late.then(|| format!(" (sent at {from})")));
             let process = record.plan.is_none().then(|| op.process().to_string());
             self.steps.push(ExplanationStep {
@@ -146,7 +150,7 @@ impl Proof {
             });
         }
         self.steps.sort_by_key(|step| step.time_ns);
-        // A result that is wrong by itself, such as a sum, may have become so at any time.
+        // A result that is wrong on its own, such as a sum, may have become so at any time.
         if ops.len() == 1 {
             self.previous = Some(Time::ZERO);
         }

@@ -131,8 +131,11 @@ fn anomaly(found: &Found) -> Markup {
             }
             p .because { (with_code(&inert::clip(&found.reason, 1000))) }
             // A cause may follow the name.
-            @for name in found.anomalies.iter().filter_map(|it| it.split(':').next()).collect::<BTreeSet<_>>() {
-                (catalog::definition(name, None))
+            details open[found.anomalies.len() == 1] {
+                summary { "Definitions" }
+                @for name in found.anomalies.iter().filter_map(|it| it.split(':').next()).collect::<BTreeSet<_>>() {
+                    (catalog::definition(name, None))
+                }
             }
             @if !found.diagram.is_empty() {
                 (crate::calls::figure(&found.diagram, &format!("calls-{}", found.lifetime)))

@@ -417,7 +417,9 @@ impl ObjectChecker<'_> {
             }
             let stalest = impossible::stalest(object).into_iter().take(MAX_BLAMED_OPS);
             let mut others = stalest.filter_map(|read| explain_another(&mut prober(), read));
-            return Some(match others.find(Violation::is_stale_read) {
+            let is_missed_write =
+                |it: &Violation| it.is_stale_read() || it.anomaly.name == "lost-write";
+            return Some(match others.find(is_missed_write) {
                 Some(other) => Violation { at: first.at, ..other },
                 None => first,
             });

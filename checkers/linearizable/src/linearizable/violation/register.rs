@@ -28,6 +28,8 @@
 
 mod origins;
 
+use std::collections::BTreeMap;
+
 use danso_checkers_common::index::Row;
 use danso_vocab::{Figure, Value};
 
@@ -253,11 +255,16 @@ impl<'c, 'h> RegisterCase<'c, 'h> {
         let plain = self.missed(m);
         let after = || self.object.items.iter().filter(|it| it.is_required() && it.inv > m.res);
         let sees_old = |item: &&Item| self.object.needs(item) == Some(self.value);
-        // While some clients see a third value, the old one is stale and the write need not be lost.
-        let last = after().filter(sees_old).map(|it| it.inv).max();
+        // If a third value is seen before and after the old one, that is stale, and the write need not be lost.
+        let (mut first_seen, mut last_old) = (BTreeMap::new(), None::<&Item>);
         let is_overtaken = after().any(|it| {
-            Some(it.res) < last
-                && self.object.needs(it).is_some_and(|it| it != self.value && it != new)
+            let Some(value) = self.object.needs(it) else { return false };
+            if value == self.value {
+                last_old = Some(it);
+                return false;
+            }
+            let first = *first_seen.entry(value).or_insert(it.res);
+            value != new && last_old.is_some_and(|old| first < old.inv && old.res < it.inv)
         });
         let other = after().filter(|it| !sees_old(it)).map(|it| it.res).max();
         let is_final = after().filter(|it| Some(it.inv) > other).count() > 1;
