@@ -1,6 +1,5 @@
 //! What a decoder reports.
 
-use crate::former::{FormerEvent, FormerName};
 use crate::name::bounded;
 
 /// An end of a connection.
@@ -69,4 +68,34 @@ pub struct Reply {
     pub former_request: Option<String>,
     /// As [`Request::values`].
     pub values: Vec<u8>,
+}
+
+/// How earlier versions named a request. It may contain secrets, and must not be stored or shown.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub enum FormerName {
+    /// As it is named now.
+    #[default]
+    Same,
+    /// By this name.
+    Other(String),
+    /// It was not a call.
+    NoCall,
+    /// Its connection was not decoded. It has a name if it is the first request of a burst that was
+    /// a call.
+    Burst(Option<String>),
+}
+
+/// A burst that earlier versions took for a message of a call.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum FormerEvent {
+    /// One of the client that has no call now, such as a ping. This former name must not be stored
+    /// or shown.
+    Request(String),
+    /// The server's next one after a former request. It precedes the events of its data.
+    Reply {
+        /// That of the request that has the former name; `None` if the burst has no request now.
+        id: Option<u64>,
+        /// As [`Request::values`].
+        values: Vec<u8>,
+    },
 }

@@ -1,44 +1,14 @@
-//! [`FormerName`]: keeps the points of existing tests valid where the names of calls have changed.
+//! [`FormerBursts`]: keeps the points of existing tests valid where the names of calls have changed.
 //!
 //! The rules for bursts in this file are those of earlier versions, and must not change.
 
-use crate::event::{Event, Side};
+use crate::event::{Event, FormerEvent, FormerName, Side};
 use crate::values::{MAX_VALUES, first};
 
 /// The number of words in a name.
 const WORDS: usize = 4;
 /// A longer word is taken for a value.
 const MAX_WORD: usize = 24;
-
-/// How earlier versions named a request. It may contain secrets, and must not be stored or shown.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub enum FormerName {
-    /// As it is named now.
-    #[default]
-    Same,
-    /// By this name.
-    Other(String),
-    /// It was not a call.
-    NoCall,
-    /// Its connection was not decoded. It has a name if it is the first request of a burst that was
-    /// a call.
-    Burst(Option<String>),
-}
-
-/// A burst that earlier versions took for a message of a call.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum FormerEvent {
-    /// One of the client that has no call now, such as a ping. This former name must not be stored
-    /// or shown.
-    Request(String),
-    /// The server's next one after a former request. It precedes the events of its data.
-    Reply {
-        /// That of the request that has the former name; `None` if the burst has no request now.
-        id: Option<u64>,
-        /// As [`Request::values`](crate::Request::values).
-        values: Vec<u8>,
-    },
-}
 
 /// Follows the turns of a connection that earlier versions did not decode.
 #[derive(Debug, Default)]

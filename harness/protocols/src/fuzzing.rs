@@ -1,8 +1,7 @@
 //! Passes any bytes through a decoder.
 
 use crate::decoder::Decoder;
-use crate::event::{Event, Side};
-use crate::former::{FormerEvent, FormerName};
+use crate::event::{Event, FormerEvent, FormerName, Side};
 use crate::name::MAX_NAME;
 use crate::values::MAX_VALUES;
 

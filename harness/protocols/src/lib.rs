@@ -25,8 +25,7 @@ mod tls;
 mod values;
 
 pub use decoder::Decoder;
-pub use event::{Event, Reply, Request, Side};
-pub use former::{FormerEvent, FormerName};
+pub use event::{Event, FormerEvent, FormerName, Reply, Request, Side};
 #[doc(hidden)]
 pub use fuzzing::{fuzz, turns};
 pub use kafka::TopicNames;

@@ -5,8 +5,7 @@ use super::mysql;
 use super::steps::{Step, steps};
 use super::text::text;
 use super::tokens::{Dialect, Token, tokens};
-use crate::event::Request;
-use crate::former::FormerName;
+use crate::event::{FormerName, Request};
 use crate::name::{Members, bounded};
 
 /// The text of a query, which may consist of several statements, without its values.
