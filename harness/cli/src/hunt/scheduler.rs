@@ -37,7 +37,7 @@ pub(super) enum CallFaults {
 const TABLE: [(Strategy, &str, [f64; 2]); 12] = [
     (Strategy::NoFaults, "no faults", [0.0, 0.0]),
     (Strategy::Calls(CallFaults::Messages), "lost and late messages", [32.0, 8.0]),
-    (Strategy::Calls(CallFaults::Timeouts), "timeouts", [20.0, 1.0]),
+    (Strategy::Calls(CallFaults::Timeouts), "timeouts", [20.0, 4.0]),
     (Strategy::Calls(CallFaults::CallerKills), "kills of callers", [20.0, 2.0]),
     (Strategy::Calls(CallFaults::RareKills), "kills at rare calls", [16.0, 1.0]),
     (Strategy::Calls(CallFaults::CalleeKills), "kills of callees", [16.0, 1.0]),

@@ -134,7 +134,9 @@ impl PlanSearch {
         let (system, runs) = (&self.system, self.scheduler.runs(strategy));
         let (has_untried, relevance) = match strategy {
             Strategy::NoFaults => return None,
-            Strategy::Calls(faults) => return self.calls.offer(faults, &self.corpus.crash_points),
+            Strategy::Calls(faults) => {
+                return self.calls.offer((faults, runs), &self.corpus.crash_points);
+            }
             // The time of a survey pays only with the experiments that follow it.
             Strategy::CrashPoints
                 if self.enumeration.awaits_first_chain() && !system.has_services() =>
@@ -150,8 +152,8 @@ impl PlanSearch {
             Strategy::CrashPoints => (!self.enumeration.is_thorough(), 1.0),
             Strategy::Random => (self.proposed < system.modes(), 1.0),
             _ if !self.guided || system.is_bundled() => return None,
-            Strategy::Rotation => (runs < replicas::STYLES, 1.0),
-            Strategy::SlowActions => (runs < system.modes(), 1.0),
+            Strategy::Rotation => (runs < 2 * replicas::STYLES, 1.0),
+            Strategy::SlowActions => (runs < 2 * system.modes(), 1.0),
         };
         Some(Offer { has_untried, relevance })
     }

@@ -165,7 +165,7 @@ pub(super) fn sent_by_caller(held: &HeldRequest) -> &Sent {
 /// its position when the hold began. Returns whether it has reacted.
 pub(super) async fn reaction(requests: &Requests, held: &HeldRequest, first: u32) -> bool {
     let sent = sent_by_caller(held);
-    // On a connection that several calls share, more data is no reaction.
+    // On a connection that several calls share, more data is not a reaction.
     let (is_shared, was_open) = (sent.position() != first, requests.has_open_operation(held));
     let is_waiting = || {
         !sent.has_closed()

@@ -83,10 +83,17 @@ impl CallSearch {
     }
 
     /// What runs with these faults have to offer, if any call allows them.
-    pub(in crate::hunt) fn offer(&self, faults: CallFaults, tally: &PointTally) -> Option<Offer> {
+    pub(in crate::hunt) fn offer(
+        &self,
+        (faults, runs): (CallFaults, usize),
+        tally: &PointTally,
+    ) -> Option<Offer> {
         let all: Vec<Call> =
             self.sequencers.iter().flat_map(|(test, it)| calls(it, tally, test, faults)).collect();
-        let relevance = if all.iter().any(Call::is_between_roles) { 1.0 } else { AMONG_REPLICAS };
+        // A hunt is not valid without a fault at a call that writes.
+        let is_first = runs == 0 && tally.calls().all(|(.., row)| row.cells.is_empty());
+        let relevance =
+            if is_first || all.iter().any(Call::is_between_roles) { 1.0 } else { AMONG_REPLICAS };
         (!all.is_empty())
             .then(|| Offer { has_untried: all.iter().any(Call::has_untried), relevance })
     }
@@ -149,7 +156,7 @@ impl CallSearch {
         let Some(round) = number.checked_div(modes.len()) else { return Ok(None) };
         let (mode, is_busy) = (modes[number % modes.len()], faults == CallFaults::Retries);
         let mut plan = match is_busy || round < PLAIN_RUNS || round % 2 == 0 {
-            true => system.draw_load(mode, is_busy, &rng.split("plan"))?,
+            true => system.draw_load(mode, None, is_busy, &rng.split("plan"))?,
             false => system.draw(mode, false, &rng.split("plan"))?,
         };
         plan.load.rate = plan.load.rate.or(system.experiment_rate(mode, rng));

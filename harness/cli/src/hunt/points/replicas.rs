@@ -12,7 +12,7 @@ use crate::hunt::tally::PointTally;
 /// The number of successive rotations that differ in their faults.
 pub(in crate::hunt) const STYLES: usize = 4;
 /// The bounds of the load of a run.
-const LOAD: (Duration, Duration) = (Duration::from_secs(5), Duration::from_secs(20));
+const LOAD: (Duration, Duration) = (Duration::from_secs(5), Duration::from_secs(15));
 /// How many choices of a test and its settings are drawn to find one with enough nodes.
 const DRAWS: usize = 4;
 
@@ -33,11 +33,7 @@ pub(in crate::hunt) fn rotation(
             name.parse::<danso_vocab::point::Point>().is_ok_and(|it| it.call() == CallKind::Fsync)
         })
     };
-    // Each test meets each style.
-    let first_mode = number + number / STYLES;
-    plan(system, first_mode, left, rng, |it, load, rng| {
-        it.rotation(number % STYLES, &syncs, load, rng)
-    })
+    plan(system, number, left, rng, |it, load, rng| it.rotation(number % STYLES, &syncs, load, rng))
 }
 
 /// The run of actions with this number; `None` if no test has actions and allows delays.
@@ -56,17 +52,20 @@ pub(in crate::hunt) fn slow_actions(
 /// The first plan for whose cluster and load there are `faults`.
 fn plan(
     system: &HuntedSystem,
-    first_mode: usize,
+    number: usize,
     left: Duration,
     rng: &mut Rng,
     faults: impl Fn(&Sequencer, Duration, &mut Rng) -> Result<Vec<Injection>, String>,
 ) -> anyhow::Result<Option<Plan>> {
-    for mode in (first_mode..).take(DRAWS).map(|it| it % system.modes()) {
+    for turn in number..number + DRAWS {
+        // Each test meets each style, and every third run has another number of nodes.
+        let mode = (turn + turn / STYLES) % system.modes();
+        let size = if turn % 3 == 2 { 1 + turn / 3 } else { 0 };
         if system.is_single() || system.has_custom_faults(mode) {
             continue;
         }
         // The clients of absent nodes wait for their timeouts, so others must be left.
-        let mut plan = system.draw_load(mode, true, &Rng::new(rng.bits()))?;
+        let mut plan = system.draw_load(mode, Some(size), true, &Rng::new(rng.bits()))?;
         plan.load.rate = plan.load.rate.or(system.low_rate(mode, rng));
         plan.load.time = Duration::from_secs(left.as_secs()).clamp(LOAD.0, LOAD.1);
         let sequencer =

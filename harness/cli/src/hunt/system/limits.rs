@@ -12,6 +12,7 @@ use crate::hunt::mode::ClusterSize;
 use crate::hunt::servers;
 use crate::plan::parts::stored_workload;
 use crate::plan::planner;
+use crate::plan::settings::fill::NODES;
 use crate::plan::spec::{Faults, Spec};
 
 /// A rate is not lowered below this: too few operations would be at risk during a fault.
@@ -121,18 +122,25 @@ impl HuntedSystem {
     }
 
     /// Draws a plan without faults, and with random settings. With `is_busy`, it has many clients
-    /// and a higher rate, as far as the user has not chosen these.
+    /// and a higher rate, as far as the user has not chosen these. A `size` selects the number of
+    /// nodes: 0 is the default, and the others follow in turn.
     ///
     /// # Errors
     /// If it cannot be drawn.
     pub(in crate::hunt) fn draw_load(
         &self,
         mode: usize,
+        size: Option<usize>,
         is_busy: bool,
         rng: &Rng,
     ) -> anyhow::Result<Plan> {
         let mode = &self.modes[mode];
-        let mut spec = mode.spec_with(&mode.draw_settings(&rng.split("settings")));
+        let mut choice = mode.draw_settings(&rng.split("settings"));
+        if let Some((size, all)) = size.zip(mode.spec.settings.get(NODES)) {
+            let mut sizes = all.values.iter().chain(all.values.iter().skip(1).cycle());
+            choice.extend(sizes.nth(size).map(|nodes| (NODES.to_owned(), nodes.clone())));
+        }
+        let mut spec = mode.spec_with(&choice);
         spec.faults = Faults::Kinds(Vec::new());
         let seed = rng.split("plan").seed() >> 32;
         let mut busy = spec.clone();

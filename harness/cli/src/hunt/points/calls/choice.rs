@@ -80,7 +80,7 @@ pub(super) fn possible(sequencer: &Sequencer, point: &Point, row: &Row) -> Vec<P
 
 impl Call {
     pub(super) fn has_untried(&self) -> bool {
-        self.actions.iter().any(|(action, attempts)| *attempts == 0 && !self.postpones(*action))
+        self.actions.iter().any(|(_, attempts)| *attempts == 0)
     }
 
     pub(super) fn is_between_roles(&self) -> bool {
@@ -187,7 +187,11 @@ fn chains(mut all: Vec<Call>, faults: CallFaults, rng: &mut Rng) -> Vec<Chain> {
     rare.sort_by_key(|call| (!call.has_effect, call.per_minute));
     rare.sort_by(by_turn);
     let own_chain = |mut call: Call| {
-        let repetitions = if call.has_effect && faults != CallFaults::HalfOpen { 2 } else { 0 };
+        let repetitions = match faults {
+            CallFaults::HalfOpen => 0,
+            CallFaults::Timeouts => 2,
+            _ => 2 * usize::from(call.has_effect),
+        };
         (0..call.actions.len() + repetitions).filter_map(|_| call.take()).collect()
     };
     let mut chains: Vec<Vec<_>> = rare.into_iter().take(MAX_RARE).map(own_chain).collect();

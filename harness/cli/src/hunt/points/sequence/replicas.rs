@@ -13,11 +13,11 @@ use super::step::Step;
 use super::{FEW_OPS, FIRST, NO_OUTAGE, OTHERS, SHORT_OUTAGE, Sequencer, minority, names};
 use crate::hunt::chain;
 
-/// More rounds than fit into the load of most systems.
-const ROUNDS: usize = 36;
+/// More actions than fit into the load of most systems.
+const ACTIONS: usize = 36;
 /// The bounds of the operations of a round.
 const ROUND_OPS: (u64, u64) = (3, 20);
-/// The delay of all links, so that messages are under way whenever a fault begins.
+/// The delay of all links, so that messages are in flight whenever a fault begins.
 const LATENCY: Duration = Duration::from_millis(5);
 /// A node is killed at one of this many syncs, which include those of a vote and a first entry.
 const SYNCS: u64 = 10;
@@ -52,7 +52,9 @@ impl Sequencer {
             steps.push(delay("latency", load, LATENCY).with("nodes", names(&nodes)));
         }
         let (count, label) = (minority(&nodes), |round| format!("round{round}"));
-        for round in 0..ROUNDS {
+        // The load lasts until the last round, and each takes about a second.
+        let rounds = load.as_secs() as usize;
+        for round in 0..rounds {
             nodes.rotate_left(count);
             if style == 3 {
                 let present = nodes.len() - count;
@@ -77,14 +79,14 @@ impl Sequencer {
                 None => step.time("at", chain::WARM_UP),
             };
             steps.push(match round + 1 {
-                ROUNDS => step.with("ends-load", true),
+                next if next == rounds => step.with("ends-load", true),
                 next => step.until(&label(next), "injected"),
             });
         }
         self.draw(steps, &nodes, rng)
     }
 
-    /// Performs each action several times while the leader hears its peers late, or they hear it late.
+    /// Performs each action several times while the links of the leader are slow in one direction.
     ///
     /// # Errors
     /// If its faults cannot be injected here.
@@ -99,7 +101,7 @@ impl Sequencer {
         }
         let actions = &self.capabilities.actions;
         let mut sequences = Vec::new();
-        for (round, action) in actions.iter().cycle().take(ROUNDS).enumerate() {
+        for (round, action) in actions.iter().cycle().take(ACTIONS).enumerate() {
             let turn = round / actions.len();
             let by = self.failover() / SLOW_DIVISORS[turn % SLOW_DIVISORS.len()];
             let slow = delay(FIRST, by * 2, by)
