@@ -17,6 +17,9 @@ const MAX_EXAMPLES: usize = 3;
 const MAX_OUTPUT: usize = 6;
 /// The anomalies that have no operations, and the notes that record them.
 const NOTES: [&str; 3] = [note::NODE_CRASHED, "not-recovered", "log-matched"];
+/// The anomalies that show only at the end of a run, and their last steps.
+const AT_END: [(&str, &str); 2] =
+    [("check-violated", "the check fails"), ("no-recovery", "still no recovery")];
 
 #[derive(Default)]
 pub(super) struct Proof {
@@ -58,8 +61,9 @@ impl Proof {
             proof.add_rows(record, &rows, &ops);
         } else {
             proof.add_operations(record, anomaly, &ops, lost.as_ref());
-            if is_check || ops.is_empty() {
-                proof.add_event(record, anomaly, is_check);
+            let at_end = AT_END.iter().find(|(name, _)| *name == anomaly.name).map(|it| it.1);
+            if at_end.is_some() || ops.is_empty() {
+                proof.add_event(record, anomaly, at_end);
             }
         }
         proof.add_calls(&record.names(), &calls);
@@ -165,30 +169,26 @@ impl Proof {
         self.wrong = Some(period(wrong));
     }
 
-    /// Adds the end of a node, a line of its log, or the failure of a check after the load.
-    fn add_event(&mut self, record: &Record<'_>, anomaly: &Anomaly, is_check: bool) {
+    /// Adds the end of a node, a line of its log, or a step of [`AT_END`].
+    fn add_event(&mut self, record: &Record<'_>, anomaly: &Anomaly, at_end: Option<&str>) {
         let mut notes = record
             .history
             .notes()
             .filter(|(_, _, note)| note.f == anomaly.name && NOTES.contains(&&*note.f));
         // Of several, any may be one that a fault allows.
         let note = notes.next().filter(|_| notes.next().is_none());
-        let time = note.as_ref().map(|it| it.1).or(is_check.then(|| record.history.end()));
+        let time = note.as_ref().map(|it| it.1).or(at_end.map(|_| record.history.end()));
         self.steps.iter_mut().for_each(|step| step.wrong = false);
         if let Some((_, _, note)) = &note {
             self.nodes = note.nodes.iter().map(|node| record.names().name(*node)).collect();
         }
-        self.previous = self.wrong.map(|(from, _)| from).or(is_check.then_some(Time::ZERO));
+        self.previous = self.wrong.map(|(from, _)| from).or(at_end.map(|_| Time::ZERO));
         self.wrong = time.map(|time| (time, time));
         self.steps.push(ExplanationStep {
             kind: StepKind::Effect,
             time_ns: time.map(|time| time.0),
             node: note.and(self.nodes.first().cloned()),
-            text: if is_check {
-                "the check fails".to_owned()
-            } else {
-                inert::brief(&anomaly.because, 200)
-            },
+            text: inert::brief(at_end.unwrap_or(&anomaly.because), 200),
             wrong: true,
             ..ExplanationStep::default()
         });

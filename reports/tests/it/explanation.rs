@@ -49,3 +49,11 @@ fn no_named_fault_began_after_the_anomaly_was_complete() {
         prop_assert!(rows.sum::<usize>() <= 24);
     });
 }
+
+#[test]
+fn a_failure_to_recover_is_complete_only_at_the_end() {
+    let mut sample = sample::invalid();
+    let anomaly = &mut sample.results.findings[0].anomalies[0];
+    (anomaly.name, anomaly.ops) = ("no-recovery".into(), vec![sample.history.row(0).id()]);
+    assert_eq!(explain(&sample.record())[0].timing, "after a partition of n1 and a kill of n3");
+}
