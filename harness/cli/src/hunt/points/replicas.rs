@@ -61,11 +61,10 @@ fn plan(
         // Each test meets each style, and every third run has another number of nodes.
         let mode = (turn + turn / STYLES) % system.modes();
         let size = if turn % 3 == 2 { 1 + turn / 3 } else { 0 };
-        if system.is_single() || system.has_custom_faults(mode) {
+        if system.is_single() || system.is_shared() {
             continue;
         }
-        // The clients of absent nodes wait for their timeouts, so others must be left.
-        let mut plan = system.draw_load(mode, Some(size), true, &Rng::new(rng.bits()))?;
+        let mut plan = system.draw_load(mode, Some(size), false, &Rng::new(rng.bits()))?;
         plan.load.rate = plan.load.rate.or(system.low_rate(mode, rng));
         plan.load.time = Duration::from_secs(left.as_secs()).clamp(LOAD.0, LOAD.1);
         let sequencer =
@@ -98,6 +97,34 @@ mod tests {
         let all = rotated(&[], 0).unwrap().schedule.injections;
         let away: Vec<_> = all.iter().map(|it| &it.fault.nodes).collect();
         assert!(away.len() > 3 && away.windows(3).all(|it| it[0] != it[1] && it[0] != it[2]));
+    }
+
+    #[test]
+    fn both_can_be_planned_with_roles_and_actions_on_any_network() {
+        let dir = tempfile::tempdir().unwrap();
+        let test = dir.path().join("t.toml").display().to_string();
+        let text = "workload = 'register'\nfaults = 'auto'\nactions.compact.run = 'GET http://{addr}/'\n\
+            client = { kind = 'command', command = ['true'], role = 'web' }\n\
+            [target]\nkind = 'process'\ncommand = ['true']\nready = 'tcp {addr}'\n\
+            role = [{ name = 'web', nodes = 1 }, { name = 'db', nodes = 4 }]";
+        std::fs::write(&test, text).unwrap();
+        for set in ["network=auto", "network=proxy", "schedule.spare=web"] {
+            let options = TestOptions {
+                test: test.clone(),
+                set: vec![set.to_owned()],
+                ..TestOptions::default()
+            };
+            let (system, rng) = (HuntedSystem::new(&options).unwrap(), &mut Rng::new(1));
+            for number in 0..3 * STYLES {
+                assert!(
+                    rotation(&system, &PointTally::default(), number, LOAD.1, rng)
+                        .unwrap()
+                        .is_some(),
+                    "{set}"
+                );
+            }
+            assert!(slow_actions(&system, 0, LOAD.1, rng).unwrap().is_some(), "{set}");
+        }
     }
 
     #[test]

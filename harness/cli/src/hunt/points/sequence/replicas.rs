@@ -7,6 +7,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use danso_engine::target::capabilities::Need;
+use danso_sandbox::network::Ability;
 use danso_vocab::{Injection, NodeId, Rng, Value};
 
 use super::step::Step;
@@ -46,6 +48,7 @@ impl Sequencer {
         let Some(service) = rng.pick(&services).filter(|_| !kinds.is_empty()) else {
             return Ok(Vec::new());
         };
+        let varies = style == 2 && self.capabilities.have(Need::Link(Ability::OneWay)).is_ok();
         let crashes = style % 2 == 1 && self.outage.is_some() && syncs(service);
         let (mut nodes, mut steps) = (self.shuffled(service, rng), Vec::new());
         if self.allows("delay") {
@@ -61,7 +64,7 @@ impl Sequencer {
                 rng.shuffle(&mut nodes[..present]);
             }
             let kind = kinds[rng.below(kinds.len() as u64) as usize];
-            let mut step = absence(kind, &label(round), nodes.split_at(count), style == 2, rng);
+            let mut step = absence(kind, &label(round), nodes.split_at(count), varies, rng);
             let ops = rng.between(ROUND_OPS.0, ROUND_OPS.1).cast_signed();
             step = match round.checked_sub(1).map(label) {
                 Some(previous) if crashes && rng.chance(2, 3) => {
