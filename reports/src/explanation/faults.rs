@@ -73,9 +73,9 @@ pub(super) fn relate(
     }
     let previous = proof.previous.unwrap_or(from).min(from);
     let begun = || all.iter().filter(|fault| fault.start <= to);
-    let is_at_call = |fault: &Window| Some(fault.id) == proof.fault_at_call;
+    let is_direct = |fault: &Window| Some(fault.id) == proof.fault_at_call.or(proof.fault_at_node);
     let mut near: Vec<&Window> =
-        begun().filter(|fault| fault.stop >= previous || is_at_call(fault)).collect();
+        begun().filter(|fault| fault.stop >= previous || is_direct(fault)).collect();
     let is_here = |fault: &Window| {
         fault.nodes.iter().any(|node| proof.nodes.contains(&fault.names.name(*node)))
     };
@@ -87,7 +87,7 @@ pub(super) fn relate(
     near.sort_by_cached_key(|it| {
         let (is_loss, is_over) = (losses.contains(&it.id), it.stop < from);
         (
-            !is_at_call(it),
+            !is_direct(it),
             had_no_effect(record, it),
             !is_loss,
             is_over,
@@ -133,7 +133,7 @@ pub(super) fn relate(
         if is_drawn {
             losses.contains(&it.id)
         } else {
-            is_at_call(it) || proof.fault_at_call.is_none() || !is_later
+            is_direct(it) || proof.fault_at_call.is_none() || !is_later
         }
     });
     (timing, named, shown.take(MAX_STEPS).flat_map(|it| steps(record, it)).collect())

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use danso_vocab::codec::call_row::{CallRow, RowKind};
+use danso_vocab::codec::history::words;
 use danso_vocab::codec::saga_row::{RowResult, SagaRow};
 use danso_vocab::event::note;
 use danso_vocab::stored::{ExplanationStep, StepKind};
@@ -33,6 +34,8 @@ pub(super) struct Proof {
     pub(super) previous: Option<Time>,
     /// The fault at one of its calls.
     pub(super) fault_at_call: Option<FaultId>,
+    /// The last fault of the node that crashed.
+    pub(super) fault_at_node: Option<FaultId>,
 }
 
 fn period(op: Op<'_>) -> (Time, Time) {
@@ -82,11 +85,15 @@ impl Proof {
             !is_check && !ops.is_empty() && (line.contains(['#', '→']) || line.contains("->"))
         };
         let lines: Vec<_> = lines.filter(|line| !is_drawn(line)).collect();
-        let skipped = if is_check { 0 } else { lines.len().saturating_sub(MAX_OUTPUT) };
+        // A long stack trace may follow the message of a crash.
+        let message =
+            lines.iter().rposition(|it| words::mentions_failure(it)).unwrap_or(usize::MAX);
+        let skipped =
+            if is_check { 0 } else { lines.len().saturating_sub(MAX_OUTPUT).min(message) };
         let has_room = !is_check || calls.is_empty();
         if has_room && (rows.is_empty() || lines.len() <= saga::MAX_REMARKS) {
             proof.notes.extend(
-                lines.iter().skip(skipped).take(MAX_OUTPUT).map(|it| inert::brief(it, 300)),
+                lines.iter().skip(skipped).take(MAX_OUTPUT).map(|it| inert::brief(it.trim(), 300)),
             );
         }
         proof
@@ -171,12 +178,24 @@ impl Proof {
 
     /// Adds the end of a node, a line of its log, or a step of [`AT_END`].
     fn add_event(&mut self, record: &Record<'_>, anomaly: &Anomaly, at_end: Option<&str>) {
-        let mut notes = record
+        let notes = record
             .history
             .notes()
             .filter(|(_, _, note)| note.f == anomaly.name && NOTES.contains(&&*note.f));
-        // Of several, any may be one that a fault allows.
-        let note = notes.next().filter(|_| notes.next().is_none());
+        let (notes, faults): (Vec<_>, _) = (notes.collect(), windows::all(record));
+        let last_fault = |nodes: &[NodeId], time| {
+            faults
+                .iter()
+                .rfind(|it| it.start <= time && nodes.iter().any(|node| it.nodes.contains(node)))
+        };
+        // Any of several may be one that a fault allows, unless one node crashes again at once.
+        let note = notes.first().copied().filter(|(_, since, first)| {
+            let is_repeated =
+                |time| last_fault(&first.nodes, time) == last_fault(&first.nodes, *since);
+            notes.iter().all(|it| it.2.nodes == first.nodes)
+                && notes.get(1).is_none_or(|it| is_repeated(it.1))
+        });
+        self.fault_at_node = note.and_then(|(_, time, it)| Some(last_fault(&it.nodes, time)?.id));
         let time = note.as_ref().map(|it| it.1).or(at_end.map(|_| record.history.end()));
         self.steps.iter_mut().for_each(|step| step.wrong = false);
         if let Some((_, _, note)) = &note {
