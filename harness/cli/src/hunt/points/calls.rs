@@ -160,7 +160,9 @@ impl CallSearch {
             false => system.draw(mode, false, &rng.split("plan"))?,
         };
         plan.load.rate = plan.load.rate.or(system.experiment_rate(mode, rng));
-        plan.load.time = Duration::from_secs(left.as_secs()).clamp(LOAD.0, LOAD.1);
+        // A longer load at a raised rate would leave a backlog that the test does not expect.
+        let longest = if is_busy { LOAD.0 } else { LOAD.1 };
+        plan.load.time = Duration::from_secs(left.as_secs()).clamp(LOAD.0, longest);
         let sequencer =
             Sequencer::new(&plan, system.spec(mode), system.kinds_of(mode, plan.target.nodes()))?;
         let chains = choose(|it| calls(&sequencer, tally, &plan.name, it), faults, rng);
