@@ -198,7 +198,9 @@ impl Proof {
         self.fault_at_node = note.and_then(|(_, time, it)| Some(last_fault(&it.nodes, time)?.id));
         let time = note.as_ref().map(|it| it.1).or(at_end.map(|_| record.history.end()));
         self.steps.iter_mut().for_each(|step| step.wrong = false);
-        if let Some((_, _, note)) = &note {
+        if let Some((_, _, note)) =
+            notes.first().filter(|first| notes.iter().all(|it| it.2.nodes == first.2.nodes))
+        {
             self.nodes = note.nodes.iter().map(|node| record.names().name(*node)).collect();
         }
         self.previous = self.wrong.map(|(from, _)| from).or(at_end.map(|_| Time::ZERO));
