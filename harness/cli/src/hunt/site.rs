@@ -99,8 +99,9 @@ pub(super) enum PointAction {
     /// The reply is lost, and the caller gets an RST or a FIN.
     ReplyReset,
     ReplyFin,
-    /// The caller gets nothing. Released corpora have the action that this replaces.
-    #[serde(alias = "reply-silence")]
+    /// Only stored corpora have it.
+    ReplySilence,
+    /// The caller gets nothing.
     HalfOpen,
     /// The replies to a call and to its next occurrences are lost.
     FailedRetries,
@@ -168,6 +169,7 @@ impl PointAction {
             PointAction::LoseRequest => ("lose-request", "lose-request"),
             PointAction::ReplyReset => ("reply-reset", "lose-reply"),
             PointAction::ReplyFin => ("reply-fin", "lose-reply"),
+            PointAction::ReplySilence => ("reply-silence", "lose-reply"),
             PointAction::HalfOpen => ("half-open", "lose-reply"),
             PointAction::FailedRetries => ("failed-retries", "lose-reply"),
             PointAction::CloseAfterReply => ("close-after-reply", "close-after-reply"),

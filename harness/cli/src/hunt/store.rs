@@ -160,7 +160,7 @@ impl CorpusStore {
             points: corpus.points.clone(),
             faults: faults.collect(),
             schedules: schedules.collect(),
-            crash_points: corpus.crash_points.clone(),
+            crash_points: corpus.crash_points.with_earlier(),
         };
         let mut bytes = serde_json::to_vec_pretty(&stored)?;
         bytes.push(b'\n');

@@ -28,6 +28,9 @@ pub(super) struct Row {
     /// Only for a call between services.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) call: Option<CallFacts>,
+    /// What earlier hunts know about that call. It only orders the work.
+    #[serde(skip)]
+    earlier: Option<Box<Row>>,
 }
 
 /// What is known about a call between services.
@@ -40,12 +43,34 @@ pub(super) struct CallFacts {
     pub(super) during_start: bool,
     /// By the name of a test, how often the recent loads made it per minute.
     pub(super) rates: BTreeMap<String, u64>,
-    /// The actions after which an earlier hunt found an anomaly.
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub(super) failed_before: BTreeSet<PointAction>,
 }
 
 impl Row {
+    /// Whether an earlier hunt found an anomaly after this action.
+    pub(super) fn has_failed_before(&self, action: PointAction) -> bool {
+        let mut cells = self.earlier.iter().flat_map(|row| &row.cells);
+        cells.any(|cell| cell.action == action && !cell.anomalies.is_empty())
+    }
+
+    fn add_earlier(&mut self) {
+        let Some(earlier) = self.earlier.take() else { return };
+        if self.runs == 0 {
+            self.call = earlier.call;
+        }
+        self.runs += earlier.runs;
+        self.during_load |= earlier.during_load;
+        for old in earlier.cells {
+            let Some(cell) = self.cells.iter_mut().find(|cell| cell.is_like(&old)) else {
+                self.cells.push(old);
+                continue;
+            };
+            cell.injected += old.injected;
+            cell.missed += old.missed;
+            cell.anomalies.extend(old.anomalies);
+            cell.suspected.extend(old.suspected);
+        }
+    }
+
     /// How often this action was tried, will be, or has waited for the point in vain.
     pub(super) fn attempts(&self, action: PointAction) -> u32 {
         let cells = self.cells.iter().filter(|cell| cell.action == action);
@@ -79,6 +104,13 @@ pub(super) struct Cell {
 }
 
 impl Cell {
+    /// Whether both count the same experiments.
+    fn is_like(&self, other: &Cell) -> bool {
+        (self.action, self.role, self.single_node) == (other.action, other.role, other.single_node)
+            && (&self.situation, &self.test, self.brief)
+                == (&other.situation, &other.test, other.brief)
+    }
+
     /// The experiments that have happened or will happen soon.
     pub(super) fn tries(&self) -> u32 {
         self.injected + self.pending
@@ -100,15 +132,18 @@ impl PointTally {
 
     /// Lets the counts of calls begin at zero, since the services may have changed.
     pub(super) fn begin_hunt(&mut self) {
-        for row in self.0.values_mut().flat_map(BTreeMap::values_mut) {
-            let Some(CallFacts { mut failed_before, .. }) = row.call.take() else { continue };
-            let failed = row.cells.iter().filter(|cell| !cell.anomalies.is_empty());
-            failed_before.extend(failed.map(|cell| cell.action));
-            *row = Row {
-                call: Some(CallFacts { failed_before, ..CallFacts::default() }),
-                ..Row::default()
-            };
+        let rows = self.0.values_mut().flat_map(BTreeMap::values_mut);
+        for row in rows.filter(|row| row.call.is_some()) {
+            let earlier = Some(Box::new(std::mem::take(row)));
+            (row.call, row.earlier) = (Some(CallFacts::default()), earlier);
         }
+    }
+
+    /// The sums of this hunt and the earlier ones, which a corpus stores.
+    pub(super) fn with_earlier(&self) -> PointTally {
+        let mut all = self.clone();
+        all.0.values_mut().flat_map(BTreeMap::values_mut).for_each(Row::add_earlier);
+        all
     }
 
     /// Counts a run that reached a point.
@@ -202,12 +237,7 @@ impl PointTally {
         };
         let rows = self.0.entry(site.service.clone()).or_default();
         let cells = &mut rows.entry(site.point.to_string()).or_default().cells;
-        let same = |cell: &Cell| {
-            (cell.action, cell.role, cell.single_node) == (new.action, new.role, new.single_node)
-                && (&cell.situation, &cell.test, cell.brief)
-                    == (&new.situation, &new.test, new.brief)
-        };
-        let i = cells.iter().position(same).unwrap_or(cells.len());
+        let i = cells.iter().position(|cell| cell.is_like(&new)).unwrap_or(cells.len());
         if i == cells.len() {
             cells.push(new);
         }

@@ -133,7 +133,7 @@ pub(super) fn calls(
         actions.retain(|it| {
             faults == if is_rare && it.is_crash() { CallFaults::RareKills } else { group(*it) }
         });
-        actions.sort_by_key(|action| !facts.failed_before.contains(action));
+        actions.sort_by_key(|action| !row.has_failed_before(*action));
         let actions = actions.into_iter().map(|action| (action, row.attempts(action))).collect();
         let (situation, role) = match row.during_load {
             true => (Situation::Load, Role::Any),
