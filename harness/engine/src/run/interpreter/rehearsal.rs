@@ -71,7 +71,7 @@ impl Worker {
                 report.failing = Some(call.f.to_string());
                 break;
             }
-            // One that is no longer drawn shows nothing.
+            // Stop waiting for an operation that the generator no longer produces.
             failing.retain(|_, since| since.elapsed() < 2 * MAX_FAILING);
             if !failing.is_empty() {
                 sleep(RETRY_PAUSE).await;
