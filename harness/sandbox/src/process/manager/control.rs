@@ -119,7 +119,11 @@ impl ProcessManager {
         };
         let waited = tokio::time::timeout(limit, gone.wait_for(Option::is_some)).await;
         match waited {
-            Ok(Ok(status)) => Ok(*status),
+            Ok(Ok(status)) => {
+                // The end is reported under this lock, and must precede what the caller records.
+                drop(self.events.hold());
+                Ok(*status)
+            }
             Ok(Err(_)) => {
                 Err(io::Error::other(format!("the controller no longer waits for {node}")))
             }
