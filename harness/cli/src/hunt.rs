@@ -4,22 +4,21 @@
 //! at every point that the nodes reach.
 
 mod chain;
+mod chain_kind;
 mod combinations;
 mod conditions;
 mod corpus;
 mod coverage;
 mod custom;
 mod doubts;
+mod experiment;
 mod faults;
 mod finding;
 mod findings;
 mod jobs;
 mod leader_outage;
 mod mode;
-mod mutate;
-mod novelty;
 mod outcome;
-mod points;
 mod regression;
 mod runner;
 mod scheduler;
@@ -29,6 +28,7 @@ mod servers;
 mod site;
 mod sometimes;
 mod store;
+mod strategy;
 mod system;
 mod tally;
 mod template;

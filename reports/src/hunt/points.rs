@@ -45,6 +45,8 @@ pub struct CrashPoint {
 /// The trials of one action at a point.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct PointTrials {
+    /// Identifies this action, role and situation at the point in every hunt.
+    pub id: String,
     /// One of [`CrashPoints::actions`].
     pub action: String,
     /// What the node was, as in `leader`.

@@ -15,8 +15,8 @@ use danso_engine::record::progress::Interrupt;
 use danso_vocab::stored::RunOptions;
 use danso_vocab::{Plan, codec};
 
+use super::experiment::{Observation, Purpose, Suspect};
 use super::finding::{self, CONFIRMATIONS, Reproducer};
-use super::points::{Observation, Purpose, Suspect};
 use super::site::PointAction;
 use super::{chain, conditions, trial};
 use crate::check::load;

@@ -16,11 +16,11 @@ use danso_vocab::stored::{Promise, RunFacts, RunOptions};
 
 use self::anomalies::InvalidRun;
 use super::doubts::Doubts;
+use super::experiment::Observation;
 use super::finding::{self, Reproducer};
 use super::findings::Findings;
 use super::jobs::JobLimiter;
 use super::outcome::{self, ActionTallies, ModeTallies};
-use super::points::Observation;
 use super::regression::Effort;
 use super::search::{PlanSearch, Proposal};
 use super::sometimes::Sometimes;
@@ -323,7 +323,7 @@ impl HuntState<'_> {
             Verdict::Unknown => self.hunt.lifetimes.unknown += 1,
             Verdict::Invalid => self.hunt.lifetimes.invalid += 1,
         }
-        if self.search.learn(&plan, observed) > 0 {
+        if self.search.learn(&plan, &purpose, observed) > 0 {
             let behaviours = self.search.corpus.points.len();
             self.hunt.growth.push(Growth { after: self.hunt.took, behaviours });
         }
@@ -422,6 +422,7 @@ impl HuntState<'_> {
             self.hunt.reason += &format!("; settings not tried yet: {}", all.join(", "));
         }
         self.write()?;
+write_whole(&self.run_dir.root().join("sites.tsv"), self.search.enumeration.sites().as_bytes())?;
         Ok(self.hunt)
     }
 

@@ -1,19 +1,22 @@
 //! [`Scheduler`]: divides the time of a hunt among its strategies, by weighted fair queueing. It knows
-//! only the table of shares, and what this hunt has spent.
+//! only the table of shares, and what this hunt has spent and gained.
 
+use super::chain_kind::ChainKind;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// The time with which a run counts until it has ended.
 const USUAL_RUN: Duration = Duration::from_secs(15);
 
-/// A source of runs. Of two that are equally due, the earlier one comes first.
+/// A source of runs.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Strategy {
-    /// The first run of several services, which finds their calls.
+    /// The first run, which finds calls and points.
     NoFaults,
     Calls(CallFaults),
-    CrashPoints,
+    Survey,
+    Points(ChainKind),
+    Replay,
     Rotation,
     SlowActions,
     #[default]
@@ -33,28 +36,62 @@ pub(super) enum CallFaults {
     HalfOpen,
 }
 
-/// Each strategy, its name, and its share while it has untried experiments and afterwards.
-const TABLE: [(Strategy, &str, [f64; 2]); 12] = [
-    (Strategy::NoFaults, "no faults", [0.0, 0.0]),
-    (Strategy::Calls(CallFaults::Messages), "lost and late messages", [32.0, 8.0]),
-    (Strategy::Calls(CallFaults::Timeouts), "timeouts", [20.0, 4.0]),
-    (Strategy::Calls(CallFaults::CallerKills), "kills of callers", [20.0, 2.0]),
-    (Strategy::Calls(CallFaults::RareKills), "kills at rare calls", [16.0, 1.0]),
-    (Strategy::Calls(CallFaults::CalleeKills), "kills of callees", [16.0, 1.0]),
-    (Strategy::Calls(CallFaults::Retries), "failed retries", [16.0, 1.0]),
-    (Strategy::Calls(CallFaults::HalfOpen), "half-open connections", [16.0, 0.5]),
-    (Strategy::CrashPoints, "crash points", [12.0, 3.0]),
-    (Strategy::Rotation, "rotating majority", [12.0, 3.0]),
-    (Strategy::SlowActions, "actions over slow links", [6.0, 1.0]),
-    (Strategy::Random, "random schedules", [12.0, 4.0]),
+/// The columns of the table of shares.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Topology {
+    /// No replica repairs its disk, so most of what can go wrong depends on a crash point.
+    SingleNode,
+    Replicas,
+    /// Different roles call each other.
+    Services,
+}
+
+/// Each strategy, its name, and its share in each [`Topology`]. Of two that are equally due, the
+/// earlier one comes first.
+const TABLE: [(Strategy, &str, [u32; 3]); 19] = [
+    (Strategy::NoFaults, "no faults", [1, 1, 1]),
+    (Strategy::Calls(CallFaults::Messages), "lost and late messages", [1, 1, 32]),
+    (Strategy::Calls(CallFaults::Timeouts), "timeouts", [1, 1, 20]),
+    (Strategy::Calls(CallFaults::CallerKills), "kills of callers", [1, 1, 20]),
+    (Strategy::Calls(CallFaults::RareKills), "kills at rare calls", [1, 1, 16]),
+    (Strategy::Calls(CallFaults::CalleeKills), "kills of callees", [1, 1, 16]),
+    (Strategy::Calls(CallFaults::Retries), "failed retries", [1, 1, 16]),
+    (Strategy::Calls(CallFaults::HalfOpen), "half-open connections", [1, 1, 16]),
+    (Strategy::Random, "random schedules", [16, 32, 12]),
+    (Strategy::Survey, "surveys of crash points", [16, 32, 10]),
+    (Strategy::Points(ChainKind::Crashes), "crash points", [48, 96, 12]),
+    (Strategy::Points(ChainKind::NewPoints), "untried crash points", [1, 8, 8]),
+    (Strategy::Points(ChainKind::Posix), "posix power failures", [24, 4, 2]),
+    (Strategy::Points(ChainKind::FailedWrites), "failed writes", [16, 2, 1]),
+    (Strategy::Points(ChainKind::FirstStart), "crashes of the first start", [16, 2, 1]),
+    (Strategy::Points(ChainKind::FailedCalls), "failed system calls", [8, 2, 1]),
+    (Strategy::Replay, "crash points in earlier schedules", [4, 4, 1]),
+    (Strategy::Rotation, "rotating majority", [1, 24, 12]),
+    (Strategy::SlowActions, "actions over slow links", [1, 16, 6]),
 ];
 
-/// What a strategy has to offer for this system now.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Offer {
-    pub(super) has_untried: bool,
-    /// The factor of its share, which is 1 for most systems.
-    pub(super) relevance: f64,
+/// What the next run of a strategy would gain.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Gain {
+    /// The hunt cannot do without it, so it comes first.
+    Required,
+    Untried,
+    /// Another try of what has been tried, which gets a quarter of the share.
+    Repetition,
+}
+
+impl Gain {
+    pub(super) fn untried_if(has_untried: bool) -> Gain {
+        if has_untried { Gain::Untried } else { Gain::Repetition }
+    }
+
+    fn factor(self) -> f64 {
+        match self {
+            Gain::Required => f64::INFINITY,
+            Gain::Untried => 1.0,
+            Gain::Repetition => 0.25,
+        }
+    }
 }
 
 /// The runs of a strategy that have begun, the time of those that have ended, and the others.
@@ -70,13 +107,16 @@ struct Account {
 pub(super) struct Scheduler(BTreeMap<Strategy, Account>);
 
 impl Scheduler {
-    /// The strategies that make an offer; first the one that would be furthest behind its share
+    /// The strategies that have a gain; first the one that would be furthest behind its share
     /// after another run.
-    pub(super) fn order(&self, offer: impl Fn(Strategy) -> Option<Offer>) -> Vec<Strategy> {
-        let due = |(strategy, _, shares): (Strategy, &str, [f64; 2])| {
-            let Offer { has_untried, relevance } = offer(strategy)?;
+    pub(super) fn order(
+        &self,
+        topology: Topology,
+        gain: impl Fn(Strategy) -> Option<Gain>,
+    ) -> Vec<Strategy> {
+        let due = |(strategy, _, shares): (Strategy, &str, [u32; 3])| {
             let Account { time, running, .. } = self.account(strategy);
-            let share = shares[usize::from(!has_untried)] * relevance;
+            let share = f64::from(shares[topology as usize]) * gain(strategy)?.factor();
             Some(((time + USUAL_RUN * (running + 1)).as_secs_f64() / share, strategy))
         };
         let mut all: Vec<_> = TABLE.into_iter().filter_map(due).collect();
@@ -126,8 +166,8 @@ mod tests {
         let (mut scheduler, mut rng) = (Scheduler::default(), Rng::new(seed));
         let (mut now, mut running) = (0, std::collections::BTreeSet::new());
         for number in 0..runs {
-            let offer = |it| Offer { has_untried: scheduler.runs(it) < untried, relevance: 1.0 };
-            let strategy = scheduler.order(|it| (it != Strategy::NoFaults).then(|| offer(it)))[0];
+            let gain = |it| Some(Gain::untried_if(scheduler.runs(it) < untried));
+            let strategy = scheduler.order(Topology::Services, gain)[0];
             scheduler.begin(strategy);
             let seconds = rng.between(2, 60);
             running.insert((now + seconds, number, strategy, seconds));
@@ -143,20 +183,20 @@ mod tests {
     #[test]
     fn a_long_hunt_gives_each_strategy_its_share_of_the_time() {
         for (seed, jobs) in (0..20).zip([1, 2, 6].into_iter().cycle()) {
-            let times = simulate(seed, jobs, 3_000, 2).times();
-            let unit = times["random schedules"].as_secs_f64() / 4.0;
-            for (_, name, [_, share]) in &TABLE[1..] {
-                let ratio = times[*name].as_secs_f64() / unit / share;
+            let times = simulate(seed, jobs, 6_000, 2).times();
+            let unit = times["random schedules"].as_secs_f64() / 12.0;
+            for (_, name, [.., share]) in &TABLE {
+                let ratio = times[*name].as_secs_f64() / unit / f64::from(*share);
                 assert!((0.9..1.1).contains(&ratio), "{name} with seed {seed}: {ratio}");
             }
         }
     }
 
     #[test]
-    fn a_short_hunt_tries_every_strategy() {
+    fn a_short_hunt_of_services_tries_every_kind_of_fault_at_calls() {
         for (seed, jobs) in (0..100).zip([1, 2, 6].into_iter().cycle()) {
-            let scheduler = simulate(seed, jobs, TABLE.len() + 1, 1);
-            assert!(TABLE[1..].iter().all(|(it, ..)| scheduler.runs(*it) > 0), "seed {seed}");
+            let scheduler = simulate(seed, jobs, 10, 1);
+            assert!(TABLE[1..=8].iter().all(|(it, ..)| scheduler.runs(*it) > 0), "seed {seed}");
         }
     }
 }

@@ -30,8 +30,6 @@ pub(super) enum Situation {
     Recovery(PointAction, Point),
     /// A node starts for the first time, with this serving process.
     FirstStart(String),
-    /// One leader after the other is cut off.
-    Elections,
 }
 
 impl fmt::Display for Situation {
@@ -46,7 +44,6 @@ impl fmt::Display for Situation {
             Situation::Schedule => "other faults",
             Situation::Recovery(_, point) => return write!(out, "recovery from `{point}`"),
             Situation::FirstStart(_) => "the first start",
-            Situation::Elections => "elections",
         })
     }
 }
@@ -90,7 +87,7 @@ pub(super) enum PointAction {
     ShortWrite,
     /// The sync fails, and no later one writes its pages.
     FailedFsync,
-    /// Successive leaders are isolated or killed at their first messages.
+    /// Only stored corpora have it.
     CutOff,
     /// This and the following ones are for calls between services.
     HoldRequest,
@@ -138,7 +135,7 @@ impl PointAction {
     ];
 
     /// Those for system calls.
-    pub(super) const ALL: [PointAction; 10] = [
+    pub(super) const ALL: [PointAction; 9] = [
         PointAction::Kill,
         PointAction::HoldThenKill,
         PointAction::Stall,
@@ -148,7 +145,6 @@ impl PointAction {
         PointAction::FailCall,
         PointAction::ShortWrite,
         PointAction::FailedFsync,
-        PointAction::CutOff,
     ];
 
     /// Its word in reports, and the kind of its fault.

@@ -10,6 +10,7 @@ use danso_engine::nemesis::{self, DrawContext, NEMESES, Style};
 use danso_engine::target::capabilities::Capabilities;
 use danso_vocab::{Injection, NodeId, Plan, Rng, Schedule};
 
+pub(super) use self::limits::Clients;
 use super::leader_outage::leader_outage;
 use super::mode::Mode;
 use super::selection::Selection;
@@ -56,6 +57,8 @@ pub(super) struct HuntedSystem {
     free_style: bool,
     /// The longest measured time to serve again after faults.
     recovery: Duration,
+    /// The shortest measured start of a cluster.
+    start: Option<Duration>,
 }
 
 impl HuntedSystem {
@@ -81,6 +84,7 @@ impl HuntedSystem {
             free_time: options.time.is_none() && !from_file,
             free_style: styles().all(|key| key == "nodes" || key == "spare"),
             recovery: Duration::ZERO,
+            start: None,
         };
         for mut test in tests {
             if options.time.is_none() {
@@ -174,6 +178,14 @@ impl HuntedSystem {
             false => self.modes[mode].draw_settings(&rng.split("settings")),
         };
         self.draw_with(mode, &choice, plain, rng)
+    }
+
+    /// Draws a plain plan with random settings.
+    ///
+    /// # Errors
+    /// If it cannot be drawn.
+    pub(super) fn draw_plain(&self, mode: usize, rng: &Rng) -> anyhow::Result<Plan> {
+        self.draw_with(mode, &self.modes[mode].draw_settings(&rng.split("settings")), true, rng)
     }
 
     /// Draws the plan of a run with the settings and the number of nodes of `parent`.

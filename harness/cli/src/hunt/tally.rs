@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use danso_reports::hunt::{CrashPoint, PointTrials};
-use danso_vocab::Plan;
 use danso_vocab::point::Point;
+use danso_vocab::{Plan, Rng};
 use serde::{Deserialize, Serialize};
 
 use super::site::{Experiment, PointAction, Role, Site};
@@ -28,7 +28,7 @@ pub(super) struct Row {
     /// Only for a call between services.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) call: Option<CallFacts>,
-    /// What earlier hunts know about that call. It only orders the work.
+    /// What earlier hunts know about it. It only orders the work.
     #[serde(skip)]
     earlier: Option<Box<Row>>,
 }
@@ -50,6 +50,14 @@ impl Row {
     pub(super) fn has_failed_before(&self, action: PointAction) -> bool {
         let mut cells = self.earlier.iter().flat_map(|row| &row.cells);
         cells.any(|cell| cell.action == action && !cell.anomalies.is_empty())
+    }
+
+    /// How often earlier hunts tried this action at a site without an anomaly.
+    pub(super) fn earlier_passes(&self, site: &Site, action: PointAction) -> u32 {
+        let cells = self.earlier.iter().flat_map(|row| &row.cells);
+        let alike = cells
+            .filter(|it| (it.action, it.role) == (action, site.role) && it.anomalies.is_empty());
+        alike.filter(|cell| cell.situation == situation_name(site)).map(Cell::tries).sum()
     }
 
     fn add_earlier(&mut self) {
@@ -130,12 +138,13 @@ impl PointTally {
         self.rows().next().is_none()
     }
 
-    /// Lets the counts of calls begin at zero, since the services may have changed.
+    /// Lets the counts begin at zero, since the system may have changed.
     pub(super) fn begin_hunt(&mut self) {
         let rows = self.0.values_mut().flat_map(BTreeMap::values_mut);
-        for row in rows.filter(|row| row.call.is_some()) {
-            let earlier = Some(Box::new(std::mem::take(row)));
-            (row.call, row.earlier) = (Some(CallFacts::default()), earlier);
+        for row in rows {
+            let earlier = std::mem::take(row);
+            row.call = earlier.call.as_ref().map(|_| CallFacts::default());
+            row.earlier = Some(Box::new(earlier));
         }
     }
 
@@ -246,7 +255,8 @@ impl PointTally {
 
     /// The table as reports show it.
     pub(super) fn report(&self) -> Vec<CrashPoint> {
-        let mut points: Vec<CrashPoint> = self.rows().map(reported).collect();
+        let mut points: Vec<CrashPoint> =
+            self.rows().filter(|(.., row)| row.runs > 0).map(reported).collect();
         // The calls on one file belong together.
         let file = |point: &str| point.split_once(' ').map(|(_, file)| file.to_owned());
         points.sort_by_cached_key(|row| (row.service.clone(), file(&row.point)));
@@ -261,17 +271,27 @@ pub(super) fn reported((service, point, row): (&str, &str, &Row)) -> CrashPoint 
         point: point.to_owned(),
         runs: row.runs,
         during_load: row.during_load,
-        trials: trials(&row.cells),
+        trials: trials(service, point, &row.cells),
         ..CrashPoint::default()
     }
 }
 
+/// The identity of an experiment: a hash of its service, point, situation, role and action. It is the
+/// same in every hunt, on every machine and in later versions.
+fn identity(parts: [&str; 5]) -> u64 {
+    parts.into_iter().fold(Rng::new(0), |hash, part| hash.split(part)).seed()
+}
+
 /// The sums of these cells over all tests and sizes of clusters.
-fn trials(cells: &[Cell]) -> Vec<PointTrials> {
+fn trials(service: &str, point: &str, cells: &[Cell]) -> Vec<PointTrials> {
     let mut sums = BTreeMap::new();
     for cell in cells.iter().filter(|cell| cell.injected + cell.missed > 0) {
         let key = (cell.action, &cell.situation, cell.role);
         let sum = sums.entry(key).or_insert_with(|| PointTrials {
+            id: format!(
+                "{:016x}",
+                identity([service, point, &cell.situation, cell.role.word(), cell.action.word()])
+            ),
             action: cell.action.word().to_owned(),
             role: cell.role.word().to_owned(),
             situation: cell.situation.clone(),

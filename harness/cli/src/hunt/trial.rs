@@ -10,7 +10,7 @@ use danso_vocab::stored::RunPlan;
 use danso_vocab::{History, Injection, NodeId, Plan, Results, Verdict};
 
 use super::coverage::Coverage;
-use super::points::{Observation, Purpose};
+use super::experiment::{Observation, Purpose};
 use super::search::Proposal;
 use super::sometimes::Sometimes;
 use crate::check::judge::{self, Doubt, FinalVerdict};

@@ -5,8 +5,8 @@ use std::time::Duration;
 use danso_vocab::{Plan, Schedule};
 
 use super::{CHAIN_CONFIRMATIONS, Effort, ROUNDS, Regression, is_reliable, round_time};
+use crate::hunt::experiment::{AGAIN, Suspect};
 use crate::hunt::finding::Reproducer;
-use crate::hunt::points::{AGAIN, Suspect};
 use crate::hunt::site::{Experiment, PointAction, Reach, Role, Site, Situation};
 use crate::hunt::{chain, conditions};
 use crate::run::repeat::Frequency;

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use danso_engine::target::capabilities::Need;
 use danso_sandbox::network::Ability;
 use danso_vocab::{NodeId, Plan, Rng, Schedule, Value};
+use std::time::Duration;
 
 use super::{DEFAULT_RATE, HuntedSystem};
 use crate::common::error::usage;
@@ -21,6 +22,18 @@ const MIN_RATE: u32 = 50;
 const MAX_RAISED_RATE: u32 = 200;
 /// Some runs have this many clients, and four times the rate.
 const MANY_CLIENTS: u32 = 32;
+/// A load of experiments lasts this many times as long as the start of its cluster.
+const LOAD_PER_START: u64 = 3;
+
+/// The load of a run, as far as the user has not chosen it.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(in crate::hunt) enum Clients {
+    Usual,
+    /// They keep up the rate even while operations are slow.
+    Many,
+    /// Many, at a higher rate.
+    Busy,
+}
 
 impl HuntedSystem {
     /// The test of a mode.
@@ -74,14 +87,9 @@ impl HuntedSystem {
         }
     }
 
-    /// Whether it is one of danso's own targets.
-    pub(in crate::hunt) fn is_bundled(&self) -> bool {
-        !self.spec(0).declared
-    }
-
     /// Whether all runs use the same nodes or machines, so that they would disturb each other.
     pub(in crate::hunt) fn is_shared(&self) -> bool {
-        !self.is_bundled() && self.modes[0].sizes[0].capabilities.have(Need::Here).is_err()
+        self.modes[0].sizes[0].capabilities.have(Need::Here).is_err()
     }
 
     /// Why points cannot be recorded, if they cannot.
@@ -103,13 +111,25 @@ impl HuntedSystem {
 
     /// Whether calls between services are worth mentioning.
     pub(in crate::hunt) fn may_have_calls(&self) -> bool {
-        !self.is_bundled() && self.usual_nodes(0) > 1
+        self.usual_nodes(0) > 1
     }
 
-    /// Whether it has several roles, whose calls can be seen.
-    pub(in crate::hunt) fn has_services(&self) -> bool {
-        let roles = &self.capabilities(0, self.usual_nodes(0)).roles;
-        self.may_have_calls() && roles.names().len() > 1 && self.calls_unavailable().is_none()
+    /// Whether runs can record crash points or calls.
+    pub(in crate::hunt) fn can_record(&self) -> bool {
+        self.points_unavailable().is_none() || self.calls_unavailable().is_none()
+    }
+
+    /// A cluster took this long to start; zero if it failed to.
+    pub(in crate::hunt) fn starts_in(&mut self, time: Duration) {
+        if !time.is_zero() {
+            self.start = Some(self.start.map_or(time, |known| known.min(time)));
+        }
+    }
+
+    /// The load of a run of experiments, which is longer than `usual` where starts are slow.
+    pub(in crate::hunt) fn extended(&self, usual: Duration) -> Duration {
+        Duration::from_secs(self.start.unwrap_or_default().as_secs() * LOAD_PER_START)
+            .clamp(usual, usual * 6)
     }
 
     /// The values of all settings besides their defaults.
@@ -121,8 +141,7 @@ impl HuntedSystem {
         .collect()
     }
 
-    /// Draws a plan without faults, and with random settings. With `is_busy`, it has many clients
-    /// and a higher rate, as far as the user has not chosen these. A `size` selects the number of
+    /// Draws a plan without faults, and with random settings. A `size` selects the number of
     /// nodes: 0 is the default, and the others follow in turn.
     ///
     /// # Errors
@@ -131,7 +150,7 @@ impl HuntedSystem {
         &self,
         mode: usize,
         size: Option<usize>,
-        is_busy: bool,
+        clients: Clients,
         rng: &Rng,
     ) -> anyhow::Result<Plan> {
         let mode = &self.modes[mode];
@@ -144,10 +163,12 @@ impl HuntedSystem {
         spec.faults = Faults::Kinds(Vec::new());
         let seed = rng.split("plan").seed() >> 32;
         let mut busy = spec.clone();
-        if is_busy && self.free_clients && spec.processes > 1 {
+        if clients != Clients::Usual && self.free_clients && spec.processes > 1 {
             busy.processes *= (MANY_CLIENTS / spec.processes).max(1);
             let raised = |usual: u32| usual.saturating_mul(4).min(DEFAULT_RATE).max(usual);
-            busy.rate = spec.rate.map(|usual| if self.free_rate { raised(usual) } else { usual });
+            busy.rate = spec.rate.map(|usual| {
+                if self.free_rate && clients == Clients::Busy { raised(usual) } else { usual }
+            });
         }
         // A workload may limit its clients.
         planner::draw(&busy, seed).or_else(|_| planner::draw(&spec, seed))

@@ -1,16 +1,16 @@
-//! Chooses the kind, the setup and the experiments of the next chain.
+//! Chooses the setup and the experiments of the next chain.
 
 use std::time::Duration;
 
 use danso_vocab::{Plan, Rng, Schedule};
 
-use super::kind::ChainKind;
+use super::Enumeration;
 use super::priority::{Aim, Priorities};
-use super::purpose::Purpose;
-use super::sequence::ChainContext;
 use super::setup::Setup;
-use super::{Enumeration, RUN_TIME};
 use crate::hunt::chain;
+use crate::hunt::chain_kind::ChainKind;
+use crate::hunt::experiment::purpose::Purpose;
+use crate::hunt::experiment::sequence::ChainContext;
 use crate::hunt::site::{Experiment, PointAction, Site};
 use crate::hunt::system::HuntedSystem;
 use crate::hunt::tally::PointTally;
@@ -33,43 +33,34 @@ const AIMS: [Aim; 5] =
 /// Those on a single node, once the best experiment at any site has less than this value.
 const AIMS_OF_COMMITS: [Aim; 3] = [Aim::EverySite, Aim::EveryTest, Aim::EveryTest];
 const THOROUGH: f64 = 1.0;
-
-/// The chains of one kind so far.
-#[derive(Clone, Copy, Default)]
-pub(super) struct KindUse {
-    count: usize,
-    pub(super) time: Duration,
-}
+/// Below this value, the important experiments have been made.
+const LOW_VALUE: f64 = 0.25;
+/// Slow experiments extend a load up to this.
+const MAX_LOAD: Duration = Duration::from_secs(50);
 
 impl Enumeration {
-    /// A chain of the kind that is furthest behind its share of the time, among those that have
-    /// something to try.
-    pub(super) fn chain(
+    /// The chain of this kind and number, whose load lasts at most `left`; `None` if there is
+    /// nothing to try now.
+    ///
+    /// # Errors
+    /// If no plan can be drawn.
+    pub(in crate::hunt) fn chain(
         &mut self,
+        which: (ChainKind, usize),
         system: &HuntedSystem,
         tally: &mut PointTally,
         left: Duration,
         rng: &mut Rng,
     ) -> anyhow::Result<Option<(Plan, Purpose)>> {
-        let mut kinds = ChainKind::ALL;
-        let points = tally.rows().count();
-        kinds.sort_by_key(|kind| self.used(*kind).time / kind.share(self.has_cluster(), points));
-        for kind in kinds {
-            let first = self.first_experiment(kind, tally, rng);
-            if kind == ChainKind::NewPoints {
-                self.has_new_points = first.is_some();
-            }
-            let Some(first) = first else { continue };
-            let run = self.complete(kind, first, system, tally, left, rng)?;
-            let KindUse { count, time } = self.used(kind);
-            self.kinds.insert(kind, KindUse { count: count + 1, time: time + RUN_TIME });
-            return Ok(Some(run));
-        }
-        Ok(None)
+        let first = self.first_experiment(which, tally, rng);
+        first.map(|first| self.complete(which, first, system, tally, left, rng)).transpose()
     }
 
-    fn used(&self, kind: ChainKind) -> KindUse {
-        self.kinds.get(&kind).copied().unwrap_or_default()
+    /// Whether important experiments of this kind are left.
+    pub(in crate::hunt) fn has_untried(&self, kind: ChainKind) -> bool {
+        // These two propose nothing twice.
+        matches!(kind, ChainKind::NewPoints | ChainKind::FirstStart)
+            || self.best.get(&kind).is_none_or(|value| *value >= LOW_VALUE)
     }
 
     fn has_cluster(&self) -> bool {
@@ -79,11 +70,11 @@ impl Enumeration {
     /// The most valuable experiment of all setups, with the index of its setup.
     fn first_experiment(
         &mut self,
-        kind: ChainKind,
+        (kind, number): (ChainKind, usize),
         tally: &PointTally,
         rng: &mut Rng,
     ) -> Option<(usize, Experiment)> {
-        let aim = AIMS[self.used(kind).count % AIMS.len()];
+        let aim = AIMS[number % AIMS.len()];
         let chains = |single: bool| -> u32 {
             let alike =
                 self.uses.iter().filter(|((own, _, size), _)| (*own, *size) == (kind, single));
@@ -102,8 +93,8 @@ impl Enumeration {
             each.max_by(|a, b| a.0.total_cmp(&b.0))
         };
         let (_, value, index, first) = best(aim).or_else(|| best(Aim::EverySite))?;
-        if (kind, aim) == (ChainKind::Crashes, Aim::EverySite) {
-            self.best = value;
+        if aim == Aim::EverySite {
+            self.best.insert(kind, value);
         }
         *self.uses.entry(class(&self.setups[index])).or_default() += 1;
         Some((index, first))
@@ -112,14 +103,14 @@ impl Enumeration {
     /// The run that begins with this experiment.
     fn complete(
         &mut self,
-        kind: ChainKind,
+        (kind, number): (ChainKind, usize),
         (index, first): (usize, Experiment),
         system: &HuntedSystem,
         tally: &mut PointTally,
         left: Duration,
         rng: &mut Rng,
     ) -> anyhow::Result<(Plan, Purpose)> {
-        let (number, setup) = (self.used(kind).count, &mut self.setups[index]);
+        let setup = &mut self.setups[index];
         setup.sequencer.failover.get_or_insert(self.recovery.min(MAX_GUESSED_FAILOVER));
         let has_disk = setup.is_single()
             || first.action.needs_disk()
@@ -128,7 +119,8 @@ impl Enumeration {
         actions.retain(|action| has_disk || !action.needs_disk());
         // Even a hunt of one minute is to try every kind.
         let is_short = number == 0 && (setup.is_single() || kind == ChainKind::NewPoints);
-        let time = (setup.chain_time(kind) / if is_short { 2 } else { 1 }).min(left);
+        let time =
+            (system.extended(setup.chain_time(kind)) / if is_short { 2 } else { 1 }).min(left);
         let length = (time.as_millis() / setup.pace(kind).as_millis().max(1)) as u32;
         let length = match kind {
             ChainKind::FirstStart => 1,
@@ -148,7 +140,9 @@ impl Enumeration {
                 (1, Aim::EverySite) => Aim::EveryTest,
                 (1, _) => Aim::EverySite,
                 // Its few sites are soon tried, while each crash of a commit leaves another state.
-                _ if setup.is_single() && self.best < THOROUGH => {
+                _ if setup.is_single()
+                    && self.best.get(&ChainKind::Crashes).is_some_and(|it| *it < THOROUGH) =>
+                {
                     AIMS_OF_COMMITS[self.chosen % AIMS_OF_COMMITS.len()]
                 }
                 _ => AIMS[self.chosen % AIMS.len()],
@@ -167,13 +161,12 @@ impl Enumeration {
         plan.load.rate = setup.plan.load.rate;
         let limit = if setup.is_single() { time * 5 / 4 } else { time * 2 };
         let limit = limit
-            .max((setup.pace(kind) * length.max(CHAIN_LENGTH.0) * 5 / 4).min(RUN_TIME * 2))
+            .max((setup.pace(kind) * length.max(CHAIN_LENGTH.0) * 5 / 4).min(MAX_LOAD))
             .min(left);
         plan.load.time = chain::WARM_UP * 2 + Duration::from_secs(limit.as_secs());
         let warm_up = if setup.is_single() { chain::WARM_UP / 5 } else { chain::WARM_UP };
         let schedule = Schedule::new(chain::link(sequences, warm_up));
-        let purpose =
-            Purpose { setup: Some(index), kind: Some(kind), experiments, ..Purpose::default() };
+        let purpose = Purpose { setup: Some(index), experiments, ..Purpose::default() };
         Ok((Plan { schedule, left_out: Vec::new(), ..plan }, purpose))
     }
 }

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::kind::ChainKind;
 use super::observe::Observation;
 use crate::hunt::scheduler::Strategy;
 use crate::hunt::site::{Experiment, Situation};
@@ -12,13 +11,11 @@ use crate::hunt::site::{Experiment, Situation};
 #[derive(Clone, Debug, Default)]
 pub(in crate::hunt) struct Purpose {
     /// The index of its setup, if it has one.
-    pub(super) setup: Option<usize>,
-    /// The kind of its chain of experiments.
-    pub(super) kind: Option<ChainKind>,
+    pub(in crate::hunt) setup: Option<usize>,
     /// The situations of a survey.
-    pub(super) survey: Option<Vec<Situation>>,
+    pub(in crate::hunt) survey: Option<Vec<Situation>>,
     /// The experiments, each with the name of its sequence.
-    pub(super) experiments: Vec<(String, Experiment)>,
+    pub(in crate::hunt) experiments: Vec<(String, Experiment)>,
     pub(in crate::hunt) strategy: Strategy,
 }
 

@@ -18,7 +18,7 @@ const RECOVERY: Duration = Duration::from_secs(10);
 
 /// When an anomaly happened. A violated check has such a time only if it names operations.
 #[derive(Clone, Debug)]
-pub(super) enum Dating {
+pub(in crate::hunt) enum Dating {
     Crash(Time, Vec<NodeId>),
     /// From the first invocation of its operations until the last of them can have taken effect.
     /// `times` are those that say most about its cause.
@@ -30,7 +30,7 @@ pub(super) enum Dating {
 
 impl Dating {
     /// That of an anomaly of operations, in a run whose load ended at `heal`.
-    pub(super) fn new(anomaly: &Anomaly, history: &History, heal: Time) -> Option<Dating> {
+    pub(in crate::hunt) fn new(anomaly: &Anomaly, history: &History, heal: Time) -> Option<Dating> {
         let ops = || anomaly.ops.iter().filter_map(|id| history.op(*id));
         let first = ops().map(|op| op.inv_time()).min()?;
         let ends = ops().map(|op| op.res_time().filter(|_| op.is_ok()).unwrap_or(history.end()));
@@ -61,7 +61,7 @@ impl Dating {
 
 /// The sequence of the fault at a call that the diagram of an anomaly shows. That is evidence if it
 /// has certainly affected the only operation of the anomaly, or the first one that a check names.
-pub(super) fn in_diagram(anomaly: &Anomaly, plan: &Plan) -> Option<(String, bool)> {
+pub(in crate::hunt) fn in_diagram(anomaly: &Anomaly, plan: &Plan) -> Option<(String, bool)> {
     let rows = CallRow::from_anomaly(anomaly);
     let faults =
         || rows.iter().filter(|row| row.op.is_some()).filter_map(|row| Some((row, row.fault?)));

@@ -7,11 +7,11 @@ use danso_vocab::point::{CallKind, Point};
 use danso_vocab::stored::RunOptions;
 use danso_vocab::{Plan, Rng, Schedule};
 
-use super::super::system::HuntedSystem;
-use super::kind::ChainKind;
-use super::observe::Observation;
-use super::sequence::Sequencer;
+use crate::hunt::chain_kind::ChainKind;
+use crate::hunt::experiment::observe::Observation;
+use crate::hunt::experiment::sequence::Sequencer;
 use crate::hunt::site::{Experiment, PointAction, Reach, Role, Site, Situation};
+use crate::hunt::system::HuntedSystem;
 
 /// How many settings are drawn for one that is used.
 const CANDIDATES: u32 = 12;
@@ -49,7 +49,7 @@ pub(super) struct Setup {
     /// The mean time of an experiment.
     paces: BTreeMap<ChainKind, Duration>,
     /// The time of a run besides its load.
-    overhead: Duration,
+    pub(super) overhead: Duration,
 }
 
 impl Setup {
@@ -194,7 +194,6 @@ impl Setup {
             match &site.situation {
                 Situation::Load => true,
                 Situation::FirstStart(_) => self.sequencer.crashes_first_start,
-                Situation::Elections => self.sequencer.has_quorums(&site.service),
                 own => possible.iter().any(|(situation, of)| situation == own && is_own(of)),
             }
         };
@@ -260,7 +259,7 @@ impl Setup {
         match kind {
             ChainKind::NewPoints => usual * 2,
             ChainKind::Crashes => usual,
-            ChainKind::Posix | ChainKind::Elections => usual * 3 / 4,
+            ChainKind::Posix => usual * 3 / 4,
             ChainKind::FailedWrites | ChainKind::FirstStart | ChainKind::FailedCalls => usual / 4,
         }
     }

@@ -6,16 +6,16 @@ use danso_vocab::point::CallKind::{
 };
 
 use crate::hunt::site::PointAction::{
-    self, CutOff, FailCall, FailedFsync, HoldThenKill, Kill, Posix, PowerFailure, ShortWrite,
-    Stall, TornWrites,
+    self, FailCall, FailedFsync, HoldThenKill, Kill, Posix, PowerFailure, ShortWrite, Stall,
+    TornWrites,
 };
 
 /// The weight at any site. A kill before a sync leaves the same files as one before the next change,
 /// but a power failure has the most writes to choose from there.
 pub(super) fn at_site(action: PointAction, call: CallKind) -> f64 {
     match (action, call) {
-        (ShortWrite, Write) | (FailedFsync, Fsync) | (CutOff, Send) => 1.0,
-        (ShortWrite | FailedFsync | CutOff, _) | (FailCall | TornWrites | Posix, Send) => 0.0,
+        (ShortWrite, Write) | (FailedFsync, Fsync) => 1.0,
+        (ShortWrite | FailedFsync, _) | (FailCall | TornWrites | Posix, Send) => 0.0,
         (Kill, Fsync | Send) => 0.5,
         (Kill, Rename) => 1.2,
         (Kill, Fallocate | Mkdir) => 0.6,
@@ -34,7 +34,7 @@ pub(super) fn at_site(action: PointAction, call: CallKind) -> f64 {
 /// The weight at a point that every operation passes.
 pub(super) fn in_test(action: PointAction, call: CallKind) -> f64 {
     match (action, call) {
-        (ShortWrite | FailedFsync | CutOff | TornWrites | Posix, _) | (FailCall, Send) => {
+        (ShortWrite | FailedFsync | TornWrites | Posix, _) | (FailCall, Send) => {
             at_site(action, call)
         }
         (HoldThenKill, Write) | (Stall, Fsync) => 1.0,

@@ -6,17 +6,11 @@
 //! situation, injects a fault at one point, and reveals the damage. A point that no survey reaches is
 //! tried in the schedule that first reached it.
 
-mod actions;
-mod calls;
 mod chains;
-mod kind;
-mod observe;
 mod priority;
-mod purpose;
 mod replay;
-pub(super) mod replicas;
-mod sequence;
 mod setup;
+mod sites;
 mod weight;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -26,41 +20,28 @@ use danso_reports::hunt::{CrashPoint, CrashPoints};
 use danso_vocab::point::{CallKind, Point};
 use danso_vocab::{Plan, Rng, Schedule};
 
-pub(super) use self::calls::CallSearch;
-use self::chains::KindUse;
-use self::kind::ChainKind;
-pub(super) use self::observe::Observation;
-use self::observe::coverage_name;
-pub(super) use self::purpose::{Purpose, Suspect};
-pub(super) use self::sequence::AGAIN;
 use self::setup::Setup;
-use super::chain;
-use super::corpus::Corpus;
-use super::site::{Experiment, PointAction, Reach, Site, Situation};
-use super::system::HuntedSystem;
-use super::tally::PointTally;
+use crate::hunt::chain;
+use crate::hunt::chain_kind::ChainKind;
+use crate::hunt::corpus::Corpus;
+use crate::hunt::experiment::observe::coverage_name;
+use crate::hunt::experiment::{Observation, Purpose, Suspect, actions};
+use crate::hunt::scheduler::Strategy;
+use crate::hunt::site::{Experiment, PointAction, Reach, Situation};
+use crate::hunt::system::HuntedSystem;
+use crate::hunt::tally::PointTally;
 
 /// How long a survey runs the load alone.
 const CALM: Duration = Duration::from_secs(4);
 /// The time limit of a survey, for each situation.
 const TIME_PER_SITUATION: Duration = Duration::from_secs(20);
-/// How many surveys may run before the first one has ended, and how many come early if a test has
-/// settings.
-const FIRST_SURVEYS: usize = 3;
+/// Further surveys of a test with settings count as repetitions, unless other runs show more points.
 const EARLY_SURVEYS: usize = 5;
-/// Up to this many surveys, settings with which other runs reached further points come first.
-const MAX_EXAMPLE_SURVEYS: usize = 7;
-/// The time with which a run counts until it has ended.
-const RUN_TIME: Duration = Duration::from_secs(25);
-/// Below this value, the important experiments have been made.
-const LOW_VALUE: f64 = 0.25;
-/// One of this many runs of experiments repeats an earlier schedule, if a point needs that.
-const REPLAY_PERIOD: usize = 8;
 
 /// The source of surveys and experiments.
-pub(super) struct Enumeration {
+pub(in crate::hunt) struct Enumeration {
     /// Why this system has no points here, if it has none.
-    pub(super) unavailable: Option<String>,
+    pub(in crate::hunt) unavailable: Option<String>,
     /// The actions that any test allows.
     actions: BTreeSet<PointAction>,
     /// The services that every test spares.
@@ -73,26 +54,18 @@ pub(super) struct Enumeration {
     surveying: usize,
     /// The number of chains by kind, by test, and by whether the cluster had one node.
     uses: BTreeMap<(ChainKind, usize, bool), u32>,
-    kinds: BTreeMap<ChainKind, KindUse>,
-    /// Whether points of a cluster wait for their first experiment.
-    has_new_points: bool,
-    /// The time of the surveys, and that of the runs of experiments.
-    spent: (Duration, Duration),
-    /// The number of runs of experiments, and that of their experiments.
-    chains: usize,
+    /// The number of experiments so far.
     chosen: usize,
-    /// The value of the best experiment at the last choice.
-    best: f64,
+    /// For each kind, the value of the best experiment at the last choice.
+    best: BTreeMap<ChainKind, f64>,
     /// The time to replace a leader, as it was measured.
-    pub(super) recovery: Duration,
+    pub(in crate::hunt) recovery: Duration,
 }
 
 impl Enumeration {
     /// Without `guided`, points are only recorded.
-    pub(super) fn new(system: &HuntedSystem, guided: bool) -> Enumeration {
-        let allowed = |mode: usize| {
-            actions::allowed(system.spec(mode), system.usual_kinds(mode), system.usual_nodes(mode))
-        };
+    pub(in crate::hunt) fn new(system: &HuntedSystem, guided: bool) -> Enumeration {
+        let allowed = |mode: usize| actions::allowed(system.spec(mode), system.usual_kinds(mode));
         let modes = || (0..system.modes()).filter(|mode| guided && !allowed(*mode).is_empty());
         let sizes = modes().flat_map(|mode| [(mode, false), (mode, true)]);
         let sizes = sizes.filter(|(_, single)| !single || !system.is_single());
@@ -105,28 +78,27 @@ impl Enumeration {
             surveys: 0,
             surveying: 0,
             uses: BTreeMap::new(),
-            kinds: BTreeMap::new(),
-            has_new_points: false,
-            spent: Default::default(),
-            chains: 0,
             chosen: 0,
-            best: f64::MAX,
+            best: BTreeMap::new(),
             recovery: Duration::ZERO,
         }
     }
 
-    /// Whether the important experiments have been made.
-    pub(super) fn is_thorough(&self) -> bool {
-        self.missing.is_empty() && !self.has_new_points && self.best < LOW_VALUE
+    /// Whether the system may have points at which faults are allowed.
+    pub(in crate::hunt) fn applies(&self, tally: &PointTally) -> bool {
+        let has_no_points = self.surveys > self.surveying && tally.is_empty();
+        self.unavailable.is_none() && !self.actions.is_empty() && !has_no_points
     }
 
-    /// Whether sites are known, and no experiment has been made yet.
-    pub(super) fn awaits_first_chain(&self) -> bool {
-        self.chains == 0 && self.setups.iter().any(|setup| !setup.sites.is_empty())
+    /// Whether another survey would probably show further sites.
+    pub(in crate::hunt) fn has_unsurveyed(&self, system: &HuntedSystem, corpus: &Corpus) -> bool {
+        !self.missing.is_empty()
+            || self.surveys < EARLY_SURVEYS && !system.varied_settings().is_empty()
+            || self.unsurveyed(system, corpus).is_some()
     }
 
     /// The table of all points.
-    pub(super) fn report(&self, tally: &PointTally) -> CrashPoints {
+    pub(in crate::hunt) fn report(&self, tally: &PointTally) -> CrashPoints {
         let mut points = tally.report();
         points.retain(|row| !self.spared.contains(&row.service));
         let sites = || self.setups.iter().flat_map(|setup| setup.sites.keys());
@@ -137,12 +109,9 @@ impl Enumeration {
             row.first_start = first.contains(&(row.service.clone(), row.point.clone()));
         }
         let reached: Vec<Point> = points.iter().filter_map(|row| row.point.parse().ok()).collect();
-        let is_election = |site: &Site| site.situation == Situation::Elections;
-        let has_elections = sites().next().is_none() || sites().any(is_election);
         let has_files = reached.iter().any(|point| point.call() != CallKind::Send);
         let is_shown = |action: &PointAction| {
             let is_possible = reached.iter().any(|it| weight::at_site(*action, it.call()) > 0.0)
-                && (has_elections || *action != PointAction::CutOff)
                 && (has_files || !action.needs_disk());
             let is_tried = |point: &CrashPoint| point.injected(action.word()) > 0;
             self.actions.contains(action) && is_possible || points.iter().any(is_tried)
@@ -152,58 +121,13 @@ impl Enumeration {
         CrashPoints { unavailable: self.unavailable.clone(), actions, points }
     }
 
-    /// The next run, whose load lasts at most `left`; `None` if there is nothing to try now.
-    ///
-    /// # Errors
-    /// If no plan can be drawn.
-    pub(super) fn propose(
-        &mut self,
-        system: &HuntedSystem,
-        corpus: &mut Corpus,
-        left: Duration,
-        rng: &mut Rng,
-    ) -> anyhow::Result<Option<(Plan, Purpose)>> {
-        let has_no_points = corpus.runs > 0 && corpus.crash_points.is_empty();
-        let is_surveyed = self.surveys > self.surveying;
-        if self.unavailable.is_some() || self.actions.is_empty() || has_no_points && is_surveyed {
-            return Ok(None);
-        }
-        // Surveys get a third of the time until there are enough setups, and then a seventh.
-        let has_settings = system.spec(0).settings.values().any(|it| it.values.len() > 1);
-        let is_early = !self.missing.is_empty() || has_settings && self.surveys < EARLY_SURVEYS;
-        // A single node has few situations, and its experiments add those of recoveries.
-        let weight = if is_early { 2 } else { 6 } * if system.is_single() { 3 } else { 1 };
-        let has_sites = self.setups.iter().any(|setup| !setup.sites.is_empty());
-        let is_first = self.awaits_first_chain();
-        let needs_survey = !has_sites && self.surveying < if is_early { FIRST_SURVEYS } else { 1 };
-        let mut run = None;
-        let example =
-            self.unsurveyed(system, corpus).filter(|_| self.surveys < MAX_EXAMPLE_SURVEYS);
-        let weight = if example.is_some() { 1 } else { weight };
-        // The time of a survey is known only at its end, so optional ones do not overlap.
-        let is_free = self.surveying == 0 || !self.missing.is_empty();
-        if needs_survey || !is_first && is_free && self.spent.0 * weight < self.spent.1 {
-            run = self.survey(system, example, left, rng)?;
-        }
-        if run.is_none() && !is_early && self.chains % REPLAY_PERIOD == REPLAY_PERIOD - 1 {
-            run = self.replay(system, corpus, rng)?;
-        }
-        if run.is_none() {
-            run = self.chain(system, &mut corpus.crash_points, left, rng)?;
-        }
-        match &run {
-            Some((_, purpose)) if purpose.survey.is_some() => self.spent.0 += RUN_TIME,
-            Some(_) => (self.spent.1, self.chains) = (self.spent.1 + RUN_TIME, self.chains + 1),
-            None => {}
-        }
-        Ok(run)
-    }
-
     /// The plan that first reached the most points which no setup provokes, among those whose settings
     /// no setup has.
     fn unsurveyed<'c>(&self, system: &HuntedSystem, corpus: &'c Corpus) -> Option<&'c Plan> {
         let mut names = BTreeSet::new();
-        for (service, name, _) in corpus.crash_points.rows().filter(|_| self.surveying == 0) {
+        for (service, name, _) in
+            corpus.crash_points.rows().filter(|_| self.surveying == 0 && self.missing.is_empty())
+        {
             let is_provoked =
                 |point: Point| self.setups.iter().any(|setup| setup.provokes(service, &point));
             if !name.parse::<Point>().is_ok_and(is_provoked) {
@@ -223,14 +147,18 @@ impl Enumeration {
         best.map(|(_, plan)| plan)
     }
 
-    /// Draws a setup, with the settings of `example` if there is one, and the plan that surveys it.
-    fn survey(
+    /// Draws a setup, and the plan that surveys it within `left`.
+    ///
+    /// # Errors
+    /// If no plan can be drawn.
+    pub(in crate::hunt) fn survey(
         &mut self,
         system: &HuntedSystem,
-        mut example: Option<&Plan>,
+        corpus: &Corpus,
         left: Duration,
         rng: &mut Rng,
     ) -> anyhow::Result<Option<(Plan, Purpose)>> {
+        let mut example = self.unsurveyed(system, corpus);
         let mut setup = loop {
             if let Some(example) = example.take()
                 && let Some(setup) = Setup::like(system, example, rng)?
@@ -255,11 +183,7 @@ impl Enumeration {
                 Some((situation, sequence))
             });
         let (situations, sequences): (Vec<_>, Vec<_>) = provoked.unzip();
-        let calm = if system.is_bundled() || system.is_single() && self.surveys == 0 {
-            CALM / 2
-        } else {
-            CALM
-        };
+        let calm = if system.is_single() && self.surveys == 0 { CALM / 2 } else { CALM };
         let mut plan = setup.plan.clone();
         plan.load.time = calm + (TIME_PER_SITUATION * situations.len() as u32).min(left);
         plan.schedule = Schedule::new(chain::link(sequences, calm));
@@ -281,7 +205,7 @@ impl Enumeration {
 
     /// Adds what a run showed, which is nothing if it failed. `anomalies` are the names of those
     /// that its experiments may have caused.
-    pub(super) fn learn(
+    pub(in crate::hunt) fn learn(
         &mut self,
         tally: &mut PointTally,
         (plan, purpose): (&Plan, &Purpose),
@@ -308,12 +232,6 @@ impl Enumeration {
                 setup.adopt(&sites, observed, took);
             }
             self.surveying -= 1;
-            self.spent.0 = (self.spent.0 + took).saturating_sub(RUN_TIME);
-        } else if purpose.has_experiments() && !purpose.is_at_calls() {
-            self.spent.1 = (self.spent.1 + took).saturating_sub(RUN_TIME);
-        }
-        if let Some(used) = purpose.kind.and_then(|kind| self.kinds.get_mut(&kind)) {
-            used.time = (used.time + took).saturating_sub(RUN_TIME);
         }
         for anomaly in anomalies {
             let names = [anomaly.clone()].into();
@@ -362,7 +280,7 @@ impl Enumeration {
         }
         if !anomalies.is_empty() || made == 0 && purpose.survey.is_none() {
             setup.setbacks += 1;
-        } else if let Some(kind) = purpose.kind {
+        } else if let Strategy::Points(kind) = purpose.strategy {
             setup.add_pace(kind, observed.mean_sequence());
         }
     }

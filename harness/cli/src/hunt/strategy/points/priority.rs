@@ -79,9 +79,7 @@ impl<'a> Priorities<'a> {
         let own = sites.iter().filter(|(site, _)| site.service == service);
         let sites: BTreeMap<_, _> = own.map(|(site, reach)| (site, *reach)).collect();
         let rows = || tally.rows().filter(|(own, ..)| *own == service);
-        let usual = sites.keys().filter(|site| {
-            !matches!(site.situation, Situation::FirstStart(_) | Situation::Elections)
-        });
+        let usual = sites.keys().filter(|site| !matches!(site.situation, Situation::FirstStart(_)));
         let reached: BTreeSet<_> = usual.map(|s| (&s.point, &s.situation)).collect();
         let mut spread = BTreeMap::new();
         reached.iter().for_each(|(point, _)| *spread.entry(*point).or_default() += 1);
@@ -145,7 +143,8 @@ impl<'a> Priorities<'a> {
         let mut best = (0.0, None);
         let loses_power = actions.contains(&PointAction::PowerFailure);
         for (&site, reach) in self.sites.iter().filter(|(site, _)| factor(site) > 0.0) {
-            let cells = self.tally.row(site).map_or(&[][..], |row| &row.cells);
+            let row = self.tally.row(site);
+            let cells = row.map_or(&[][..], |row| &row.cells);
             let (situation, is_single) = (situation_name(site), self.is_single());
             let is_here = |cell: &&Cell| {
                 (cell.role, cell.single_node, cell.brief) == (site.role, is_single, false)
@@ -182,6 +181,8 @@ impl<'a> Priorities<'a> {
                 let is_new = action.is_failed_call()
                     && cells.iter().all(|it| it.action != *action || it.tries() == 0);
                 let value = if is_new { value * UNTRIED } else { value };
+                let value = value
+                    * (0.3 + 0.7 * decay(row.map_or(0, |it| it.earlier_passes(site, *action))));
                 let value = value * known * factor(site) * rng.between(80, 120) as f64 / 100.0;
                 if value > best.0 {
                     best = (value, Some((site, *reach, *action, tries(&here, *action))));
@@ -194,7 +195,6 @@ impl<'a> Priorities<'a> {
             count = count.min((SINGLE_NODE_WAIT.div_duration_f64(reach.wait) as u64).max(2));
         }
         let nth = match u64::from(tries) + 1 {
-            _ if site.situation == Situation::Elections => 1,
             next if next <= count.min(2) => next,
             // With other surviving writes, the first occurrences are worth another try.
             _ if action.is_power_failure() => rng.between(1, count),

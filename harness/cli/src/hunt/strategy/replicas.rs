@@ -5,8 +5,8 @@ use std::time::Duration;
 use danso_vocab::point::CallKind;
 use danso_vocab::{Injection, Plan, Rng, Schedule};
 
-use super::sequence::Sequencer;
-use crate::hunt::system::HuntedSystem;
+use crate::hunt::experiment::sequence::Sequencer;
+use crate::hunt::system::{Clients, HuntedSystem};
 use crate::hunt::tally::PointTally;
 
 /// The number of successive rotations that differ in their faults.
@@ -33,7 +33,9 @@ pub(in crate::hunt) fn rotation(
             name.parse::<danso_vocab::point::Point>().is_ok_and(|it| it.call() == CallKind::Fsync)
         })
     };
-    plan(system, number, left, rng, |it, load, rng| it.rotation(number % STYLES, &syncs, load, rng))
+    plan(system, (number, Clients::Usual), left, rng, |it, load, rng| {
+        it.rotation(number % STYLES, &syncs, load, rng)
+    })
 }
 
 /// The run of actions with this number; `None` if no test has actions and allows delays.
@@ -46,13 +48,13 @@ pub(in crate::hunt) fn slow_actions(
     left: Duration,
     rng: &mut Rng,
 ) -> anyhow::Result<Option<Plan>> {
-    plan(system, number, left, rng, |it, _, rng| it.slow_actions(rng))
+    plan(system, (number, Clients::Many), left, rng, |it, _, rng| it.slow_actions(rng))
 }
 
 /// The first plan for whose cluster and load there are `faults`.
 fn plan(
     system: &HuntedSystem,
-    number: usize,
+    (number, clients): (usize, Clients),
     left: Duration,
     rng: &mut Rng,
     faults: impl Fn(&Sequencer, Duration, &mut Rng) -> Result<Vec<Injection>, String>,
@@ -64,9 +66,9 @@ fn plan(
         if system.is_single() || system.is_shared() {
             continue;
         }
-        let mut plan = system.draw_load(mode, Some(size), false, &Rng::new(rng.bits()))?;
+        let mut plan = system.draw_load(mode, Some(size), clients, &Rng::new(rng.bits()))?;
         plan.load.rate = plan.load.rate.or(system.low_rate(mode, rng));
-        plan.load.time = Duration::from_secs(left.as_secs()).clamp(LOAD.0, LOAD.1);
+        plan.load.time = Duration::from_secs(left.as_secs()).clamp(LOAD.0, system.extended(LOAD.1));
         let sequencer =
             Sequencer::new(&plan, system.spec(mode), system.kinds_of(mode, plan.target.nodes()))?;
         let injections = faults(&sequencer, plan.load.time, rng).map_err(anyhow::Error::msg)?;

@@ -13,20 +13,18 @@ use danso_vocab::point::Point;
 use danso_vocab::{Plan, Rng, Schedule};
 
 use self::choice::{Call, Chain, FREQUENT, calls, choose, possible};
-use super::observe::Observation;
-use super::purpose::Purpose;
-use super::sequence::Sequencer;
 use crate::hunt::chain;
-use crate::hunt::scheduler::{CallFaults, Offer, Strategy};
+use crate::hunt::experiment::observe::Observation;
+use crate::hunt::experiment::purpose::Purpose;
+use crate::hunt::experiment::sequence::Sequencer;
+use crate::hunt::scheduler::{CallFaults, Gain, Strategy};
 use crate::hunt::site::PointAction;
-use crate::hunt::system::HuntedSystem;
+use crate::hunt::system::{Clients, HuntedSystem};
 use crate::hunt::tally::{self, PointTally};
 
 /// The bounds of the load of a run, and the load before its first experiment.
 const LOAD: (Duration, Duration) = (Duration::from_secs(3), Duration::from_secs(14));
 const WARM_UP: Duration = Duration::from_millis(200);
-/// The relevance of calls if only nodes of one role call each other.
-const AMONG_REPLICAS: f64 = 0.04;
 /// After this many runs of a test, every second one has another load.
 const PLAIN_RUNS: usize = 3;
 
@@ -35,6 +33,8 @@ pub(in crate::hunt) struct CallSearch {
     /// Why calls are not seen here, if they are not.
     pub(in crate::hunt) unavailable: Option<String>,
     is_enabled: bool,
+    /// Whether a role has called another one during a load.
+    pub(in crate::hunt) are_between_roles: bool,
     /// The cluster of each test that has made calls, by its name.
     sequencers: BTreeMap<String, Sequencer>,
 }
@@ -44,7 +44,8 @@ impl CallSearch {
     pub(in crate::hunt) fn new(system: &HuntedSystem, guided: bool) -> CallSearch {
         CallSearch {
             unavailable: system.calls_unavailable(),
-            is_enabled: guided && !system.is_bundled(),
+            is_enabled: guided,
+            are_between_roles: false,
             sequencers: BTreeMap::new(),
         }
     }
@@ -76,26 +77,28 @@ impl CallSearch {
             facts.has_effect |= observed.effects.writes.contains(point);
             facts.is_answered |= observed.effects.answered.contains(point);
             facts.during_start |= during_start;
+            self.are_between_roles |= in_load > 0
+                && point.as_request().is_some_and(|(caller, callee, _)| caller != callee);
             let rate = in_load * 60 / observed.load_time().as_secs().max(1);
             *facts.rates.entry(plan.name.clone()).or_insert(rate / 2) += rate / 2;
         }
         Ok(())
     }
 
-    /// What runs with these faults have to offer, if any call allows them.
-    pub(in crate::hunt) fn offer(
+    /// What runs with these faults would gain, if any call allows them.
+    pub(in crate::hunt) fn gain(
         &self,
         (faults, runs): (CallFaults, usize),
         tally: &PointTally,
-    ) -> Option<Offer> {
+    ) -> Option<Gain> {
         let all: Vec<Call> =
             self.sequencers.iter().flat_map(|(test, it)| calls(it, tally, test, faults)).collect();
         // A hunt is not valid without a fault at a call that writes.
         let is_first = runs == 0 && tally.calls().all(|(.., row)| row.cells.is_empty());
-        let relevance =
-            if is_first || all.iter().any(Call::is_between_roles) { 1.0 } else { AMONG_REPLICAS };
-        (!all.is_empty())
-            .then(|| Offer { has_untried: all.iter().any(Call::has_untried), relevance })
+        (!all.is_empty()).then(|| match is_first {
+            true => Gain::Required,
+            false => Gain::untried_if(all.iter().any(Call::has_untried)),
+        })
     }
 
     /// Whether the load of a run has made a call that writes, and at which a fault is allowed.
@@ -156,16 +159,22 @@ impl CallSearch {
         let Some(round) = number.checked_div(modes.len()) else { return Ok(None) };
         let (mode, is_busy) = (modes[number % modes.len()], faults == CallFaults::Retries);
         let mut plan = match is_busy || round < PLAIN_RUNS || round % 2 == 0 {
-            true => system.draw_load(mode, None, is_busy, &rng.split("plan"))?,
+            true => system.draw_load(
+                mode,
+                None,
+                if is_busy { Clients::Busy } else { Clients::Usual },
+                &rng.split("plan"),
+            )?,
             false => system.draw(mode, false, &rng.split("plan"))?,
         };
         plan.load.rate = plan.load.rate.or(system.experiment_rate(mode, rng));
         // A longer load at a raised rate would leave a backlog that the test does not expect.
-        let longest = if is_busy { LOAD.0 } else { LOAD.1 };
+        let longest = if is_busy { LOAD.0 } else { system.extended(LOAD.1) };
         plan.load.time = Duration::from_secs(left.as_secs()).clamp(LOAD.0, longest);
         let sequencer =
             Sequencer::new(&plan, system.spec(mode), system.kinds_of(mode, plan.target.nodes()))?;
-        let chains = choose(|it| calls(&sequencer, tally, &plan.name, it), faults, rng);
+        let scale = plan.load.time.div_duration_f64(LOAD.1).ceil() as usize;
+        let chains = choose(|it| calls(&sequencer, tally, &plan.name, it), faults, scale, rng);
         let (plan, purpose) = planned(&sequencer, plan, (faults, chains), rng)?;
         for (_, experiment) in &purpose.experiments {
             tally.cell(experiment, &plan).pending += 1;
@@ -212,7 +221,7 @@ impl CallSearch {
         let suspects =
             |it| calls(&sequencer, tally, &plan.name, it).into_iter().filter(is_suspect).collect();
         for group in groups {
-            let chains = choose(suspects, group, &mut rng);
+            let chains = choose(suspects, group, 1, &mut rng);
             runs.push(planned(&sequencer, plan.clone(), (group, chains), &mut rng)?);
         }
         runs.retain(|(_, purpose)| purpose.has_experiments());

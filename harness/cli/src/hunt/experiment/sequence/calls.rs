@@ -17,7 +17,7 @@ const RETRY_WAIT: Duration = Duration::from_secs(1);
 
 impl Sequencer {
     /// The nodes of the role in the name of a call, and those of them that may be killed.
-    pub(in crate::hunt::points) fn ends(&self, role: &str) -> [Vec<NodeId>; 2] {
+    pub(in crate::hunt) fn ends(&self, role: &str) -> [Vec<NodeId>; 2] {
         let has_role = |node: &NodeId| {
             self.capabilities.roles.of(*node).unwrap_or(PEER).replace(char::is_whitespace, "_")
                 == role
@@ -31,7 +31,7 @@ impl Sequencer {
     ///
     /// # Errors
     /// If its faults cannot be injected here.
-    pub(in crate::hunt::points) fn at_call(
+    pub(in crate::hunt) fn at_call(
         &self,
         experiment: &Experiment,
         once_per_op: bool,

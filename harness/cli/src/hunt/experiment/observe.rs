@@ -31,10 +31,10 @@ const END_OF_LOAD: Duration = Duration::from_millis(500);
 #[derive(Clone, Debug, Default)]
 pub(in crate::hunt) struct Observation {
     /// The system calls.
-    pub(super) table: PointTable,
+    pub(in crate::hunt) table: PointTable,
     /// The calls between services.
     requests: Vec<PointRow>,
-    pub(super) effects: Effects,
+    pub(in crate::hunt) effects: Effects,
     /// The service of each node.
     services: Vec<String>,
     /// When the load began and ended.
@@ -44,7 +44,7 @@ pub(in crate::hunt) struct Observation {
     /// When nodes were started.
     starts: Vec<(Time, NodeId)>,
     /// The sequences that have begun, by name.
-    pub(super) sequences: BTreeMap<String, SequenceRun>,
+    pub(in crate::hunt) sequences: BTreeMap<String, SequenceRun>,
     /// When the first anomaly of each name happened.
     anomalies: BTreeMap<String, Dating>,
     /// For those that have a diagram, the sequence of its fault, and whether that is evidence.
@@ -57,17 +57,17 @@ pub(in crate::hunt) struct Observation {
 
 /// A sequence that has begun.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct SequenceRun {
+pub(in crate::hunt) struct SequenceRun {
     /// The times of its first and its last note.
-    pub(super) period: (Time, Time),
+    pub(in crate::hunt) period: (Time, Time),
     /// The first node that it affected.
     subject: Option<NodeId>,
     /// Whether its fault was injected at the point; `None` if it did not get that far.
-    pub(super) is_injected: Option<bool>,
+    pub(in crate::hunt) is_injected: Option<bool>,
     /// When that was, and on which node.
     injection: Option<(Time, NodeId)>,
     /// The point at which its second restart began, if there was one.
-    pub(super) second_point: Option<Point>,
+    pub(in crate::hunt) second_point: Option<Point>,
 }
 
 impl Observation {
@@ -171,8 +171,13 @@ impl Observation {
         self.leaders.iter().any(|(_, nodes)| !nodes.is_empty())
     }
 
+    /// How long the cluster took to start; zero without a load.
+    pub(in crate::hunt) fn start_time(&self) -> Duration {
+        if self.load_time().is_zero() { Duration::ZERO } else { self.load.0 - Time(0) }
+    }
+
     /// How long the load lasted.
-    pub(super) fn load_time(&self) -> Duration {
+    pub(in crate::hunt) fn load_time(&self) -> Duration {
         self.load.1 - self.load.0
     }
 
@@ -181,7 +186,7 @@ impl Observation {
     }
 
     /// The points that were reached, each with its service, and whether that was during the load.
-    pub(super) fn reached(&self) -> BTreeMap<(&str, &Point), bool> {
+    pub(in crate::hunt) fn reached(&self) -> BTreeMap<(&str, &Point), bool> {
         let mut reached = BTreeMap::new();
         for row in &self.table.rows {
             let during_load = within(row, self.load).next().is_some();
@@ -192,7 +197,7 @@ impl Observation {
 
     /// The calls between services, each with the service of its caller: about how often the load made
     /// it, and whether a start did.
-    pub(super) fn calls(&self) -> BTreeMap<(&str, &Point), (u64, bool)> {
+    pub(in crate::hunt) fn calls(&self) -> BTreeMap<(&str, &Point), (u64, bool)> {
         let mut calls = BTreeMap::<_, (u64, bool)>::new();
         for row in &self.requests {
             let call = calls.entry((self.service_of(row.node), &row.point)).or_default();
@@ -217,13 +222,13 @@ impl Observation {
     }
 
     /// The mean time from one sequence to the next.
-    pub(super) fn mean_sequence(&self) -> Duration {
+    pub(in crate::hunt) fn mean_sequence(&self) -> Duration {
         let first = self.sequences.values().map(|run| run.period.0).min().unwrap_or(self.load.1);
         (self.load.1 - first) / self.sequences.len().max(1) as u32
     }
 
     /// The median time from the loss of a leader to the next one.
-    pub(super) fn failover(&self) -> Option<Duration> {
+    pub(in crate::hunt) fn failover(&self) -> Option<Duration> {
         let gaps =
             self.leaders.windows(2).filter(|pair| pair[0].0 > self.load.0 && pair[0].1.is_empty());
         let mut gaps: Vec<Duration> = gaps.map(|pair| pair[1].0 - pair[0].0).collect();
@@ -232,7 +237,7 @@ impl Observation {
     }
 
     /// The sites of a survey: a run with a load alone, and then a chain that provokes `situations`.
-    pub(super) fn sites(
+    pub(in crate::hunt) fn sites(
         &self,
         situations: &[Situation],
         sequencer: &Sequencer,
@@ -276,14 +281,6 @@ impl Observation {
         merge_periodic(&mut sites, calm.1 - calm.0);
         let in_new_files: Vec<(Site, Reach)> = first_writes(&sites).collect();
         sites.extend(in_new_files);
-        for (site, reach) in of_load {
-            if site.point.call() == CallKind::Send && reach.is_frequent {
-                sites.insert(
-                    Site { situation: Situation::Elections, role: Role::Any, ..site },
-                    reach,
-                );
-            }
-        }
         for FirstStart { node, process, point, count, .. } in self.first_starts.iter().cloned() {
             let (service, situation) =
                 (self.service_of(node).to_owned(), Situation::FirstStart(process));
@@ -294,7 +291,11 @@ impl Observation {
     }
 
     /// The sites that a node reached while it started after the crash of this sequence.
-    pub(super) fn recovery_sites(&self, name: &str, crash: &Experiment) -> BTreeMap<Site, Reach> {
+    pub(in crate::hunt) fn recovery_sites(
+        &self,
+        name: &str,
+        crash: &Experiment,
+    ) -> BTreeMap<Site, Reach> {
         let mut sites = BTreeMap::new();
         let Some((time, node)) = self.sequences.get(name).and_then(|run| run.injection) else {
             return sites;
@@ -396,7 +397,7 @@ impl Observation {
 }
 
 /// The name of a point as a coverage point.
-pub(super) fn coverage_name(service: &str, point: &str) -> String {
+pub(in crate::hunt) fn coverage_name(service: &str, point: &str) -> String {
     match service {
         "" => format!("point `{point}`"),
         service => format!("point `{point}` of {service}"),

@@ -8,8 +8,8 @@ use danso_vocab::{
 
 use super::chains::choose;
 use super::priority::Aim;
-use super::sequence::ChainContext;
 use super::*;
+use crate::hunt::experiment::sequence::ChainContext;
 use crate::hunt::site::Role;
 use crate::plan::options::TestOptions;
 use crate::shrink::test_file;
@@ -55,7 +55,6 @@ fn a_test_file_can_express_every_sequence() {
     let opened_by = Some("create log".parse().unwrap());
     let sites = [
         (site("write log", Situation::Load, Role::Leader), PointAction::Stall),
-        (site("send peer:1", Situation::Elections, Role::Any), PointAction::CutOff),
         (site("write log", Situation::Failover, Role::Peer), PointAction::HoldThenKill),
         (site("write log", Situation::CatchUp, Role::Starting), PointAction::Kill),
         (site("write log", Situation::QuorumChange, Role::Starting), PointAction::Kill),
@@ -92,10 +91,7 @@ fn after_a_quorum_change_only_the_crashed_node_is_in_both_quorums() {
 #[test]
 fn experiments_keep_to_what_the_test_allows() {
     let actions = |faults| setup(&system(3, faults, &[])).sequencer.actions;
-    assert_eq!(
-        actions("kill"),
-        [PointAction::Kill, PointAction::HoldThenKill, PointAction::CutOff]
-    );
+    assert_eq!(actions("kill"), [PointAction::Kill, PointAction::HoldThenKill]);
     assert_eq!(actions("pause"), [PointAction::Stall]);
     assert!(setup(&system(3, "pause", &[])).sequencer.situations().is_empty());
 
@@ -336,7 +332,7 @@ fn each_exclusion_removes_its_actions() {
     let allowed = |excluded: &str| {
         let system = system(1, "kill", &[&format!("hunt.exclude=[{excluded}]")]);
         let kinds = ["kill", "power-failure", "disk-error"].map(str::to_owned);
-        BTreeSet::from_iter(actions::allowed(system.spec(0), &kinds, 1))
+        BTreeSet::from_iter(actions::allowed(system.spec(0), &kinds))
     };
     for (excluded, removed) in [
         ("torn-writes", &["torn-writes"][..]),

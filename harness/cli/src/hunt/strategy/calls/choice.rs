@@ -9,7 +9,7 @@ use std::time::Duration;
 use danso_vocab::Rng;
 use danso_vocab::point::Point;
 
-use crate::hunt::points::sequence::Sequencer;
+use crate::hunt::experiment::sequence::Sequencer;
 use crate::hunt::scheduler::CallFaults;
 use crate::hunt::site::{Experiment, PointAction, Reach, Role, Site, Situation};
 use crate::hunt::tally::{PointTally, Row};
@@ -83,10 +83,6 @@ impl Call {
         self.actions.iter().any(|(_, attempts)| *attempts == 0)
     }
 
-    pub(super) fn is_between_roles(&self) -> bool {
-        self.site.point.as_request().is_some_and(|(caller, callee, _)| caller != callee)
-    }
-
     /// Whether an action matters mostly if the call has an effect, and it seems to have none.
     fn postpones(&self, action: PointAction) -> bool {
         use PointAction::{DeliverLate, FailedRetries, OutlastRequest};
@@ -157,23 +153,25 @@ pub(super) fn calls(
     all
 }
 
-/// The chains of a run with these faults. `calls` gives those of any faults.
+/// The chains of a run with these faults and `scale` times the usual load. `calls` gives
+/// those of any faults.
 pub(super) fn choose(
     calls: impl Fn(CallFaults) -> Vec<Call>,
     faults: CallFaults,
+    scale: usize,
     rng: &mut Rng,
 ) -> Vec<Chain> {
     let own = calls(faults);
     // A call such as a compensation occurs only after another one has failed.
     let needs_faults = faults == CallFaults::RareKills && own.iter().any(|call| call.was_missed);
-    let mut all = chains(own, faults, rng);
+    let mut all = chains(own, faults, scale, rng);
     if needs_faults {
-        all.extend(chains(calls(CallFaults::Messages), CallFaults::Messages, rng));
+        all.extend(chains(calls(CallFaults::Messages), CallFaults::Messages, scale, rng));
     }
     all
 }
 
-fn chains(mut all: Vec<Call>, faults: CallFaults, rng: &mut Rng) -> Vec<Chain> {
+fn chains(mut all: Vec<Call>, faults: CallFaults, scale: usize, rng: &mut Rng) -> Vec<Chain> {
     rng.shuffle(&mut all);
     all.sort_by_key(|call| !call.has_effect);
     let (starts, in_load): (Vec<_>, Vec<_>) =
@@ -194,12 +192,12 @@ fn chains(mut all: Vec<Call>, faults: CallFaults, rng: &mut Rng) -> Vec<Chain> {
         };
         (0..call.actions.len() + repetitions).filter_map(|_| call.take()).collect()
     };
-    let mut chains: Vec<Vec<_>> = rare.into_iter().take(MAX_RARE).map(own_chain).collect();
+    let mut chains: Vec<Vec<_>> = rare.into_iter().take(MAX_RARE * scale).map(own_chain).collect();
     // More than fit into a run, except that each half-open connection may block a thread for long.
     let length = match faults {
-        CallFaults::Messages | CallFaults::Retries => 100,
+        CallFaults::Messages | CallFaults::Retries => 100 * scale,
         CallFaults::HalfOpen => 2 * frequent.len(),
-        _ => 24,
+        _ => 24 * scale,
     };
     // A start makes its calls once, so they would look rare, and keep their node restarting.
     let is_tried = |call: &Call| call.actions.iter().all(|(_, attempts)| *attempts > 0);
@@ -250,7 +248,7 @@ mod tests {
                 (facts.has_effect, facts.is_answered) = (name != "GET /#", true);
                 facts.rates.insert(plan.name.clone(), rate);
             }
-            choose(|it| calls(&sequencer, tally, &plan.name, it), faults, &mut Rng::new(1))
+            choose(|it| calls(&sequencer, tally, &plan.name, it), faults, 1, &mut Rng::new(1))
         };
         let mut tally = PointTally::default();
         choose(&mut tally).concat().iter().for_each(|(it, _)| count(tally.cell(it, &plan)));

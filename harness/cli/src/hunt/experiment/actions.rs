@@ -7,7 +7,7 @@ use crate::plan::spec::{Exclusion, Faults, Spec};
 
 /// Those that go with these kinds of faults, without `hunt.exclude`. A stall is a pause of one thread,
 /// and a failed call is a disk error.
-pub(super) fn allowed(spec: &Spec, kinds: &[String], nodes: u16) -> Vec<PointAction> {
+pub(in crate::hunt) fn allowed(spec: &Spec, kinds: &[String]) -> Vec<PointAction> {
     let has = |names: &[&str]| kinds.iter().any(|kind| names.contains(&kind.as_str()));
     let may_fail =
         has(&["fail-call", "disk-error"]) || spec.faults == Faults::Auto && has(&["kill"]);
@@ -23,14 +23,13 @@ pub(super) fn allowed(spec: &Spec, kinds: &[String], nodes: u16) -> Vec<PointAct
         PointAction::FailedFsync => {
             may_fail && loses_power && !spec.excludes(Exclusion::FailedFsync)
         }
-        PointAction::CutOff => nodes >= 3 && has(&["partition", "kill"]),
         _ => false,
     };
     PointAction::ALL.into_iter().filter(allows).collect()
 }
 
 /// Those for calls between services that go with these kinds of faults.
-pub(super) fn allowed_at_calls(spec: &Spec, kinds: &[String]) -> Vec<PointAction> {
+pub(in crate::hunt) fn allowed_at_calls(spec: &Spec, kinds: &[String]) -> Vec<PointAction> {
     let has = |name: &str| kinds.iter().any(|kind| kind == name);
     // TCP turns a short partition into a delay.
     let may_hold = has("hold") || has("delay") || has("partition");
@@ -45,7 +44,7 @@ pub(super) fn allowed_at_calls(spec: &Spec, kinds: &[String]) -> Vec<PointAction
 }
 
 /// Whether this machine can perform an allowed action. A disk on a loop device can only lose power.
-pub(super) fn is_supported(action: PointAction, capabilities: &Capabilities) -> bool {
+pub(in crate::hunt) fn is_supported(action: PointAction, capabilities: &Capabilities) -> bool {
     !action.needs_disk()
         || action == PointAction::PowerFailure
         || capabilities.have(Need::Disk).is_ok()

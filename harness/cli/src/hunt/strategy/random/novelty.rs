@@ -70,8 +70,8 @@ fn word(injection: &Injection, nodes: usize) -> String {
 mod tests {
     use danso_vocab::{Fault, FaultId, NodeId, Schedule, Start, Time};
 
-    use super::super::corpus::tests::plan;
     use super::*;
+    use crate::hunt::corpus::tests::plan;
 
     fn with(faults: &[(&'static str, u16, u64)]) -> Plan {
         let injection = |(kind, node, at): &(&'static str, u16, u64)| Injection {

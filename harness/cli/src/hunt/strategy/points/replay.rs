@@ -6,10 +6,10 @@ use danso_vocab::point::Point;
 use danso_vocab::{Fault, Plan, Rng, Schedule};
 
 use super::Enumeration;
-use super::observe::coverage_name;
-use super::purpose::Purpose;
-use super::sequence::{ChainContext, Sequencer};
 use crate::hunt::corpus::Corpus;
+use crate::hunt::experiment::observe::coverage_name;
+use crate::hunt::experiment::purpose::Purpose;
+use crate::hunt::experiment::sequence::{ChainContext, Sequencer};
 use crate::hunt::site::{Experiment, PointAction, Reach, Role, Site, Situation};
 use crate::hunt::system::HuntedSystem;
 use crate::hunt::{chain, conditions};
@@ -21,7 +21,10 @@ const MAX_REPLAYS: usize = 4;
 impl Enumeration {
     /// The schedule that first reached a point which no situation provokes, with faults at that
     /// point and at others of its kind.
-    pub(super) fn replay(
+    ///
+    /// # Errors
+    /// If no plan can be drawn.
+    pub(in crate::hunt) fn replay(
         &self,
         system: &HuntedSystem,
         corpus: &mut Corpus,

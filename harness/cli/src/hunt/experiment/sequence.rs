@@ -3,7 +3,6 @@
 //! They wait for events rather than for times, so they work at any speed of the machine.
 
 mod calls;
-mod elections;
 mod fault;
 mod replicas;
 mod step;
@@ -25,7 +24,7 @@ use crate::plan::parts::Parts;
 use crate::plan::spec::{Exclusion, Spec};
 
 /// The part of the label of the fault at the point.
-pub(super) const POINT: &str = "point";
+pub(in crate::hunt) const POINT: &str = "point";
 /// The labels of the injections that provoke it: of the first one, and of those of other nodes.
 const FIRST: &str = "first";
 const OTHERS: &str = "others";
@@ -60,42 +59,42 @@ fn names(nodes: &[NodeId]) -> Value {
 
 /// What the sequences of one run have in common.
 #[derive(Default)]
-pub(super) struct ChainContext {
+pub(in crate::hunt) struct ChainContext {
     /// All points that the cluster is known to reach.
-    pub(super) points: Vec<Point>,
+    pub(in crate::hunt) points: Vec<Point>,
     /// Whether follow-ups may be power failures.
-    pub(super) has_disk: bool,
+    pub(in crate::hunt) has_disk: bool,
     /// Chooses the node that all brief experiments restart. It soon leads nothing, so no elections
     /// delay them.
-    pub(super) seed: u64,
+    pub(in crate::hunt) seed: u64,
 }
 
 /// Makes sequences for one cluster, within what its test allows.
-pub(super) struct Sequencer {
+pub(in crate::hunt) struct Sequencer {
     capabilities: Capabilities,
     nodes: Vec<NodeId>,
     spared: Vec<NodeId>,
     /// The roles with `use`.
     servers: BTreeSet<String>,
     /// The actions that the test allows at a point.
-    pub(super) actions: Vec<PointAction>,
+    pub(in crate::hunt) actions: Vec<PointAction>,
     /// Those that it allows at a call between services.
-    pub(super) call_actions: Vec<PointAction>,
+    pub(in crate::hunt) call_actions: Vec<PointAction>,
     /// The kind of fault by which nodes are ended, if the test allows one.
     outage: Option<&'static str>,
     /// All kinds that it allows.
     kinds: Vec<String>,
     /// Whether commands besides the nodes may create their files.
     has_setup: bool,
-    pub(super) crashes_first_start: bool,
+    pub(in crate::hunt) crashes_first_start: bool,
     /// The most frequent sync of a single node.
-    pub(super) commit: Option<Site>,
+    pub(in crate::hunt) commit: Option<Site>,
     /// The services that are known to write no files.
-    pub(super) stateless: BTreeSet<String>,
+    pub(in crate::hunt) stateless: BTreeSet<String>,
     /// Whether the test allows any faults at the same time.
-    pub(super) overlaps: bool,
+    pub(in crate::hunt) overlaps: bool,
     /// The time to replace a leader, if the user states it or it has been measured.
-    pub(super) failover: Option<Duration>,
+    pub(in crate::hunt) failover: Option<Duration>,
     /// The timeout of operations.
     timeout: Duration,
 }
@@ -105,7 +104,11 @@ impl Sequencer {
     ///
     /// # Errors
     /// If the plan or the settings of schedules are invalid.
-    pub(super) fn new(plan: &Plan, spec: &Spec, kinds: &[String]) -> anyhow::Result<Sequencer> {
+    pub(in crate::hunt) fn new(
+        plan: &Plan,
+        spec: &Spec,
+        kinds: &[String],
+    ) -> anyhow::Result<Sequencer> {
         let choice: Choice = plan.network.parse().map_err(usage)?;
         let backend = network::choose(choice).map_err(usage)?;
         let capabilities = Capabilities::for_target(backend, &Parts::new(plan)?.target);
@@ -117,7 +120,7 @@ impl Sequencer {
         let mut kinds = kinds.to_vec();
         kinds.retain(|kind| style.weights.get(kind) != Some(&0));
         let is_allowed = |kind: &&str| kinds.iter().any(|known| known == kind);
-        let mut actions = actions::allowed(spec, &kinds, plan.target.nodes());
+        let mut actions = actions::allowed(spec, &kinds);
         actions.retain(|action| actions::is_supported(*action, &capabilities));
         Ok(Sequencer {
             actions,
@@ -146,12 +149,12 @@ impl Sequencer {
     }
 
     /// The service of a node; empty if the test has no roles.
-    pub(super) fn service_of(&self, node: NodeId) -> &str {
+    pub(in crate::hunt) fn service_of(&self, node: NodeId) -> &str {
         self.capabilities.roles.of(node).unwrap_or_default()
     }
 
     /// The nodes of a service at whose points faults may begin.
-    pub(super) fn nodes_of(&self, service: &str) -> Vec<NodeId> {
+    pub(in crate::hunt) fn nodes_of(&self, service: &str) -> Vec<NodeId> {
         let nodes = self.nodes.iter().copied().filter(|node| !self.spared.contains(node));
         nodes
             .filter(|node| self.service_of(*node) == service && !self.servers.contains(service))
@@ -159,19 +162,19 @@ impl Sequencer {
     }
 
     /// Makes the faults of another schedule spare what this test spares.
-    pub(super) fn spare(&self, injections: &mut Vec<Injection>) {
+    pub(in crate::hunt) fn spare(&self, injections: &mut Vec<Injection>) {
         nemesis::spare(injections, &self.spared);
         nemesis::drop_orphans(injections);
     }
 
     /// Whether a majority of a service can be chosen at will.
-    pub(super) fn has_quorums(&self, service: &str) -> bool {
+    pub(in crate::hunt) fn has_quorums(&self, service: &str) -> bool {
         let is_spared = self.spared.iter().any(|node| self.service_of(*node) == service);
         self.overlaps && !is_spared && self.nodes_of(service).len() >= 3
     }
 
     /// The situations that can be provoked, each with the service that it affects.
-    pub(super) fn situations(&self) -> Vec<(Situation, String)> {
+    pub(in crate::hunt) fn situations(&self) -> Vec<(Situation, String)> {
         let action = |name: &String| (Situation::Action(name.clone()), String::new());
         let mut all: Vec<_> = self.capabilities.actions.iter().map(|a| action(&a.name)).collect();
         let mut services: Vec<&str> = self.nodes.iter().map(|n| self.service_of(*n)).collect();
@@ -199,7 +202,7 @@ impl Sequencer {
     ///
     /// # Errors
     /// If this cluster cannot be in that situation.
-    pub(super) fn provoke(
+    pub(in crate::hunt) fn provoke(
         &self,
         situation: &Situation,
         service: &str,
@@ -213,7 +216,7 @@ impl Sequencer {
     ///
     /// # Errors
     /// If its faults cannot be injected here.
-    pub(super) fn experiment(
+    pub(in crate::hunt) fn experiment(
         &self,
         experiment: &Experiment,
         chain: &ChainContext,
@@ -231,7 +234,6 @@ impl Sequencer {
                 let again = self.after_first_start().after(POINT, "ready");
                 return self.draw(vec![fault, again.after_ops(FIRST_START_OPS)], &nodes, rng);
             }
-            Situation::Elections => self.elections(&point, &nodes, rng),
             _ => self.until_fault(experiment, &nodes, chain, rng),
         };
         steps.extend(self.follow_ups(experiment, &nodes, chain, ops));
@@ -338,8 +340,7 @@ impl Sequencer {
             Situation::Load
             | Situation::Schedule
             | Situation::Recovery(..)
-            | Situation::FirstStart(_)
-            | Situation::Elections => Vec::new(),
+            | Situation::FirstStart(_) => Vec::new(),
             Situation::Action(name) => {
                 let action = self.capabilities.actions.iter().find(|action| action.name == *name);
                 let lasts = action.map_or(SERVICE, |action| action.lasts.min(LAG));

@@ -32,7 +32,7 @@ impl Sequencer {
     ///
     /// # Errors
     /// If its faults cannot be injected here.
-    pub(in crate::hunt::points) fn rotation(
+    pub(in crate::hunt) fn rotation(
         &self,
         style: usize,
         syncs: &dyn Fn(&str) -> bool,
@@ -48,6 +48,7 @@ impl Sequencer {
         let Some(service) = rng.pick(&services).filter(|_| !kinds.is_empty()) else {
             return Ok(Vec::new());
         };
+        kinds.extend(Some("delay").filter(|it| style == 2 && self.allows(it)));
         let varies = style == 2 && self.capabilities.have(Need::Link(Ability::OneWay)).is_ok();
         let crashes = style % 2 == 1 && self.outage.is_some() && syncs(service);
         let (mut nodes, mut steps) = (self.shuffled(service, rng), Vec::new());
@@ -93,10 +94,7 @@ impl Sequencer {
     ///
     /// # Errors
     /// If its faults cannot be injected here.
-    pub(in crate::hunt::points) fn slow_actions(
-        &self,
-        rng: &mut Rng,
-    ) -> Result<Vec<Injection>, String> {
+    pub(in crate::hunt) fn slow_actions(&self, rng: &mut Rng) -> Result<Vec<Injection>, String> {
         let nodes: Vec<NodeId> =
             self.nodes.iter().copied().filter(|it| !self.spared.contains(it)).collect();
         if !self.allows("delay") || !self.allows("action") || !self.overlaps || nodes.len() < 2 {
@@ -141,6 +139,10 @@ fn absence(
             step.with("shape", "one-way").with("nodes", names(away)).with("with", names(others))
         }
         "partition" => step.with("groups", Value::List(vec![names(away), names(others)])),
+        // A follower that lags.
+        "delay" => {
+            delay(label, NO_OUTAGE, SHORT_OUTAGE).with("nodes", names(away)).with("direction", "in")
+        }
         "hold" => {
             step.with("nodes", names(away)).with("with", names(others)).with("direction", "both")
         }
