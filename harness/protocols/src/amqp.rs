@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 
 use self::channel::Channel;
 use self::methods::Method;
-use crate::event::Side;
+use crate::event::{Reply, Request, Side};
 use crate::multiplexed::{Events, FrameDecoder, big_endian};
 use crate::protocol::{MAX_PENDING, Match, Stop, match_prefix};
 use crate::values::{self, MAX_VALUES};
@@ -21,6 +21,14 @@ const BODY: u8 = 3;
 const HEARTBEAT: u8 = 8;
 /// The last byte of every frame.
 const END: u8 = 0xce;
+
+// The class of the methods on channel 0, and those that start and end a login.
+const CONNECTION: u8 = 10;
+const START_OK: u8 = 11;
+const OPEN_OK: u8 = 41;
+const CLOSE: u8 = 50;
+/// The class, the method and a reply code. Users and passwords follow later, and are not even copied.
+const CONNECTION_BYTES: usize = 6;
 
 /// RabbitMQ's default limit.
 const MAX_CHANNELS: usize = 2047;
@@ -42,6 +50,8 @@ pub(crate) struct Amqp {
     entries: usize,
     /// The number of transactions so far.
     transactions: u64,
+    /// The id of the login, until it has a reply.
+    login: Option<u64>,
 }
 
 #[derive(Debug, Default)]
@@ -77,9 +87,8 @@ impl FrameDecoder for Amqp {
         let frame = &mut self.frames[side as usize];
         frame.last_byte = bytes.last().copied();
         // Channel 0 has the login and the heartbeats.
-        if frame.channel != 0 {
-            values::extend(&mut frame.start, bytes, frame.length.min(MAX_VALUES));
-        }
+        let kept = if frame.channel == 0 { CONNECTION_BYTES } else { MAX_VALUES };
+        values::extend(&mut frame.start, bytes, frame.length.min(kept));
         Ok(())
     }
 
@@ -89,6 +98,9 @@ impl FrameDecoder for Amqp {
             return Err(Stop::Lost);
         }
         if frame.channel == 0 {
+            if frame.kind == METHOD {
+                self.connection_method(side, &frame.start, events);
+            }
             return Ok(());
         }
         let has_room = self.entries < MAX_ENTRIES;
@@ -110,5 +122,25 @@ impl FrameDecoder for Amqp {
         }
         self.entries += channel.entries();
         Ok(())
+    }
+}
+
+impl Amqp {
+    fn connection_method(&mut self, side: Side, start: &[u8], events: &mut Events) {
+        let status = match (side, start) {
+            (Side::Client, [0, CONNECTION, 0, START_OK, ..]) => {
+                let login = Request::handshake("connection.start-ok".to_owned());
+                self.login = Some(events.request(login));
+                return;
+            }
+            (Side::Server, [0, CONNECTION, 0, OPEN_OK, ..]) => "ok".to_owned(),
+            (Side::Server, [0, CONNECTION, 0, CLOSE, code @ ..]) => {
+                format!("error {}", big_endian(code))
+            }
+            _ => return,
+        };
+        if let Some(id) = self.login.take() {
+            events.reply(Reply { id, status, ..Reply::default() });
+        }
     }
 }

@@ -160,6 +160,9 @@ impl Kafka {
             Some(commits) => format!("{} {}", api.name, if commits { "commit" } else { "abort" }),
             None => topics.name(api.name),
         };
+        if api.class == Class::Login {
+            return Ok(exchange.id.map(|id| Request { id, ..Request::handshake(name) }));
+        }
         let has_effect = api.class == Class::Write || api.key == apis::SHARE_FETCH;
         let values = summary.values;
         Ok(exchange.id.map(|id| Request { id, name, has_effect, values, ..Request::default() }))

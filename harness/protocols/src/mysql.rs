@@ -91,8 +91,10 @@ impl Protocol for Mysql {
                     return Err(Stop::Tls(used));
                 }
                 self.phase = Phase::Commands;
-                self.replies.expect(Awaited::Login)?;
-                None
+                let id = ids.next();
+                self.replies.expect(Awaited::Login(Some(id)))?;
+                let login = Request::handshake("HandshakeResponse".to_owned());
+                Some(Event::Request(Request { id, ..login }))
             }
             (Phase::Commands, Side::Client) => self.request(&packet, ids)?.map(Event::Request),
             (Phase::Commands, Side::Server) => self.reply(&packet)?,
@@ -152,7 +154,7 @@ impl Mysql {
             COM_CHANGE_USER | COM_RESET_CONNECTION => {
                 self.prepared.clear();
                 self.transactions.set_open(false);
-                (Awaited::Login, None)
+                (Awaited::Login(None), None)
             }
             COM_FIELD_LIST | COM_STMT_FETCH => (Awaited::Rows, None),
             COM_PROCESS_INFO => {

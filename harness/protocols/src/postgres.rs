@@ -89,7 +89,7 @@ impl Postgres {
     fn request(&mut self, message: &Message, ids: &mut Ids) -> Result<Option<Request>, Stop> {
         let mut fields = Fields(&message.body);
         match message.tag {
-            UNTAGGED => self.startup(message)?,
+            UNTAGGED => return self.startup(message, ids),
             b'P' => self.prepared.parse(fields, self.dialect),
             b'B' => self.prepared.bind(fields),
             b'C' => self.prepared.close(fields),
@@ -109,16 +109,19 @@ impl Postgres {
         Ok(None)
     }
 
-    fn startup(&mut self, message: &Message) -> Result<(), Stop> {
+    fn startup(&mut self, message: &Message, ids: &mut Ids) -> Result<Option<Request>, Stop> {
         match message.body.as_slice() {
             [0x04, 0xd2, 0x16, 0x2f | 0x30] => {
                 self.is_negotiating = true;
                 self.client.expect_untagged();
-                Ok(())
+                Ok(None)
             }
-            // A login ends with ReadyForQuery, like a Sync.
-            [0, 3, ..] => self.replies.expect(Awaited::Sync),
-            [0x04, 0xd2, 0x16, 0x2e] => Ok(()),
+            [0, 3, ..] => {
+                let id = ids.next();
+                self.replies.expect(Awaited::Login(id))?;
+                Ok(Some(Request { id, ..Request::handshake("StartupMessage".to_owned()) }))
+            }
+            [0x04, 0xd2, 0x16, 0x2e] => Ok(None),
             _ => Err(Stop::Lost),
         }
     }

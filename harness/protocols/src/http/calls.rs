@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 
+use super::event_stream::EventStream;
 use super::framing::{self, Framing, PendingRequests, Span, SpanKind};
 use super::head::{Body, Head};
 use crate::event::{Event, Reply, Request, Side};
@@ -12,8 +13,6 @@ use crate::values::{self, MAX_VALUES, first};
 /// The maximum size of a head, or of other bytes between parts of a body. It is lower than the limit
 /// of [`Framing`], because every connection of a test has a decoder.
 const MAX_HEAD: usize = 16 << 10;
-/// The number of bytes of a response that include its status.
-const STATUS_BYTES: usize = 64;
 const MAX_METHOD: usize = 16;
 
 /// Recognizes a method, followed by the start of a target.
@@ -34,10 +33,12 @@ pub(crate) struct Http {
     requests: Direction,
     responses: Direction,
     methods: PendingRequests,
-    /// The requests whose heads are complete, and which have no response. `methods` limits them.
-    waiting: VecDeque<u64>,
+    /// The ids and names of the requests with a complete head and no response. `methods` limits them.
+    waiting: VecDeque<(u64, String)>,
     /// The request whose body is incomplete.
     current: Option<Request>,
+    /// The body of the latest response, if it has events.
+    events: Option<EventStream>,
 }
 
 #[derive(Debug)]
@@ -59,6 +60,7 @@ impl Default for Http {
             methods: PendingRequests::default(),
             waiting: VecDeque::new(),
             current: None,
+            events: None,
         }
     }
 }
@@ -68,18 +70,18 @@ impl Protocol for Http {
         match side {
             _ if self.responses.framing.is_foreign() => Err(Stop::Lost),
             Side::Client => self.request(bytes, ids),
-            Side::Server => self.response(bytes),
+            Side::Server => self.response(bytes, ids),
         }
     }
 }
 
 impl Http {
     fn request(&mut self, bytes: &[u8], ids: &mut Ids) -> Result<Progress, Stop> {
-        let span = self.requests.next(bytes, &mut self.methods, MAX_HEAD)?;
+        let span = self.requests.next(bytes, &mut self.methods)?;
         if span.head.is_some() {
             let head = std::mem::take(&mut self.requests.head);
             let request = request(&head, ids.next()).ok_or(Stop::Lost)?;
-            self.waiting.push_back(request.id);
+            self.waiting.push_back((request.id, request.name.clone()));
             self.current = Some(request);
         }
         if let (SpanKind::Payload, Some(request)) = (span.kind, &mut self.current) {
@@ -88,14 +90,22 @@ impl Http {
         Ok((span.length, self.current.take_if(|_| span.end).map(Event::Request)))
     }
 
-    fn response(&mut self, bytes: &[u8]) -> Result<Progress, Stop> {
-        let span = self.responses.next(bytes, &mut self.methods, STATUS_BYTES)?;
+    fn response(&mut self, bytes: &[u8], ids: &mut Ids) -> Result<Progress, Stop> {
+        if let Some(events) = &mut self.events
+            && self.responses.framing.is_in_payload()
+        {
+            let span = self.responses.next(EventStream::first_line(bytes), &mut self.methods)?;
+            events.extend(&bytes[..span.length]);
+            return Ok((span.length, events.take().map(|event| self.push(event, ids))));
+        }
+        let span = self.responses.next(bytes, &mut self.methods)?;
         let Some(head) = span.head else { return Ok((span.length, None)) };
+        self.events = None;
         let text = std::mem::take(&mut self.responses.head);
         if head.interim && head.body != Body::Foreign {
             return Ok((span.length, None));
         }
-        let Some(id) = self.waiting.pop_front() else {
+        let Some((id, name)) = self.waiting.pop_front() else {
             // The framing would match an incomplete head with the response after this one.
             let is_between = self.requests.framing.at_start();
             return if is_between { Ok((span.length, None)) } else { Err(Stop::Lost) };
@@ -105,19 +115,27 @@ impl Http {
             return Ok((span.length, None));
         }
         let status = status(&text).ok_or(Stop::Lost)?;
+        let (content_type, encoding) =
+            (header(&text, "content-type:"), header(&text, "content-encoding:"));
+        self.events = EventStream::open(&name, content_type, encoding);
         let values = body_at_hand(head, &bytes[span.length..]).to_vec();
         Ok((span.length, Some(Event::Reply(Reply { id, status, values, ..Reply::default() }))))
+    }
+
+    fn push(&mut self, event: Request, ids: &mut Ids) -> Event {
+        let id = ids.next();
+        // Ids must ascend, and an incomplete request is reported after this event.
+        if let (Some(request), Some((waiting, _))) = (&mut self.current, self.waiting.back_mut()) {
+            request.id = ids.next();
+            *waiting = request.id;
+        }
+        Event::Request(Request { id, ..event })
     }
 }
 
 impl Direction {
-    /// Consumes the next span, and keeps up to `kept` bytes of each head.
-    fn next(
-        &mut self,
-        bytes: &[u8],
-        methods: &mut PendingRequests,
-        kept: usize,
-    ) -> Result<Span, Stop> {
+    /// Consumes the next span, and keeps each head.
+    fn next(&mut self, bytes: &[u8], methods: &mut PendingRequests) -> Result<Span, Stop> {
         // The framing copies what it is given of a head before it checks its own limit.
         let bytes = if self.framing.is_in_payload() { bytes } else { first(bytes, MAX_HEAD + 1) };
         let span = self.framing.next(bytes, methods);
@@ -127,7 +145,7 @@ impl Direction {
             return Err(Stop::Lost);
         }
         if span.kind == SpanKind::Head {
-            values::extend(&mut self.head, &bytes[..span.length], kept);
+            values::extend(&mut self.head, &bytes[..span.length], MAX_HEAD);
         }
         if span.end || span.head.is_some() {
             self.overhead = 0;
@@ -141,11 +159,16 @@ fn request(head: &[u8], id: u64) -> Option<Request> {
     let mut lines = head.trim_ascii_start().split(|byte| *byte == b'\n');
     let mut words = lines.next()?.split(|byte| *byte == b' ');
     let (method, target) = (std::str::from_utf8(words.next()?).ok()?, words.next()?);
-    let traceparent = lines.find_map(|line| {
-        let (name, value) = line.split_at_checked("traceparent:".len())?;
-        name.eq_ignore_ascii_case(b"traceparent:").then(|| value.trim_ascii())
+    Some(Request { id, ..named_request(method, target, header(head, "traceparent:")) })
+}
+
+/// The value of the first header that starts with `prefix`; empty if there is none.
+fn header<'a>(head: &'a [u8], prefix: &str) -> &'a [u8] {
+    let value = head.split(|byte| *byte == b'\n').find_map(|line| {
+        let (name, value) = line.split_at_checked(prefix.len())?;
+        name.eq_ignore_ascii_case(prefix.as_bytes()).then(|| value.trim_ascii())
     });
-    Some(Request { id, ..named_request(method, target, traceparent.unwrap_or_default()) })
+    value.unwrap_or_default()
 }
 
 /// A request of any version of HTTP, without its id and its body.

@@ -2,7 +2,8 @@
 //!
 //! The first message of the client is the request, because a server need not wait for more. The
 //! trailers are the reply. A further message of the client is a call that the next message of the
-//! server answers, unless such a call is waiting already.
+//! server answers, unless such a call is waiting already. Any other message of the server is a call
+//! of the server, except its first, which looks like the result of a unary method.
 
 use super::headers::Headers;
 use super::protobuf;
@@ -118,6 +119,9 @@ impl Rpc {
                     values,
                     ..Reply::default()
                 });
+            } else if self.messages[Side::Server as usize].count > 1 {
+                // With `gRPC` as its first word, it would count for existing points such as `* -> * gRPC*`.
+                events.request(Request::push(0, format!("stream {}", self.path), values));
             }
         }
         for id in self.waiting().into_iter().flatten().filter(|_| is_last) {
@@ -143,6 +147,8 @@ struct Messages {
     start: Vec<u8>,
     /// The number of bytes that it lacks after the prefix.
     left: usize,
+    /// The number of complete messages so far.
+    count: u64,
     /// The values of the messages that have ended in the current frame.
     complete: Option<Vec<u8>>,
 }
@@ -167,6 +173,7 @@ impl Messages {
                     protobuf::push_values(values, body);
                 }
                 self.start = Vec::new();
+                self.count += 1;
             }
         }
     }

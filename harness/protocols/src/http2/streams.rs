@@ -6,6 +6,7 @@ use super::grpc::{self, Rpc};
 use super::headers::Headers;
 use crate::event::{Reply, Request, Side};
 use crate::http::calls::named_request;
+use crate::http::event_stream::EventStream;
 use crate::multiplexed::Events;
 use crate::protocol::{MAX_PENDING, Stop};
 use crate::values::{self, MAX_VALUES};
@@ -15,7 +16,11 @@ const REFUSED_STREAM: u64 = 7;
 
 /// The streams that can still have events, by their numbers.
 #[derive(Debug, Default)]
-pub(super) struct Streams(BTreeMap<u64, Stream>);
+pub(super) struct Streams {
+    calls: BTreeMap<u64, Stream>,
+    /// These outlast their calls, and do not count for the limit of those. Further ones are ignored.
+    event_streams: BTreeMap<u64, EventStream>,
+}
 
 #[derive(Debug)]
 enum Stream {
@@ -26,6 +31,7 @@ enum Stream {
 /// As in HTTP/1, a request ends with its body, and a reply with its final head.
 #[derive(Debug)]
 struct Exchange {
+    name: String,
     /// The request until it is reported, and then its id.
     request: Option<Request>,
     id: Option<u64>,
@@ -39,19 +45,30 @@ impl Streams {
         number: u64,
         headers: &Headers,
     ) -> Result<(), Stop> {
-        match (side, self.0.get_mut(&number)) {
-            (Side::Client, None) => self.0.extend(Stream::open(headers).map(|it| (number, it))),
+        match (side, self.calls.get_mut(&number)) {
+            (Side::Client, None) => self.calls.extend(Stream::open(headers).map(|it| (number, it))),
             (Side::Server, Some(Stream::Plain(it))) => {
                 it.status = it.status.or(headers.status.filter(|status| *status >= 200));
+                if self.event_streams.len() < MAX_PENDING {
+                    let stream = EventStream::open(
+                        &it.name,
+                        &headers.content_type,
+                        &headers.content_encoding,
+                    );
+                    self.event_streams.extend(stream.map(|stream| (number, stream)));
+                }
             }
             (Side::Server, Some(Stream::Grpc(it))) => it.response_headers(headers),
             _ => {}
         }
-        if self.0.len() > MAX_PENDING { Err(Stop::Lost) } else { Ok(()) }
+        if self.calls.len() > MAX_PENDING { Err(Stop::Lost) } else { Ok(()) }
     }
 
     pub(super) fn data(&mut self, side: Side, number: u64, bytes: &[u8]) {
-        match (side, self.0.get_mut(&number)) {
+        if let (Side::Server, Some(stream)) = (side, self.event_streams.get_mut(&number)) {
+            stream.extend(bytes);
+        }
+        match (side, self.calls.get_mut(&number)) {
             (Side::Client, Some(Stream::Plain(Exchange { request: Some(request), .. }))) => {
                 values::extend(&mut request.values, bytes, MAX_VALUES);
             }
@@ -68,19 +85,28 @@ impl Streams {
         is_last: bool,
         events: &mut Events,
     ) {
-        let is_over = match self.0.get_mut(&number) {
+        if let (Side::Server, Some(stream)) = (side, self.event_streams.get_mut(&number)) {
+            if let Some(event) = stream.take() {
+                events.request(event);
+            }
+            if is_last {
+                self.event_streams.remove(&number);
+            }
+        }
+        let is_over = match self.calls.get_mut(&number) {
             Some(Stream::Plain(it)) => it.end_frame(side, is_last, events),
             Some(Stream::Grpc(it)) => it.end_frame(side, is_last, events),
             None => false,
         };
         if is_over {
-            self.0.remove(&number);
+            self.calls.remove(&number);
         }
     }
 
     /// Ends a stream. A call that the client has canceled has no reply.
     pub(super) fn reset(&mut self, side: Side, number: u64, code: u64, events: &mut Events) {
-        let waiting = match self.0.remove(&number).filter(|_| side == Side::Server) {
+        self.event_streams.remove(&number);
+        let waiting = match self.calls.remove(&number).filter(|_| side == Side::Server) {
             Some(Stream::Plain(it)) => [it.id, None],
             Some(Stream::Grpc(it)) => it.waiting(),
             None => return,
@@ -102,7 +128,8 @@ impl Stream {
         }
         Some(Rpc::open(headers).map(|it| Stream::Grpc(Box::new(it))).unwrap_or_else(|| {
             let request = named_request(method, &headers.path, &headers.traceparent);
-            Stream::Plain(Exchange { request: Some(request), id: None, status: None })
+            let name = request.name.clone();
+            Stream::Plain(Exchange { name, request: Some(request), id: None, status: None })
         }))
     }
 }

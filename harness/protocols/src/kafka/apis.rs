@@ -1,6 +1,6 @@
 //! The APIs that are calls, and their layouts as of Kafka 4.4, up to the last field that is needed.
 //!
-//! All others are skipped: logins, heartbeats, telemetry, descriptions of the cluster, and the
+//! All others are skipped: negotiations, heartbeats, telemetry, descriptions of the cluster, and the
 //! requests between brokers.
 
 use self::Field::{Array, Between, Fixed, Integers, Records, Since, Skip, Tags, Text, Topic};
@@ -41,6 +41,8 @@ pub(super) enum Class {
     Write,
     /// It is idle without records.
     Poll,
+    /// A step of a login.
+    Login,
     /// Not a call, but its reply has the ids of topics.
     Metadata,
 }
@@ -365,6 +367,15 @@ static APIS: &[Api] = &[
     write(30, "CreateAcls"),
     write(31, "DeleteAcls"),
     write(33, "AlterConfigs"),
+    Api {
+        key: 36,
+        name: "SaslAuthenticate",
+        class: Class::Login,
+        flexible: 2,
+        latest: 2,
+        request: &[],
+        reply: &[ERROR],
+    },
     write(37, "CreatePartitions"),
     write(42, "DeleteGroups"),
     write(44, "IncrementalAlterConfigs"),

@@ -33,8 +33,8 @@ const PROGRESS: u16 = 0xffff;
 /// The form of the answer to a command.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Awaited {
-    /// Any packets, and then OK.
-    Login,
+    /// Any packets, and then OK. It has the id of the request, if that was reported.
+    Login(Option<u64>),
     /// A single packet.
     Packet,
     /// Any packets, and then EOF.
@@ -117,12 +117,15 @@ impl Replies {
         let has_eof = !capabilities.has(Capabilities::DEPRECATE_EOF);
         let has_ended = match (awaited, packet.body.as_slice()) {
             (_, &[ERROR, low, high, ..]) => self.error(u16::from_le_bytes([low, high])),
-            (Awaited::Login, [OK, ..]) if !capabilities.is_supported() => return Err(Stop::Lost),
-            (Awaited::Login, [OK, ..]) => {
+            (Awaited::Login(_), [OK, ..]) if !capabilities.is_supported() => {
+                return Err(Stop::Lost);
+            }
+            (Awaited::Login(_), [OK, ..]) => {
                 self.read_status(packet, false);
+                "OK".clone_into(&mut self.reply.status);
                 true
             }
-            (Awaited::Login, _) => false,
+            (Awaited::Login(_), _) => false,
             (Awaited::Packet, _) => true,
             (Awaited::Rows, _) => is_eof(packet),
             (Awaited::Prepare(key), _) => self.prepare(packet, has_eof, key, prepared),
@@ -137,8 +140,13 @@ impl Replies {
         (self.position, self.columns) = (Position::Start, Vec::new());
         let reply = std::mem::take(&mut self.reply);
         let is_active = std::mem::take(&mut self.is_active);
-        let Awaited::Results { id: Some(id), counts_rows, .. } = awaited else { return Ok(None) };
-        Ok(Some(Reply { id, is_idle: counts_rows && !is_active, ..reply }))
+        Ok(match awaited {
+            Awaited::Login(Some(id)) => Some(Reply { id, ..reply }),
+            Awaited::Results { id: Some(id), counts_rows, .. } => {
+                Some(Reply { id, is_idle: counts_rows && !is_active, ..reply })
+            }
+            _ => None,
+        })
     }
 
     /// Returns whether the answer has ended. The message is not used, because it may quote values.

@@ -13,6 +13,8 @@ const MAX_TAG: usize = 48;
 /// A message that awaits an answer, with the id of its request if it was reported.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Awaited {
+    /// It ends with `ReadyForQuery`, or with an error.
+    Login(u64),
     Query(Option<u64>),
     Execute(Option<u64>),
     Sync,
@@ -81,7 +83,11 @@ impl Replies {
         // A query with several statements is idle only if all of them are.
         self.reply.is_idle = is_idle && (self.reply.status.is_empty() || self.reply.is_idle);
         self.reply.status = status;
-        let Some(&Awaited::Execute(id)) = self.awaited.front() else { return None };
+        let id = match *self.awaited.front()? {
+            Awaited::Execute(id) => id,
+            Awaited::Login(id) => Some(id),
+            Awaited::Query(_) | Awaited::Sync => return None,
+        };
         self.awaited.pop_front();
         let reply = std::mem::take(&mut self.reply);
         Some(Reply { id: id?, ..reply })
@@ -93,6 +99,9 @@ impl Replies {
         loop {
             match self.awaited.pop_front()? {
                 Awaited::Sync => return None,
+                Awaited::Login(id) => {
+                    return Some(Reply { id, status: "OK".to_owned(), ..Reply::default() });
+                }
                 Awaited::Query(id) if !was_skipping => {
                     if reply.status.is_empty() {
                         "empty".clone_into(&mut reply.status);

@@ -70,10 +70,9 @@ fn names_have_no_values() {
 }
 
 #[test]
-fn logins_and_heartbeats_are_left_out() {
+fn declarations_and_heartbeats_are_left_out() {
     let mut talk = connected();
-    let login = frame(1, 0, b"\0\x0a\0\x0b\0\0\0\0\x05PLAIN\0\0\0\x0a\0me\0hunter\0");
-    assert_eq!(talk.client([login, frame(8, 0, b""), method(20, 10, &[b"\0"])].concat()), NONE);
+    assert_eq!(talk.client([frame(8, 0, b""), method(20, 10, &[b"\0"])].concat()), NONE);
     assert!(!talk.decoder.is_opaque());
 }
 
@@ -156,5 +155,19 @@ fn malformed_frames_lead_to_bursts() {
         let mut talk = connected();
         talk.client(&sent);
         assert!(talk.decoder.is_opaque(), "{sent:?}");
+    }
+}
+
+#[test]
+fn a_login_ends_when_the_connection_is_open_or_refused() {
+    let close = frame(1, 0, b"\0\x0a\0\x32\x01\x93\x02me\0\0\0\0");
+    for (last, status) in [(&frame(1, 0, b"\0\x0a\0\x29\0"), "0 ok"), (&close, "0 error 403")] {
+        let mut talk = connected();
+        let login = frame(1, 0, b"\0\x0a\0\x0b\0\0\0\0\x05PLAIN\0\0\0\x0a\0me\0hunter\0");
+        assert_eq!(talk.client(login), ["0 connection.start-ok"]);
+        assert_eq!(talk.values, "");
+        assert_eq!(talk.server(frame(1, 0, b"\0\x0a\0\x1e\0\0\0\0\0\0\0\0")), NONE);
+        assert_eq!(talk.server(last), [status]);
+        assert_eq!(talk.after_login().server(&close), NONE);
     }
 }

@@ -59,7 +59,8 @@ proptest! {
         sizes in prop::collection::vec(1..40_usize, 1..20),
     ) {
         let whole = events(&seed, &[usize::MAX]);
-        prop_assert_eq!(whole.len(), 6);
+        // PostgreSQL, which starts with a zero, also has a login.
+        prop_assert_eq!(whole.len(), if seed[0] == 0 { 8 } else { 6 });
         prop_assert_eq!(events(&seed, &sizes), whole);
     }
 }
@@ -69,7 +70,7 @@ fn recorded_streams_are_decoded_in_any_division() {
     for name in RECORDED {
         let seed = seed(name);
         let whole = events(&seed, &[usize::MAX]);
-        assert_eq!(whole.is_empty(), name == "kafka-metadata", "{name}");
+        assert!(!whole.is_empty(), "{name}");
         (1..40).for_each(|size| assert_eq!(events(&seed, &[size]), whole, "{name}"));
         danso_vocab::fuzz::mutate(&[&seed], 200, danso_protocols::fuzz);
     }

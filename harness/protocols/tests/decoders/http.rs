@@ -1,6 +1,6 @@
 //! HTTP/1.
 
-use danso_protocols::{Decoder, Side};
+use danso_protocols::{Decoder, FormerName, Side};
 
 use crate::talk::{NONE, Talk};
 
@@ -53,4 +53,38 @@ fn an_upgrade_is_followed_by_bursts() {
     assert_eq!(talk.server("HTTP/1.1 101 -\r\n\r\n"), ["0 101"]);
     assert_eq!(talk.client("masked"), ["1! up to 8 bytes"]);
     assert!(talk.decoder.is_opaque());
+}
+
+fn subscribed(headers: &str) -> Talk {
+    let mut talk = Talk::default();
+    talk.client("GET /news/7?a HTTP/1.1\r\n\r\n");
+    let head = format!("HTTP/1.1 200 OK\r\nContent-Type: text/event-stream; a=b\r\n{headers}\r\n");
+    assert_eq!(talk.server(head), ["0 200"]);
+    talk
+}
+
+#[test]
+fn events_with_data_are_calls_of_the_server() {
+    for end in ["\n", "\r", "\r\n"] {
+        let body = "\u{feff}data||: ping||database: a||event: b|data: op-7|data:c||data: d|";
+        let body = body.replace('|', end);
+        let chunks =
+            body.bytes().flat_map(|byte| [b'1', b'\r', b'\n', byte, b'\r', b'\n']).collect();
+        for (headers, sent) in [("", body.into_bytes()), ("Transfer-Encoding: chunked\r\n", chunks)]
+        {
+            let mut talk = subscribed(headers);
+            assert_eq!(talk.server(sent), ["1! event /news/#", "2! event /news/#"]);
+            assert_eq!((&*talk.values, talk.former), ("op-7 c", FormerName::NoCall));
+        }
+    }
+    assert_eq!(subscribed("Content-Encoding: gzip\r\n").server("data\n\n"), NONE);
+}
+
+#[test]
+fn events_do_not_affect_the_next_call() {
+    let mut talk = subscribed("Content-Length: 6\r\n");
+    talk.client("PUT /a HTTP/1.1\r\nContent-Length: 1\r\n\r\n");
+    assert_eq!(talk.server("data\n\n"), ["2! event /news/#"]);
+    assert_eq!(talk.client("x"), ["3! PUT /a"]);
+    assert_eq!(talk.server("HTTP/1.1 200 OK\r\n\r\ndata\n\n"), ["3 200"]);
 }

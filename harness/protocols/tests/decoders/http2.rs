@@ -1,5 +1,7 @@
 //! HTTP/2 and gRPC.
 
+use danso_protocols::FormerName;
+
 use crate::talk::{NONE, Talk};
 
 const PREFACE: &str = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
@@ -141,9 +143,9 @@ fn the_turns_of_a_grpc_stream_are_calls() {
     let (mut talk, one) = (connected(), data(0, 1, &message(b"")));
     talk.client(rpc(1, "/A/B"));
     assert_eq!(talk.client(one.repeat(3)), ["0! gRPC /A/B", "1! gRPC /A/B (stream)"]);
-    assert_eq!(talk.server(one.repeat(2)), ["1 message"]);
-    assert_eq!(talk.client(one), ["2! gRPC /A/B (stream)"]);
-    assert_eq!(talk.server(headers(END, 1, "grpc-status 10")), ["0 ABORTED", "2 ABORTED"]);
+    assert_eq!(talk.server(one.repeat(2)), ["1 message", "2! stream /A/B"]);
+    assert_eq!(talk.client(one), ["3! gRPC /A/B (stream)"]);
+    assert_eq!(talk.server(headers(END, 1, "grpc-status 10")), ["0 ABORTED", "3 ABORTED"]);
 }
 
 #[test]
@@ -167,4 +169,30 @@ fn malformed_frames_and_exceeded_limits_lead_to_bursts() {
         talk.client(sent);
         assert!(talk.decoder.is_opaque(), "{what}");
     }
+}
+
+#[test]
+fn further_messages_of_a_grpc_server_are_its_calls() {
+    let (mut talk, one) = (connected(), message(b"\x0a\x04op-7"));
+    talk.client([1, 3].map(|n| [rpc(n, "/A/B"), data(END, n, &one)].concat()).concat());
+    assert_eq!(talk.server(data(0, 1, &one)), NONE);
+    assert_eq!(talk.server(data(0, 1, &one)), ["2! stream /A/B"]);
+    assert_eq!((&*talk.values, &talk.former), ("op-7", &FormerName::NoCall));
+    assert_eq!(talk.server(data(0, 3, &one.repeat(3))), ["3! stream /A/B"]);
+    assert_eq!(talk.server(headers(END, 1, "grpc-status 0")), ["0 OK"]);
+}
+
+#[test]
+fn event_streams_have_calls_and_do_not_lead_to_bursts() {
+    let mut talk = connected();
+    for n in 0..1100 {
+        talk.client(headers(END, 2 * n + 1, ":method GET :path /news/7"));
+        let head = headers(0, 2 * n + 1, ":status 200 content-type text/event-stream");
+        assert_eq!(talk.server(head), [format!("{n} 200")]);
+    }
+    assert_eq!(talk.server(data(0, 1, b": ping\n\ndata: a\n")), NONE);
+    assert_eq!(talk.server(data(END, 1, b"\ndata: b\n\n")), ["1100! event /news/#"]);
+    assert_eq!(talk.values, "a b");
+    talk.client(frame(3, 0, 3, &[0, 0, 0, 8]));
+    assert_eq!(talk.server(data(0, 3, b"data\n\n")), NONE);
 }

@@ -97,13 +97,12 @@ fn a_fetch_has_the_topics_of_its_session_and_is_idle_without_records() {
 }
 
 #[test]
-fn logins_heartbeats_and_replication_are_not_calls() {
+fn handshakes_heartbeats_and_replication_are_not_calls() {
     let mut talk = Talk::default();
     for (sent, answer) in [
         (request(18, 0, &[]), reply(18, &[&[0; 6]])),
         (request(17, 0, &[b"\0\x05PLAIN"]), reply(17, &[&[0; 6]])),
         (sized(&[b"\0me\0hunter"]), sized(&[])),
-        (request(36, 0, &[&sized(&[b"\0me\0hunter"])]), reply(36, &[&[0; 8]])),
         (request(12, 0, &[&[0; 8]]), reply(12, &[&[0; 2]])),
         (fetch(0, &[&[1, 1, 13], ONE, &[0; 9]].concat()), fetched(&batch())),
         (request(1, 0, &[ONE, &[0; 12]]), reply(1, &[&[0; 4]])),
@@ -126,5 +125,16 @@ fn malformed_messages_and_zeros_lead_to_bursts() {
         let mut talk = Talk::default();
         talk.client(sent);
         assert!(talk.decoder.is_opaque());
+    }
+}
+
+#[test]
+fn a_login_is_a_call_without_values() {
+    for (version, result, status) in [(1, &[0, 0][..], "0 OK"), (2, &[0, 0, 58], "0 error 58")] {
+        let mut talk = Talk::default();
+        assert_eq!(talk.client(request(36, version, &[b"\0me\0hunter"])), ["0 SaslAuthenticate"]);
+        assert_eq!(talk.values, "");
+        assert_eq!(talk.server(reply(36, &[result, b"private"])), [status]);
+        talk.after_login();
     }
 }

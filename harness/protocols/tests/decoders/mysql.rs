@@ -49,8 +49,9 @@ pub(crate) fn logged_in(flags: u32) -> Talk {
         talk.client(packet(3, "\x03hunter\0")),
         talk.server(ok(0, AUTOCOMMIT)),
     ];
-    assert_eq!(events.concat(), NONE);
-    talk
+    let reply = if flags & COMPRESS == 0 { &["0 OK"][..] } else { &[] };
+    assert_eq!(events.concat(), [&["0 HandshakeResponse"], reply].concat());
+    talk.after_login()
 }
 
 fn call(talk: &mut Talk, text: &str, rows: u8, status: u16) -> Vec<String> {
@@ -202,4 +203,13 @@ fn tls_may_start_in_the_same_segment() {
 #[test]
 fn compression_leads_to_bursts() {
     assert_eq!(logged_in(COMPRESS).client("hunter"), ["0! up to 8 bytes"]);
+}
+
+#[test]
+fn an_error_ends_a_login() {
+    let mut talk = Talk::default();
+    talk.server(packet(0, GREETING));
+    assert_eq!(talk.client(response(0)), ["0 HandshakeResponse"]);
+    assert_eq!(talk.values, "");
+    assert_eq!(talk.server(packet(2, b"\xff\x15\x04#28000user me")), ["0 error 1045"]);
 }

@@ -37,8 +37,16 @@ pub(crate) fn logged_in() -> Talk {
         talk.client(message('p', "hunter\0")),
         talk.server([message('R', [0; 4]), message('Z', "I")].concat()),
     ];
-    assert_eq!(events.concat(), NONE);
-    talk
+    assert_eq!(events.concat(), ["0 StartupMessage", "0 OK"]);
+    talk.after_login()
+}
+
+#[test]
+fn an_error_ends_a_login() {
+    let mut talk = Talk::default();
+    assert_eq!(talk.client(b"\0\0\0\x11\0\x03\0\0user\0me\0\0"), ["0 StartupMessage"]);
+    assert_eq!(talk.values, "");
+    assert_eq!(talk.server(message('E', "C28P01\0Muser me\0\0")), ["0 error 28P01"]);
 }
 
 #[test]

@@ -11,9 +11,17 @@ pub(crate) struct Talk {
     pub(crate) former: FormerName,
     /// The former events so far: the name of each request, and `reply` with its id for each reply.
     pub(crate) former_events: Vec<String>,
+    /// The id that is shown as 0.
+    pub(crate) first_id: u64,
 }
 
 impl Talk {
+    /// Checks that the only call was a login, and numbers further calls from 0.
+    pub(crate) fn after_login(self) -> Talk {
+        assert_eq!((&self.former, &*self.values), (&FormerName::NoCall, ""));
+        Talk { first_id: 1, ..self }
+    }
+
     /// Each request as `ID NAME`, with `!` after the id for an effect, and `[TRANSACTION]` at the end.
     pub(crate) fn client(&mut self, bytes: impl AsRef<[u8]>) -> Vec<String> {
         self.send(Side::Client, bytes.as_ref())
@@ -42,11 +50,14 @@ impl Talk {
                     self.former = it.former;
                     let effect = if it.has_effect { "!" } else { "" };
                     let transaction = it.transaction.map(|n| format!(" [{n}]")).unwrap_or_default();
-                    (format!("{}{effect} {}{transaction}", it.id, it.name), it.values)
+                    (
+                        format!("{}{effect} {}{transaction}", it.id - self.first_id, it.name),
+                        it.values,
+                    )
                 }
                 Some(Event::Reply(it)) => {
                     let idle = if it.is_idle { " idle" } else { "" };
-                    (format!("{} {}{idle}", it.id, it.status), it.values)
+                    (format!("{} {}{idle}", it.id - self.first_id, it.status), it.values)
                 }
             };
             self.values = String::from_utf8_lossy(&values).into_owned();

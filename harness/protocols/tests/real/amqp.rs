@@ -79,6 +79,7 @@ fn drivers_give_the_same_names() {
     command.env("RABBITMQ_DIST_PORT", listen().1.to_string());
     let server = Server::start(command.current_dir(&folder).args(["-c", START, PROGRAM]));
     let expected = [
+        "connection.start-ok -> ok",
         "!basic.get amq.gen-# -> empty",
         "!basic.publish amq.gen-# -> ack",
         "!basic.get amq.gen-# -> message",

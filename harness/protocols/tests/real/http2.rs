@@ -43,13 +43,32 @@ fn clients_give_the_same_names() {
     assert_eq!(server.calls("sh", &["-c", CURL]), expected);
 }
 
+const EVENT_SERVER: &str = r#"
+require(process.argv[1]).createServer((_, response) => {
+  response.writeHead(200, { "content-type": "text/event-stream" });
+  response.write(": ping\n\nevent: private\n");
+  response.end("data: private\n\n");
+}).listen(process.argv[2], "127.0.0.1");
+"#;
+
+#[test]
+fn events_have_the_same_name_in_both_versions() {
+    require!(runs("node", &["--version"]), "Node.js: apt-get install nodejs");
+    require!(runs("curl", &["--http2", "--version"]), "curl: apt-get install curl");
+    for (module, option) in [("http", "--http1.1"), ("http2", "--http2-prior-knowledge")] {
+        let server = Server::start(Command::new("node").args(["-e", EVENT_SERVER, module]));
+        let calls = server.calls("curl", &["--noproxy", "*", option, "127.0.0.1:PORT/news/7"]);
+        assert_eq!(calls, ["GET /news/# -> 200", "!event /news/#"]);
+    }
+}
+
 const GRPC_SERVER: &str = r#"
 import concurrent.futures, grpc, sys
 methods = {
     "Charge": grpc.unary_unary_rpc_method_handler(lambda it, _: it),
     "Refund": grpc.unary_unary_rpc_method_handler(
         lambda _, call: call.abort(grpc.StatusCode.NOT_FOUND, "private")),
-    "List": grpc.unary_stream_rpc_method_handler(lambda it, _: iter([it] * 3)),
+    "List": grpc.unary_stream_rpc_method_handler(lambda it, _: iter([it] * 2)),
     "Chat": grpc.stream_stream_rpc_method_handler(lambda messages, _: messages),
 }
 service = grpc.method_handlers_generic_handler("shop.v1.Pay", methods)
@@ -101,6 +120,7 @@ fn grpc_clients_give_the_same_names() {
         "!gRPC /shop.v1.Pay/Charge -> OK",
         "!gRPC /shop.v1.Pay/Refund -> NOT_FOUND",
         "!gRPC /shop.v1.Pay/List -> OK",
+        "!stream /shop.v1.Pay/List",
         "!gRPC /shop.v1.Pay/Chat -> OK",
         "!gRPC /shop.v1.Pay/Chat (stream) -> message",
     ];

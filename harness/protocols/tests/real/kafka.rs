@@ -123,7 +123,8 @@ class Client {
 }
 "#;
 
-const COMMON: [&str; 15] = [
+const COMMON: [&str; 16] = [
+    "SaslAuthenticate -> OK",
     "!CreateTopics log-#, orders-# -> OK",
     "!Produce log-#",
     "!InitProducerId -> OK",

@@ -215,6 +215,7 @@ fn postgres_drivers_give_the_same_names() {
     let folder = tempfile::tempdir().unwrap();
     let server = start_postgres(&programs, folder.path());
     let expected = [
+        "StartupMessage -> OK",
         "!DDL -> CREATE TABLE",
         "BEGIN -> BEGIN",
         "INSERT INTO t VALUES (?, ?) -> INSERT 0 1",

@@ -69,6 +69,7 @@ fn start(initialize: &[&str], program: &str, options: &[&str]) -> (tempfile::Tem
 
 fn compare_drivers(server: &Server, python: &str) {
     let expected = [
+        "HandshakeResponse -> OK",
         "!TRUNCATE t -> OK",
         "INSERT INTO `t` VALUES (?, ?) -> OK 1",
         "UPDATE t SET note = ? WHERE id = ? -> OK 0",
@@ -112,6 +113,10 @@ fn drivers_give_the_same_names_with_mariadb() {
     // Its own client also uses the extensions of MariaDB.
     let client = "echo 5 | mariadb --no-defaults --skip-ssl -h 127.0.0.1 -P PORT -u me -pprivate \
         shop -e \"LOAD DATA LOCAL INFILE '/dev/stdin' INTO TABLE t; SELECT * FROM t\"";
-    let expected = ["!LOAD DATA LOCAL INFILE ? INTO TABLE t -> OK", "SELECT * FROM t -> 2 rows"];
+    let expected = [
+        "HandshakeResponse -> OK",
+        "!LOAD DATA LOCAL INFILE ? INTO TABLE t -> OK",
+        "SELECT * FROM t -> 2 rows",
+    ];
     assert_eq!(server.calls("sh", &["-c", client]), expected);
 }
