@@ -4,7 +4,7 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use crate::harness::{Ran, counted, finds_bug, has_programs, latest, project, turn};
+use crate::harness::{Ran, counted, finds_bug, has_programs, latest, project, shell, turn};
 
 /// The node only waits.
 const TEST: &str = r#"
@@ -191,4 +191,19 @@ fn each_example_finds_the_race() {
         })
         .exits(1);
     }
+}
+
+#[test]
+fn a_secret_in_env_reaches_the_class_and_no_file() {
+    let (dir, _turn) = (tempfile::tempdir().unwrap(), turn());
+    let client = "import os
+class Client:
+    def create(self, key, title): return 'sent ' + os.environ['PW']";
+    let test = TEST.replace(":Client\"", ":Client\", env.PW = '{env:WORD}'");
+    std::fs::write(dir.path().join("t.toml"), test).unwrap();
+    std::fs::write(dir.path().join("client.py"), format!("{client}\n{MODEL}")).unwrap();
+    shell(dir.path(), "danso run t.toml").exits(254).says("WORD is not set");
+    shell(dir.path(), "WORD=zebrastripes danso run t.toml --time 1s; ! grep -r zebrastripes .")
+        .exits(0);
+    assert_outcomes(dir.path(), &["ok sent {env:WORD}"]);
 }

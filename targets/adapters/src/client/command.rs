@@ -26,6 +26,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use danso_engine::target::script::{CommandTemplate, Place};
+use danso_engine::target::secret;
 use danso_engine::target::{Client, Fut, Startup};
 use danso_sandbox::shell::Command;
 use danso_sandbox::task;
@@ -160,7 +161,11 @@ impl Shared {
             names::known_to_client(settings, name)
         };
         let template = |text: &str, at: &str| {
-            Template::new(text, &known).map_err(|e| ConfigError::new(e).at(at))
+            let known =
+                |name: &str| secret::variable(name).map_or_else(|| known(name), |it| it.map(drop));
+            let template =
+                Template::new(text, &known).and_then(|it| secret::register_all(&it).map(|()| it));
+            template.map_err(|e| ConfigError::new(e).at(at))
         };
         let command = CommandTemplate::parse(&table.command, Place::Usual, &known).checked();
         let command = command
@@ -196,7 +201,7 @@ impl Shared {
 
     /// A word of the command or a variable, for the client with this view of the cluster.
     fn fill(&self, text: &Template, cluster: Option<&ClusterView>) -> Result<String, String> {
-        text.fill(None, &|name| self.value(name, cluster))
+        text.fill(None, &|name| secret::variable(name).unwrap_or_else(|| self.value(name, cluster)))
     }
 
     fn value(&self, name: &str, cluster: Option<&ClusterView>) -> Result<Value, String> {
