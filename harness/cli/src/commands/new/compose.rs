@@ -106,7 +106,7 @@ fn text(name: &str, files: &[String], services: &[ServiceOutline]) -> Option<Str
     let tables: String = services.iter().map(table).collect();
     let (file, role) = (as_toml(&file_value(files)), quoted(&front.name));
     let nodes: u32 = services.iter().filter_map(|service| service.nodes).map(u32::from).sum();
-    let faults = quoted(if nodes > 1 { "kill,pause,partition" } else { "kill,pause" });
+    let faults = quoted(if nodes > 1 { "kill,pause,partition,reset" } else { "kill,pause" });
     let values = [
         ("NAME", name),
         ("FILE", &file),
