@@ -422,7 +422,10 @@ impl HuntState<'_> {
             self.hunt.reason += &format!("; settings not tried yet: {}", all.join(", "));
         }
         self.write()?;
-write_whole(&self.run_dir.root().join("sites.tsv"), self.search.enumeration.sites().as_bytes())?;
+        write_whole(
+            &self.run_dir.root().join("sites.tsv"),
+            self.search.enumeration.sites().as_bytes(),
+        )?;
         Ok(self.hunt)
     }
 

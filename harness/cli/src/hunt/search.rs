@@ -222,6 +222,9 @@ impl PlanSearch {
 }
 
 #[cfg(test)]
+mod simulation;
+
+#[cfg(test)]
 mod tests {
     use danso_vocab::{Injection, Nodes};
 

@@ -48,9 +48,10 @@ pub(super) struct HuntedSystem {
     modes: Vec<Mode>,
     /// The names of the modes that this machine cannot run.
     unavailable: Vec<String>,
-    /// Whether rate and number of clients vary.
+    /// Whether the rate and the numbers of clients and keys vary.
     free_rate: bool,
     free_clients: bool,
+    free_keys: bool,
     /// Whether some loads last longer than the others.
     free_time: bool,
     /// Whether the user leaves the style of schedules to danso.
@@ -80,6 +81,7 @@ impl HuntedSystem {
             modes: Vec::new(),
             unavailable: Vec::new(),
             free_rate: options.rate.is_none(),
+            free_keys: !options.params.iter().chain(&options.set).any(|it| it.contains("keys")),
             free_clients: options.processes.is_none(),
             free_time: options.time.is_none() && !from_file,
             free_style: styles().all(|key| key == "nodes" || key == "spare"),

@@ -48,7 +48,7 @@ pub(in crate::hunt) fn slow_actions(
     left: Duration,
     rng: &mut Rng,
 ) -> anyhow::Result<Option<Plan>> {
-    plan(system, (number, Clients::Many), left, rng, |it, _, rng| it.slow_actions(rng))
+    plan(system, (number, Clients::OneKey), left, rng, |it, _, rng| it.slow_actions(rng))
 }
 
 /// The first plan for whose cluster and load there are `faults`.

@@ -29,8 +29,8 @@ const LOAD_PER_START: u64 = 3;
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(in crate::hunt) enum Clients {
     Usual,
-    /// They keep up the rate even while operations are slow.
-    Many,
+    /// All use the same key at a time, so that a read soon follows each write.
+    OneKey,
     /// Many, at a higher rate.
     Busy,
 }
@@ -162,16 +162,17 @@ impl HuntedSystem {
         let mut spec = mode.spec_with(&choice);
         spec.faults = Faults::Kinds(Vec::new());
         let seed = rng.split("plan").seed() >> 32;
-        let mut busy = spec.clone();
-        if clients != Clients::Usual && self.free_clients && spec.processes > 1 {
-            busy.processes *= (MANY_CLIENTS / spec.processes).max(1);
-            let raised = |usual: u32| usual.saturating_mul(4).min(DEFAULT_RATE).max(usual);
-            busy.rate = spec.rate.map(|usual| {
-                if self.free_rate && clients == Clients::Busy { raised(usual) } else { usual }
-            });
+        let mut varied = spec.clone();
+        if clients == Clients::OneKey && self.free_keys {
+            varied.params.insert("keys".to_owned(), Value::Int(1));
         }
-        // A workload may limit its clients.
-        planner::draw(&busy, seed).or_else(|_| planner::draw(&spec, seed))
+        if clients == Clients::Busy && self.free_clients && spec.processes > 1 {
+            varied.processes *= (MANY_CLIENTS / spec.processes).max(1);
+            let raised = |usual: u32| usual.saturating_mul(4).min(DEFAULT_RATE).max(usual);
+            varied.rate = spec.rate.map(|usual| if self.free_rate { raised(usual) } else { usual });
+        }
+        // A workload may limit its clients, or have no keys.
+        planner::draw(&varied, seed).or_else(|_| planner::draw(&spec, seed))
     }
 
     /// These names of anomalies as results have them.

@@ -54,10 +54,6 @@ pub(super) struct Priorities<'a> {
     spread: BTreeMap<&'a Point, usize>,
     /// The files that are removed again, and neither synced nor renamed: no start will read them.
     scratch: BTreeSet<&'a str>,
-    /// The tries at files with each name, in any folder.
-    by_file: BTreeMap<&'a str, u32>,
-    /// The tries of each action anywhere.
-    by_action: BTreeMap<PointAction, u32>,
     /// The actions and the roles for which any experiment was planned.
     attempted: (BTreeSet<PointAction>, BTreeSet<Role>),
     /// The tries of each action and role during the load of this test, with this size of cluster.
@@ -85,7 +81,7 @@ impl<'a> Priorities<'a> {
         reached.iter().for_each(|(point, _)| *spread.entry(*point).or_default() += 1);
         let special = reached.iter().filter(|(point, _)| spread[point] == 1).map(|(_, s)| *s);
         let special = special.collect();
-        let (mut by_action, mut in_test) = (BTreeMap::new(), BTreeMap::new());
+        let mut in_test = BTreeMap::new();
         let load = Situation::Load.to_string();
         let mut attempted = (BTreeSet::new(), BTreeSet::new());
         for cell in rows().flat_map(|(_, _, row)| &row.cells).filter(|cell| !cell.brief) {
@@ -93,15 +89,10 @@ impl<'a> Priorities<'a> {
                 attempted.0.insert(cell.action);
                 attempted.1.insert(cell.role);
             }
-            *by_action.entry(cell.action).or_default() += cell.tries();
             let has_size = cell.single_node == (plan.target.nodes() == 1);
             if cell.situation == load && cell.test == plan.name && has_size {
                 *in_test.entry((cell.action, cell.role)).or_default() += cell.tries();
             }
-        }
-        let mut by_file = BTreeMap::new();
-        for (_, point, row) in rows() {
-            *by_file.entry(base_name(point)).or_default() += full_tries(&row.cells);
         }
         let files = |calls: &[CallKind]| -> BTreeSet<&str> {
             let points = sites.keys().map(|site| &site.point);
@@ -120,8 +111,7 @@ impl<'a> Priorities<'a> {
             special,
             spread,
             scratch,
-            by_file,
-            by_action,
+
             attempted,
             in_test,
         }
@@ -274,9 +264,6 @@ impl<'a> Priorities<'a> {
             (Situation::Failover | Situation::Schedule, _) => 0.6,
             _ => 1.0,
         };
-        let rarity = if self.spread.get(&site.point) == Some(&1) { 1.3 } else { 1.0 };
-        let at_point = full_tries(cells);
-        let at_file = self.by_file.get(base_name(site.point.name())).copied().unwrap_or_default();
         let breadth = match site.situation {
             // No other situation lets a node that has crashed outvote one with more data.
             Situation::QuorumChange => 0.5 + decay(here.iter().map(|cell| cell.tries()).sum()),
@@ -286,20 +273,14 @@ impl<'a> Priorities<'a> {
             {
                 0.5 + decay(here.iter().map(|cell| cell.tries()).sum())
             }
-            _ => (0.5 + decay(at_point)) * (0.7 + 0.3 * decay(at_file)),
+            _ => 0.5 + decay(full_tries(cells)),
         };
         let breadth =
             if self.scratch.contains(site.point.name()) { breadth * 0.25 } else { breadth };
-        let variety = 1.0 + 2.0 * decay(self.by_action.get(&action).copied().unwrap_or_default());
         // A point that occurs once has no later occurrences to try.
         let repeated =
             (1.0 + effective_tries(here, action)).powi(if reach.count > 1 { -1 } else { -2 });
-        weight::at_site(action, site.point.call())
-            * situation
-            * rarity
-            * breadth
-            * variety
-            * repeated
+        weight::at_site(action, site.point.call()) * situation * breadth * repeated
     }
 
     /// A factor for the files that a crash leaves. With `loses_power`, a power failure follows a kill.
@@ -360,11 +341,6 @@ fn of_new_point(site: &Site, reach: Reach, cells: &[Cell]) -> f64 {
         _ => 12.0,
     };
     decay(misses) / (seconds + reach.wait.as_secs_f64())
-}
-
-/// The name of the file of a point, without the call and the folders.
-fn base_name(point: &str) -> &str {
-    point.rsplit(['/', ' ']).next().unwrap_or(point)
 }
 
 /// How often an action was tried in these cells.

@@ -10,7 +10,7 @@ use super::chains::choose;
 use super::priority::Aim;
 use super::*;
 use crate::hunt::experiment::sequence::ChainContext;
-use crate::hunt::site::Role;
+use crate::hunt::site::{Role, Site};
 use crate::plan::options::TestOptions;
 use crate::shrink::test_file;
 

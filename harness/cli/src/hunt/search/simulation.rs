@@ -1,0 +1,140 @@
+//! Whole hunts in simulated time, on the sites and costs that real hunts have recorded. A bug counts as
+//! found at the end of the first run with an experiment that is known to show it.
+
+use super::*;
+use crate::hunt::site::PointAction::{HoldThenKill, Kill, PowerFailure, Stall};
+use crate::hunt::site::{Experiment, Role, Situation};
+use crate::plan::options::TestOptions;
+
+const BUDGET: Duration = Duration::from_secs(600);
+/// The clusters of these systems that two processors can run.
+const JOBS: usize = 3;
+
+/// A bug of `ci/real-bugs`, and whether an experiment in a run of some plan shows it.
+type Bug = (&'static str, fn(&Experiment, &Plan) -> bool);
+
+fn is_at(experiment: &Experiment, call: &str, file: &str) -> bool {
+    let point = experiment.site.point.to_string();
+    point.starts_with(call) && point.ends_with(file)
+}
+
+/// Whether lost writes would show.
+fn keeps_data(plan: &Plan) -> bool {
+    ["set", "register"].contains(&&*plan.workload.name)
+}
+
+/// The time at which a hunt finds each bug, or its budget.
+fn hunt(options: &TestOptions, recorded: &str, bugs: &[Bug], seed: u64) -> Vec<Duration> {
+    let rows: Vec<Vec<&str>> =
+        recorded.lines().skip(1).map(|it| it.split('\t').collect()).collect();
+    let surveys: Vec<_> = rows.chunk_by(|a, b| a[0] == b[0]).collect();
+    let mut search =
+        PlanSearch::new(HuntedSystem::new(options).unwrap(), Corpus::default(), true, seed);
+    let (mut now, mut running, mut found) =
+        (Duration::ZERO, BTreeMap::new(), vec![BUDGET; bugs.len()]);
+    for number in 0.. {
+        let Proposal { plan, purpose, .. } = search.next_run(BUDGET - now).unwrap();
+        let is_alike = |rows: &&&[Vec<&str>]| (rows[0][1] == "1") == (plan.target.nodes() == 1);
+        let rows = *surveys.iter().find(is_alike).unwrap_or(&surveys[0]);
+        let [overhead, pace] = [2, 3].map(|it| Duration::from_millis(rows[0][it].parse().unwrap()));
+        let planned = purpose.survey.as_ref().map_or(purpose.experiments.len(), Vec::len);
+        let count = planned.min(plan.load.time.div_duration_f64(pace).ceil() as usize);
+        let load = if planned == 0 { plan.load.time } else { pace * count as u32 };
+        let end = now + overhead + load;
+        for ((_, shows), time) in bugs.iter().zip(&mut found) {
+            if purpose.experiments.iter().take(count).any(|(_, it)| shows(it, &plan)) {
+                *time = end.min(*time);
+            }
+        }
+        let observed = Observation::simulated(
+            rows.iter().map(|it| it[7].parse().unwrap()).collect(),
+            count,
+            load,
+        );
+        running.insert((end, number), (plan, purpose, rows, observed, end - now));
+        if running.len() < JOBS {
+            continue;
+        }
+        let ((end, _), (plan, purpose, rows, observed, took)) = running.pop_first().unwrap();
+        search.learn_points((&plan, &purpose), &observed, &BTreeSet::new(), took).unwrap();
+        if purpose.survey.is_some() {
+            search.enumeration.adopt_rows(&purpose, rows, &observed, took);
+        }
+        now = end;
+        if found.iter().all(|time| *time <= now) {
+            break;
+        }
+    }
+    found
+}
+
+/// Most hunts find each bug. Prints the times.
+fn assert_found(system: &str, bugs: &[Bug]) {
+    let options = TestOptions { test: system.to_owned(), ..TestOptions::default() };
+    let lack = HuntedSystem::new(&options)
+        .map_or_else(|why| Some(why.to_string()), |it| it.points_unavailable());
+    danso_testing::require!(lack.is_none(), "{system} with crash points: {lack:?}");
+    let file = danso_testing::root().join(format!("ci/real-bugs/sites/{system}.tsv"));
+    let recorded = std::fs::read_to_string(file).unwrap();
+    let seeds = if danso_testing::is_nightly() { 12 } else { 1 };
+    let hunts: Vec<_> = (0..seeds).map(|seed| hunt(&options, &recorded, bugs, seed)).collect();
+    let mut missed: Vec<&&str> = Vec::new();
+    for (i, (name, _)) in bugs.iter().enumerate() {
+        let mut seconds: Vec<_> = hunts.iter().map(|it| it[i].as_secs()).collect();
+        seconds.sort_unstable();
+        println!("{name}: mean {} s of {seconds:?}", seconds.iter().sum::<u64>() / seeds);
+        missed.extend((seconds[seconds.len() * 3 / 4] == BUDGET.as_secs()).then_some(name));
+    }
+    assert!(missed.is_empty(), "{missed:?}");
+}
+
+#[test]
+fn hunts_reach_the_bugs_of_etcd() {
+    assert_found(
+        "etcd",
+        &[
+            ("etcd-14370", |it, plan| {
+                let is_lost = is_at(it, "write", ".wal") && it.action == HoldThenKill
+                    || is_at(it, "", ".wal") && it.action == PowerFailure;
+                is_lost
+                    && it.site.situation == Situation::Load
+                    && plan.target.nodes() == 1
+                    && keeps_data(plan)
+            }),
+            ("etcd-10219", |it, _| {
+                let is_unsaved = is_at(it, "create", ".snap") || is_at(it, "write", ".snap");
+                is_unsaved
+                    && it.action.is_crash()
+                    && (&it.site.situation, it.site.role) == (&Situation::CatchUp, Role::Starting)
+            }),
+            ("etcd-15247", |it, plan| {
+                is_at(it, "", ".wal")
+                    && (it.action, it.site.role) == (Stall, Role::Leader)
+                    && plan.workload.name == "lease"
+            }),
+        ],
+    );
+}
+
+#[test]
+#[ignore = "nightly"]
+fn hunts_reach_the_bugs_of_zookeeper() {
+    assert_found(
+        "zookeeper",
+        &[
+            ("zookeeper-2332", |it, _| {
+                is_at(it, "write", "log.#")
+                    && (it.site.opened_by.is_some()
+                        || it.site.role == Role::Starting && it.nth == 1)
+                    && [Kill, HoldThenKill].contains(&it.action)
+            }),
+            ("zookeeper-4643", |it, plan| {
+                is_at(it, "create", "log.#")
+                    && it.action.is_crash()
+                    && !it.is_brief
+                    && it.site.situation == Situation::QuorumChange
+                    && keeps_data(plan)
+            }),
+        ],
+    );
+}
