@@ -15,13 +15,14 @@ import csv
 import json
 import os
 import shutil
+import signal
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
 
-from run import DANSO, HERE, ROOT, Bug, environment, read_bugs
+from run import DANSO, HERE, ROOT, Bug, Document, environment, read_bugs
 
 SOURCES = Path(os.environ.get("DANSO_CASES", ROOT.parent / "shared"))
 NONE = "-"
@@ -91,6 +92,26 @@ def prepare(name: str, work: Path) -> None:
         sys.exit(f"`{group.prepare}` failed in a copy of {SOURCES / group.source}")
 
 
+def run_hunt(command: list[str], folder: Path, out: Path, bug: Bug | None) -> Document:
+    """Interrupts the hunt when it shows `bug`. `--until` would also stop at another anomaly of the same name."""
+    variables, pipe = environment(bug.system, bug.affected) if bug else None, subprocess.PIPE
+    earlier = set(out.glob("*/*/hunt.json"))
+    with subprocess.Popen(command, cwd=folder, env=variables, stdout=pipe, stderr=pipe, text=True) as process:
+        while True:
+            try:
+                printed, errors = process.communicate(timeout=2)
+                break
+            except subprocess.TimeoutExpired:
+                for file in set(out.glob("*/*/hunt.json")) - earlier:
+                    if bug and bug.found_by(json.loads(file.read_text()) | {"folder": file.parent}):
+                        process.send_signal(signal.SIGINT)
+                        bug = None
+    if process.returncode not in (0, 1, 2):
+        sys.exit(f"{' '.join(command)} ended with exit code {process.returncode}:\n{errors}")
+    result: Document = json.loads(printed)
+    return result
+
+
 def hunt(case: Case, seed: int, work: Path, budget: str | None) -> bool:
     """Whether one hunt shows the bug."""
     record = work / "hunts.tsv"
@@ -99,13 +120,11 @@ def hunt(case: Case, seed: int, work: Path, budget: str | None) -> bool:
             return line.split("\t")[2] != NONE
     out = work / "out" / f"{case.case.split('/')[-1]}-{seed}"
     names = case.anomalies.replace("linearizability", LINEARIZABILITY)
-    command = [DANSO, "hunt", *case.arguments.split(), "--until-found" if names == NONE else f"--until={names}"]
-    command += [f"--budget={budget or GROUPS[case.group].budget}", f"--seed={seed}", "--shrink=0s", f"--out={out}"]
-    variables = environment(case.bug.system, case.bug.affected) if case.bug else None
-    done = subprocess.run([*command, "--json"], cwd=work / case.folder, env=variables, capture_output=True, text=True)
-    if done.returncode not in (0, 1, 2):
-        sys.exit(f"{' '.join(command)} ended with exit code {done.returncode}:\n{done.stderr}")
-    result = json.loads(done.stdout)
+    command = [DANSO, "hunt", *case.arguments.split(), f"--budget={budget or GROUPS[case.group].budget}"]
+    command += [f"--seed={seed}", "--shrink=0s", f"--out={out}", "--json"]
+    if not case.bug:
+        command.append("--until-found" if names == NONE else f"--until={names}")
+    result = run_hunt(command, work / case.folder, out, case.bug)
     found = [one for group in result["found"] for one in [group, *group["related"]]]
     seen = ",".join(sorted({name for one in found for name in one["anomalies"]}))
     if case.bug:
