@@ -32,6 +32,8 @@ mod strategy;
 mod system;
 mod tally;
 mod template;
+#[cfg(test)]
+mod tests;
 mod trial;
 
 use std::path::{Path, PathBuf};

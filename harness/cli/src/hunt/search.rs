@@ -222,9 +222,6 @@ impl PlanSearch {
 }
 
 #[cfg(test)]
-mod simulation;
-
-#[cfg(test)]
 mod tests {
     use danso_vocab::{Injection, Nodes};
 

@@ -202,8 +202,8 @@ class Client:
     let test = TEST.replace(":Client\"", ":Client\", env.PW = '{env:WORD}'");
     std::fs::write(dir.path().join("t.toml"), test).unwrap();
     std::fs::write(dir.path().join("client.py"), format!("{client}\n{MODEL}")).unwrap();
-    shell(dir.path(), "danso run t.toml").exits(254).says("WORD is not set");
-    shell(dir.path(), "WORD=zebrastripes danso run t.toml --time 1s; ! grep -r zebrastripes .")
+    shell(dir.path(), "$DANSO run t.toml").exits(254).says("WORD is not set");
+    shell(dir.path(), "WORD=zebrastripes $DANSO run t.toml --time 1s; ! grep -r zebrastripes .")
         .exits(0);
     assert_outcomes(dir.path(), &["ok sent {env:WORD}"]);
 }

@@ -222,7 +222,8 @@ fn a_hunt_prints_what_it_found() {
     let dir = tempfile::tempdir().unwrap();
     std::fs::write(dir.path().join("t.toml"), WRONG_ECHO).unwrap();
     // `behaviour` is the released name of the guide `coverage`.
-    let hunt = "hunt t.toml --until-found --shrink 0s --jobs 1 --guide behaviour --json";
+    // With this budget, the first run has a random schedule, and so it adds coverage.
+    let hunt = "hunt t.toml --budget 2s --time 1s --until-found --shrink 0s --jobs 1 --guide behaviour --json";
     let ran = danso(dir.path(), &hunt.split(' ').collect::<Vec<_>>());
     let hunt = stored(document(&ran, 1), "hunt.json");
     let mut fields = nested("hunt.json", &[("found[].explanation", "Explanations")]);

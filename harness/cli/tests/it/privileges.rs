@@ -26,8 +26,9 @@ fn the_hunts_of_an_ordinary_user_have_the_faults_of_the_switch() {
     let _turn = turn();
     require!(nix::unistd::geteuid().is_root(), "root: run the tests with sudo");
     let dir = tempfile::Builder::new().prefix("danso-nobody").tempdir_in("/tmp").unwrap();
-    let hunt =
-        "hunt queue --bug phantom --faults duplicate --until-found --shrink 0s --time 2s --seed 1";
+    // A guided hunt would find this bug in its first run, which has no faults.
+    let hunt = "hunt queue --bug phantom --faults duplicate --guide random \
+        --until-found --shrink 0s --time 2s --seed 1";
     let Some(said) = unprivileged(dir.path(), hunt) else { return };
     said.exits(1).says("unexpected-message");
     shell(dir.path(), r#"grep -rq --include plan.json '"duplicate"' danso-hunts"#).exits(0);

@@ -1,6 +1,12 @@
 //! Whole hunts in simulated time, on the sites and costs that real hunts have recorded. A bug counts as
 //! found at the end of the first run with an experiment that is known to show it.
 
+use std::collections::{BTreeMap, BTreeSet};
+
+use danso_vocab::Plan;
+
+use super::experiment::Observation;
+use super::search::Proposal;
 use super::*;
 use crate::hunt::site::PointAction::{HoldThenKill, Kill, PowerFailure, Stall};
 use crate::hunt::site::{Experiment, Role, Situation};
