@@ -246,8 +246,8 @@ impl HuntState<'_> {
     fn goes_on(&self) -> bool {
         // The verdict depends on a repetition, so that may exceed the budget.
         let must_repeat = self.doubts.is_waiting() && self.found.is_empty();
-        (self.begun == 0 || self.left() > LEAST_TIME || must_repeat)
-            && self.stop_runs.raised().is_none()
+        let is_first = self.begun as usize == self.search.runs_without_faults();
+        (is_first || self.left() > LEAST_TIME || must_repeat) && self.stop_runs.raised().is_none()
     }
 
     /// The run with this number.

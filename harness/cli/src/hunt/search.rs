@@ -105,6 +105,11 @@ impl PlanSearch {
         is_possible && self.anomalies.get(&plan.name).is_none_or(BTreeMap::is_empty)
     }
 
+    /// The number of runs that cannot make a hunt valid.
+    pub(super) fn runs_without_faults(&self) -> usize {
+        self.scheduler.runs(Strategy::NoFaults)
+    }
+
     fn topology(&self) -> Topology {
         match () {
             () if self.system.is_single() => Topology::SingleNode,
@@ -143,7 +148,7 @@ impl PlanSearch {
         let (system, runs) = (&self.system, self.scheduler.runs(strategy));
         let alone = |plan| (plan, Purpose::default());
         let run = match strategy {
-            Strategy::NoFaults if system.can_record() && left > system.load() * 2 => {
+            Strategy::NoFaults if system.can_record() && left > (system.load() + CALM_LOAD) * 2 => {
                 self.random.varies_at_once = true;
                 let mut plan = system.draw(0, true, rng)?;
                 (plan.schedule, plan.load.time) =

@@ -254,7 +254,7 @@ fn a_hunt_finds_the_race_in_the_shop() {
     let found = danso(dir.path(), &format!("{hunt} --seed 1 --budget 20m --shrink 0s"));
     // The name depends on whether a read has shown the item before it was overwritten.
     let out = &found.exits(1).says("'s read of k").out;
-    let names = ["divergent-offset", "non-linearizable", "stale-read"];
+    let names = ["divergent-offset", "lost-write", "non-linearizable", "stale-read"];
     assert!(names.iter().any(|name| out.contains(name)), "{out}");
 }
 
