@@ -80,6 +80,7 @@ pub(super) fn run(
         observer,
         since: Instant::now(),
         begun: 0,
+        has_late_run: false,
         untried,
         modes,
         sometimes: Sometimes::default(),
@@ -186,6 +187,8 @@ struct HuntState<'a> {
     since: Instant,
     /// The number of runs that have started.
     begun: u32,
+    /// Whether one besides the first has started at the end of the budget.
+    has_late_run: bool,
     /// The values of settings that no valid run has had.
     untried: BTreeSet<(String, Value)>,
     modes: ModeTallies,
@@ -244,10 +247,12 @@ impl HuntState<'_> {
 
     /// Whether another run starts.
     fn goes_on(&self) -> bool {
-        // The verdict depends on a repetition, so that may exceed the budget.
-        let must_repeat = self.doubts.is_waiting() && self.found.is_empty();
+        // The verdict depends on a repetition and on one run at calls, so these may exceed the budget.
+        let lacks_calls =
+            self.doubts.has_writing_calls && !self.search.has_begun_calls() && !self.has_late_run;
+        let is_needed = (self.doubts.is_waiting() || lacks_calls) && self.found.is_empty();
         let is_first = self.begun as usize == self.search.runs_without_faults();
-        (is_first || self.left() > LEAST_TIME || must_repeat) && self.stop_runs.raised().is_none()
+        (is_first || self.left() > LEAST_TIME || is_needed) && self.stop_runs.raised().is_none()
     }
 
     /// The run with this number.
@@ -275,6 +280,7 @@ impl HuntState<'_> {
     /// The number of the next trial, and a folder for it. The name is short: the folders of
     /// nodes are deep below it, and the path of a Unix socket has at most 107 bytes.
     fn next(&mut self) -> (u32, PathBuf) {
+        self.has_late_run |= self.begun > 0 && self.left() <= LEAST_TIME;
         self.begun += 1;
         (self.begun, self.run_dir.root().join(self.begun.to_string()))
     }

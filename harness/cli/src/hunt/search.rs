@@ -110,6 +110,11 @@ impl PlanSearch {
         self.scheduler.runs(Strategy::NoFaults)
     }
 
+    /// Whether a run with faults at calls has begun.
+    pub(super) fn has_begun_calls(&self) -> bool {
+        self.corpus.crash_points.calls().any(|(.., row)| !row.cells.is_empty())
+    }
+
     fn topology(&self) -> Topology {
         match () {
             () if self.system.is_single() => Topology::SingleNode,
