@@ -21,6 +21,7 @@
 //! | [`lease`] | whether a key lives as long as its renewed lease |
 //! | [`watch`] | whether watches deliver every change once and in order, and revisions never decrease |
 //! | [`hash_chain`] | whether all nodes of a ledger have the same chain of blocks, without coins spent twice |
+//! | [`pairs`] | whether two concurrent operations end as they do in one of their serial orders |
 //! | [`ties`] | nothing: checks again where the order of events with equal timestamps matters |
 //! | [`late`] | nothing: the statistics of findings that later reads could change |
 //! | [`models`] | nothing: the sequential specifications |
@@ -31,6 +32,7 @@
 
 pub mod consistency;
 pub mod list_append;
+pub mod pairs;
 pub mod registry;
 mod released;
 mod serial;

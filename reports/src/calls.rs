@@ -12,10 +12,12 @@ mod svg;
 mod terminal;
 #[cfg(test)]
 mod tests;
+mod trial;
 
 use danso_vocab::Anomaly;
 use danso_vocab::codec::call_row::CallRow;
 use danso_vocab::point::LoggedCall;
+use danso_vocab::scenario::Scenario;
 
 use crate::Record;
 
@@ -28,6 +30,13 @@ pub use terminal::lines;
 /// If a fault at a call is the likely cause, only its rows have [`CallRow::fault`]; other faults
 /// appear in remarks. An event with a receiver is a message that is held on its way.
 pub fn diagram(record: &Record<'_>, log: &[LoggedCall], anomaly: &Anomaly) -> Vec<CallRow> {
+    // The judge reports damaged notes.
+    let scenarios = Scenario::from_history(record.history).unwrap_or_default();
+    if let Some(scenario) = Scenario::of_anomaly(&scenarios, record.history, anomaly)
+        && let Some((ops, own)) = scenario.concurrent(record.history).zip(scenario.trial.as_ref())
+    {
+        return trial::rows(record, log, ops, own.held.as_ref().map(|it| it.number));
+    }
     let index = index::Index::new(record.history, log);
     rows::build(record, &index, &select::select(&index, anomaly))
 }

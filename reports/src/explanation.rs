@@ -2,14 +2,17 @@
 //! all show: the proof, and the faults, calls and log lines within it, in the order of time.
 
 mod faults;
+pub(crate) mod fields;
 pub(crate) mod html;
 mod logs;
 mod operations;
 mod proof;
 mod rehearsal;
 pub mod text;
+mod trial;
 
 use danso_vocab::codec::call_row::CallRow;
+use danso_vocab::scenario::Scenario;
 use danso_vocab::stored::{Explanation, ExplanationStep, FailedRehearsal};
 use danso_vocab::{Anomaly, Finding, Verdict};
 
@@ -24,15 +27,21 @@ const MAX_CANDIDATES: usize = 20;
 const STORED_ROWS: usize = 30;
 
 /// An explanation for each kind of anomaly that makes the verdict `invalid`, the clearest first; or
-/// one of the operation that failed in the rehearsal.
+/// one of the operation that failed in the rehearsal. The anomalies of one pair are one kind.
 pub fn explain(record: &Record<'_>) -> Vec<Explanation> {
     let findings = record.results.findings.iter();
     let all = findings.flat_map(|finding| finding.anomalies.iter().map(move |it| (finding, it)));
+    // The judge reports damaged notes.
+    let scenarios = Scenario::from_history(record.history).unwrap_or_default();
+    let scenario = |anomaly: &Anomaly| Scenario::of_anomaly(&scenarios, record.history, anomaly);
+    let kind_of = |it: &Anomaly| {
+        scenario(it).and_then(|it| Some(&it.trial.as_ref()?.pair)).ok_or(it.name.clone())
+    };
     let mut kinds: Vec<Vec<(usize, &Finding, &Anomaly)>> = Vec::new();
     for (at, (finding, anomaly)) in
         all.enumerate().filter(|(_, it)| it.0.verdict == Verdict::Invalid)
     {
-        match kinds.iter().position(|kind| kind[0].2.name == anomaly.name) {
+        match kinds.iter().position(|kind| kind_of(kind[0].2) == kind_of(anomaly)) {
             Some(kind) => kinds[kind].push((at, finding, anomaly)),
             None if kinds.len() < MAX_KINDS => kinds.push(vec![(at, finding, anomaly)]),
             None => {}
@@ -61,7 +70,7 @@ pub fn explain(record: &Record<'_>) -> Vec<Explanation> {
         } else {
             plain_name(&anomaly.name, &definition)
         };
-        let explanation = Explanation {
+        let mut explanation = Explanation {
             name: inert::clip(&anomaly.name, 60),
             anomaly: at,
             key: anomaly.key.as_ref().map(|key| inert::clip(key, 80)),
@@ -70,6 +79,10 @@ pub fn explain(record: &Record<'_>) -> Vec<Explanation> {
             because: inert::clip(&anomaly.because, 1200),
             ..assemble(record, &what, proof)
         };
+        if let Some(scenario) = scenario(anomaly) {
+            explanation.count = kind.len() as u64;
+            trial::rewrite(record, scenario, anomaly, &what, &mut explanation);
+        }
         (!is_lost, explanation)
     };
     let mut ranked: Vec<_> = kinds.iter().map(explain_kind).collect();

@@ -50,6 +50,8 @@ pub struct Hunt {
     pub crash_points: CrashPoints,
     /// The same for the calls between services.
     pub calls: CrashPoints,
+    /// The pairs of operations.
+    pub pairs: Vec<PairRuns>,
     /// The values of `hunt.exclude` in its tests.
     pub excluded: Vec<String>,
     /// The administrative actions that succeeded in no run, each with its last error.
@@ -60,6 +62,19 @@ pub struct Hunt {
     pub undecided: Vec<Undecided>,
     /// The anomalies.
     pub found: Vec<Found>,
+}
+
+/// What became of a pair of operations.
+#[derive(Clone, Debug, Default, PartialEq, Eq, serde::Serialize)]
+pub struct PairRuns {
+    /// The name of its test.
+    pub test: String,
+    /// Its operations.
+    pub pair: danso_vocab::scenario::Pair,
+    /// The number of runs that completed it.
+    pub completed: u32,
+    /// The name of its anomaly.
+    pub anomaly: Option<String>,
 }
 
 /// Lifetimes of clusters, by result.
@@ -173,6 +188,11 @@ pub struct Found {
 }
 
 impl Found {
+    /// The pair of operations whose trial showed it.
+    pub fn pair(&self) -> Option<&danso_vocab::scenario::Pair> {
+        self.explanation.as_ref()?.pair.as_ref()
+    }
+
     /// Why its suspect is one.
     fn guess(&self) -> &'static str {
         if self.diagram.iter().any(|row| row.fault.is_some()) {
@@ -211,6 +231,11 @@ impl Found {
 }
 
 impl Hunt {
+    /// The number of pairs that a run has completed.
+    pub fn completed_pairs(&self) -> usize {
+        self.pairs.iter().filter(|it| it.completed > 0).count()
+    }
+
     /// When the last new behaviour was seen, since the start.
     pub fn last_new(&self) -> Option<Duration> {
         self.growth.last().map(|growth| growth.after)

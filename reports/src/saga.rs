@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use danso_vocab::codec::call_row::CallRow;
 use danso_vocab::codec::saga_row::{RowResult, SagaRow};
+use danso_vocab::stored::FieldRow;
 use danso_vocab::stored::RunFacts;
 use danso_vocab::{Anomaly, History, Results, Time, Timestamp};
 use maud::{Markup, html};
@@ -81,7 +82,11 @@ pub(crate) fn time(history: &History, results: &Results, row: &SagaRow) -> Optio
 
 /// The lines of an explanation that are not rows of a saga or of calls.
 pub(crate) fn other_lines(anomaly: &Anomaly) -> Vec<&String> {
-    let is_row = |line| SagaRow::from_line(line).is_some() || CallRow::from_line(line).is_some();
+    let is_row = |line| {
+        SagaRow::from_line(line).is_some()
+            || CallRow::from_line(line).is_some()
+            || FieldRow::from_line(line).is_some()
+    };
     anomaly.explain.iter().filter(|line| !is_row(line.as_str())).collect()
 }
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use danso_vocab::scenario::{PairReport, pair_name};
 use danso_vocab::stored::Explanation;
 use danso_vocab::words::counted;
 use danso_vocab::{Verdict, warning};
@@ -35,6 +36,16 @@ pub struct Summary {
     before: Vec<(&'static str, String)>,
     after: Vec<(&'static str, String)>,
     is_verbose: bool,
+}
+
+/// The pairs that were not completed, or that have a trial without a verdict.
+fn undecided_pairs(record: &Record<'_>) -> Vec<String> {
+    // The judge reports damaged notes.
+    let reports = PairReport::from_history(record.history).unwrap_or_default();
+    let incomplete = reports.iter().filter(|it| it.problem.is_some()).map(|it| pair_name(&it.pair));
+    let stats = record.results.findings.iter().flat_map(|it| it.stats.keys());
+    let open = stats.filter_map(|name| name.strip_prefix("undecided ")).map(str::to_owned);
+    Vec::from_iter(incomplete.chain(open).collect::<BTreeSet<_>>())
 }
 
 impl Summary {
@@ -86,13 +97,16 @@ impl Summary {
 
     /// Adds the little of the details that a verdict needs.
     fn add_briefly(&mut self, record: &Record<'_>, explanations: &[Explanation]) {
-        for explanation in explanations.iter().filter(|it| !it.name.is_empty()) {
+        self.add_pairs(explanations.iter());
+        for explanation in explanations.iter().filter(|it| !it.name.is_empty() && it.pair.is_none())
+        {
             let key =
                 explanation.key.as_ref().map(|key| format!(" on key {key}")).unwrap_or_default();
             let count = (explanation.count > 1).then(|| format!(" ({} in all)", explanation.count));
             self.add("anomaly", &format!("{}{key}{}", explanation.name, count.unwrap_or_default()));
         }
         if !explanations.is_empty() {
+            self.add("undecided", &inert::clip(undecided_pairs(record).join(", "), 240));
             return;
         }
         for (checker, levels) in record.results.levels.iter().filter(|_| record.plan.is_none()) {
@@ -129,6 +143,17 @@ impl Summary {
         }
     }
 
+    /// Adds a line for each name of an anomaly that pairs of operations have.
+    pub fn add_pairs<'e>(&mut self, explanations: impl Iterator<Item = &'e Explanation> + Clone) {
+        let all = explanations.filter_map(|it| Some((&it.name, it.pair.as_ref()?)));
+        let mut seen = BTreeSet::new();
+        for (name, _) in all.clone().filter(|(name, _)| seen.insert(*name)) {
+            let pairs: Vec<_> =
+                all.clone().filter(|it| it.0 == name).map(|it| pair_name(it.1)).collect();
+            self.add("anomaly", &format!("{name}: {}", pairs.join(", ")));
+        }
+    }
+
     /// Adds a line with this name, unless the text is empty.
     pub fn add(&mut self, name: &'static str, text: &str) {
         self.after.extend((!text.is_empty()).then(|| (name, inert::line(text))));
@@ -161,12 +186,16 @@ impl Summary {
         let tone = match (name, self.verdict) {
             ("verdict", Verdict::Valid) => Tone::Good,
             ("verdict", Verdict::Invalid) => Tone::Wrong,
-            ("verdict" | "warning" | "not reached", _) => Tone::Warning,
+            ("verdict" | "warning" | "not reached" | "undecided", _) => Tone::Warning,
             _ => Tone::Plain,
         };
         let is_limited = name == "reason" && self.explanation.is_some() && !self.is_verbose;
-        let rows =
-            wrap(text, COLUMNS - NAME_WIDTH, if is_limited { REASON_ROWS } else { usize::MAX });
+        let limit = if self.explanation.as_ref().is_some_and(|it| !it.fields.is_empty()) {
+            2
+        } else {
+            REASON_ROWS
+        };
+        let rows = wrap(text, COLUMNS - NAME_WIDTH, if is_limited { limit } else { usize::MAX });
         let rows = match wrapped && !UNBROKEN.contains(&name) {
             true => rows,
             false if is_limited => wrap(text, REASON_ROWS * COLUMNS - NAME_WIDTH, 1),

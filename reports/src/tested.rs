@@ -10,6 +10,8 @@ use crate::{Record, inert};
 
 /// The names of the statistics of the finding `coverage`.
 pub mod stat {
+    /// In the finding `serial`: what precedes the path of each ignored field.
+    pub const IGNORED: &str = "ignored ";
     /// The operations that succeeded.
     pub const SUCCEEDED: &str = "succeeded";
     /// Those that overlapped a successful write of their key.

@@ -17,6 +17,8 @@ mod error;
 mod keys;
 mod model;
 mod names;
+mod pair_list;
+mod pairs;
 mod run;
 mod values;
 
@@ -31,6 +33,10 @@ pub use self::creation::Creation;
 pub use self::definition::{Definition, Operation};
 pub use self::error::TableError;
 pub use self::model::{builtin_model, program_level, validate_model};
+#[doc(hidden)]
+pub use self::pair_list::PairList;
+#[doc(hidden)]
+pub use self::pairs::perform_pairs;
 pub use self::run::Run;
 pub use self::values::{ValueGenerator, ValueSpec};
 
@@ -61,6 +67,7 @@ const PARAMS: &[ParamSpec] = &[
     },
     ParamSpec { name: "settle", about: "the pause after healing", default: || "0s".into() },
     ParamSpec { name: "ops", about: "the operations, by name", default: || Value::Nil },
+    crate::optional::PAIRS,
 ];
 
 /// The schema of `[workload]`.

@@ -63,6 +63,12 @@ pub(crate) const POLLS: ParamSpec = ParamSpec {
     default: || "from-offsets".into(),
 };
 
+pub(crate) const PAIRS: ParamSpec = ParamSpec {
+    name: "pairs",
+    about: "pairs of operations in place of the load",
+    default: || Value::Nil,
+};
+
 const PARAMS: [ParamSpec; 3] = [FINAL_READS, WRITE_ONCE, POLLS];
 
 /// Whether a workload calls this operation only if its parameters say so: it is one of danso's
@@ -76,7 +82,7 @@ pub fn is_optional(workload: &Workload, f: &str) -> bool {
 /// The parameters that a plan stores.
 pub fn stored_params(workload: &Workload, params: &Params) -> BTreeMap<String, Value> {
     let mut stored = params.all().clone();
-    for spec in PARAMS {
+    for spec in PARAMS.into_iter().chain([PAIRS]) {
         let is_ours = workload.params.iter().any(|param| param.about == spec.about);
         if is_ours && *params.get(spec.name) == (spec.default)() {
             stored.remove(spec.name);

@@ -8,6 +8,7 @@ pub(crate) mod inspection;
 pub(crate) mod lookup;
 pub(crate) mod model_program;
 pub(crate) mod options;
+pub(crate) mod pairs;
 pub(crate) mod parts;
 pub(crate) mod planner;
 pub(crate) mod saga;
@@ -28,6 +29,14 @@ pub(crate) fn headline(plan: &Plan) -> String {
     };
     let rate = plan.load.rate.map_or("full speed".to_owned(), |r| format!("{r} ops/s"));
     let settings = settings::described(plan).map_or_else(String::new, |it| format!("; {it}"));
+    if let Some(list) = pairs::list(plan) {
+        let (nodes, pairs) = (count(plan.target.nodes(), "node"), count(list.pairs.len(), "pair"));
+        return format!(
+            "seed {}: {nodes} of {}{bug}, {pairs} of operations, no faults{settings}",
+            plan.seed,
+            plan.system()
+        );
+    }
     format!(
         "seed {}: {} of {}{bug}, {} with the workload {} at {rate} for {:?}, {}{settings}",
         plan.seed,

@@ -5,6 +5,7 @@
 //! | `phases` | the order of the phases; starting, healing and stopping the cluster |
 //! | `stages` | the first start of nodes and jobs, and its faults |
 //! | `workers` | the load and the closing operations |
+//! | `driver` | pairs of operations, in place of the load |
 //! | `interpreter`, `resilience` | workers that drive clients from generators, and their retries |
 //! | `observe`, `collect` | what a run keeps on its own: states of nodes, leaders, clocks, log files |
 //! | `rounds`, [`late`] | repeating the final reads and the checks while effects are missing |
@@ -15,6 +16,7 @@
 
 mod collect;
 mod commands;
+mod driver;
 mod inspect;
 mod interpreter;
 pub mod late;
@@ -65,6 +67,9 @@ pub const CLOSING_STOPPED: &str = "closing-stopped";
 /// Creates the generator of a worker.
 pub type Generators = Box<dyn Fn(WorkerInfo) -> Box<dyn Generator> + Send + Sync>;
 
+/// Performs pairs of operations. It blocks.
+pub type PairLoad = Arc<dyn Fn(&mut dyn danso_vocab::driver::Driver) + Send + Sync>;
+
 /// How a run waits for the late effects of its workload.
 pub struct LateEffects {
     /// What workers do in each round after the first.
@@ -106,6 +111,8 @@ pub struct Setup {
     pub expected_calls: Arc<[crate::target::ExpectedCall]>,
     /// What workers do during the load.
     pub load: Generators,
+    /// It takes the place of `load` and of the schedule.
+    pub pairs: Option<PairLoad>,
     /// What workers do after all faults are healed.
     pub closing: Generators,
     /// How long the closing operations may take beyond their own timeouts.
@@ -209,7 +216,9 @@ pub fn run(plan: &RunPlan, mut setup: Setup) -> Result<RunStats, RunError> {
     let _commands = Session::new(&setup.exe, runtimes);
     warnings.extend(cluster.prepare(&plan.schedule).map_err(|e| RunError::Start(e.to_string()))?);
     warnings.extend(setup.target.warnings.iter().map(|text| warning::note(text)));
-    warnings.extend(cluster.prepare_points(plan, &recorder).map_err(RunError::Start)?);
+    warnings.extend(
+        cluster.prepare_points(plan, setup.pairs.is_some(), &recorder).map_err(RunError::Start)?,
+    );
     if setup.inspection.assertions {
         cluster.assertions.insert(Assertions::new(recorder.clone())).follow().map_err(internal)?;
     }

@@ -14,13 +14,13 @@ from ._errors import UsageError
 class Classes:
     """The settings and the variables with which danso imports these classes as this process has."""
 
-    def __init__(self, test: str | os.PathLike[str], client: type | None, model: type | None) -> None:
+    def __init__(self, test: str | os.PathLike[str], client: type | None, model: type | str | None) -> None:
         self.settings: dict[str, object] = {}
         self.environment: dict[str, str] = {}
         if client is not None:
             self.settings.update({"client.kind": "python", "client.file": _locate("client", client, Path(test))})
         if model is not None:
-            self.settings["workload.model"] = _locate("model", model, Path(test))
+            self.settings["workload.model"] = model if model == "serial" else _locate("model", model, Path(test))
         if self.settings:
             self.environment = {"DANSO_PYTHON": sys.executable, "DANSO_PYTHONPATH": os.pathsep.join(_added_paths())}
 

@@ -16,7 +16,7 @@ def run(
     test: str | os.PathLike[str],
     *,
     client: type | None = None,
-    model: type | None = None,
+    model: type | str | None = None,
     seed: int | None = None,
     time: float | str | None = None,
     faults: str | Sequence[str] | None = None,
@@ -34,7 +34,7 @@ def run(
     `time` is in seconds, or a text such as "2m". `settings` replaces any setting by its path, as in
     `{"target.env.MODE": "fast"}`. `args` are further arguments of the command. Without `seed`, the variable
     `DANSO_SEED` is used if it is set. `client` and `model` replace those of the test file; they are classes at the
-    top level of a module.
+    top level of a module, or the model "serial".
 
     Raises `UsageError` for an invalid test, `ModelError` if its model fails, and `Error` if it cannot run.
     """

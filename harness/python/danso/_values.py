@@ -58,11 +58,21 @@ def _convert(value: object) -> object:
             return bytes(value).decode()
         except UnicodeDecodeError:
             raise UsageError(f"{value!r} is not UTF-8; convert it, for example with .hex()") from None
+    if hasattr(value, "status_code") and hasattr(value, "headers") and hasattr(value, "text"):
+        return {"status": _convert(value.status_code), "body": _body(value.text)}
     # The models of pydantic, and the numbers and arrays of NumPy.
     for name in ("model_dump", "tolist"):
         if callable(getattr(type(value), name, None)):
             return _convert(getattr(value, name)())
     raise UsageError(f"{value!r} has no JSON form; convert it to None, a bool, number, str, list or dict")
+
+
+def _body(text: str) -> object:
+    """The content of a response of requests or httpx."""
+    try:
+        return json.loads(text, parse_constant=str)
+    except ValueError:
+        return text
 
 
 def _key(key: object) -> str:

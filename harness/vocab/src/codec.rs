@@ -6,6 +6,7 @@ pub mod calls;
 pub mod certificate;
 mod digits;
 mod edn;
+mod field_row;
 mod figure;
 pub mod history;
 pub mod json;

@@ -21,6 +21,8 @@ pub mod call;
 pub mod certificate;
 pub mod checker;
 pub mod codec;
+#[doc(hidden)]
+pub mod driver;
 pub mod event;
 pub mod fault;
 pub mod figure;
@@ -36,6 +38,8 @@ pub mod plan;
 pub mod point;
 pub mod results;
 pub mod rng;
+#[doc(hidden)]
+pub mod scenario;
 #[doc(hidden)]
 pub mod stored;
 pub mod suggest;

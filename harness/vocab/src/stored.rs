@@ -28,7 +28,7 @@ mod settings;
 pub mod trigger;
 
 pub use self::error_code::{ErrorCode, is_failed_comparison};
-pub use self::explanation::{Explanation, ExplanationStep, StepKind};
+pub use self::explanation::{Explanation, ExplanationStep, FieldRow, StepKind};
 pub use self::facts::{Expectation, RunFacts};
 pub use self::fault_status::FaultStatus;
 pub use self::inspection::InspectionRequest;

@@ -25,7 +25,7 @@ const SLOW: Duration = Duration::from_millis(50);
 
 /// What a row is about. If there are too many, the last kinds are left out first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Rank {
+pub(super) enum Rank {
     Suspect,
     Operation,
     Fault,
@@ -34,10 +34,10 @@ enum Rank {
 }
 
 /// The roles of the nodes that take part.
-struct Parties(BTreeMap<NodeId, String>);
+pub(super) struct Parties(BTreeMap<NodeId, String>);
 
 impl Parties {
-    fn name(&self, node: NodeId) -> String {
+    pub(super) fn name(&self, node: NodeId) -> String {
         let Some(role) = self.0.get(&node) else { return node.to_string() };
         let is_alone = self.0.values().filter(|other| *other == role).count() == 1;
         let role = inert::brief(role, 40);
@@ -96,7 +96,7 @@ pub(super) fn build(record: &Record<'_>, index: &Index<'_>, shown: &Selection<'_
     shorten(rows)
 }
 
-fn parties<'a>(
+pub(super) fn parties<'a>(
     record: &Record<'_>,
     nodes: impl Iterator<Item = &'a NodeId>,
     calls: impl Iterator<Item = &'a LoggedCall>,
@@ -112,13 +112,13 @@ fn parties<'a>(
     Parties(roles)
 }
 
-fn row(kind: RowKind, time: Time, text: &str, from: String, to: String) -> CallRow {
+pub(super) fn row(kind: RowKind, time: Time, text: &str, from: String, to: String) -> CallRow {
     let mut row = CallRow::new(kind, time, &inert::brief(text, MAX_CHARS));
     (row.from, row.to) = (from, to);
     row
 }
 
-fn invocation(op: Op<'_>, node: NodeId, parties: &Parties) -> CallRow {
+pub(super) fn invocation(op: Op<'_>, node: NodeId, parties: &Parties) -> CallRow {
     let values = op.key().into_iter().chain([op.arg()]).filter(|value| !value.is_nil());
     let text = values.fold(op.f().to_owned(), |text, value| format!("{text} {value}"));
     let mut row = row(RowKind::Request, op.inv_time(), &text, CLIENTS.into(), parties.name(node));
@@ -126,7 +126,7 @@ fn invocation(op: Op<'_>, node: NodeId, parties: &Parties) -> CallRow {
     row
 }
 
-fn completion(op: Op<'_>, node: NodeId, parties: &Parties) -> Option<CallRow> {
+pub(super) fn completion(op: Op<'_>, node: NodeId, parties: &Parties) -> Option<CallRow> {
     let status = match op.status() {
         Status::Info => "unknown outcome".to_owned(),
         status => status.to_string(),
@@ -161,7 +161,7 @@ fn millis(duration: Duration) -> String {
 }
 
 /// A request with the status of its reply.
-fn answered(mut request: CallRow, call: &LoggedCall) -> CallRow {
+pub(super) fn answered(mut request: CallRow, call: &LoggedCall) -> CallRow {
     let status = match call.replied.map(|replied| replied - request.time) {
         _ if call.is_cut => "connection cut".to_owned(),
         Some(wait) if wait >= SLOW => format!("{} after {}", status(call), millis(wait)),
@@ -302,7 +302,7 @@ fn other_faults(record: &Record<'_>, rows: &[(Rank, CallRow)], parties: &Parties
 }
 
 /// Keeps the most important rows, and among equal ones those nearest to the fault.
-fn shorten(rows: Vec<(Rank, CallRow)>) -> Vec<CallRow> {
+pub(super) fn shorten(rows: Vec<(Rank, CallRow)>) -> Vec<CallRow> {
     if rows.len() <= MAX_ROWS {
         return rows.into_iter().map(|(_, row)| row).collect();
     }

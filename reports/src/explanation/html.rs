@@ -13,6 +13,7 @@ use crate::{Record, Stamped, inert, link};
 
 /// The steps that fit on a screen. Only the operations and effects of the proof may exceed them.
 const SCREEN_STEPS: usize = 13;
+const MAX_FIELDS: usize = 6;
 const MAX_LANES: usize = 6;
 const MAX_LOG_LINES: usize = 10;
 
@@ -43,6 +44,7 @@ pub(crate) fn render(record: Option<&Record<'_>>, explanation: &Explanation, nam
         times.nearest(&moment, MAX_LOG_LINES).into_iter().map(|at| lines[at]).collect()
     };
     html! {
+        (super::fields::table(&explanation.fields[..explanation.fields.len().min(MAX_FIELDS)], &explanation.headline))
         div .proof.selectable[record.is_some()] style={ "--lanes:" (lanes.len().max(1)) } {
             ol {
                 @for (at, step) in steps.iter().enumerate() {

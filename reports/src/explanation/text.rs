@@ -66,7 +66,8 @@ pub(super) fn time(explanation: &Explanation, step: &ExplanationStep) -> String 
 pub(super) fn by_importance(explanation: &Explanation) -> Vec<usize> {
     let steps = &explanation.steps;
     let is_central = |step: &ExplanationStep| {
-        step.wrong || step.fault.is_some_and(|it| explanation.faults.contains(&it))
+        let is_held = explanation.pair.is_some() && step.kind == StepKind::Effect;
+        step.wrong || is_held || step.fault.is_some_and(|it| explanation.faults.contains(&it))
     };
     let central: Vec<usize> = (0..steps.len()).filter(|at| is_central(&steps[*at])).collect();
     let wrong = steps.iter().rfind(|step| step.wrong).and_then(|step| step.op);
@@ -78,7 +79,10 @@ pub(super) fn by_importance(explanation: &Explanation) -> Vec<usize> {
             StepKind::Fault | StepKind::Loss => StepKind::Call,
             kind => kind,
         };
-        (!is_central(step), kind, central.iter().map(|it| it.abs_diff(*at)).min())
+        // In a trial, the calls during the hold are those that race.
+        let is_outside =
+            explanation.pair.is_some() && (central.first() > Some(at) || central.last() < Some(at));
+        (!is_central(step), kind, is_outside, central.iter().map(|it| it.abs_diff(*at)).min())
     });
     order
 }
@@ -104,6 +108,8 @@ fn step_lines(explanation: &Explanation, step: &ExplanationStep) -> Vec<Line> {
         _ if step.wrong => (Tone::Wrong, 3),
         _ if step.fault.is_some() => (Tone::Warning, 2),
         StepKind::Log => (Tone::Faint, 1),
+        StepKind::Effect if explanation.pair.is_some() => (Tone::Warning, 1),
+        StepKind::Call if explanation.pair.is_some() => (Tone::Plain, 1),
         _ => (Tone::Plain, 2),
     };
     let line = |(row, text): (usize, String)| match row {
@@ -125,6 +131,13 @@ pub fn lines(explanation: &Explanation, rows: usize) -> Vec<Line> {
     };
     let mut all = paragraph(Tone::Wrong, &explanation.headline, 3);
     all.iter_mut().take(1).for_each(|line| line.text.replace_range(..1, "✗"));
+    if !explanation.fields.is_empty() {
+        let shown = &explanation.fields[..explanation.fields.len().min((rows / 4).max(2))];
+        let tones = [Tone::Faint].into_iter().chain(std::iter::repeat(Tone::Plain));
+        all.extend(
+            tones.zip(super::fields::lines(shown, COLUMNS)).map(|(tone, text)| Line { tone, text }),
+        );
+    }
     let steps: Vec<_> =
         explanation.steps.iter().map(|step| step_lines(explanation, step)).collect();
     let mut notes: Vec<_> =
@@ -132,7 +145,11 @@ pub fn lines(explanation: &Explanation, rows: usize) -> Vec<Line> {
     let is_needed = |at: &usize| explanation.steps[*at].kind != StepKind::Log;
     let needed: usize = (0..steps.len()).filter(is_needed).map(|at| steps[at].len()).sum();
     let mut room = rows.saturating_sub(all.len());
-    notes.truncate(room.saturating_sub(needed).max(room / 3));
+    notes.truncate(room.saturating_sub(needed).max(if explanation.fields.is_empty() {
+        room / 3
+    } else {
+        0
+    }));
     room -= notes.len();
     let definition = paragraph(Tone::Faint, &explanation.definition, 3);
     if needed + definition.len() <= room {

@@ -41,6 +41,12 @@ pub fn html(hunt: &Hunt) -> String {
                     }
                 }
             }
+            @if !hunt.pairs.is_empty() {
+                section #pairs aria-labelledby="pairs-title" {
+                    h2 #pairs-title { "Pairs of operations" }
+                    (crate::layout::pairs(&Vec::from_iter(hunt.pairs.iter().map(|it| pair_row(hunt, it)))))
+                }
+            }
             (calls::section(&hunt.calls))
             section #points aria-labelledby="points-title" {
                 h2 #points-title { "Crash points" }
@@ -67,6 +73,16 @@ pub fn html(hunt: &Hunt) -> String {
         }
     };
     frame(&title, &body, !hunt.over)
+}
+
+fn pair_row(hunt: &Hunt, runs: &super::PairRuns) -> (String, String) {
+    let test = if runs.test == hunt.name { String::new() } else { format!("{}: ", runs.test) };
+    let result = match (&runs.anomaly, runs.completed) {
+        (Some(anomaly), _) => anomaly.clone(),
+        (None, 0) => "not completed".to_owned(),
+        (None, count) => format!("no anomaly in {}", danso_vocab::words::counted(count, "run")),
+    };
+    (test + &danso_vocab::scenario::pair_name(&runs.pair), result)
 }
 
 /// The state of a hunt, as a class and as text.

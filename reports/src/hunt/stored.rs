@@ -25,6 +25,7 @@ struct StoredHunt<'a> {
     faults: Vec<StoredFault<'a>>,
     crash_points: &'a CrashPoints,
     calls: &'a CrashPoints,
+    pairs: &'a [super::PairRuns],
     excluded: &'a [String],
     failed_actions: &'a BTreeMap<String, String>,
     strategies_ms: BTreeMap<&'a str, u128>,
@@ -137,6 +138,7 @@ pub fn write(hunt: &Hunt) -> Vec<u8> {
         faults: faults.collect(),
         crash_points: &hunt.crash_points,
         calls: &hunt.calls,
+        pairs: &hunt.pairs,
         excluded: &hunt.excluded,
         failed_actions: &hunt.failed_actions,
         strategies_ms: hunt

@@ -24,7 +24,7 @@ pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
                             td { (badge(finding.verdict)) }
                             td .prose { (inert::clip(&finding.reason, 600)) }
                             td .stats {
-                                @for (name, value) in &finding.stats {
+                                @for (name, value) in finding.stats.iter().filter(|(name, _)| !name.starts_with(crate::tested::stat::IGNORED)) {
                                     span { (inert::clip(name, 60)) " " b { (number(*value)) } }
                                 }
                             }

@@ -2,6 +2,7 @@
 
 use danso_vocab::event::note;
 use danso_vocab::point::POINTS;
+use danso_vocab::scenario::Scenario;
 use maud::{Markup, html};
 
 use crate::layout::scroller;
@@ -15,7 +16,7 @@ const MAX_EXPANDED_EVENTS: usize = 30;
 
 pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
     // Clock readings are shown as a plot and points as a table, not in this list.
-    let is_listed = |name: &str| name != note::CLOCK_OFFSET && name != POINTS;
+    let is_listed = |name: &str| ![note::CLOCK_OFFSET, POINTS, Scenario::NOTE].contains(&name);
     let events = || record.history.notes().filter(move |(_, _, n)| is_listed(&n.f));
     let total = events().count();
     if total == 0 {

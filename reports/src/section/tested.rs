@@ -8,6 +8,9 @@ use crate::{Record, tested};
 pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
     let missed = tested::not_reached(record);
     let left_out = record.plan.is_some_and(|plan| !plan.left_out.is_empty());
+    let stats = record.results.findings.iter().flat_map(|finding| finding.stats.keys());
+    let ignored: Vec<&str> =
+        stats.filter_map(|name| name.strip_prefix(tested::stat::IGNORED)).collect();
     let table = html! {
         table { tbody {
             @for aspect in tested::aspects(record) {
@@ -16,6 +19,13 @@ pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
                     td .prose { (aspect.words.as_deref().unwrap_or(aspect.otherwise)) }
                 }
             }
+            @if !ignored.is_empty() { tr {
+                th scope="row" { "ignored fields" }
+                td .prose { details open[ignored.len() <= 12] {
+                    summary { "They are times, or vary between serial runs. In a list, only the elements that vary are ignored." }
+                    @for path in &ignored { div { code { (crate::inert::clip(path, 200)) } } }
+                } }
+            } }
             @if left_out || !missed.is_empty() { tr {
                 th scope="row" { "not reached" }
                 td .prose {

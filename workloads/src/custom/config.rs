@@ -20,7 +20,7 @@ pub(super) const OPS_PER_KEY: u32 = 100;
 pub(super) struct WorkloadConfig {
     /// The sequential specification of one object: the name of a built-in model (`danso list
     /// models`), a Python file, or a command as a list. Paths begin at the folder of the test file.
-    /// Without a model, the test needs a `[[check]]`.
+    /// `serial` compares pairs of operations with their serial orders. Without a model, the test needs a `[[check]]`.
     #[serde(default)]
     #[schemars(example = &"seat.py", extend("anyOf" = [
         { "type": "string" },
@@ -43,10 +43,15 @@ pub(super) struct WorkloadConfig {
     #[schemars(example = 50, extend("default" = OPS_PER_KEY))]
     pub(super) ops_per_key: Option<u32>,
     /// The pause between healing and the closing operations, at most 10s. Without it, the closing
-    /// reads are repeated until `expect.deadline` if the model allows late effects.
+    /// reads are repeated until `expect.deadline` if the model allows late effects. With the model
+    /// `serial`, the pause before an object is read again; then the default is 1s.
     #[serde(default)]
     #[schemars(example = &"2s")]
     pub(super) settle: TimeSpan,
+    /// Performs pairs of operations in place of the load and its faults, as the model `serial` always
+    /// does. An empty table selects all pairs.
+    #[schemars(example = json!({ "only": [["hold", "cancel"]], "times": 3 }))]
+    pub(super) pairs: Option<PairsConfig>,
     /// The operations, by name.
     #[serde(default)]
     #[schemars(example = json!({ "look": { "reads": true } }))]
@@ -100,6 +105,32 @@ pub(super) struct OperationConfig {
     /// the `{key}` of the other operations, or the field of the result that is.
     #[schemars(example = &"id", extend("default" = false))]
     pub(super) creates: Option<CreatesConfig>,
+    /// With the model `serial`: an anomaly that its replies may have.
+    #[schemars(example = &"impossible-reply")]
+    pub(super) allow: Option<Allowance>,
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+#[schemars(inline)]
+pub(super) enum Allowance {
+    ImpossibleReply,
+}
+
+/// The table `workload.pairs`.
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(rename = "Pairs", title = "Pairs")]
+pub(super) struct PairsConfig {
+    /// The names of the two operations of each pair. Default: all pairs.
+    #[schemars(example = json!([["hold", "cancel"]]))]
+    pub(super) only: Option<Vec<Vec<String>>>,
+    /// How often each trial is performed.
+    #[schemars(range(min = 1, max = 1000), example = 3, extend("default" = 1))]
+    pub(super) times: Option<u32>,
+    /// No further pair begins after this time, and the verdict is then not `valid`.
+    #[schemars(example = &"10m")]
+    pub(super) time: Option<TimeSpan>,
 }
 
 #[derive(Deserialize, JsonSchema)]

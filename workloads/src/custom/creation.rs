@@ -116,7 +116,7 @@ impl Creation {
     }
 }
 
-fn short(value: &impl ToString) -> String {
+pub(super) fn short(value: &impl ToString) -> String {
     let text = value.to_string();
     let cut = text.chars().nth(MAX_CHARS).map(|_| '…');
     text.chars().take(MAX_CHARS).chain(cut).collect()

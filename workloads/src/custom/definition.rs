@@ -3,14 +3,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use danso_checkers::pairs::{self, Serial};
 use danso_config::ConfigError;
+use danso_vocab::scenario::Pair;
 use danso_vocab::{Params, Value};
 
-use super::config::{CreatesConfig, OperationConfig, WorkloadConfig};
+use super::config::{CreatesConfig, KeysConfig, OperationConfig, WorkloadConfig};
 use super::creation::Creation;
 use super::earlier::{Reference, Source};
 use super::error::TableError;
 use super::keys::Keys;
+use super::pair_list::PairList;
 use super::values::{NO_FIRST_VALUE, ValueSpec};
 
 /// The most operations of a workload.
@@ -32,6 +35,9 @@ pub struct Definition {
     pub(super) settle: Duration,
     /// The calls to which some value refers. Others need not be kept.
     pub(super) sources: BTreeSet<Source>,
+    /// The checker of the model `serial`, if that is the model.
+    pub(super) serial: Option<Serial>,
+    pairs: Option<PairList>,
 }
 
 /// An entry of `[workload.ops]`.
@@ -54,7 +60,7 @@ impl Definition {
     /// # Errors
     /// The first mistake.
     pub fn parse(table: &BTreeMap<String, Value>) -> Result<Definition, TableError> {
-        let config: WorkloadConfig = danso_config::parse(&Value::Map(table.clone()))?;
+        let mut config: WorkloadConfig = danso_config::parse(&Value::Map(table.clone()))?;
         let params = Params::stored(table.clone());
         let ops = operations(&config.ops).map_err(|error| error.at("ops"))?;
         let settle = config.settle.0;
@@ -63,7 +69,19 @@ impl Definition {
         }
         let references = ops.iter().flat_map(|op| op.value.references());
         let sources = references.map(|reference| reference.source.clone()).collect();
+        let serial = serial(&config, &ops)?;
+        if serial.is_some() {
+            config.keys.get_or_insert(KeysConfig::Count(1));
+            config.pairs.get_or_insert_default();
+        }
         let keys = Keys::new(&config, &params)?;
+        let pairs = config.pairs.as_ref().map(|given| match keys {
+            Keys::None => Err(ConfigError::new(
+                "pairs need objects: set model = \"serial\" or keys = 2 in [workload]",
+            )),
+            _ => PairList::new(given, all_pairs(&ops)),
+        });
+        let pairs = pairs.transpose().map_err(|error| error.at("pairs"))?;
         let creation = creation(&ops, &keys).map_err(|error| error.at("ops"))?;
         let uncalled = config.ops.keys().filter(|name| ops.iter().all(|op| op.name != **name));
         Ok(Definition {
@@ -73,7 +91,31 @@ impl Definition {
             creation,
             settle,
             sources,
+            serial,
+            pairs,
         })
+    }
+
+    /// The pairs that a run performs in place of a load, if it does.
+    #[doc(hidden)]
+    pub fn pairs(&self) -> Option<&PairList> {
+        self.pairs.as_ref()
+    }
+
+    /// The pairs that it could perform.
+    #[doc(hidden)]
+    pub fn possible_pairs(&self) -> Vec<Pair> {
+        match (&self.pairs, &self.keys) {
+            (Some(list), _) => list.pairs.clone(),
+            (None, Keys::None) => Vec::new(),
+            (None, _) => all_pairs(&self.ops),
+        }
+    }
+
+    /// Whether its model is `serial`.
+    #[doc(hidden)]
+    pub fn is_serial(&self) -> bool {
+        self.serial.is_some()
     }
 
     /// A warning for each operation that nothing calls.
@@ -155,6 +197,64 @@ impl Operation {
     fn mistake(&self, reference: &Reference, why: String) -> ConfigError {
         ConfigError::new(why).within(&reference.at).at("value").at(&self.name)
     }
+}
+
+/// Each operation of the load that writes: first with itself, which shows most races, then with each other one.
+fn all_pairs(ops: &[Operation]) -> Vec<Pair> {
+    let ops: Vec<&Operation> = ops.iter().filter(|op| op.weight > 0).collect();
+    let all = ops
+        .iter()
+        .enumerate()
+        .flat_map(|(at, first)| ops[at..].iter().map(move |second| [*first, *second]));
+    let mut all: Vec<_> = all.filter(|pair| pair.iter().any(|op| !op.reads)).collect();
+    all.sort_by_key(|[first, second]| (first.reads || second.reads, first.name != second.name));
+    all.into_iter().map(|pair| pair.map(|op| op.name.clone())).collect()
+}
+
+/// The checker of the model `serial`, if that is the model and the table suits it.
+fn serial(config: &WorkloadConfig, ops: &[Operation]) -> Result<Option<Serial>, ConfigError> {
+    let allowed: BTreeSet<String> = config
+        .ops
+        .iter()
+        .filter(|(_, op)| op.allow.is_some())
+        .map(|(name, _)| name.clone())
+        .collect();
+    let mistake = |at: &[&str], why: &str| Err(ConfigError::new(why).within(at));
+    if config.model.0.str() != Some(pairs::NAME) {
+        return allowed.first().map_or(Ok(None), |op| {
+            mistake(&["ops", op, "allow"], "`allow` needs model = \"serial\": remove it")
+        });
+    }
+    if config.params.is_some() {
+        return mistake(&["params"], "the model serial has no parameters: remove them");
+    }
+    if matches!(config.keys, Some(KeysConfig::List(_))) || config.ops_per_key == Some(0) {
+        return mistake(
+            &["keys"],
+            "the model serial needs a new object for each trial: remove keys and ops-per-key",
+        );
+    }
+    let is_creation = |name: &str| ops.iter().any(|op| op.name == name && op.creates.is_some());
+    let closing = || ops.iter().filter(|op| op.closing);
+    if let Some(op) = closing().find(|op| !op.reads || op.value.unavailable(&is_creation).is_some())
+    {
+        return mistake(
+            &["ops", &op.name],
+            "with the model serial, a closing operation must be a read that works on a new object: set closing = false",
+        );
+    }
+    if closing().next().is_none() {
+        return mistake(
+            &["ops"],
+            "the model serial needs an operation that returns the whole object, as in look = { reads = true }",
+        );
+    }
+    let writes = ops.iter().filter(|op| !op.reads).map(|op| op.name.clone()).collect();
+    Ok(Some(Serial {
+        closing_reads: closing().map(|op| op.name.clone()).collect(),
+        writes,
+        allowed,
+    }))
 }
 
 /// The path that `creates` names.

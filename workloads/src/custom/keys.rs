@@ -72,14 +72,25 @@ impl Keys {
         if fastest.saturating_sub(calls) > max_lag { fastest } else { calls }
     }
 
+    /// The key of the object with this number. It is new, unless the keys are never replaced.
+    pub(super) fn nth(&self, number: u64) -> Option<Value> {
+        match *self {
+            Keys::None => None,
+            Keys::Fixed(ref keys) => Some(keys[number as usize % keys.len()].clone()),
+            Keys::Rounds { count, ops_per_key, are_integers } => {
+                let number = if ops_per_key == 0 { number % count } else { number };
+                Some(if are_integers { Value::Int(number as i64) } else { rounds::key(number) })
+            }
+        }
+    }
+
     /// The key of the next call of a worker that has made `calls`.
     pub(super) fn draw(&self, calls: u64, workers: u32, rng: &mut Rng) -> Option<Value> {
         match *self {
             Keys::None => None,
             Keys::Fixed(ref keys) => rng.pick(keys).cloned(),
-            Keys::Rounds { count, are_integers, .. } => {
-                let number = calls / self.share(workers) * count + rng.below(count);
-                Some(if are_integers { Value::Int(number as i64) } else { rounds::key(number) })
+            Keys::Rounds { count, .. } => {
+                self.nth(calls / self.share(workers) * count + rng.below(count))
             }
         }
     }

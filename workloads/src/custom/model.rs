@@ -36,9 +36,12 @@ pub fn program_level(params: &Params) -> Option<&str> {
 /// The checkers of the model and of `creates`.
 pub(super) fn checkers(params: &Params) -> Vec<Box<dyn Checker>> {
     // The parameters were validated when the workload was looked up.
-    match Definition::parse(params.all()).ok().and_then(|it| it.creation) {
-        Some(creation) => creation.checkers(model_checkers(params)),
-        None => model_checkers(params),
+    let (serial, creation) =
+        Definition::parse(params.all()).map(|it| (it.serial, it.creation)).unwrap_or_default();
+    let models = serial.map_or_else(|| model_checkers(params), |serial| vec![Box::new(serial)]);
+    match creation {
+        Some(creation) => creation.checkers(models),
+        None => models,
     }
 }
 
@@ -84,6 +87,7 @@ impl Checker for NotStarted {
 pub fn validate_model(definition: &Definition, params: &Params) -> Result<(), TableError> {
     let config: WorkloadConfig = danso_config::parse(&Value::Map(params.all().clone()))?;
     let name = match &config.model.0 {
+        _ if definition.is_serial() => return Ok(()),
         Value::Str(name) => name,
         Value::Nil | Value::Map(_) if config.params.is_none() => return Ok(()),
         Value::Map(_) if program_level(params).is_some() => return Ok(()),
@@ -95,7 +99,8 @@ pub fn validate_model(definition: &Definition, params: &Params) -> Result<(), Ta
         _ => return Err(params.bad("model", "a name, a Python file or a command").into()),
     };
     let (spec, given) = builtin_model(params).ok_or_else(|| {
-        let known: Vec<_> = CHECKERS.iter().map(|spec| spec.name).collect();
+        let known: Vec<_> =
+            CHECKERS.iter().map(|spec| spec.name).chain([danso_checkers::pairs::NAME]).collect();
         TableError::new(no_such("model", name, &known)).at("model")
     })?;
     let checker = spec.checker(&given).map_err(|error| TableError::from(error).at("params"))?;

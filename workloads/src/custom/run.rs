@@ -22,7 +22,7 @@ const IDLE_DELAY: Duration = Duration::from_millis(10);
 /// The generators of one run of a workload.
 #[derive(Clone)]
 pub struct Run {
-    definition: Arc<Definition>,
+    pub(super) definition: Arc<Definition>,
     state: Arc<Mutex<State>>,
 }
 
@@ -59,6 +59,10 @@ impl Run {
     pub fn closing(&self, info: WorkerInfo) -> Box<dyn Generator> {
         let (run, settle) = (self.clone(), self.definition.settle);
         self.state().names.end_load();
+        if self.definition.is_serial() {
+            // Its pairs have read each object until it was stable.
+            return Box::new(Closing::new(Duration::ZERO, |_| Vec::new()));
+        }
         if self.definition.ops.iter().any(|op| op.closing) {
             return Box::new(Closing::new(settle, move |rng| {
                 let State { objects, unique, .. } = &mut *run.state();
@@ -79,12 +83,18 @@ impl Run {
         Run { definition: Arc::new(definition), ..self.clone() }
     }
 
+    /// Lets the closing operations continue after pairs with these objects and unique numbers.
+    pub(super) fn continue_after(&self, objects: Objects, unique: Unique) {
+        let mut state = self.state();
+        (state.objects, state.unique) = (objects, [(0, unique)].into());
+    }
+
     fn state(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Keeps a call, if some value refers to it.
-    fn keep(&self, objects: &mut Objects, call: &Call, result: Option<&Value>) {
+    pub(super) fn keep(&self, objects: &mut Objects, call: &Call, result: Option<&Value>) {
         let source = Source { op: call.f.to_string(), succeeded: result.is_some() };
         if self.definition.sources.contains(&source) {
             let kept =

@@ -98,6 +98,11 @@ impl ValueSpec {
         }
     }
 
+    /// Whether it has a unique part. One that `again` may repeat counts only if `repeatable`.
+    pub(super) fn has_unique(&self, repeatable: bool) -> bool {
+        self.root.has_unique(repeatable)
+    }
+
     /// Whether some of its values may have a part at this path.
     pub(super) fn may_have(&self, path: &[String]) -> bool {
         self.root.may_have(path)
@@ -176,6 +181,18 @@ impl Node {
         })
     }
 
+    fn has_unique(&self, repeatable: bool) -> bool {
+        match self {
+            Node::Unique(_) => true,
+            Node::Const(_) | Node::Int(..) | Node::Earlier(_) => false,
+            Node::Repeat { fresh, .. } => repeatable && fresh.has_unique(true),
+            Node::OneOf(nodes) | Node::List(nodes) => {
+                nodes.iter().any(|it| it.has_unique(repeatable))
+            }
+            Node::Table(fields) => fields.values().any(|it| it.has_unique(repeatable)),
+        }
+    }
+
     fn may_have(&self, path: &[String]) -> bool {
         let Some((name, rest)) = path.split_first() else {
             return *self != Node::Const(Value::Nil);
@@ -208,7 +225,16 @@ impl Unique {
         Unique { next: i64::from(info.worker) + 1, step: info.workers.max(1).into() }
     }
 
-    fn take(&mut self) -> i64 {
+    /// All numbers from this one on.
+    pub(super) fn starting(next: i64) -> Unique {
+        Unique { next, step: 1 }
+    }
+
+    pub(super) fn peek(self) -> i64 {
+        self.next
+    }
+
+    pub(super) fn take(&mut self) -> i64 {
         self.next += self.step;
         self.next - self.step
     }

@@ -26,6 +26,7 @@ mod late;
 pub(crate) mod no_recovery;
 mod outcomes;
 mod overlap;
+mod pairs;
 mod points;
 mod postponed;
 mod recovery;

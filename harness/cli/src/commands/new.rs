@@ -21,6 +21,9 @@ const TARGET_SERVER: &str = include_str!("../../../../docs/examples/kv.py");
 const APP_TEST: &str = include_str!("new/app/test.toml");
 const APP_MODEL: &str = include_str!("new/app/booking_model.py");
 const APP: &str = include_str!("new/app/booking_app.py");
+const RACES_TEST: &str = include_str!("new/races/test.toml");
+const RACES_CLIENT: &str = include_str!("new/races/cart_client.py");
+const RACES_APP: &str = include_str!("new/races/cart_app.py");
 const JOBS_TEST: &str = include_str!("new/jobs/test.toml");
 const JOBS_APP: &str = include_str!("new/jobs/outbox_app.py");
 const JOBS_CHECK: &str = include_str!("../../../../docs/examples/jobs/check_jobs.py");
@@ -37,6 +40,8 @@ const GITLAB: &str = include_str!("../../../../ci/templates/gitlab-ci.yml");
 /// What `new` writes.
 #[derive(Clone, Copy, ValueEnum)]
 pub(crate) enum Template {
+    /// A search for the races of a web application: a client class, and no model.
+    Races,
     /// A test file with operations of its own, a model in Python, and a small application.
     App,
     /// A test of background jobs or an outbox: each accepted job takes effect.
@@ -99,6 +104,7 @@ pub(crate) fn new(template: Template, name: &str, from: Option<&str>) -> anyhow:
                 "--from copies the test of a system: danso new target NAME --from …",
             ));
         }
+        (Template::Races, None) => races(name)?,
         (Template::App, None) => app(name)?,
         (Template::Jobs, None) => jobs(name)?,
         (Template::Store, None) => store(name)?,
@@ -106,6 +112,26 @@ pub(crate) fn new(template: Template, name: &str, from: Option<&str>) -> anyhow:
         (Template::Ci, None) => pipeline(name)?,
     }
     Ok(Exit::Valid)
+}
+
+fn races(name: &str) -> anyhow::Result<()> {
+    let stem = name.replace('-', "_");
+    let test = fill(RACES_TEST, &[("NAME", name), ("STEM", &stem)]);
+    write_all(&[
+        NewFile::new(
+            format!("{name}.toml"),
+            test,
+            "the test: operations, and how to start the application",
+        ),
+        NewFile::new(
+            format!("{stem}_client.py"),
+            RACES_CLIENT,
+            "the client: a method for each operation",
+        ),
+        NewFile::new(format!("{stem}_app.py"), RACES_APP, "a small service, to replace with yours"),
+    ])?;
+    println!("next: danso run {name}.toml");
+    Ok(())
 }
 
 fn app(name: &str) -> anyhow::Result<()> {

@@ -137,12 +137,19 @@ pub(crate) fn run(args: &RunArgs) -> anyhow::Result<Exit> {
 /// The command that finds out more, with its purpose; empty if there is none.
 fn next(args: &RunArgs, ended: &FinishedRun) -> String {
     let test = &args.test.test;
+    let run = shell::quote([&*args.out.join("latest").to_string_lossy()]);
+    let pairs = ended.loaded.plan.as_ref().and_then(crate::plan::pairs::list);
     match (ended.results.verdict, ended.explanations.first()) {
+        (Verdict::Valid, _) if pairs.is_some() => String::new(),
+        (_, Some(Explanation { pair: Some(_), .. }))
+            if pairs.is_some_and(|it| it.pairs.len() > 1) =>
+        {
+            format!("danso shrink --schedule {run}  # a test of each pair")
+        }
         (Verdict::Valid, _) if !test.ends_with(".json") => {
             format!("{}  # tries other faults", shell::quote(["danso", "hunt", test]))
         }
         (_, Some(Explanation { next: Some(next), .. })) => {
-            let run = shell::quote([&*args.out.join("latest").to_string_lossy()]);
             format!("{next} {run}  # which faults it needs")
         }
         _ if FailedRehearsal::from_history(&ended.loaded.history).is_some() => {

@@ -41,6 +41,7 @@ Examples:
 Without --schedule no cluster is started: the recorded history is made smaller. With it the plan
 is: it is run again and again, with fewer and shorter faults, less time and fewer clients, as long
 as the anomaly recurs; then a test file is written. Ctrl-C keeps the best so far.
+A run of pairs is not repeated: each pair with an anomaly gets a test file.
 
 Exit codes: of the verdict on the history: 1 if it is invalid and was shrunk, 0 if it is valid
 and there is nothing to shrink, 2 if the verdict is unknown.";
@@ -148,6 +149,12 @@ pub(crate) fn shrink(args: &ShrinkArgs) -> anyhow::Result<Exit> {
     if !loaded.history.has_real_time() {
         return Err(usage(format!(
             "{}: a history without a clock cannot be shrunk; `danso check` names the operations of each anomaly",
+            loaded.name
+        )));
+    }
+    if named.is_none() && loaded.plan.as_ref().is_some_and(crate::plan::pairs::is_serial) {
+        return Err(usage(format!(
+            "{}: each anomaly of the model serial has only two operations already; add --schedule to write a test of each",
             loaded.name
         )));
     }

@@ -13,7 +13,9 @@ use crate::plan::planner::expect::NO_RECOVERY;
 /// What the runs of a hunt have shown, apart from anomalies.
 #[derive(Default)]
 pub(super) struct Doubts {
-    /// That of a valid run in which a fault took effect.
+    /// In a hunt of only pairs: what the checker of its first valid run said.
+    pub(super) of_pairs: Option<String>,
+    /// That of a valid run of pairs, or of one in which a fault took effect.
     pub(super) tested: Option<Tested>,
     /// The number of runs that only missed their faults. They count neither way.
     pub(super) missed: u32,

@@ -40,6 +40,8 @@ pub(super) struct Origin {
     pub(super) cause: Option<Experiment>,
     /// A known anomaly with which it shares an operation or a key: one loss can have many names.
     pub(super) accompanies: Option<usize>,
+    /// The pair of operations whose trial showed it.
+    pub(super) pair: Option<danso_vocab::scenario::Pair>,
 }
 
 impl Findings {
@@ -111,7 +113,8 @@ impl Findings {
             causes.is_some_and(|(a, b)| a.site == b.site && a.action.kind() == b.action.kind());
         let mut indices = self.known.values().filter(|all| all.contains(&second)).peekable();
         let is_repeated = indices.peek().is_some() && indices.all(|all| all.contains(&first));
-        a.conditions.is_subset(&b.conditions)
+        b.pair.is_none()
+            && a.conditions.is_subset(&b.conditions)
             && (is_same || b.accompanies == Some(first) || is_repeated && causes.is_none())
     }
 

@@ -143,7 +143,11 @@ fn never_tried(hunt: &Hunt) -> String {
     let calls =
         Some(hunt.calls.untried_pairs()).filter(|count| *count > 0).map(|it| it.to_string());
     let unseen = hunt.calls.unavailable.iter().map(|_| "calls between services");
+    let pairs = Some(hunt.pairs.len() - hunt.completed_pairs())
+        .filter(|count| *count > 0)
+        .map(|it| it.to_string());
     let lists = [
+        ("pairs not completed", Vec::from_iter(pairs.as_deref())),
         ("crash points not tried yet", Vec::from_iter(pending.as_deref())),
         ("never tried at a point", hunt.crash_points.untried_actions()),
         ("actions at calls not tried yet", Vec::from_iter(calls.as_deref())),
@@ -190,6 +194,14 @@ fn tested(
         return Err(format!(
             "no anomaly in {runs}, but no call that writes has had a fault yet: raise --budget"
         ));
+    }
+    if let Some(reason) = &doubts.of_pairs {
+        return match hunt.completed_pairs() == hunt.pairs.len() {
+            true => Ok((tested, format!("no anomaly in {runs}; in the first, {reason}"))),
+            false => Err(format!(
+                "no anomaly in {runs}, but each pair must be completed: raise --budget"
+            )),
+        };
     }
     let quiet = hunt.took.saturating_sub(hunt.last_new().unwrap_or_default());
     let coverage = match quiet.as_secs() {

@@ -6,6 +6,7 @@
 //! The test then repeats its faults, until it has failed several times in a row.
 
 mod isolate;
+mod pairs;
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -87,6 +88,9 @@ impl Regression {
     pub(super) fn make(&self, effort: &Effort<'_>) -> anyhow::Result<Reproducer> {
         let Effort { out, budget, deadline, interrupt } = effort;
         std::fs::create_dir_all(out)?;
+        if let Some(list) = crate::plan::pairs::list(&self.plan) {
+            return self.test_of_pairs(&list.pairs, effort);
+        }
         let Some(run) = &self.run else {
             return self.examine(self.isolate(effort)?.unwrap_or_default(), effort);
         };
@@ -203,13 +207,23 @@ impl Regression {
         &self,
         round: &Plan,
         rounds: u32,
+        rate: Frequency,
+        times: u32,
+        effort: &Effort<'_>,
+    ) -> anyhow::Result<Frequency> {
+        self.count(&chain::repeat(round, rounds), rate, times, effort)
+    }
+
+    /// The same for a whole plan.
+    fn count(
+        &self,
+        plan: &Plan,
         mut rate: Frequency,
         times: u32,
         effort: &Effort<'_>,
     ) -> anyhow::Result<Frequency> {
-        let plan = chain::repeat(round, rounds);
         while rate.of < times && rate.of < rate.found + 2 {
-            match self.recurs(&plan, effort)? {
+            match self.recurs(plan, effort)? {
                 Recurrence::Recurs => rate.found += 1,
                 Recurrence::Gone => {}
                 Recurrence::Over => break,

@@ -95,7 +95,8 @@ pub(super) fn run(
     state.announce();
     state.write()?;
     let (sender, receiver) = mpsc::channel();
-    let mut jobs = JobLimiter::new(options.jobs.or(state.search.system.is_shared().then_some(1)));
+    let is_alone = state.search.system.is_shared() || state.search.pairs.is_only_strategy;
+    let mut jobs = JobLimiter::new(options.jobs.or(is_alone.then_some(1)));
     let (mut broken, stop_runs) = (None, state.stop_runs.clone());
     std::thread::scope(|scope| {
         // Each test that is being made counts as running.
@@ -210,6 +211,12 @@ struct HuntState<'a> {
 impl HuntState<'_> {
     fn announce(&self) {
         let (system, options) = (&self.search.system, self.options);
+        if self.search.pairs.is_only_strategy {
+            let (Hunt { name, seed, .. }, budget) = (&self.hunt, options.budget);
+            return self.observer.message(&format!(
+                "hunt in {name}: seed {seed}, {budget:?}, pairs of operations, no faults"
+            ));
+        }
         let jobs =
             options.jobs.map_or("as many clusters as fit".to_owned(), |n| format!("{n} at once"));
         let guide = if options.guided { "guided" } else { "random" };
@@ -252,7 +259,9 @@ impl HuntState<'_> {
             self.doubts.has_writing_calls && !self.search.has_begun_calls() && !self.has_late_run;
         let is_needed = (self.doubts.is_waiting() || lacks_calls) && self.found.is_empty();
         let is_first = self.begun as usize == self.search.runs_without_faults();
-        (is_first || self.left() > LEAST_TIME || is_needed) && self.stop_runs.raised().is_none()
+        (is_first || self.left() > LEAST_TIME || is_needed)
+            && !self.search.is_exhausted()
+            && self.stop_runs.raised().is_none()
     }
 
     /// The run with this number.
@@ -301,14 +310,24 @@ impl HuntState<'_> {
         if !self.doubts.is_repetition(number) {
             self.search.learn_points((&plan, &purpose), points, &names, ended.took)?;
         }
-        let Some(TrialResult { verdict, reason, observed, points, sometimes, subjects }) = seen
+        if purpose.has_pairs() {
+            let is_valid =
+                seen.as_ref().is_some_and(|it| matches!(it.verdict, FinalVerdict::Valid(_)));
+            self.search.pairs.learn(&plan, seen.as_ref().map_or(&[], |it| &it.pairs), is_valid);
+            if is_valid && self.search.pairs.is_only_strategy && self.doubts.of_pairs.is_none() {
+                self.doubts.of_pairs =
+                    ended.results.as_ref().and_then(|it| Some(it.findings.first()?.reason.clone()));
+            }
+        }
+        let Some(TrialResult { verdict, reason, observed, points, sometimes, subjects, .. }) = seen
         else {
             return self.failed(&plan.name, &ended.output, ended.code, &out);
         };
         let again = || Proposal { plan: plan.clone(), live, purpose: purpose.clone() };
         self.doubts.add(number, verdict, &reason, again);
         if let FinalVerdict::Valid(tested) = verdict
-            && ended.results.iter().flat_map(|it| &it.faults).any(|fault| fault.took_effect())
+            && (purpose.has_pairs()
+                || ended.results.iter().flat_map(|it| &it.faults).any(|fault| fault.took_effect()))
         {
             self.doubts.tested = Some(tested);
             let choice = RunOptions::from_plan(&plan).settings.choice;
@@ -447,6 +466,7 @@ impl HuntState<'_> {
         if self.search.system.may_have_calls() {
             self.hunt.calls = self.search.calls.report(&self.search.corpus.crash_points);
         }
+        self.hunt.pairs = self.search.pairs.report();
         self.hunt.strategies = self.search.scheduler.times();
         self.hunt.failed_actions = self.actions.never_succeeded();
         let root = self.run_dir.root();

@@ -13,6 +13,7 @@ const USUAL_RUN: Duration = Duration::from_secs(15);
 pub(super) enum Strategy {
     /// The first run, which finds calls and points.
     NoFaults,
+    Pairs,
     Calls(CallFaults),
     Survey,
     Points(ChainKind),
@@ -48,9 +49,10 @@ pub(super) enum Topology {
 
 /// Each strategy, its name, and its share in each [`Topology`]. Of two that are equally due, the
 /// earlier one comes first.
-const TABLE: [(Strategy, &str, [u32; 3]); 19] = [
+const TABLE: [(Strategy, &str, [u32; 3]); 20] = [
     (Strategy::NoFaults, "no faults", [1, 1, 1]),
     (Strategy::Calls(CallFaults::Messages), "lost and late messages", [1, 1, 32]),
+    (Strategy::Pairs, "pairs of operations", [24, 24, 24]),
     (Strategy::Calls(CallFaults::Timeouts), "timeouts", [1, 1, 20]),
     (Strategy::Calls(CallFaults::CallerKills), "kills of callers", [1, 1, 20]),
     (Strategy::Calls(CallFaults::RareKills), "kills at rare calls", [1, 1, 16]),

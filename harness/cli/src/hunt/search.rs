@@ -12,6 +12,7 @@ use super::coverage::Coverage;
 use super::experiment::{Observation, Purpose};
 use super::scheduler::{Gain, Scheduler, Strategy, Topology};
 use super::strategy::calls::CallSearch;
+use super::strategy::pairs::PairSearch;
 use super::strategy::points::Enumeration;
 use super::strategy::random::RandomSearch;
 use super::strategy::replicas;
@@ -26,6 +27,7 @@ pub(super) struct PlanSearch {
     pub(super) corpus: Corpus,
     pub(super) enumeration: Enumeration,
     pub(super) calls: CallSearch,
+    pub(super) pairs: PairSearch,
     random: RandomSearch,
     guided: bool,
     rng: Rng,
@@ -61,6 +63,7 @@ impl PlanSearch {
             random: RandomSearch::new(&corpus, guided, seed),
             rng: Rng::new(seed).split(&format!("after-{}", corpus.runs)),
             enumeration: Enumeration::new(&system, guided),
+            pairs: PairSearch::new(&system, guided),
             calls: CallSearch::new(&system, guided),
             system,
             corpus,
@@ -91,8 +94,11 @@ impl PlanSearch {
         let (plan, purpose) = run.context("no strategy has a run")?;
         let mut proposal = Proposal { live: self.is_live(&plan), plan, purpose };
         self.scheduler.begin(proposal.purpose.strategy);
-        // Faults at calls record these anyway, and nodes are faster without the other points.
-        if self.system.can_record() && !proposal.purpose.is_at_calls() {
+        // Pairs and faults at calls record the calls anyway, and nodes are faster without the other points.
+        if self.system.can_record()
+            && !proposal.purpose.is_at_calls()
+            && !proposal.purpose.has_pairs()
+        {
             point::record(&mut proposal.plan);
         }
         Ok(proposal)
@@ -102,7 +108,14 @@ impl PlanSearch {
     /// the others.
     pub(super) fn is_live(&self, plan: &Plan) -> bool {
         let is_possible = self.system.mode_of(plan).is_some_and(|mode| self.system.live(mode));
-        is_possible && self.anomalies.get(&plan.name).is_none_or(BTreeMap::is_empty)
+        is_possible
+            && crate::plan::pairs::list(plan).is_none()
+            && self.anomalies.get(&plan.name).is_none_or(BTreeMap::is_empty)
+    }
+
+    /// Whether the hunt has only pairs, and each of them has an anomaly.
+    pub(super) fn is_exhausted(&self) -> bool {
+        self.pairs.is_only_strategy && self.pairs.gain().is_none()
     }
 
     /// The number of runs that cannot make a hunt valid.
@@ -127,6 +140,8 @@ impl PlanSearch {
     fn gain(&self, strategy: Strategy) -> Option<Gain> {
         let (system, runs) = (&self.system, self.scheduler.runs(strategy));
         Some(Gain::untried_if(match strategy {
+            Strategy::Pairs => return self.pairs.gain(),
+            _ if self.pairs.is_only_strategy => return None,
             Strategy::Random => self.random.is_growing,
             _ if !self.guided => return None,
             Strategy::NoFaults => return self.scheduler.is_new().then_some(Gain::Required),
@@ -161,6 +176,7 @@ impl PlanSearch {
                 Some(alone(plan))
             }
             Strategy::NoFaults => None,
+            Strategy::Pairs => self.pairs.propose(system, left, rng)?.map(alone),
             Strategy::Random => Some(alone(self.random.propose(system, &mut self.corpus)?)),
             Strategy::Calls(faults) => self.calls.propose(
                 (faults, runs),
@@ -202,6 +218,10 @@ impl PlanSearch {
     ) -> anyhow::Result<()> {
         self.scheduler.end(run.1.strategy, took);
         self.system.starts_in(observed.start_time());
+        // Its calls say nothing about their rates under load.
+        if run.1.has_pairs() {
+            return Ok(());
+        }
         if !anomalies.is_empty() && self.is_live(run.0) {
             self.cut_short.extend(self.system.mode_of(run.0));
         }
@@ -218,6 +238,9 @@ impl PlanSearch {
 
     /// Adds what a run showed. Returns the number of new coverage points.
     pub(super) fn learn(&mut self, plan: &Plan, purpose: &Purpose, observed: Coverage) -> usize {
+        if purpose.has_pairs() {
+            return 0;
+        }
         if let Some(time) = observed.recovery {
             self.system.recovers_in(time);
             self.recoveries.insert(self.recoveries.partition_point(|known| *known < time), time);

@@ -39,6 +39,9 @@ impl HuntedTest {
         spec.anomalies.clear();
         spec.choose_hunt_settings();
         let has_optional_faults = !has_faults(options) && spec.choose_hunt_faults();
+        if spec.has_pairs() && spec.faults == Faults::Requests(Vec::new()) {
+            spec.faults = Faults::Kinds(Vec::new());
+        }
         if matches!(spec.faults, Faults::Requests(_)) {
             spec.faults = super::custom::kept(&spec).map_or(Faults::Auto, Faults::Requests);
         }
@@ -82,6 +85,13 @@ impl Selection {
         let written = HuntedTest::new(as_written(&test)?, &TestOptions::default()).spec;
         if options.workload.is_some() && options.workload != written.workload {
             return Ok(());
+        }
+        if written.has_pairs() != first.has_pairs() {
+            let why = format!(
+                "hunt.also: only one of {} and {} performs pairs in place of a load: hunt them separately",
+                first.name, written.name
+            );
+            return Err(first.blame(None, &why));
         }
         let mut own = TestOptions { test, ..options.clone() };
         own.set.retain(|set| {

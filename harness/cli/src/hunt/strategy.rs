@@ -2,6 +2,7 @@
 //! or its share of the time.
 
 pub(super) mod calls;
+pub(super) mod pairs;
 pub(super) mod points;
 pub(super) mod random;
 pub(super) mod replicas;

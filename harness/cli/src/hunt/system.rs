@@ -36,6 +36,8 @@ const SLOW_FAILOVER: Duration = Duration::from_millis(800);
 const DERIVED_AT_ONCE: u64 = 3;
 /// How many may be in half of the others.
 const VARIED_AT_ONCE: i64 = 3;
+/// The `ops-per-key` of some runs, unless the test sets it.
+const SHORT_LIFE: i64 = 4;
 
 /// The system that a hunt tests, with its modes.
 pub(super) struct HuntedSystem {
@@ -253,6 +255,12 @@ impl HuntedSystem {
         };
         spec.rate = Some(scaled(spec.rate.unwrap_or(DEFAULT_RATE), self.free_rate));
         spec.processes = scaled(spec.processes, self.free_clients).min(10_000);
+        // Some races need a new object, and the next write repairs the damage of others.
+        let has_objects = spec.definition().is_some()
+            && spec.params.get("keys").is_some_and(|it| it.int().is_some());
+        if has_objects && rng.split("lives").chance(1, 3) {
+            spec.params.entry("ops-per-key".to_owned()).or_insert(SHORT_LIFE.into());
+        }
         if self.free_time && rng.chance(1, 2) {
             spec.time *= 2;
         }

@@ -6,6 +6,7 @@ use std::time::Duration;
 use danso_engine::nemesis::{Trigger, is_action};
 use danso_engine::record::progress::Interrupt;
 use danso_engine::record::run_dir::RunDir;
+use danso_vocab::scenario::PairReport;
 use danso_vocab::stored::RunPlan;
 use danso_vocab::{History, Injection, NodeId, Plan, Results, Verdict};
 
@@ -17,6 +18,7 @@ use crate::check::judge::{self, Doubt, FinalVerdict};
 use crate::check::load;
 use crate::check::load::read_log;
 use crate::plan::closing;
+use crate::plan::pairs;
 use crate::plan::parts::{Parts, stored_workload};
 use crate::run::child;
 use crate::run::child::ChildSpec;
@@ -43,6 +45,7 @@ pub(super) struct TrialResult {
     pub(super) points: Observation,
     pub(super) sometimes: Sometimes,
     pub(super) subjects: judge::Subjects,
+    pub(super) pairs: Vec<PairReport>,
 }
 
 /// Runs a cluster for one run; `out` is a folder for it alone.
@@ -103,11 +106,12 @@ fn seen(
     let logs: Vec<String> =
         files.filter(|_| with_logs).filter_map(|file| read_log(&file).ok()).collect();
     let observed = Coverage::new(&loaded.history, usize::from(nodes), &logs);
+    let pairs = PairReport::from_history(&loaded.history).map_err(anyhow::Error::msg)?;
     let (verdict, reason) = (verdict(&loaded.history, plan, results)?, results.reason.clone());
     let sometimes = Sometimes::from_history(&loaded.history)?;
     let points = observation(&loaded.history, plan, results)?;
     let subjects = judge::subjects(&loaded.history, plan);
-    Ok(TrialResult { verdict, reason, observed, points, sometimes, subjects })
+    Ok(TrialResult { verdict, reason, observed, points, sometimes, subjects, pairs })
 }
 
 /// What the history of a run says about its points and anomalies.
@@ -144,6 +148,22 @@ fn verdict(history: &History, plan: &Plan, results: &Results) -> anyhow::Result<
         (FinalVerdict::Unknown(doubt), _) => doubt,
         _ => return Ok(FinalVerdict::Unknown(Doubt::UNDECIDED)),
     };
+    if pairs::list(plan).is_some() {
+        // Later runs perform the pairs for which this one had no time.
+        let reports = PairReport::from_history(history).map_err(anyhow::Error::msg)?;
+        let reached: Vec<_> = reports.into_iter().map(|it| it.pair).collect();
+        return Ok(match (!reached.is_empty()).then(|| decide(&pairs::only(plan, &reached, 1))) {
+            Some(valid @ FinalVerdict::Valid(_)) => valid,
+            // No other run outweighs a trial that no serial order explains.
+            _ if findings
+                .clone()
+                .any(|it| it.stats.get(danso_checkers::pairs::UNDECIDED) > Some(&0)) =>
+            {
+                FinalVerdict::Unknown(Doubt { cause: judge::Cause::Evidence, ..doubt })
+            }
+            _ => FinalVerdict::Unknown(doubt),
+        });
+    }
     let mut reduced = plan.clone();
     reduced.schedule.injections.retain(|injection| {
         let report = results.faults.iter().find(|fault| fault.id == injection.id);

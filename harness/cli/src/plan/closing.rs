@@ -74,7 +74,7 @@ pub(super) fn watch_time(plan: &RunPlan) -> Duration {
 }
 
 /// The time that a run of this plan may take after healing, beyond one usual round of closing
-/// operations: for late effects, for checks, and for operations to succeed again.
+/// operations: for late effects, for checks, and for operations to succeed again. Its pairs count too.
 pub(crate) fn extra_time(plan: &RunPlan) -> Duration {
     let round = (CLOSING_TIMEOUT + extra_round_time(plan)).saturating_add(plan.load.timeout);
     let rounds = wait(plan).map(|wait| max_wait(wait.deadline, round));
@@ -90,6 +90,7 @@ pub(crate) fn extra_time(plan: &RunPlan) -> Duration {
         .chain(rounds)
         .chain(retries)
         .chain(overtime)
+        .chain(super::pairs::max_time(plan))
         .fold(Duration::ZERO, Duration::saturating_add)
 }
 

@@ -76,6 +76,8 @@ pub(crate) struct RunGenerators {
     pub(crate) closing: Generators,
     /// The later rounds of closing operations.
     pub(crate) again: Option<Generators>,
+    /// The state of these generators, if pairs take the place of the load.
+    pub(crate) pairs: Option<custom::Run>,
 }
 
 impl Parts {
@@ -133,13 +135,18 @@ impl Parts {
             Box::new(move |info| used.restrict(inner(info)))
         };
         let (closing, again) = (restricted(all.closing), all.again.map(restricted));
-        RunGenerators { load: Box::new(move |info| used.record((all.load)(info))), closing, again }
+        RunGenerators {
+            load: Box::new(move |info| used.record((all.load)(info))),
+            closing,
+            again,
+            pairs: all.pairs,
+        }
     }
 
     fn of_workload(&self, monitor: &Arc<Monitor>) -> RunGenerators {
         if let WorkloadSource::Saga = self.workload.source {
             let (load, closing) = saga::generators(&self.params, monitor.clone(), self.watch_time);
-            return RunGenerators { load, closing, again: None };
+            return RunGenerators { load, closing, again: None, pairs: None };
         }
         if let WorkloadSource::Table(definition) = &self.workload.source {
             let run = custom::Run::new(Definition::clone(definition));
@@ -148,12 +155,14 @@ impl Parts {
             return RunGenerators {
                 closing: closing(run.clone()),
                 again: self.repetition.map(|_| closing(run.for_later_rounds())),
+                pairs: definition.pairs().map(|_| run.clone()),
                 load: Box::new(move |info| run.load(info)),
             };
         }
         let of_round = |round: Round| self.repetition.map(|_| round.params(&self.params));
         let first = of_round(Round::First).unwrap_or_else(|| self.params.clone());
         RunGenerators {
+            pairs: None,
             load: independent(self.workload.spec.generator, self.params.clone()),
             closing: independent(self.workload.spec.closing, first),
             again: of_round(Round::Later)

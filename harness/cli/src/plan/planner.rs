@@ -149,7 +149,7 @@ fn draw_filled(spec: &Spec, own: &Overrides, seed: u64) -> anyhow::Result<Plan> 
     if workload.is_custom() {
         params = custom::resolve_model(spec, params)?;
     }
-    let workload = workload.spec;
+    let (workload, clients) = (workload.spec, custom::clients(spec)?);
     spec.store_names(workload, &mut params)?;
     let given = params;
     let params =
@@ -205,9 +205,7 @@ fn draw_filled(spec: &Spec, own: &Overrides, seed: u64) -> anyhow::Result<Plan> 
             time: spec.time,
             timeout: spec.timeout,
             resilience: spec.resilience.clone(),
-            streams: (0..spec.processes)
-                .map(|w| rng.split(&format!("worker-{w}")).seed())
-                .collect(),
+            streams: (0..clients).map(|w| rng.split(&format!("worker-{w}")).seed()).collect(),
         },
         network: network.to_owned(),
         ipv6: spec.ipv6,

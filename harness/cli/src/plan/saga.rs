@@ -15,7 +15,7 @@ use danso_workloads::saga::{DEADLINE, Environment, NAME, SHARED_CLOCK, SHARED_DA
 /// The kinds of targets whose nodes all run on this machine.
 const LOCAL_KINDS: [&str; 2] = ["process", "compose"];
 /// The kinds of targets that run before the test, and keep their data.
-pub(super) const RUNNING_KINDS: [&str; 2] = ["external", "kubernetes"];
+pub(crate) const RUNNING_KINDS: [&str; 2] = ["external", "kubernetes"];
 /// The kind of fault that changes clocks.
 const CLOCK_FAULT: &str = "clock";
 /// How many calls may time out in the last round of the closing phase.

@@ -9,6 +9,7 @@ use anyhow::Context;
 use danso_engine::nemesis::{self, DrawContext};
 use danso_engine::record::progress::{Interrupt, Monitor};
 use danso_engine::record::run_dir::RunDir;
+use danso_engine::run::PairLoad;
 use danso_engine::run::Rehearsal;
 use danso_engine::target::capabilities::{Capabilities, Need};
 use danso_engine::{RunError, RunStats, Setup};
@@ -18,6 +19,7 @@ use danso_sandbox::network::{
 use danso_vocab::event::note;
 use danso_vocab::stored::{Explanation, RunFacts, RunPlan};
 use danso_vocab::{History, NodeId, Plan, Results, Value, codec, warning};
+use danso_workloads::custom;
 
 use crate::check::budget::Budget;
 use crate::check::load::{self, LoadOptions, Loaded};
@@ -166,7 +168,7 @@ impl Launch<'_> {
     ) -> Result<RunStats, RunError> {
         let monitor = Arc::new(Monitor::default());
         let Parts { target, workload, connect, .. } = self.parts;
-        let RunGenerators { load, closing, again } = self.parts.generators(&monitor);
+        let RunGenerators { load, closing, again, pairs } = self.parts.generators(&monitor);
         let setup = Setup {
             rehearsal: self.rehearsal(run_dir),
             target: target.clone(),
@@ -176,6 +178,7 @@ impl Launch<'_> {
             connect: connect.clone(),
             expected_calls: expected_calls::collect(self.plan, self.parts).into(),
             load,
+            pairs: pairs.map(|run| self.pair_load(run)),
             closing,
             closing_timeout: crate::plan::closing::timeout(&RunPlan::new(self.plan)),
             late: late::effects(self.parts, again, run_dir, self.budget),
@@ -189,6 +192,15 @@ impl Launch<'_> {
         };
         let _activity = self.observer.begin(Activity::Running(monitor, self.plan.load.time));
         danso_engine::run(&RunPlan::new(self.plan), setup)
+    }
+
+    fn pair_load(&self, run: custom::Run) -> PairLoad {
+        let (rng, workers) =
+            (danso_vocab::Rng::new(self.plan.seed).split("pairs"), self.plan.load.workers());
+        // A running system may still have the unique values of an earlier run with this seed.
+        let is_running = crate::plan::saga::RUNNING_KINDS.contains(&&*self.plan.target.name);
+        let salt = if is_running { now().since_1970().as_micros() as u64 } else { rng.seed() };
+        Arc::new(move |driver| custom::perform_pairs(&run, driver, &rng, workers, salt))
     }
 
     /// Only the operations of a test file are rehearsed, and only if they are expected to be correct.

@@ -20,6 +20,7 @@ use crate::common::error::usage;
 use crate::common::files::write_whole;
 use crate::common::observer::Observer;
 use crate::common::shell;
+use crate::plan::pairs;
 use crate::plan::planner::expect::NO_RECOVERY;
 use crate::plan::{headline, settings};
 use crate::run::repeat::{Attempt, Frequency, Repeat, anomalies};
@@ -78,6 +79,10 @@ pub(crate) fn shrink(
     wanted.retain(|name| options.anomalies.is_empty() || options.anomalies.contains(name));
     stored::ensure_runnable(&original, run)?;
     observer.message(&headline(&original));
+    if pairs::list(&original).is_some() {
+        write_pairs(run, &original, &wanted, &options.test, observer)?;
+        return Ok(Verdict::Invalid);
+    }
     observer.message(&format!(
         "to recur    {}",
         wanted.iter().map(String::as_str).collect::<Vec<_>>().join(" or ")
@@ -449,6 +454,42 @@ fn heading(
         None => "Stopped before its recurrences were counted.".to_owned(),
     });
     lines
+}
+
+/// Writes a test of each pair that has one of the `wanted` anomalies. If there are several, the names of
+/// their operations are added to that of `test`.
+fn write_pairs(
+    run: &Path,
+    plan: &Plan,
+    wanted: &BTreeSet<String>,
+    test: &Path,
+    observer: &dyn Observer,
+) -> anyhow::Result<()> {
+    let explanations = crate::check::record::stored_explanations(run);
+    let all: Vec<_> = explanations
+        .iter()
+        .filter(|it| wanted.contains(&it.name))
+        .filter_map(|it| Some((it, it.pair.clone()?)))
+        .collect();
+    if all.is_empty() {
+        return Err(usage(format!(
+            "{}: its anomaly names no trial; `danso hunt` finds the pair",
+            run.display()
+        )));
+    }
+    for (explanation, pair) in &all {
+        let suffix = if all.len() == 1 { String::new() } else { format!("-{}", pair.join("-")) };
+        let plan = pairs::only(plan, std::slice::from_ref(pair), pairs::REGRESSION_TIMES);
+        // This rejects names that the workload does not have.
+        crate::plan::parts::stored_workload(&plan)?;
+        let file = format!("{}{suffix}.toml", test.with_extension("").display());
+        let heading = [
+            format!("{}: {}.", explanation.name, explanation.because),
+            explanation.headline.clone(),
+        ];
+        write_regression(plan, wanted, Path::new(&file), &heading, observer)?;
+    }
+    Ok(())
 }
 
 /// Writes the test of the `wanted` anomalies, or its plan if a test file cannot express it. Returns

@@ -42,7 +42,14 @@ impl HuntObserver for HuntScreen {
         let (names, after) = (found.anomalies.join(", "), found.after.as_secs_f64());
         let (names, reason) =
             (inert_line(&names, MAX_REASON_CHARS), inert_line(&found.reason, MAX_REASON_CHARS));
-        self.message(&format!("found       {names} after {after:.1} s, run {}", found.lifetime));
+        let pair = found
+            .pair()
+            .map(|it| format!(" ({})", danso_vocab::scenario::pair_name(it)))
+            .unwrap_or_default();
+        self.message(&format!(
+            "found       {names}{pair} after {after:.1} s, run {}",
+            found.lifetime
+        ));
         if is_verbose() {
             self.message(&format!("            {reason}"));
             circumstances(found).for_each(|line| self.message(&line));
@@ -71,7 +78,13 @@ fn progress(hunt: &Hunt, doing: &str, budget: Duration) -> String {
 fn tried(hunt: &Hunt) -> String {
     let tables = [(&hunt.crash_points, "crash point"), (&hunt.calls, "call")].into_iter();
     let tables = tables.filter(|(table, _)| !table.points.is_empty());
-    tables.fold(count(hunt.lifetimes.total(), "run"), |all, (table, noun)| {
+    let mut runs = count(hunt.lifetimes.total(), "run");
+    runs.extend(
+        (!hunt.pairs.is_empty()).then(|| {
+            format!(", {} of {}", hunt.completed_pairs(), count(hunt.pairs.len(), "pair"))
+        }),
+    );
+    tables.fold(runs, |all, (table, noun)| {
         format!("{all}, {} of {}", table.tried(), count(table.points.len(), noun))
     })
 }
@@ -117,7 +130,8 @@ pub(crate) fn summary(hunt: &Hunt, root: &Path) {
 /// A line for each anomaly, what is known about the cause of the first, and what was tested.
 fn add_briefly(hunt: &Hunt, summary: &mut Summary) {
     let runs = count(hunt.lifetimes.total(), "run");
-    for (at, found) in hunt.found.iter().enumerate() {
+    summary.add_pairs(hunt.found.iter().filter_map(|it| it.explanation.as_ref()));
+    for (at, found) in hunt.found.iter().enumerate().filter(|(_, it)| it.pair().is_none()) {
         let names = inert_line(&found.anomalies.join(", "), MAX_REASON_CHARS);
         summary.add("anomaly", &format!("{names}, in {} of {runs}", found.times));
         let lines = found.circumstances().into_iter().filter(|_| at == 0);

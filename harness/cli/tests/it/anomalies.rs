@@ -81,8 +81,13 @@ fn every_example_shows_its_anomaly() {
         let ran = shell(dir.path(), &(command.replace("| danso", "| $DANSO") + " --json"));
         assert_reported(&entry, &serde_json::from_str(&ran.exits(1).out).unwrap());
     }
-    // The module `convergence` has the run of the last one.
-    let tested = RUNS.iter().map(|(name, _)| *name).chain(["dirty-read", "wrong-final-state"]);
+    // The module `convergence` has the run of the second one, and `races` those of the last two.
+    let tested = RUNS.iter().map(|(name, _)| *name).chain([
+        "dirty-read",
+        "wrong-final-state",
+        "impossible-state",
+        "impossible-reply",
+    ]);
     assert_eq!(described, tested.collect());
 }
 

@@ -272,3 +272,16 @@ fn a_power_failure_loses_only_asynchronous_commits() {
     shell(dir, "sed -i s/synchronous_commit=off/synchronous_commit=on/ async-commit.toml").exits(0);
     danso(dir, "run async-commit.toml --seed 1").exits(0).says("3 of 3 faults took effect");
 }
+
+#[test]
+fn a_service_is_compared_with_its_serial_orders() {
+    let Some(dir) = with_engine("build . redis; ln -s redis.tar app-worker.tar") else { return };
+    write(dir.path(), "compose.yaml", "services: { store: { image: 'redis:7', expose: [6379] } }");
+    write(dir.path(), "base.toml", TEST);
+    let test = "extends = 'base.toml'\nload.timeout = '20s'\n\
+        workload = { model = 'serial', ops = { add = { value = 5 }, look = { reads = true } } }\n\
+        client.ops = { add = { send = 'INCRBY {key} {value}', ok = 'int' }, look = { send = 'GET {key}', ok = 'int' } }";
+    write(dir.path(), "t.toml", test);
+    let _turn = turn();
+    danso(dir.path(), "run t.toml").exits(0).says("2 pairs ended as in some serial order");
+}

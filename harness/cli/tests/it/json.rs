@@ -11,6 +11,7 @@ use danso::vocab::{
     Time, Verdict, codec,
 };
 use danso_vocab::stored::Explanation;
+use danso_vocab::stored::FieldRow;
 use serde_json::Value;
 
 use crate::harness::{Ran, danso, latest, project, results, shell, turn};
@@ -172,7 +173,12 @@ fn the_page_has_exactly_the_fields_of_results() {
         environment: [(text(), text())].into(),
         interrupted: Some(text()),
     };
-    let explanation = Explanation { steps: vec![Default::default()], ..Explanation::default() };
+    let explanation = Explanation {
+        steps: vec![Default::default()],
+        pair: Some([text(), text()]),
+        fields: vec![FieldRow { field: text(), values: [text(), text(), text()] }],
+        ..Explanation::default()
+    };
     let document =
         serde_json::from_slice(&codec::results::write_explained(&results, &[explanation])).unwrap();
     assert_eq!(documented(&document, &results_table()), NO_FIELDS);
@@ -210,7 +216,8 @@ fn a_suite_prints_its_tests_and_their_results() {
             &suite,
             &nested("suite.json", &[("tests[].tries[].explanation", "Explanations")])
         ),
-        NO_FIELDS
+        ["pair", "fields", "fields[].field", "fields[].values"]
+            .map(|of_pairs| format!("tests[].tries[].explanation.{of_pairs}"))
     );
     assert_eq!(suite["tests"][0]["outcome"], "failed");
     assert!(ran.err.contains("FAIL"), "{}", ran.err);
@@ -232,13 +239,16 @@ fn a_hunt_prints_what_it_found() {
     };
     fields.extend(table("hunt.json").into_iter().filter_map(of_calls));
     let mut unseen = documented(&hunt, &fields);
-    // This test has no faults, files or actions, and its only run has a verdict.
+    // This test has no faults, files, pairs or actions, and its only run has a verdict.
     let empty = [
         "faults[]",
         "crash_points.points[]",
         "calls.points[]",
         "failed_actions.",
         "undecided[]",
+        "pairs[]",
+        "found[].explanation.pair",
+        "found[].explanation.fields",
         "found[].needs[]",
         "found[].writes.",
     ];

@@ -48,6 +48,7 @@ mod package;
 mod peers;
 mod privileges;
 mod python;
+mod races;
 mod records;
 mod recovery;
 mod rehearsal;

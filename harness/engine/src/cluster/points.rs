@@ -23,6 +23,7 @@ impl Cluster {
     pub(crate) fn prepare_points(
         &mut self,
         plan: &Plan,
+        has_pairs: bool,
         recorder: &Arc<Recorder>,
     ) -> Result<Option<Note>, String> {
         let triggers = plan.schedule.injections.iter().map(|it| Trigger::from_fault(&it.fault));
@@ -32,7 +33,7 @@ impl Cluster {
         let warning = self.intercept(records_all, !at_system_calls.is_empty(), recorder)?;
         self.set_page_cache()?;
         let is_visible = self.network.backend().can(Ability::Calls) && self.members.len() > 1;
-        if records_all && is_visible || !at_requests.is_empty() {
+        if (records_all || has_pairs) && is_visible || !at_requests.is_empty() {
             let role = |node| Some((node, self.roles.of(node)?.to_owned()));
             let roles = self.nodes().into_iter().filter_map(role).collect();
             let requests =

@@ -13,6 +13,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use danso_sandbox::task::lock;
+use danso_vocab::driver::Performed;
 use danso_vocab::stored::{ErrorCode, InspectionRequest};
 use danso_vocab::{
     Call, Event, Generator, Name, NodeId, Outcome, Process, Rng, Step, Time, warning,
@@ -216,6 +217,10 @@ impl Worker {
         self.index
     }
 
+    pub(crate) fn context(&self) -> &WorkerContext {
+        &self.context
+    }
+
     /// See [`Client::prepare`].
     pub(crate) async fn prepare_client(&mut self, calls: &[ExpectedCall]) -> Result<(), String> {
         let limit = self.context.cluster.target.timeouts.ready_timeout();
@@ -365,18 +370,37 @@ impl Worker {
         calls: &mut Calls,
         pace: &Pace,
     ) -> (Outcome, Option<ErrorClass>) {
+        let (performed, class) = self.record(call, &mut calls.retries, calls.key_seed, pace).await;
+        (performed.outcome, class)
+    }
+
+    /// The same for a call that no generator has drawn.
+    pub(crate) async fn invoke_now(
+        &mut self,
+        call: &Call,
+        retries: &mut Rng,
+        pace: &mut Pace,
+    ) -> Performed {
+        self.await_client(call, &mut pace.over).await;
+        self.record(call, retries, None, pace).await.0
+    }
+
+    async fn record(
+        &mut self,
+        call: &Call,
+        retries: &mut Rng,
+        key_seed: Option<u64>,
+        pace: &Pace,
+    ) -> (Performed, Option<ErrorClass>) {
         let (process, may_retry) = (self.process, self.context.retry_policy.may_retry());
         let node = recorded_node(self.client().destination(call), self.node, may_retry);
         let start =
             self.context.recorder.record(&Event::Invoke { process, node, call: call.clone() });
         let requests = self.context.cluster.points.requests().cloned();
-        requests
-            .iter()
-            .for_each(|it| it.begin(values::operation(call, node, start, calls.key_seed)));
+        requests.iter().for_each(|it| it.begin(values::operation(call, node, start, key_seed)));
         let kind = (call.f.clone(), self.fixed_node(call));
         let ((outcome, class), answer) =
-            answer::scope(self.rehearsed.is_some(), self.perform(call, &mut calls.retries, pace))
-                .await;
+            answer::scope(self.rehearsed.is_some(), self.perform(call, retries, pace)).await;
         requests.iter().for_each(|it| it.end(start));
         let answered_by =
             self.client().answered_by(call).or(answer.node).filter(|it| Some(*it) != node);
@@ -397,7 +421,7 @@ impl Worker {
             tally.last_outage = start;
         }
         self.slow_down(&outcome, end - start).await;
-        (outcome, class)
+        (Performed { invoked: start, outcome }, class)
     }
 
     async fn perform(

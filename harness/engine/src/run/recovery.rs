@@ -63,7 +63,10 @@ impl Progress {
 impl Controller {
     /// Performs the phase and records its result, if the run had a fault, a restart or an outage.
     pub(super) async fn test_recovery(&self, workers: Vec<Worker>) -> Result<(), RunError> {
-        let Some(rules) = self.plan.rules() else { return Ok(()) };
+        // Pairs have no faults, and no load that could be resumed.
+        let Some(rules) = self.plan.rules().filter(|_| self.setup.pairs.is_none()) else {
+            return Ok(());
+        };
         let fault = *lock(&self.last_fault);
         let restart = self.cluster.last_restart().map(|at| Time::from(at - self.recorder.base()));
         let since = fault.map(|(_, healed)| healed).max(restart);

@@ -48,6 +48,9 @@ impl Controller {
     /// Runs the load and injects the faults at the same time.
     pub(super) async fn load(&self, workers: Vec<Worker>) -> Result<Vec<Worker>, RunError> {
         let (workers, startups) = self.start_clients(workers).await?;
+        if let Some(pairs) = &self.setup.pairs {
+            return self.drive(pairs.clone(), workers).await;
+        }
         let with_calls = |worker| {
             let calls = self.calls(&worker, &self.setup.load, "load");
             (worker, calls)

@@ -93,6 +93,7 @@ impl Run<'_> {
         let spec = Spec::new(NodeId::all(3), vec![7000]);
         let ((f, count), (last, closing)) = (self.load, self.closing);
         Setup {
+            pairs: None,
             rehearsal: None,
             connect: None,
             target: TargetParts::from_target(Arc::new(target)),

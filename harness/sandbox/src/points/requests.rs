@@ -53,6 +53,8 @@ struct State {
     /// The last transaction of each connection, and its operations.
     transactions: BTreeMap<u64, (u64, Attribution)>,
     log: Option<CallLog>,
+    /// The calls since [`Requests::trace`], each with whether it has an effect.
+    trace: Option<Vec<(Point, bool)>>,
 }
 
 /// Keeps other clients on the key of a held call until it is dropped.
@@ -96,6 +98,7 @@ impl Requests {
             last_calls: BTreeMap::new(),
             transactions: BTreeMap::new(),
             log,
+            trace: None,
         })))
     }
 
@@ -131,6 +134,24 @@ impl Requests {
     /// The seed from which clients should draw their keys, while a call is held.
     pub fn contended_key(&self) -> Option<u64> {
         lock(&self.0).contended.values().next_back().copied()
+    }
+
+    /// Begins to keep a list of the calls.
+    pub fn trace(&self) {
+        lock(&self.0).trace = Some(Vec::new());
+    }
+
+    /// Ends that. Returns their points, each with whether the call has an effect.
+    pub fn take_trace(&self) -> Vec<(Point, bool)> {
+        lock(&self.0).trace.take().unwrap_or_default()
+    }
+
+    /// How long a later call to the same node than this one has waited for its reply, at most.
+    pub fn longest_wait_behind(&self, held: &HeldRequest) -> std::time::Duration {
+        let state = lock(&self.0);
+        let calls = state.pending.values().map(|(call, ..)| call);
+        let later = calls.filter(|call| call.number > held.number && call.callee == held.callee);
+        later.map(|call| Time::from(state.base.elapsed()) - call.sent).max().unwrap_or_default()
     }
 
     /// What the calls so far can do.
@@ -301,6 +322,9 @@ impl State {
         }
         if is_listed && has_effect && !self.table.effects.writes.contains(&call.point) {
             self.table.effects.writes.insert(call.point.clone());
+        }
+        if let Some(trace) = self.trace.as_mut().filter(|it| is_listed && it.len() < MAX_PENDING) {
+            trace.push((names.current.clone(), has_effect));
         }
         self.calls += 1;
         (call.number, call.connection) = (self.calls, route.connection);

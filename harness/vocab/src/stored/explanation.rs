@@ -26,12 +26,27 @@ pub struct Explanation {
     pub faults: Vec<u32>,
     /// The events, in the order of time.
     pub steps: Vec<ExplanationStep>,
+    /// The two operations of its trial, in a run of pairs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pair: Option<[String; 2]>,
+    /// The fields in which that trial differs from the serial orders.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub fields: Vec<FieldRow>,
     /// Facts that have no time.
     pub notes: Vec<String>,
     /// The command that finds out more.
     pub next: Option<String>,
     /// Headline, steps and notes as a terminal shows them.
     pub lines: Vec<String>,
+}
+
+/// A field, and its values as text. None is empty.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FieldRow {
+    /// The result that has it, and its path there.
+    pub field: String,
+    /// One for each of [`FieldRow::TITLES`].
+    pub values: [String; 3],
 }
 
 /// An event of an [`Explanation`].

@@ -6,6 +6,7 @@ use danso_vocab::{Anomaly, Figure, Op};
 use maud::{Markup, html};
 
 use super::{NumberedAnomaly, logs, on};
+use crate::explanation::fields;
 use crate::label::Roles;
 use crate::layout::scroller;
 use crate::saga::{self, SagaView};
@@ -32,6 +33,7 @@ pub(super) fn render(record: &Record<'_>, found: &NumberedAnomaly<'_>) -> Markup
             (catalog::definition(&anomaly.name, Some(checker)))
             p .because { (link::prose(record, &inert::clip(&anomaly.because, 1200))) }
             @if let Some(span) = in_timeline(&ops) { (span) }
+            (fields::table(&fields::of_anomaly(anomaly), &format!("The fields of anomaly {number}")))
             (calls::figure(&CallRow::from_anomaly(anomaly), &format!("calls-{number}")))
             @if let Some(saga) = &saga { (saga.render(record, number)) }
             // A graph explains more than the overlaps in the timeline; orders are easier to read

@@ -64,7 +64,8 @@ fn after_healing(history: &History, plan: &RunPlan) -> Option<String> {
     let closing = || history.ops().filter(|op| op.inv_time() >= from);
     let total = closing().count();
     if total == 0 {
-        if plan.workload.name != custom::NAME || !system::judges_results(plan) {
+        let needs_none = system::judges_results(plan) || crate::plan::pairs::is_serial(plan);
+        if plan.workload.name != custom::NAME || !needs_none {
             return Some("there are no closing operations".to_owned());
         }
         return not_recovered(history).map(|why| format!("after healing, {why}"));

@@ -58,6 +58,7 @@ pub(super) fn finding(case: Case<'_>, mut missing: Vec<String>) -> Finding {
     }
     let mut reasons = vec![match plan {
         None => "the history has operations that succeeded".to_owned(),
+        Some(plan) if let Some(summary) = super::pairs::summary(history, plan) => summary,
         Some(_) if faults.is_empty() => {
             "every kind of operation succeeded; no faults were requested".to_owned()
         }
@@ -100,6 +101,9 @@ fn never_succeeded(history: &History, plan: &RunPlan, ops: &[Operation]) -> Vec<
     let failed = ops.iter().filter(asked).filter(|op| count(&op.f).ok == 0);
     let failed = failed.filter(|op| op.reads || !sagas_ran(history, plan));
     let mut failed: Vec<&Operation> = failed.collect();
+    if crate::plan::pairs::list(plan).is_some() {
+        failed.retain(|op| count(&op.f).total() > 0);
+    }
     // Those that were never tried usually depend on the others, whose errors show the cause.
     failed.sort_by_key(|op| count(&op.f).total() == 0);
     let words = failed.into_iter().map(|op| {

@@ -97,7 +97,11 @@ impl Overlap {
         let Overlap { overlapping, succeeded } = self;
         let clients_own_keys = plan.workload.name == danso_workloads::lease::WORKLOAD.name
             || plan.workload.params.get("write-once") == Some(&Value::Bool(true));
-        if clients_own_keys || overlapping >= RARE_COUNT || overlapping * RARE_SHARE >= succeeded {
+        if clients_own_keys
+            || crate::plan::pairs::list(plan).is_some()
+            || overlapping >= RARE_COUNT
+            || overlapping * RARE_SHARE >= succeeded
+        {
             return None;
         }
         let advice = match (plan.load.workers(), plan.load.rate) {

@@ -65,6 +65,7 @@ const RULES: &[(&str, Cause, Step)] = &[
     ("availability", System, RunFindings(|it, plan, all| all.extend(availability::judge(it.history, plan)))),
     ("recovery", System, RunFindings(|it, plan, all| all.extend(no_recovery::judge(it, plan, all)))),
     ("interruption", Test, Gaps(coverage::incomplete)),
+    ("pairs", Test, RunGaps(super::pairs::incomplete)),
     ("operations", Test, RunGaps(coverage::too_few_successes)),
     ("dropped results", Evidence, RunGaps(evidence::dropped_results)),
     ("assertions of clients", Evidence, RunGaps(evidence::failed_assertions)),
@@ -82,6 +83,7 @@ const RULES: &[(&str, Cause, Step)] = &[
 
 fn explain(case: Case<'_>, findings: &mut [Finding]) {
     outcomes::suspect_wrong_failures(case.history, findings);
+    outcomes::suspect_refusals(case, findings);
     points::explain(case.history, findings);
 }
 

@@ -185,7 +185,9 @@ fn models() -> anyhow::Result<Vec<Group>> {
         params: spec.params.iter().map(Setting::from).collect(),
         ..Entry::new("model", spec.name, spec.about)
     });
-    Ok(vec![group("", entries)])
+    let about =
+        "any operations of [workload]: two at a time must end as in one of their serial orders";
+    Ok(vec![group("", entries.chain([Entry::new("model", danso_checkers::pairs::NAME, about)]))])
 }
 
 fn checkers() -> anyhow::Result<Vec<Group>> {

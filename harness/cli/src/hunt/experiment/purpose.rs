@@ -41,6 +41,11 @@ impl Purpose {
         matches!(self.strategy, Strategy::Calls(_))
     }
 
+    /// Whether it performs pairs of operations.
+    pub(in crate::hunt) fn has_pairs(&self) -> bool {
+        self.strategy == Strategy::Pairs
+    }
+
     /// Whether the run has faults at points.
     pub(in crate::hunt) fn has_experiments(&self) -> bool {
         !self.experiments.is_empty()

@@ -4,9 +4,12 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use danso_reports::hunt::Found;
+use danso_vocab::codec::call_row::CallRow;
+use danso_vocab::stored::Explanation;
 use danso_vocab::{Plan, Results};
 
 use super::{HuntState, remove};
+use crate::check::record;
 use crate::common::files::folder_name;
 use crate::common::shell;
 use crate::hunt::experiment::{Observation, Purpose};
@@ -14,6 +17,7 @@ use crate::hunt::finding::{self, Reproducer, free_file, name_of};
 use crate::hunt::findings::Origin;
 use crate::hunt::regression::{self, Regression};
 use crate::hunt::{conditions, tests_folder};
+use crate::plan::pairs;
 use crate::plan::planner::expect::{CRASHED, NO_RECOVERY};
 use crate::plan::settings;
 
@@ -38,8 +42,19 @@ impl HuntState<'_> {
     pub(super) fn found(
         &mut self,
         run: InvalidRun<'_>,
-        identities: BTreeSet<String>,
+        mut identities: BTreeSet<String>,
     ) -> anyhow::Result<bool> {
+        if run.purpose.has_pairs() {
+            let (explanations, before) =
+                (record::stored_explanations(run.folder), self.found.len());
+            explanations.iter().for_each(|it| self.add_pair(run, it, &identities));
+            if !explanations.is_empty() {
+                identities.retain(|own| {
+                    explanations.iter().any(|it| it.pair.is_none() && it.name == name_of(own))
+                });
+            }
+            return Ok(self.add(run, identities)? || self.found.len() > before);
+        }
         let (crashes, others): (BTreeSet<String>, _) =
             identities.iter().cloned().partition(|it| name_of(it) == CRASHED);
         let likely =
@@ -53,9 +68,80 @@ impl HuntState<'_> {
         }
     }
 
-    /// The same for anomalies that may have one cause.
+    /// Adds the finding of a pair, if this explains a new one.
+    fn add_pair(
+        &mut self,
+        run: InvalidRun<'_>,
+        explanation: &Explanation,
+        identities: &BTreeSet<String>,
+    ) {
+        let (InvalidRun { plan, folder, results, .. }, name) = (run, &explanation.name);
+        let Some(pair) =
+            explanation.pair.as_ref().filter(|it| self.search.pairs.add_anomaly(plan, it, name))
+        else {
+            return;
+        };
+        let anomalies: Vec<_> =
+            identities.iter().filter(|it| name_of(it) == name).cloned().collect();
+        let origin = Origin { pair: Some(pair.clone()), ..Origin::default() };
+        let i = self.findings.add(&anomalies, plan, self.free_test(&pair.join("-")), origin);
+        if self.options.until_found || self.options.until.contains(name) {
+            self.reach_goal(i);
+        }
+        let anomaly = results.findings.iter().flat_map(|it| &it.anomalies).nth(explanation.anomaly);
+        let found = self.located(
+            run,
+            Found {
+                anomalies,
+                reason: explanation.because.clone(),
+                explanation: Some(explanation.clone()),
+                diagram: anomaly.map(CallRow::from_anomaly).unwrap_or_default(),
+                ..Found::default()
+            },
+        );
+        self.observer.found(&found);
+        if !self.options.shrink.is_zero() {
+            self.findings.request(i, |test| Regression {
+                run: Some(folder.to_owned()),
+                plan: pairs::only(plan, std::slice::from_ref(pair), 1),
+                live: false,
+                suspects: Vec::new(),
+                at_calls: Vec::new(),
+                names: [name.clone()].into(),
+                reason: found.reason.clone(),
+                test,
+            });
+        }
+        self.found.push(found);
+    }
+
+    /// A new file for the test of this subject.
+    fn free_test(&self, subject: &str) -> PathBuf {
+        let stem = folder_name(&format!("{}-{subject}", self.hunt.name), "hunt");
+        free_file(&tests_folder(self.options, self.run_dir), &stem, &self.findings.files())
+    }
+
+    fn reach_goal(&mut self, i: usize) {
+        self.goal.get_or_insert(i);
+        self.stop_runs.raise("the hunt has found its anomaly");
+    }
+
+    /// A new finding with the facts of its run.
+    fn located(&self, run: InvalidRun<'_>, found: Found) -> Found {
+        Found {
+            settings: settings::described(run.plan),
+            after: self.hunt.took,
+            lifetime: run.number,
+            times: 1,
+            reproduce: shell::quote(["danso", "replay", &run.folder.to_string_lossy()]),
+            folder: Some(self.relative(run.folder)),
+            ..found
+        }
+    }
+
+    /// Counts anomalies that may have one cause.
     fn add(&mut self, run: InvalidRun<'_>, identities: BTreeSet<String>) -> anyhow::Result<bool> {
-        let InvalidRun { number, plan, live, results, folder, purpose, observed } = run;
+        let InvalidRun { plan, live, results, folder, purpose, observed, .. } = run;
         let suspects = |names: &BTreeSet<String>| purpose.suspects(observed, names);
         let conditions = observed.conditions(&names_of(&identities));
         let (known, mut new) = self.findings.recognize(identities, plan, &conditions);
@@ -87,14 +173,15 @@ impl HuntState<'_> {
         for &i in &known {
             let found = &mut self.found[i];
             found.times += 1;
-            if makes_tests && !suspects(&names_of(&found.anomalies)).is_empty() {
+            if makes_tests
+                && self.findings.origin(i).pair.is_none()
+                && !suspects(&names_of(&found.anomalies)).is_empty()
+            {
                 self.findings.request(i, |test| regression(found, None, test));
             }
         }
         let Some(first) = new.first() else { return Ok(false) };
-        let stem = folder_name(&format!("{}-{}", self.hunt.name, name_of(first)), "hunt");
-        let tests = tests_folder(self.options, self.run_dir);
-        let file = free_file(&tests, &stem, &self.findings.files());
+        let file = self.free_test(name_of(first));
         let names = names_of(&new);
         let likely = suspects(&names).into_iter().next();
         let cause = likely.clone().filter(|it| it.has_evidence).and_then(|it| it.experiment);
@@ -102,27 +189,23 @@ impl HuntState<'_> {
         let accompanies = known.into_iter().find(|i| {
             finding::are_connected(results, &names, &names_of(&self.found[*i].anomalies))
         });
-        let origin = Origin { conditions: observed.conditions(&names), cause, accompanies };
+        let origin =
+            Origin { conditions: observed.conditions(&names), cause, accompanies, pair: None };
         let i = self.findings.add(&new, plan, file, origin.clone());
-        if self.goal.is_none() && is_goal {
-            self.goal = Some(i);
-            self.stop_runs.raise("the hunt has found its anomaly");
+        if is_goal {
+            self.reach_goal(i);
         }
-
-        let found = Found {
-            settings: settings::described(plan),
-            trigger: origin.cause.as_ref().map(ToString::to_string),
-            suspect: guess.and_then(|it| it.experiment).map(|it| it.to_string()),
-            needs: conditions::described(&origin.conditions),
-            writes: observed.writes(&names),
-            anomalies: new,
-            after: self.hunt.took,
-            lifetime: number,
-            times: 1,
-            reproduce: shell::quote(["danso", "replay", &folder.to_string_lossy()]),
-            folder: Some(self.relative(folder)),
-            ..finding::explained(folder, results, &names)
-        };
+        let found = self.located(
+            run,
+            Found {
+                trigger: origin.cause.as_ref().map(ToString::to_string),
+                suspect: guess.and_then(|it| it.experiment).map(|it| it.to_string()),
+                needs: conditions::described(&origin.conditions),
+                writes: observed.writes(&names),
+                anomalies: new,
+                ..finding::explained(folder, results, &names)
+            },
+        );
         self.observer.found(&found);
         if makes_tests {
             let (system, tally) = (&self.search.system, &self.search.corpus.crash_points);

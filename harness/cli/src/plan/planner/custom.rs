@@ -9,6 +9,7 @@ use danso_vocab::{Params, Value};
 use danso_workloads::custom::{self, Creation, Definition};
 
 use crate::plan::model_program;
+use crate::plan::spec::Faults;
 use crate::plan::spec::{ErrorSubject, Spec};
 use crate::plan::workload::RunWorkload;
 
@@ -30,6 +31,35 @@ pub(super) fn resolve_model(
     let valid = Definition::parse(&params).and_then(|it| custom::validate_model(&it, &stored));
     valid.map_err(|error| spec.blame_params(error))?;
     Ok(params)
+}
+
+/// The number of clients.
+///
+/// # Errors
+/// If the test has pairs, and faults or a single client.
+pub(super) fn clients(spec: &Spec) -> anyhow::Result<u32> {
+    let Some(definition) = spec.definition().filter(|it| it.pairs().is_some()) else {
+        return Ok(spec.processes);
+    };
+    let why = match definition.is_serial() {
+        true => {
+            "the model serial judges no faults, since a correct application may leave an interrupted request half done: remove the faults, or use a model or a [[check]] of your own"
+        }
+        false => "pairs run without faults: set faults = \"none\", or remove workload.pairs",
+    };
+    match &spec.faults {
+        Faults::Requests(all) if !all.is_empty() => {
+            Err(spec.blame(Some(ErrorSubject::Fault(0)), why))
+        }
+        Faults::Kinds(all) if !all.is_empty() => Err(spec.blame_kinds(why)),
+        Faults::Auto => Err(spec.blame_kinds(why)),
+        _ if spec.processes < 2 => {
+            let about = ErrorSubject::Setting(["load", "processes"].map(str::to_owned).into());
+            Err(spec.blame(Some(about), "pairs need two clients: set processes = 2"))
+        }
+        // The closing operations of other models need a client at each node.
+        _ => Ok(if definition.is_serial() { 2 } else { spec.processes }),
+    }
 }
 
 /// Whether a template in these settings has `{key}`.
@@ -88,7 +118,7 @@ pub(super) fn validate_client(
     }
     let is_all_described =
         ops.iter().all(|op| entry(op).is_some_and(|it| it.get("client").is_none()));
-    let why = match spec.params.contains_key("keys") {
+    let why = match spec.params.contains_key("keys") || spec.has_pairs() {
         true if !sends_key && is_all_described => {
             "no entry of [client.ops] uses {key}, so all keys would be the same object: add {key} \
              to the requests, or remove keys"

@@ -50,6 +50,16 @@ impl Spec {
         Ok(())
     }
 
+    /// Its table `[workload]`, if it has a valid one.
+    pub(crate) fn definition(&self) -> Option<custom::Definition> {
+        crate::plan::pairs::definition(self.workload.as_deref()?, &self.params)
+    }
+
+    /// Whether it performs pairs of operations in place of a load.
+    pub(crate) fn has_pairs(&self) -> bool {
+        self.definition().is_some_and(|it| it.pairs().is_some())
+    }
+
     /// The table of the test file that describes the workload, if there is one.
     pub(super) fn workload_table(&self) -> Option<&'static str> {
         lookup::table_of(self.workload.as_deref()?)

@@ -40,6 +40,7 @@ pages! {
     maelstrom: Nightly,
     models: Always,
     overview: Always,
+    races: Always,
     replay_and_shrink: Always,
     reports: Always,
     rust: Always,

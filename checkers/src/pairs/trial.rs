@@ -1,0 +1,205 @@
+//! Judges one trial: the serial orders become a model, and the search for a linearization decides.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use danso_vocab::{
+    AnyOf, Call, Event, History, Limits, Nondeterministic, Outcome, Process, Ret, Time, Value,
+    Verdict,
+};
+
+use super::observation::{Observation, Reply, Step};
+use super::orders::{ROOT, SerialOrders};
+use crate::linearizable::linearizable;
+
+/// How often the serial orders must have run again before a mismatch is an anomaly.
+pub const REPETITIONS: usize = 3;
+/// How many trials of its pair must not match. Trials and serial runs alternate, so each halves the
+/// chance that a random result has occurred only in trials.
+const MISMATCHES: usize = 3;
+const MISMATCHES_AT_VARYING_PATHS: usize = 14;
+
+/// What the serial orders say about the trials of a pair.
+pub struct Assessment {
+    /// One for each trial.
+    pub judgments: Vec<Judgment>,
+    /// The position of the first of the most serious trials.
+    pub worst: usize,
+    /// The number of trials that no order explains.
+    pub mismatches: usize,
+    /// Why these are not an anomaly yet.
+    pub doubt: Option<String>,
+}
+
+/// What the serial orders say about a trial, from the least serious.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Judgment {
+    /// One of them has its replies and its state.
+    Explained,
+    /// It has other replies, of operations that may have any.
+    Allowed,
+    /// Why it cannot be judged.
+    Undecided(String),
+    /// One has its state, but with other replies.
+    ImpossibleReply,
+    /// None has its state.
+    ImpossibleState,
+}
+
+impl Judgment {
+    /// Whether no serial order explains the trial.
+    pub fn is_mismatch(&self) -> bool {
+        *self >= Judgment::ImpossibleReply
+    }
+}
+
+/// The model of one trial. A state is a node of the serial orders, and an argument is the position of
+/// an operation in the trial. The closing reads come last, as one operation.
+struct Transitions(BTreeMap<(usize, i64), Vec<usize>>);
+
+impl Nondeterministic for Transitions {
+    type State = usize;
+
+    fn name(&self) -> &'static str {
+        "serial"
+    }
+
+    fn init(&self) -> Vec<usize> {
+        vec![ROOT]
+    }
+
+    fn steps(&self, node: &usize, _: &str, position: &Value, ret: Ret<'_>) -> Vec<usize> {
+        let next = position.int().and_then(|position| self.0.get(&(*node, position)));
+        next.into_iter().flatten().copied().chain((ret == Ret::Unknown).then_some(*node)).collect()
+    }
+}
+
+/// The history of so many steps, of which the last two overlap, and of the reads after them.
+fn history(steps: usize) -> History {
+    let process = |at: usize| Process(at as u32);
+    let invoke =
+        |at| Event::Invoke { process: process(at), node: None, call: Call::new("step", at as i64) };
+    let complete = |at| Event::Complete { process: process(at), outcome: Outcome::Ok(Value::Nil) };
+    let mut events: Vec<_> = (0..=steps).flat_map(|at| [invoke(at), complete(at)]).collect();
+    events.swap(2 * steps - 3, 2 * steps - 2);
+    History::from_events((1..).map(Time).zip(events)).expect("each process has one operation")
+}
+
+impl SerialOrders<'_> {
+    /// Judges a trial. The operations in `allowed` may have impossible replies.
+    fn judge(&self, trial: &Observation, allowed: &BTreeSet<String>) -> Judgment {
+        if let Some(why) = trial.unread().or_else(|| self.missing(trial)) {
+            return Judgment::Undecided(why);
+        }
+        for judgment in [Judgment::Explained, Judgment::Allowed, Judgment::ImpossibleReply] {
+            let is_compared = |step: &Step| match judgment {
+                Judgment::Explained => true,
+                Judgment::Allowed => !allowed.contains(&*step.call.f),
+                _ => false,
+            };
+            let checker = linearizable(AnyOf(self.transitions(trial, &is_compared)));
+            let finding = checker.check(&history(trial.steps.len()), &Limits::default());
+            match finding.verdict {
+                Verdict::Valid => return judgment,
+                Verdict::Unknown => return Judgment::Undecided(finding.reason),
+                Verdict::Invalid => {}
+            }
+        }
+        Judgment::ImpossibleState
+    }
+
+    /// A serial order that the trial needs, and that has not run twice.
+    fn missing(&self, trial: &Observation) -> Option<String> {
+        let Some(setup) = trial.steps.len().checked_sub(2) else {
+            return Some("a trial has fewer than two operations".to_owned());
+        };
+        let orders = trial.both_orders();
+        let mut parts =
+            orders.iter().flat_map(|order| (setup..=order.len()).map(|end| &order[..end]));
+        parts.find_map(|order| {
+            let steps = order.iter().map(|at| &trial.steps[*at]);
+            let runs: usize = self
+                .ways(steps.clone())
+                .iter()
+                .map(|way| self.nodes[way[order.len()]].runs.len())
+                .sum();
+            let names = Vec::from_iter(steps.map(|step| &*step.call.f)).join(", ");
+            (runs < 2).then(|| format!("the serial order [{names}] was not completed twice"))
+        })
+    }
+
+    /// Judges the trials of one pair; `None` if there are none.
+    pub fn assess(
+        &self,
+        trials: &[&Observation],
+        allowed: &BTreeSet<String>,
+    ) -> Option<Assessment> {
+        let judgments: Vec<_> = trials.iter().map(|trial| self.judge(trial, allowed)).collect();
+        let is_held =
+            |at: usize| trials[at].scenario.trial.as_ref().is_some_and(|it| it.held.is_some());
+        let worst = (0..trials.len()).rev().max_by_key(|at| (&judgments[*at], is_held(*at)))?;
+        let (trial, mismatches) =
+            (trials[worst], judgments.iter().filter(|it| it.is_mismatch()).count());
+        let doubt = match () {
+            () if mismatches == 0 => None,
+            () if self.repetitions(trial) < REPETITIONS => {
+                Some("the serial orders were not repeated".to_owned())
+            }
+            () => (mismatches
+                < if self.may_be_chance(trial) { MISMATCHES_AT_VARYING_PATHS } else { MISMATCHES })
+            .then(|| {
+                format!(
+                    "only in {mismatches} of {} trials, so it may be a rare serial result",
+                    trials.len()
+                )
+            }),
+        };
+        Some(Assessment { judgments, worst, mismatches, doubt })
+    }
+
+    /// How often both orders of a trial have run after it.
+    fn repetitions(&self, trial: &Observation) -> usize {
+        let [one, other] = trial.both_orders().map(|order| {
+            let ways = self.ways(order.iter().map(|at| &trial.steps[*at]));
+            let runs = ways.iter().flat_map(|way| &self.nodes[way[order.len()]].runs);
+            runs.filter(|run| run.scenario.read > trial.scenario.read).count()
+        });
+        one.min(other)
+    }
+
+    fn transitions(&self, trial: &Observation, is_compared: &dyn Fn(&Step) -> bool) -> Transitions {
+        let mut table = BTreeMap::new();
+        for order in trial.both_orders() {
+            let mut nodes = BTreeSet::from([ROOT]);
+            for at in order {
+                for node in std::mem::take(&mut nodes) {
+                    let step = &trial.steps[at];
+                    let mut next = self.after(node, step);
+                    if is_compared(step) && !matches!(step.reply, Reply::Unknown(..)) {
+                        next.retain(|child| self.reply_differences(*child, step).is_empty());
+                    }
+                    // Contention may cause any refusal or error, provided that it has no effect. But
+                    // a status that the serial order has too must have its effect, such as a count.
+                    let may_do_nothing = match step.reply {
+                        Reply::Accepted(..) => false,
+                        Reply::Refused(Some(_)) => next
+                            .iter()
+                            .all(|child| !self.reply_differences(*child, step).is_empty()),
+                        Reply::Refused(None) | Reply::Unknown(..) => true,
+                    };
+                    next.extend(may_do_nothing.then_some(node));
+                    nodes.extend(&next);
+                    table.insert((node, at as i64), next);
+                }
+            }
+            nodes.retain(|node| {
+                !self.nodes[*node].runs.is_empty()
+                    && self.state_differences(*node, trial).is_empty()
+                    && self.nodes[*node].ids.differences(trial, is_compared).is_empty()
+            });
+            table.extend(
+                nodes.into_iter().map(|node| ((node, trial.steps.len() as i64), vec![node])),
+            );
+        }
+        Transitions(table)
+    }
+}

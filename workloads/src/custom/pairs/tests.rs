@@ -1,0 +1,446 @@
+//! Pairs and the model `serial` on simulated services, compared with brute force on their true states.
+
+use danso_vocab::codec::json;
+use danso_vocab::driver::Performed;
+use danso_vocab::point::Point;
+use danso_vocab::scenario::HeldCall;
+use danso_vocab::{
+    Call, Event, Finding, History, Limits, Note, Outcome, Params, Process, Time, Value, Verdict,
+};
+use serde_json::json;
+
+use super::*;
+
+const OPS: [&str; 4] = ["add", "claim", "note", "tag"];
+
+/// The true state of an object, which `look` shows among much else.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+struct State {
+    total: i64,
+    owner: Option<i64>,
+    notes: Vec<i64>,
+    tags: [i64; 2],
+}
+
+impl State {
+    /// The state after a call, and its status.
+    fn after(&self, call: &Call) -> (State, i64) {
+        let (mut next, value) = (self.clone(), call.arg.int().unwrap());
+        match &*call.f {
+            "add" => next.total += value,
+            "claim" if self.owner.is_some() => return (next, 409),
+            "claim" => next.owner = Some(value),
+            "note" => next.notes.push(value),
+            _ => next.tags[value as usize] += 1,
+        }
+        next.notes.sort_unstable();
+        (next, 200)
+    }
+}
+
+/// What a service does with an operation whose object has changed since it read it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum Conflict {
+    #[default]
+    Retry,
+    Refuse,
+    /// It answers 500, with or without an effect.
+    Error,
+    Overwrite,
+    OverwriteOnce,
+    RefuseWithEffect,
+    /// It retries, but gives its note the id of the other one.
+    SameId,
+}
+
+#[derive(Clone, Debug, Default)]
+struct Design {
+    conflicts: BTreeMap<&'static str, Conflict>,
+    /// A bit for each kind of varying content.
+    noise: u64,
+    /// How long `look` shows the new object.
+    lag: Duration,
+    hides_calls: bool,
+    hides_total: bool,
+    fails_to_look: bool,
+    /// A status, and what it answers in its place.
+    replaced: Option<(i64, i64)>,
+}
+
+struct Object {
+    state: State,
+    seed: u64,
+    changed: Time,
+    has_equal_ids: bool,
+}
+
+struct Service {
+    design: Design,
+    rng: Rng,
+    now: Time,
+    objects: BTreeMap<Value, Object>,
+    events: Vec<(Time, Event)>,
+    /// The pairs with a trial that brute force cannot explain.
+    wrong: BTreeSet<Vec<String>>,
+}
+
+fn response(status: i64, body: &serde_json::Value) -> Value {
+    json::from_str(&json!({ "status": status, "body": body }).to_string()).unwrap()
+}
+
+impl Service {
+    fn record(&mut self, event: Event) -> Time {
+        self.now = self.now + Duration::from_micros(self.rng.between(100, 9_000));
+        self.events.push((self.now, event));
+        self.now
+    }
+
+    fn begin(&mut self, client: usize, call: &Call) -> Time {
+        self.record(Event::Invoke {
+            process: Process(client as u32),
+            node: None,
+            call: call.clone(),
+        })
+    }
+
+    fn end(&mut self, client: usize, invoked: Time, result: Value) -> Performed {
+        let outcome = Outcome::Ok(result);
+        self.record(Event::Complete { process: Process(client as u32), outcome: outcome.clone() });
+        Performed { invoked, outcome }
+    }
+
+    fn object(&mut self, call: &Call) -> &mut Object {
+        self.objects.get_mut(call.key.as_ref().unwrap()).unwrap()
+    }
+
+    fn commit(&mut self, call: &Call, (state, status): (State, i64)) -> Value {
+        let now = self.now;
+        let object = self.object(call);
+        (object.state, object.changed) = (state, now);
+        response(
+            self.design.replaced.filter(|it| it.0 == status).map_or(status, |it| it.1),
+            &json!({ "request": self.rng.below(1 << 30), "at": 1_800_000_000 + now.secs() as u64 }),
+        )
+    }
+
+    fn look(&mut self, key: &Value) -> Value {
+        let (object, has) = (&self.objects[key], |bit: u64| self.design.noise >> bit & 1 == 1);
+        let state = if self.now < object.changed + self.design.lag {
+            &State::default()
+        } else {
+            &object.state
+        };
+        let (mut own, second) = (Rng::new(object.seed), object.changed.secs() as u64);
+        let mut tags = vec![json!({ "name": "run", "value": has(0).then(|| own.below(1 << 30)) })];
+        tags.extend(
+            ["a", "b"]
+                .iter()
+                .zip(state.tags)
+                .map(|(name, it)| json!({ "name": name, "value": it })),
+        );
+        let note = |(at, text): (usize, &i64)| {
+            let id = Rng::new(object.seed + if object.has_equal_ids { 0 } else { at as u64 })
+                .below(1 << 30);
+            json!({ "id": id, "text": format!("note {text}"), "at": has(1).then_some(1_800_000_000 + second), "cached": has(2) && own.chance(1, 2) })
+        };
+        let mut notes: Vec<_> = state.notes.iter().enumerate().map(note).collect();
+        self.rng.shuffle(&mut notes);
+        self.rng.shuffle(&mut tags);
+        let body = json!({
+            "url": format!("/objects/{key}"),
+            "total": (!self.design.hides_total).then_some(state.total),
+            "owner": state.owner,
+            "tags": tags,
+            "notes": notes,
+            "updated": has(3).then(|| format!("2026-01-01T10:{:02}:{:02}Z", second / 60 % 60, second % 60)),
+            "pages": has(4).then_some(self.objects.len() / 70),
+            "request": has(5).then(|| self.rng.below(1 << 30)),
+            "variant": has(6) && own.chance(1, 10),
+            "sessions": has(7).then(|| json!({ own.bits().to_string(): "open" })),
+        });
+        response(if self.design.fails_to_look && state.notes.len() == 2 { 503 } else { 200 }, &body)
+    }
+}
+
+/// Whether some order of the calls that may have taken effect gives these statuses and this state.
+fn is_possible(from: &State, calls: &[(&Call, i64)], to: &State) -> bool {
+    from == to && calls.iter().all(|(_, status)| *status != 200)
+        || (0..calls.len()).any(|at| {
+            let (next, status) = from.after(calls[at].0);
+            [status, 500].contains(&calls[at].1)
+                && is_possible(&next, &[&calls[..at], &calls[at + 1..]].concat(), to)
+        })
+}
+
+impl Driver for Service {
+    fn invoke(&mut self, client: usize, call: &Call) -> (Performed, Vec<Write>) {
+        let invoked = self.begin(client, call);
+        let result = match &call.key {
+            None => {
+                let seed = self.rng.below(1 << 60);
+                let key = if self.design.noise >> 8 & 1 == 1 {
+                    Value::from(format!("o{seed:x}"))
+                } else {
+                    Value::Int(self.objects.len() as i64)
+                };
+                self.objects.insert(
+                    key.clone(),
+                    Object {
+                        state: State::default(),
+                        seed,
+                        changed: self.now,
+                        has_equal_ids: false,
+                    },
+                );
+                key
+            }
+            Some(key) if call.f == "look" => self.look(key),
+            Some(key) => self.commit(call, self.objects[key].state.after(call)),
+        };
+        let write = Write { point: Point::request("app", "db", "COMMIT"), nth: 1 };
+        (
+            self.end(client, invoked, result),
+            Vec::from_iter((!self.design.hides_calls).then_some(write)),
+        )
+    }
+
+    fn overlap(
+        &mut self,
+        first: usize,
+        [a, b]: [&Call; 2],
+        start: &SecondStart,
+    ) -> ([Performed; 2], Option<HeldCall>) {
+        let (invoked, before) = (self.begin(first, a), self.object(a).state.clone());
+        let other = self.invoke(1 - first, b).0;
+        let (current, status) = before.after(b);
+        let is_held = matches!(start, SecondStart::AtWrite { .. });
+        let conflict =
+            self.design.conflicts.get(&*a.f).copied().filter(|_| is_held || self.rng.chance(2, 3));
+        self.object(a).has_equal_ids = conflict == Some(Conflict::SameId);
+        let result = match conflict.unwrap_or_default() {
+            Conflict::Overwrite => before.after(a),
+            Conflict::OverwriteOnce if self.wrong.is_empty() => before.after(a),
+            Conflict::Refuse => (current, 400),
+            Conflict::RefuseWithEffect => (current.after(a).0, 400),
+            Conflict::Error => {
+                (if self.rng.chance(1, 2) { current.after(a).0 } else { current }, 500)
+            }
+            Conflict::Retry | Conflict::OverwriteOnce | Conflict::SameId => current.after(a),
+        };
+        if !is_possible(&before, &[(a, result.1), (b, status)], &result.0) {
+            self.wrong.insert(Vec::from_iter(BTreeSet::from([a, b].map(|it| it.f.to_string()))));
+        }
+        let result = self.commit(a, result);
+        ([self.end(first, invoked, result), other], is_held.then(HeldCall::default))
+    }
+
+    fn note(&mut self, note: Note) {
+        self.record(Event::Note(note));
+    }
+
+    fn progress(&mut self, _: String) {}
+
+    fn now(&self) -> Time {
+        self.now
+    }
+
+    fn wait_until(&mut self, time: Time) {
+        self.now = self.now.max(time);
+    }
+
+    fn is_stopped(&self) -> bool {
+        false
+    }
+}
+
+/// The finding about a service after `change` to its test, and the number of pairs that are truly wrong.
+fn judged(design: &Design, seed: u64, change: impl Fn(&mut serde_json::Value)) -> (Finding, usize) {
+    let mut table = json!({ "model": "serial", "ops": {
+        "create": { "creates": true },
+        "add": { "value": { "int": [1, 9] } },
+        "claim": { "value": { "unique": true } },
+        "note": { "value": { "unique": true } },
+        "tag": { "value": { "int": [0, 1] } },
+        "look": { "reads": true, "weight": 0 },
+    }});
+    change(&mut table);
+    let table = json::from_str(&table.to_string()).unwrap().map().unwrap().clone();
+    let mut service = Service {
+        design: design.clone(),
+        rng: Rng::new(seed),
+        now: Time::ZERO,
+        objects: BTreeMap::new(),
+        events: Vec::new(),
+        wrong: BTreeSet::new(),
+    };
+    let definition = Definition::parse(&table).unwrap();
+    perform_pairs(&Run::new(definition.clone()), &mut service, &Rng::new(seed), 2, seed);
+    let history = History::from_events(service.events).unwrap();
+    assert_eq!(
+        PairReport::from_history(&history).unwrap().len(),
+        definition.possible_pairs().len()
+    );
+    let checkers = crate::custom::model::checkers(&Params::stored(table));
+    (checkers[0].check(&history, &Limits::default()), service.wrong.len())
+}
+
+fn with(op: &'static str, conflict: Conflict) -> Design {
+    Design { conflicts: [(op, conflict)].into(), ..Design::default() }
+}
+
+fn only(op: &str) -> impl Fn(&mut serde_json::Value) {
+    move |table| table["pairs"] = json!({ "only": [[op, op]] })
+}
+
+#[test]
+fn verdicts_are_those_of_brute_force() {
+    let (first, cases) =
+        (danso_testing::random::seed(1), danso_testing::random::cases(120).clamp(10, 5_000));
+    let mut undecided = Vec::new();
+    for seed in first..first + cases {
+        let mut rng = Rng::new(seed).split("design");
+        let atomic = [Conflict::Retry, Conflict::Refuse, Conflict::Error];
+        let mut conflicts: BTreeMap<_, _> = OPS.map(|op| (op, *rng.pick(&atomic).unwrap())).into();
+        if seed % 2 == 0 {
+            conflicts.insert(
+                rng.pick(&OPS).unwrap(),
+                if rng.chance(3, 4) { Conflict::Overwrite } else { Conflict::RefuseWithEffect },
+            );
+        }
+        let lag = Duration::from_millis(rng.below(2) * rng.below(900));
+        let design = Design {
+            conflicts,
+            noise: rng.below(512),
+            lag,
+            hides_calls: rng.chance(1, 4),
+            ..Design::default()
+        };
+        let (finding, wrong) = judged(&design, seed, |_| {});
+        let case = format!("seed {seed}, {design:?}: {wrong} pairs are wrong: {}", finding.reason);
+        assert_eq!(wrong > 0, seed % 2 == 0, "{case}");
+        assert_eq!(finding.anomalies.len(), wrong, "{case}");
+        undecided.extend((finding.verdict == Verdict::Unknown).then_some(case));
+    }
+    assert!(undecided.len() as u64 <= cases / 50, "too many are unknown: {undecided:#?}");
+}
+
+#[test]
+fn a_lost_update_has_its_field_in_three_columns() {
+    let change = |table: &mut serde_json::Value| table["ops"]["add"]["value"] = json!(5);
+    let (finding, _) = judged(&with("add", Conflict::Overwrite), 1, change);
+    assert_eq!(finding.anomalies[0].name, "impossible-state");
+    assert_eq!(
+        finding.anomalies[0].explain[0],
+        "field: look.body.total | A then B: 10 | B then A: 10 | observed: 5"
+    );
+}
+
+#[test]
+fn a_mismatch_that_does_not_recur_is_unknown() {
+    let (finding, wrong) = judged(&with("add", Conflict::OverwriteOnce), 1, |_| {});
+    assert_eq!((finding.verdict, wrong), (Verdict::Unknown, 1));
+    assert!(
+        finding.reason.contains("look.body.total") && finding.reason.contains("only in 1 of"),
+        "{finding:?}"
+    );
+}
+
+#[test]
+fn a_test_can_allow_impossible_replies_but_no_impossible_state() {
+    let design = with("claim", Conflict::Overwrite);
+    assert_eq!(judged(&design, 1, only("claim")).0.anomalies[0].name, "impossible-reply");
+    let allow =
+        |table: &mut serde_json::Value| table["ops"]["claim"]["allow"] = json!("impossible-reply");
+    let (finding, wrong) = judged(&design, 1, allow);
+    assert_eq!(
+        Vec::from_iter(finding.anomalies.iter().map(|it| &it.name)),
+        vec!["impossible-state"; wrong - 1]
+    );
+    let (finding, _) = judged(&design, 1, |table| {
+        allow(table);
+        only("claim")(table)
+    });
+    assert!(
+        finding.verdict == Verdict::Valid && finding.reason.contains("that the test allows"),
+        "{finding:?}"
+    );
+}
+
+#[test]
+fn ids_that_differ_in_all_serial_runs_must_differ() {
+    let (finding, _) = judged(&with("note", Conflict::SameId), 1, |_| {});
+    assert_eq!(finding.anomalies.len(), 1);
+    assert!(finding.reason.ends_with("look.body.notes[].id (distinct) is 1, not 2"), "{finding:?}");
+}
+
+#[test]
+fn a_verdict_names_what_it_ignored_and_never_saw() {
+    let design = Design { hides_total: true, noise: 511, ..Design::default() };
+    let (finding, _) = judged(&design, 1, |_| {});
+    assert_eq!(finding.verdict, Verdict::Valid, "{finding:?}");
+    for text in [
+        "of 10 pairs ended as in some serial order",
+        "look never showed the effect of add;",
+        "updated",
+    ] {
+        assert!(finding.reason.contains(text), "{finding:?}");
+    }
+    assert!(finding.stats.contains_key("ignored look.body.notes[].id"));
+    assert_eq!(judged(&design, 1, only("add")).0.verdict, Verdict::Unknown);
+}
+
+#[test]
+fn a_read_that_fails_decides_nothing() {
+    let (finding, _) = judged(&Design { fails_to_look: true, ..Design::default() }, 1, |_| {});
+    assert_eq!(
+        (finding.verdict, &*finding.reason),
+        (
+            Verdict::Unknown,
+            "note twice: look failed after note and note at the same time (status 503)"
+        )
+    );
+}
+
+#[test]
+fn an_order_that_always_ends_with_500_is_learnt() {
+    for (conflict, status, verdict) in [
+        (Conflict::Retry, 500, Verdict::Valid),
+        (Conflict::Overwrite, 500, Verdict::Invalid),
+        (Conflict::Retry, 504, Verdict::Unknown),
+    ] {
+        let design = Design { replaced: Some((409, status)), ..with("claim", conflict) };
+        assert_eq!(judged(&design, 1, only("claim")).0.verdict, verdict, "{design:?}");
+    }
+}
+
+#[test]
+fn an_operation_that_never_succeeds_is_unknown() {
+    for status in [404, 500] {
+        let design = Design { replaced: Some((200, status)), ..Design::default() };
+        let (finding, _) = judged(&design, 1, only("add"));
+        assert_eq!(finding.verdict, Verdict::Unknown);
+        assert!(
+            finding.reason.contains(&format!("no add ({status}) ever succeeded")),
+            "{finding:?}"
+        );
+    }
+}
+
+#[test]
+fn slow_work_needs_settle() {
+    let design = Design { lag: Duration::from_secs(4), ..with("add", Conflict::Overwrite) };
+    assert_eq!(judged(&design, 1, |_| {}).0.verdict, Verdict::Unknown);
+    assert_eq!(
+        judged(&design, 1, |table| table["settle"] = json!("5s")).0.verdict,
+        Verdict::Invalid
+    );
+}
+
+#[test]
+fn an_argument_from_another_operation_gets_that_call_first() {
+    let (finding, _) = judged(&with("note", Conflict::Overwrite), 1, |table| {
+        table["ops"]["note"]["value"] = json!({ "from": "claim.body.request" });
+        only("note")(table);
+    });
+    assert_eq!(finding.anomalies[0].ops.len(), 4, "{finding:?}");
+}
