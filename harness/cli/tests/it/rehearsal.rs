@@ -13,7 +13,8 @@ fn run(edits: &[(&str, &str)], args: &str) -> (Ran, TempDir) {
         assert!(page.contains(right), "{right}");
         page = page.replacen(right, wrong, 1);
     }
-    for (_, script) in &blocks(&page)[..3] {
+    // The first block is the example of races.
+    for (_, script) in &blocks(&page)[1..4] {
         shell(dir.path(), script).exits(0);
     }
     (briefly(dir.path(), &format!("$DANSO run bank.toml --seed 1 {args}")), dir)
