@@ -15,7 +15,10 @@ use danso_vocab::stored::Explanation;
 
 pub use page::html;
 pub use points::{CrashPoint, CrashPoints, PointTrials};
-pub use stored::write;
+pub use stored::{FoundResult, HuntResult, read, write};
+
+/// The folder in which a hunt, or a merged report, keeps copies of the new tests.
+pub const NEW_TESTS: &str = "tests";
 
 /// A hunt with its results so far.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -62,6 +65,40 @@ pub struct Hunt {
     pub undecided: Vec<Undecided>,
     /// The anomalies.
     pub found: Vec<Found>,
+    /// The bugs that it tolerates.
+    pub known_bugs: Vec<KnownBug>,
+    /// Which part of the hunt it is, if not the whole.
+    pub shard: Option<crate::shard::Shard>,
+}
+
+/// A bug that a team tolerates, and whether it is still there.
+#[derive(Clone, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub struct KnownBug {
+    /// Its regression test.
+    pub test: String,
+    /// The `expect.finding` of that test.
+    pub anomalies: Vec<String>,
+    /// Its cause, in words.
+    pub cause: String,
+    /// The number of runs that showed it, including those of its test.
+    pub times: u32,
+    /// What its test showed instead.
+    pub reason: String,
+}
+
+impl KnownBug {
+    /// `known` or `no longer reproduced`.
+    pub fn status(&self) -> &'static str {
+        if self.times > 0 { "known" } else { "no longer reproduced" }
+    }
+
+    /// What it is, or else what became of its test.
+    pub fn described(&self) -> String {
+        match self.times {
+            0 => format!("{}: {}", self.status(), self.reason),
+            _ => format!("{}, {}", self.anomalies.join(", "), self.cause),
+        }
+    }
 }
 
 /// What became of a pair of operations.
@@ -157,7 +194,9 @@ pub struct Found {
     pub settings: Option<String>,
     /// The fault at a point that caused it, in words, if there is evidence for one.
     pub trigger: Option<String>,
-    /// Otherwise the one that is closest in time.
+    /// The point of that fault, or the pair of operations. With its anomalies, it identifies the finding.
+    pub cause: Option<String>,
+    /// Without a trigger, the fault that is closest in time.
     pub suspect: Option<String>,
     /// The conditions without which no run has shown it.
     pub needs: Vec<Condition>,

@@ -46,6 +46,7 @@ mod plot;
 mod responses;
 mod saga;
 mod section;
+pub mod shard;
 mod staleness;
 pub mod suite;
 mod summary;

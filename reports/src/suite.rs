@@ -29,6 +29,8 @@ pub struct Suite {
     pub state: State,
     /// Whether an unknown counts as a success.
     pub unknown_passes: bool,
+    /// Which part of the suite it is, if not the whole.
+    pub shard: Option<crate::shard::Shard>,
     /// Its tests, in the order of the file.
     pub tests: Vec<Test>,
 }

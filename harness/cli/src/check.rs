@@ -1,7 +1,7 @@
 //! From a history to its [`Results`]: reading, checking, and the verdict of a whole run.
 
 pub(crate) mod budget;
-mod calls;
+pub(crate) mod calls;
 pub(crate) mod certificate;
 pub(crate) mod checkers;
 mod clockless;

@@ -82,9 +82,11 @@ fn stop_workflow_commands(command: &Command) -> anyhow::Result<()> {
         // The output of a node is its log.
         Command::Node { .. } => Ok(()),
         _ if command.reserves_stdout() => github::stop_commands(Stream::Stderr),
-        Command::Run(_) | Command::Suite(_) | Command::Hunt(_) | Command::Maelstrom { .. } => {
-            github::stop_commands(Stream::Stdout)
-        }
+        Command::Run(_)
+        | Command::Suite(_)
+        | Command::Hunt(_)
+        | Command::Report(_)
+        | Command::Maelstrom { .. } => github::stop_commands(Stream::Stdout),
         _ => github::stop_commands(Stream::Stderr),
     }
 }

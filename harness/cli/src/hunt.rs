@@ -3,6 +3,7 @@
 //! and changed, as a coverage-guided fuzzer does with its inputs. Other runs try every action
 //! at every point that the nodes reach.
 
+mod attribution;
 mod chain;
 mod chain_kind;
 mod combinations;
@@ -15,10 +16,12 @@ mod experiment;
 mod faults;
 mod finding;
 mod findings;
+mod focus;
 mod jobs;
 mod leader_outage;
 mod mode;
 mod outcome;
+mod recorded;
 mod regression;
 mod runner;
 mod scheduler;
@@ -41,10 +44,12 @@ use std::time::Duration;
 
 use danso_engine::record::progress::Interrupt;
 use danso_engine::record::run_dir::RunDir;
-use danso_reports::hunt::{Found, Hunt};
+use danso_reports::hunt::{Found, Hunt, KnownBug};
+use danso_reports::shard::Shard;
 
 use self::corpus::Corpus;
 use self::faults::FaultRole;
+use self::recorded::RecordedBug;
 use self::search::PlanSearch;
 use self::store::CorpusStore;
 use self::system::HuntedSystem;
@@ -54,7 +59,7 @@ use crate::common::files::folder_name;
 use crate::common::shell;
 use crate::plan::options::TestOptions;
 use crate::plan::planner;
-use crate::plan::spec::is_test_file;
+use crate::plan::spec::{definition, is_test_file};
 
 /// How to hunt.
 pub(crate) struct HuntOptions {
@@ -65,6 +70,9 @@ pub(crate) struct HuntOptions {
     pub(crate) jobs: Option<usize>,
     /// Where schedules are kept between hunts.
     pub(crate) corpus: Option<PathBuf>,
+    /// The regression tests of the bugs to tolerate, or folders of them.
+    pub(crate) known: Vec<PathBuf>,
+    pub(crate) shard: Option<Shard>,
     /// Whether schedules that showed new coverage are changed, or all are drawn anew.
     pub(crate) guided: bool,
     /// Whether to end at the first anomaly.
@@ -97,6 +105,7 @@ pub(crate) struct PreparedHunt {
     search: PlanSearch,
     store: Option<CorpusStore>,
     hunt: Hunt,
+    known: Vec<RecordedBug>,
 }
 
 impl PreparedHunt {
@@ -105,18 +114,21 @@ impl PreparedHunt {
     /// # Errors
     /// If the options are invalid, or this machine cannot run the test.
     pub(crate) fn new(options: HuntOptions) -> anyhow::Result<PreparedHunt> {
-        let system = HuntedSystem::new(&options.test)?;
+        let mut system = HuntedSystem::new(&options.test)?;
+        let (known, left_out) = RecordedBug::known(&options.known, &system, &options.out)?;
+        system.left_out.extend(left_out);
         let until = system.resolve_anomalies(&options.until)?;
         let options = HuntOptions { until, ..options };
         let seed = planner::seed_or_random(options.test.seed)?;
         let name = folder_name(&system.name, "hunt");
-        let (store, corpus) = match &options.corpus {
-            Some(folder) => {
-                CorpusStore::open(folder, &name).map(|(store, corpus)| (Some(store), corpus))?
-            }
+        let (store, mut corpus) = match &options.corpus {
+            Some(folder) => CorpusStore::open(folder, &name, options.shard.is_some())
+                .map(|(store, corpus)| (Some(store), corpus))?,
             None => (None, Corpus::default()),
         };
-        let stamp = now().compact();
+        corpus.crash_points.focus.shard = options.shard;
+        let stamp = now().compact()
+            + &options.shard.map(|it| format!("-s{}", it.index)).unwrap_or_default();
         let run_dir =
             RunDir::create(&options.out, &name, &format!("{stamp}-{seed}")).map_err(|e| {
                 let out = options.out.display();
@@ -124,7 +136,18 @@ impl PreparedHunt {
             })?;
         let excluded = (0..system.modes()).flat_map(|mode| system.spec(mode).exclusions());
         let excluded = conditions::described(&excluded.copied().collect());
+        let reported = |bug: &RecordedBug| KnownBug {
+            test: bug.file.to_string_lossy().into_owned(),
+            anomalies: bug.symptoms.iter().cloned().collect(),
+            cause: bug.cause.to_string(),
+            times: 0,
+            reason: "its test has not run".to_owned(),
+        };
         let hunt = Hunt {
+            known_bugs: known.iter().map(reported).collect(),
+            shard: options
+                .shard
+                .map(|shard| shard.of(&[definition(&options.test), options.guided.to_string()])),
             excluded: excluded.into_iter().map(|condition| condition.exclude).collect(),
             name: system.name.clone(),
             seed,
@@ -136,8 +159,9 @@ impl PreparedHunt {
             reason: "the hunt has not ended".to_owned(),
             ..Hunt::default()
         };
-        let search = PlanSearch::new(system, corpus, options.guided, seed);
-        Ok(PreparedHunt { options, run_dir, search, store, hunt })
+        let mut search = PlanSearch::new(system, corpus, options.guided, seed);
+        search.has_known_bugs = !known.is_empty();
+        Ok(PreparedHunt { options, run_dir, search, store, hunt, known })
     }
 
     /// Runs the hunt. Returns its results and its folder.
@@ -149,10 +173,8 @@ impl PreparedHunt {
         interrupt: &Interrupt,
         observer: &mut dyn HuntObserver,
     ) -> anyhow::Result<(Hunt, PathBuf)> {
-        let PreparedHunt { options, run_dir, search, store, hunt } = self;
-        let hunt =
-            runner::run(&options, &run_dir, search, store.as_ref(), hunt, interrupt, observer)?;
-        Ok((hunt, run_dir.root().to_owned()))
+        let folder = self.run_dir.root().to_owned();
+        Ok((runner::run(self, interrupt, observer)?, folder))
     }
 }
 

@@ -4,6 +4,7 @@ pub(crate) mod closing;
 #[cfg(test)]
 mod duration_tests;
 pub(crate) mod embedded;
+pub(crate) mod folder;
 pub(crate) mod inspection;
 pub(crate) mod lookup;
 pub(crate) mod model_program;
@@ -47,4 +48,9 @@ pub(crate) fn headline(plan: &Plan) -> String {
         plan.load.time,
         count(plan.schedule.injections.len(), "fault"),
     )
+}
+
+/// The point that an injection waits for, as its test names it.
+pub(crate) fn point_of(injection: &danso_vocab::Injection) -> Option<String> {
+    Some(danso_engine::nemesis::Trigger::from_fault(&injection.fault).point?.point)
 }

@@ -2,6 +2,7 @@
 
 mod deadline;
 pub(crate) mod history;
+pub(crate) mod regression;
 pub(crate) mod rerun;
 pub(crate) mod saga;
 pub(crate) mod schedule;

@@ -2,13 +2,14 @@
 
 mod cases;
 mod file;
-mod folder;
 mod hunts;
 mod matrix;
+pub(crate) mod merge;
 mod outcome;
 mod policy;
 mod queue;
 mod runner;
+mod selection;
 mod store;
 
 use std::collections::BTreeMap;
@@ -16,15 +17,16 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use danso_engine::record::progress::Interrupt;
+use danso_reports::shard::Shard;
 use danso_reports::suite::{Outcome, State, Suite, Test};
 
 use self::cases::TestCase;
 use self::file::SuiteFile;
-use self::folder::{FolderContents, SkippedPath};
+use self::selection::Selection;
 use self::store::SuiteStore;
 use crate::common::clock::now;
-use crate::common::error::usage;
 use crate::common::shell;
+use crate::plan::folder::{FolderContents, SkippedPath};
 use crate::plan::planner;
 
 /// How to run a suite.
@@ -39,6 +41,13 @@ pub(crate) struct SuiteOptions {
     pub(crate) budget: Option<Duration>,
     pub(crate) seed: Option<u64>,
     pub(crate) filter: Option<String>,
+    pub(crate) shard: Option<Shard>,
+    /// The time in which to hunt in the tests, in place of running them.
+    pub(crate) hunt: Option<Duration>,
+    /// The corpus of the hunts that name none.
+    pub(crate) corpus: Option<PathBuf>,
+    /// Whether the tests are only listed.
+    pub(crate) is_listing: bool,
     pub(crate) out: PathBuf,
     pub(crate) junit: Option<PathBuf>,
     /// Whether to keep the run folders of tests that passed.
@@ -74,10 +83,11 @@ pub(crate) struct PlannedSuite {
     /// What the folder contains besides tests.
     pub(crate) skipped: Vec<SkippedPath>,
     cases: Vec<TestCase>,
+    shard: Option<Shard>,
 }
 
 impl PlannedSuite {
-    /// Reads the suite file or searches the folder, and plans all tests.
+    /// Reads the suite file or searches the folder, and plans the tests that are to run.
     ///
     /// # Errors
     /// If the file is invalid, or a test that it names cannot be run.
@@ -91,17 +101,10 @@ impl PlannedSuite {
         let seed = planner::seed_or_random(options.seed.or(read.file.seed))?;
         let stem = options.file.file_stem().unwrap_or_default().to_string_lossy().into_owned();
         let name = read.file.name.clone().unwrap_or(stem);
-        let mut cases = matrix::cases(&read, seed)?;
-        if let Some(text) = &options.filter {
-            let all = cases.len();
-            cases.retain(|case| case.name.contains(text.as_str()));
-            if cases.is_empty() {
-                return Err(usage(format!(
-                    "--filter {text}: none of {all} tests has this in its name; --list shows them"
-                )));
-            }
-        }
-        Ok(PlannedSuite { name, seed, skipped, cases })
+        let mut selection = Selection::new(options, options.seed.or(read.file.seed));
+        let mut cases = matrix::cases(&read, seed, &mut selection)?;
+        let shard = selection.finish(&mut cases)?;
+        Ok(PlannedSuite { name, seed, skipped, cases, shard })
     }
 
     /// The records of the tests before their first runs.
@@ -120,7 +123,8 @@ impl PlannedSuite {
         observer: &mut dyn SuiteObserver,
     ) -> anyhow::Result<(Suite, PathBuf)> {
         let previous = store::previous(&options.out, &self.name);
-        let store = SuiteStore::create(&options.out, &self.name, options.junit.clone())?;
+        let store =
+            SuiteStore::create(&options.out, &self.name, self.shard, options.junit.clone())?;
         let suite = runner::run(options, self, previous.as_ref(), &store, interrupt, observer)?;
         Ok((suite, store.root().to_owned()))
     }
@@ -137,6 +141,7 @@ fn record(options: &SuiteOptions, planned: &PlannedSuite) -> Suite {
         took: Duration::ZERO,
         state: State::Running,
         unknown_passes: options.unknown_passes,
+        shard: planned.shard,
         tests: planned.tests(),
     }
 }

@@ -177,6 +177,7 @@ impl Test {
         let prepared = network::prepare(choice).map_err(usage)?;
         let mut ended = Launch {
             places: spec.places_of_operations(&plan),
+            test_file: None,
             plan: &plan,
             parts: &parts,
             exe: &exe,

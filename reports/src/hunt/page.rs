@@ -24,8 +24,16 @@ pub fn html(hunt: &Hunt) -> String {
         main #main {
             @if !hunt.found.is_empty() {
                 section #anomalies aria-labelledby="anomalies-title" {
-                    h2 #anomalies-title { "Anomalies" }
+                    h2 #anomalies-title { @if hunt.known_bugs.is_empty() { "Anomalies" } @else { "New anomalies" } }
                     @for found in &hunt.found { (anomaly(found)) }
+                }
+            }
+            @if !hunt.known_bugs.is_empty() {
+                section #known aria-labelledby="known-title" {
+                    h2 #known-title { "Known bugs" }
+                    @for bug in &hunt.known_bugs {
+                        p { code { (inert::clip(&bug.test, 200)) } ": " (with_code(&inert::clip(bug.described(), 600))) }
+                    }
                 }
             }
             @if !hunt.undecided.is_empty() {
@@ -94,6 +102,9 @@ fn state(hunt: &Hunt) -> (&'static str, String) {
             ("invalid", format!("{count} {what} found"))
         }
         (_, false) => ("interrupted", "not finished".to_owned()),
+        (Verdict::Valid, true) if !hunt.known_bugs.is_empty() => {
+            ("valid", "no new anomaly found".to_owned())
+        }
         (Verdict::Valid, true) => ("valid", "no anomaly found".to_owned()),
         (Verdict::Unknown, true) => ("unknown", "unknown".to_owned()),
     }
@@ -114,7 +125,7 @@ fn head(hunt: &Hunt) -> Markup {
         header .banner.(class).explained[!hunt.found.is_empty()] {
             div .verdict {
                 div {
-                    p .title { "Hunt on " (inert::clip(&hunt.name, 200)) }
+                    p .title { "Hunt on " (inert::clip(&hunt.name, 200)) @if let Some(shard) = hunt.shard { ", shard " (shard) } }
                     h1 { (words) }
                     p .reason { (with_code(&inert::clip(&hunt.reason, 600))) }
                 }

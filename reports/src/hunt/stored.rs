@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use danso_vocab::codec::FORMAT;
-use serde::Serialize;
+use danso_vocab::stored::Explanation;
+use serde::{Deserialize, Serialize};
 
 use super::{Condition, CrashPoints, Found, Hunt, Undecided, UnsyncedWrites};
 
@@ -31,6 +32,9 @@ struct StoredHunt<'a> {
     strategies_ms: BTreeMap<&'a str, u128>,
     undecided: &'a [Undecided],
     found: Vec<StoredFound<'a>>,
+    known: &'a [super::KnownBug],
+    #[serde(skip_serializing_if = "Option::is_none")]
+    shard: Option<crate::shard::Shard>,
 }
 
 #[derive(Serialize)]
@@ -60,12 +64,13 @@ struct StoredFound<'a> {
     reason: &'a str,
     settings: Option<&'a str>,
     trigger: Option<&'a str>,
+    cause: Option<&'a str>,
     suspect: Option<&'a str>,
     needs: &'a [Condition],
     writes: Option<&'a UnsyncedWrites>,
     diagram: Vec<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    explanation: Option<danso_vocab::stored::Explanation>,
+    explanation: Option<Explanation>,
     related: Vec<StoredFound<'a>>,
     after_ms: u128,
     lifetime: u32,
@@ -83,6 +88,7 @@ fn stored_found(found: &Found) -> StoredFound<'_> {
         reason: &found.reason,
         settings: found.settings.as_deref(),
         trigger: found.trigger.as_deref(),
+        cause: found.cause.as_deref(),
         suspect: found.suspect.as_deref(),
         needs: &found.needs,
         writes: found.writes.as_ref(),
@@ -147,9 +153,58 @@ pub fn write(hunt: &Hunt) -> Vec<u8> {
             .map(|(name, time)| (&**name, time.as_millis()))
             .collect(),
         undecided: &hunt.undecided,
+        known: &hunt.known_bugs,
+        shard: hunt.shard,
         found: hunt.found.iter().map(stored_found).collect(),
     };
     let mut bytes = serde_json::to_vec_pretty(&stored).unwrap_or_default();
     bytes.push(b'\n');
     bytes
+}
+
+/// What suites and merged reports need of hunt.json. The fields are those of [`Hunt`].
+#[derive(Deserialize)]
+#[allow(missing_docs)]
+pub struct HuntResult {
+    format: u32,
+    pub name: String,
+    pub seed: u64,
+    pub reproduce: String,
+    pub started: String,
+    pub took_ms: u64,
+    pub over: bool,
+    pub verdict: String,
+    pub reason: String,
+    pub found: Vec<FoundResult>,
+    #[serde(default)]
+    pub known: Vec<super::KnownBug>,
+    pub shard: Option<crate::shard::Shard>,
+}
+
+/// The same for a [`Found`].
+#[derive(Deserialize)]
+#[allow(missing_docs)]
+pub struct FoundResult {
+    pub anomalies: Vec<String>,
+    pub reason: String,
+    pub cause: Option<String>,
+    pub explanation: Option<Box<Explanation>>,
+    pub folder: Option<String>,
+    pub test: Option<String>,
+    pub recurs: String,
+    pub reproduce: String,
+    #[serde(default)]
+    pub related: Vec<FoundResult>,
+}
+
+/// Reads hunt.json.
+///
+/// # Errors
+/// If it is not in this format: one line.
+pub fn read(bytes: &[u8]) -> Result<HuntResult, String> {
+    let hunt: HuntResult = serde_json::from_slice(bytes).map_err(|error| error.to_string())?;
+    match hunt.format {
+        FORMAT => Ok(hunt),
+        other => Err(format!("format {other} is not supported: use the danso that wrote it")),
+    }
 }

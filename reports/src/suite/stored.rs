@@ -21,6 +21,8 @@ struct StoredSuite {
     state: String,
     cut_short: Option<String>,
     unknown_passes: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    shard: Option<crate::shard::Shard>,
     tests: Vec<StoredTest>,
 }
 
@@ -74,6 +76,7 @@ pub fn write(suite: &Suite) -> Vec<u8> {
         state: state.to_owned(),
         cut_short,
         unknown_passes: suite.unknown_passes,
+        shard: suite.shard,
         tests: suite.tests.iter().map(store).collect(),
     };
     let mut bytes = serde_json::to_vec_pretty(&stored).unwrap_or_default();
@@ -134,6 +137,7 @@ pub fn read(bytes: &[u8]) -> Result<Suite, String> {
         took: Duration::from_millis(stored.took_ms),
         state,
         unknown_passes: stored.unknown_passes,
+        shard: stored.shard,
         tests: stored.tests.into_iter().map(load).collect::<Result<_, _>>()?,
     })
 }

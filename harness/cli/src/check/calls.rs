@@ -2,7 +2,9 @@
 
 use std::io::ErrorKind;
 
+use danso_engine::record::run_dir::RunDir;
 use danso_reports::calls;
+use danso_vocab::point::LoggedCall;
 use danso_vocab::{Results, codec};
 
 use super::load::Loaded;
@@ -16,11 +18,7 @@ const MAX_DIAGRAMS: usize = 20;
 pub(super) fn explain(loaded: &Loaded, results: &mut Results) {
     let count = results.findings.iter().map(|finding| finding.anomalies.len()).sum::<usize>();
     let Some(run_dir) = loaded.run_dir.as_ref().filter(|_| count > 0) else { return };
-    let log = match std::fs::read(run_dir.calls()) {
-        Err(error) if error.kind() == ErrorKind::NotFound => return,
-        Err(error) => Err(error.to_string()),
-        Ok(bytes) => codec::calls::read(&bytes).map_err(|error| error.to_string()),
-    };
+    let Some(log) = read(run_dir).transpose() else { return };
     let record = record::record(loaded, results, &[]);
     let anomalies = results.findings.iter().flat_map(|finding| &finding.anomalies);
     let explanations: Vec<Vec<String>> = anomalies
@@ -36,4 +34,15 @@ pub(super) fn explain(loaded: &Loaded, results: &mut Results) {
         .collect();
     let anomalies = results.findings.iter_mut().flat_map(|finding| &mut finding.anomalies);
     anomalies.zip(explanations).for_each(|(anomaly, lines)| anomaly.explain.extend(lines));
+}
+
+/// The calls of a run, if it has recorded them.
+///
+/// # Errors
+/// If their log cannot be read.
+pub(crate) fn read(run_dir: &RunDir) -> anyhow::Result<Option<Vec<LoggedCall>>> {
+    match std::fs::read(run_dir.calls()) {
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+        bytes => Ok(Some(codec::calls::read(&bytes?)?)),
+    }
 }

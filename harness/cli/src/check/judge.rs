@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use danso_vocab::event::note;
 use danso_vocab::stored::RunPlan;
-use danso_vocab::{Finding, History, Name, Plan, Results, Verdict};
+use danso_vocab::{Anomaly, Finding, History, Name, Plan, Results, Verdict};
 
 use self::case::Case;
 pub(crate) use self::rules::{Cause, Doubt};
@@ -145,6 +145,36 @@ pub(crate) fn subjects(history: &History, plan: &Plan) -> Subjects {
     let crashes = crashes::judge(history, Some(plan), &faults::reports(history, plan));
     let all = system::findings(history, &RunPlan::new(plan)).into_iter().chain(crashes);
     all.map(|judged| (judged.finding.checker, judged.subjects)).collect()
+}
+
+/// Each anomaly with its symptom: its name, and that of its check, pattern or assertion.
+pub(crate) fn symptoms<'r>(
+    history: &History,
+    plan: &Plan,
+    results: &'r Results,
+) -> Vec<(String, &'r Anomaly)> {
+    let judged = system::findings(history, &RunPlan::new(plan));
+    let of_finding = |finding: &'r Finding| {
+        let own = judged.iter().find(|it| it.finding.checker == finding.checker);
+        finding.anomalies.iter().enumerate().map(move |(i, anomaly)| {
+            match own.and_then(|it| it.subjects.get(i)?.as_ref()) {
+                Some(subject) => (format!("{}: {subject}", anomaly.name), anomaly),
+                None => (anomaly.name.to_string(), anomaly),
+            }
+        })
+    };
+    results.findings.iter().flat_map(of_finding).collect()
+}
+
+/// The verdict of a run whose anomalies are all tolerated. If they may have kept it from testing
+/// anything else, it counts neither way.
+pub(crate) fn without_anomalies(history: &History, plan: &Plan, results: &Results) -> FinalVerdict {
+    let has_gaps = results.findings.iter().any(|it| it.verdict == Verdict::Unknown)
+        || system::findings(history, &RunPlan::new(plan)).iter().any(|it| it.has_gaps);
+    match has_gaps {
+        true => FinalVerdict::Unknown(Doubt { cause: Cause::Missed, rule: "known bugs" }),
+        false => FinalVerdict::Valid(Tested(())),
+    }
 }
 
 /// What to do about an unknown verdict, in one line; `None` for other verdicts.

@@ -51,6 +51,7 @@ pub(crate) fn bench(args: &BenchArgs) -> anyhow::Result<Exit> {
         let network = prepared.open(&NetworkSpec::new(nodes, parts.target.ports.clone()))?;
         let launch = Launch {
             places: Vec::new(),
+            test_file: None,
             plan: &plan,
             parts: &parts,
             exe: &exe,

@@ -131,7 +131,8 @@ pub(crate) enum Command {
     /// Verify that a certificate proves its verdict about a history.
     #[command(after_help = VERIFY_EXAMPLES)]
     Verify(VerifyArgs),
-    /// Rewrite the report of a run folder.
+    /// Rewrite the report of a run, or merge the shards of suites and hunts.
+    #[command(after_help = super::report::EXAMPLES)]
     Report(ReportArgs),
     /// Compare two runs: plans, verdicts, latencies, and what clients could do during faults.
     #[command(after_help = compare::EXAMPLES)]

@@ -20,6 +20,7 @@ Examples:
   danso hunt raft-kv                        ten minutes, all modes of the target
   danso hunt raft-kv --bug stale-read --budget 1m --until-found
   danso hunt my-system.toml --budget 1h --corpus hunts/corpus
+  danso hunt my-system.toml --known . --shard 1/4
   danso hunt etcd --until node-crashed      until a node does not start after a crash
 
 Each run takes some seconds, with faults and a load of its own. Ctrl-C ends the hunt.
@@ -37,6 +38,13 @@ pub(crate) struct HuntArgs {
     /// Keep schedules that showed new coverage in this folder, and continue with those in it.
     #[arg(long, value_name = "DIR")]
     corpus: Option<PathBuf>,
+    /// Tolerate the bug of this regression test, or of each test in this folder that expects `invalid`.
+    /// Can be repeated. These tests run before the budget begins.
+    #[arg(long, value_name = "FILE.toml|FOLDER")]
+    known: Vec<PathBuf>,
+    /// Begin with part I of N of the experiments. `danso report` merges the results.
+    #[arg(long, value_name = "I/N")]
+    shard: Option<danso_reports::shard::Shard>,
     /// How schedules are chosen.
     #[arg(long, value_enum, default_value = "coverage")]
     guide: Guide,
@@ -83,6 +91,8 @@ pub(crate) fn hunt(args: HuntArgs) -> anyhow::Result<Exit> {
         shrink: time("--shrink", &args.shrink)?.min(budget / 2),
         jobs: args.jobs.map(usize::from),
         corpus: args.corpus,
+        known: args.known,
+        shard: args.shard,
         guided: args.guide == Guide::Coverage,
         until_found: args.until_found,
         until: args.until,

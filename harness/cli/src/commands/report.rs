@@ -1,6 +1,6 @@
-//! `danso report`: the report of a run folder, written again.
+//! `danso report`: the report of a run folder, written again, or one report of many shards.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use clap::Args;
@@ -10,23 +10,57 @@ use crate::check::budget::Budget;
 use crate::check::program::Trust;
 use crate::check::record::html;
 use crate::check::{load, recheck_run};
+use crate::commands::command_line;
 use crate::commands::exit::Exit;
 use crate::common::files::write_whole;
-use crate::terminal::{Terminal, say};
+use crate::common::shell;
+use crate::suite::merge::Shards;
+use crate::terminal::{self, Terminal, say};
+
+/// Examples of `--help`.
+pub(crate) const EXAMPLES: &str = "\
+Examples:
+  danso report danso-runs/latest            write its report.html again
+  danso report shard-1 shard-2 --junit junit.xml
+
+Exit codes: 0 for a run folder. For suites and hunts as `danso suite`; 2 also if a shard is missing,
+unfinished or does not match the others.";
 
 #[derive(Args)]
 pub(crate) struct ReportArgs {
-    /// The run folder.
-    #[arg(value_name = "RUN", default_value = "danso-runs/latest")]
-    run: PathBuf,
+    /// One run folder; or the folders of suites and hunts, or folders that contain them.
+    #[arg(value_name = "FOLDER", default_value = "danso-runs/latest")]
+    folders: Vec<PathBuf>,
+    /// Folder for the merged report and the new tests.
+    #[arg(long, value_name = "DIR", default_value = "danso-report")]
+    out: PathBuf,
+    /// Also write the merged junit.xml to this file.
+    #[arg(long, value_name = "FILE")]
+    junit: Option<PathBuf>,
     /// If the run has no results yet, start its model, if that is a program. It can do whatever you can.
     #[arg(long)]
     trust: bool,
 }
 
-/// Writes `report.html` again; checks first if there are no results yet.
+/// Writes the report of a run, or merges suites and hunts.
 pub(crate) fn report(args: &ReportArgs) -> anyhow::Result<Exit> {
-    let loaded = load::load_run(&args.run)?;
+    let shards = Shards::find(&args.folders)?;
+    if let [run] = &args.folders[..]
+        && shards.is_empty()
+    {
+        return of_run(run, args);
+    }
+    let merged = shards.merge(&args.out, args.junit.as_deref(), shell::danso(&command_line()))?;
+    for test in merged.suite.tests.iter().filter(|it| !merged.suite.is_bad(it.outcome)) {
+        terminal::print(&terminal::suite::line(test));
+    }
+    merged.new_tests.iter().for_each(|file| say!("new test    {}", file.display()));
+    super::suite::conclude(&merged.suite, &args.out, false)
+}
+
+/// Writes `report.html` again; checks first if there are no results yet.
+fn of_run(run: &Path, args: &ReportArgs) -> anyhow::Result<Exit> {
+    let loaded = load::load_run(run)?;
     for notice in &loaded.notices {
         say!("note: {notice}");
     }

@@ -90,6 +90,8 @@ pub(crate) fn run(args: &RunArgs) -> anyhow::Result<Exit> {
     }
     let live_check = args.check_live.then(|| LiveCheck::from_parts(&parts, &budget)).transpose()?;
     let interrupt = signals::listen()?;
+    let test_file =
+        is_test_file(&args.test.test).then(|| std::path::absolute(&args.test.test)).transpose()?;
     let mut ended = Launch {
         plan: &plan,
         parts: &parts,
@@ -100,6 +102,7 @@ pub(crate) fn run(args: &RunArgs) -> anyhow::Result<Exit> {
         traffic: args.traffic,
         live_check,
         places,
+        test_file: test_file.map(|file| file.to_string_lossy().into_owned()),
         interrupt,
         reproduce: reproduce(&plan),
         observer: &Terminal,

@@ -25,7 +25,7 @@ use crate::common::error::usage;
 use crate::common::files::write_whole;
 use crate::common::{shell, text};
 use crate::plan::parts::stored_workload;
-use crate::plan::spec::duration;
+use crate::plan::spec::{Spec, duration};
 use crate::shrink::history::{ShrunkHistory, small};
 use crate::shrink::rerun::{self, RerunOptions};
 use crate::terminal::{Terminal, is_verbose, say, summary};
@@ -109,6 +109,9 @@ struct RerunArgs {
     /// With --schedule: folder for run folders. Those without the anomaly are deleted.
     #[arg(long, value_name = "DIR", default_value = "danso-runs", requires = "schedule")]
     runs: PathBuf,
+    /// With --schedule: the test file that the written one extends. Default: that of the run.
+    #[arg(long, value_name = "FILE.toml", requires = "schedule")]
+    extends: Option<PathBuf>,
     /// Where a hunt reads the result.
     #[arg(long, hide = true, requires = "schedule")]
     summary: Option<PathBuf>,
@@ -117,6 +120,7 @@ struct RerunArgs {
 /// Shrinks the plan of a run.
 fn shrink_plan(run: &Path, args: &RerunArgs) -> anyhow::Result<Exit> {
     let time_limit = args.time_limit.as_deref().map(|limit| duration("--time-limit", limit));
+    args.extends.as_deref().map(Spec::from_file).transpose()?;
     let options = RerunOptions {
         tries: args.tries,
         confirm: args.confirm,
@@ -124,6 +128,7 @@ fn shrink_plan(run: &Path, args: &RerunArgs) -> anyhow::Result<Exit> {
         time_limit: time_limit.transpose().map_err(usage)?,
         anomalies: args.anomaly.clone(),
         test: args.test.clone(),
+        base: args.extends.clone(),
         runs: args.runs.clone(),
         summary: args.summary.clone(),
     };

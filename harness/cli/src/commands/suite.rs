@@ -1,6 +1,6 @@
 //! `danso suite`: runs many tests, each in its own process.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::{Args, ValueEnum};
@@ -20,6 +20,7 @@ Examples:
   danso suite ci/suites/smoke.toml --list           what would be run
   danso suite ci/suites/smoke.toml --jobs 2 --junit junit.xml
   danso suite ci/suites/smoke.toml --filter raft-kv --retries 3
+  danso suite tests --hunt 30m --corpus danso-corpus --shard 1/4
   danso suite ci/suites/matrix.toml --budget 10m    selects the most informative tests
 
 Exit codes: 0 every test had its expected result; 1 one did not; 2 one was unknown, or not all
@@ -58,6 +59,16 @@ pub(crate) struct SuiteArgs {
     /// Only tests with this text in their name.
     #[arg(long, value_name = "TEXT")]
     filter: Option<String>,
+    /// Run part I of N of the tests, and of the experiments of each hunt. `danso report` merges the results.
+    #[arg(long, value_name = "I/N")]
+    shard: Option<danso_reports::shard::Shard>,
+    /// Hunt in the tests instead of running them, for this time in all. Regression tests that expect
+    /// `invalid` are the known bugs.
+    #[arg(long, value_name = "TIME", conflicts_with = "budget")]
+    hunt: Option<String>,
+    /// Corpus of the hunts that have none in the suite file.
+    #[arg(long, value_name = "DIR")]
+    corpus: Option<PathBuf>,
     /// Folder for suite folders.
     #[arg(long, value_name = "DIR", default_value = "danso-suites")]
     out: PathBuf,
@@ -112,12 +123,19 @@ pub(crate) fn suite(args: &SuiteArgs) -> anyhow::Result<Exit> {
         budget: time("--budget", &args.budget)?,
         seed: args.seed,
         filter: args.filter.clone(),
+        shard: args.shard,
+        hunt: time("--hunt", &args.hunt)?,
+        corpus: args.corpus.clone(),
+        is_listing: args.list,
         out: args.out.clone(),
         junit: args.junit.clone(),
         keep_passed: args.keep == Keep::All,
         discard_data: args.discard_data,
         command_line: command_line(),
     };
+    if options.hunt == Some(Duration::ZERO) {
+        return Err(usage("--hunt 0s tests nothing: give it at least some seconds"));
+    }
     let planned = PlannedSuite::new(&options)?;
     for skipped in &planned.skipped {
         say!("skipped {}: {}", skipped.path, skipped.reason);
@@ -131,12 +149,17 @@ pub(crate) fn suite(args: &SuiteArgs) -> anyhow::Result<Exit> {
         return Ok(Exit::Valid);
     }
     let (suite, folder) = planned.run(&options, &signals::listen()?, &mut SuiteScreen::new())?;
-    terminal::suite::summary(&suite, &folder);
-    github::report(&suite)?;
-    if args.json {
-        json::print_stored(&danso_reports::suite::write(&suite), &folder)?;
+    conclude(&suite, &folder, args.json)
+}
+
+/// Prints the results of a suite, and returns its exit.
+pub(super) fn conclude(suite: &Suite, folder: &Path, as_json: bool) -> anyhow::Result<Exit> {
+    terminal::suite::summary(suite, folder);
+    github::report(suite)?;
+    if as_json {
+        json::print_stored(&danso_reports::suite::write(suite), folder)?;
     }
-    Ok(exit(&suite))
+    Ok(exit(suite))
 }
 
 /// Shows the tests without running them.

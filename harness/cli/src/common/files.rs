@@ -1,6 +1,7 @@
 //! Writes files, and names folders.
 
-use std::path::Path;
+use std::io;
+use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 
@@ -26,4 +27,21 @@ pub(crate) fn folder_name(name: &str, fallback: &str) -> String {
     let valid = |c: char| c.is_alphanumeric() || "-_.+".contains(c);
     let name: String = name.chars().map(|c| if valid(c) { c } else { '-' }).collect();
     if name.trim_matches('.').is_empty() { fallback.to_owned() } else { name }
+}
+
+/// The paths of the entries of a folder, in alphabetical order.
+///
+/// # Errors
+/// If it cannot be read.
+pub(crate) fn children(folder: &Path) -> io::Result<Vec<PathBuf>> {
+    let paths = std::fs::read_dir(folder)?.map(|entry| entry.map(|entry| entry.path()));
+    let mut paths = paths.collect::<io::Result<Vec<_>>>()?;
+    paths.sort();
+    Ok(paths)
+}
+
+/// The path from `folder` to `to`. Both are canonical.
+pub(crate) fn relative(folder: &Path, to: &Path) -> PathBuf {
+    let common = folder.iter().zip(to).take_while(|(a, b)| a == b).count();
+    folder.iter().skip(common).map(|_| "..".as_ref()).chain(to.iter().skip(common)).collect()
 }

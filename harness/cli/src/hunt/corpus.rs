@@ -1,6 +1,7 @@
 //! [`Corpus`]: the coverage points seen so far, and the schedules that showed a new one.
 
-use std::collections::BTreeMap;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use danso_engine::nemesis::Trigger;
@@ -12,6 +13,9 @@ use super::tally::PointTally;
 
 /// The maximum number of schedules.
 const MAX_SCHEDULES: usize = 1_000;
+/// The most coverage points that a hunt takes over from earlier ones.
+const MAX_COVERAGE: usize = 50_000;
+
 /// The maximum number of moments of a schedule.
 const MAX_MOMENTS: usize = 20;
 /// The weight of a coverage point that a single run showed.
@@ -38,6 +42,8 @@ pub(super) struct CorpusEntry {
     /// The number of its run.
     pub(super) number: u32,
     pub(super) plan: Plan,
+    /// That of [`hash`], which names its file.
+    pub(super) hash: u64,
     /// The coverage points that no earlier run had shown.
     pub(super) first: Vec<String>,
     /// When some of them appeared, since the start of the load.
@@ -48,7 +54,49 @@ pub(super) struct CorpusEntry {
     pub(super) used: u32,
 }
 
+/// What identifies a schedule.
+pub(super) fn hash(plan: &Plan) -> u64 {
+    super::focus::identity(&[&String::from_utf8_lossy(&danso_vocab::codec::plan::write(plan))])
+}
+
+/// Gives each key the larger of its counts.
+fn merge_counts<K: Ord>(own: &mut BTreeMap<K, u32>, other: BTreeMap<K, u32>) {
+    for (key, count) in other {
+        let own = own.entry(key).or_default();
+        *own = count.max(*own);
+    }
+}
+
 impl Corpus {
+    /// Adds another corpus. Both may include the same hunts, so counts are not summed.
+    pub(super) fn merge(&mut self, mut other: Corpus) {
+        merge_counts(&mut self.points, other.points);
+        merge_counts(&mut self.combinations, other.combinations);
+        self.crash_points.merge(other.crash_points);
+        self.runs = self.runs.max(other.runs);
+        let known: BTreeSet<u64> = self.kept.iter().map(|it| it.hash).collect();
+        other.kept.retain(|it| !known.contains(&it.hash));
+        self.kept.extend(other.kept);
+    }
+
+    /// Forgets the least useful schedules and the rarest coverage points, as far as they exceed the limits.
+    pub(super) fn prune(&mut self) {
+        if self.kept.len() > MAX_SCHEDULES {
+            let mut kept = std::mem::take(&mut self.kept);
+            kept.sort_by_cached_key(|it| Reverse(self.weight(it)));
+            kept.truncate(MAX_SCHEDULES);
+            self.kept = kept;
+        }
+        if self.points.len() > MAX_COVERAGE {
+            let mut points = Vec::from_iter(std::mem::take(&mut self.points));
+            points.sort_by_key(|(_, runs)| Reverse(*runs));
+            self.points.extend(points.into_iter().take(MAX_COVERAGE));
+            self.kept
+                .iter_mut()
+                .for_each(|it| it.first.retain(|point| self.points.contains_key(point)));
+        }
+    }
+
     /// Adds a run. Returns the number of new coverage points.
     pub(super) fn learn(&mut self, plan: &Plan, observed: Coverage) -> usize {
         let new = observed.points.iter().filter(|(b, _)| !self.points.contains_key(*b));
@@ -71,7 +119,15 @@ impl Corpus {
                 self.kept.remove(least);
             }
             let (number, plan, texts) = (self.runs, plan.clone(), observed.texts);
-            self.kept.push(CorpusEntry { number, plan, first, moments, texts, used: 0 });
+            self.kept.push(CorpusEntry {
+                number,
+                hash: hash(&plan),
+                plan,
+                first,
+                moments,
+                texts,
+                used: 0,
+            });
         }
         count
     }
@@ -162,6 +218,22 @@ pub(super) mod tests {
         assert_eq!(corpus.kept[1].moments, [MOMENT]);
         assert_eq!((corpus.points["y"], corpus.runs), (3, 3));
         assert_eq!(corpus.combinations[&("kill".to_owned(), FaultRole::Leader)], 3);
+    }
+
+    #[test]
+    fn merged_corpora_stay_within_the_limits() {
+        let mut all = Corpus::default();
+        for i in 0..MAX_SCHEDULES + 10 {
+            let names: Vec<_> = (0..51).map(|j| format!("{i}.{j}")).collect();
+            let mut one = Corpus::default();
+            one.learn(
+                &plan(&i.to_string()),
+                observed(&Vec::from_iter(names.iter().map(String::as_str))),
+            );
+            all.merge(one);
+        }
+        all.prune();
+        assert_eq!((all.kept.len(), all.points.len()), (MAX_SCHEDULES, MAX_COVERAGE));
     }
 
     #[test]

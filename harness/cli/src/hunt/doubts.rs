@@ -15,6 +15,8 @@ use crate::plan::planner::expect::NO_RECOVERY;
 pub(super) struct Doubts {
     /// In a hunt of only pairs: what the checker of its first valid run said.
     pub(super) of_pairs: Option<String>,
+    /// Whether a pair of this shard has not been completed.
+    pub(super) lacks_pairs: bool,
     /// That of a valid run of pairs, or of one in which a fault took effect.
     pub(super) tested: Option<Tested>,
     /// The number of runs that only missed their faults. They count neither way.

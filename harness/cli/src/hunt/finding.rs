@@ -5,16 +5,18 @@ use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use anyhow::Context;
 use danso_engine::record::progress::Interrupt;
 use danso_reports::hunt::{Found, UnsyncedWrites};
+use danso_reports::shard::Shard;
 use danso_vocab::codec::call_row::CallRow;
 use danso_vocab::{Anomaly, Plan, Results};
 
 use super::conditions::Conditions;
 use super::site::Experiment;
 use super::template::template;
-use crate::check::judge::Subjects;
-use crate::check::record;
+use crate::check::judge::{self, Subjects};
+use crate::check::{load, record};
 use crate::plan::planner::expect::CRASHED;
 use crate::run::child;
 use crate::run::repeat::Frequency;
@@ -49,24 +51,30 @@ pub(super) fn identities(results: &Results, subjects: &Subjects) -> BTreeSet<Str
     all.collect()
 }
 
-/// The explanation of an anomaly with one of these names in the folder of a run, with its sentence and
+/// The explanation of an anomaly with one of these symptoms in the folder of a run, with its sentence and
 /// its sequence diagram. The reason of the run may be about another one.
-pub(super) fn explained(run: &Path, results: &Results, names: &BTreeSet<String>) -> Found {
-    let all = || results.findings.iter().flat_map(|finding| &finding.anomalies);
+///
+/// # Errors
+/// If the folder cannot be read.
+pub(super) fn explained(run: &Path, symptoms: &BTreeSet<String>) -> anyhow::Result<Found> {
+    let loaded = load::load_run(run)?;
+    let (plan, results) =
+        loaded.plan.as_ref().zip(loaded.results.as_ref()).context("a run has no results")?;
+    let all = judge::symptoms(&loaded.history, plan, results);
+    let is_wanted =
+        |position: &usize| all.get(*position).is_some_and(|it| symptoms.contains(&it.0));
     let explanation =
-        record::stored_explanations(run).into_iter().find(|it| names.contains(&it.name));
-    let position = explanation
-        .as_ref()
-        .map(|it| it.anomaly)
-        .or_else(|| all().position(|it| names.contains(&*it.name)));
-    let anomaly = position.and_then(|position| all().nth(position));
-    let is_reason = position == Some(0) && all().all(|it| names.contains(&*it.name));
-    Found {
+        record::stored_explanations(run).into_iter().find(|it| is_wanted(&it.anomaly));
+    let position =
+        explanation.as_ref().map(|it| it.anomaly).or_else(|| (0..all.len()).find(is_wanted));
+    let anomaly = position.map(|position| all[position].1);
+    let is_reason = position == Some(0) && (0..all.len()).all(|it| is_wanted(&it));
+    Ok(Found {
         reason: anomaly.filter(|_| !is_reason).map_or(&results.reason, |it| &it.because).clone(),
         diagram: anomaly.map(CallRow::from_anomaly).unwrap_or_default(),
         explanation,
         ..Found::default()
-    }
+    })
 }
 
 /// Whether an anomaly with one of these names shares an operation or a key with one of the `others`.
@@ -87,6 +95,11 @@ pub(super) fn are_connected(
 /// The name of the anomaly with this identity.
 pub(super) fn name_of(identity: &str) -> &str {
     identity.split(':').next().unwrap_or(identity)
+}
+
+/// Its symptom, as in `expect.finding`. The message of a crash changes with the code.
+pub(super) fn symptom_of(identity: &str) -> &str {
+    if name_of(identity) == CRASHED { CRASHED } else { identity }
 }
 
 fn identity(anomaly: &Anomaly, subject: Option<&str>) -> String {
@@ -133,6 +146,10 @@ pub(super) struct Reproducer {
     pub(super) history: Option<PathBuf>,
     /// The test file, or a plan if no test file can express it.
     pub(super) file: Option<PathBuf>,
+    /// Whether that file is from before this hunt.
+    pub(super) is_old: bool,
+    /// The folder of a run of the test that has shown the anomaly.
+    pub(super) run: Option<PathBuf>,
     /// How often the anomaly recurred, or why there is no smaller test.
     pub(super) words: String,
     /// Which settings it needs, if that was found out.
@@ -148,8 +165,13 @@ pub(super) struct Reproducer {
 }
 
 /// Where the test of an anomaly is written: in `folder`, with a name that is neither in use nor
-/// `reserved`.
-pub(super) fn free_file(folder: &Path, stem: &str, reserved: &[&Path]) -> PathBuf {
+/// `reserved`. Shards use different numbers, so that their tests can be put into one folder.
+pub(super) fn free_file(
+    folder: &Path,
+    stem: &str,
+    reserved: &[&Path],
+    shard: Option<Shard>,
+) -> PathBuf {
     let name = |i: u32| match i {
         1 => format!("{stem}.toml"),
         _ => format!("{stem}-{i}.toml"),
@@ -157,12 +179,15 @@ pub(super) fn free_file(folder: &Path, stem: &str, reserved: &[&Path]) -> PathBu
     let free = |path: &PathBuf| {
         !path.exists() && !path.with_extension("json").exists() && !reserved.contains(&&**path)
     };
-    let mut files = (1..).map(|i| folder.join(name(i)));
+    let mut files = (1..)
+        .filter(|i| shard.is_none_or(|it| it.has(u64::from(i - 1_u32))))
+        .map(|i| folder.join(name(i)));
     files.find(free).unwrap_or_else(|| folder.join(name(1)))
 }
 
 /// Repeats a run with smaller and smaller plans, by `danso shrink --schedule`, and writes the
-/// smallest one that still shows one of `names` to `test`. `out` is a folder for this alone. The
+/// smallest one that still shows one of `names` to `test`, which extends `base`.
+/// `out` is a folder for this alone. The
 /// search takes at most `budget`, and no run starts after `deadline`.
 ///
 /// # Errors
@@ -170,7 +195,7 @@ pub(super) fn free_file(folder: &Path, stem: &str, reserved: &[&Path]) -> PathBu
 pub(super) fn shrink(
     run: &Path,
     names: &BTreeSet<String>,
-    test: &Path,
+    (test, base): (&Path, Option<&Path>),
     out: &Path,
     budget: Duration,
     deadline: Instant,
@@ -186,6 +211,8 @@ pub(super) fn shrink(
     let words = words.chain([test.as_os_str(), OsStr::new("--runs"), out.as_os_str()]);
     let (printed, summary) = (out.join("shrink.txt"), out.join("shrink.json"));
     let words = words.chain([OsStr::new("--summary"), summary.as_os_str()]);
+    let words =
+        words.chain(base.into_iter().flat_map(|it| [OsStr::new("--extends"), it.as_os_str()]));
     child::command(words, &printed, Some(left() + LAST_RUN_TIMEOUT), interrupt)?;
     let output = std::fs::read(&printed).unwrap_or_default();
     Ok(smallest(test, ShrinkSummary::read(&summary)?, &String::from_utf8_lossy(&output)))
@@ -215,13 +242,13 @@ pub(super) fn shrink_history(
 fn smallest(test: &Path, summary: ShrinkSummary, output: &str) -> Reproducer {
     let plan = test.with_extension("json");
     let file = [test.to_owned(), plan].into_iter().find(|file| file.is_file());
-    let ShrinkSummary { rate, settings, is_whole } = summary;
+    let ShrinkSummary { rate, settings, is_whole, run } = summary;
     let words = match &file {
         Some(_) => rate.map(|rate| format!("{rate}{}", if is_whole { "; not shrunk" } else { "" })),
         None => output.lines().map(str::trim).rfind(|line| !line.is_empty()).map(str::to_owned),
     };
     let words = words.unwrap_or_default();
-    Reproducer { file, words, settings, rate, ..Reproducer::default() }
+    Reproducer { file, run, words, settings, rate, ..Reproducer::default() }
 }
 
 #[cfg(test)]
@@ -260,7 +287,7 @@ mod tests {
     #[test]
     fn what_shrink_says_is_read() {
         let dir = tempfile::tempdir().unwrap();
-        let test = free_file(dir.path(), "stale-read", &[]);
+        let test = free_file(dir.path(), "stale-read", &[], None);
         let file = dir.path().join("shrink.json");
         let summary = || ShrinkSummary::read(&file).unwrap();
         assert_eq!(
@@ -275,6 +302,9 @@ mod tests {
         assert_eq!(found.words, "2 of 3 runs (67 %; in the long run probably 21–94 %)");
         assert_eq!(found.rate, Some(Frequency { found: 2, of: 3 }));
         assert_eq!(found.file.as_ref(), Some(&test));
-        assert_eq!(free_file(dir.path(), "stale-read", &[]), dir.path().join("stale-read-2.toml"));
+        assert_eq!(
+            free_file(dir.path(), "stale-read", &[], None),
+            dir.path().join("stale-read-2.toml")
+        );
     }
 }

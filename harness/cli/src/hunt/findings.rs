@@ -5,14 +5,19 @@ use std::path::{Path, PathBuf};
 
 use danso_reports::hunt::Found;
 use danso_vocab::Plan;
+use danso_vocab::point::Point;
 
 use super::conditions::Conditions;
 use super::finding::name_of;
 use super::regression::Regression;
+use super::scheduler::Strategy;
 use super::site::Experiment;
 
 /// How many runs are made into a test of one anomaly, if the tests are not reliable.
 const MAX_ATTEMPTS: u32 = 3;
+
+/// The most findings with one anomaly. A bug that needs no particular point would have one for each.
+const MAX_CAUSES: usize = 6;
 
 /// The state of each distinct anomaly.
 #[derive(Default)]
@@ -42,22 +47,38 @@ pub(super) struct Origin {
     pub(super) accompanies: Option<usize>,
     /// The pair of operations whose trial showed it.
     pub(super) pair: Option<danso_vocab::scenario::Pair>,
+    /// That of its first run.
+    pub(super) strategy: Strategy,
+}
+
+impl Origin {
+    pub(super) fn point(&self) -> Option<&Point> {
+        Some(&self.cause.as_ref()?.site.point)
+    }
 }
 
 impl Findings {
     /// The indices of the known anomalies of a run, and the identities of its new ones. One that
-    /// was seen only under other conditions is new, or excluding those would hide it.
+    /// was seen only under other conditions is new, or excluding those would hide it. So is one
+    /// that was seen only at other points than the `suspects`, if there are any.
     pub(super) fn recognize(
         &self,
         identities: BTreeSet<String>,
         plan: &Plan,
         conditions: &Conditions,
+        suspects: &BTreeSet<Point>,
     ) -> (BTreeSet<usize>, Vec<String>) {
         let (mut known, mut new) = (BTreeSet::new(), Vec::new());
         for identity in identities {
             let all = self.known.get(&(identity.clone(), plan.target.nodes() == 1));
             let applies = |i: &&usize| self.tests[**i].origin.conditions.is_subset(conditions);
-            match all.into_iter().flatten().rfind(applies) {
+            let all: Vec<&usize> = all.into_iter().flatten().filter(applies).collect();
+            let point = |i: &usize| self.tests[*i].origin.point();
+            let same = all.iter().rfind(|i| point(i).is_some_and(|it| suspects.contains(it)));
+            let other = all
+                .iter()
+                .rfind(|i| point(i).is_none() || suspects.is_empty() || all.len() >= MAX_CAUSES);
+            match same.or(other).copied() {
                 Some(i) => drop(known.insert(*i)),
                 None => new.push(identity),
             }
@@ -105,7 +126,7 @@ impl Findings {
     }
 
     /// Whether the same kind of fault at the same site causes both anomalies, the second
-    /// accompanies the first, or it has turned out to be the first under needless conditions.
+    /// accompanies the first, or it has turned out to be the first: at its point, or under needless conditions.
     fn has_cause_of(&self, second: usize, first: usize) -> bool {
         let [a, b] = [first, second].map(|i| &self.tests[i].origin);
         let causes = a.cause.as_ref().zip(b.cause.as_ref());
@@ -115,7 +136,12 @@ impl Findings {
         let is_repeated = indices.peek().is_some() && indices.all(|all| all.contains(&first));
         b.pair.is_none()
             && a.conditions.is_subset(&b.conditions)
-            && (is_same || b.accompanies == Some(first) || is_repeated && causes.is_none())
+            && (is_same
+                || b.accompanies == Some(first)
+                || is_repeated
+                    && (a.cause.is_none()
+                        || a.point() == b.point()
+                        || b.cause.is_none() && a.conditions != b.conditions))
     }
 
     /// The files of all tests, which may not exist yet.
@@ -171,8 +197,12 @@ mod tests {
     fn groups(runs: &[(&str, Origin)]) -> Vec<Vec<u32>> {
         let (mut findings, mut all) = (Findings::default(), Vec::new());
         for (lifetime, (name, origin)) in (1..).zip(runs) {
-            let (_, new) =
-                findings.recognize([name.to_string()].into(), &plan("a"), &origin.conditions);
+            let (_, new) = findings.recognize(
+                [name.to_string()].into(),
+                &plan("a"),
+                &origin.conditions,
+                &origin.point().cloned().into_iter().collect(),
+            );
             if !new.is_empty() {
                 findings.add(&new, &plan("a"), PathBuf::new(), origin.clone());
                 all.push(Found { lifetime, ..Found::default() });
@@ -194,6 +224,15 @@ mod tests {
             ("lost-write", Origin::default()),
         ];
         assert_eq!(groups(&runs), [vec![1, 3], vec![2], vec![4], vec![5]]);
+    }
+
+    #[test]
+    fn one_anomaly_is_a_finding_at_each_point_whatever_the_fault() {
+        let mut stall = crash_at("write a");
+        stall.cause.as_mut().unwrap().action = PointAction::Stall;
+        let runs = [crash_at("write a"), stall, crash_at("write b"), Origin::default()]
+            .map(|it| ("lost", it));
+        assert_eq!(groups(&runs), [[1], [3]]);
     }
 
     #[test]

@@ -168,8 +168,9 @@ fn tested(
 ) -> Result<(Tested, String), String> {
     let (all, valid) = (hunt.lifetimes.total(), hunt.lifetimes.valid);
     let runs = if all == 1 { "1 run".to_owned() } else { format!("{all} runs") };
+    let none = if hunt.known_bugs.is_empty() { "no anomaly" } else { "no new anomaly" };
     if let Some(why) = interrupted {
-        return Err(format!("interrupted ({why}); no anomaly in {runs}"));
+        return Err(format!("interrupted ({why}); {none} in {runs}"));
     }
     if valid == 0 {
         let why = modes.untested().map(|(_, why)| why);
@@ -192,15 +193,15 @@ fn tested(
     })?;
     if doubts.has_writing_calls && !doubts.has_tried_writing_call {
         return Err(format!(
-            "no anomaly in {runs}, but no call that writes has had a fault yet: raise --budget"
+            "{none} in {runs}, but no call that writes has had a fault yet: raise --budget"
         ));
     }
     if let Some(reason) = &doubts.of_pairs {
-        return match hunt.completed_pairs() == hunt.pairs.len() {
-            true => Ok((tested, format!("no anomaly in {runs}; in the first, {reason}"))),
-            false => Err(format!(
-                "no anomaly in {runs}, but each pair must be completed: raise --budget"
-            )),
+        return match !doubts.lacks_pairs {
+            true => Ok((tested, format!("{none} in {runs}; in the first, {reason}"))),
+            false => {
+                Err(format!("{none} in {runs}, but each pair must be completed: raise --budget"))
+            }
         };
     }
     let quiet = hunt.took.saturating_sub(hunt.last_new().unwrap_or_default());
@@ -209,7 +210,7 @@ fn tested(
         1..120 => format!("no new coverage for {} s", quiet.as_secs()),
         long => format!("no new coverage for {} min", long / 60),
     };
-    Ok((tested, format!("no anomaly in {runs}; {coverage}{}", doubts.remark())))
+    Ok((tested, format!("{none} in {runs}; {coverage}{}", doubts.remark())))
 }
 
 #[cfg(test)]

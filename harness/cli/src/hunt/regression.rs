@@ -5,9 +5,11 @@
 //! result may show the anomaly only by chance.
 //! The test then repeats its faults, until it has failed several times in a row.
 
+mod earlier;
 mod isolate;
 mod pairs;
 
+use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -18,15 +20,16 @@ use danso_vocab::{Plan, codec};
 
 use super::experiment::{Observation, Purpose, Suspect};
 use super::finding::{self, CONFIRMATIONS, Reproducer};
+use super::recorded::RecordedBug;
 use super::site::PointAction;
 use super::{chain, conditions, trial};
 use crate::check::load;
+use crate::common::files::children;
 use crate::common::observer::Silent;
-use crate::plan::options::TestOptions;
 use crate::plan::planner;
 use crate::plan::spec::Spec;
-use crate::run::repeat::{Frequency, anomalies};
-use crate::shrink::rerun::write_regression;
+use crate::run::repeat::Frequency;
+use crate::shrink::regression::{RegressionTest, Shown};
 use crate::shrink::schedule::{Recurrence, Steps, in_milliseconds, minimize};
 use crate::shrink::settings::{Relevance, to_defaults};
 
@@ -53,9 +56,11 @@ pub(super) struct Regression {
     pub(super) at_calls: Vec<(Plan, Purpose)>,
     /// The names of its anomalies.
     pub(super) names: BTreeSet<String>,
-    /// The evidence, in one sentence.
-    pub(super) reason: String,
+    /// The same with their checks.
+    pub(super) symptoms: BTreeSet<String>,
     pub(super) test: PathBuf,
+    /// The file that it extends.
+    pub(super) base: Option<PathBuf>,
 }
 
 /// The limits of the work on one anomaly.
@@ -67,6 +72,17 @@ pub(super) struct Effort<'a> {
     /// No run starts after this.
     pub(super) deadline: Instant,
     pub(super) interrupt: &'a Interrupt,
+    /// The tests from before this hunt.
+    pub(super) recorded: Vec<RecordedBug>,
+    pub(super) witnesses: RefCell<Vec<Witness>>,
+}
+
+/// A plan with which the anomaly has recurred, and the folder of its first such run.
+#[derive(Clone)]
+pub(super) struct Witness {
+    plan: Plan,
+    folder: PathBuf,
+    shown: Shown,
 }
 
 /// Whether a test has failed in every one of enough runs.
@@ -75,6 +91,10 @@ pub(super) fn is_reliable(rate: Option<Frequency>) -> bool {
 }
 
 impl Effort<'_> {
+    fn witness(&self, plan: &Plan) -> Option<Witness> {
+        self.witnesses.borrow().iter().find(|it| it.plan == *plan).cloned()
+    }
+
     fn is_over(&self) -> bool {
         Instant::now() >= self.deadline || self.interrupt.raised().is_some()
     }
@@ -86,31 +106,49 @@ impl Regression {
     /// # Errors
     /// If danso cannot start itself, or a file cannot be written.
     pub(super) fn make(&self, effort: &Effort<'_>) -> anyhow::Result<Reproducer> {
-        let Effort { out, budget, deadline, interrupt } = effort;
-        std::fs::create_dir_all(out)?;
+        std::fs::create_dir_all(&effort.out)?;
+        let mut test = self.earlier_or_new(effort)?;
+        if let Some(run) = test.run.as_ref().or(self.run.as_ref())
+            && crate::plan::pairs::list(&self.plan).is_none()
+        {
+            test.history =
+                finding::shrink_history(run, &effort.out, effort.deadline, effort.interrupt)?;
+        }
+        remove_except(
+            &effort.out.canonicalize()?,
+            test.run.as_deref().map(Path::canonicalize).transpose()?.as_deref(),
+        )?;
+        Ok(test)
+    }
+
+    fn new_test(&self, effort: &Effort<'_>) -> anyhow::Result<Reproducer> {
+        let Effort { out, budget, deadline, interrupt, .. } = effort;
         if let Some(list) = crate::plan::pairs::list(&self.plan) {
             return self.test_of_pairs(&list.pairs, effort);
         }
         let Some(run) = &self.run else {
             return self.examine(self.isolate(effort)?.unwrap_or_default(), effort);
         };
-        let history = finding::shrink_history(run, out, *deadline, interrupt)?;
+
         let isolated = match self.isolate(effort)? {
             Some(test) if is_reliable(test.rate) => Some(test),
             test => self.isolate_at_calls(effort)?.or(test),
         };
         let test = match (self.suspects.first(), isolated) {
             (_, Some(test)) => test,
+            (Some(suspect), None) if effort.is_over() && suspect.is_proven_call() => {
+                self.write(&self.repeated(suspect), None, None, effort)?
+            }
             (Some(suspect), None) if effort.is_over() => {
                 let plan = chain::prefix(&self.plan, &suspect.name, ROUNDS[0], round_time(suspect));
-                self.write(&plan, None, None)?
+                self.write(&plan, None, None, effort)?
             }
             (Some(_), None) => self.reinforce(&self.plan, Reproducer::default(), effort)?,
             (None, None) => {
                 let test = finding::shrink(
                     run,
                     &self.names,
-                    &self.test,
+                    (&self.test, self.base.as_deref()),
                     out,
                     *budget,
                     *deadline,
@@ -125,7 +163,7 @@ impl Regression {
                 }
             }
         };
-        self.examine(Reproducer { history, ..test }, effort)
+        self.examine(test, effort)
     }
 
     /// Runs a test once more, if that tells which of several anomalies it shows, or under which
@@ -189,7 +227,8 @@ impl Regression {
             let rate = self.confirm(plan, rounds, none, CONFIRMATIONS, effort)?;
             // Repetition cannot make the anomaly rarer, so one recurrence is reason enough.
             if rate.found > 0 {
-                test = self.write(&chain::repeat(plan, rounds), Some(rate), test.settings)?;
+                test =
+                    self.write(&chain::repeat(plan, rounds), Some(rate), test.settings, effort)?;
             }
             if rate.found == rate.of {
                 break;
@@ -197,8 +236,8 @@ impl Regression {
         }
         match test.file {
             Some(_) => Ok(test),
-            None if effort.is_over() => self.write(plan, None, None),
-            None => self.write(plan, Some(Frequency { found: 0, of: 2 }), None),
+            None if effort.is_over() => self.write(plan, None, None, effort),
+            None => self.write(plan, Some(Frequency { found: 0, of: 2 }), None, effort),
         }
     }
 
@@ -245,22 +284,38 @@ impl Regression {
         })
     }
 
-    /// The names of the anomalies in a run of a plan, and what else it showed.
+    /// The names of its anomalies in a run of a plan, and what else it showed.
     fn shown(
         &self,
         plan: &Plan,
         live: bool,
         effort: &Effort<'_>,
     ) -> anyhow::Result<(BTreeSet<String>, Observation)> {
-        let out = effort.out.join("r");
+        let witnesses = &mut *effort.witnesses.borrow_mut();
+        let out = effort.out.join(witnesses.len().to_string());
         let ended = trial::run_plan(&unrecorded(plan), live, &out, effort.interrupt)?;
-        let mut shown = Default::default();
-        if let (Some(results), Some(folder)) = (&ended.results, &ended.folder) {
-            let history = load::load_run(folder)?.history;
-            shown = (anomalies(results), trial::observation(&history, plan, results)?);
+        let (mut names, mut observed) = (BTreeSet::new(), Observation::default());
+        if let (Some(results), Some(folder)) = (&ended.results, ended.folder) {
+            let history = load::load_run(&folder)?.history;
+            let shown = Shown::new(&history, plan, results);
+            names.extend(
+                shown
+                    .symptoms
+                    .intersection(&self.symptoms)
+                    .map(|it| finding::name_of(it).to_owned()),
+            );
+            observed = trial::observation(&history, plan, results)?;
+            match witnesses.iter_mut().find(|it| it.plan == *plan) {
+                _ if names.is_empty() => {}
+                Some(witness) => witness.shown.add(shown),
+                None => {
+                    witnesses.push(Witness { plan: plan.clone(), folder, shown });
+                    return Ok((names, observed));
+                }
+            }
         }
         std::fs::remove_dir_all(&out)?;
-        Ok(shown)
+        Ok((names, observed))
     }
 
     fn write(
@@ -268,20 +323,52 @@ impl Regression {
         plan: &Plan,
         rate: Option<Frequency>,
         settings: Option<String>,
+        effort: &Effort<'_>,
     ) -> anyhow::Result<Reproducer> {
+        let (run, mut shown) = match (effort.witness(plan), &self.run) {
+            (Some(witness), _) => (witness.folder, witness.shown),
+            (None, Some(run)) => (run.clone(), Shown::read(run)?),
+            (None, None) => return Ok(Reproducer::default()),
+        };
+        // A checker has several names for one bug, and a run that ends early shows only the first.
+        shown.symptoms.extend(&self.symptoms & &self.names);
         let names = Vec::from_iter(self.names.iter().map(String::as_str)).join(", ");
         let mut heading = vec![
-            format!("{names}: {}.", self.reason),
+            format!("{names}: {}.", finding::explained(&run, &self.symptoms)?.reason),
             match rate {
                 Some(rate) => format!("Made by danso hunt. The anomaly then recurred in {rate}."),
                 None => "Made by danso hunt, which had no time left to confirm it.".to_owned(),
             },
         ];
         heading.extend(settings.iter().map(|line| format!("Settings {line}.")));
-        let plan = unrecorded(plan);
-        let file = write_regression(plan, &self.names, &self.test, &heading, &Silent)?;
+        let test = RegressionTest {
+            wanted: &self.names,
+            shown: &shown,
+            base: self.base.as_deref(),
+            heading: &heading,
+        };
+        let file = test.write(unrecorded(plan), &self.test, &Silent)?;
         let words = rate.map(|rate| rate.to_string()).unwrap_or_default();
-        Ok(Reproducer { file: Some(file), words, rate, settings, ..Reproducer::default() })
+        Ok(Reproducer {
+            file: Some(file),
+            run: Some(run),
+            words,
+            rate,
+            settings,
+            ..Reproducer::default()
+        })
+    }
+}
+
+/// Removes a folder, apart from the run folder `kept` and the files on the way to it.
+fn remove_except(folder: &Path, kept: Option<&Path>) -> std::io::Result<()> {
+    match kept {
+        Some(kept) if kept == folder => Ok(()),
+        Some(run) if run.starts_with(folder) => children(folder)?
+            .iter()
+            .filter(|it| it.is_dir() && !it.is_symlink())
+            .try_for_each(|it| remove_except(it, kept)),
+        _ => std::fs::remove_dir_all(folder),
     }
 }
 
@@ -302,7 +389,6 @@ fn read(file: &Path) -> anyhow::Result<Plan> {
     if file.extension().is_some_and(|extension| extension == "json") {
         return Ok(codec::plan::read(&std::fs::read(file)?)?);
     }
-    let test = file.to_string_lossy().into_owned();
-    let spec = Spec::from_options(&TestOptions { test, ..TestOptions::default() })?;
+    let spec = Spec::from_file(file)?;
     planner::draw(&spec, spec.seed.unwrap_or_default())
 }

@@ -1,6 +1,7 @@
 //! Runs the runs of a hunt, several at once, and beside them makes a test of each new anomaly.
 
 mod anomalies;
+mod known;
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -21,13 +22,14 @@ use super::finding::{self, Reproducer};
 use super::findings::Findings;
 use super::jobs::JobLimiter;
 use super::outcome::{self, ActionTallies, ModeTallies};
+use super::recorded::RecordedBug;
 use super::regression::Effort;
 use super::search::{PlanSearch, Proposal};
 use super::sometimes::Sometimes;
 use super::store::CorpusStore;
 use super::template::template;
 use super::trial::{self, Trial, TrialResult};
-use super::{HuntObserver, HuntOptions, combinations};
+use super::{HuntObserver, HuntOptions, PreparedHunt, combinations, tests_folder};
 use crate::check::judge::{Cause, Doubt, FinalVerdict};
 use crate::common::error::{ERROR_LABEL, usage};
 use crate::common::files::write_whole;
@@ -58,14 +60,15 @@ enum WorkerEvent {
 /// # Errors
 /// If no cluster can be run, or the results cannot be stored.
 pub(super) fn run(
-    options: &HuntOptions,
-    run_dir: &RunDir,
-    search: PlanSearch,
-    store: Option<&CorpusStore>,
-    hunt: Hunt,
+    prepared: PreparedHunt,
     interrupt: &Interrupt,
     observer: &mut dyn HuntObserver,
 ) -> anyhow::Result<Hunt> {
+    let PreparedHunt { options, run_dir, search, store, hunt, known } = prepared;
+    let (options, run_dir, store) = (&options, &run_dir, store.as_ref());
+    let recorded =
+        [known.clone(), RecordedBug::in_folder(&tests_folder(options, run_dir), &search.system)]
+            .concat();
     let modes = ModeTallies::new(search.system.mode_names());
     let mut doubts = Doubts::default();
     doubts.assumed = Some(search.system.spec(0).rules).filter(|it| it.promise == Promise::Hunt);
@@ -79,6 +82,9 @@ pub(super) fn run(
         hunt,
         observer,
         since: Instant::now(),
+        known,
+        recorded,
+        efforts: 0,
         begun: 0,
         has_late_run: false,
         untried,
@@ -94,6 +100,8 @@ pub(super) fn run(
     };
     state.announce();
     state.write()?;
+    state.reproduce_known(interrupt)?;
+    state.since = Instant::now();
     let (sender, receiver) = mpsc::channel();
     let is_alone = state.search.system.is_shared() || state.search.pairs.is_only_strategy;
     let mut jobs = JobLimiter::new(options.jobs.or(is_alone.then_some(1)));
@@ -185,6 +193,11 @@ struct HuntState<'a> {
     search: PlanSearch,
     hunt: Hunt,
     observer: &'a mut dyn HuntObserver,
+    /// The bugs to tolerate, and all that had a test before this hunt.
+    known: Vec<RecordedBug>,
+    recorded: Vec<RecordedBug>,
+    /// How often work on a test has begun.
+    efforts: u32,
     since: Instant,
     /// The number of runs that have started.
     begun: u32,
@@ -212,6 +225,10 @@ impl HuntState<'_> {
     fn announce(&self) {
         let (system, options) = (&self.search.system, self.options);
         if self.search.pairs.is_only_strategy {
+            system
+                .left_out
+                .iter()
+                .for_each(|why| self.observer.message(&format!("left out: {why}")));
             let (Hunt { name, seed, .. }, budget) = (&self.hunt, options.budget);
             return self.observer.message(&format!(
                 "hunt in {name}: seed {seed}, {budget:?}, pairs of operations, no faults"
@@ -223,7 +240,7 @@ impl HuntState<'_> {
         let modes = match system.modes() {
             1 => String::new(),
             n => format!(" in {n} modes"),
-        };
+        } + &options.shard.map(|it| format!(", shard {it}")).unwrap_or_default();
         self.observer.message(&format!(
             "hunt in {}{modes}: seed {}, {:?}, {guide}, {jobs}, loads of {:?}",
             self.hunt.name,
@@ -272,7 +289,7 @@ impl HuntState<'_> {
 
     /// The limits of the work on a test, if `clusters` run at once. Most of the time is left for
     /// other anomalies, unless the hunt has what it was to find.
-    fn effort<'i>(&self, i: usize, clusters: usize, interrupt: &'i Interrupt) -> Effort<'i> {
+    fn effort<'i>(&mut self, i: usize, clusters: usize, interrupt: &'i Interrupt) -> Effort<'i> {
         let (left, waiting) = (self.left(), self.findings.waiting() as u32);
         let time = match self.goal {
             Some(goal) if goal == i => left,
@@ -281,9 +298,18 @@ impl HuntState<'_> {
             None if clusters == 1 && self.goes_on() => left / (2 + waiting),
             None => left * 2 / (2 + waiting),
         };
+        self.efforts += 1;
         let (out, deadline) =
-            (self.run_dir.root().join(format!("s{}", i + 1)), Instant::now() + time);
-        Effort { out, budget: self.options.shrink.min(time / 3), deadline, interrupt }
+            (self.run_dir.root().join(format!("s{}", self.efforts)), Instant::now() + time);
+        let budget = self.options.shrink.min(time / 3);
+        Effort {
+            out,
+            budget,
+            deadline,
+            interrupt,
+            recorded: self.recorded.clone(),
+            witnesses: Default::default(),
+        }
     }
 
     /// The number of the next trial, and a folder for it. The name is short: the folders of
@@ -323,6 +349,24 @@ impl HuntState<'_> {
         else {
             return self.failed(&plan.name, &ended.output, ended.code, &out);
         };
+        let results = ended.results.as_ref().filter(|_| invalid);
+        let mut identities =
+            results.map(|it| finding::identities(it, &subjects)).unwrap_or_default();
+        let run = results.zip(ended.folder.as_deref()).map(|(results, folder)| InvalidRun {
+            number,
+            plan: &plan,
+            live,
+            results,
+            folder,
+            purpose: &purpose,
+            observed: &points,
+        });
+        let verdict = run.map_or(Ok(verdict), |run| self.tolerate(run, &mut identities))?;
+        let reason = if invalid && verdict != FinalVerdict::Invalid {
+            "it showed a known bug, and tested too little else".to_owned()
+        } else {
+            reason
+        };
         let again = || Proposal { plan: plan.clone(), live, purpose: purpose.clone() };
         self.doubts.add(number, verdict, &reason, again);
         if let FinalVerdict::Valid(tested) = verdict
@@ -361,20 +405,8 @@ impl HuntState<'_> {
         {
             self.observer.message(&format!("warning     run {number}: {warnings}"));
         }
-        let results = ended.results.as_ref().filter(|_| verdict == Verdict::Invalid);
-        let is_kept = match results.zip(ended.folder.as_deref()) {
-            Some((results, folder)) => self.found(
-                InvalidRun {
-                    number,
-                    plan: &plan,
-                    live,
-                    results,
-                    folder,
-                    purpose: &purpose,
-                    observed: &points,
-                },
-                finding::identities(results, &subjects),
-            )?,
+        let is_kept = match run.filter(|_| verdict == Verdict::Invalid) {
+            Some(run) => self.found(run, identities)?,
             None if verdict == Verdict::Unknown => {
                 let folder = ended.folder.as_deref().map(|folder| self.relative(folder));
                 outcome::count_undecided(&mut self.hunt.undecided, &reason, folder)
@@ -433,6 +465,7 @@ impl HuntState<'_> {
     fn finish(mut self, interrupt: &Interrupt) -> anyhow::Result<Hunt> {
         self.hunt.took = self.since.elapsed();
         self.hunt.over = true;
+        self.doubts.lacks_pairs = self.search.pairs.has_incomplete();
         let interrupted = interrupt.raised();
         (self.hunt.verdict, self.hunt.reason) =
             outcome::verdict(&self.hunt, &self.modes, &self.doubts, interrupted.as_deref());

@@ -10,7 +10,7 @@ use danso_vocab::{Plan, Rng, Schedule, point};
 use super::corpus::Corpus;
 use super::coverage::Coverage;
 use super::experiment::{Observation, Purpose};
-use super::scheduler::{Gain, Scheduler, Strategy, Topology};
+use super::scheduler::{CallFaults, Gain, Scheduler, Strategy, Topology};
 use super::strategy::calls::CallSearch;
 use super::strategy::pairs::PairSearch;
 use super::strategy::points::Enumeration;
@@ -41,6 +41,10 @@ pub(super) struct PlanSearch {
     anomalies: BTreeMap<String, BTreeMap<String, u32>>,
     /// The modes whose first anomaly may have ended a run before others could show.
     cut_short: Vec<usize>,
+    /// The faults whose last run had a bug at one call, which may have hidden those at others.
+    hidden: BTreeSet<CallFaults>,
+    /// Whether any anomaly may be that of a known bug.
+    pub(super) has_known_bugs: bool,
 }
 
 /// The plan of a run.
@@ -59,11 +63,17 @@ impl PlanSearch {
         seed: u64,
     ) -> PlanSearch {
         corpus.crash_points.begin_hunt();
+        let (mut pairs, mut seed) = (PairSearch::new(&system, guided), seed);
+        if let Some(shard) = corpus.crash_points.focus.shard {
+            pairs.divide(shard);
+            // All shards may have been given one seed.
+            seed = Rng::new(seed).split(&format!("shard-{}", shard.index)).seed();
+        }
         PlanSearch {
             random: RandomSearch::new(&corpus, guided, seed),
             rng: Rng::new(seed).split(&format!("after-{}", corpus.runs)),
             enumeration: Enumeration::new(&system, guided),
-            pairs: PairSearch::new(&system, guided),
+            pairs,
             calls: CallSearch::new(&system, guided),
             system,
             corpus,
@@ -73,6 +83,8 @@ impl PlanSearch {
             recoveries: Vec::new(),
             anomalies: BTreeMap::new(),
             cut_short: Vec::new(),
+            hidden: BTreeSet::new(),
+            has_known_bugs: false,
         }
     }
 
@@ -87,6 +99,15 @@ impl PlanSearch {
             run = Some((self.system.draw(mode, false, &rng)?, Purpose::default()));
         }
         for strategy in self.scheduler.order(self.topology(), |it| self.gain(it)) {
+            let is_at_points = matches!(strategy, Strategy::Calls(_) | Strategy::Points(_));
+            if run.is_none()
+                && is_at_points
+                && self.corpus.crash_points.focus.are_known_due(self.scheduler.runs(strategy))
+            {
+                self.corpus.crash_points.focus.is_at_known = true;
+                run = self.ask(strategy, left)?;
+                self.corpus.crash_points.focus.is_at_known = false;
+            }
             if run.is_none() {
                 run = self.ask(strategy, left)?;
             }
@@ -94,6 +115,7 @@ impl PlanSearch {
         let (plan, purpose) = run.context("no strategy has a run")?;
         let mut proposal = Proposal { live: self.is_live(&plan), plan, purpose };
         self.scheduler.begin(proposal.purpose.strategy);
+        self.hidden.retain(|it| Strategy::Calls(*it) != proposal.purpose.strategy);
         // Pairs and faults at calls record the calls anyway, and nodes are faster without the other points.
         if self.system.can_record()
             && !proposal.purpose.is_at_calls()
@@ -109,8 +131,19 @@ impl PlanSearch {
     pub(super) fn is_live(&self, plan: &Plan) -> bool {
         let is_possible = self.system.mode_of(plan).is_some_and(|mode| self.system.live(mode));
         is_possible
+            && !self.has_known_bugs
             && crate::plan::pairs::list(plan).is_none()
             && self.anomalies.get(&plan.name).is_none_or(BTreeMap::is_empty)
+    }
+
+    /// A run of this strategy has shown a bug at this point. If that is a call, the others are tried
+    /// again without it.
+    pub(super) fn separate(&mut self, strategy: Strategy, point: &point::Point) {
+        if let Strategy::Calls(faults) = strategy
+            && self.corpus.crash_points.focus.add_known(point, Some(faults))
+        {
+            self.hidden.insert(faults);
+        }
     }
 
     /// Whether the hunt has only pairs, and each of them has an anomaly.
@@ -146,7 +179,8 @@ impl PlanSearch {
             _ if !self.guided => return None,
             Strategy::NoFaults => return self.scheduler.is_new().then_some(Gain::Required),
             Strategy::Calls(faults) => {
-                return self.calls.gain((faults, runs), &self.corpus.crash_points);
+                let gain = self.calls.gain((faults, runs), &self.corpus.crash_points)?;
+                return Some(if self.hidden.contains(&faults) { Gain::Required } else { gain });
             }
             Strategy::Rotation => runs < 2 * replicas::STYLES,
             Strategy::SlowActions => runs < replicas::STYLES,

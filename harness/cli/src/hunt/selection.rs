@@ -1,7 +1,7 @@
 //! [`Selection`]: the tests that a hunt draws from, each with the faults that it tolerates.
 
+use danso_vocab::Value;
 use danso_vocab::stored::Promise;
-use danso_vocab::{Value, Verdict};
 
 use crate::plan::options::TestOptions;
 use crate::plan::settings::fill::NODES;
@@ -34,9 +34,7 @@ pub(super) struct HuntedTest {
 
 impl HuntedTest {
     fn new(mut spec: Spec, options: &TestOptions) -> HuntedTest {
-        // Whatever the file expects of its own schedule.
-        spec.verdict = Verdict::Valid;
-        spec.anomalies.clear();
+        spec.expect_valid();
         spec.choose_hunt_settings();
         let has_optional_faults = !has_faults(options) && spec.choose_hunt_faults();
         if spec.has_pairs() && spec.faults == Faults::Requests(Vec::new()) {

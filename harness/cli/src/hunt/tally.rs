@@ -3,18 +3,27 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use danso_reports::hunt::{CrashPoint, PointTrials};
+use danso_vocab::Plan;
 use danso_vocab::point::Point;
-use danso_vocab::{Plan, Rng};
 use serde::{Deserialize, Serialize};
 
+use super::focus::{Focus, identity};
 use super::site::{Experiment, PointAction, Role, Site};
 
 /// The maximum number of points of a service; more are ignored.
 const MAX_POINTS: usize = 2_000;
 
+/// A corpus forgets a point that this many hunts in a row have not reached.
+pub(super) const MAX_IDLE_HUNTS: u32 = 30;
+
 /// The rows, by service and point.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct PointTally(BTreeMap<String, BTreeMap<String, Row>>);
+#[serde(transparent)]
+pub(super) struct PointTally {
+    services: BTreeMap<String, BTreeMap<String, Row>>,
+    #[serde(skip)]
+    pub(super) focus: Focus,
+}
 
 /// What is known about a point.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -28,6 +37,9 @@ pub(super) struct Row {
     /// Only for a call between services.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) call: Option<CallFacts>,
+    /// The number of hunts since the last one that reached it.
+    #[serde(default)]
+    idle_hunts: u32,
     /// What earlier hunts know about it. It only orders the work.
     #[serde(skip)]
     earlier: Option<Box<Row>>,
@@ -63,17 +75,22 @@ impl Row {
     fn add_earlier(&mut self) {
         let Some(earlier) = self.earlier.take() else { return };
         if self.runs == 0 {
-            self.call = earlier.call;
+            (self.call, self.idle_hunts) =
+                (earlier.call.clone(), earlier.idle_hunts.saturating_add(1));
         }
-        self.runs += earlier.runs;
-        self.during_load |= earlier.during_load;
-        for old in earlier.cells {
+        self.combine(*earlier, u32::saturating_add);
+    }
+
+    fn combine(&mut self, other: Row, count: fn(u32, u32) -> u32) {
+        self.runs = count(self.runs, other.runs);
+        self.during_load |= other.during_load;
+        for old in other.cells {
             let Some(cell) = self.cells.iter_mut().find(|cell| cell.is_like(&old)) else {
                 self.cells.push(old);
                 continue;
             };
-            cell.injected += old.injected;
-            cell.missed += old.missed;
+            cell.injected = count(cell.injected, old.injected);
+            cell.missed = count(cell.missed, old.missed);
             cell.anomalies.extend(old.anomalies);
             cell.suspected.extend(old.suspected);
         }
@@ -140,7 +157,7 @@ impl PointTally {
 
     /// Lets the counts begin at zero, since the system may have changed.
     pub(super) fn begin_hunt(&mut self) {
-        let rows = self.0.values_mut().flat_map(BTreeMap::values_mut);
+        let rows = self.services.values_mut().flat_map(BTreeMap::values_mut);
         for row in rows {
             let earlier = std::mem::take(row);
             row.call = earlier.call.as_ref().map(|_| CallFacts::default());
@@ -151,8 +168,24 @@ impl PointTally {
     /// The sums of this hunt and the earlier ones, which a corpus stores.
     pub(super) fn with_earlier(&self) -> PointTally {
         let mut all = self.clone();
-        all.0.values_mut().flat_map(BTreeMap::values_mut).for_each(Row::add_earlier);
+        all.services.values_mut().flat_map(BTreeMap::values_mut).for_each(Row::add_earlier);
+        all.services.retain(|_, rows| {
+            rows.retain(|_, row| row.idle_hunts < MAX_IDLE_HUNTS);
+            !rows.is_empty()
+        });
         all
+    }
+
+    /// Adds the table of another corpus, which may include the same hunts.
+    pub(super) fn merge(&mut self, other: PointTally) {
+        for (service, rows) in other.services {
+            let own = self.services.entry(service).or_default();
+            for (point, row) in rows {
+                let own = own.entry(point).or_insert_with(|| row.clone());
+                own.idle_hunts = own.idle_hunts.min(row.idle_hunts);
+                own.combine(row, u32::max);
+            }
+        }
     }
 
     /// Counts a run that reached a point.
@@ -171,8 +204,9 @@ impl PointTally {
     }
 
     fn reach(&mut self, service: &str, point: String, during_load: bool) -> Option<&mut Row> {
-        let rows = self.0.entry(service.to_owned()).or_default();
-        if rows.len() >= MAX_POINTS && !rows.contains_key(&point) {
+        let rows = self.services.entry(service.to_owned()).or_default();
+        let is_full = || rows.values().filter(|row| row.runs > 0).count() >= MAX_POINTS;
+        if rows.len() >= MAX_POINTS && !rows.contains_key(&point) && is_full() {
             return None;
         }
         let row = rows.entry(point).or_default();
@@ -183,7 +217,7 @@ impl PointTally {
 
     /// Halves the rates of all calls in a test, before those of its latest run are added.
     pub(super) fn age_rates(&mut self, test: &str) {
-        let calls = self.0.values_mut().flat_map(BTreeMap::values_mut);
+        let calls = self.services.values_mut().flat_map(BTreeMap::values_mut);
         calls.filter_map(|row| row.call.as_mut()?.rates.get_mut(test)).for_each(|rate| *rate /= 2);
     }
 
@@ -198,7 +232,7 @@ impl PointTally {
     }
 
     fn all_rows(&self) -> impl Iterator<Item = (&str, &str, &Row)> {
-        self.0.iter().flat_map(|(service, rows)| {
+        self.services.iter().flat_map(|(service, rows)| {
             rows.iter().map(move |(point, row)| (service.as_str(), point.as_str(), row))
         })
     }
@@ -210,14 +244,14 @@ impl PointTally {
 
     /// The number of experiments on a service, whether or not they reached their points.
     pub(super) fn attempts(&self, service: &str) -> u32 {
-        let rows = self.0.get(service).into_iter().flat_map(BTreeMap::values);
+        let rows = self.services.get(service).into_iter().flat_map(BTreeMap::values);
         let rows = rows.filter(|row| row.call.is_none());
         rows.flat_map(|row| &row.cells).map(|cell| cell.tries() + cell.missed).sum()
     }
 
     /// Records the cause of these anomalies, which replaces all guesses.
     pub(super) fn confirm(&mut self, cause: &Experiment, plan: &Plan, names: &BTreeSet<String>) {
-        for row in self.0.values_mut().flat_map(BTreeMap::values_mut) {
+        for row in self.services.values_mut().flat_map(BTreeMap::values_mut) {
             row.cells.iter_mut().for_each(|cell| cell.suspected.retain(|it| !names.contains(it)));
         }
         self.cell(cause, plan).anomalies.extend(names.iter().cloned());
@@ -225,7 +259,7 @@ impl PointTally {
 
     /// The row of the point of a site.
     pub(super) fn row(&self, site: &Site) -> Option<&Row> {
-        self.0.get(&site.service)?.get(&site.point.to_string())
+        self.services.get(&site.service)?.get(&site.point.to_string())
     }
 
     /// The cell of an experiment in a run of `plan`.
@@ -244,7 +278,7 @@ impl PointTally {
             suspected: BTreeSet::new(),
             pending: 0,
         };
-        let rows = self.0.entry(site.service.clone()).or_default();
+        let rows = self.services.entry(site.service.clone()).or_default();
         let cells = &mut rows.entry(site.point.to_string()).or_default().cells;
         let i = cells.iter().position(|cell| cell.is_like(&new)).unwrap_or(cells.len());
         if i == cells.len() {
@@ -276,10 +310,15 @@ pub(super) fn reported((service, point, row): (&str, &str, &Row)) -> CrashPoint 
     }
 }
 
-/// The identity of an experiment: a hash of its service, point, situation, role and action. It is the
-/// same in every hunt, on every machine and in later versions.
-fn identity(parts: [&str; 5]) -> u64 {
-    parts.into_iter().fold(Rng::new(0), |hash, part| hash.split(part)).seed()
+/// The identity of the experiments with an action at a site, as reports have it.
+pub(super) fn identity_at(site: &Site, action: PointAction) -> u64 {
+    identity(&[
+        &site.service,
+        &site.point.to_string(),
+        &situation_name(site),
+        site.role.word(),
+        action.word(),
+    ])
 }
 
 /// The sums of these cells over all tests and sizes of clusters.
@@ -290,7 +329,7 @@ fn trials(service: &str, point: &str, cells: &[Cell]) -> Vec<PointTrials> {
         let sum = sums.entry(key).or_insert_with(|| PointTrials {
             id: format!(
                 "{:016x}",
-                identity([service, point, &cell.situation, cell.role.word(), cell.action.word()])
+                identity(&[service, point, &cell.situation, cell.role.word(), cell.action.word()])
             ),
             action: cell.action.word().to_owned(),
             role: cell.role.word().to_owned(),

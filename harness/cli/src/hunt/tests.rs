@@ -29,13 +29,20 @@ fn keeps_data(plan: &Plan) -> bool {
     ["set", "register"].contains(&&*plan.workload.name)
 }
 
-/// The time at which a hunt finds each bug, or its budget.
-fn hunt(options: &TestOptions, recorded: &str, bugs: &[Bug], seed: u64) -> Vec<Duration> {
+/// The time at which a hunt finds each bug, or its budget, and the identities of its experiments.
+fn hunt(
+    options: &TestOptions,
+    recorded: &str,
+    bugs: &[Bug],
+    seed: u64,
+    shard: Option<Shard>,
+) -> (Vec<Duration>, BTreeSet<u64>) {
+    let (mut corpus, mut tried) = (Corpus::default(), BTreeSet::new());
+    corpus.crash_points.focus.shard = shard;
     let rows: Vec<Vec<&str>> =
         recorded.lines().skip(1).map(|it| it.split('\t').collect()).collect();
     let surveys: Vec<_> = rows.chunk_by(|a, b| a[0] == b[0]).collect();
-    let mut search =
-        PlanSearch::new(HuntedSystem::new(options).unwrap(), Corpus::default(), true, seed);
+    let mut search = PlanSearch::new(HuntedSystem::new(options).unwrap(), corpus, true, seed);
     let (mut now, mut running, mut found) =
         (Duration::ZERO, BTreeMap::new(), vec![BUDGET; bugs.len()]);
     for number in 0.. {
@@ -52,6 +59,13 @@ fn hunt(options: &TestOptions, recorded: &str, bugs: &[Bug], seed: u64) -> Vec<D
                 *time = end.min(*time);
             }
         }
+        tried.extend(
+            purpose
+                .experiments
+                .iter()
+                .take(count)
+                .map(|(_, it)| tally::identity_at(&it.site, it.action)),
+        );
         let observed = Observation::simulated(
             rows.iter().map(|it| it[7].parse().unwrap()).collect(),
             count,
@@ -71,19 +85,44 @@ fn hunt(options: &TestOptions, recorded: &str, bugs: &[Bug], seed: u64) -> Vec<D
             break;
         }
     }
-    found
+    (found, tried)
+}
+
+/// The test of a system and its recorded sites, if it can be hunted here.
+fn recorded(system: &str) -> Option<(TestOptions, String)> {
+    let options = TestOptions { test: system.to_owned(), ..TestOptions::default() };
+    let lack = HuntedSystem::new(&options)
+        .map_or_else(|why| Some(why.to_string()), |it| it.points_unavailable());
+    if let Some(why) = lack {
+        danso_testing::skip(&format!("{system} with crash points: {why}"));
+        return None;
+    }
+    let file = danso_testing::root().join(format!("ci/real-bugs/sites/{system}.tsv"));
+    Some((options, std::fs::read_to_string(file).unwrap()))
+}
+
+#[test]
+#[ignore = "nightly"]
+fn shards_try_different_experiments() {
+    let Some((options, recorded)) = recorded("etcd") else { return };
+    let tried = |shard| hunt(&options, &recorded, &[("none", |_, _| false)], 1, shard).1;
+    let one = tried(None).len();
+    for count in [4, 100] {
+        let all: Vec<u64> = (1..=count)
+            .flat_map(|index| tried(Some(Shard { index, count, fingerprint: 0 })))
+            .collect();
+        let distinct = BTreeSet::from_iter(&all).len();
+        println!("one hunt: {one}; {count} shards: {distinct} distinct of {}", all.len());
+        assert!(distinct * 2 >= one * 7);
+    }
 }
 
 /// Most hunts find each bug. Prints the times.
 fn assert_found(system: &str, bugs: &[Bug]) {
-    let options = TestOptions { test: system.to_owned(), ..TestOptions::default() };
-    let lack = HuntedSystem::new(&options)
-        .map_or_else(|why| Some(why.to_string()), |it| it.points_unavailable());
-    danso_testing::require!(lack.is_none(), "{system} with crash points: {lack:?}");
-    let file = danso_testing::root().join(format!("ci/real-bugs/sites/{system}.tsv"));
-    let recorded = std::fs::read_to_string(file).unwrap();
+    let Some((options, recorded)) = recorded(system) else { return };
     let seeds = if danso_testing::is_nightly() { 12 } else { 1 };
-    let hunts: Vec<_> = (0..seeds).map(|seed| hunt(&options, &recorded, bugs, seed)).collect();
+    let hunts: Vec<_> =
+        (0..seeds).map(|seed| hunt(&options, &recorded, bugs, seed, None).0).collect();
     let mut missed: Vec<&&str> = Vec::new();
     for (i, (name, _)) in bugs.iter().enumerate() {
         let mut seconds: Vec<_> = hunts.iter().map(|it| it[i].as_secs()).collect();

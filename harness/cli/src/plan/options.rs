@@ -1,7 +1,7 @@
 //! [`TestOptions`]: the choice of a test, and the settings that override its file.
 
 /// A test and its settings. Texts are parsed when a [`Spec`](super::spec::Spec) is made of them.
-#[derive(Clone, Default, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct TestOptions {
     /// The name of a target or of an embedded test, or the path of a test file.
     pub(crate) test: String,

@@ -16,7 +16,7 @@ use danso_engine::nemesis;
 use danso_engine::target::Connect;
 use danso_engine::target::parts::TargetParts;
 use danso_vocab::plan::{Expect, LoadPlan, TargetPlan, WorkloadPlan};
-use danso_vocab::stored::{RunOptions, RunPlan};
+use danso_vocab::stored::{Rules, RunOptions, RunPlan};
 use danso_vocab::{NodeId, ParamError, Params, Plan, Rng, Value, Workload};
 use danso_workloads::{WORKLOADS, standard_name};
 
@@ -193,7 +193,9 @@ fn draw_filled(spec: &Spec, own: &Overrides, seed: u64) -> anyhow::Result<Plan> 
         schedule.injections.iter_mut().for_each(|i| nemesis::require(&mut i.fault, rate));
     }
     let seeds = node_seeds(&rng, count);
-    let (rules, inspection) = (Some(spec.rules), spec.inspection_request());
+    let requires_points = schedule.injections.iter().any(|it| super::point_of(it).is_some());
+    let (rules, inspection) =
+        (Some(Rules { requires_points, ..spec.rules }), spec.inspection_request());
     let options = RunOptions { target: options, rules, inspection, ..RunOptions::default() };
     let plan = Plan {
         name: spec.name.clone(),

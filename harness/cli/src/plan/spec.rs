@@ -20,7 +20,7 @@ mod values;
 mod workload;
 
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use danso_config::ConfigError;
@@ -147,6 +147,27 @@ impl Spec {
         Ok(spec)
     }
 
+    /// The request of a test file, without a command line.
+    ///
+    /// # Errors
+    /// As [`Spec::from_options`].
+    pub(crate) fn from_file(file: &Path) -> anyhow::Result<Spec> {
+        Spec::from_options(&TestOptions {
+            test: file.to_string_lossy().into_owned(),
+            ..TestOptions::default()
+        })
+    }
+
+    /// The canonical paths of its file, and then of those that it extends.
+    pub(crate) fn files(&self) -> Vec<PathBuf> {
+        self.origins
+            .file
+            .iter()
+            .flat_map(|it| it.chain())
+            .map(|it| extends::identity(&it.file))
+            .collect()
+    }
+
     /// Applies the flags that replace one value. They override the file and `--set`.
     fn apply(&mut self, options: &TestOptions) -> anyhow::Result<()> {
         if let Some(faults) = &options.faults {
@@ -253,6 +274,14 @@ impl Spec {
         let path = about.map(|about| about.path(&self.requested)).unwrap_or_default();
         self.report(&ConfigError::new(message).within(&path))
     }
+}
+
+/// A text that is equal for the same test and options on every machine, whatever the seed. Mistakes in
+/// the file are reported when it is planned.
+pub(crate) fn definition(options: &TestOptions) -> String {
+    let keys = is_test_file(&options.test).then(|| Tree::read(&options.test).ok()).flatten();
+    let test = keys.map_or_else(|| options.test.clone(), |tree| tree.root.to_string());
+    format!("{:?}", TestOptions { test, seed: None, ..options.clone() })
 }
 
 /// Whether this is the name of a test file, with its extension in upper or lower case.

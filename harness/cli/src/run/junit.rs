@@ -55,6 +55,7 @@ pub(crate) fn from_run(
             Some(why) => State::CutShort(why.clone()),
         },
         unknown_passes: false,
+        shard: None,
         tests: vec![test],
     }
 }

@@ -49,6 +49,8 @@ pub(crate) struct Launch<'a> {
     pub(crate) live_check: Option<LiveCheck>,
     /// The name of each operation, and the place in the test file that defines its request.
     pub(crate) places: Vec<(String, String)>,
+    /// The absolute path of the test file, which a regression test extends.
+    pub(crate) test_file: Option<String>,
     pub(crate) interrupt: Interrupt,
     /// The command that reproduces the run.
     pub(crate) reproduce: String,
@@ -145,9 +147,10 @@ impl Launch<'_> {
         }
         warnings.extend(warning::all(&loaded.history));
         let recorded = RunFacts {
+            test_file: self.test_file.take(),
             time_zero: facts.as_ref().map(|facts| format!("{:.6}", now() - facts.base.elapsed())),
             warnings: (!warnings.is_empty()).then(|| warnings.join("; ")),
-            expectation: judge::expectation::outcome(self.plan, &results),
+            expectation: judge::expectation::outcome_of_run(&loaded.history, self.plan, &results),
         };
         recorded.store(&mut results);
         results.reproduce.clone_from(&self.reproduce);

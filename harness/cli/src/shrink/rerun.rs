@@ -7,24 +7,23 @@ use std::time::{Duration, Instant};
 
 use danso_engine::nemesis::Trigger;
 use danso_engine::record::progress::Interrupt;
-use danso_vocab::stored::{Promise, Rules, RunOptions, RunPlan};
-use danso_vocab::{Anomaly, History, Plan, Results, Value, Verdict};
+use danso_vocab::stored::{Rules, RunFacts, RunOptions, RunPlan};
+use danso_vocab::{Anomaly, History, Plan, Results, Verdict};
 
+use super::regression::{RegressionTest, Shown};
 use super::schedule::{Recurrence, Steps, described, in_milliseconds, minimize};
 use super::settings::{Relevance, to_defaults};
 use super::summary::ShrinkSummary;
-use super::{deadline, sequence, test_file};
+use super::{deadline, sequence};
 use crate::check::{load, record};
 use crate::common::clock::now;
 use crate::common::error::usage;
-use crate::common::files::write_whole;
 use crate::common::observer::Observer;
 use crate::common::shell;
 use crate::plan::pairs;
-use crate::plan::planner::expect::NO_RECOVERY;
 use crate::plan::{headline, settings};
 use crate::run::repeat::{Attempt, Frequency, Repeat, anomalies};
-use crate::run::{child, stored};
+use crate::run::stored;
 
 /// How to shrink a plan.
 pub(crate) struct RerunOptions {
@@ -40,6 +39,8 @@ pub(crate) struct RerunOptions {
     pub(crate) anomalies: Vec<String>,
     /// The test file to write.
     pub(crate) test: PathBuf,
+    /// The file that it extends, if not that of the run.
+    pub(crate) base: Option<PathBuf>,
     /// The parent of run folders.
     pub(crate) runs: PathBuf,
     /// The file for the [`ShrinkSummary`].
@@ -79,8 +80,11 @@ pub(crate) fn shrink(
     wanted.retain(|name| options.anomalies.is_empty() || options.anomalies.contains(name));
     stored::ensure_runnable(&original, run)?;
     observer.message(&headline(&original));
+    let base =
+        options.base.clone().or(RunFacts::from_results(&results).test_file.map(PathBuf::from));
+    let base = base.as_deref();
     if pairs::list(&original).is_some() {
-        write_pairs(run, &original, &wanted, &options.test, observer)?;
+        write_pairs(run, &original, &wanted, base, &options.test, observer)?;
         return Ok(Verdict::Invalid);
     }
     observer.message(&format!(
@@ -131,8 +135,12 @@ pub(crate) fn shrink(
     let why = runner.over().map_or_else(String::new, |why| format!(" ({why})"));
     observer.message(&format!("smallest    {}{why}", described(&smallest)));
     let mut confirmed = runner.confirm(smallest, options.confirm)?;
-    let mut summary =
-        ShrinkSummary { rate: confirmed.rate, settings: None, is_whole: confirmed.plan == plan };
+    let mut summary = ShrinkSummary {
+        rate: confirmed.rate,
+        settings: None,
+        run: None,
+        is_whole: confirmed.plan == plan,
+    };
     // What the trials lacked may only have been late.
     if trial_rules.is_some() && confirmed.folder.is_none() {
         observer.message("no run with the whole deadline confirmed it: keeping the original plan");
@@ -153,7 +161,9 @@ pub(crate) fn shrink(
     let explanations = folder.as_deref().map(record::stored_explanations).unwrap_or_default();
     let explanation = explanations.iter().find(|it| wanted.contains(&it.name));
     explanation.iter().flat_map(|it| &it.lines).for_each(|line| observer.message(line));
-    let shown = shown(folder.as_deref().or(runner.recurred.as_ref().map(|(f, _)| f.as_path())));
+    let witness = folder.or(runner.recurred.map(|(folder, _)| folder)).unwrap_or(run.to_owned());
+    let shown = shown(&witness, &wanted);
+    summary.run = Some(witness.clone());
     let mut heading = heading(&original, &small, &wanted, shown.as_deref(), rate, run);
     summary.settings = relevance.described(&small);
     options.summary.iter().try_for_each(|file| summary.write(file))?;
@@ -161,7 +171,8 @@ pub(crate) fn shrink(
         observer.message(&format!("settings    {settings}"));
         heading.push(format!("Settings {settings}."));
     }
-    write_regression(small, &wanted, &options.test, &heading, observer)?;
+    RegressionTest { wanted: &wanted, shown: &Shown::read(&witness)?, base, heading: &heading }
+        .write(small, &options.test, observer)?;
     Ok(Verdict::Invalid)
 }
 
@@ -405,25 +416,14 @@ fn ended(anomaly: &Anomaly, history: &History) -> Option<Duration> {
     ops.filter_map(|op| op.res_time()).max().map(|time| time.since_start())
 }
 
-/// The expected verdict of the test: for a planted bug that it is found, otherwise that it is
-/// fixed.
-fn expect(plan: &mut Plan, wanted: &BTreeSet<String>) {
-    let planted = plan.target.options.get("bug").is_some_and(|bug| *bug != Value::Nil);
-    plan.expect.verdict = if planted { Verdict::Invalid } else { Verdict::Valid };
-    plan.expect.anomalies = if planted { wanted.iter().cloned().collect() } else { Vec::new() };
-    // The test promises what a hunt has assumed only if its anomaly needs that.
-    let promise = if wanted.contains(NO_RECOVERY) { Promise::Test } else { Promise::None };
-    RunOptions::edit(&mut plan.target.options, |options| {
-        if let Some(rules) = options.rules.as_mut().filter(|it| it.promise == Promise::Hunt) {
-            rules.promise = promise;
-        }
-    });
-}
-
 /// The description of the anomaly in this run.
-fn shown(folder: Option<&Path>) -> Option<String> {
-    let results: Results = load::load_run(folder?).ok()?.results?;
-    Some(results.reason)
+fn shown(folder: &Path, wanted: &BTreeSet<String>) -> Option<String> {
+    let results: Results = stored::read(folder).ok()?.1?;
+    if anomalies(&results).is_subset(wanted) {
+        return Some(results.reason);
+    }
+    let mut all = results.findings.into_iter().flat_map(|finding| finding.anomalies);
+    Some(all.find(|it| wanted.contains(&*it.name))?.because)
 }
 
 fn heading(
@@ -462,6 +462,7 @@ fn write_pairs(
     run: &Path,
     plan: &Plan,
     wanted: &BTreeSet<String>,
+    base: Option<&Path>,
     test: &Path,
     observer: &dyn Observer,
 ) -> anyhow::Result<()> {
@@ -477,6 +478,7 @@ fn write_pairs(
             run.display()
         )));
     }
+    let shown = &Shown::read(run)?;
     for (explanation, pair) in &all {
         let suffix = if all.len() == 1 { String::new() } else { format!("-{}", pair.join("-")) };
         let plan = pairs::only(plan, std::slice::from_ref(pair), pairs::REGRESSION_TIMES);
@@ -487,52 +489,11 @@ fn write_pairs(
             format!("{}: {}.", explanation.name, explanation.because),
             explanation.headline.clone(),
         ];
-        write_regression(plan, wanted, Path::new(&file), &heading, observer)?;
+        RegressionTest { wanted, shown, base, heading: &heading }.write(
+            plan,
+            Path::new(&file),
+            observer,
+        )?;
     }
     Ok(())
-}
-
-/// Writes the test of the `wanted` anomalies, or its plan if a test file cannot express it. Returns
-/// the file.
-///
-/// # Errors
-/// If it cannot be written.
-pub(crate) fn write_regression(
-    mut plan: Plan,
-    wanted: &BTreeSet<String>,
-    test: &Path,
-    heading: &[String],
-    observer: &dyn Observer,
-) -> anyhow::Result<PathBuf> {
-    expect(&mut plan, wanted);
-    let small = &plan;
-    match test_file::write(small, test, heading) {
-        Ok(text) => {
-            write_whole(test, text.as_bytes())?;
-            observer.message(&format!("test file   {}", test.display()));
-            observer.message(&format!(
-                "run         {}",
-                shell::quote(["danso", "run", &test.to_string_lossy()])
-            ));
-            Ok(test.to_owned())
-        }
-        Err(why) => {
-            let file = test.with_extension("json");
-            child::write_plan(small, &file)?;
-            observer.message(&format!("note: no test file: {why:#}"));
-            let of_checks = RunOptions::from_plan(small).inspection.dir;
-            let dir = small.target.options.get("dir").and_then(Value::str);
-            if let Some(dir) = dir.or(of_checks.as_deref()) {
-                observer.message(&format!(
-                    "note: its paths begin at {dir}: a test file in there could say it (--test)"
-                ));
-            }
-            observer.message(&format!("plan        {}", file.display()));
-            observer.message(&format!(
-                "run         {}",
-                shell::quote(["danso", "run", &file.to_string_lossy()])
-            ));
-            Ok(file)
-        }
-    }
 }

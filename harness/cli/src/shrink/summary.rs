@@ -1,7 +1,7 @@
 //! [`ShrinkSummary`]: what `danso shrink --schedule` passes to the hunt that started it.
 
 use std::io::ErrorKind;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use serde::{Deserialize, Serialize};
@@ -18,6 +18,8 @@ pub(crate) struct ShrinkSummary {
     pub(crate) settings: Option<String>,
     /// Whether no smaller plan was found.
     pub(crate) is_whole: bool,
+    /// The run folder that its heading describes.
+    pub(crate) run: Option<PathBuf>,
 }
 
 impl ShrinkSummary {

@@ -2,6 +2,7 @@
 //!
 //! Nothing is taken on trust: whatever is written is drawn again, and compared with the plan.
 
+mod base;
 mod settings;
 
 use std::collections::BTreeMap;
@@ -16,7 +17,6 @@ use danso_vocab::{Fault, Injection, Nodes, Plan, Start, Value, Verdict};
 use toml_edit::{DocumentMut, Item, Table};
 
 use crate::common::toml;
-use crate::plan::options::TestOptions;
 use crate::plan::spec::Spec;
 use crate::plan::{lookup, model_program, planner};
 
@@ -43,18 +43,34 @@ struct TestFile {
     ok_rate: Option<f64>,
 }
 
-/// The test file for a plan, to be stored at `path`; `heading` becomes its first lines.
+/// The test file for a plan, to be stored at `path`; `heading` becomes its first lines. It extends the
+/// file `base`, unless that has a setting which it cannot take back.
 ///
 /// # Errors
 /// If no test file draws it, with the reason: then the plan itself must be used.
-pub(crate) fn write(plan: &Plan, path: &Path, heading: &[String]) -> anyhow::Result<String> {
+pub(crate) fn write(
+    plan: &Plan,
+    base: Option<&Path>,
+    path: &Path,
+    heading: &[String],
+) -> anyhow::Result<String> {
+    let file = match base::Base::new(plan, base, path) {
+        Some(base) => smallest(plan, Some(&base), path).or_else(|_| smallest(plan, None, path)),
+        None => smallest(plan, None, path),
+    }?;
+    let comments = heading.iter().map(|line| format!("# {}\n", one_line(line)));
+    Ok(comments.collect::<String>() + &text(&file))
+}
+
+fn smallest(plan: &Plan, base: Option<&base::Base>, path: &Path) -> anyhow::Result<TestFile> {
     let trial = Trial { plan, path: path.with_extension("try.toml") };
     let mut file = settings::with_settings(plan);
-    settings::extend_bundled(&mut file, plan)?;
+    base.iter().for_each(|base| base.extend(&mut file, plan));
     if let (Some(model), Some(_)) = (file.params.get_mut("model"), file.workload_table) {
         let file = std::path::absolute(path)?;
+        let own = file.parent().unwrap_or(&file).to_string_lossy().into_owned();
         *model =
-            model_program::as_written(model, &file.parent().unwrap_or(&file).to_string_lossy());
+            model_program::as_written(model, &base.and_then(|it| it.spec.dir()).unwrap_or(own));
     }
     for injection in &plan.schedule.injections {
         let candidates = candidate_args(injection);
@@ -74,15 +90,16 @@ pub(crate) fn write(plan: &Plan, path: &Path, heading: &[String]) -> anyhow::Res
         file.faults.push((kind, args));
     }
     trial.draws(&file)?;
-    trial.leave_out_inherited(&mut file);
+    if base.is_some() {
+        trial.leave_out_inherited(&mut file);
+    }
     trial.leave_out(&mut file, |file| &mut file.params);
     trial.leave_out(&mut file, |file| &mut file.load);
     for i in 0..if file.faults.len() <= MAX_TRIMMED_FAULTS { file.faults.len() } else { 0 } {
         trial.leave_out(&mut file, |file| &mut file.faults[i].1);
     }
-    trial.leave_out_options(&mut file);
-    let comments = heading.iter().map(|line| format!("# {}\n", one_line(line)));
-    Ok(comments.collect::<String>() + &text(&file))
+    trial.leave_out_entry(&mut file, &|file| &mut file.target, &["options".to_owned()], 1);
+    Ok(file)
 }
 
 /// Draws plans from the text to write.
@@ -96,9 +113,8 @@ impl Trial<'_> {
     fn drawn(&self, file: &TestFile) -> anyhow::Result<Plan> {
         let shown = || self.path.display().to_string();
         std::fs::write(&self.path, text(file)).with_context(shown)?;
-        let test = self.path.to_string_lossy().into_owned();
-        let spec = Spec::from_options(&TestOptions { test, ..TestOptions::default() });
-        let drawn = spec.and_then(|spec| planner::draw(&spec, self.plan.seed));
+        let drawn =
+            Spec::from_file(&self.path).and_then(|spec| planner::draw(&spec, self.plan.seed));
         std::fs::remove_file(&self.path).with_context(shown)?;
         drawn
     }
@@ -112,8 +128,11 @@ impl Trial<'_> {
             RunOptions::edit(options, |options| {
                 options.settings = ChosenSettings::default();
                 // A test file always gets the current rules.
-                let deadline = options.rules.unwrap_or_default().deadline;
-                options.rules = Some(Rules { deadline, ..Rules::default() });
+                let Rules { deadline, promise, .. } = options.rules.unwrap_or_default();
+                // A test that sets the deadline also promises it.
+                let is_set = promise == Promise::Test || deadline != Rules::default().deadline;
+                let promise = if is_set { Promise::Test } else { Promise::None };
+                options.rules = Some(Rules { deadline, promise, ..Rules::default() });
             });
         }
         let differs = [
@@ -141,32 +160,40 @@ impl Trial<'_> {
         let is_optional = |name: &&String| !["for", "name"].contains(&name.as_str());
         let names: Vec<String> = table(file).keys().filter(is_optional).cloned().collect();
         for name in names {
-            let mut less = file.clone();
-            table(&mut less).remove(&name);
-            if self.draws(&less).is_ok() {
-                *file = less;
-            }
+            self.leave_out_entry(file, &table, &[name], 0);
         }
     }
 
-    /// Removes the options of a bundled target that equal the defaults.
-    fn leave_out_options(&self, file: &mut TestFile) {
-        let Some(options) = file.target.get("options").and_then(Value::map).cloned() else {
+    /// Removes the entry at a path if that changes nothing, or else such entries up to `depth` below it.
+    fn leave_out_entry(
+        &self,
+        file: &mut TestFile,
+        table: &dyn Fn(&mut TestFile) -> &mut BTreeMap<String, Value>,
+        path: &[String],
+        depth: usize,
+    ) {
+        let mut less = file.clone();
+        let Some(removed) = remove(table(&mut less), path) else { return };
+        if self.draws(&less).is_ok() {
+            *file = less;
             return;
-        };
-        let mut kept = options.clone();
-        for name in options.keys() {
-            let mut fewer = kept.clone();
-            fewer.remove(name);
-            let mut less = file.clone();
-            less.target.insert("options".to_owned(), Value::Map(fewer.clone()));
-            if self.draws(&less).is_ok() {
-                (*file, kept) = (less, fewer);
-            }
         }
-        if kept.is_empty() {
-            file.target.remove("options");
+        for (name, _) in removed.map().filter(|_| depth > 0).into_iter().flatten() {
+            self.leave_out_entry(
+                file,
+                table,
+                &[path, std::slice::from_ref(name)].concat(),
+                depth - 1,
+            );
         }
+    }
+}
+
+fn remove(table: &mut BTreeMap<String, Value>, path: &[String]) -> Option<Value> {
+    let (name, rest) = path.split_first()?;
+    match table.get_mut(name)? {
+        Value::Map(inner) if !rest.is_empty() => remove(inner, rest),
+        _ => table.remove(name),
     }
 }
 
@@ -207,7 +234,8 @@ fn without_faults(plan: &Plan) -> TestFile {
     }
     let RunOptions { target, rules, inspection, .. } = RunOptions::from_plan(plan);
     let mut options = given(&target);
-    let InspectionRequest { checks, logs_lack, assertions, refusals, .. } = inspection;
+    let InspectionRequest { checks, logs_lack, assertions, refusals, finding, .. } = inspection;
+    file.expect.extend((!finding.is_empty()).then(|| ("finding".to_owned(), finding.into())));
     file.expect.extend(refusals.map(|refusals| ("refusals".to_owned(), refusals.into())));
     let rules = rules.filter(|rules| {
         rules.promise == Promise::Test || rules.deadline != Rules::default().deadline

@@ -10,7 +10,7 @@ use crate::plan::options::TestOptions;
 use crate::plan::spec::is_test_file;
 
 /// One run of a suite.
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub(super) struct TestCase {
     pub(super) name: String,
     /// The target, or the test file's name.
@@ -27,6 +27,10 @@ pub(super) struct TestCase {
     pub(super) timeout: Option<Duration>,
     /// The budget, if it is a hunt and not a run.
     pub(super) hunt: Option<Duration>,
+    /// The other options of a hunt.
+    pub(super) corpus: Option<std::path::PathBuf>,
+    pub(super) known: Vec<String>,
+    pub(super) shard: Option<danso_reports::shard::Shard>,
     /// The duration of its load.
     pub(super) load: Duration,
     /// The kinds of faults that were drawn.
@@ -47,6 +51,9 @@ impl TestCase {
     pub(super) fn words(&self) -> Vec<String> {
         let mut words = words(&self.args);
         words.extend(self.hunt.map(|budget| format!("--budget={}ms", budget.as_millis())));
+        words.extend(self.corpus.iter().map(|folder| format!("--corpus={}", folder.display())));
+        words.extend(self.known.iter().map(|path| format!("--known={path}")));
+        words.extend(self.shard.map(|shard| format!("--shard={shard}")));
         words
     }
 

@@ -46,6 +46,9 @@ pub(super) struct TestEntry {
     pub(super) seeds: Option<Seeds>,
     /// The budget of a hunt, if this is one.
     pub(super) hunt: Option<String>,
+    /// Its `--corpus` and `--known`.
+    pub(super) corpus: Option<String>,
+    pub(super) known: Option<OneOrMore>,
     // As in `TestSettings`: serde cannot both flatten and reject unknown names.
     time: Option<String>,
     timeout: Option<String>,
@@ -143,10 +146,19 @@ pub(super) struct Expect {
 
 /// A name, or a list of them.
 #[derive(Clone, Debug, Deserialize)]
-#[serde(untagged, expecting = "anomaly must be a name or a list of names")]
+#[serde(untagged, expecting = "this must be a name or a list of names")]
 pub(super) enum OneOrMore {
     One(String),
     More(Vec<String>),
+}
+
+impl OneOrMore {
+    pub(super) fn all(&self) -> &[String] {
+        match self {
+            OneOrMore::One(name) => std::slice::from_ref(name),
+            OneOrMore::More(names) => names,
+        }
+    }
 }
 
 impl Expect {
@@ -157,13 +169,7 @@ impl Expect {
             sets.extend(value.map(|value| format!("expect.{name}={value}")));
         };
         set("verdict", self.verdict.clone());
-        set(
-            "anomaly",
-            self.anomaly.as_ref().map(|anomaly| match anomaly {
-                OneOrMore::One(name) => name.clone(),
-                OneOrMore::More(names) => names.join(","),
-            }),
-        );
+        set("anomaly", self.anomaly.as_ref().map(|anomaly| anomaly.all().join(",")));
         set("ok-rate", self.ok_rate.map(|rate| rate.to_string()));
         set("min-ops", self.min_ops.map(|ops| ops.to_string()));
         set("deadline", self.deadline.clone());
@@ -230,6 +236,16 @@ impl SuiteFile {
                 1 => {}
                 0 => return wrong("", "what is tested? Give target, targets, file or files"),
                 _ => return wrong("", "give only one of target, targets, file and files"),
+            }
+            for (key, is_given) in
+                [("corpus", test.corpus.is_some()), ("known", test.known.is_some())]
+            {
+                if is_given && test.hunt.is_none() {
+                    return wrong(
+                        key,
+                        &format!("only a hunt has `{key}`: add hunt = \"10m\", or remove it"),
+                    );
+                }
             }
             if test.workload.is_some() && !test.workloads.is_empty() {
                 return wrong("workloads", "give either workload or workloads, not both");

@@ -6,10 +6,9 @@ use std::time::Instant;
 
 use anyhow::Context;
 use danso_engine::record::progress::Interrupt;
+use danso_reports::hunt::{self, HuntResult};
 use danso_reports::suite::{Outcome, Try};
-use danso_vocab::stored::Explanation;
 use danso_vocab::{Anomaly, Finding, Plan, Results, Verdict};
-use serde::Deserialize;
 
 use crate::plan::options::TestOptions;
 use crate::plan::planner;
@@ -17,20 +16,6 @@ use crate::plan::spec::Spec;
 use crate::run::child;
 use crate::run::child::ChildSpec;
 use crate::run::outcome::{anomalies, judged};
-
-/// What a suite needs of hunt.json.
-#[derive(Deserialize)]
-struct Stored {
-    verdict: String,
-    reason: String,
-    found: Vec<StoredFound>,
-}
-
-#[derive(Deserialize)]
-struct StoredFound {
-    anomalies: Vec<String>,
-    explanation: Option<Box<Explanation>>,
-}
 
 /// Runs a hunt; `root` is the folder of the suite.
 ///
@@ -51,9 +36,16 @@ pub(super) fn run(
     let folder = spec.out.join("latest").canonicalize().ok();
     let stored = folder.as_ref().and_then(|folder| {
         let bytes = std::fs::read(folder.join("hunt.json")).ok()?;
-        serde_json::from_slice::<Stored>(&bytes).ok()
+        hunt::read(&bytes).ok()
     });
     let explanation = stored.as_ref().and_then(|stored| stored.found.first()?.explanation.clone());
+    let tests = stored
+        .iter()
+        .flat_map(|it| &it.found)
+        .filter_map(|it| Some(format!("; test: {}", it.test.as_ref()?)));
+    let known =
+        stored.iter().flat_map(|it| &it.known).map(|it| format!("; {}: {}", it.status(), it.test));
+    let files: String = tests.chain(known).collect();
     let results = stored.filter(|_| matches!(status.code(), Some(0..=2))).and_then(results);
     let (outcome, reason) = match &results {
         Some(results) => {
@@ -71,7 +63,7 @@ pub(super) fn run(
         .map(|folder| folder.strip_prefix(root).unwrap_or(&folder).to_string_lossy().into_owned());
     Ok(Try {
         outcome,
-        reason,
+        reason: reason + &files,
         verdict: results.as_ref().map(|results| results.verdict),
         anomalies: results.as_ref().map(anomalies).unwrap_or_default(),
         explanation,
@@ -81,7 +73,7 @@ pub(super) fn run(
 }
 
 /// The results of a hunt as those of a run.
-fn results(stored: Stored) -> Option<Results> {
+fn results(stored: HuntResult) -> Option<Results> {
     let verdict = Verdict::from_word(&stored.verdict)?;
     let names = stored.found.into_iter().flat_map(|found| found.anomalies);
     let anomaly = |name: String| Anomaly {
@@ -92,6 +84,11 @@ fn results(stored: Stored) -> Option<Results> {
         explain: Vec::new(),
         figure: None,
     };
+    // `expect.anomaly` has no names of checks.
+    let names = names.flat_map(|full| {
+        let name = full.split_once(':').map(|(name, _)| name.to_owned());
+        [full].into_iter().chain(name)
+    });
     let found: Vec<Anomaly> = names.map(anomaly).collect();
     let findings =
         if found.is_empty() { Vec::new() } else { vec![Finding::invalid("hunt", found)] };

@@ -1,10 +1,9 @@
-//! From a suite file to its [`TestCase`]s. Every combination is planned before anything runs:
+//! From a suite file to its [`TestCase`]s. Every selected combination is planned before anything runs:
 //! combinations that the user named must be possible; impossible ones that result from a matrix are
 //! listed as skipped.
 
 use std::collections::BTreeSet;
 use std::path::{Component, Path, PathBuf};
-use std::time::Duration;
 
 use danso_engine::nemesis;
 use danso_vocab::Plan;
@@ -12,23 +11,31 @@ use danso_vocab::stored::RunPlan;
 
 use super::cases::{TestCase, drawn_seed};
 use super::file::{FaultChoice, Seeds, SuiteFile, TestEntry, TestSettings};
-use crate::check::judge;
+use super::selection::Selection;
+use crate::check::judge::expectation;
 use crate::common::error::is_usage;
 use crate::plan::options::TestOptions;
 use crate::plan::spec::{Spec, is_test_file, no_such};
 use crate::plan::{lookup, planner};
 
-/// All runs of a suite, in the order of the file.
+/// The kinds of targets whose planning connects to other machines, or starts programs.
+const STARTING_KINDS: [&str; 3] = ["ssh", "kubernetes", "compose"];
+
+/// The selected runs of a suite, in the order of the file.
 ///
 /// # Errors
 /// If a named combination cannot be run, or two tests have one name.
-pub(super) fn cases(read: &SuiteFile, seed: u64) -> anyhow::Result<Vec<TestCase>> {
+pub(super) fn cases(
+    read: &SuiteFile,
+    seed: u64,
+    selection: &mut Selection<'_>,
+) -> anyhow::Result<Vec<TestCase>> {
     let mut cases = Vec::new();
     for (i, entry) in read.file.test.iter().enumerate() {
         let settings = entry.settings(&read.file.defaults);
         let number = i.to_string();
         let entry = EntryExpander { read, entry, settings, number: &number, seed };
-        entry.expand(&mut cases)?;
+        entry.expand(selection, &mut cases)?;
     }
     let mut names = BTreeSet::new();
     if let Some(twice) = cases.iter().find(|case| !names.insert(&case.name)) {
@@ -76,7 +83,11 @@ impl EntryExpander<'_> {
         self.read.blame(&["test", self.number, key], why)
     }
 
-    fn expand(&self, cases: &mut Vec<TestCase>) -> anyhow::Result<()> {
+    fn expand(
+        &self,
+        selection: &mut Selection<'_>,
+        cases: &mut Vec<TestCase>,
+    ) -> anyhow::Result<()> {
         let tests = self.tests()?;
         let workloads: Vec<Option<String>> = match self.entry.workloads.as_slice() {
             [] => vec![self.settings.workload.clone()],
@@ -89,7 +100,7 @@ impl EntryExpander<'_> {
         };
         self.known(&workloads, &faults)?;
         let matrix = self.is_matrix();
-        let before = cases.len();
+        let (before, offered) = (cases.len(), selection.offered);
         for (test, target) in &tests {
             for workload in &workloads {
                 for faults in &faults {
@@ -100,15 +111,20 @@ impl EntryExpander<'_> {
                         faults: faults.clone(),
                     };
                     if !self.excludes(&combination) {
-                        self.combine(&combination, matrix, cases)?;
+                        self.combine(&combination, matrix, selection, cases)?;
                     }
                 }
             }
         }
         let fresh = &cases[before..];
-        if fresh.is_empty() {
-            cases.push(self.nothing(before)?);
-        } else if fresh.iter().all(|case| case.skipped.is_some()) {
+        if selection.offered == offered {
+            let case = self.nothing(before)?;
+            if selection.admits(&case.name, &TestOptions::default(), None, false) {
+                cases.push(case);
+            }
+        } else if fresh.len() == selection.offered - offered
+            && fresh.iter().all(|case| case.skipped.is_some())
+        {
             let why = fresh[0].skipped.as_deref().unwrap_or_default();
             let why = format!("none of its {} combinations can be run: {why}", fresh.len());
             return Err(self.blame("", &why));
@@ -203,6 +219,7 @@ impl EntryExpander<'_> {
         &self,
         of: &Combination,
         matrix: bool,
+        selection: &mut Selection<'_>,
         cases: &mut Vec<TestCase>,
     ) -> anyhow::Result<()> {
         let arm = cases.len();
@@ -220,8 +237,31 @@ impl EntryExpander<'_> {
         for seed in seeds {
             let mut args = args.clone();
             args.seed = Some(seed);
-            match Spec::from_options(&args).and_then(|spec| planner::draw(&spec, seed)) {
-                Ok(plan) => cases.push(self.case(of, args, &plan, arm)?),
+            let spec = Spec::from_options(&args);
+            // The name of a bundled target has the workload that the planner chooses.
+            let workload = spec.as_ref().ok().and_then(|spec| {
+                match is_test_file(&args.test) || spec.declared {
+                    true => spec.workload.clone(),
+                    false => Some(planner::draw(spec, seed).ok()?.workload.name),
+                }
+            });
+            let name = self.name(of, &args, workload.as_deref());
+            if !selection.admits(&name, &args, spec.as_ref().ok(), self.entry.hunt.is_some()) {
+                continue;
+            }
+            let case = self.unplanned(name, args.clone(), arm)?;
+            if let Ok(spec) = &spec
+                && selection.options.is_listing
+                && STARTING_KINDS.contains(&spec.target.as_str())
+            {
+                cases.push(TestCase {
+                    expected: expectation::described(spec.verdict, &spec.anomalies, spec.finding()),
+                    ..case
+                });
+                continue;
+            }
+            match spec.and_then(|spec| planner::draw(&spec, seed)) {
+                Ok(plan) => cases.push(planned(of, case, &plan)),
                 Err(error) if matrix && of.was_put_together(&error, seed) => {
                     cases.push(self.skipped(of, args, &error.to_string(), arm));
                 }
@@ -260,14 +300,8 @@ impl EntryExpander<'_> {
         }
     }
 
-    fn case(
-        &self,
-        of: &Combination,
-        args: TestOptions,
-        plan: &Plan,
-        arm: usize,
-    ) -> anyhow::Result<TestCase> {
-        let load = plan.load.time;
+    /// What the suite file says about a test.
+    fn unplanned(&self, name: String, args: TestOptions, arm: usize) -> anyhow::Result<TestCase> {
         let timeout = match &self.settings.timeout {
             Some(text) => {
                 let own = self.entry.settings(&TestSettings::default()).timeout.is_some();
@@ -280,34 +314,23 @@ impl EntryExpander<'_> {
         let hunt = self.entry.hunt.as_deref();
         let path = ["test", self.number, "hunt"];
         let hunt = hunt.map(|text| self.read.duration(&path, text)).transpose()?;
-        let injections = plan.schedule.injections.iter();
-        let kinds: BTreeSet<String> = injections.map(|i| i.fault.kind.to_string()).collect();
-        let faults = match &args.faults {
-            Some(given) => given.replace(',', "+").replace(' ', ""),
-            None if is_test_file(&args.test) && kinds.is_empty() => "none".to_owned(),
-            None if is_test_file(&args.test) => {
-                kinds.iter().map(String::as_str).collect::<Vec<_>>().join("+")
-            }
-            None => "auto".to_owned(),
-        };
+        let path = |name: &String| Path::new(".").join(self.path(name));
+        let known = self
+            .entry
+            .known
+            .iter()
+            .flat_map(|it| it.all())
+            .map(|it| path(it).to_string_lossy().into_owned());
         Ok(TestCase {
-            name: self.name(of, &args, Some(&plan.workload.name)),
-            target: match danso_adapters::find(&plan.target.name) {
-                Some(_) => of.target.clone(),
-                None => plan.target.name.clone(),
-            },
-            workload: plan.workload.name.clone(),
-            faults: if faults.is_empty() { "none".to_owned() } else { faults },
-            seed: plan.seed,
+            name,
+            seed: args.seed.unwrap_or_default(),
             args,
-            expected: judge::expectation::wanted(plan),
             timeout,
             hunt,
-            load: hunt.unwrap_or(load),
-            extra_closing_time: crate::plan::closing::extra_time(&RunPlan::new(plan)),
-            kinds,
+            corpus: self.entry.corpus.as_ref().map(path),
+            known: known.collect(),
             arm,
-            skipped: None,
+            ..TestCase::default()
         })
     }
 
@@ -319,14 +342,9 @@ impl EntryExpander<'_> {
             faults: of.faults.as_deref().unwrap_or("auto").replace(',', "+"),
             seed: args.seed.unwrap_or_default(),
             args,
-            expected: String::new(),
-            timeout: None,
-            hunt: None,
-            load: Duration::ZERO,
-            extra_closing_time: Duration::ZERO,
-            kinds: BTreeSet::new(),
             arm,
             skipped: Some(why.to_owned()),
+            ..TestCase::default()
         }
     }
 
@@ -364,6 +382,34 @@ impl EntryExpander<'_> {
         let of = Combination { test: target.clone(), target, workload: None, faults: None };
         let args = TestOptions { test: of.test.clone(), ..TestOptions::default() };
         Ok(self.skipped(&of, args, "no file has such a name", arm))
+    }
+}
+
+/// A test with what its plan says.
+fn planned(of: &Combination, case: TestCase, plan: &Plan) -> TestCase {
+    let args = &case.args;
+    let injections = plan.schedule.injections.iter();
+    let kinds: BTreeSet<String> = injections.map(|i| i.fault.kind.to_string()).collect();
+    let faults = match &args.faults {
+        Some(given) => given.replace(',', "+").replace(' ', ""),
+        None if is_test_file(&args.test) && kinds.is_empty() => "none".to_owned(),
+        None if is_test_file(&args.test) => {
+            kinds.iter().map(String::as_str).collect::<Vec<_>>().join("+")
+        }
+        None => "auto".to_owned(),
+    };
+    TestCase {
+        target: match danso_adapters::find(&plan.target.name) {
+            Some(_) => of.target.clone(),
+            None => plan.target.name.clone(),
+        },
+        workload: plan.workload.name.clone(),
+        faults: if faults.is_empty() { "none".to_owned() } else { faults },
+        expected: expectation::wanted(plan),
+        load: case.hunt.unwrap_or(plan.load.time),
+        extra_closing_time: crate::plan::closing::extra_time(&RunPlan::new(plan)),
+        kinds,
+        ..case
     }
 }
 

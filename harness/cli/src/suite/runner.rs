@@ -174,8 +174,10 @@ fn tries(
     sender: &mpsc::Sender<WorkerEvent>,
 ) -> anyhow::Result<()> {
     let mut words = case.words();
-    words.extend(options.discard_data.then(|| "--discard-data".to_owned()));
-    let usual = (3 * case.load + Duration::from_secs(180)).saturating_add(case.extra_closing_time);
+    words
+        .extend((options.discard_data && case.hunt.is_none()).then(|| "--discard-data".to_owned()));
+    let usual = (3 * case.load + Duration::from_secs(180) * (1 + case.known.len() as u32))
+        .saturating_add(case.extra_closing_time);
     let timeout = case.timeout.or(options.timeout).unwrap_or(usual);
     let mut attempt = 0;
     loop {

@@ -27,9 +27,11 @@ impl SuiteStore {
     pub(super) fn create(
         out: &Path,
         name: &str,
+        shard: Option<danso_reports::shard::Shard>,
         junit: Option<PathBuf>,
     ) -> anyhow::Result<SuiteStore> {
-        let stamp = now().compact();
+        let stamp =
+            now().compact() + &shard.map(|it| format!("-s{}", it.index)).unwrap_or_default();
         let run_dir = RunDir::create(out, &folder_name(name, "suite"), &stamp).map_err(|e| {
             let out = out.display();
             usage(format!("--out {out}: {e}; name a folder that can be written"))
@@ -66,18 +68,26 @@ impl SuiteStore {
     /// If one of them cannot be written.
     pub(super) fn write(&self, suite: &mut Suite) -> anyhow::Result<()> {
         suite.took = self.since.elapsed();
-        let junit = danso_reports::junit(suite);
-        write_whole(&self.root().join("junit.xml"), junit.as_bytes())?;
-        write_whole(&self.root().join("index.html"), danso_reports::index(suite).as_bytes())?;
-        write_whole(&self.root().join("suite.json"), &suite::write(suite))?;
-        if let Some(file) = &self.junit {
-            if let Some(folder) = file.parent() {
-                std::fs::create_dir_all(folder).with_context(|| folder.display().to_string())?;
-            }
-            write_whole(file, junit.as_bytes())?;
-        }
-        Ok(())
+        write(suite, self.root(), self.junit.as_deref())
     }
+}
+
+/// Writes the files of a suite into `root`, and junit.xml also to `copy`.
+///
+/// # Errors
+/// If one of them cannot be written.
+pub(super) fn write(suite: &Suite, root: &Path, copy: Option<&Path>) -> anyhow::Result<()> {
+    let junit = danso_reports::junit(suite);
+    write_whole(&root.join("junit.xml"), junit.as_bytes())?;
+    write_whole(&root.join("index.html"), danso_reports::index(suite).as_bytes())?;
+    write_whole(&root.join("suite.json"), &suite::write(suite))?;
+    if let Some(file) = copy {
+        if let Some(folder) = file.parent() {
+            std::fs::create_dir_all(folder).with_context(|| folder.display().to_string())?;
+        }
+        write_whole(file, junit.as_bytes())?;
+    }
+    Ok(())
 }
 
 /// The newest earlier suite of this name, if there is one.

@@ -29,6 +29,10 @@ fn options(file: &Path) -> SuiteOptions {
         budget: None,
         seed: None,
         filter: None,
+        shard: None,
+        hunt: None,
+        corpus: None,
+        is_listing: false,
         out: PathBuf::new(),
         junit: None,
         keep_passed: true,
@@ -196,4 +200,36 @@ fn mistakes_name_file_line_and_column() {
         "[[test]]\ntarget = \"raft-kv\"\nexpect = { verdict = \"bad\" }\n",
         &["bad", "invalid"],
     );
+}
+
+#[test]
+fn every_shard_hunts_in_all_but_the_regression_tests() {
+    let regression = |verdict| {
+        format!("extends = 'a.toml'\nexpect = {{ verdict = '{verdict}', finding = 'stale-read' }}")
+    };
+    let suite = "[[test]]\nfiles = 't/*.toml'\nseeds = 2\n[[test]]\ntarget = 'queue'\nhunt = '1s'\ncorpus = 'own'";
+    let files = [
+        ("s.toml", suite),
+        ("t/a.toml", "target.kind = 'noop'"),
+        ("t/b.toml", "target.kind = 'raft-kv'"),
+        ("t/fixed.toml", &regression("valid")),
+        ("t/known.toml", &regression("invalid")),
+    ];
+    let planned = planned(&files, |it| {
+        (it.hunt, it.shard, it.corpus) =
+            (Some(Duration::from_secs(60)), "2/2".parse().ok(), Some("kept".into()))
+    });
+    let commands: Vec<_> = planned.unwrap().cases.iter().map(TestCase::reproduce).collect();
+    assert_eq!(commands.len(), 3, "{commands:?}");
+    assert!(
+        commands[..2]
+            .iter()
+            .all(|it| it.contains("--budget=30000ms") && it.contains("--corpus=kept")),
+        "{commands:?}"
+    );
+    assert!(commands[2].contains("--budget=1000ms") && commands[2].contains("/own"));
+    assert!(commands.iter().all(|it| it.contains("known.toml")
+        && !it.contains("fixed")
+        && it.contains("--shard=2/2")));
+    refused("[[test]]\ntarget = 'noop'\ncorpus = 'c'", &["s.toml:3", "only a hunt"]);
 }

@@ -109,6 +109,12 @@ pub(crate) fn summary(hunt: &Hunt, root: &Path) {
     } else {
         add_briefly(hunt, &mut summary);
     }
+    for bug in &hunt.known_bugs {
+        summary.add(
+            "known",
+            &inert_line(&format!("{}: {}", bug.test, bug.described()), MAX_REASON_CHARS),
+        );
+    }
     for (name, error) in &hunt.failed_actions {
         summary.add(
             "warning",
@@ -133,7 +139,16 @@ fn add_briefly(hunt: &Hunt, summary: &mut Summary) {
     summary.add_pairs(hunt.found.iter().filter_map(|it| it.explanation.as_ref()));
     for (at, found) in hunt.found.iter().enumerate().filter(|(_, it)| it.pair().is_none()) {
         let names = inert_line(&found.anomalies.join(", "), MAX_REASON_CHARS);
-        summary.add("anomaly", &format!("{names}, in {} of {runs}", found.times));
+        let new = if hunt.known_bugs.is_empty() { "" } else { "new: " };
+        let cause = found
+            .cause
+            .as_ref()
+            .filter(|_| at > 0)
+            .map(|it| format!(", at `{}`", inert_line(it, MAX_REASON_CHARS)));
+        summary.add(
+            "anomaly",
+            &format!("{new}{names}{}, in {} of {runs}", cause.unwrap_or_default(), found.times),
+        );
         let lines = found.circumstances().into_iter().filter(|_| at == 0);
         // The explanation has the others.
         for (name, text) in

@@ -31,9 +31,10 @@ impl SuiteScreen {
 
 impl SuiteObserver for SuiteScreen {
     fn started(&mut self, suite: &Suite, options: &SuiteOptions) {
+        let shard = suite.shard.map(|it| format!(", shard {it}")).unwrap_or_default();
         let budget = options.budget.map_or_else(String::new, |b| format!(", for {b:?}"));
         say!(
-            "suite {}: {} tests, seed {}, {} at once{budget}",
+            "suite {}: {} tests, seed {}, {} at once{budget}{shard}",
             shown(&suite.name),
             suite.tests.len(),
             suite.seed,
@@ -81,7 +82,7 @@ impl SuiteObserver for SuiteScreen {
 }
 
 /// A test as one line.
-fn line(test: &Test) -> String {
+pub(crate) fn line(test: &Test) -> String {
     let time = match test.tries.as_slice() {
         [] => String::new(),
         _ => format!("{:.1} s", test.took().as_secs_f64()),
@@ -131,7 +132,7 @@ pub(crate) fn summary(suite: &Suite, root: &Path) {
         }
         let folder = || test.decisive().and_then(|tried| tried.folder.clone());
         if let Some(report) = test.report() {
-            say!("        report     {}", root.join(report).display());
+            say!("        report     {}", direct(root.join(report)).display());
         } else if let Some(folder) = folder() {
             say!("        folder     {}", root.join(folder).display());
         }
@@ -144,4 +145,9 @@ pub(crate) fn summary(suite: &Suite, root: &Path) {
         say!("cut short   {}", shown(why));
     }
     say!("{} in {:.1} s", suite.counts(), suite.took.as_secs_f64());
+}
+
+/// A merged report links to other folders.
+fn direct(path: std::path::PathBuf) -> std::path::PathBuf {
+    path.canonicalize().unwrap_or(path)
 }

@@ -21,8 +21,10 @@ pub(crate) fn print(
         super::print(&escape::lines(&danso_reports::details(&record)));
     }
     let mut summary = Summary::from_record(&record, explanations, is_verbose());
-    if let Some(words) =
-        loaded.plan.as_ref().and_then(|plan| judge::expectation::outcome(plan, results))
+    if let Some(words) = loaded
+        .plan
+        .as_ref()
+        .and_then(|plan| judge::expectation::outcome_of_run(&loaded.history, plan, results))
     {
         summary.add("expected", &words.to_string());
     }

@@ -209,7 +209,7 @@ fn a_suite_prints_its_tests_and_their_results() {
     assert_eq!(documented(&of_folder, &table("suite --list")), NO_FIELDS);
     assert_eq!(documented(&listed, &table("suite --list")), ["skipped[].path", "skipped[].reason"]);
     assert_eq!(listed["tests"][0]["name"], "t");
-    let ran = danso(dir.path(), &["suite", "s.toml", "--json"]);
+    let ran = danso(dir.path(), &["suite", "s.toml", "--json", "--shard", "1/1"]);
     let suite = stored(document(&ran, 1), "suite.json");
     assert_eq!(
         documented(
@@ -247,6 +247,8 @@ fn a_hunt_prints_what_it_found() {
         "failed_actions.",
         "undecided[]",
         "pairs[]",
+        "known[]",
+        "shard",
         "found[].explanation.pair",
         "found[].explanation.fields",
         "found[].needs[]",

@@ -62,6 +62,7 @@ mod screen;
 mod serve;
 mod servers;
 mod settings;
+mod shards;
 mod shrink;
 mod sql;
 mod ssh;

@@ -7,6 +7,7 @@ use crate::Results;
 const TIME_ZERO: &str = "time 0";
 const WARNINGS: &str = "warnings";
 const EXPECTED: &str = "expected";
+const TEST_FILE: &str = "test file";
 const NOT_MET: &str = "not met: ";
 
 /// What the results of a run record besides its findings.
@@ -18,6 +19,8 @@ pub struct RunFacts {
     pub warnings: Option<String>,
     /// How the run compares with its plan, if that expects another verdict than `valid`.
     pub expectation: Option<Expectation>,
+    /// The absolute path of the test file, if the run was planned from one.
+    pub test_file: Option<String>,
 }
 
 /// How a run compares with the verdict that its plan expects, with the explanation.
@@ -46,14 +49,23 @@ impl RunFacts {
             Some(why) => Expectation::NotMet(why.to_owned()),
             None => Expectation::Met(text),
         });
-        RunFacts { time_zero: get(TIME_ZERO), warnings: get(WARNINGS), expectation }
+        RunFacts {
+            time_zero: get(TIME_ZERO),
+            warnings: get(WARNINGS),
+            expectation,
+            test_file: get(TEST_FILE),
+        }
     }
 
     /// Adds those that are known to `results`.
     pub fn store(self, results: &mut Results) {
         let expected = self.expectation.map(|expectation| expectation.to_string());
-        let entries =
-            [(TIME_ZERO, self.time_zero), (WARNINGS, self.warnings), (EXPECTED, expected)];
+        let entries = [
+            (TIME_ZERO, self.time_zero),
+            (WARNINGS, self.warnings),
+            (EXPECTED, expected),
+            (TEST_FILE, self.test_file),
+        ];
         let known = entries.into_iter().filter_map(|(name, text)| Some((name.to_owned(), text?)));
         results.environment.extend(known);
     }

@@ -13,6 +13,8 @@ pub struct InspectionRequest {
     pub assertions: bool,
     /// `expect.refusals`. An empty list says that no error is a refusal.
     pub refusals: Option<Vec<String>>,
+    /// `expect.finding`.
+    pub finding: Vec<String>,
     /// The folder of the test file, if there are checks and the target does not have it as `dir`.
     pub dir: Option<String>,
 }
@@ -24,6 +26,7 @@ impl InspectionRequest {
             && self.logs_lack.is_empty()
             && !self.assertions
             && self.refusals.is_none()
+            && self.finding.is_empty()
     }
 
     /// Whether the test declares this error as a refusal; `None` if it does not list its refusals.
@@ -40,6 +43,7 @@ impl InspectionRequest {
             logs_lack: list("logs-lack").iter().map(text).collect(),
             assertions: get("assertions").and_then(Value::bool).unwrap_or_default(),
             refusals: get("refusals").map(|_| list("refusals").iter().map(text).collect()),
+            finding: list("finding").iter().map(text).collect(),
             dir: get("dir").map(text),
         }
     }
@@ -54,6 +58,7 @@ impl InspectionRequest {
             ("logs-lack", (!self.logs_lack.is_empty()).then(|| self.logs_lack.clone().into())),
             ("assertions", self.assertions.then_some(true.into())),
             ("refusals", self.refusals.clone().map(Value::from)),
+            ("finding", (!self.finding.is_empty()).then(|| self.finding.clone().into())),
             ("dir", self.dir.clone().map(Value::Str)),
         ];
         let given = entries.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?)));

@@ -21,6 +21,8 @@ pub struct Rules {
     pub deadline: Duration,
     /// Whether the system must have recovered by then.
     pub promise: Promise,
+    /// Whether the run is `unknown` if it never reaches a point that its schedule names.
+    pub requires_points: bool,
 }
 
 /// Who says that the system recovers within the deadline.
@@ -36,7 +38,12 @@ pub enum Promise {
 
 impl Default for Rules {
     fn default() -> Rules {
-        Rules { version: VERSION, deadline: Duration::from_secs(30), promise: Promise::None }
+        Rules {
+            version: VERSION,
+            deadline: Duration::from_secs(30),
+            promise: Promise::None,
+            requires_points: false,
+        }
     }
 }
 
@@ -77,17 +84,24 @@ impl Rules {
             _ => Promise::None,
         };
         let version = stored.get("version").and_then(Value::int).unwrap_or(2);
-        Rules { version, deadline: deadline.min(Self::MAX_DEADLINE), promise }
+        let requires_points = stored.get("requires-points").and_then(Value::bool) == Some(true);
+        Rules { version, deadline: deadline.min(Self::MAX_DEADLINE), promise, requires_points }
     }
 
     pub(super) fn to_stored(self) -> Value {
         let ms = i64::try_from(self.deadline.as_millis()).unwrap_or(i64::MAX);
-        let (version, deadline) = (("version", self.version.into()), ("deadline-ms", ms.into()));
-        let by = match self.promise {
-            Promise::None => return Value::from_entries([version, deadline]),
-            Promise::Hunt => "hunt",
-            Promise::Test => "test",
+        let promised_by = match self.promise {
+            Promise::None => None,
+            Promise::Hunt => Some("hunt"),
+            Promise::Test => Some("test"),
         };
-        Value::from_entries([version, deadline, ("promised-by", by.into())])
+        let entries = [
+            ("version", Some(self.version.into())),
+            ("deadline-ms", Some(ms.into())),
+            ("promised-by", promised_by.map(Value::from)),
+            ("requires-points", self.requires_points.then_some(true.into())),
+        ];
+        let given = entries.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?)));
+        Value::Map(given.collect())
     }
 }

@@ -20,9 +20,9 @@ const MAX_LISTED: usize = 8;
 /// The maximum number of points that a reason names as not reached.
 const MAX_NOT_REACHED: usize = 2;
 
-/// Whether an injection was left out because its point was not reached. The run still counts,
-/// since it cannot be known in advance which calls a node makes.
-fn is_left_out(fault: &JudgedFault) -> bool {
+/// Whether an injection was left out because its point was not reached. The run may still count,
+/// since it cannot be known in advance how often a node makes a call.
+pub(super) fn is_left_out(fault: &JudgedFault) -> bool {
     matches!(fault.status(), FaultStatus::NotReached | FaultStatus::Skipped)
 }
 

@@ -6,9 +6,12 @@ use danso_engine::cluster::FirstStart;
 use danso_engine::nemesis::{CrashState, FIRST_START, Trigger, When};
 use danso_vocab::event::note;
 use danso_vocab::point::{POINT_MISSED, Point, PointTable};
-use danso_vocab::stored::FaultStatus;
+use danso_vocab::stored::{FaultStatus, RunPlan};
 use danso_vocab::words::times;
 use danso_vocab::{FaultId, Finding, History, NodeId, Note, Time, Value};
+
+use super::status::JudgedFault;
+use crate::plan::point_of;
 
 /// The most recorded points that a message lists.
 const MAX_LISTED: usize = 8;
@@ -136,6 +139,48 @@ pub(super) fn missed_at_first_start(
         words += &format!(" and {} more", recorded.len() - MAX_LISTED);
     }
     words
+}
+
+/// The points that a test names, and at which none of its faults began. Its code may have changed.
+pub(super) fn never_reached(
+    history: &History,
+    plan: &RunPlan,
+    faults: &[JudgedFault],
+) -> Vec<String> {
+    if !plan.rules().is_some_and(|rules| rules.requires_points) {
+        return Vec::new();
+    }
+    let faults = plan.schedule.injections.iter().zip(faults);
+    let named: Vec<_> = faults.filter_map(|(it, fault)| Some((point_of(it)?, fault))).collect();
+    let mut seen: BTreeSet<_> = named
+        .iter()
+        .filter(|(_, fault)| !super::effects::is_left_out(fault))
+        .map(|(name, _)| name)
+        .collect();
+    let missed: Vec<_> = named.iter().filter(|(name, _)| seen.insert(name)).collect();
+    let Some((name, fault)) = missed.first() else { return Vec::new() };
+    let recorded = PointTable::from_history(history).unwrap_or_default();
+    let closest = name.parse::<Point>().ok().and_then(|wanted| {
+        let alike = recorded
+            .rows
+            .iter()
+            .map(|row| &row.point)
+            .filter(|it| it.is_request() == wanted.is_request());
+        alike
+            .min_by_key(|it| (!wanted.matches(it), distance(&wanted, it)))
+            .filter(|it| !wanted.matches(it))
+    });
+    let others = match missed.len() {
+        1 => String::new(),
+        count => format!(" (nor {} more)", count - 1),
+    };
+    let fix = match closest {
+        Some(closest) => format!("the closest name is `{closest}`"),
+        None => format!("fault {} was {}", fault.id, fault.effect),
+    };
+    vec![format!(
+        "the test never reached its point `{name}`{others}: {fix}; correct the test, or hunt again and delete it"
+    )]
 }
 
 /// How different two points are: the edit distance of their names, without the directories that

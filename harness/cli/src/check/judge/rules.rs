@@ -74,6 +74,7 @@ const RULES: &[(&str, Cause, Step)] = &[
     ("operations after healing", System, FinalGaps(|it, plan| recovery::missing(it.history, plan, it.faults))),
     ("operations during faults", System, FinalGaps(|it, plan| coverage::during_faults(it.history, plan, it.faults))),
     ("healing", System, RunGaps(|it, _| effects::never_healed(it.faults))),
+    ("named points", Missed, FinalGaps(|it, plan| points::never_reached(it.history, plan, it.faults))),
     ("effects of faults", Missed, RunGaps(missing_effects)),
     ("postponed faults", Missed, RunGaps(|it, plan| Vec::from_iter(postponed::missing(it.history, plan, it.faults)))),
     ("hosts", Test, RunGaps(|it, _| coverage::lost(it.history).collect())),

@@ -10,12 +10,14 @@ pub(super) struct Judged {
     pub(super) finding: Finding,
     /// One for each of its anomalies.
     pub(super) subjects: Vec<Subject>,
+    /// Whether it would be `unknown` without its anomalies.
+    pub(super) has_gaps: bool,
 }
 
 impl Judged {
     pub(super) fn invalid(name: &'static str, anomalies: Vec<(Subject, Anomaly)>) -> Judged {
         let (subjects, anomalies) = anomalies.into_iter().unzip();
-        Judged { finding: Finding::invalid(name, anomalies), subjects }
+        Judged { finding: Finding::invalid(name, anomalies), subjects, has_gaps: false }
     }
 
     pub(super) fn stat(self, name: &'static str, value: u64) -> Judged {
@@ -25,6 +27,6 @@ impl Judged {
 
 impl From<Finding> for Judged {
     fn from(finding: Finding) -> Judged {
-        Judged { subjects: vec![None; finding.anomalies.len()], finding }
+        Judged { subjects: vec![None; finding.anomalies.len()], finding, has_gaps: false }
     }
 }

@@ -74,7 +74,7 @@ fn finding(
     if !anomalies.is_empty() {
         let mut judged = Judged::invalid(name, anomalies);
         judged.finding.reason.extend(gaps.iter().map(|gap| format!("; also, {gap}")));
-        return judged;
+        return Judged { has_gaps: !gaps.is_empty(), ..judged };
     }
     match gaps.is_empty() {
         true => Finding::valid(name, facts.join("; ")).into(),

@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use danso_vocab::point::Point;
+
 use super::observe::Observation;
 use crate::hunt::scheduler::Strategy;
 use crate::hunt::site::{Experiment, Situation};
@@ -30,6 +32,13 @@ pub(in crate::hunt) struct Suspect {
     pub(in crate::hunt) has_evidence: bool,
 }
 
+impl Suspect {
+    /// Whether the history shows that its fault at a call is the cause.
+    pub(in crate::hunt) fn is_proven_call(&self) -> bool {
+        self.has_evidence && self.experiment.as_ref().is_some_and(|it| it.site.point.is_request())
+    }
+}
+
 impl Purpose {
     /// Whether the run has a random schedule, from which others can be derived.
     pub(in crate::hunt) fn is_random(&self) -> bool {
@@ -51,12 +60,29 @@ impl Purpose {
         !self.experiments.is_empty()
     }
 
+    /// The points at which its faults were injected.
+    pub(in crate::hunt) fn injected(&self, observed: &Observation) -> BTreeSet<Point> {
+        let is_injected =
+            |name| observed.sequences.get(name).is_some_and(|run| run.is_injected == Some(true));
+        self.experiments
+            .iter()
+            .filter(|(name, _)| is_injected(name))
+            .map(|(_, it)| it.site.point.clone())
+            .collect()
+    }
+
+    /// The experiment with which the history connects the anomalies with these names.
+    pub(in crate::hunt) fn evidence(
+        &self,
+        observed: &Observation,
+        names: &BTreeSet<String>,
+    ) -> Option<Experiment> {
+        self.suspects(observed, names).into_iter().next().filter(|it| it.has_evidence)?.experiment
+    }
+
     /// Whether one of its faults was injected at a call that writes.
     pub(in crate::hunt) fn has_hit_writing_call(&self, observed: &Observation) -> bool {
-        self.experiments.iter().any(|(name, experiment)| {
-            observed.effects.writes.contains(&experiment.site.point)
-                && observed.sequences.get(name).is_some_and(|run| run.is_injected == Some(true))
-        })
+        !self.injected(observed).is_disjoint(&observed.effects.writes)
     }
 
     /// The sequences that may have caused the anomalies with these names, the most likely one first.

@@ -85,6 +85,11 @@ impl Regression {
         chain::select(&self.plan, &names, suspects.iter().map(round_time).sum())
     }
 
+    /// The plan that repeats one sequence.
+    pub(super) fn repeated(&self, suspect: &Suspect) -> Plan {
+        chain::repeat(&self.round(std::slice::from_ref(suspect)), rounds(suspect))
+    }
+
     fn recurs_with(&self, suspects: &[Suspect], effort: &Effort<'_>) -> anyhow::Result<bool> {
         let rounds = if let [suspect] = suspects { rounds(suspect) } else { 1 };
         Ok(self.recurs(&chain::repeat(&self.round(suspects), rounds), effort)?
@@ -140,7 +145,7 @@ impl Regression {
             (round, rate, relevance) = self.smaller_round((round, rate), rounds, effort)?;
         }
         let settings = relevance.described(&round);
-        let test = self.write(&chain::repeat(&round, rounds), Some(rate), settings)?;
+        let test = self.write(&chain::repeat(&round, rounds), Some(rate), settings, effort)?;
         let cause = cause.filter(|_| is_cause);
         Ok(Some(Reproducer { cause: cause.map(|experiment| (experiment, round)), ..test }))
     }

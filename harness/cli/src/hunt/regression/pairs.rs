@@ -37,6 +37,6 @@ impl Regression {
             (rate, _) if rate.found < rate.of => confirmed(REGRESSION_TIMES * 10)?,
             reliable => reliable,
         };
-        self.write(&plan, Some(rate).filter(|it| it.of > 0), None)
+        self.write(&plan, Some(rate).filter(|it| it.of > 0), None, effort)
     }
 }

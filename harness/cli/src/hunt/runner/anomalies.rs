@@ -3,17 +3,17 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use danso_reports::hunt::Found;
+use danso_reports::hunt::{Found, NEW_TESTS};
 use danso_vocab::codec::call_row::CallRow;
 use danso_vocab::stored::Explanation;
 use danso_vocab::{Plan, Results};
 
-use super::{HuntState, remove};
+use super::HuntState;
 use crate::check::record;
 use crate::common::files::folder_name;
 use crate::common::shell;
 use crate::hunt::experiment::{Observation, Purpose};
-use crate::hunt::finding::{self, Reproducer, free_file, name_of};
+use crate::hunt::finding::{self, Reproducer, free_file, name_of, symptom_of};
 use crate::hunt::findings::Origin;
 use crate::hunt::regression::{self, Regression};
 use crate::hunt::{conditions, tests_folder};
@@ -94,6 +94,7 @@ impl HuntState<'_> {
             Found {
                 anomalies,
                 reason: explanation.because.clone(),
+                cause: Some(danso_vocab::scenario::pair_name(pair)),
                 explanation: Some(explanation.clone()),
                 diagram: anomaly.map(CallRow::from_anomaly).unwrap_or_default(),
                 ..Found::default()
@@ -101,6 +102,7 @@ impl HuntState<'_> {
         );
         self.observer.found(&found);
         if !self.options.shrink.is_zero() {
+            let base = self.base(plan);
             self.findings.request(i, |test| Regression {
                 run: Some(folder.to_owned()),
                 plan: pairs::only(plan, std::slice::from_ref(pair), 1),
@@ -108,7 +110,8 @@ impl HuntState<'_> {
                 suspects: Vec::new(),
                 at_calls: Vec::new(),
                 names: [name.clone()].into(),
-                reason: found.reason.clone(),
+                symptoms: symptoms_of(&found.anomalies),
+                base,
                 test,
             });
         }
@@ -118,7 +121,18 @@ impl HuntState<'_> {
     /// A new file for the test of this subject.
     fn free_test(&self, subject: &str) -> PathBuf {
         let stem = folder_name(&format!("{}-{subject}", self.hunt.name), "hunt");
-        free_file(&tests_folder(self.options, self.run_dir), &stem, &self.findings.files())
+        free_file(
+            &tests_folder(self.options, self.run_dir),
+            &stem,
+            &self.findings.files(),
+            self.options.shard,
+        )
+    }
+
+    /// The file that the test of a plan extends.
+    fn base(&self, plan: &Plan) -> Option<PathBuf> {
+        let system = &self.search.system;
+        system.spec(system.mode_of(plan)?).files().into_iter().next()
     }
 
     fn reach_goal(&mut self, i: usize) {
@@ -140,11 +154,21 @@ impl HuntState<'_> {
     }
 
     /// Counts anomalies that may have one cause.
-    fn add(&mut self, run: InvalidRun<'_>, identities: BTreeSet<String>) -> anyhow::Result<bool> {
+    pub(super) fn add(
+        &mut self,
+        run: InvalidRun<'_>,
+        identities: BTreeSet<String>,
+    ) -> anyhow::Result<bool> {
         let InvalidRun { plan, live, results, folder, purpose, observed, .. } = run;
         let suspects = |names: &BTreeSet<String>| purpose.suspects(observed, names);
         let conditions = observed.conditions(&names_of(&identities));
-        let (known, mut new) = self.findings.recognize(identities, plan, &conditions);
+        let evidence = purpose.evidence(observed, &names_of(&identities));
+        let points = evidence.map_or_else(
+            || purpose.injected(observed),
+            |it| [it.site.point].into_iter().chain(it.followed_by).collect(),
+        );
+        let (known, mut new) = self.findings.recognize(identities, plan, &conditions, &points);
+        let base = self.base(plan);
         let is_named =
             |identity: &String| self.options.until.iter().any(|n| n == name_of(identity));
         let is_assumed = self.doubts.assumed.is_some() && new.iter().all(|it| it == NO_RECOVERY);
@@ -166,13 +190,17 @@ impl HuntState<'_> {
             suspects: suspects(&names_of(&found.anomalies)),
             at_calls: Vec::new(),
             names: names_of(&found.anomalies),
-            reason: finding::explained(folder, results, &names_of(&found.anomalies)).reason,
+            symptoms: symptoms_of(&found.anomalies),
+            base: base.clone(),
             test,
         };
         let makes_tests = !self.options.shrink.is_zero();
         for &i in &known {
             let found = &mut self.found[i];
             found.times += 1;
+            if let Some(point) = self.findings.origin(i).point().filter(|it| points.contains(it)) {
+                self.search.separate(purpose.strategy, point);
+            }
             if makes_tests
                 && self.findings.origin(i).pair.is_none()
                 && !suspects(&names_of(&found.anomalies)).is_empty()
@@ -189,8 +217,14 @@ impl HuntState<'_> {
         let accompanies = known.into_iter().find(|i| {
             finding::are_connected(results, &names, &names_of(&self.found[*i].anomalies))
         });
-        let origin =
-            Origin { conditions: observed.conditions(&names), cause, accompanies, pair: None };
+        let origin = Origin {
+            conditions: observed.conditions(&names),
+            cause,
+            accompanies,
+            pair: None,
+            strategy: purpose.strategy,
+        };
+        let explained = finding::explained(folder, &symptoms_of(&new))?;
         let i = self.findings.add(&new, plan, file, origin.clone());
         if is_goal {
             self.reach_goal(i);
@@ -203,7 +237,8 @@ impl HuntState<'_> {
                 needs: conditions::described(&origin.conditions),
                 writes: observed.writes(&names),
                 anomalies: new,
-                ..finding::explained(folder, results, &names)
+                cause: origin.point().map(ToString::to_string),
+                ..explained
             },
         );
         self.observer.found(&found);
@@ -215,18 +250,28 @@ impl HuntState<'_> {
                 ..regression(&found, Some(folder), test)
             });
         }
+        origin.point().iter().for_each(|point| self.search.separate(purpose.strategy, point));
         self.found.push(found);
         Ok(true)
     }
 
     pub(super) fn shrunk(&mut self, i: usize, smallest: Reproducer) -> anyhow::Result<()> {
         self.hunt.took = self.since.elapsed();
-        self.findings.ended(i, regression::is_reliable(smallest.rate), &smallest.unshown);
-        remove(&self.run_dir.root().join(format!("s{}", i + 1)))?;
+        self.findings.ended(
+            i,
+            smallest.is_old || regression::is_reliable(smallest.rate),
+            &smallest.unshown,
+        );
+        let folder = smallest.run.as_deref().map(|run| self.relative(run));
         let found = &mut self.found[i];
         if found.test.is_some() && smallest.file.is_none() {
             // Another run has not led to a better test.
             return Ok(());
+        }
+        if let Some(run) = &smallest.run {
+            let Found { reason, diagram, explanation, .. } =
+                finding::explained(run, &symptoms_of(&found.anomalies))?;
+            *found = Found { reason, diagram, explanation, folder, history: None, ..found.clone() };
         }
         found.recurs = smallest.words;
         found.settings = smallest.settings.or(found.settings.take());
@@ -237,7 +282,13 @@ impl HuntState<'_> {
                 cause
             });
             (found.trigger, found.suspect) = (cause.as_ref().map(ToString::to_string), None);
-            self.findings.origin(i).cause = cause;
+            let origin = self.findings.origin(i);
+            origin.cause = cause;
+            origin.point().iter().for_each(|point| self.search.separate(origin.strategy, point));
+            found.cause = origin
+                .point()
+                .map(ToString::to_string)
+                .or(origin.pair.as_ref().map(danso_vocab::scenario::pair_name));
         }
         if let Some((conditions, writes)) = smallest.state {
             (found.needs, found.writes) = (conditions::described(&conditions), writes);
@@ -247,18 +298,50 @@ impl HuntState<'_> {
         let history = smallest.history.as_ref().and_then(inside);
         let history = history.map(|file| file.to_string_lossy().into_owned());
         found.history = history.or(found.history.take());
-        if let Some(file) = smallest.file {
-            let file = file.to_string_lossy().into_owned();
-            found.reproduce = shell::quote(["danso", "run", &file]);
-            let recurs = Some(&*found.recurs).filter(|recurs| !recurs.is_empty());
-            let recurs = recurs.unwrap_or("no time was left to confirm it");
-            self.observer.message(&format!("test        {file}: {recurs}"));
-            found.test = Some(file);
-        } else {
-            self.observer.message(&format!("no test     {}", found.recurs));
+        match smallest.file {
+            Some(file) => self.adopt_test(i, &file, smallest.is_old)?,
+            None => self.observer.message(&format!("no test     {}", found.recurs)),
         }
         self.write()
     }
+
+    /// Makes a file the test of a finding, unless that has turned out to be one that has a test.
+    fn adopt_test(&mut self, i: usize, file: &Path, mut is_old: bool) -> anyhow::Result<()> {
+        let (own, mut test) = (&self.found[i], file.to_string_lossy().into_owned());
+        let is_same = |it: &&Found| {
+            own.cause.is_some()
+                && it.cause == own.cause
+                && it.needs.iter().all(|need| own.needs.contains(need))
+                && own.anomalies.iter().all(|name| it.anomalies.contains(name))
+        };
+        if !is_old
+            && own.test.is_none()
+            && let Some(other) = self.found.iter().filter(is_same).find_map(|it| it.test.clone())
+        {
+            std::fs::remove_file(file)?;
+            (test, is_old) = (other, true);
+            self.findings.ended(i, true, &BTreeSet::new());
+        }
+        if !is_old {
+            let copies = self.run_dir.root().join(NEW_TESTS);
+            std::fs::create_dir_all(&copies)?;
+            std::fs::copy(file, copies.join(file.file_name().unwrap_or_default()))?;
+        }
+        let found = &mut self.found[i];
+        let words = match &*found.recurs {
+            _ if is_old => "it exists already",
+            "" => "no time was left to confirm it",
+            recurs => recurs,
+        };
+        self.observer.message(&format!("test        {test}: {words}"));
+        found.reproduce = shell::quote(["danso", "run", &test]);
+        found.test = Some(test);
+        Ok(())
+    }
+}
+
+fn symptoms_of(identities: &[String]) -> BTreeSet<String> {
+    identities.iter().map(|identity| symptom_of(identity).to_owned()).collect()
 }
 
 fn names_of<'a>(identities: impl IntoIterator<Item = &'a String>) -> BTreeSet<String> {

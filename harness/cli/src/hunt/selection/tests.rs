@@ -1,3 +1,4 @@
+use danso_vocab::Verdict;
 use std::collections::BTreeSet;
 
 use danso_vocab::stored::RunOptions;

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use danso_reports::hunt::PairRuns;
+use danso_reports::shard::Shard;
 use danso_vocab::scenario::{Pair, PairReport};
 use danso_vocab::{Plan, Rng};
 use danso_workloads::custom::PairList;
@@ -18,6 +19,8 @@ struct Entry {
     mode: usize,
     /// The number of runs that have reached it, whatever their verdict.
     attempts: u32,
+    /// Whether it belongs to this shard.
+    is_own: bool,
 }
 
 /// The source of runs of pairs.
@@ -44,23 +47,34 @@ impl PairSearch {
                 runs: PairRuns { test: spec.name.clone(), pair, ..PairRuns::default() },
                 mode,
                 attempts: 0,
+                is_own: true,
             })
         });
         let untried = if system.kinds.is_empty() { Gain::Required } else { Gain::Untried };
         PairSearch { entries: entries.collect(), is_only_strategy, untried, running: 0 }
     }
 
+    /// Lets the pairs of a shard come first.
+    pub(in crate::hunt) fn divide(&mut self, shard: Shard) {
+        self.entries.iter_mut().zip(0..).for_each(|(entry, i)| entry.is_own = shard.has(i));
+    }
+
+    /// Whether a pair of this shard has not been completed.
+    pub(in crate::hunt) fn has_incomplete(&self) -> bool {
+        self.entries.iter().any(|it| it.is_own && it.runs.completed == 0)
+    }
+
     /// The pairs without an anomaly, in the order in which they are due.
     fn open(&self) -> Vec<&Entry> {
         let mut open: Vec<_> = self.entries.iter().filter(|it| it.runs.anomaly.is_none()).collect();
-        open.sort_by_key(|it| it.attempts);
+        open.sort_by_key(|it| (it.attempts, !it.is_own));
         open
     }
 
     /// What another run would gain. One beside a running one would begin with the same pairs.
     pub(in crate::hunt) fn gain(&self) -> Option<Gain> {
         let first = *self.open().first().filter(|_| self.running == 0 || self.is_only_strategy)?;
-        Some(if first.attempts == 0 { self.untried } else { Gain::Repetition })
+        Some(if first.attempts == 0 && first.is_own { self.untried } else { Gain::Repetition })
     }
 
     /// The next run, in which no pair begins after `left`.

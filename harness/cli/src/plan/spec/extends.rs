@@ -15,8 +15,15 @@ use crate::plan::embedded;
 pub(super) const MAX_FILES: usize = 16;
 
 /// What each file states for itself.
-const NOT_INHERITED: [&str; 6] =
-    ["name", "extends", "without", "hunt.also", "expect.verdict", "expect.anomaly"];
+const NOT_INHERITED: [&str; 7] = [
+    "name",
+    "extends",
+    "without",
+    "hunt.also",
+    "expect.verdict",
+    "expect.anomaly",
+    "expect.finding",
+];
 
 /// A key, and the inherited one that it replaces besides its own.
 const ALTERNATIVES: [(&str, &str); 10] = [

@@ -97,7 +97,10 @@ impl Spec {
     pub(crate) fn dir(&self) -> Option<String> {
         let file = std::path::absolute(self.target_file.as_ref()?).ok();
         let folder = file.as_deref().and_then(Path::parent).unwrap_or(Path::new("/"));
-        Some(folder.to_string_lossy().into_owned())
+        // A test in another folder gets the plan of the one that it extends.
+        let direct =
+            folder.iter().any(|it| it == "..").then(|| folder.canonicalize().ok()).flatten();
+        Some(direct.as_deref().unwrap_or(folder).to_string_lossy().into_owned())
     }
 
     fn take_faults(

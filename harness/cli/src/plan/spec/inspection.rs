@@ -17,6 +17,7 @@ impl Spec {
         }
         let patterns = file.expect.logs_lack.as_ref();
         self.inspection.logs_lack = patterns.map(OneOrMore::to_vec).unwrap_or_default();
+        self.inspection.finding = file.expect.finding.iter().flat_map(OneOrMore::to_vec).collect();
         self.inspection.refusals = file.expect.refusals.as_ref().map(OneOrMore::to_vec);
         if self.inspection.refusals.iter().flatten().any(|text| text.trim().is_empty()) {
             let why = "an empty text would make every error a refusal: write [] if there are none";
@@ -35,6 +36,18 @@ impl Spec {
         let assertions = file.expect.assertions.or(file.assertions).or(of_target);
         self.inspection.assertions = assertions.unwrap_or_default();
         Ok(())
+    }
+
+    /// `expect.finding`.
+    pub(crate) fn finding(&self) -> &[String] {
+        &self.inspection.finding
+    }
+
+    /// Forgets what the file expects of its own schedule.
+    pub(crate) fn expect_valid(&mut self) {
+        self.verdict = danso_vocab::Verdict::Valid;
+        self.anomalies.clear();
+        self.inspection.finding.clear();
     }
 
     /// What the plan stores of these keys.

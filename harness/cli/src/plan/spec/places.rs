@@ -82,6 +82,11 @@ impl Places {
         Places { base: base.map(Box::new), ..self }
     }
 
+    /// This file, and then those that it extends.
+    pub(super) fn chain(&self) -> impl Iterator<Item = &Places> {
+        std::iter::successors(Some(self), |file| file.base.as_deref())
+    }
+
     /// The error for the user, with `file:line:column`.
     pub(crate) fn report(&self, error: &ConfigError) -> anyhow::Error {
         let misplaced = misplaced_key(error).filter(|_| !self.typed);
@@ -112,8 +117,7 @@ impl Places {
 
     /// Of the files that have the longest part of a path, the first, which overrides the others.
     fn nearest(&self, path: &[&str]) -> Option<(&Places, Found)> {
-        let files = std::iter::successors(Some(self), |file| file.base.as_deref());
-        let found = files.filter_map(|file| Some((file, find(&file.text, path)?)));
+        let found = self.chain().filter_map(|file| Some((file, find(&file.text, path)?)));
         found.min_by_key(|(_, found)| Reverse(found.depth))
     }
 

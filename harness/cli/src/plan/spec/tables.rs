@@ -261,7 +261,7 @@ pub(super) struct FaultTable {
     pub(super) args: AnyTable,
 }
 
-/// `verdict` and `anomaly` decide whether the test passes in a suite. `logs-lack` and `assertions`
+/// `verdict`, `anomaly` and `finding` decide whether the test passes in a suite. `logs-lack` and `assertions`
 /// find anomalies. A run that does not meet the other keys is `unknown`.
 #[derive(Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
@@ -274,6 +274,10 @@ pub(super) struct ExpectTable {
     /// Default: any.
     #[schemars(example = &"stale-read")]
     pub(super) anomaly: Option<OneOrMore>,
+    /// In a regression test: the anomalies of its bug, each with the name of its check if it has one.
+    /// With `verdict = "invalid"`, the test fails for any other, and a hunt can tolerate the bug.
+    #[schemars(example = &"check-violated: no order is paid twice")]
+    pub(super) finding: Option<OneOrMore>,
     /// The least share of operations that must succeed after healing.
     #[schemars(range(min = 0, max = 1), example = 0.5, extend("default" = 0.8))]
     pub(super) ok_rate: Option<f64>,

@@ -98,7 +98,7 @@ fn faults_move_to_the_nodes_that_are_left() {
 fn a_regression_test_lists_the_settings_that_differ() {
     let (dir, file) = written(TEST);
     let plan = draw(&file, &["b=2", "nodes=5"], "");
-    let text = test_file::write(&plan, &dir.path().join("small.toml"), &[]).unwrap();
+    let text = test_file::write(&plan, None, &dir.path().join("small.toml"), &[]).unwrap();
     assert!(
         text.contains("[settings]\nb = [2] # default: 1\nnodes = [5] # default: 3\n"),
         "{text}"
@@ -106,7 +106,7 @@ fn a_regression_test_lists_the_settings_that_differ() {
     assert!(text.contains(r#"command = ["sh", "--b={b}"]"#) && text.contains("test x"), "{text}");
 
     let plan = draw(Path::new("redis"), &["hz=100"], "{kind='kill', args={at='1s'}}");
-    let text = test_file::write(&plan, &dir.path().join("small.toml"), &[]).unwrap();
+    let text = test_file::write(&plan, None, &dir.path().join("small.toml"), &[]).unwrap();
     assert!(text.starts_with("extends = \"redis\"\n") && text.contains("hz = [100]"), "{text}");
     assert!(!text.contains("[target]") && !text.contains("[client]"), "{text}");
 }

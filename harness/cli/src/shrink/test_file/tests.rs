@@ -1,4 +1,5 @@
 use super::*;
+use crate::plan::options::TestOptions;
 
 /// The plan of a test file.
 fn plan(dir: &Path, test: &str) -> Plan {
@@ -49,7 +50,7 @@ fn what_is_written_draws_to_the_same_plan() {
         let plan = plan(dir.path(), &test);
         let file = dir.path().join("small.toml");
         let heading = ["two\nlines".to_owned()];
-        let text = write(&plan, &file, &heading).unwrap();
+        let text = write(&plan, None, &file, &heading).unwrap();
         assert!(text.starts_with("# two lines\nname = "), "{text}");
         for says in says {
             assert!(text.contains(says), "{says} is not in\n{text}");
@@ -78,7 +79,8 @@ fn faults_of_disks_keep_their_seeds() {
             "workload = \"register\"\n[target]\nkind = \"raft-kv\"\n[[fault]]\nkind = \"{kind}\"\n\
              args = {{ at = [\"1s\"], seed = -5, {args} }}\n"
         );
-        let text = write(&plan(dir.path(), &test), &dir.path().join("small.toml"), &[]).unwrap();
+        let text =
+            write(&plan(dir.path(), &test), None, &dir.path().join("small.toml"), &[]).unwrap();
         assert!(args.split(", ").chain(["seed = -5"]).all(|arg| text.contains(arg)), "{text}");
     }
 }
@@ -97,7 +99,7 @@ fn partitions_are_identified_by_their_links() {
     // The random choice would be another ring now.
     plan.schedule.injections.remove(0);
     plan.schedule = danso_vocab::Schedule::new(plan.schedule.injections);
-    let text = write(&plan, &dir.path().join("small.toml"), &[]).unwrap();
+    let text = write(&plan, None, &dir.path().join("small.toml"), &[]).unwrap();
     assert!(text.contains(", links = [[") && text.contains("shape = \"primaries\""), "{text}");
     assert!(std::fs::read_dir(dir.path()).unwrap().count() == 1, "nothing is left behind");
 }
@@ -109,7 +111,7 @@ fn canaries_can_be_written_down_and_what_cannot_is_refused() {
     let written = |canary: &str| {
         let file = canaries.join(canary).with_extension("toml");
         let plan = plan(dir.path(), &std::fs::read_to_string(file).unwrap());
-        write(&plan, &dir.path().join("small.toml"), &[])
+        write(&plan, None, &dir.path().join("small.toml"), &[])
     };
     for canary in ["raft-kv/stale-read", "saga/compensate-twice", "primary-kv/split-brain"] {
         let text = written(canary).unwrap();
@@ -122,7 +124,7 @@ fn canaries_can_be_written_down_and_what_cannot_is_refused() {
          [[fault]]\nkind = \"delay\"\nargs = { at = [\"1s\"], by = \"20ms\" }\n";
     let mut plan = plan(dir.path(), test);
     plan.schedule.injections[0].fault.args = Value::from_entries([("by", "20ms".into())]);
-    let refused = write(&plan, &dir.path().join("small.toml"), &[]).unwrap_err().to_string();
+    let refused = write(&plan, None, &dir.path().join("small.toml"), &[]).unwrap_err().to_string();
     assert!(refused.contains("the schedule"), "{refused}");
 }
 
@@ -137,7 +139,7 @@ fn points_and_sequences_are_written_as_users_write_them() {
         fault("stall", "after = 'a', point = 'fsync *', nth = 2, hold = '3s', label = 'b'"),
     ];
     let plan = plan(dir.path(), &test.concat());
-    let text = write(&plan, &dir.path().join("small.toml"), &[]).unwrap();
+    let text = write(&plan, None, &dir.path().join("small.toml"), &[]).unwrap();
     for part in [
         "point = \"write journal\"",
         "nodes = \"quorum-peers\", until = \"b\", when = \"injected\" }",
@@ -145,4 +147,23 @@ fn points_and_sequences_are_written_as_users_write_them() {
     ] {
         assert!(text.contains(part), "{part} is not in\n{text}");
     }
+}
+
+#[test]
+fn a_test_in_another_folder_has_only_what_differs_from_its_base() {
+    let dir = tempfile::tempdir().unwrap();
+    let original =
+        include_str!("../../../../../docs/examples/nights/shop.toml").replace("kill,reset", "kill");
+    let plan = plan(dir.path(), &original.replace("AMOUNT = \"1\"", "AMOUNT = \"2\""));
+    let base = dir.path().join("original.toml");
+    std::fs::write(&base, original).unwrap();
+    std::fs::create_dir(dir.path().join("old")).unwrap();
+    let text = write(&plan, Some(&base), &dir.path().join("old/small.toml"), &[]).unwrap();
+    assert!(
+        text.starts_with("extends = \"../original.toml\"\n")
+            && text.contains("[target]\nenv = { AMOUNT = \"2\" }\n\n"),
+        "{text}"
+    );
+    assert!(["load", "client", "check"].iter().all(|it| !text.contains(it)), "{text}");
+    assert!(!write(&plan, Some(&base), &base, &[]).unwrap().contains("extends"));
 }

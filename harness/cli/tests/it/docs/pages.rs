@@ -33,6 +33,8 @@ pages! {
     hunting: Nightly,
     installation: Always,
     invariants: Always,
+    known_bugs: Nightly,
+    shards: Nightly,
     isolation: Always,
     jobs: Nightly,
     json: Always,

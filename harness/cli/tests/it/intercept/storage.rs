@@ -76,7 +76,9 @@ fn a_power_failure_in_the_first_start_keeps_the_files_of_the_wrapper() {
     let missed = "point = 'rename version', first-start = '* -S set.py *'";
     let faults = [("kill", missed), ("power-failure", FIRST), ("kill", "after = 'a', for = '1ms'")];
     store(dir.path(), "recovers", "true", &faults);
-    run(dir.path(), &[]).exits(0).says("2 of 3 faults took effect").says("not reached");
+    run(dir.path(), &[]).exits(2).says("never reached its point `rename version`");
+    let results = crate::harness::results(&crate::harness::latest(dir.path()));
+    assert_eq!([0, 1, 2].map(|i| results["faults"][i]["bit"] == true), [false, true, true]);
     let starts = starts(dir.path());
     assert!(starts.len() == 3 && starts[1] == "made:2", "{starts:?}");
 }

@@ -10,6 +10,7 @@ use danso_vocab::Rng;
 use danso_vocab::point::Point;
 
 use crate::hunt::experiment::sequence::Sequencer;
+use crate::hunt::focus::identity;
 use crate::hunt::scheduler::CallFaults;
 use crate::hunt::site::{Experiment, PointAction, Reach, Role, Site, Situation};
 use crate::hunt::tally::{PointTally, Row};
@@ -24,6 +25,9 @@ const WAIT: (Duration, Duration) = (Duration::from_secs(3), Duration::from_secs(
 const MAX_RARE: usize = 16;
 /// A postponed action is tried once for this many tries of the others.
 const POSTPONEMENT: u32 = 8;
+
+/// Puts the untried actions of other shards after the own ones, and before any repetition.
+const OTHER_SHARD: f64 = 0.2;
 
 /// Successive experiments, each with whether it spares operations that have had a fault.
 pub(super) type Chain = Vec<(Experiment, bool)>;
@@ -47,6 +51,8 @@ pub(super) struct Call {
     has_effect: bool,
     /// Whether an experiment has waited for it in vain. It may need another fault to occur.
     was_missed: bool,
+    /// Whether this shard is to try these faults at it. A call stays whole, since it may have its own chain.
+    is_own: bool,
     /// The actions to try, each with its attempts so far.
     actions: Vec<(PointAction, u32)>,
 }
@@ -80,7 +86,7 @@ pub(super) fn possible(sequencer: &Sequencer, point: &Point, row: &Row) -> Vec<P
 
 impl Call {
     pub(super) fn has_untried(&self) -> bool {
-        self.actions.iter().any(|(_, attempts)| *attempts == 0)
+        self.is_own && self.actions.iter().any(|(_, attempts)| *attempts == 0)
     }
 
     /// Whether an action matters mostly if the call has an effect, and it seems to have none.
@@ -93,7 +99,11 @@ impl Call {
     /// The index of the action that is furthest behind, and by how much.
     fn next(&self) -> Option<(f64, usize)> {
         let behind = |(i, (action, attempts)): (usize, &(PointAction, u32))| {
-            (f64::from(*attempts) / weight(*action), i)
+            (
+                f64::from(*attempts) / weight(*action)
+                    + if self.is_own { 0.0 } else { OTHER_SHARD },
+                i,
+            )
         };
         self.actions.iter().enumerate().map(behind).min_by(|a, b| a.0.total_cmp(&b.0))
     }
@@ -137,10 +147,17 @@ pub(super) fn calls(
         };
         let site = Site { service: service.to_owned(), point, situation, role, opened_by: None };
         let was_missed = row.cells.iter().any(|cell| cell.missed > 0);
-        Some(Call { site, per_minute, has_effect: facts.has_effect, was_missed, actions })
+        let is_own = tally.focus.is_own(|| identity(&[name, &(faults as u8).to_string()]));
+        Some(Call { site, per_minute, has_effect: facts.has_effect, was_missed, is_own, actions })
     };
     let mut all: Vec<Call> = tally.calls().filter_map(call).collect();
-    let likely = all.iter().filter(|call| call.per_minute >= LIKELY);
+    let is_admitted = |call: &Call| {
+        !call.actions.is_empty() && tally.focus.admits(&call.site.point, Some(faults))
+    };
+    if all.iter().any(is_admitted) {
+        all.retain(is_admitted);
+    }
+    let likely = all.iter().filter(|call| call.is_own && call.per_minute >= LIKELY);
     let others = likely.flat_map(|call| call.actions.iter().filter(|it| !call.postpones(it.0)));
     let least = others.map(|(_, attempts)| *attempts).min().unwrap_or(u32::MAX);
     for call in &mut all {

@@ -129,6 +129,13 @@ impl Enumeration {
             }
             _ => length.clamp(CHAIN_LENGTH.0, CHAIN_LENGTH.1),
         };
+        // The power failure that follows an experiment must not show a known bug.
+        let has_disk = has_disk
+            && !setup
+                .sequencer
+                .commit
+                .as_ref()
+                .is_some_and(|it| tally.focus.is_known(&it.point, None));
         let context = ChainContext { points: tally.points(), has_disk, seed: rng.bits() };
         let (mut sequences, mut experiments, mut next) = (Vec::new(), Vec::new(), Some(first));
         for position in 0..length {
@@ -189,7 +196,7 @@ pub(super) fn choose(
         aim = Aim::NewPoint;
     }
     let factor = |site: &Site| match kind {
-        _ if !kind.covers(&site.situation) => 0.0,
+        _ if !kind.covers(&site.situation) || !tally.focus.admits(&site.point, None) => 0.0,
         ChainKind::NewPoints => setup.reliability(site) * setup.frequency(&site.point),
         _ => setup.reliability(site),
     };

@@ -11,7 +11,7 @@ use danso_vocab::{Plan, Rng};
 
 use super::weight;
 use crate::hunt::site::{Experiment, PointAction, Reach, Role, Site, Situation};
-use crate::hunt::tally::{Cell, PointTally, situation_name};
+use crate::hunt::tally::{Cell, PointTally, identity_at, situation_name};
 
 /// The latest occurrence that is tried.
 const MAX_NTH: u64 = 12;
@@ -20,6 +20,9 @@ const SINGLE_NODE_WAIT: Duration = Duration::from_millis(300);
 /// The factor for an action or a role that was never tried on a service, and for a failed call that
 /// was never tried at a point.
 const UNTRIED: f64 = 10.0;
+/// The factor for the experiments of other shards. The untried ones of this shard have [`UNTRIED`].
+const OTHER_SHARD: f64 = 0.01;
+
 /// The number of power failures with different surviving writes that count as one try.
 const SUBSETS_PER_TRY: u32 = 3;
 /// After this many misses, a point is left to the experiments with follow-ups.
@@ -173,6 +176,14 @@ impl<'a> Priorities<'a> {
                 let value = if is_new { value * UNTRIED } else { value };
                 let value = value
                     * (0.3 + 0.7 * decay(row.map_or(0, |it| it.earlier_passes(site, *action))));
+                let is_own = self.tally.focus.is_own(|| identity_at(site, *action));
+                let value = match is_own {
+                    true if self.tally.focus.shard.is_some() && tries(&here, *action) == 0 => {
+                        value * UNTRIED
+                    }
+                    true => value,
+                    false => value * OTHER_SHARD,
+                };
                 let value = value * known * factor(site) * rng.between(80, 120) as f64 / 100.0;
                 if value > best.0 {
                     best = (value, Some((site, *reach, *action, tries(&here, *action))));

@@ -37,7 +37,10 @@ impl Enumeration {
             let cells = row.cells.iter().filter(|cell| cell.situation == replayed);
             let tries = cells.map(|cell| (cell.tries() + cell.missed) as usize).sum::<usize>();
             let is_provoked = self.setups.iter().any(|setup| setup.provokes(service, &point));
-            if is_provoked || tries >= MAX_REPLAYS {
+            if is_provoked
+                || !corpus.crash_points.focus.admits(&point, None)
+                || tries >= MAX_REPLAYS
+            {
                 continue;
             }
             let name = coverage_name(service, name);

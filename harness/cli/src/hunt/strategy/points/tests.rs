@@ -67,7 +67,7 @@ fn a_test_file_can_express_every_sequence() {
     let schedule = Schedule::new(chain::link(sequences.into(), chain::WARM_UP));
     let plan = Plan { schedule, ..setup.plan };
     let dir = tempfile::tempdir().unwrap();
-    let text = test_file::write(&plan, &dir.path().join("t.toml"), &[]).unwrap();
+    let text = test_file::write(&plan, None, &dir.path().join("t.toml"), &[]).unwrap();
     assert_eq!(text.matches("point = \"write log\"").count(), 5, "{text}");
 }
 

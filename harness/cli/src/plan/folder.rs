@@ -1,7 +1,7 @@
 //! Finds the test files in a folder and below it.
 
+use crate::common::files::children;
 use std::collections::BTreeSet;
-use std::io;
 use std::path::{Path, PathBuf};
 
 use serde::Serialize;
@@ -21,9 +21,9 @@ pub(crate) struct SkippedPath {
 
 /// The result of the search, in alphabetical order.
 #[derive(Default)]
-pub(super) struct FolderContents {
-    pub(super) tests: Vec<String>,
-    pub(super) skipped: Vec<SkippedPath>,
+pub(crate) struct FolderContents {
+    pub(crate) tests: Vec<String>,
+    pub(crate) skipped: Vec<SkippedPath>,
     /// The canonical paths of the files that tests extend.
     bases: BTreeSet<PathBuf>,
 }
@@ -33,11 +33,8 @@ impl FolderContents {
     ///
     /// # Errors
     /// If it or a TOML file cannot be read, or if there is no test.
-    pub(super) fn search(folder: &Path, out: &Path) -> anyhow::Result<FolderContents> {
-        let shown = folder.display();
-        let mut found = FolderContents::default();
-        let paths = children(folder).map_err(|error| usage(format!("{shown}: {error}")))?;
-        found.visit(&paths, out.canonicalize().ok().as_deref())?;
+    pub(crate) fn search(folder: &Path, out: &Path) -> anyhow::Result<FolderContents> {
+        let (shown, mut found) = (folder.display(), FolderContents::list(folder, out)?);
         for test in std::mem::take(&mut found.tests) {
             let is_base = Path::new(&test).canonicalize().is_ok_and(|it| found.bases.contains(&it));
             if is_base && recognize::is_partial(&test) && !can_be_planned(&test) {
@@ -56,6 +53,18 @@ impl FolderContents {
                 skipped.collect::<Vec<_>>().concat()
             )));
         }
+        Ok(found)
+    }
+
+    /// The same, but there may be no test, and partial ones are included.
+    ///
+    /// # Errors
+    /// If the folder or a TOML file cannot be read.
+    pub(crate) fn list(folder: &Path, out: &Path) -> anyhow::Result<FolderContents> {
+        let mut found = FolderContents::default();
+        let paths =
+            children(folder).map_err(|error| usage(format!("{}: {error}", folder.display())))?;
+        found.visit(&paths, out.canonicalize().ok().as_deref())?;
         Ok(found)
     }
 
@@ -95,13 +104,6 @@ impl FolderContents {
     }
 }
 
-fn children(folder: &Path) -> io::Result<Vec<PathBuf>> {
-    let paths = std::fs::read_dir(folder)?.map(|entry| entry.map(|entry| entry.path()));
-    let mut paths = paths.collect::<io::Result<Vec<_>>>()?;
-    paths.sort();
-    Ok(paths)
-}
-
 fn reason_to_skip(folder: &Path, out: Option<&Path>) -> Option<&'static str> {
     let has = |name: &str| folder.join(name).is_file();
     if folder.is_symlink() {
@@ -109,7 +111,8 @@ fn reason_to_skip(folder: &Path, out: Option<&Path>) -> Option<&'static str> {
     } else if crate::common::files::OUTPUT_FOLDERS.iter().any(|it| folder.ends_with(it))
         || out.is_some_and(|out| folder.canonicalize().is_ok_and(|it| it == out))
         || has("plan.json") && has("history.jsonl")
-        || has("index.html") && (has("hunt.json") || has("suite.json"))
+        || has("index.html") && has("suite.json")
+        || has("report.html") && has("hunt.json")
     {
         Some("output of danso")
     } else if folder.ends_with("node_modules") || has("pyvenv.cfg") || has("CACHEDIR.TAG") {
