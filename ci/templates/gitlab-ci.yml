@@ -10,7 +10,7 @@
 variables:
   # A folder in which to find the test files, or a suite file.
   SUITE: "."
-  # The suite of scheduled pipelines, if it is another one, and their duration.
+  # The suite of scheduled pipelines, if it is another one, and how long each shard hunts.
   NIGHTLY: ""
   BUDGET: 30m
 
@@ -56,5 +56,34 @@ danso-nightly:
   extends: .danso
   rules:
     - if: $CI_PIPELINE_SOURCE == "schedule"
+  parallel: 4
+  # danso-report decides.
+  allow_failure: true
+  cache:
+    key: danso-corpus
+    paths: [danso-corpus/]
+    policy: pull
   script:
-    - danso suite "${NIGHTLY:-${SUITE:-.}}" --junit junit.xml --budget "$BUDGET" --seed "$(date +%Y%m%d)"
+    - danso suite "${NIGHTLY:-${SUITE:-.}}" --hunt "$BUDGET" --shard "${CI_NODE_INDEX:-1}/${CI_NODE_TOTAL:-1}" --corpus danso-corpus
+  artifacts:
+    paths:
+      - danso-corpus/
+      - danso-suites/*/*/
+
+# GitLab unpacks the artifacts of all shards into one folder, which merges their corpora.
+danso-report:
+  extends: .danso
+  needs: [danso-nightly]
+  rules:
+    - if: $CI_PIPELINE_SOURCE == "schedule"
+  cache:
+    key: danso-corpus
+    paths: [danso-corpus/]
+    policy: push
+    when: always
+  script:
+    - danso report danso-suites --junit junit.xml
+  artifacts:
+    paths:
+      - danso-report/
+      - danso-suites/*/*/

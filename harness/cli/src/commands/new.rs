@@ -35,6 +35,7 @@ const CRATE_TEST: &str = include_str!("new/crate/test.rs");
 const CRATE_TEST_FILE: &str = include_str!("new/crate/test.toml");
 const CRATE_SERVER: &str = include_str!("new/crate/sum_server.py");
 const GITHUB: &str = include_str!("../../../../ci/templates/github-actions.yml");
+const KUBERNETES: &str = include_str!("../../../../ci/templates/kubernetes-job.yml");
 const GITLAB: &str = include_str!("../../../../ci/templates/gitlab-ci.yml");
 
 /// What `new` writes.
@@ -52,7 +53,7 @@ pub(crate) enum Template {
     Store,
     /// A workload and its model in Rust, and a crate for it if there is none.
     Workload,
-    /// A pipeline that runs your test files; the name is github or gitlab.
+    /// A pipeline that runs your test files; the name is github, gitlab or kubernetes.
     Ci,
 }
 
@@ -229,8 +230,13 @@ fn pipeline(service: &str) -> anyhow::Result<()> {
         "github" => (".github/workflows/danso.yml", GITHUB),
         // The project's own pipeline stays, and can include this one.
         "gitlab" if Path::new(".gitlab-ci.yml").exists() => (".gitlab/danso.yml", GITLAB),
+        "kubernetes" => ("danso-job.yml", KUBERNETES),
         "gitlab" => (".gitlab-ci.yml", GITLAB),
-        _ => return Err(usage(format!("unknown CI service `{service}`: write github or gitlab"))),
+        _ => {
+            return Err(usage(format!(
+                "unknown CI service `{service}`: write github or gitlab, or kubernetes for a Job"
+            )));
+        }
     };
     if Path::new(path).exists() {
         return Err(usage(format!("{path} exists already: remove it to write a new one")));
@@ -239,7 +245,12 @@ fn pipeline(service: &str) -> anyhow::Result<()> {
     if path.starts_with(".gitlab/") {
         println!("add `include: {path}` to .gitlab-ci.yml");
     }
-    println!("next: set the CI variable DANSO_PACKAGE to the URL or path of danso's wheel or .deb");
+    match service {
+        "kubernetes" => println!("next: name your image in it, and follow its first lines"),
+        _ => println!(
+            "next: set the CI variable DANSO_PACKAGE to the URL or path of danso's wheel or .deb"
+        ),
+    }
     Ok(())
 }
 

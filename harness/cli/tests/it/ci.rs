@@ -82,20 +82,31 @@ impl Runner {
             script += &format!("export {}='{}'\n", name.as_str().unwrap(), value.as_str().unwrap());
         }
         script += &format!("export DANSO_SHA256='{}'\n", self.checksum);
-        script += &format!("export DANSO_PACKAGE='{package}' BUDGET=40s\n{MACHINE}{lines}");
+        script += &format!("export DANSO_PACKAGE='{package}' BUDGET=12s\n{MACHINE}{lines}");
         shell(&self.repository(), &script)
     }
 
-    /// Runs the steps of the GitHub workflow until one fails, and returns the last.
-    fn github(&self, package: &str, night: bool) -> Ran {
+    /// Runs the steps of the GitHub workflow for a change.
+    fn github(&self, package: &str) -> Ran {
+        self.github_job("danso", package, None)
+    }
+
+    /// Runs the steps of a job until one fails, and returns the last. At night it has a shard.
+    fn github_job(&self, job: &str, package: &str, shard: Option<&str>) -> Ran {
         let workflow = yaml("github-actions.yml");
         let mut last: Option<Ran> = None;
-        for step in workflow["jobs"]["danso"]["steps"].as_vec().unwrap() {
+        for step in workflow["jobs"][job]["steps"].as_vec().unwrap() {
             let Some(lines) = step["run"].as_str() else { continue };
-            let run = || self.run(&workflow["env"], package, lines);
+            let run = || {
+                self.run(
+                    &workflow["env"],
+                    package,
+                    &format!("SHARD={}\n{lines}", shard.unwrap_or("1/1")),
+                )
+            };
             match step["if"].as_str() {
                 Some("always()") => _ = run().exits(0),
-                Some(when) if when.contains("== 'schedule'") != night => {}
+                Some(when) if when != format!("env.HUNTS == '{}'", shard.is_some()) => {}
                 _ if last.as_ref().is_some_and(|ran| ran.code != Some(0)) => {}
                 _ => last = Some(run()),
             }
@@ -140,17 +151,17 @@ fn the_github_workflow_works_as_it_is() {
     assert_eq!(workflow["env"]["DANSO_PACKAGE"].as_str(), Some("${{ vars.DANSO_PACKAGE }}"));
     let _turn = turn();
     let mut runner = Runner::new(true);
-    runner.github("", false).exits(1).says("DANSO_PACKAGE: set this variable");
-    runner.github("danso.tar.gz", false).exits(1).says("a .whl or .deb");
+    runner.github("").exits(1).says("DANSO_PACKAGE: set this variable");
+    runner.github("danso.tar.gz").exits(1).says("a .whl or .deb");
     let url = format!("file://{}?signature=1", runner.package("whl"));
     for (checksum, error) in [(String::new(), "DANSO_SHA256: set"), ("0".repeat(64), ".whl: ")] {
         runner.checksum = checksum;
-        runner.github(&url, false).exits(1).says(error);
+        runner.github(&url).exits(1).says(error);
         runner.gitlab(&url, "").exits(1).says(error);
     }
     runner.checksum = shell(&runner.packages, "sha256sum *.whl").out[..64].to_owned();
     shell(runner.dir.path(), "chmod 750 .").exits(0);
-    runner.github(&url, false).exits(0).says("shop");
+    runner.github(&url).exits(0).says("shop");
     shell(runner.dir.path(), "stat -c %a .").says("751");
     runner.checksum.clear();
     let upload = steps.last().unwrap();
@@ -175,23 +186,71 @@ fn the_github_workflow_works_as_it_is() {
     // A repository without tests must not pass.
     std::fs::remove_file(runner.repository().join("shop.toml")).unwrap();
     let deb = runner.package("deb");
-    runner.github(&deb, false).exits(254).says("no .toml file has a [target] table");
+    runner.github(&deb).exits(254).says("no .toml file has a [target] table");
     runner
         .gitlab(&deb, &lines(&yaml("gitlab-ci.yml")["danso"]["script"]))
         .exits(254)
         .says("no .toml file has a [target] table");
 }
 
+/// Two shards hunt on machines of their own. Each leaves its artifact in `folder` of a third one.
+fn night(hunt: impl Fn(&Runner, u32) -> Ran, folder: &str) -> Runner {
+    let merger = Runner::new(false);
+    for shard in 1..=2 {
+        let runner = Runner::new(false);
+        shell(
+            &runner.repository(),
+            r#"printf 'extends = "shop.toml"\nexpect.finding = "stale-read"\n' > fixed.toml"#,
+        )
+        .exits(0);
+        shell(
+            &runner.repository(),
+            r#"printf '[[check]]\nname = "broken"\nrun = "false"\n' >> shop.toml"#,
+        )
+        .exits(0);
+        hunt(&runner, shard).exits(1).says("1 failed");
+        let to = merger.repository().join(folder.replace("SHARD", &shard.to_string()));
+        shell(
+            &runner.repository(),
+            &format!("mkdir -p {0}; cp -a danso-corpus danso-suites {0}", to.display()),
+        )
+        .exits(0);
+    }
+    merger
+}
+
+/// Fails unless the night has left one finding with its test, and the corpus of both shards.
+fn assert_merged(runner: &Runner, report: &Ran) {
+    report.exits(1).says("new: check-violated: broken");
+    assert!(!report.out.contains("the shards of"), "{}", report.out);
+    kept(&runner.repository(), &["danso-report/index.html", "danso-report/junit.xml"]);
+    assert_eq!(shell(&runner.repository(), "ls danso-corpus/shop/hunt-*").out.lines().count(), 2);
+    shell(&runner.repository(), "cp -R danso-report/tests/. .; $DANSO suite . --list")
+        .exits(0)
+        .says("shop-check-violated");
+}
+
+#[test]
+fn the_github_workflow_hunts_in_shards() {
+    require!(has_installers(), "{INSTALLERS}");
+    let _turn = turn();
+    let runner = night(
+        |it, shard| it.github_job("danso", &it.package("deb"), Some(&format!("{shard}/2"))),
+        "danso-shards/danso-SHARD",
+    );
+    assert_merged(&runner, &runner.github_job("report", &runner.package("deb"), None));
+}
+
 #[test]
 #[ignore = "nightly"]
-fn the_github_workflow_runs_at_night_and_fails_on_a_bug() {
+fn the_github_workflow_passes_at_night_and_fails_on_a_bug() {
     require!(has_installers(), "{INSTALLERS}");
     let _turn = turn();
     let runner = Runner::new(false);
     let deb = runner.package("deb");
-    runner.github(&deb, true).exits(0);
+    runner.github_job("danso", &deb, Some("1/1")).exits(0);
     shell(&runner.repository(), r#"sed -i 's/BUG = "none"/BUG = "race"/' shop.toml"#).exits(0);
-    runner.github(&deb, false).exits(1);
+    runner.github(&deb).exits(1);
 }
 
 /// The steps of the release that need neither GitHub nor a release build work on real packages.
@@ -229,16 +288,25 @@ fn the_gitlab_pipeline_works_as_it_is() {
     let pipeline = yaml("gitlab-ci.yml");
     let usual = &pipeline[".danso"];
     let _turn = turn();
-    for (job, extension) in [("danso", "whl"), ("danso-nightly", "deb")] {
-        assert_eq!(pipeline[job]["extends"].as_str(), Some(".danso"));
-        let runner = Runner::new(true);
-        runner.gitlab(&runner.package(extension), &lines(&pipeline[job]["script"])).exits(0);
-        let artifacts = &usual["artifacts"];
-        assert_eq!(artifacts["when"].as_str(), Some("always"), "what failed is kept, too");
-        let mut paths: Vec<&str> =
-            artifacts["paths"].as_vec().unwrap().iter().map(|p| p.as_str().unwrap()).collect();
-        paths.push(artifacts["reports"]["junit"].as_str().unwrap());
-        kept(&runner.repository(), &paths);
+    let job = |runner: &Runner, name: &str, shard: u32| {
+        assert_eq!(pipeline[name]["extends"].as_str(), Some(".danso"));
+        let script =
+            format!("CI_NODE_INDEX={shard} CI_NODE_TOTAL=2\n{}", lines(&pipeline[name]["script"]));
+        let ran = runner.gitlab(&runner.package("whl"), &script);
+        let paths = [&pipeline[name], usual]
+            .into_iter()
+            .find_map(|it| it["artifacts"]["paths"].as_vec())
+            .unwrap();
+        kept(&runner.repository(), &Vec::from_iter(paths.iter().map(|it| it.as_str().unwrap())));
+        ran
+    };
+    assert_eq!(usual["artifacts"]["when"].as_str(), Some("always"), "what failed is kept, too");
+    let change = Runner::new(true);
+    job(&change, "danso", 1).exits(0);
+    let merger = night(|runner, shard| job(runner, "danso-nightly", shard), ".");
+    assert_merged(&merger, &job(&merger, "danso-report", 1));
+    for runner in [change, merger] {
+        kept(&runner.repository(), &[usual["artifacts"]["reports"]["junit"].as_str().unwrap()]);
     }
 }
 
@@ -376,5 +444,7 @@ fn new_ci_writes_the_templates() {
     new("gitlab").exits(0).says("include: .gitlab/danso.yml");
     assert_eq!(written(".gitlab-ci.yml"), "mine");
     assert_eq!(written(".gitlab/danso.yml"), template("gitlab-ci.yml"));
+    new("kubernetes").exits(0);
+    assert_eq!(written("danso-job.yml"), template("kubernetes-job.yml"));
     new("jenkins").exits(254).says("write github or gitlab");
 }

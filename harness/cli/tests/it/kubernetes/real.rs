@@ -253,3 +253,35 @@ fn danso_runs_inside_the_cluster_as_a_job() {
         assert_eq!(cluster.admin("get job danso -o jsonpath={.status.succeeded}").out, "1");
     });
 }
+
+#[test]
+#[ignore = "nightly"]
+fn an_indexed_job_hunts_in_shards() {
+    with_cluster(|cluster| {
+        let results = cluster.file("results");
+        std::fs::create_dir_all(results.join("tests")).unwrap();
+        let test =
+            "faults = 'kill,pause'\nload = { time = '4s', rate = 30 }\ntarget.kind = 'raft-kv'\n";
+        std::fs::write(results.join("tests/kv.toml"), test).unwrap();
+        // This cluster has one image, which lacks /tmp, and no storage class.
+        let job = std::fs::read_to_string(project().join("ci/templates/kubernetes-job.yml"))
+            .unwrap()
+            .replace(
+                "image: my-tests:1",
+                "image: localhost/node:1\n          workingDir: /results/tests",
+            )
+            .replace("- |\n", "- |\n              mkdir -p /tmp\n")
+            .replace(
+                "persistentVolumeClaim: { claimName: danso }",
+                &format!("hostPath: {{ path: {} }}", results.display()),
+            )
+            .replace("30m", "30s");
+        std::fs::write(cluster.file("danso-job.yml"), &job).unwrap();
+        for words in job.lines().filter_map(|line| line.strip_prefix("#     kubectl ")) {
+            cluster.admin(words).exits(0);
+        }
+        cluster.admin("logs job/danso-report").says("shard 4/4").says("4 passed");
+        cluster.admin("wait job/danso-report --for condition=Complete").exits(0);
+        assert!(results.join("report/junit.xml").is_file() && results.join("corpus/kv").is_dir());
+    });
+}

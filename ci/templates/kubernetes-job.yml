@@ -1,0 +1,71 @@
+# A hunt in shards, as an Indexed Job; `danso new ci kubernetes` writes this file to danso-job.yml.
+#
+# Replace my-tests:1 by an image with danso and your application, and your tests in its working
+# directory. The volume claim `danso` keeps the corpus and the results; all pods must be able to
+# write to it at once (ReadWriteMany). Then, each night:
+#
+#     kubectl replace --force -f danso-job.yml
+#     kubectl wait job/danso-hunt --for 'jsonpath={.status.conditions[0].status}=True' --timeout 1h
+#     kubectl patch job/danso-report --patch '{"spec": {"suspend": false}}'
+#     kubectl wait job/danso-report --for 'jsonpath={.status.conditions[1].status}=True' --timeout 10m
+#     kubectl logs job/danso-report
+#
+# The second Job fails unless the result is valid.
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: danso-hunt
+spec:
+  completionMode: Indexed
+  # These two, and SHARDS, are the number of shards.
+  completions: 4
+  parallelism: 4
+  template:
+    spec:
+      restartPolicy: Never
+      containers:
+        - name: danso
+          image: my-tests:1
+          command: [sh, -ec]
+          args:
+            - |
+              shard=$((JOB_COMPLETION_INDEX + 1))
+              rm -rf "/results/new/$shard"
+              # The report judges the shard. A failure would only make Kubernetes repeat it.
+              danso suite . --hunt "$BUDGET" --shard "$shard/$SHARDS" --corpus /results/corpus \
+                --out "/results/new/$shard" || echo "exit code $?"
+          env:
+            - { name: SHARDS, value: "4" }
+            - { name: BUDGET, value: 30m }
+          # Faults at calls and most others need privileges; `danso doctor` lists them.
+          # securityContext: { privileged: true, runAsUser: 0 }
+          volumeMounts:
+            - { name: results, mountPath: /results }
+      volumes:
+        - name: results
+          persistentVolumeClaim: { claimName: danso }
+---
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: danso-report
+spec:
+  suspend: true
+  backoffLimit: 0
+  template:
+    spec:
+      restartPolicy: Never
+      containers:
+        - name: danso
+          image: my-tests:1
+          command: [sh, -ec]
+          args:
+            - |
+              rm -rf /results/shards
+              mv /results/new /results/shards
+              danso report /results/shards --out /results/report
+          volumeMounts:
+            - { name: results, mountPath: /results }
+      volumes:
+        - name: results
+          persistentVolumeClaim: { claimName: danso }
