@@ -132,12 +132,12 @@ fn failure(test: &Test) -> Markup {
     html! {
         article .card.(class(test.outcome)) {
             h3 { (badge(test.outcome)) " " (name(test)) small { (seconds(test.took())) } }
-            @if let Some(it) = test.explanation() { p .because { b { (inert::clip(&it.headline, 300)) } } }
+            @if let Some(it) = test.explanation() { p .because { b { (inert::clip(&it.headline, 300)) } } (crate::explanation::html::render(None, it, "")) }
             p .because { (inert::clip(&test.reason, 1000)) }
             @if let Some(flaky) = test.flakiness() {
                 p { strong { (flaky) } ", all with seed " (test.seed) ". Runs: " (tries(test)) }
             }
-            pre tabindex="0" { code { (inert::line(&test.reproduce)) } }
+            @if !test.reproduce.is_empty() { pre tabindex="0" { code { (inert::line(&test.reproduce)) } } }
         }
     }
 }

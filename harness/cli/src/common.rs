@@ -6,5 +6,6 @@ pub(crate) mod files;
 pub(crate) mod manual;
 pub(crate) mod observer;
 pub(crate) mod shell;
+pub(crate) mod template;
 pub(crate) mod text;
 pub(crate) mod toml;

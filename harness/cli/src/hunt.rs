@@ -34,7 +34,6 @@ mod store;
 mod strategy;
 mod system;
 mod tally;
-mod template;
 #[cfg(test)]
 mod tests;
 mod trial;

@@ -6,7 +6,7 @@ pub(crate) mod regression;
 pub(crate) mod rerun;
 pub(crate) mod saga;
 pub(crate) mod schedule;
-mod sequence;
+pub(crate) mod sequence;
 pub(crate) mod settings;
 pub(crate) mod summary;
 pub(crate) mod test_file;

@@ -10,12 +10,15 @@ use danso_vocab::{Anomaly, Finding, History, Name, Plan, Results, Verdict};
 
 use self::case::Case;
 pub(crate) use self::rules::{Cause, Doubt};
+use crate::common::template::template;
+use crate::plan::planner::expect::CRASHED;
 use crate::plan::workload::Operation;
 
 mod availability;
 mod case;
 mod closing;
 mod coverage;
+pub(crate) mod crash_message;
 mod crashes;
 mod effects;
 mod errors;
@@ -147,7 +150,7 @@ pub(crate) fn subjects(history: &History, plan: &Plan) -> Subjects {
     all.map(|judged| (judged.finding.checker, judged.subjects)).collect()
 }
 
-/// Each anomaly with its symptom: its name, and that of its check, pattern or assertion.
+/// Each anomaly with its symptom: its name, and its check, pattern, assertion or message of a crash.
 pub(crate) fn symptoms<'r>(
     history: &History,
     plan: &Plan,
@@ -159,6 +162,12 @@ pub(crate) fn symptoms<'r>(
         finding.anomalies.iter().enumerate().map(move |(i, anomaly)| {
             match own.and_then(|it| it.subjects.get(i)?.as_ref()) {
                 Some(subject) => (format!("{}: {subject}", anomaly.name), anomaly),
+                // Line numbers change with the code.
+                None if anomaly.name == CRASHED
+                    && let Some(message) = crash_message::stated(anomaly) =>
+                {
+                    (format!("{CRASHED}: {}", template(&message)), anomaly)
+                }
                 None => (anomaly.name.to_string(), anomaly),
             }
         })

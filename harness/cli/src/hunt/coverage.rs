@@ -11,7 +11,7 @@ use danso_vocab::stored::ErrorCode;
 use danso_vocab::{History, Note, Status, Time};
 
 use super::faults::{Combination, FaultWindow, recovery, windows};
-use super::template::{fragment, template};
+use crate::common::template::{fragment, template};
 
 /// An operation is slow if it took this many times as long as half of those with its name, and at
 /// least [`MIN_SLOW_LATENCY`].

@@ -14,8 +14,7 @@ use danso_vocab::{Anomaly, Plan, Results};
 
 use super::conditions::Conditions;
 use super::site::Experiment;
-use super::template::template;
-use crate::check::judge::{self, Subjects};
+use crate::check::judge::{self, Subjects, crash_message};
 use crate::check::{load, record};
 use crate::plan::planner::expect::CRASHED;
 use crate::run::child;
@@ -27,12 +26,6 @@ const TRIES: &str = "2";
 /// How often a test must show its anomaly in a row. One that does so in 7 of 10 runs passes this
 /// with a chance of 1 in 6.
 pub(super) const CONFIRMATIONS: u32 = 5;
-/// Words by which a line says why a program ends, in lower case.
-const FATAL_WORDS: [&str; 7] =
-    ["panic:", "fatal:", "\"fatal\"", "caused by:", "exception:", "error:", "assertion"];
-/// Words by which the last line says so.
-const FAILURE_WORDS: [&str; 7] =
-    ["error", "corrupt", "damaged", "invalid", "cannot", "unable", "checksum"];
 /// The name of the smallest history, in the run folder.
 const SHRUNK_HISTORY: &str = "shrunk.jsonl";
 /// The longest time to look for it, and the time that it gets if the budget is spent.
@@ -61,8 +54,9 @@ pub(super) fn explained(run: &Path, symptoms: &BTreeSet<String>) -> anyhow::Resu
     let (plan, results) =
         loaded.plan.as_ref().zip(loaded.results.as_ref()).context("a run has no results")?;
     let all = judge::symptoms(&loaded.history, plan, results);
-    let is_wanted =
-        |position: &usize| all.get(*position).is_some_and(|it| symptoms.contains(&it.0));
+    let is_wanted = |position: &usize| {
+        all.get(*position).is_some_and(|it| symptoms.contains(without_message(&it.0)))
+    };
     let explanation =
         record::stored_explanations(run).into_iter().find(|it| is_wanted(&it.anomaly));
     let position =
@@ -97,8 +91,8 @@ pub(super) fn name_of(identity: &str) -> &str {
     identity.split(':').next().unwrap_or(identity)
 }
 
-/// Its symptom, as in `expect.finding`. The message of a crash changes with the code.
-pub(super) fn symptom_of(identity: &str) -> &str {
+/// An identity or a symptom without the message of a crash, which may vary among the runs of a test.
+pub(super) fn without_message(identity: &str) -> &str {
     if name_of(identity) == CRASHED { CRASHED } else { identity }
 }
 
@@ -107,36 +101,14 @@ fn identity(anomaly: &Anomaly, subject: Option<&str>) -> String {
     if name != CRASHED {
         return subject.map_or_else(|| name.to_string(), |subject| format!("{name}: {subject}"));
     }
-    let template = |line: &String| template(&without_data_directory(line));
-    let place = anomaly.explain.iter().enumerate().find_map(|(i, line)| {
-        let place = &line[line.find("panicked at ")?..];
-        let message = anomaly.explain.get(i + 1).filter(|_| place.ends_with(':'));
-        Some(message.map_or(place.to_owned(), |message| format!("{place} {}", template(message))))
-    });
-    // A stack trace may follow it, whose end is the same for all causes.
-    let is_fatal = |line: &&String| {
-        let text = line.to_lowercase();
-        !line.starts_with(char::is_whitespace) && FATAL_WORDS.iter().any(|word| text.contains(word))
-    };
-    let cause = place.or_else(|| anomaly.explain.iter().rfind(is_fatal).map(template));
-    let cause = cause.unwrap_or_else(|| {
-        // The last line may say little, so the file of an earlier crash counts too.
-        let last = anomaly.explain.last().map(template).unwrap_or_default();
-        let says_why = FAILURE_WORDS.iter().any(|word| last.to_lowercase().contains(word));
-        let file = subject.and_then(|point| point.split_once(' ')).filter(|_| !says_why);
-        file.map_or(last.clone(), |(_, file)| format!("{last} (after a fault at {file})"))
+    let cause = crash_message::stated(anomaly).unwrap_or_else(|| {
+        // The last line says little, so the file of an earlier crash counts too.
+        let last = crash_message::last_line(anomaly);
+        subject
+            .and_then(|point| point.split_once(' '))
+            .map_or(last.clone(), |(_, file)| format!("{last} (after a fault at {file})"))
     });
     format!("{name}: {cause}")
-}
-
-/// A line whose paths are relative to the data directory of their node.
-fn without_data_directory(line: &str) -> String {
-    let shorten = |word: &str| {
-        let (run, node) = word.rsplit_once("/nodes/")?;
-        Some([&run[..run.find('/')?], node.split_once("/data/")?.1].concat())
-    };
-    let words = line.split(' ').map(|word| shorten(word).unwrap_or_else(|| word.to_owned()));
-    words.collect::<Vec<_>>().join(" ")
 }
 
 /// The smallest test of an anomaly.
@@ -281,7 +253,6 @@ mod tests {
         let findings = vec![Finding::invalid("x", all)];
         let found = identities(&Results { findings, ..Results::default() }, &Subjects::new());
         assert_eq!(found.len(), 5, "{found:?}");
-        assert_eq!(without_data_directory("no '/a/7/nodes/n1/data/b/c' in /a"), "no 'b/c' in /a");
     }
 
     #[test]

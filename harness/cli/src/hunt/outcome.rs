@@ -8,8 +8,8 @@ use danso_vocab::results::FaultReport;
 use danso_vocab::{Plan, Results, Value, Verdict};
 
 use super::doubts::Doubts;
-use super::template::template;
 use crate::check::judge::{FinalVerdict, Tested, no_recovery};
+use crate::common::template::template;
 
 /// How many kinds of reasons of undecided runs are listed; the last entry counts all further ones.
 const MAX_REASONS: usize = 6;

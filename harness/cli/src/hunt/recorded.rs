@@ -70,7 +70,7 @@ impl fmt::Display for BugCause {
                 write!(out, "after any {}", Vec::from_iter(kinds.iter().cloned()).join(" with "))
             }
             BugCause::Undetermined => {
-                out.write_str("not tolerated: reduce its test to one point or pair")
+                out.write_str("not tolerated, since its test has several points or pairs: run it, and then `danso shrink --schedule`")
             }
         }
     }

@@ -26,7 +26,7 @@ use super::{chain, conditions, trial};
 use crate::check::load;
 use crate::common::files::children;
 use crate::common::observer::Silent;
-use crate::plan::planner;
+use crate::plan::planner::{self, expect::CRASHED};
 use crate::plan::spec::Spec;
 use crate::run::repeat::Frequency;
 use crate::shrink::regression::{RegressionTest, Shown};
@@ -301,7 +301,8 @@ impl Regression {
             names.extend(
                 shown
                     .symptoms
-                    .intersection(&self.symptoms)
+                    .iter()
+                    .filter(|it| self.symptoms.contains(finding::without_message(it)))
                     .map(|it| finding::name_of(it).to_owned()),
             );
             observed = trial::observation(&history, plan, results)?;
@@ -331,7 +332,9 @@ impl Regression {
             (None, None) => return Ok(Reproducer::default()),
         };
         // A checker has several names for one bug, and a run that ends early shows only the first.
-        shown.symptoms.extend(&self.symptoms & &self.names);
+        shown
+            .symptoms
+            .extend(self.symptoms.intersection(&self.names).filter(|it| *it != CRASHED).cloned());
         let names = Vec::from_iter(self.names.iter().map(String::as_str)).join(", ");
         let mut heading = vec![
             format!("{names}: {}.", finding::explained(&run, &self.symptoms)?.reason),

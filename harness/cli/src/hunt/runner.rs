@@ -27,12 +27,12 @@ use super::regression::Effort;
 use super::search::{PlanSearch, Proposal};
 use super::sometimes::Sometimes;
 use super::store::CorpusStore;
-use super::template::template;
 use super::trial::{self, Trial, TrialResult};
 use super::{HuntObserver, HuntOptions, PreparedHunt, combinations, tests_folder};
 use crate::check::judge::{Cause, Doubt, FinalVerdict};
 use crate::common::error::{ERROR_LABEL, usage};
 use crate::common::files::write_whole;
+use crate::common::template::template;
 use crate::run::repeat::anomalies;
 
 /// How often the screen is refreshed.

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use danso_vocab::stored::{Promise, RunOptions};
-use danso_vocab::{History, Plan, Results, Schedule, Value, Verdict};
+use danso_vocab::{History, Plan, Results, Value, Verdict};
 
 use super::{sequence, test_file};
 use crate::check::{judge, load};
@@ -12,7 +12,6 @@ use crate::common::files::write_whole;
 use crate::common::observer::Observer;
 use crate::common::shell;
 use crate::plan::planner::expect::NO_RECOVERY;
-use crate::plan::point_of;
 use crate::run::{child, stored};
 
 /// What the runs of a test have shown.
@@ -71,12 +70,7 @@ impl RegressionTest<'_> {
         observer: &dyn Observer,
     ) -> anyhow::Result<PathBuf> {
         expect(&mut plan, self.wanted, &self.shown.symptoms);
-        let is_missed =
-            |it: &_| point_of(it).is_some_and(|point| !self.shown.reached.contains(&point));
-        while let Some(i) = plan.schedule.injections.iter().rposition(is_missed) {
-            plan.schedule = Schedule::new(sequence::without(&plan.schedule.injections, i..i + 1));
-        }
-        let small = &plan;
+        let small = &sequence::without_points(plan, |point| !self.shown.reached.contains(&point));
         match test_file::write(small, self.base, test, self.heading) {
             Ok(text) => {
                 write_whole(test, text.as_bytes())?;

@@ -478,7 +478,7 @@ fn write_pairs(
             run.display()
         )));
     }
-    let shown = &Shown::read(run)?;
+    let of_run = Shown::read(run)?;
     for (explanation, pair) in &all {
         let suffix = if all.len() == 1 { String::new() } else { format!("-{}", pair.join("-")) };
         let plan = pairs::only(plan, std::slice::from_ref(pair), pairs::REGRESSION_TIMES);
@@ -489,7 +489,9 @@ fn write_pairs(
             format!("{}: {}.", explanation.name, explanation.because),
             explanation.headline.clone(),
         ];
-        RegressionTest { wanted, shown, base, heading: &heading }.write(
+        let mut shown = of_run.clone();
+        shown.symptoms.retain(|it| it.split(':').next() == Some(&explanation.name));
+        RegressionTest { wanted, shown: &shown, base, heading: &heading }.write(
             plan,
             Path::new(&file),
             observer,

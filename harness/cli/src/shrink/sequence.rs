@@ -1,10 +1,12 @@
-//! Smaller variants of injections that wait for a point or for each other. The point always stays.
+//! Smaller variants of injections that wait for a point or for each other.
 
 use std::ops::Range;
 use std::time::Duration;
 
 use danso_engine::nemesis::{self, Trigger, When};
-use danso_vocab::Injection;
+use danso_vocab::{Injection, Plan, Schedule};
+
+use crate::plan::point_of;
 
 /// Whether any injection has a time that is not known in advance.
 pub(super) fn has_events(injections: &[Injection]) -> bool {
@@ -42,6 +44,16 @@ pub(super) fn without(injections: &[Injection], removed: Range<usize>) -> Vec<In
     nemesis::drop_orphans(&mut left);
     nemesis::drop_unused_labels(&mut left);
     left
+}
+
+/// The plan without the faults at these points, and without their follow-ups.
+pub(crate) fn without_points(mut plan: Plan, is_removed: impl Fn(String) -> bool) -> Plan {
+    while let Some(i) =
+        plan.schedule.injections.iter().rposition(|it| point_of(it).is_some_and(&is_removed))
+    {
+        plan.schedule = Schedule::new(without(&plan.schedule.injections, i..i + 1));
+    }
+    plan
 }
 
 /// Changes that make a trigger simpler. A hold is removed or kept: the shortest one that suffices

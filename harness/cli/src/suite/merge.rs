@@ -98,7 +98,8 @@ impl Shards {
             .prepare(out)
             .map_err(|e| usage(format!("--out {}: {e}; name a new folder", out.display())))?;
         let mut all = Suite { reproduce, state: State::Ended, ..Suite::default() };
-        let (mut wholes, mut findings) = (BTreeMap::<_, Vec<Shard>>::new(), Findings::default());
+        let (mut wholes, mut findings) =
+            (BTreeMap::<(String, bool), Vec<Shard>>::new(), Findings::default());
         all.tests.extend(self.empty.iter().map(|it| {
             doubt(
                 &it.to_string_lossy(),
@@ -108,10 +109,15 @@ impl Shards {
         for folder in &self.folders {
             match read(folder) {
                 Ok(part) => {
-                    wholes
-                        .entry((part.name.clone(), part.file.is_some()))
-                        .or_default()
-                        .extend(part.shard);
+                    // The suite of a folder has the name of its checkout, which may differ.
+                    let same = wholes.iter().find(|(_, all)| {
+                        all.first()
+                            .zip(part.shard)
+                            .is_some_and(|(a, b)| a.fingerprint == b.fingerprint)
+                    });
+                    let key = same
+                        .map_or((part.name.clone(), part.file.is_some()), |(key, _)| key.clone());
+                    wholes.entry(key).or_default().extend(part.shard);
                     add(&mut all, part, (folder, &root), &mut findings);
                 }
                 Err(why) => all.tests.push(doubt(&folder.to_string_lossy(), why)),

@@ -136,7 +136,9 @@ pub(crate) fn summary(suite: &Suite, root: &Path) {
         } else if let Some(folder) = folder() {
             say!("        folder     {}", root.join(folder).display());
         }
-        say!("        reproduce  {}", danso_reports::inert_line(&test.reproduce, 2000));
+        if !test.reproduce.is_empty() {
+            say!("        reproduce  {}", danso_reports::inert_line(&test.reproduce, 2000));
+        }
     }
     say!("index       {}", root.join("index.html").display());
     say!("junit       {}", root.join("junit.xml").display());

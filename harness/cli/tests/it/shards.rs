@@ -14,7 +14,7 @@ fn only_a_whole_suite_passes() {
     let run = |script: &str| shell(dir.path(), script);
     run(TESTS).exits(0);
     run("$DANSO suite t --shard 1/2 --out 1").exits(0).says("2 passed");
-    run("mkdir other; cp -r t other; cd other; $DANSO suite t --shard 2/2 --out ../2")
+    run("mkdir other; cp -r t other/u; cd other; $DANSO suite u --shard 2/2 --out ../2")
         .exits(0)
         .says("1 passed");
     run("$DANSO report 1 2/latest --junit junit.xml").exits(0).says("3 passed");

@@ -1,8 +1,9 @@
 //! Keeps the test that an earlier hunt has written of the same finding, if it still shows it.
 
 use super::{Effort, Regression, read};
-use crate::hunt::finding::Reproducer;
+use crate::hunt::finding::{Reproducer, without_message};
 use crate::hunt::recorded::{BugCause, RecordedBug};
+use crate::shrink::regression::Shown;
 use crate::shrink::schedule::Recurrence;
 
 impl Regression {
@@ -31,13 +32,18 @@ impl Regression {
     }
 
     fn earlier(&self, cause: &BugCause, effort: &Effort<'_>) -> anyhow::Result<Option<Reproducer>> {
+        let Some(run) = self.run.as_ref().filter(|_| !effort.recorded.is_empty()) else {
+            return Ok(None);
+        };
+        let mut symptoms = Shown::read(run)?.symptoms;
+        symptoms.retain(|it| self.symptoms.contains(without_message(it)));
         let is_vague = |it: &BugCause| matches!(it, BugCause::Faults(_) | BugCause::Undetermined);
         let is_same = |bug: &&RecordedBug| {
             // The test of a known bug that failed to explain the anomaly is that of another finding.
             let is_alike = is_vague(cause)
                 && is_vague(&bug.cause)
                 && bug.plan.expect.verdict == danso_vocab::Verdict::Valid;
-            (bug.cause == *cause || is_alike) && !bug.symptoms.is_disjoint(&self.symptoms)
+            (bug.cause == *cause || is_alike) && !bug.symptoms.is_disjoint(&symptoms)
         };
         for bug in effort.recorded.iter().filter(is_same) {
             let words = match self.recurs(&bug.plan, effort)? {

@@ -11,6 +11,7 @@ use crate::hunt::site::{Experiment, PointAction, Reach, Role, Site, Situation};
 use crate::hunt::{chain, conditions};
 use crate::run::repeat::Frequency;
 use crate::shrink::schedule::Recurrence;
+use crate::shrink::sequence::without_points;
 use crate::shrink::settings::Relevance;
 
 /// How many sequences are run alone, before the others are bisected.
@@ -109,6 +110,17 @@ impl Regression {
         {
             (round, cause) = (alone, Some(second));
         }
+        // The crash that provokes the point may be the cause.
+        let (once, plain) =
+            (Frequency { found: 1, of: 1 }, without_points(round.clone(), |_| true));
+        if cause.as_ref().is_some_and(|it| it.site.situation == Situation::Restart)
+            && self.recurs(&chain::repeat(&plain, rounds), effort)? == Recurrence::Recurs
+        {
+            let rate = self.confirm(&plain, rounds, once, CHAIN_CONFIRMATIONS, effort)?;
+            if rate.found > 1 || rate.of == 1 {
+                (round, cause) = (plain, None);
+            }
+        }
         let mut milder = round.clone();
         milder.schedule.injections.iter_mut().for_each(|it| conditions::use_journal(&mut it.fault));
         if milder != round
@@ -116,7 +128,6 @@ impl Regression {
         {
             round = milder;
         }
-        let once = Frequency { found: 1, of: 1 };
         let mut rate = self.confirm(&round, rounds, once, CHAIN_CONFIRMATIONS, effort)?;
         if rate.found < rate.of && !effort.is_over() {
             let none = Frequency { found: 0, of: 0 };

@@ -13,7 +13,7 @@ use crate::check::record;
 use crate::common::files::folder_name;
 use crate::common::shell;
 use crate::hunt::experiment::{Observation, Purpose};
-use crate::hunt::finding::{self, Reproducer, free_file, name_of, symptom_of};
+use crate::hunt::finding::{self, Reproducer, free_file, name_of, without_message};
 use crate::hunt::findings::Origin;
 use crate::hunt::regression::{self, Regression};
 use crate::hunt::{conditions, tests_folder};
@@ -341,7 +341,7 @@ impl HuntState<'_> {
 }
 
 fn symptoms_of(identities: &[String]) -> BTreeSet<String> {
-    identities.iter().map(|identity| symptom_of(identity).to_owned()).collect()
+    identities.iter().map(|identity| without_message(identity).to_owned()).collect()
 }
 
 fn names_of<'a>(identities: impl IntoIterator<Item = &'a String>) -> BTreeSet<String> {

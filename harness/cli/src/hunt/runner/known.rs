@@ -14,14 +14,15 @@ use crate::check::judge::{self, FinalVerdict};
 use crate::check::{calls, load, record};
 use crate::hunt::attribution::Exposure;
 use crate::hunt::experiment::Purpose;
-use crate::hunt::finding::{self, name_of, symptom_of};
+use crate::hunt::finding::{self, name_of, without_message};
 use crate::hunt::recorded::BugCause;
 use crate::hunt::scheduler::Strategy;
 use crate::hunt::search::Proposal;
 use crate::hunt::trial::{self, Trial};
 use crate::plan::pairs;
+use crate::shrink::regression::Shown;
 
-/// A bug is no longer reproduced after this many valid runs of its test.
+/// A bug is no longer reproduced after this many runs of its test without an anomaly.
 const TRIES: u32 = 2;
 
 impl HuntState<'_> {
@@ -31,9 +32,14 @@ impl HuntState<'_> {
     /// If danso cannot start itself, or the results cannot be stored.
     pub(super) fn reproduce_known(&mut self, interrupt: &Interrupt) -> anyhow::Result<()> {
         for i in 0..self.known.len() {
-            self.observer.message(&format!("known bug   running {}", self.known[i].file.display()));
+            let bug = &self.known[i];
+            self.observer.message(&format!(
+                "known bug   running {}, {}",
+                bug.file.display(),
+                bug.cause
+            ));
             for attempt in (1..=TRIES).take_while(|_| interrupt.raised().is_none()) {
-                if self.run_known(i, attempt, interrupt)? != Verdict::Valid {
+                if self.run_known(i, attempt, interrupt)? == Verdict::Invalid {
                     break;
                 }
             }
@@ -69,24 +75,23 @@ impl HuntState<'_> {
         };
         let has_cause =
             !matches!(bug.cause, BugCause::Point(_)) || !reached_points(&plan, results).is_empty();
+        let symptoms = Shown::read(folder)?.symptoms;
         let (own, mut others): (BTreeSet<_>, BTreeSet<_>) =
-            finding::identities(results, &seen.subjects)
-                .into_iter()
-                .partition(|it| has_cause && bug.symptoms.contains(symptom_of(it)));
+            symptoms.into_iter().partition(|it| has_cause && bug.symptoms.contains(it));
         self.hunt.known_bugs[i].reason = match (own.first(), results.verdict) {
             (Some(identity), _) => {
                 self.count_known(i, name_of(identity));
                 String::new()
             }
             (None, Verdict::Valid) => "if it is fixed, set expect.verdict = \"valid\"".to_owned(),
-            (None, _) => results.reason.clone(),
+            (None, verdict) => format!("its test is {verdict}: {}", results.reason),
         };
         // Another known bug may show in this run too.
-        others.retain(|identity| {
+        others.retain(|symptom| {
             !self.known.iter().any(|it| {
                 let is_present = has_cause && it.cause == bug.cause
                     || it.cause == BugCause::Faults(BTreeSet::new());
-                is_present && it.symptoms.contains(symptom_of(identity))
+                is_present && it.symptoms.contains(symptom)
             })
         });
         let run = InvalidRun {
@@ -99,7 +104,9 @@ impl HuntState<'_> {
             observed: &seen.points,
         };
         self.hunt.lifetimes.invalid += u32::from(!others.is_empty());
-        if others.is_empty() || !self.add(run, others)? {
+        let mut identities = finding::identities(results, &seen.subjects);
+        keep(&mut identities, &others);
+        if others.is_empty() || !self.add(run, identities)? {
             remove(&out)?;
         }
         Ok(results.verdict)
@@ -139,7 +146,7 @@ impl HuntState<'_> {
         run: InvalidRun<'_>,
         identities: &mut BTreeSet<String>,
     ) -> anyhow::Result<FinalVerdict> {
-        if identities.iter().all(|it| self.candidates(symptom_of(it)).is_empty()) {
+        if self.known.is_empty() {
             return Ok(FinalVerdict::Invalid);
         }
         let InvalidRun { plan, results, folder, purpose, observed, .. } = run;
@@ -166,11 +173,16 @@ impl HuntState<'_> {
             shown.extend(attributed.into_iter().map(|i| (candidates[i], &anomaly.name)));
         }
         shown.into_iter().for_each(|(i, name)| self.count_known(i, name));
-        identities.retain(|it| new.contains(symptom_of(it)));
+        keep(identities, &new);
         Ok(if new.is_empty() {
             judge::without_anomalies(history, plan, results)
         } else {
             FinalVerdict::Invalid
         })
     }
+}
+
+/// Keeps the identities that have these symptoms.
+fn keep(identities: &mut BTreeSet<String>, symptoms: &BTreeSet<String>) {
+    identities.retain(|own| symptoms.iter().any(|it| without_message(it) == without_message(own)));
 }

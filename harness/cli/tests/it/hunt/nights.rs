@@ -143,3 +143,15 @@ fn two_bugs_behind_one_check_get_one_test_each() {
         assert_eq!(shell(dir.path(), "ls shop-*.toml").out.lines().count(), 2);
     }
 }
+
+#[test]
+fn the_test_of_a_known_crash_fails_for_another_message() {
+    let (_turn, Some(dir)) = (turn(), shop()) else { return };
+    let test = "extends = 'shop.toml'\nfaults = 'none'\ncheck = [{ run = 'true' }]\n[expect]\nverdict = 'invalid'\ndeadline = '1s'\nfinding = ['no-recovery', 'node-crashed: fatal: page # is lost']";
+    std::fs::write(dir.path().join("known.toml"), test).unwrap();
+    let crash = r#"sed -i 's/^    for attempt/    print("fatal: page 7 is lost", file=sys.stderr); os._exit(1)\n&/' shop.py"#;
+    shell(dir.path(), &format!("{crash}; $DANSO suite . --filter known")).exits(0);
+    shell(dir.path(), "sed -i 's/is lost/is torn/' shop.py; $DANSO suite . --filter known")
+        .exits(1)
+        .says("does not list `node-crashed: fatal: page # is torn`");
+}

@@ -9,7 +9,7 @@ const MIN_FRAGMENT_LEN: usize = 8;
 
 /// A line without times, numbers, addresses and the names of nodes and keys: every word with a digit
 /// in it becomes `#`, and a sequence of such words becomes a single one.
-pub(super) fn template(line: &str) -> String {
+pub(crate) fn template(line: &str) -> String {
     let mut out = String::new();
     let mut rest = line.trim();
     while let Some(first) = rest.chars().next().filter(|_| out.len() < 4 * MAX_TEMPLATE_CHARS) {
@@ -39,7 +39,7 @@ pub(super) fn template(line: &str) -> String {
 }
 
 /// The longest text that every line of a template contains, if it is long enough to identify them.
-pub(super) fn fragment(template: &str) -> Option<&str> {
+pub(crate) fn fragment(template: &str) -> Option<&str> {
     let parts = template.split(PLACEHOLDER).map(str::trim);
     parts.max_by_key(|part| part.len()).filter(|part| part.len() >= MIN_FRAGMENT_LEN)
 }
