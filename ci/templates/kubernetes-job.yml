@@ -7,10 +7,10 @@
 #     kubectl replace --force -f danso-job.yml
 #     kubectl wait job/danso-hunt --for 'jsonpath={.status.conditions[0].status}=True' --timeout 1h
 #     kubectl patch job/danso-report --patch '{"spec": {"suspend": false}}'
-#     kubectl wait job/danso-report --for 'jsonpath={.status.conditions[1].status}=True' --timeout 10m
+#     kubectl wait job/danso-report --for condition=Complete --timeout 2m
 #     kubectl logs job/danso-report
 #
-# The second Job fails unless the result is valid.
+# The second Job fails unless the result is valid; the wait for it then times out.
 apiVersion: batch/v1
 kind: Job
 metadata:

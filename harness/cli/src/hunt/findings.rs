@@ -47,8 +47,8 @@ pub(super) struct Origin {
     pub(super) accompanies: Option<usize>,
     /// The pair of operations whose trial showed it.
     pub(super) pair: Option<danso_vocab::scenario::Pair>,
-    /// That of its first run.
-    pub(super) strategy: Strategy,
+    /// Those of the runs that have shown it.
+    pub(super) strategies: BTreeSet<Strategy>,
 }
 
 impl Origin {

@@ -105,6 +105,8 @@ fn recorded(system: &str) -> Option<(TestOptions, String)> {
 #[ignore = "nightly"]
 fn shards_try_different_experiments() {
     let Some((options, recorded)) = recorded("etcd") else { return };
+    // One hunt nearly exhausts a single node.
+    let options = TestOptions { nodes: Some(3), workload: Some("set".to_owned()), ..options };
     let tried = |shard| hunt(&options, &recorded, &[("none", |_, _| false)], 1, shard).1;
     let one = tried(None).len();
     for count in [4, 100] {

@@ -6,6 +6,7 @@ use std::hash::Hasher;
 use std::io::{self, Write};
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
 
 use fnv::FnvHasher;
 use include_dir::{Dir, DirEntry, File, include_dir};
@@ -171,10 +172,13 @@ pub(crate) fn restore(dir: &Path) -> Result<(), UnpackError> {
 /// The path: nodes that run as other users must be able to read it, so it is not in a home
 /// directory.
 fn folder() -> PathBuf {
-    let mut hasher = FnvHasher::default();
-    hash_files(&FILES, &mut hasher);
+    static HASH: LazyLock<u64> = LazyLock::new(|| {
+        let mut hasher = FnvHasher::default();
+        hash_files(&FILES, &mut hasher);
+        hasher.finish()
+    });
     let user = nix::unistd::geteuid();
-    std::env::temp_dir().join(format!("danso-systems-{user}-{:016x}", hasher.finish()))
+    std::env::temp_dir().join(format!("danso-systems-{user}-{:016x}", *HASH))
 }
 
 /// Adds all names and contents to a hash.

@@ -95,7 +95,7 @@ impl Selection<'_> {
         for case in cases {
             if let Some(time) = hunt.filter(|_| is_open(case)) {
                 case.load = time / rounds as u32;
-                case.hunt = Some(case.load);
+                (case.hunt, case.faults) = (Some(case.load), "hunt".to_owned());
             }
             if case.hunt.is_some() {
                 case.known.extend(self.known.iter().cloned());

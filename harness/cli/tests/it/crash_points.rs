@@ -43,7 +43,14 @@ fn a_kill_between_two_calls_loses_data_unless_the_store_is_correct() {
 
     let missed = ("kill", "point = 'rename snapshot.tmp', armed-for = '10ms'");
     store(dir.path(), "fixed.toml", &[missed, AT_RENAME]);
-    run(dir.path()).exits(0).says("not reached").says("recorded: `rename snapshot.new`, ");
+    run(dir.path())
+        .exits(2)
+        .says("the closest name is `rename snapshot.new`")
+        .says("recorded: `rename snapshot.new`, ");
+    // One occurrence of a point is enough.
+    let missed = ("kill", "point = 'rename snapshot.new', nth = 1000, armed-for = '10ms'");
+    store(dir.path(), "fixed.toml", &[missed, AT_RENAME]);
+    run(dir.path()).exits(0).says("not reached");
 }
 
 /// What a node of `calls.py` printed.

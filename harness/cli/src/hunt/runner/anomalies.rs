@@ -198,6 +198,7 @@ impl HuntState<'_> {
         for &i in &known {
             let found = &mut self.found[i];
             found.times += 1;
+            self.findings.origin(i).strategies.insert(purpose.strategy);
             if let Some(point) = self.findings.origin(i).point().filter(|it| points.contains(it)) {
                 self.search.separate(purpose.strategy, point);
             }
@@ -222,7 +223,7 @@ impl HuntState<'_> {
             cause,
             accompanies,
             pair: None,
-            strategy: purpose.strategy,
+            strategies: [purpose.strategy].into(),
         };
         let explained = finding::explained(folder, &symptoms_of(&new))?;
         let i = self.findings.add(&new, plan, file, origin.clone());
@@ -284,7 +285,9 @@ impl HuntState<'_> {
             (found.trigger, found.suspect) = (cause.as_ref().map(ToString::to_string), None);
             let origin = self.findings.origin(i);
             origin.cause = cause;
-            origin.point().iter().for_each(|point| self.search.separate(origin.strategy, point));
+            if let Some(point) = origin.point() {
+                origin.strategies.iter().for_each(|it| self.search.separate(*it, point));
+            }
             found.cause = origin
                 .point()
                 .map(ToString::to_string)

@@ -62,7 +62,14 @@ fn starts_runs(command: &str) -> bool {
 
 /// Whether [`Runs`] applies to a command.
 fn is_long(command: &str) -> bool {
-    let long = ["danso run", "danso-runs", "danso suite", "danso hunt", "danso serve --port"];
+    let long = [
+        "danso run",
+        "danso-runs",
+        "danso suite",
+        "danso hunt",
+        "danso-hunts",
+        "danso serve --port",
+    ];
     long.iter().any(|long| command.contains(long))
 }
 

@@ -281,7 +281,6 @@ fn an_indexed_job_hunts_in_shards() {
             cluster.admin(words).exits(0);
         }
         cluster.admin("logs job/danso-report").says("shard 4/4").says("4 passed");
-        cluster.admin("wait job/danso-report --for condition=Complete").exits(0);
         assert!(results.join("report/junit.xml").is_file() && results.join("corpus/kv").is_dir());
     });
 }
