@@ -158,7 +158,8 @@ fn a_corpus_is_continued() {
     assert_eq!(known, first["behaviours"].as_object().unwrap().len() as u64);
     assert!(corpus()["lifetimes"].as_u64() > first["lifetimes"].as_u64());
     // A kept schedule is a plan like any other.
-    let plan = dir.path().join("kept/raft-kv/000001.json").display().to_string();
+    let plan =
+        format!("kept/raft-kv/plan-{}.json", first["schedules"][0]["hash"].as_str().unwrap());
     conclusive(|| counted(dir.path(), 50, &["run", &plan])).exits(0);
 }
 

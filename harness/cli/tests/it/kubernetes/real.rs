@@ -275,10 +275,17 @@ fn an_indexed_job_hunts_in_shards() {
                 "persistentVolumeClaim: { claimName: danso }",
                 &format!("hostPath: {{ path: {} }}", results.display()),
             )
-            .replace("30m", "30s");
+            .replace("30m", "90s");
         std::fs::write(cluster.file("danso-job.yml"), &job).unwrap();
         for words in job.lines().filter_map(|line| line.strip_prefix("#     kubectl ")) {
-            cluster.admin(words).exits(0);
+            let ran = cluster.admin(words);
+            assert_eq!(
+                ran.code,
+                Some(0),
+                "{}{}",
+                ran.err,
+                cluster.admin("logs job/danso-report").out
+            );
         }
         cluster.admin("logs job/danso-report").says("shard 4/4").says("4 passed");
         assert!(results.join("report/junit.xml").is_file() && results.join("corpus/kv").is_dir());
