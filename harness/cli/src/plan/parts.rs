@@ -129,7 +129,10 @@ impl Parts {
     pub(crate) fn generators(&self, monitor: &Arc<Monitor>) -> RunGenerators {
         let all = self.of_workload(monitor);
         let used = UsedKeys::new(self.workload.spec.name, &self.params);
-        let Some(used) = used.filter(|_| self.skips_unused_keys) else { return all };
+        // Pairs do not use the generators of the load, which record the keys.
+        let Some(used) = used.filter(|_| self.skips_unused_keys && all.pairs.is_none()) else {
+            return all;
+        };
         let restricted = |inner: Generators| -> Generators {
             let used = used.clone();
             Box::new(move |info| used.restrict(inner(info)))

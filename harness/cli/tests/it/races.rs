@@ -153,6 +153,15 @@ fn a_model_judges_pairs_and_must_declare_refusals() {
         .says("declare it as `fail`");
 }
 
+#[test]
+fn the_keys_of_pairs_are_read_back() {
+    let (_turn, dir) = (turn(), tempfile::tempdir().unwrap());
+    danso(dir.path(), "new app shop").exits(0);
+    danso(dir.path(), "run shop.toml --faults none --set workload.pairs.times=1")
+        .exits(0)
+        .says("completed 5 pairs");
+}
+
 fn template() -> TempDir {
     let dir = tempfile::tempdir().unwrap();
     danso(dir.path(), "new races shop").exits(0);
