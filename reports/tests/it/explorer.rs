@@ -20,12 +20,17 @@ struct Opened {
     _folder: TempDir,
 }
 
+/// Opens the tab that has all sections.
 fn open(sample: &Sample) -> Option<Opened> {
+    open_at(sample, "#all")
+}
+
+fn open_at(sample: &Sample, fragment: &str) -> Option<Opened> {
     let folder = tempfile::tempdir().unwrap();
     let file: PathBuf = folder.path().join("report.html");
     std::fs::write(&file, sample.html()).unwrap();
     let browser = Browser::start()?;
-    let mut page = browser.open(&format!("file://{}", file.display()));
+    let mut page = browser.open(&format!("file://{}{fragment}", file.display()));
     page.wait_for("performance.getEntriesByName('danso:timeline').length === 1");
     // Downloads are not saved here, but their content is kept.
     page.eval(
@@ -71,7 +76,7 @@ fn first_anomaly(sample: &Sample) -> &Anomaly {
 #[test]
 fn from_an_anomaly_into_the_timeline_and_on_by_keys() {
     let sample = sample::invalid();
-    let Some(mut it) = open(&sample) else { return };
+    let Some(mut it) = open_at(&sample, "") else { return };
     let (read, total) = (first_anomaly(&sample).ops[0], sample.history.len() as u64);
     let state = it.state();
     assert_eq!((&state["total"], &state["shown"]), (&total.into(), &total.into()));

@@ -39,7 +39,8 @@ fn without_a_script_a_report_still_reads() {
     let Some(desk) = Desk::new() else { return };
     let mut page = desk.open("invalid-plain", &sample::invalid());
     page.scripts(false);
-    let address = page.eval("location.href");
+    // With a fragment, the browser would not load the page again.
+    let address = page.eval("location.href.split('#')[0]");
     page.go(address.as_str().unwrap());
     assert_eq!(page.eval("typeof window.danso"), "undefined");
     assert_eq!(page.eval("document.querySelector('h1').textContent.startsWith('invalid')"), true);
