@@ -107,7 +107,7 @@ impl Cluster {
         let bin = Path::new(DANSO).parent().unwrap().display();
         let path = format!("{bin}:{}", std::env::var("PATH").unwrap());
         command.env("PATH", path).env("HOME", self.dir.path()).env("KUBECONFIG", "/dev/null");
-        command.current_dir(self.dir.path());
+        command.env("DANSO_VERBOSE", "1").current_dir(self.dir.path());
         command
     }
 
@@ -229,7 +229,10 @@ fn notes(cluster: &Cluster) -> Vec<String> {
     let events = events.skip_while(|event| event["value"] != "load");
     let note =
         |event: Value| Some(format!("{} {}", event["f"].as_str()?, event["nodes"][0].as_str()?));
-    events.filter_map(note).filter(|note| !note.starts_with("leader")).collect()
+    // Elections happen at any time, and nodes then refuse operations.
+    let is_of_election =
+        |note: &str| note.starts_with("leader") || note.starts_with("unexpected-response");
+    events.filter_map(note).filter(|note| !is_of_election(note)).collect()
 }
 
 #[test]

@@ -116,10 +116,11 @@ impl Lab {
     /// lines in its configuration. The folder it requires is in a mount namespace of its own.
     pub(crate) fn serve(&mut self, number: u16, port: u16, confine: &str, lines: &str) {
         let path = self.dir.path().display();
+        // With another HOME, no login runs the startup files of this machine's root.
         let config = format!(
             "Port {port}\nHostKey {path}/host\nAuthorizedKeysFile {path}/authorized\n\
              PidFile none\nStrictModes no\nUsePAM no\nPermitRootLogin yes\n\
-             {lines}\nSetEnv PATH={path}/bin:/usr/sbin:/usr/bin:/sbin:/bin\n"
+             {lines}\nSetEnv HOME={path} PATH={path}/bin:/usr/sbin:/usr/bin:/sbin:/bin\n"
         );
         let name = self.file(&format!("sshd{number}-{port}"));
         write(&name, config).unwrap();

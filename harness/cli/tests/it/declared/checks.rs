@@ -149,8 +149,11 @@ fn the_smallest_test_keeps_the_checks() {
     danso(dir.path(), &[&["shrink", "danso-runs/latest"], &flags[..]].concat())
         .exits(1)
         .says("test file");
-    let small = read(dir.path().join("small.toml"));
-    assert!(small.contains("logs-lack = [\"cor+upt\"]") && small.contains("assertions = true"));
+    let violations = ["--set=target.env.KIND=always", "--set=target.env.LINE=corrupt"];
+    danso(dir.path(), &[&["run", "small.toml"], &violations[..]].concat())
+        .exits(1)
+        .says("log-matched")
+        .says("assertion-violated");
     danso(dir.path(), &["run", "small.toml"]).exits(1).says("the check `never` is violated");
 }
 
@@ -180,7 +183,7 @@ fn the_logs_and_assertions_of_other_hosts_are_read() {
     let said =
         lab.here(&format!("{run} --set target.env.KIND=always --set target.env.LINE=corrupt"));
     said.exits(1)
-        .says("wrote `in a file: corrupt` to app.log.1:1")
+        .says("wrote `in a file: corrupt` to\n      app.log.1:1")
         .says("(always) was false on n1");
     lab.is_clean();
 }

@@ -226,8 +226,7 @@ fn danso_runs_inside_the_cluster_as_a_job() {
         cluster.edit("kubeconfig  = \"kubeconfig\"", "namespace = \"shop\"");
         cluster.admin("create configmap test --from-file cluster.toml").exits(0);
         let kubectl = cluster.here("command -v kubectl").exits(0).out.trim().to_owned();
-        let script =
-            "mkdir -p /tmp && danso run /test/cluster.toml --time 20s --faults kill --seed 1";
+        let script = "mkdir -p /tmp && danso run /test/cluster.toml --time 20s --faults kill --seed 1 --verbose";
         let mut danso = container("danso", script);
         danso["volumeMounts"] = json!([
             {"name": "test", "mountPath": "/test"},
