@@ -399,10 +399,14 @@ impl Sequencer {
             true => self.step(PointAction::PowerFailure.kind(), AGAIN, lasts),
             false => self.outage(AGAIN, lasts),
         };
-        if action.is_failed_call() {
+        // The next write to a dropped page, or the next compaction, would repair it.
+        let is_transient =
+            *action == PointAction::FailedFsync && !experiment.turn.is_multiple_of(2);
+        let commit = self.commit.as_ref().filter(|_| loses_power);
+        if action.is_failed_call() && !(is_transient && commit.is_some()) {
             return vec![again.after(POINT, "ready").after_ops(ops * 2)];
         }
-        if let Some(Site { point, .. }) = self.commit.as_ref().filter(|_| loses_power) {
+        if let Some(Site { point, .. }) = commit {
             // The most writes are unsynced there.
             let point = point.distinct_from(&chain.points).to_string();
             let again = again.with("point", point).time("armed-for", ARMED.0 * 2);
@@ -412,6 +416,7 @@ impl Sequencer {
                 && experiment.turn.is_multiple_of(2);
             return vec![match is_urgent {
                 true => again.after(POINT, "injected"),
+                false if is_transient => again.after(POINT, "injected").after_ops(1),
                 false => again.after(POINT, "ready").after_ops(ops),
             }];
         }
