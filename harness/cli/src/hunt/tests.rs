@@ -34,6 +34,7 @@ fn hunt(
     options: &TestOptions,
     recorded: &str,
     bugs: &[Bug],
+    budget: Duration,
     seed: u64,
     shard: Option<Shard>,
 ) -> (Vec<Duration>, BTreeSet<u64>) {
@@ -44,9 +45,9 @@ fn hunt(
     let surveys: Vec<_> = rows.chunk_by(|a, b| a[0] == b[0]).collect();
     let mut search = PlanSearch::new(HuntedSystem::new(options).unwrap(), corpus, true, seed);
     let (mut now, mut running, mut found) =
-        (Duration::ZERO, BTreeMap::new(), vec![BUDGET; bugs.len()]);
+        (Duration::ZERO, BTreeMap::new(), vec![budget; bugs.len()]);
     for number in 0.. {
-        let Proposal { plan, purpose, .. } = search.next_run(BUDGET - now).unwrap();
+        let Proposal { plan, purpose, .. } = search.next_run(budget - now).unwrap();
         let is_alike = |rows: &&&[Vec<&str>]| (rows[0][1] == "1") == (plan.target.nodes() == 1);
         let rows = *surveys.iter().find(is_alike).unwrap_or(&surveys[0]);
         let [overhead, pace] = [2, 3].map(|it| Duration::from_millis(rows[0][it].parse().unwrap()));
@@ -101,22 +102,45 @@ fn recorded(system: &str) -> Option<(TestOptions, String)> {
     Some((options, std::fs::read_to_string(file).unwrap()))
 }
 
-#[test]
-#[ignore = "nightly"]
-fn shards_try_different_experiments() {
-    let Some((options, recorded)) = recorded("etcd") else { return };
+/// The sites of a system that has each of its files in this many folders.
+fn with_copies(recorded: &str, copies: usize) -> String {
+    let rows = recorded.lines().flat_map(|row| {
+        let copies = if row.contains(" etcd/") { copies } else { 1 };
+        (0..copies).map(move |copy| row.replace(" etcd/", &format!(" etcd{}/", "x".repeat(copy))))
+    });
+    rows.collect::<Vec<_>>().join("\n")
+}
+
+/// How many times as many distinct experiments `count` shards try as the mean hunt without shards.
+fn gain_of_shards(count: u16, copies: usize, budget: Duration) -> Option<f64> {
+    let (options, recorded) = recorded("etcd")?;
+    let recorded = with_copies(&recorded, copies);
     // One hunt nearly exhausts a single node.
     let options = TestOptions { nodes: Some(3), workload: Some("set".to_owned()), ..options };
-    let tried = |shard| hunt(&options, &recorded, &[("none", |_, _| false)], 1, shard).1;
-    let one = tried(None).len();
-    for count in [4, 100] {
-        let all: Vec<u64> = (1..=count)
-            .flat_map(|index| tried(Some(Shard { index, count, fingerprint: 0 })))
-            .collect();
-        let distinct = BTreeSet::from_iter(&all).len();
-        println!("one hunt: {one}; {count} shards: {distinct} distinct of {}", all.len());
-        assert!(distinct * 2 >= one * 7);
-    }
+    let tried =
+        |seed, shard| hunt(&options, &recorded, &[("none", |_, _| false)], budget, seed, shard).1;
+    let whole: Vec<u64> = (1..=4).flat_map(|seed| tried(seed, None)).collect();
+    let divided: Vec<u64> = (1..=count)
+        .flat_map(|index| tried(1, Some(Shard { index, count, fingerprint: 0 })))
+        .collect();
+    let distinct = |all: &[u64]| BTreeSet::from_iter(all).len();
+    println!("4 hunts: {} distinct of {}", distinct(&whole), whole.len());
+    println!("{count} shards: {} distinct of {}", distinct(&divided), divided.len());
+    Some(4.0 * distinct(&divided) as f64 / whole.len() as f64)
+}
+
+#[test]
+#[ignore = "nightly"]
+fn four_shards_try_different_experiments() {
+    let Some(gain) = gain_of_shards(4, 1, BUDGET) else { return };
+    assert!(gain >= 3.5, "{gain}");
+}
+
+#[test]
+#[ignore = "nightly"]
+fn a_hundred_shards_try_different_experiments() {
+    let Some(gain) = gain_of_shards(100, 10, BUDGET / 3) else { return };
+    assert!(gain >= 75.0, "{gain}");
 }
 
 /// Most hunts find each bug. Prints the times.
@@ -124,7 +148,7 @@ fn assert_found(system: &str, bugs: &[Bug]) {
     let Some((options, recorded)) = recorded(system) else { return };
     let seeds = if danso_testing::is_nightly() { 12 } else { 1 };
     let hunts: Vec<_> =
-        (0..seeds).map(|seed| hunt(&options, &recorded, bugs, seed, None).0).collect();
+        (0..seeds).map(|seed| hunt(&options, &recorded, bugs, BUDGET, seed, None).0).collect();
     let mut missed: Vec<&&str> = Vec::new();
     for (i, (name, _)) in bugs.iter().enumerate() {
         let mut seconds: Vec<_> = hunts.iter().map(|it| it[i].as_secs()).collect();

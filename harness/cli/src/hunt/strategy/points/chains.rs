@@ -201,6 +201,13 @@ pub(super) fn choose(
         _ => setup.reliability(site),
     };
     services.into_iter().filter(|_| !actions.is_empty()).find_map(|service| {
-        Priorities::new(tally, &setup.plan, &setup.sites, service).best(aim, actions, &factor, rng)
+        let priorities = Priorities::new(tally, &setup.plan, &setup.sites, service);
+        let best = priorities.best(aim, actions, &factor, rng)?;
+        if tally.focus.shard.is_none() || aim != Aim::EveryTest || priorities.is_due(&best.1) {
+            return Some(best);
+        }
+        // This aim has so few experiments that a shard soon has none left. The rest of its share comes first.
+        let other = priorities.best(Aim::EverySite, actions, &factor, rng);
+        other.is_none_or(|(_, it)| !priorities.is_due(&it)).then_some(best)
     })
 }

@@ -138,12 +138,7 @@ impl<'a> Priorities<'a> {
         for (&site, reach) in self.sites.iter().filter(|(site, _)| factor(site) > 0.0) {
             let row = self.tally.row(site);
             let cells = row.map_or(&[][..], |row| &row.cells);
-            let (situation, is_single) = (situation_name(site), self.is_single());
-            let is_here = |cell: &&Cell| {
-                (cell.role, cell.single_node, cell.brief) == (site.role, is_single, false)
-                    && cell.situation == situation
-            };
-            let here: Vec<&Cell> = cells.iter().filter(is_here).collect();
+            let here = self.cells_at(site);
             // An anomaly that is known need not be found again, and would end the run early.
             // But the same bug may break another promise in another test.
             let counts = |cell: &Cell| aim == Aim::EverySite || cell.test == self.plan.name;
@@ -206,6 +201,23 @@ impl<'a> Priorities<'a> {
         let turn = if is_brief { cells.map(|cell| cell.missed).sum() } else { tries } as usize;
         let first = Experiment::new(site.clone(), reach, action);
         Some((best.0, Experiment { nth, turn, is_brief, ..first }))
+    }
+
+    /// Whether an experiment belongs to this shard, which has not tried it in this test.
+    pub(super) fn is_due(&self, Experiment { site, action, .. }: &Experiment) -> bool {
+        let mut here = self.cells_at(site);
+        here.retain(|cell| cell.test == self.plan.name);
+        tries(&here, *action) == 0 && self.tally.focus.is_own(|| identity_at(site, *action))
+    }
+
+    /// The experiments with follow-ups at a site, with this size of cluster.
+    fn cells_at(&self, site: &Site) -> Vec<&'a Cell> {
+        let (situation, is_single) = (situation_name(site), self.is_single());
+        let is_here = |cell: &&Cell| {
+            (cell.role, cell.single_node, cell.brief) == (site.role, is_single, false)
+                && cell.situation == situation
+        };
+        self.tally.row(site).into_iter().flat_map(|row| &row.cells).filter(is_here).collect()
     }
 
     /// Whether an action adds anything to the other `actions` at a site.
