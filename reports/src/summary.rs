@@ -27,7 +27,7 @@ const UNBROKEN: [&str; 5] = ["reproduce", "report", "next", "shrunk", "check"];
 /// These are left out of a valid summary that is too long, in this order.
 const OPTIONAL: [&str; 2] = ["next", "tested"];
 
-/// See the [module](self).
+/// What a command prints at its end.
 #[derive(Clone, Debug)]
 pub struct Summary {
     verdict: Verdict,

@@ -116,7 +116,7 @@ impl<'t> Said<'t> {
         self.ops().filter(move |op| op.f() == f && op.arg().to_string() == arg)
     }
 
-    /// The values of a list in the format of [`listed`](crate::objects::listed), without the
+    /// The values of a list as an explanation words it, without the
     /// omitted ones.
     pub fn listed(&self, name: &str) -> Vec<String> {
         let text = self.text(name).split(" and ").next().unwrap_or_default();

@@ -85,7 +85,7 @@ pub(super) struct Reads {
     error: Option<String>,
 }
 
-/// See the [module](self).
+/// The comparable results of one scenario.
 #[derive(Clone, Debug)]
 pub struct Observation {
     /// Its note.

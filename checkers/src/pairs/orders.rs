@@ -25,7 +25,7 @@ pub(super) struct Node<'a> {
     pub(super) ids: IdFields,
 }
 
-/// See the [module](self).
+/// The results of the serial runs.
 pub struct SerialOrders<'a> {
     pub(super) nodes: Vec<Node<'a>>,
     /// The paths that vary in any order. Outside of lists, they are ignored in all orders.

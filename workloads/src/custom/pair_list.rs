@@ -13,7 +13,7 @@ use crate::optional::PAIRS;
 
 const MAX_TIMES: u32 = 1_000;
 
-/// See the [module](self).
+/// The pairs of operations that a run performs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PairList {
     /// In the order in which they are performed.

@@ -8,7 +8,7 @@ use super::Cluster;
 
 const NOTE: &str = "unsupported-call";
 
-/// See the [module](self).
+/// A call that failed only because its node uses danso's disk.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct UnsupportedCall {

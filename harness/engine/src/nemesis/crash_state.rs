@@ -6,7 +6,8 @@ use danso_vocab::{NodeId, Note, Value};
 /// Its entry in the note of the injection. Reports read it too.
 pub(super) const UNSYNCED: &str = "unsynced";
 
-/// See the [module](self). Each list has the latest changes of each node, in order; if there were
+/// What a power failure did to the changes that were not synced.
+/// Each list has the latest changes of each node, in order; if there were
 /// more, its last line counts them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]

@@ -1,4 +1,4 @@
-//! [`Answer`]: what a client knows about its current operation besides the outcome.
+//! What a client knows about its current operation besides the outcome.
 
 use std::cell::RefCell;
 

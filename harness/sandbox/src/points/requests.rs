@@ -28,7 +28,7 @@ const MAX_OVERTAKEN: u64 = 4_096;
 /// The id of a burst that was a request only in earlier versions. A connection has at most one open.
 const FORMER_ID: u64 = u64::MAX;
 
-/// See the [module](self).
+/// The calls between nodes as points.
 #[derive(Clone)]
 pub struct Requests(Arc<Mutex<State>>);
 

@@ -8,7 +8,7 @@ use danso_vocab::point::Point;
 use super::command_line::distinct_name;
 use super::message::StartReport;
 
-/// See the [module](self).
+/// The process that served after the first start of a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct ServingProcess {

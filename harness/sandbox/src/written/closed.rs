@@ -23,7 +23,7 @@ const FOLDERS: [&str; 7] = ["/", "/home", "/opt", "/srv", "/tmp", "/var/lib", "/
 /// The length of the kernel's queue, and the most paths that are kept.
 const MAX_EVENTS: usize = 16_384;
 
-/// See the [module](self).
+/// The files that a node has written and closed.
 pub struct ClosedFiles {
     events: File,
     paths: BTreeSet<PathBuf>,
