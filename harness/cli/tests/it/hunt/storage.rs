@@ -79,7 +79,8 @@ fn each_mistake_names_what_it_needs_and_gets_a_test() {
 fn the_correct_engine_survives_every_action() {
     let _turn = turn();
     let Some(dir) = planted("", "") else { return };
-    hunt(&dir, "--budget 2m").exits(0).says("failed-fsync");
+    // Only random schedules have `disk-error`, and they get about a tenth of the time.
+    hunt(&dir, "--budget 5m").exits(0).says("failed-fsync");
     let reason = stored(dir.path())["reason"].to_string();
     assert!(!reason.contains("never"), "{reason}");
 }
