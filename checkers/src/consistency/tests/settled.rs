@@ -42,6 +42,11 @@ fn written(op: Op<'_>) -> Value {
     op.arg().pair().map_or_else(|| op.arg().into_owned(), |(_, new)| new.clone())
 }
 
+fn sorted(mut list: Vec<Value>) -> Vec<Value> {
+    list.sort();
+    list
+}
+
 /// All sets of these, with those that are certain.
 fn choices<'a>(updates: &'a [Op<'a>]) -> impl Iterator<Item = Vec<Op<'a>>> + 'a {
     let all = (0..1_u32 << updates.len()).map(|chosen| {
@@ -84,10 +89,6 @@ impl Object<'_> {
 
     /// Whether the writes can leave this state.
     fn follows(&self, state: &Value) -> bool {
-        let sorted = |mut list: Vec<Value>| {
-            list.sort();
-            list
-        };
         choices(&self.updates).any(|happened| {
             let all = || happened.iter().map(|op| written(*op));
             match self.kind {
@@ -132,6 +133,7 @@ impl Object<'_> {
         };
         let late: Vec<Op<'_>> = self.reads.iter().filter(is_late).copied().collect();
         let (mut states, mut is_known) = (Vec::<Value>::new(), true);
+        let mut contents = Vec::new();
         for node in nodes {
             let own = || late.iter().copied().filter(|read| read.node() == Some(*node));
             let whole = || own().filter(|read| read.f() == "read" && read.arg().is_nil());
@@ -139,6 +141,13 @@ impl Object<'_> {
                 whole().filter(|read| whole().all(|other| other.inv_rank() <= read.res_rank()));
             let mut last: Vec<Value> = last.map(|read| self.state(read)).collect();
             last.dedup();
+            // If the last reads of a log differ only in their order, its entries are known.
+            let mut entries: Vec<_> =
+                last.iter().filter_map(|it| Some(sorted(it.list()?.to_vec()))).collect();
+            entries.dedup();
+            if let [entries] = &entries[..] {
+                contents.push(Value::List(entries.clone()));
+            }
             let [state] = &last[..] else {
                 is_known = false;
                 continue;
@@ -153,8 +162,8 @@ impl Object<'_> {
             }
             states.push(state.clone());
         }
-        let differ = states.windows(2).any(|pair| pair[0] != pair[1]);
-        if differ || !states.iter().all(|state| self.follows(state)) {
+        let agree = |all: &[Value]| all.iter().all(|it| *it == all[0] && self.follows(it));
+        if !agree(&states) || !agree(&contents) {
             return Some(false);
         }
         (is_known || self.updates.is_empty()).then_some(true)
