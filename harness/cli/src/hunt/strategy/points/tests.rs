@@ -328,6 +328,25 @@ fn a_cluster_gets_one_brief_experiment_at_each_point() {
 }
 
 #[test]
+fn every_second_failed_fsync_is_followed_by_a_power_failure_at_the_next_commit() {
+    let mut sequencer = setup(&system(1, "kill", &[])).sequencer;
+    let commit = site("fsync log", Situation::Load, Role::Any);
+    sequencer.commit = Some(commit.clone());
+    sequencer.actions.push(PointAction::PowerFailure);
+    let power_failure = |turn| {
+        let first = Experiment::new(commit.clone(), Reach::default(), PointAction::FailedFsync);
+        let context = ChainContext { has_disk: true, ..ChainContext::default() };
+        let steps = sequencer.experiment(&Experiment { turn, ..first }, &context, &mut Rng::new(1));
+        let last = steps.unwrap().pop().unwrap().fault;
+        assert_eq!(last.kind, "power-failure");
+        let Trigger { after, point, .. } = Trigger::from_fault(&last);
+        (after.unwrap().1.word(), point.map(|it| it.point))
+    };
+    assert_eq!(power_failure(0), ("ready", None));
+    assert_eq!(power_failure(1), ("injected", Some("fsync log".to_owned())));
+}
+
+#[test]
 fn each_exclusion_removes_its_actions() {
     let allowed = |excluded: &str| {
         let system = system(1, "kill", &[&format!("hunt.exclude=[{excluded}]")]);
