@@ -41,6 +41,11 @@ impl Doubts {
         self.assumed.is_some() && found.anomalies.iter().all(|name| name == NO_RECOVERY)
     }
 
+    /// Whether `valid` still needs a fault at a call that writes.
+    pub(super) fn lacks_writing_call(&self) -> bool {
+        self.has_writing_calls && !self.has_tried_writing_call
+    }
+
     /// Whether a run waits for its repetition.
     pub(super) fn is_waiting(&self) -> bool {
         !self.queue.is_empty()

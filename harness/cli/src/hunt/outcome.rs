@@ -191,7 +191,7 @@ fn tested(
     let tested = doubts.tested.ok_or_else(|| {
         format!("no fault took effect in {runs}: allow some with `faults`, or give a running system custom ones")
     })?;
-    if doubts.has_writing_calls && !doubts.has_tried_writing_call {
+    if doubts.lacks_writing_call() {
         return Err(format!(
             "{none} in {runs}, but no call that writes has had a fault yet: raise --budget"
         ));

@@ -272,8 +272,7 @@ impl HuntState<'_> {
     /// Whether another run starts.
     fn goes_on(&self) -> bool {
         // The verdict depends on a repetition and on one run at calls, so these may exceed the budget.
-        let lacks_calls =
-            self.doubts.has_writing_calls && !self.search.has_begun_calls() && !self.has_late_run;
+        let lacks_calls = self.search.needs_run_at_calls() && !self.has_late_run;
         let is_needed = (self.doubts.is_waiting() || lacks_calls) && self.found.is_empty();
         let is_first = self.begun as usize == self.search.runs_without_faults();
         (is_first || self.left() > LEAST_TIME || is_needed)
@@ -380,6 +379,9 @@ impl HuntState<'_> {
         }
         self.doubts.has_writing_calls |=
             self.search.calls.can_hit_writing_call(&self.search.corpus.crash_points, &points);
+        self.search.lacks_writing_call = self.doubts.lacks_writing_call()
+            && verdict != FinalVerdict::Invalid
+            && self.found.is_empty();
         if !matches!(verdict, FinalVerdict::Unknown(Doubt { cause: Cause::Missed, .. })) {
             self.modes.count(&plan.name, verdict.into(), &reason);
         }

@@ -8,6 +8,9 @@ use std::time::Duration;
 /// The time with which a run counts until it has ended.
 const USUAL_RUN: Duration = Duration::from_secs(15);
 
+/// After this many runs at calls, they get only their share: a call may need another fault to occur.
+const MAX_REQUIRED_CALLS: u32 = 4;
+
 /// A source of runs.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Strategy {
@@ -135,6 +138,13 @@ impl Scheduler {
         self.account(strategy).runs as usize
     }
 
+    /// Whether few runs at calls have begun, and all of them have ended.
+    pub(super) fn may_require_calls(&self) -> bool {
+        let at_calls = || self.0.iter().filter(|(it, _)| matches!(it, Strategy::Calls(_)));
+        at_calls().all(|(_, it)| it.running == 0)
+            && at_calls().map(|(_, it)| it.runs).sum::<u32>() < MAX_REQUIRED_CALLS
+    }
+
     /// Whether no run has begun.
     pub(super) fn is_new(&self) -> bool {
         self.0.is_empty()
@@ -200,5 +210,18 @@ mod tests {
             let scheduler = simulate(seed, jobs, 10, 1);
             assert!(TABLE[1..=8].iter().all(|(it, ..)| scheduler.runs(*it) > 0), "seed {seed}");
         }
+    }
+
+    #[test]
+    fn runs_at_calls_are_required_one_at_a_time_and_not_forever() {
+        let (mut scheduler, calls) = (Scheduler::default(), Strategy::Calls(CallFaults::RareKills));
+        scheduler.begin(Strategy::Random);
+        for _ in 0..MAX_REQUIRED_CALLS {
+            assert!(scheduler.may_require_calls());
+            scheduler.begin(calls);
+            assert!(!scheduler.may_require_calls());
+            scheduler.end(calls, USUAL_RUN);
+        }
+        assert!(!scheduler.may_require_calls());
     }
 }

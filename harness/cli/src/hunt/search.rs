@@ -45,6 +45,8 @@ pub(super) struct PlanSearch {
     hidden: BTreeSet<CallFaults>,
     /// Whether any anomaly may be that of a known bug.
     pub(super) has_known_bugs: bool,
+    /// Whether the verdict waits for a fault at a call that writes.
+    pub(super) lacks_writing_call: bool,
 }
 
 /// The plan of a run.
@@ -85,6 +87,7 @@ impl PlanSearch {
             cut_short: Vec::new(),
             hidden: BTreeSet::new(),
             has_known_bugs: false,
+            lacks_writing_call: false,
         }
     }
 
@@ -156,9 +159,9 @@ impl PlanSearch {
         self.scheduler.runs(Strategy::NoFaults)
     }
 
-    /// Whether a run with faults at calls has begun.
-    pub(super) fn has_begun_calls(&self) -> bool {
-        self.corpus.crash_points.calls().any(|(.., row)| !row.cells.is_empty())
+    /// Whether the next run is to try calls that write, however small their share is.
+    pub(super) fn needs_run_at_calls(&self) -> bool {
+        self.lacks_writing_call && self.scheduler.may_require_calls()
     }
 
     fn topology(&self) -> Topology {
@@ -179,7 +182,11 @@ impl PlanSearch {
             _ if !self.guided => return None,
             Strategy::NoFaults => return self.scheduler.is_new().then_some(Gain::Required),
             Strategy::Calls(faults) => {
-                let gain = self.calls.gain((faults, runs), &self.corpus.crash_points)?;
+                let gain = self.calls.gain(
+                    (faults, runs),
+                    &self.corpus.crash_points,
+                    self.needs_run_at_calls(),
+                )?;
                 return Some(if self.hidden.contains(&faults) { Gain::Required } else { gain });
             }
             Strategy::Rotation => runs < 2 * replicas::STYLES,

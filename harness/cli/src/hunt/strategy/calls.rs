@@ -10,7 +10,7 @@ use std::time::Duration;
 use danso_reports::hunt::{CrashPoint, CrashPoints};
 use danso_vocab::codec::call_row::CallRow;
 use danso_vocab::point::Point;
-use danso_vocab::{Plan, Rng, Schedule};
+use danso_vocab::{Injection, Plan, Rng, Schedule};
 
 use self::choice::{Call, Chain, FREQUENT, calls, choose, possible};
 use crate::hunt::chain;
@@ -18,7 +18,7 @@ use crate::hunt::experiment::observe::Observation;
 use crate::hunt::experiment::purpose::Purpose;
 use crate::hunt::experiment::sequence::Sequencer;
 use crate::hunt::scheduler::{CallFaults, Gain, Strategy};
-use crate::hunt::site::PointAction;
+use crate::hunt::site::{PointAction, Situation};
 use crate::hunt::system::{Clients, HuntedSystem};
 use crate::hunt::tally::{self, PointTally};
 
@@ -27,6 +27,8 @@ const LOAD: (Duration, Duration) = (Duration::from_secs(3), Duration::from_secs(
 const WARM_UP: Duration = Duration::from_millis(200);
 /// After this many runs of a test, every second one has another load.
 const PLAIN_RUNS: usize = 3;
+/// The restarts of a run whose calls need them.
+const RESTARTS: usize = 4;
 
 /// The source of experiments at calls.
 pub(in crate::hunt) struct CallSearch {
@@ -90,12 +92,14 @@ impl CallSearch {
         &self,
         (faults, runs): (CallFaults, usize),
         tally: &PointTally,
+        needs_writing_call: bool,
     ) -> Option<Gain> {
         let all: Vec<Call> =
             self.sequencers.iter().flat_map(|(test, it)| calls(it, tally, test, faults)).collect();
         // A hunt is not valid without a fault at a call that writes.
+        let is_needed = needs_writing_call && all.iter().any(|call| call.has_effect);
         let is_first = runs == 0 && tally.calls().all(|(.., row)| row.cells.is_empty());
-        (!all.is_empty()).then(|| match is_first {
+        (!all.is_empty()).then(|| match is_first || is_needed {
             true => Gain::Required,
             false => Gain::untried_if(all.iter().any(Call::has_untried)),
         })
@@ -175,7 +179,8 @@ impl CallSearch {
             Sequencer::new(&plan, system.spec(mode), system.kinds_of(mode, plan.target.nodes()))?;
         let scale = plan.load.time.div_duration_f64(LOAD.1).ceil() as usize;
         let chains = choose(|it| calls(&sequencer, tally, &plan.name, it), faults, scale, rng);
-        let (plan, purpose) = planned(&sequencer, plan, (faults, chains), rng)?;
+        let restarts = restarts(&sequencer, &calls(&sequencer, tally, &plan.name, faults), rng)?;
+        let (plan, purpose) = planned(&sequencer, plan, (faults, chains), restarts, rng)?;
         for (_, experiment) in &purpose.experiments {
             tally.cell(experiment, &plan).pending += 1;
         }
@@ -222,18 +227,39 @@ impl CallSearch {
             |it| calls(&sequencer, tally, &plan.name, it).into_iter().filter(is_suspect).collect();
         for group in groups {
             let chains = choose(suspects, group, 1, &mut rng);
-            runs.push(planned(&sequencer, plan.clone(), (group, chains), &mut rng)?);
+            runs.push(planned(&sequencer, plan.clone(), (group, chains), Vec::new(), &mut rng)?);
         }
         runs.retain(|(_, purpose)| purpose.has_experiments());
         Ok(runs)
     }
 }
 
-/// `plan` with these chains in place of its schedule.
+/// The sequences without which some of these calls may not occur.
+fn restarts(
+    sequencer: &Sequencer,
+    calls: &[Call],
+    rng: &mut Rng,
+) -> anyhow::Result<Vec<Vec<Injection>>> {
+    let mut all = sequencer.situations();
+    all.retain(|(situation, service)| {
+        sequencer.overlaps
+            && *situation == Situation::Restart
+            && calls.iter().any(|call| call.needs_restart() && call.site.service == *service)
+    });
+    let restart = |(situation, service): &(Situation, String)| {
+        sequencer
+            .provoke(situation, service, rng)
+            .map_err(|why| anyhow::anyhow!("a restart cannot be planned: {why}"))
+    };
+    all.iter().cycle().take(RESTARTS).map(restart).collect()
+}
+
+/// `plan` with these chains, and one of `restarts`, in place of its schedule.
 fn planned(
     sequencer: &Sequencer,
     plan: Plan,
     (faults, chosen): (CallFaults, Vec<Chain>),
+    restarts: Vec<Vec<Injection>>,
     rng: &mut Rng,
 ) -> anyhow::Result<(Plan, Purpose)> {
     let (mut chains, mut experiments) = (Vec::new(), Vec::new());
@@ -248,6 +274,7 @@ fn planned(
         }
         chains.push(sequences);
     }
+    chains.push(restarts);
     let schedule = Schedule::new(chain::in_parallel(chains, WARM_UP));
     let purpose = Purpose { experiments, strategy: Strategy::Calls(faults), ..Purpose::default() };
     Ok((Plan { schedule, left_out: Vec::new(), ..plan }, purpose))

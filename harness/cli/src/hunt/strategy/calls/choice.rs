@@ -48,7 +48,7 @@ fn group(action: PointAction) -> CallFaults {
 pub(super) struct Call {
     pub(super) site: Site,
     pub(super) per_minute: u64,
-    has_effect: bool,
+    pub(super) has_effect: bool,
     /// Whether an experiment has waited for it in vain. It may need another fault to occur.
     was_missed: bool,
     /// Whether this shard is to try these faults at it. A call stays whole, since it may have its own chain.
@@ -87,6 +87,13 @@ pub(super) fn possible(sequencer: &Sequencer, point: &Point, row: &Row) -> Vec<P
 impl Call {
     pub(super) fn has_untried(&self) -> bool {
         self.is_own && self.actions.iter().any(|(_, attempts)| *attempts == 0)
+    }
+
+    /// Whether it writes to a replica, but perhaps only to one that has restarted.
+    pub(super) fn needs_restart(&self) -> bool {
+        self.has_effect
+            && self.was_missed
+            && self.site.point.as_request().is_some_and(|(caller, callee, _)| caller == callee)
     }
 
     /// Whether an action matters mostly if the call has an effect, and it seems to have none.
