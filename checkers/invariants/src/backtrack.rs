@@ -31,7 +31,7 @@ pub(crate) trait Problem {
     type Goal: Copy;
     type Choice: Copy;
 
-    /// `None` if the goal is satisfied. Otherwise every solution has one of these branches.
+    /// `None` if the goal is satisfied. Otherwise, if there is a solution, one has one of these branches.
     fn branches(&self, goal: Self::Goal) -> Option<Vec<Branch<Self>>>;
 
     /// Makes a choice, and returns the goals that must be examined again; `None` if it contradicts

@@ -3,7 +3,8 @@
 //!
 //! A write of unknown outcome happens only if a result needs it. It then happens once and as a whole,
 //! at a revision of its own, and no watch may have passed a change of it. `backtrack` tries the
-//! writes and revisions that are possible, the most recent write first.
+//! writes and revisions that are possible, the most recent write first. It skips a write that can be
+//! exchanged for a later one with the same entries (symmetry breaking).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -88,6 +89,8 @@ struct Outcomes<'a> {
     facts: Facts<'a>,
     /// The rows of the writes of unknown outcome, by key and value; `None` is any put.
     attempts: FxHashMap<(&'a str, Option<&'a Value>), Vec<usize>>,
+    /// For the row of such a write, that of the next one with the same entries.
+    next_equal: FxHashMap<usize, usize>,
     /// The known changes, and the entries of the writes that are placed.
     log: BTreeMap<(&'a str, i64), &'a Value>,
     /// The placements by revision: of writes, and of deletions that found no key.
@@ -103,7 +106,13 @@ struct Outcomes<'a> {
 impl<'a> Outcomes<'a> {
     fn new(ops: Ops<'a>, changes: &'a Changes<'a>, passed: Passed<'a>) -> Outcomes<'a> {
         let mut attempts = FxHashMap::<_, Vec<usize>>::default();
+        let (mut latest, mut next_equal) = (FxHashMap::default(), FxHashMap::default());
         for (op, parsed) in ops {
+            if let Parsed::Attempt(entries) = parsed
+                && let Some(previous) = latest.insert(entries, op.row())
+            {
+                next_equal.insert(previous, op.row());
+            }
             for (key, value) in parsed.attempted() {
                 attempts.entry((key.as_str(), Some(value))).or_default().push(op.row());
                 if !value.is_nil() {
@@ -119,6 +128,7 @@ impl<'a> Outcomes<'a> {
             revisions: Revisions::new(ops),
             facts: Facts::new(ops, changes),
             attempts,
+            next_equal,
             log: known.map(|it| ((it.key.as_str(), it.revision), &it.value)).collect(),
             writes: BTreeMap::new(),
             not_found: BTreeSet::new(),
@@ -136,8 +146,9 @@ impl<'a> Outcomes<'a> {
         let (deletions, puts): (Vec<_>, Vec<_>) = observed.partition(|it| it.change.value.is_nil());
         for subject in puts.into_iter().chain(deletions).map(Subject::Observed) {
             check_time(&limits.stop)?;
-            match self.placements((subject, ANY_ROW)).as_deref() {
-                Some(&[only]) if self.placements((subject, only.0)) == Some(Vec::new()) => {
+            let all = |before| self.placements((subject, before), |_| true);
+            match all(ANY_ROW).as_deref() {
+                Some(&[only]) if all(only.0) == Some(Vec::new()) => {
                     self.choose(only);
                 }
                 Some(_) => goals.push((subject, ANY_ROW)),
@@ -202,8 +213,24 @@ impl<'a> Outcomes<'a> {
             && self.is_in_order((row, revision))
     }
 
-    /// The placements of the last operation that can satisfy a goal; `None` if it is satisfied.
-    fn placements(&self, (subject, before): Goal<'a>) -> Option<Vec<Placement>> {
+    /// Whether a later, equal write is unused and certainly began before this revision. Any solution
+    /// remains one if the two are exchanged, since the earlier write can happen whenever the later can.
+    fn is_dominated(&self, (row, revision): Placement) -> bool {
+        let mut later =
+            std::iter::successors(self.next_equal.get(&row), |row| self.next_equal.get(row));
+        later.find(|row| !self.is_placed[**row]).is_some_and(|&row| {
+            self.revisions.ceiling(self.ops[row].0.inv_rank()) < revision
+                && self.fits((row, revision))
+        })
+    }
+
+    /// The placements of the last operation that can satisfy a goal; `None` if it is satisfied. Of a
+    /// write, only the wanted ones count.
+    fn placements(
+        &self,
+        (subject, before): Goal<'a>,
+        is_wanted: impl Fn(Placement) -> bool,
+    ) -> Option<Vec<Placement>> {
         let (op, key, revision) = subject.origin();
         let (value, free) = match subject {
             Subject::NotFound(_) => {
@@ -239,7 +266,10 @@ impl<'a> Outcomes<'a> {
         });
         let unused = rows[..begun].iter().rev().filter(|row| !self.is_placed[**row]);
         let mut each = unused.map(|row| {
-            free.iter().map(|at| (*row, *at)).filter(|it| self.fits(*it)).collect::<Vec<_>>()
+            free.iter()
+                .map(|at| (*row, *at))
+                .filter(|it| self.fits(*it) && is_wanted(*it))
+                .collect::<Vec<_>>()
         });
         Some(each.find(|all| !all.is_empty()).unwrap_or_default())
     }
@@ -303,7 +333,7 @@ impl<'a> Problem for Outcomes<'a> {
     type Choice = Placement;
 
     fn branches(&self, goal: Goal<'a>) -> Option<Vec<Branch<Self>>> {
-        let placements = self.placements(goal)?;
+        let placements = self.placements(goal, |it| !self.is_dominated(it))?;
         let more = placements.first().map(|(row, _)| Branch::More((goal.0, *row)));
         Some(placements.into_iter().map(Branch::Choose).chain(more).collect())
     }
