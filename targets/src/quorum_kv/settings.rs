@@ -48,6 +48,10 @@ const SESSIONS: mode::Mode = mode::Mode {
     ],
     ..REGISTERS
 };
+const SESSIONS_ON_MANY_KEYS: mode::Mode = mode::Mode {
+    params: &[("keys", || 32.into()), SESSIONS.params[1], SESSIONS.params[2]],
+    ..SESSIONS
+};
 /// What every client observes in that mode.
 pub(super) const SESSION_GUARANTEES: [&str; 4] =
     ["read-your-writes", "monotonic-reads", "monotonic-writes", "writes-follow-reads"];
@@ -180,7 +184,7 @@ const PLANTED_BUGS: [(BugSpec, Bug); 10] = [
     BugSpec {
         name: "ignore-earlier-writes",
         about: "a client that has read a value may miss what the writer had written before",
-        mode: SESSIONS,
+        mode: SESSIONS_ON_MANY_KEYS,
     }
     .means(Bug::IgnoreEarlierWrites),
     BugSpec {
