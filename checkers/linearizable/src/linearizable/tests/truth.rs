@@ -66,8 +66,11 @@ const KINDS: &[Kind] = &[
         |s, p| ended(s.op(p[1]), s.op(p[0])) && read(s.op(p[1])).contains(&p[3].to_owned()),
     ),
     (
-        "{} although {} had finished {}before it began, and no order of these {} operations explains both",
-        |s, p| ended(s.op(p[1]), s.op(p[0])),
+        "{} although {} had finished {}before it began, and no order of these {} operations explains both{}",
+        |s, p| {
+            let (x, m) = (s.op(p[0]), s.op(p[1]));
+            ended(m, x) && s.afterwards(x, m, &read(x).concat(), p[4])
+        },
     ),
     ("{} and {} both succeeded although value {} was written only once, by {}", |s, p| s.twice(p)),
     (
