@@ -331,7 +331,7 @@ fn a_cluster_gets_one_brief_experiment_at_each_point() {
 fn every_second_failed_fsync_is_followed_by_a_power_failure_at_the_next_commit() {
     let mut sequencer = setup(&system(1, "auto", &[])).sequencer;
     if !sequencer.actions.contains(&PointAction::FailedFsync) {
-        return danso_testing::skip("a failed fsync needs FUSE");
+        return danso_testing::skip("FUSE");
     }
     let commit = site("fsync log", Situation::Load, Role::Any);
     sequencer.commit = Some(commit.clone());
