@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use clap::{Args, ValueEnum};
 use danso_reports::suite::{Outcome, State, Suite, Test};
+use danso_vocab::words::counted;
 
 use crate::commands::exit::Exit;
 use crate::commands::{command_line, signals};
@@ -165,7 +166,7 @@ pub(super) fn conclude(suite: &Suite, folder: &Path, as_json: bool) -> anyhow::R
 /// Shows the tests without running them.
 fn list(planned: &PlannedSuite) {
     let tests = planned.tests();
-    say!("suite {}: {} tests, seed {}", planned.name, tests.len(), planned.seed);
+    say!("suite {}: {}, seed {}", planned.name, counted(tests.len(), "test"), planned.seed);
     for test in tests {
         say!("{}", test.name);
         if test.outcome == Outcome::Skipped {

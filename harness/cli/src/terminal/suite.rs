@@ -6,6 +6,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use danso_reports::suite::{Outcome, State, Suite, Test};
+use danso_vocab::words::counted;
 
 use super::plain_style;
 use crate::suite::{SuiteObserver, SuiteOptions};
@@ -34,9 +35,9 @@ impl SuiteObserver for SuiteScreen {
         let shard = suite.shard.map(|it| format!(", shard {it}")).unwrap_or_default();
         let budget = options.budget.map_or_else(String::new, |b| format!(", for {b:?}"));
         say!(
-            "suite {}: {} tests, seed {}, {} at once{budget}{shard}",
+            "suite {}: {}, seed {}, {} at once{budget}{shard}",
             shown(&suite.name),
-            suite.tests.len(),
+            counted(suite.tests.len(), "test"),
             suite.seed,
             options.jobs
         );
