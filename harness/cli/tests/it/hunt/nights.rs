@@ -151,6 +151,9 @@ fn the_test_of_a_known_crash_fails_for_another_message() {
     std::fs::write(dir.path().join("known.toml"), test).unwrap();
     let crash = r#"sed -i 's/^    for attempt/    print("fatal: page 7 is lost", file=sys.stderr); os._exit(1)\n&/' shop.py"#;
     shell(dir.path(), &format!("{crash}; $DANSO suite . --filter known")).exits(0);
+    // As if two threads had printed it at once.
+    shell(dir.path(), r#"sed -i 's/is lost"/& * 2/' shop.py; $DANSO suite . --filter known"#)
+        .exits(0);
     shell(dir.path(), "sed -i 's/is lost/is torn/' shop.py; $DANSO suite . --filter known")
         .exits(1)
         .says("does not list `node-crashed: fatal: page # is torn`");
