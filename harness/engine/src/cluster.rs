@@ -30,12 +30,11 @@ use danso_sandbox::disk::Disks;
 use danso_sandbox::network::shaping::Shaper;
 use danso_sandbox::network::{Network, Party};
 use danso_sandbox::points::Points;
-use danso_sandbox::process::access;
 use danso_sandbox::process::cgroup::Groups;
-use danso_sandbox::process::{LaunchSpec, LoweredLimits, ProcessManager};
+use danso_sandbox::process::{LaunchSpec, LoweredLimits, ProcessManager, access};
 use danso_sandbox::task::lock;
 use danso_sandbox::tmp::PrivateTmp;
-use danso_vocab::stored::Rules;
+use danso_vocab::stored::{Rules, RunRule};
 use danso_vocab::{FaultId, NodeId};
 use futures_util::future::join_all;
 use tokio::sync::RwLock;
@@ -130,6 +129,11 @@ pub enum Hold {
 }
 
 impl Cluster {
+    /// Whether its run follows this rule.
+    pub(crate) fn follows(&self, rule: RunRule) -> bool {
+        self.rules.is_some_and(|rules| rules.include(rule))
+    }
+
     /// A cluster whose processes are not started yet.
     ///
     /// # Errors

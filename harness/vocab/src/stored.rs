@@ -33,6 +33,6 @@ pub use self::facts::{Expectation, RunFacts};
 pub use self::fault_status::FaultStatus;
 pub use self::inspection::InspectionRequest;
 pub use self::rehearsal::{Exchange, FailedRehearsal};
-pub use self::rules::{Promise, Rules};
+pub use self::rules::{Promise, Rules, RunRule};
 pub use self::run_plan::{OptionKind, RunOptions, RunPlan};
 pub use self::settings::{ChosenSettings, SettingTemplate};

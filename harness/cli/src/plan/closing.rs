@@ -9,7 +9,7 @@ use std::time::Duration;
 use danso_engine::run::late::{AGREEING_ROUNDS, Wait, max_wait};
 use danso_engine::run::{CLOSING_TIMEOUT, max_overtime};
 use danso_vocab::Value;
-use danso_vocab::stored::{Promise, RunPlan};
+use danso_vocab::stored::{Promise, RunPlan, RunRule};
 use danso_workloads::late::{self, Repetition};
 
 use super::{inspection, saga};
@@ -34,7 +34,7 @@ pub(super) fn omit_default_bound(
 /// The parameters of a plan's workload, with those that it leaves to the run.
 pub(crate) fn params(plan: &RunPlan) -> BTreeMap<String, Value> {
     let mut params = saga::params(plan);
-    let rules = plan.rules();
+    let rules = plan.rules_with(RunRule::LateEffects);
     if let Some((bound, value)) = rules.and(late::bound(&plan.workload.name)) {
         params.entry(bound.to_owned()).or_insert(value);
     }
@@ -43,7 +43,7 @@ pub(crate) fn params(plan: &RunPlan) -> BTreeMap<String, Value> {
 
 /// How the closing operations of a plan are repeated; `None` if they run once.
 pub(super) fn repetition(plan: &RunPlan) -> Option<Repetition> {
-    plan.rules()?;
+    plan.rules_with(RunRule::LateEffects)?;
     let (name, params) = (&plan.workload.name, &plan.workload.params);
     let is_bounded = late::bound(name).is_some_and(|(bound, _)| params.contains_key(bound));
     late::repetition(name, params).filter(|_| !is_bounded)
@@ -56,7 +56,7 @@ pub(crate) fn agreeing_rounds(repetition: Repetition) -> usize {
 
 /// The wait of a plan for its final reads, before the first round.
 pub(crate) fn wait(plan: &RunPlan) -> Option<Wait> {
-    let deadline = plan.rules()?.deadline;
+    let deadline = plan.rules_with(RunRule::LateEffects)?.deadline;
     Some(Wait::new(None, deadline, agreeing_rounds(repetition(plan)?)))
 }
 
@@ -69,7 +69,9 @@ pub(crate) fn can_watch(plan: &RunPlan) -> bool {
 
 /// How long after healing the last round of final reads begins at the earliest.
 pub(super) fn watch_time(plan: &RunPlan) -> Duration {
-    let rules = plan.rules_since_v3().filter(|it| it.promise == Promise::Test && can_watch(plan));
+    let rules = plan
+        .rules_with(RunRule::WatchDuplicates)
+        .filter(|it| it.promise == Promise::Test && can_watch(plan));
     rules.map_or(Duration::ZERO, |rules| rules.deadline)
 }
 
@@ -78,11 +80,11 @@ pub(super) fn watch_time(plan: &RunPlan) -> Duration {
 pub(crate) fn extra_time(plan: &RunPlan) -> Duration {
     let round = (CLOSING_TIMEOUT + extra_round_time(plan)).saturating_add(plan.load.timeout);
     let rounds = wait(plan).map(|wait| max_wait(wait.deadline, round));
-    let rules = plan.rules();
+    let rules = plan.rules_with(RunRule::RetryAfterHealing);
     let retries = rules.map(|rules| rules.deadline.saturating_add(plan.load.timeout));
     let parts = [extra_round_time(plan), inspection::max_time(plan)].into_iter();
     // Pending operations, closing operations that fail, and operations that begin after the deadline.
-    let overtime = plan.rules_since_v3().map(|rules| {
+    let overtime = plan.rules_with(RunRule::AwaitPending).map(|rules| {
         let pending = plan.load.timeout.min(rules.deadline);
         (pending + rules.deadline).saturating_add(max_overtime(plan.load.timeout))
     });
@@ -104,7 +106,8 @@ fn extra_round_time(plan: &RunPlan) -> Duration {
 
 /// How long one round of closing operations may take.
 pub(crate) fn timeout(plan: &RunPlan) -> Duration {
-    let deadline = plan.rules_since_v3().map_or(Duration::ZERO, |rules| rules.deadline);
+    let deadline =
+        plan.rules_with(RunRule::CloseUntilDeadline).map_or(Duration::ZERO, |rules| rules.deadline);
     CLOSING_TIMEOUT.max(deadline).saturating_add(extra_round_time(plan))
 }
 

@@ -10,7 +10,7 @@ use danso_engine::run::Generators;
 use danso_engine::target::Connect;
 use danso_engine::target::parts::TargetParts;
 use danso_vocab::plan::WorkloadPlan;
-use danso_vocab::stored::RunPlan;
+use danso_vocab::stored::{RunPlan, RunRule};
 use danso_vocab::workload::MakeGenerator;
 use danso_vocab::{ParamError, Params, Plan};
 use danso_workloads::UsedKeys;
@@ -20,9 +20,8 @@ use danso_workloads::late::{Repetition, Round};
 use crate::common::error::usage;
 use crate::plan::lookup::{self, LookupError};
 use crate::plan::planner::Overrides;
-use crate::plan::saga;
 use crate::plan::workload::{RunWorkload, WorkloadSource};
-use crate::plan::{closing, inspection};
+use crate::plan::{closing, inspection, saga};
 
 /// The workload and parameters that a plan's history is checked with. They do not depend on the
 /// machine that recorded it.
@@ -112,7 +111,7 @@ impl Parts {
         validate_params(&workload, &params, plan).map_err(invalid)?;
         let connect = own.connect.clone();
         let repetition = closing::repetition(plan).filter(|_| own.workload.is_none());
-        let skips_unused_keys = own.workload.is_none() && plan.rules().is_some();
+        let skips_unused_keys = own.workload.is_none() && plan.follows(RunRule::SkipUnusedKeys);
         Ok(Parts {
             target,
             workload,

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use danso_checkers::saga::SagaTable;
 use danso_engine::record::progress::Monitor;
 use danso_engine::run::{CLOSING_TIMEOUT, Generators};
-use danso_vocab::stored::RunPlan;
+use danso_vocab::stored::{RunPlan, RunRule};
 use danso_vocab::{Params, Value};
 use danso_workloads::saga::{DEADLINE, Environment, NAME, SHARED_CLOCK, SHARED_DATA, SagaRun};
 
@@ -30,7 +30,7 @@ pub(crate) fn params(plan: &RunPlan) -> BTreeMap<String, Value> {
         let is_shared =
             LOCAL_KINDS.contains(&&*plan.target.name) && faults.all(|f| f.kind != CLOCK_FAULT);
         params.insert(SHARED_CLOCK.to_owned(), is_shared.into());
-        if let Some(rules) = plan.rules() {
+        if let Some(rules) = plan.rules_with(RunRule::LateEffects) {
             params.insert(DEADLINE.to_owned(), format!("{}ms", rules.deadline.as_millis()).into());
         }
         params.insert(SHARED_DATA.to_owned(), RUNNING_KINDS.contains(&&*plan.target.name).into());

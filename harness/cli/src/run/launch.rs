@@ -9,15 +9,14 @@ use anyhow::Context;
 use danso_engine::nemesis::{self, DrawContext};
 use danso_engine::record::progress::{Interrupt, Monitor};
 use danso_engine::record::run_dir::RunDir;
-use danso_engine::run::PairLoad;
-use danso_engine::run::Rehearsal;
+use danso_engine::run::{PairLoad, Rehearsal};
 use danso_engine::target::capabilities::{Capabilities, Need};
 use danso_engine::{RunError, RunStats, Setup};
 use danso_sandbox::network::{
     Ability, Backend, Ip, Network, Prepared, Shortfall, Spec as NetworkSpec,
 };
 use danso_vocab::event::note;
-use danso_vocab::stored::{Explanation, RunFacts, RunPlan};
+use danso_vocab::stored::{Explanation, RunFacts, RunPlan, RunRule};
 use danso_vocab::{History, NodeId, Plan, Results, Value, codec, warning};
 use danso_workloads::custom;
 
@@ -210,7 +209,7 @@ impl Launch<'_> {
     fn rehearsal(&self, run_dir: &RunDir) -> Option<Rehearsal> {
         let is_wanted = matches!(self.parts.workload.source, WorkloadSource::Table(_))
             && self.plan.expect.verdict == danso_vocab::Verdict::Valid
-            && RunPlan::new(self.plan).rules_since_v3().is_some();
+            && RunPlan::new(self.plan).follows(RunRule::Rehearsal);
         is_wanted.then(|| {
             // Without a model whose violations are final, only errors end the rehearsal.
             let (check, run) =

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use danso_sandbox::disk::{DiskKind, PageCache};
 use danso_sandbox::network::{Ability, Party};
 use danso_sandbox::points::{Equipment, Peers, Points, Requests};
-use danso_vocab::stored::RunOptions;
 use danso_vocab::stored::trigger::Trigger;
+use danso_vocab::stored::{RunOptions, RunRule};
 use danso_vocab::{Event, NodeId, Note, Plan, point, warning};
 
 use super::{Cluster, FirstStart};
@@ -48,10 +48,12 @@ impl Cluster {
 
     /// Gives the disks the rules of the plan, once it is known whether calls are intercepted.
     pub(crate) fn set_page_cache(&self) -> Result<(), String> {
-        let cache = match self.rules.and_then(|rules| rules.since_v3()) {
-            None => PageCache::WholeFiles,
-            Some(_) if self.points.intercept_syncs() => PageCache::Linux,
-            Some(_) => PageCache::UnseenEvictions,
+        let cache = if !self.follows(RunRule::PageCache) {
+            PageCache::WholeFiles
+        } else if self.points.intercept_syncs() {
+            PageCache::Linux
+        } else {
+            PageCache::UnseenEvictions
         };
         self.disks.set_cache(cache).map_err(|error| error.to_string())
     }

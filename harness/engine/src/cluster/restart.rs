@@ -7,10 +7,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use danso_sandbox::task;
-use danso_sandbox::task::lock;
+use danso_sandbox::task::{self, lock};
 use danso_vocab::NodeId;
-use danso_vocab::stored::Rules;
+use danso_vocab::stored::RunRule;
 use tokio::runtime::Handle;
 use tokio::time::sleep;
 
@@ -171,7 +170,7 @@ impl Cluster {
 
     /// Notes that `node` still runs at the end of a fault after which it may exit.
     pub(crate) fn outlived_fault(&self, node: NodeId) {
-        let now = self.rules.and_then(Rules::since_v3).map(|_| Instant::now());
+        let now = self.follows(RunRule::RestartAfterLateExit).then(Instant::now);
         self.exits(node, |exits| exits.outlived_fault = now);
     }
 

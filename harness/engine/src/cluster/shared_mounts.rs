@@ -6,6 +6,7 @@ use danso_sandbox::container::Container;
 use danso_sandbox::container::shared::{ContainerFiles, SharedMount};
 use danso_sandbox::task::lock;
 use danso_vocab::Note;
+use danso_vocab::stored::RunRule;
 
 use super::Cluster;
 
@@ -60,6 +61,6 @@ impl Cluster {
 
     fn shared_mounts(&self, service: &str) -> impl Iterator<Item = &SharedMount> {
         let all = self.target.shared_mounts.iter();
-        all.filter(move |mount| self.rules.is_some() && mount.service == service)
+        all.filter(move |mount| self.follows(RunRule::CopyMounts) && mount.service == service)
     }
 }

@@ -5,8 +5,8 @@ use std::os::unix::process::ExitStatusExt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use danso_sandbox::process;
-use danso_sandbox::task;
+use danso_sandbox::{process, task};
+use danso_vocab::stored::RunRule;
 use danso_vocab::{NodeId, Value};
 use futures_util::future::join_all;
 use nix::sys::signal::Signal;
@@ -55,7 +55,11 @@ pub(super) async fn end(
         Termination::Kill => cluster.processes.kill(node).await,
         Termination::Stop(grace) => {
             let signal = cluster.target.nodes.stop_policy(node).signal;
-            let own = cluster.rules.and(cluster.target.nodes.grace_period(node));
+            let own = if cluster.follows(RunRule::DeclaredGracePeriod) {
+                cluster.target.nodes.grace_period(node)
+            } else {
+                None
+            };
             let grace = grace.or(own).unwrap_or(GRACE);
             killed_after = (signal != Signal::SIGKILL).then_some(grace);
             cluster.processes.stop(node, signal, grace).await

@@ -2,11 +2,13 @@
 
 use std::sync::Arc;
 
+use danso_vocab::stored::RunRule;
 use danso_vocab::{NodeId, Value};
 
 use super::active::{Active, Effect, inject, none_failed, on_data};
 use super::lifecycle::{Termination, all_down, bring_up, take_down};
-use super::{Arg, ArgKind, Nemesis, select::NODES};
+use super::select::NODES;
+use super::{Arg, ArgKind, Nemesis};
 use crate::cluster::Cluster;
 use crate::target::need::Need;
 
@@ -39,7 +41,7 @@ async fn leave(cluster: Arc<Cluster>, nodes: Vec<NodeId>, empty: bool) -> Result
     // Another change could add a node again before its disk is emptied, or remove a node with which
     // the empty one has a quorum of the former members. Correct systems lose data then.
     let lock = cluster.membership.clone();
-    let guard: Box<dyn Send> = match empty && cluster.rules.is_some() {
+    let guard: Box<dyn Send> = match empty && cluster.follows(RunRule::ReplaceMembersAlone) {
         true => Box::new(lock.write_owned().await),
         false => Box::new(lock.read_owned().await),
     };

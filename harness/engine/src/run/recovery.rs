@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use danso_sandbox::task::lock;
-use danso_vocab::stored::Rules;
+use danso_vocab::stored::{Rules, RunRule};
 use danso_vocab::{NodeId, Time};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
@@ -64,7 +64,9 @@ impl Controller {
     /// Performs the phase and records its result, if the run had a fault, a restart or an outage.
     pub(super) async fn test_recovery(&self, workers: Vec<Worker>) -> Result<(), RunError> {
         // Pairs have no faults, and no load that could be resumed.
-        let Some(rules) = self.plan.rules().filter(|_| self.setup.pairs.is_none()) else {
+        let Some(rules) =
+            self.plan.rules_with(RunRule::RetryAfterHealing).filter(|_| self.setup.pairs.is_none())
+        else {
             return Ok(());
         };
         let fault = *lock(&self.last_fault);
@@ -112,7 +114,10 @@ impl Controller {
     /// The deadline without the time for which closing operations met an outage. Other time does not
     /// count, since a system may begin to recover only when it is called.
     fn time_left(&self, rules: Rules, tallies: &BTreeMap<Kind, Tally>) -> Duration {
-        let last = rules.since_v3().and(tallies.values().map(|it| it.last_outage).max());
+        if !rules.include(RunRule::SharedDeadline) {
+            return rules.deadline;
+        }
+        let last = tallies.values().map(|it| it.last_outage).max();
         let last = self.recorder.base() + (last.unwrap_or(Time::ZERO) - Time::ZERO);
         let spent = last.saturating_duration_since(self.healed().into_std());
         rules.deadline.saturating_sub(spent).max(MIN_TIME.min(rules.deadline))
@@ -133,7 +138,7 @@ impl Controller {
     /// Waits for the deadline, and for the outcomes of some operations that began after it.
     async fn await_deadline(&self, deadline: Instant, mut progress: watch::Receiver<Progress>) {
         sleep_until(deadline).await;
-        if self.plan.rules_since_v3().is_some() {
+        if self.plan.follows(RunRule::JudgeRecovery) {
             // The judge reports it if the time does not suffice.
             let limit = max_overtime(self.plan.load.timeout);
             drop(timeout(limit, progress.wait_for(Progress::is_conclusive)).await);
@@ -142,11 +147,11 @@ impl Controller {
 
     /// The kinds that succeeded in the load, but not later than `since` or than their last outage.
     fn unconfirmed(&self, tallies: &BTreeMap<Kind, Tally>, since: Time) -> Progress {
-        let is_v3 = self.plan.rules_since_v3().is_some();
+        let is_judged = self.plan.follows(RunRule::JudgeRecovery);
         let is_open = |((f, node), tally): &(&Kind, &Tally)| {
             tally.in_load > 0
-                && (tally.last_ok < since || is_v3 && tally.last_ok < tally.last_outage)
-                && node.is_none_or(|node| is_v3 && self.must_serve(f, node, tallies))
+                && (tally.last_ok < since || is_judged && tally.last_ok < tally.last_outage)
+                && node.is_none_or(|node| is_judged && self.must_serve(f, node, tallies))
         };
         let open = || tallies.iter().filter(is_open);
         let overall = tallies.iter().filter(|((_, node), _)| node.is_none());

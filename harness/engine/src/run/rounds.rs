@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use danso_sandbox::task;
+use danso_vocab::stored::RunRule;
 use danso_vocab::{NodeId, warning};
 use tokio::time::Instant;
 
@@ -74,17 +75,17 @@ impl Controller {
     ) -> (CheckResult, Option<NodeId>) {
         let deadline = self.cluster.rules.unwrap_or_default().deadline;
         let mut wait = Wait::new(Some(position), deadline, AGREEING_ROUNDS);
-        let is_v3 = self.plan.rules_since_v3().is_some();
+        let is_shared = self.plan.follows(RunRule::SharedDeadline);
         // The deadline is that of the run, but only its last third can show whether there is progress.
         let spent =
-            if is_v3 { self.healed().elapsed().min(wait.last_third()) } else { Duration::ZERO };
+            if is_shared { self.healed().elapsed().min(wait.last_third()) } else { Duration::ZERO };
         let since = Instant::now() - spent;
         let mut backlogs = BTreeSet::new();
         loop {
             let began = if wait.rounds.is_empty() { spent } else { since.elapsed() };
             let run = check.run(position, shell, &self.setup.target, &self.cluster.members);
             let (mut result, node) = self.cluster.for_nodes(&[], Box::pin(run)).await;
-            result.is_pending &= is_v3;
+            result.is_pending &= is_shared;
             if !check.repeat {
                 return (result, node);
             }

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use danso_sandbox::network::Party;
 use danso_sandbox::task;
+use danso_vocab::stored::RunRule;
 use danso_vocab::{Note, Rng, WorkerInfo};
 use futures_util::future::{select_all, try_join_all};
 use tokio::sync::watch;
@@ -66,7 +67,10 @@ impl Controller {
             }
         }
         let (end, over) = watch::channel(false);
-        let seed = self.cluster.rules.map(|_| Rng::new(self.plan.seed).split("starts").seed());
+        let seed = self
+            .plan
+            .follows(RunRule::Bursts)
+            .then(|| Rng::new(self.plan.seed).split("starts").seed());
         let rate = self.plan.load.rate.map(|per_second| Rate { per_second, seed });
         let (abandon, abandoned) = watch::channel(false);
         let pace = Pace::new(rate, over.clone(), Some(abandoned));
@@ -114,7 +118,9 @@ impl Controller {
         // The caller owns the sender, so this cannot fail.
         drop(over.wait_for(|over| *over).await);
         tokio::time::sleep(DRAIN_TIMEOUT).await;
-        if let Some(rules) = self.plan.rules_since_v3().filter(|_| !self.cluster.is_broken()) {
+        if let Some(rules) =
+            self.plan.rules_with(RunRule::AwaitPending).filter(|_| !self.cluster.is_broken())
+        {
             self.setup.monitor.set_detail(Some("waiting for pending operations".to_owned()));
             tokio::select! {
                 () = tokio::time::sleep(rules.deadline.saturating_sub(DRAIN_TIMEOUT)) => {}
@@ -248,7 +254,7 @@ impl Controller {
     ) -> Result<(Vec<Worker>, bool), RunError> {
         let (end, over) = watch::channel(false);
         let pace = Pace::new(None, over, None);
-        let rules = self.plan.rules_since_v3();
+        let rules = self.plan.rules_with(RunRule::CloseUntilDeadline);
         // What the workload itself needs beyond the usual time, such as a long pause.
         let usual = rules.map_or(CLOSING_TIMEOUT, |rules| rules.deadline.max(CLOSING_TIMEOUT));
         let extra = self.setup.closing_timeout.saturating_sub(usual);

@@ -7,12 +7,69 @@ use crate::Value;
 /// The version that new plans record. Plans without one have version 1.
 const VERSION: i64 = 3;
 
-/// A plan runs, and is judged, as in the release that wrote it.
-///
-/// | version | adds |
-/// | --- | --- |
-/// | 2 | operations start in bursts, generated faults wait until nodes serve, final reads wait for late effects, and each kind of operation must succeed again after the last fault |
-/// | 3 | pending operations and closing reads continue until the deadline, recovery is judged at each node and can be an anomaly, results that were dropped make a run `unknown`, one client rehearses the operations of a test file, and the disk syncs and evicts single pages |
+/// A change to how plans run or are judged. Older plans do not follow it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RunRule {
+    /// Operations start in bursts.
+    Bursts,
+    /// Final reads are repeated until late effects have arrived.
+    LateEffects,
+    /// Each kind of operation must succeed again after the last fault.
+    RetryAfterHealing,
+    /// Closing operations leave out the keys that the load did not use.
+    SkipUnusedKeys,
+    /// Nodes get copies of their mounts, and writes to shared ones are detected.
+    CopyMounts,
+    /// A node that is stopped has the grace period that its target declares.
+    DeclaredGracePeriod,
+    /// No other change of members overlaps the replacement of a node.
+    ReplaceMembersAlone,
+    /// Pending operations continue until the deadline.
+    AwaitPending,
+    /// Closing operations continue until the deadline, and record when they are stopped.
+    CloseUntilDeadline,
+    /// Closing operations, checks and retries share one deadline.
+    SharedDeadline,
+    /// Recovery is judged at each node, and can be an anomaly.
+    JudgeRecovery,
+    /// Final reads look for duplicates until a deadline that the test sets.
+    WatchDuplicates,
+    /// Results that were dropped, abandoned or never compared make a run `unknown`.
+    RequireCheckedResults,
+    /// One client rehearses the operations of a test file.
+    Rehearsal,
+    /// The disk syncs and evicts single pages.
+    PageCache,
+    /// A node is restarted if it exits soon after a fault that allows that.
+    RestartAfterLateExit,
+}
+
+impl RunRule {
+    /// The first version of the rules that has it.
+    fn version(self) -> i64 {
+        match self {
+            RunRule::Bursts
+            | RunRule::LateEffects
+            | RunRule::RetryAfterHealing
+            | RunRule::SkipUnusedKeys
+            | RunRule::CopyMounts
+            | RunRule::DeclaredGracePeriod
+            | RunRule::ReplaceMembersAlone => 2,
+            RunRule::AwaitPending
+            | RunRule::CloseUntilDeadline
+            | RunRule::SharedDeadline
+            | RunRule::JudgeRecovery
+            | RunRule::WatchDuplicates
+            | RunRule::RequireCheckedResults
+            | RunRule::Rehearsal
+            | RunRule::PageCache
+            | RunRule::RestartAfterLateExit => 3,
+        }
+    }
+}
+
+/// A plan runs, and is judged, as in the release that wrote it. Code asks for a [`RunRule`], and never
+/// for the version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Rules {
     /// 2 or later.
@@ -51,9 +108,9 @@ impl Rules {
     /// The longest deadline.
     pub const MAX_DEADLINE: Duration = Duration::from_secs(3600);
 
-    /// These rules, if they include those of version 3.
-    pub fn since_v3(self) -> Option<Rules> {
-        (self.version >= 3).then_some(self)
+    /// Whether they include this rule.
+    pub fn include(self, rule: RunRule) -> bool {
+        self.version >= rule.version()
     }
 
     /// Fails unless this danso knows the version of these rules. Under others, the run could get a

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Deref;
 
 use super::inspection::InspectionRequest;
-use super::rules::Rules;
+use super::rules::{Rules, RunRule};
 use super::settings::ChosenSettings;
 use crate::point::OPTION as RECORD_POINTS;
 use crate::{Plan, Value};
@@ -32,9 +32,14 @@ impl RunPlan {
         self.options.rules
     }
 
-    /// The same, but `None` for version 2 too.
-    pub fn rules_since_v3(&self) -> Option<Rules> {
-        self.rules()?.since_v3()
+    /// The rules of the run, if they include this one.
+    pub fn rules_with(&self, rule: RunRule) -> Option<Rules> {
+        self.rules().filter(|rules| rules.include(rule))
+    }
+
+    /// Whether the run follows this rule.
+    pub fn follows(&self, rule: RunRule) -> bool {
+        self.rules_with(rule).is_some()
     }
 
     /// Its checks, log patterns and assertions.

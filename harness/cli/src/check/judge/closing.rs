@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use danso_engine::run::CLOSING_STOPPED;
-use danso_vocab::stored::{Promise, RunPlan};
+use danso_vocab::stored::{Promise, RunPlan, RunRule};
 use danso_vocab::time::human;
 use danso_vocab::{History, Op, Time};
 use danso_workloads::{custom, late};
@@ -28,7 +28,9 @@ pub(super) fn remarks(history: &History, plan: &RunPlan) -> Vec<String> {
         ));
     }
     let period = phase(history, "closing").zip(phase(history, "end"));
-    let Some((rules, (from, to))) = plan.rules_since_v3().zip(period) else { return remarks };
+    let Some((rules, (from, to))) = plan.rules_with(RunRule::CloseUntilDeadline).zip(period) else {
+        return remarks;
+    };
     let mut failed = last_attempts(history, plan, from);
     failed.retain(|op| !op.is_ok());
     if to - from >= rules.deadline && !failed.is_empty() && plan.workload.name != custom::NAME {
@@ -95,7 +97,7 @@ fn after_healing(history: &History, plan: &RunPlan) -> Option<String> {
 fn stopped_closing(history: &History, plan: &RunPlan) -> Option<Time> {
     let from = phase(history, "closing")?;
     let last = history.ops().map(|op| op.res_time().unwrap_or(op.inv_time())).max()?;
-    let is_late = plan.rules_since_v3().is_some()
+    let is_late = plan.follows(RunRule::CloseUntilDeadline)
         || last >= from + crate::plan::closing::timeout(plan).mul_f64(0.95);
     (is_late && timed_out(history, plan, from)?).then_some(from)
 }
@@ -122,7 +124,7 @@ fn timed_out(history: &History, plan: &RunPlan, from: Time) -> Option<bool> {
     let last = wait.and_then(|mut wait| wait.rounds.pop());
     Some(match last {
         Some(last) => !last.whole,
-        None if plan.rules_since_v3().is_some() => recorded_limit(history).is_some(),
+        None if plan.follows(RunRule::CloseUntilDeadline) => recorded_limit(history).is_some(),
         None => took >= crate::plan::closing::timeout(plan),
     })
 }
@@ -136,7 +138,7 @@ pub(super) fn not_recovered(history: &History) -> Option<&str> {
 /// Whether enough closing operations finally succeeded, however often they were tried. Only applies if
 /// they were not stopped by the time limit: otherwise some may not have been tried at all.
 fn answered(history: &History, plan: &RunPlan, from: Time) -> bool {
-    let least = match plan.rules_since_v3() {
+    let least = match plan.rules_with(RunRule::CloseUntilDeadline) {
         _ if timed_out(history, plan, from) != Some(false) => return false,
         // They only finish with a success, but each attempt may have another value.
         Some(_) if plan.workload.name == custom::NAME => return true,

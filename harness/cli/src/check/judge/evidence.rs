@@ -6,7 +6,7 @@ use std::time::Duration;
 use danso_engine::cluster::NODE_EXITED;
 use danso_engine::record::recovery::Recovery;
 use danso_vocab::event::note;
-use danso_vocab::stored::{ErrorCode, RunPlan};
+use danso_vocab::stored::{ErrorCode, RunPlan, RunRule};
 use danso_vocab::{Op, Time};
 
 use super::case::Case;
@@ -20,7 +20,7 @@ const FORGING_FAULTS: [&str; 3] = ["bit-flip", "truncate", "disk-corruption"];
 const RECORDING_DELAY: Duration = Duration::from_millis(250);
 
 fn with_error<'a>(case: Case<'a>, plan: &RunPlan, is: impl Fn(&str) -> bool) -> Vec<Op<'a>> {
-    match plan.rules_since_v3() {
+    match plan.rules_with(RunRule::RequireCheckedResults) {
         Some(_) => case.history.ops().filter(|op| op.reason().is_some_and(&is)).collect(),
         None => Vec::new(),
     }
@@ -62,7 +62,9 @@ fn subject(ops: &[Op<'_>]) -> Option<String> {
 pub(super) fn dropped_results(case: Case<'_>, plan: &RunPlan) -> Vec<String> {
     let (_, ops) = dropped(case, plan);
     let mut found = subject(&ops).map(|subject| (subject, quoted(ops.into_iter())));
-    if let Some(recovery) = plan.rules_since_v3().and(Recovery::from_history(case.history)) {
+    if let Some(recovery) =
+        plan.rules_with(RunRule::RequireCheckedResults).and(Recovery::from_history(case.history))
+    {
         let errors = recovery.overall().flat_map(|(_, attempts)| &attempts.errors);
         let errors = errors.filter(|(error, _)| ErrorCode::is_dropped_result(error));
         let errors = quoted_counts(errors.map(|(error, count)| (error.as_str(), *count)));

@@ -6,7 +6,7 @@ use std::time::Duration;
 use danso_checkers::late::{MISSING, PERMANENT, stat};
 use danso_engine::run::late::{Ending, Wait};
 use danso_vocab::event::note;
-use danso_vocab::stored::RunPlan;
+use danso_vocab::stored::{RunPlan, RunRule};
 use danso_vocab::{Anomaly, Finding, History, Note, Verdict};
 use danso_workloads::{custom, late, standard_name};
 
@@ -76,7 +76,7 @@ fn annotate(finding: &mut Finding, words: &str) {
 /// Names the parameter with which the test has limited the delay.
 fn name_bound(plan: &RunPlan, findings: &mut [Finding]) {
     let (name, params) = (&plan.workload.name, &plan.workload.params);
-    let could_wait = plan.rules().and(late::repetition(name, params));
+    let could_wait = plan.rules_with(RunRule::LateEffects).and(late::repetition(name, params));
     let Some((bound, _)) = could_wait.and(late::bound(name)) else { return };
     let Some(value) = params.get(bound) else { return };
     let (table, key) = (lookup::table_of(name).unwrap_or("params"), standard_name(name, bound));

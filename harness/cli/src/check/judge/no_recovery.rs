@@ -9,7 +9,7 @@ use danso_engine::cluster::inspect::notes::{CheckResult, Recorded};
 use danso_engine::nemesis;
 use danso_engine::record::recovery::{Attempts, Kind, Recovery};
 use danso_engine::run::late::{AGREEING_ROUNDS, Ending, Wait};
-use danso_vocab::stored::{Promise, Rules, RunPlan};
+use danso_vocab::stored::{Promise, Rules, RunPlan, RunRule};
 use danso_vocab::{Anomaly, Finding, Op, Verdict};
 
 use super::case::{Begun, Case};
@@ -30,7 +30,7 @@ struct Failure {
 
 /// `None` if everything works. `others` are the findings so far.
 pub(super) fn judge(case: Case<'_>, plan: &RunPlan, others: &[Finding]) -> Option<Finding> {
-    let rules = plan.rules_since_v3().filter(|_| case.interrupted.is_none())?;
+    let rules = plan.rules_with(RunRule::JudgeRecovery).filter(|_| case.interrupted.is_none())?;
     let faults = case.begun();
     let mut kinds = Recovery::from_history(case.history).unwrap_or_default().kinds;
     kinds.retain(|_, attempts| attempts.has_only_errors());

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use danso_engine::record::recovery::{Attempts, Recovery};
 use danso_engine::target::refusal;
-use danso_vocab::stored::{Rules, RunPlan};
+use danso_vocab::stored::{Rules, RunPlan, RunRule};
 use danso_vocab::{FaultId, History, Op};
 
 use super::case::Case;
@@ -14,14 +14,14 @@ use super::status::JudgedFault;
 
 /// The kinds that were not tried, or that ended in errors until the deadline.
 pub(super) fn missing(history: &History, plan: &RunPlan, faults: &[JudgedFault]) -> Vec<String> {
-    let Some(Rules { deadline, .. }) = plan.rules() else {
+    let Some(Rules { deadline, .. }) = plan.rules_with(RunRule::RetryAfterHealing) else {
         return Vec::new();
     };
     let Some(recovery) = Recovery::from_history(history) else {
         let why = "the run ended before it had tried all operations again after the last fault";
         return Vec::from_iter(faults.iter().any(|it| it.stop.is_some()).then(|| why.to_owned()));
     };
-    if plan.rules_since_v3().is_some() {
+    if plan.follows(RunRule::JudgeRecovery) {
         // These kinds have a finding of their own.
         return Vec::new();
     }
@@ -68,7 +68,10 @@ pub(super) fn duration(case: Case<'_>) -> Option<Duration> {
 
 /// The kinds of a valid run that did not succeed again, or only late.
 pub(super) fn remarks(case: Case<'_>) -> Vec<String> {
-    let deadline = case.plan.and_then(RunPlan::rules_since_v3).map(|rules| rules.deadline);
+    let deadline = case
+        .plan
+        .and_then(|plan| plan.rules_with(RunRule::JudgeRecovery))
+        .map(|rules| rules.deadline);
     let slow = deadline.zip(duration(case)).filter(|(deadline, took)| took > deadline);
     let slow = slow.map(|(deadline, took)| {
         format!(

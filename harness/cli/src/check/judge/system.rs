@@ -8,7 +8,7 @@ mod logs;
 mod tests;
 
 use danso_engine::cluster::inspect::notes::DamagedNote;
-use danso_vocab::stored::RunPlan;
+use danso_vocab::stored::{RunPlan, RunRule};
 use danso_vocab::{Anomaly, Finding, History};
 use danso_workloads::custom;
 
@@ -44,7 +44,7 @@ pub(super) fn unchecked(plan: Option<&RunPlan>, findings: &[Finding]) -> Option<
         (Some(plan), None) if plan.workload.name == custom::NAME => {
             "nothing checks the results: add `model` to [workload], or a [[check]]"
         }
-        (Some(plan), _) if plan.rules_since_v3().is_none() => return None,
+        (Some(plan), _) if !plan.follows(RunRule::RequireCheckedResults) => return None,
         (_, Some(_)) => of_results.all(uncompared::is_marked).then_some(
             "no result was compared, since the model has none for the operations that succeeded: a \
                  read must succeed, and the model must return its result",
