@@ -1,5 +1,4 @@
-//! Rebuilds when files change that are part of the binary, which `include_dir!` does not track, and
-//! chooses the options of the linker.
+//! Chooses the options of the linker.
 
 use std::{env, io, path::Path, process::Command};
 
@@ -8,7 +7,6 @@ use std::{env, io, path::Path, process::Command};
 const FOLD: &str = "-Wl,--icf=all";
 
 fn main() -> io::Result<()> {
-    println!("cargo::rerun-if-changed=../../targets/external");
     println!("cargo::rerun-if-changed=build.rs");
     if variable("PROFILE") == "release" && linker_accepts(FOLD)? {
         println!("cargo::rustc-link-arg-bins={FOLD}");

@@ -25,3 +25,8 @@ pub fn root() -> PathBuf {
 pub fn is_nightly() -> bool {
     std::env::var_os("DANSO_NIGHTLY").is_some()
 }
+
+/// The text of a file of the manual, by its path from `docs/`. Only the binary embeds these.
+pub fn manual_file(path: &str) -> Option<&'static str> {
+    Some(std::fs::read_to_string(root().join("docs").join(path)).ok()?.leak())
+}

@@ -1,5 +1,5 @@
-//! The modules of `harness/cli` form layers: the stages below, commands and terminal output on top.
-//! So do those of `harness/engine`, and `harness/sandbox` below them knows nothing of runs.
+//! The modules of `harness/cli` form layers, with commands and terminal output on top. So do those of
+//! `harness/runner` and `harness/engine`, and `harness/sandbox` below them knows nothing of runs.
 
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
@@ -10,16 +10,9 @@ use danso_tidy::imports::paths;
 use danso_tidy::source::{Kind, pieces, product};
 
 /// The top-level modules, from the bottom up. A module imports only those of lower layers.
-const CLI_LAYERS: &[&[&str]] = &[
-    &["common"],
-    &["plan"],
-    &["check"],
-    &["run"],
-    &["shrink"],
-    &["suite", "hunt", "serve", "testing"],
-    &["terminal"],
-    &["commands"],
-];
+const CLI_LAYERS: &[&[&str]] = &[&["suite", "serve", "testing"], &["terminal"], &["commands"]];
+
+const RUNNER_LAYERS: &[&[&str]] = &[&["common"], &["plan"], &["check"], &["run"], &["shrink"]];
 
 const ENGINE_LAYERS: &[&[&str]] =
     &[&["record"], &["target"], &["cluster"], &["nemesis"], &["schedule"], &["run"]];
@@ -58,6 +51,7 @@ const RESERVED: &[(&[&str], &[&str])] = &[
 #[test]
 fn modules_import_only_lower_layers() {
     assert_layers("cli", CLI_LAYERS);
+    assert_layers("runner", RUNNER_LAYERS);
     assert_layers("engine", ENGINE_LAYERS);
 }
 
@@ -111,7 +105,8 @@ fn forbidden_names_are_found_however_they_are_written() {
 #[test]
 fn only_the_top_layers_parse_arguments_and_print() {
     let mut problems = Vec::new();
-    for source in sources("cli").iter().filter(|source| !source.path.ends_with("tests.rs")) {
+    let sources = ["judge", "runner", "hunt", "cli"].into_iter().flat_map(sources);
+    for source in sources.filter(|source| !source.path.ends_with("tests.rs")) {
         let code = code(product(&source.text));
         let words: BTreeSet<&str> = code.split(|c| !is_in_name(c) && c != '!').collect();
         for (names, modules) in RESERVED {
@@ -167,7 +162,7 @@ fn sources(krate: &str) -> Vec<Source> {
             }
         }
     }
-    assert!(sources.len() > 50, "{}", sources.len());
+    assert!(sources.len() > 20, "{}", sources.len());
     sources
 }
 

@@ -42,7 +42,7 @@ use crate::terminal::github::{self, Stream};
 /// [`main`] with the pages of the manual. `manual` returns the text of a file of `docs/`.
 #[doc(hidden)]
 pub fn main_with_manual(manual: fn(&str) -> Option<&'static str>) -> ExitCode {
-    crate::common::manual::provide(manual);
+    danso_runner::common::manual::provide(manual);
     main()
 }
 

@@ -6,14 +6,8 @@
 //! targets. The binary `danso` is this library with a command line, and the only part that depends
 //! on all others, prints and exits.
 
-mod check;
 mod commands;
-mod common;
-mod hunt;
-mod plan;
-mod run;
 mod serve;
-mod shrink;
 mod suite;
 mod terminal;
 mod testing;

@@ -20,19 +20,18 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context;
+use danso_runner::common::error::usage;
 use danso_sandbox::task;
 use hyper::Request;
 use hyper::body::Incoming;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
+use pages::App;
+pub(crate) use runs::began;
 use tokio::net::TcpListener;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::Semaphore;
-
-use crate::common::error::usage;
-use pages::App;
-pub(crate) use runs::began;
 
 /// The maximum number of connections; further ones wait.
 const MAX_CONNECTIONS: usize = 64;

@@ -19,15 +19,15 @@ use std::time::{Duration, Instant};
 use danso_engine::record::progress::Interrupt;
 use danso_reports::shard::Shard;
 use danso_reports::suite::{Outcome, State, Suite, Test};
+use danso_runner::common::clock::now;
+use danso_runner::common::shell;
+use danso_runner::plan::folder::{FolderContents, SkippedPath};
+use danso_runner::plan::planner;
 
 use self::cases::TestCase;
 use self::file::SuiteFile;
 use self::selection::Selection;
 use self::store::SuiteStore;
-use crate::common::clock::now;
-use crate::common::shell;
-use crate::plan::folder::{FolderContents, SkippedPath};
-use crate::plan::planner;
 
 /// How to run a suite.
 pub(crate) struct SuiteOptions {

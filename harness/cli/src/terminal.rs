@@ -73,8 +73,8 @@ fn plain_style() -> Style {
     }
 }
 
-use crate::common::error::ERROR_LABEL;
-use crate::common::observer::{Activity, Observer};
+use danso_runner::common::error::ERROR_LABEL;
+use danso_runner::common::observer::{Activity, Observer};
 
 /// Like `println!` through [`print`], for one line that may contain foreign text.
 macro_rules! say {

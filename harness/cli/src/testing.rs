@@ -11,18 +11,17 @@ use std::time::Duration;
 
 use danso_engine::record::progress::Interrupt;
 use danso_engine::target::{Client, Member};
+use danso_runner::check::budget::Budget;
+use danso_runner::common::error::usage;
+use danso_runner::common::observer::Silent;
+use danso_runner::common::shell;
+use danso_runner::plan::options::TestOptions;
+use danso_runner::plan::parts::Parts;
+use danso_runner::plan::planner::{self, Overrides};
+use danso_runner::plan::spec::Spec;
+use danso_runner::run::launch::Launch;
 use danso_sandbox::network::{self, Choice};
 use danso_vocab::{NodeId, Plan, Process};
-
-use crate::check::budget::Budget;
-use crate::common::error::usage;
-use crate::common::observer::Silent;
-use crate::common::shell;
-use crate::plan::options::TestOptions;
-use crate::plan::parts::Parts;
-use crate::plan::planner::{self, Overrides};
-use crate::plan::spec::Spec;
-use crate::run::launch::Launch;
 
 pub use self::report::Report;
 pub use self::subject::{Load, Subject};

@@ -5,8 +5,7 @@ mod model;
 mod read;
 
 use clap::Args;
-
-use crate::plan::options::TestOptions;
+use danso_runner::plan::options::TestOptions;
 
 pub(crate) use self::limits::LimitArgs;
 pub(crate) use self::model::{ModelArgs, without_transactions};

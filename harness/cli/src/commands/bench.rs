@@ -3,19 +3,19 @@
 use clap::Args;
 use danso_engine::record::progress::Interrupt;
 use danso_engine::record::run_dir::RunDir;
+use danso_runner::check::budget::Budget;
+use danso_runner::common::error::usage;
+use danso_runner::plan::options::TestOptions;
+use danso_runner::plan::parts::Parts;
+use danso_runner::plan::planner;
+use danso_runner::plan::spec::Spec;
+use danso_runner::run::launch::{Launch, conclude};
 use danso_sandbox::network::{self, Choice, Spec as NetworkSpec};
 use danso_vocab::NodeId;
 use danso_vocab::history::Counts;
 
-use crate::check::budget::Budget;
 use crate::commands::exit::Exit;
 use crate::commands::timed;
-use crate::common::error::usage;
-use crate::plan::options::TestOptions;
-use crate::plan::parts::Parts;
-use crate::plan::planner;
-use crate::plan::spec::Spec;
-use crate::run::launch::{Launch, conclude};
 use crate::terminal::Terminal;
 
 /// The cases: target, and the expected operations per second.

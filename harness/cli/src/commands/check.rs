@@ -7,24 +7,24 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueEnum};
 use danso_checkers::linearizable::Algorithm;
-use danso_vocab::stored::Explanation;
-use danso_vocab::stored::RunFacts;
+use danso_runner::check::budget::Budget;
+use danso_runner::check::load::{self, Loaded};
+use danso_runner::check::model::{self, SelectedChecker, change_params};
+use danso_runner::check::program::Trust;
+use danso_runner::check::{
+    certificate, checkers, created, order, recheck_run, record, uncompared, unrecorded,
+};
+use danso_runner::common::error::usage;
+use danso_runner::common::shell;
+use danso_vocab::stored::{Explanation, RunFacts};
+use danso_vocab::words::counted;
 use danso_vocab::{History, Op, Results, Value, codec};
 use serde_json::json;
 
 use self::elle::ElleArgs;
-use crate::check::budget::Budget;
-use crate::check::load::{self, Loaded};
-use crate::check::model::{self, SelectedChecker, change_params};
-use crate::check::program::Trust;
-use crate::check::{
-    certificate, checkers, created, judge, order, recheck_run, record, uncompared, unrecorded,
-};
 use crate::commands::args::{LimitArgs, ModelArgs, NOT_FOR_SAGAS, ReadArgs};
 use crate::commands::exit::Exit;
 use crate::commands::{command_line, timed};
-use crate::common::error::usage;
-use crate::common::{shell, text};
 use crate::terminal::{self, say, say_on_stderr, summary};
 
 #[derive(Args, Clone)]
@@ -193,7 +193,7 @@ fn check_one(
             let changed =
                 findings.iter().zip(before).filter(|(after, before)| after.verdict != *before);
             changed.for_each(|(finding, _)| drop(levels.remove(&finding.checker)));
-            let results = judge::judge(&loaded.history, plan.as_ref(), &[], findings, None);
+            let results = danso_judge::judge(&loaded.history, plan.as_ref(), &[], findings, None);
             Ok(Results { levels, ..results })
         }
         (None, Some(_)) => recheck_run(loaded, budget, Trust::from_flag(args.trust)),
@@ -206,7 +206,7 @@ fn check_one(
         Some(results) => Ok(results),
         None if !saga.is_empty() => {
             let (findings, _) = checkers::check(&loaded.history, &saga, budget);
-            Ok(judge::judge(&loaded.history, loaded.plan.as_ref(), &[], findings, None))
+            Ok(danso_judge::judge(&loaded.history, loaded.plan.as_ref(), &[], findings, None))
         }
         None => order::decide(&mut loaded, budget, verdict, decide),
     });
@@ -290,7 +290,7 @@ fn print(
     explanations: &[Explanation],
     took: std::time::Duration,
 ) {
-    let operations = text::count(loaded.history.len(), "operation");
+    let operations = counted(loaded.history.len(), "operation");
     match loaded.unread {
         Some(_) => say!("{}: not checked", loaded.name),
         None => say!("{}: {operations}, checked in {took:.2?}", loaded.name),

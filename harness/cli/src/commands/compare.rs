@@ -5,11 +5,11 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use danso_reports::browse::{Comparison, Measured, Run, Side};
+use danso_runner::check::load::{self, Loaded};
+use danso_runner::check::record;
+use danso_runner::run::run_lock;
 
-use crate::check::load::{self, Loaded};
-use crate::check::record;
 use crate::commands::exit::Exit;
-use crate::run::run_lock;
 use crate::serve;
 use crate::terminal::escape;
 

@@ -10,14 +10,14 @@ use anyhow::Context;
 use clap::Args;
 use danso_engine::nemesis::{NEMESES, Nemesis};
 use danso_engine::target::capabilities::{Capabilities, Need};
+use danso_runner::check::record::machine;
+use danso_runner::common::error::usage;
 use danso_sandbox::Unavailable;
 use danso_sandbox::network::{self, Ability, Backend, Choice};
 use serde::Serialize;
 
 use self::images::ImageCache;
-use crate::check::record::machine;
 use crate::commands::exit::Exit;
-use crate::common::error::usage;
 use crate::terminal::json;
 
 #[derive(Args)]

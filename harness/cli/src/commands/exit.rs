@@ -2,9 +2,8 @@
 
 use std::process::ExitCode;
 
+use danso_runner::common::error::{ERROR_LABEL, is_usage};
 use danso_vocab::Verdict;
-
-use crate::common::error::{ERROR_LABEL, is_usage};
 
 /// The exit of danso. Ordered: for several histories the worst counts, and an unknown never hides
 /// an anomaly.

@@ -7,13 +7,13 @@ use std::process::{Command, Stdio};
 
 use clap::CommandFactory;
 use console::Term;
+use danso_runner::common::error::usage;
+use danso_runner::common::manual::{Page, page, pages};
+use danso_runner::plan::spec::no_such;
 use danso_vocab::suggest::similar;
 
 use crate::commands::cli::Cli;
 use crate::commands::exit::Exit;
-use crate::common::error::usage;
-use crate::common::manual::{Page, page, pages};
-use crate::plan::spec::no_such;
 use crate::terminal::markdown::render;
 use crate::terminal::table::WIDTH;
 

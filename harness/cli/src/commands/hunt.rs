@@ -4,13 +4,13 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args, ValueEnum};
+use danso_hunt::{HuntOptions, PreparedHunt};
+use danso_runner::common::error::usage;
+use danso_runner::plan::spec::duration;
 
 use crate::commands::args::TestArgs;
 use crate::commands::exit::Exit;
 use crate::commands::{command_line, signals};
-use crate::common::error::usage;
-use crate::hunt::{HuntOptions, PreparedHunt};
-use crate::plan::spec::duration;
 use crate::terminal::hunt::HuntScreen;
 use crate::terminal::{self, json};
 

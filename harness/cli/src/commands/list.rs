@@ -4,13 +4,13 @@ mod entries;
 mod entry;
 
 use console::style;
+use danso_runner::common::error::usage;
+use danso_runner::plan::spec::no_such;
 use danso_vocab::suggest::similar;
 
 use self::entries::{Group, LISTS, List};
 use self::entry::Entry;
 use crate::commands::exit::Exit;
-use crate::common::error::usage;
-use crate::plan::spec::no_such;
 use crate::terminal::{json, table};
 
 /// Examples for `danso list --help`.

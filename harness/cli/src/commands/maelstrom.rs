@@ -5,16 +5,16 @@ mod flags;
 
 use std::path::Path;
 
+use danso_runner::common::error::usage;
+use danso_runner::common::shell;
+use danso_runner::plan::planner;
+use danso_runner::run::child::{self, ChildSpec};
 use danso_vocab::Verdict;
 
 use crate::commands::args::{LimitArgs, TestArgs};
 use crate::commands::exit::Exit;
 use crate::commands::run::RunArgs;
 use crate::commands::signals;
-use crate::common::error::usage;
-use crate::common::shell;
-use crate::plan::planner;
-use crate::run::child::{self, ChildSpec};
 use crate::terminal::say;
 
 pub(crate) use self::flags::MaelstromArgs;

@@ -7,10 +7,10 @@ use clap::builder::Resettable;
 use clap::{Command, CommandFactory};
 use clap_mangen::Man;
 use clap_mangen::roff::{Roff, bold, roman};
+use danso_runner::common::error::usage;
 
 use crate::commands::cli::Cli;
 use crate::commands::exit::Exit;
-use crate::common::error::usage;
 
 /// Prints the page of danso, or writes the pages of all commands to `out`.
 pub(crate) fn man(out: Option<&Path>) -> anyhow::Result<Exit> {

@@ -8,12 +8,12 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
 use clap::ValueEnum;
+use danso_runner::common::error::usage;
+use danso_runner::common::toml::as_toml;
+use danso_runner::plan::embedded::{self, TestCopy};
+use danso_runner::plan::spec::no_such;
 
 use crate::commands::exit::Exit;
-use crate::common::error::usage;
-use crate::common::toml::as_toml;
-use crate::plan::embedded::{self, TestCopy};
-use crate::plan::spec::no_such;
 
 const TARGET: &str = include_str!("new/target.toml");
 const WORKLOAD: &str = include_str!("new/workload.rs");

@@ -1,10 +1,10 @@
 //! `danso node`: one node of a bundled target.
 
 use danso_engine::target::NodeError;
+use danso_runner::common::error::usage;
+use danso_runner::plan::lookup;
 
 use crate::commands::exit::Exit;
-use crate::common::error::usage;
-use crate::plan::lookup;
 
 /// Runs a node until it is stopped.
 pub(crate) fn node(target: &str, args: Vec<String>) -> anyhow::Result<Exit> {

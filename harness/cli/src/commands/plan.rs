@@ -4,17 +4,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
 
 use clap::Args;
+use danso_judge::plan::table_of;
 use danso_reports::trigger;
+use danso_runner::common::toml::as_toml;
+use danso_runner::plan::spec::Spec;
+use danso_runner::plan::{headline, lookup, planner};
 use danso_vocab::stored::{InspectionRequest, OptionKind, RunOptions, RunPlan};
 use danso_vocab::{Fault, NodeId, Nodes, Plan, Start, Value, codec};
 
-use crate::check::judge;
 use crate::commands::args::TestArgs;
 use crate::commands::exit::Exit;
-use crate::common::toml::as_toml;
-use crate::plan::lookup;
-use crate::plan::spec::Spec;
-use crate::plan::{headline, planner};
 use crate::terminal::{say, say_on_stderr};
 
 #[derive(Args)]
@@ -56,7 +55,7 @@ pub(crate) fn plan(args: &PlanArgs) -> anyhow::Result<Exit> {
 
 /// The table that describes the workload, if one does, with a line for each operation.
 fn workload(plan: &Plan) -> Vec<String> {
-    let Some(table) = lookup::table_of(&plan.workload.name) else { return Vec::new() };
+    let Some(table) = table_of(&plan.workload.name) else { return Vec::new() };
     let line = |name: &str, value: &Value| format!("{table}.{name} = {}", as_toml(value));
     let params = &plan.workload.params;
     let keys = params.iter().filter(|(name, value)| *name != "ops" && !value.is_nil());
@@ -82,7 +81,7 @@ fn described(plan: &Plan) -> Vec<String> {
     let client = plan.target.options.get("client").and_then(Value::map).cloned();
     let client = client.unwrap_or_default();
     lines.extend(settings(&client, &["ops"]).into_iter().map(|line| format!("client.{line}")));
-    let asked = judge::asked_for(plan);
+    let asked = danso_judge::plan::asked_for(plan);
     for (op, how) in client.get("ops").and_then(Value::map).into_iter().flatten() {
         let unused = asked.as_ref().is_some_and(|asked| !asked.contains(op.as_str()));
         let unused = if unused { " (not asked for)" } else { "" };

@@ -4,14 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use danso_runner::plan::headline;
+use danso_runner::run::repeat::{Attempt, Frequency, Repeat, anomalies};
+use danso_runner::run::stored;
 use danso_vocab::Results;
 use serde_json::json;
 
 use crate::commands::exit::Exit;
 use crate::commands::signals;
-use crate::plan::headline;
-use crate::run::repeat::{Attempt, Frequency, Repeat, anomalies};
-use crate::run::stored;
 use crate::terminal::{Terminal, say};
 
 /// Examples of `--help`.
@@ -206,10 +206,10 @@ fn as_json(
 mod tests {
     use std::time::Duration;
 
+    use danso_runner::run::child::ChildResult;
     use danso_vocab::{Anomaly, Finding, Verdict};
 
     use super::*;
-    use crate::run::child::ChildResult;
 
     fn attempt(number: u32, names: &[&'static str], code: i32) -> Attempt {
         let anomaly = |name: &&'static str| Anomaly {

@@ -4,16 +4,16 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use clap::Args;
+use danso_runner::check::budget::Budget;
+use danso_runner::check::program::Trust;
+use danso_runner::check::record::html;
+use danso_runner::check::{load, recheck_run};
+use danso_runner::common::files::write_whole;
+use danso_runner::common::shell;
 use danso_vocab::Verdict;
 
-use crate::check::budget::Budget;
-use crate::check::program::Trust;
-use crate::check::record::html;
-use crate::check::{load, recheck_run};
 use crate::commands::command_line;
 use crate::commands::exit::Exit;
-use crate::common::files::write_whole;
-use crate::common::shell;
 use crate::suite::merge::Shards;
 use crate::terminal::{self, Terminal, say};
 

@@ -5,6 +5,16 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use danso_engine::record::run_dir::RunDir;
 use danso_engine::target::capabilities::{Capabilities, Need};
+use danso_runner::common::error::usage;
+use danso_runner::common::observer::Observer;
+use danso_runner::common::shell;
+use danso_runner::plan::options::TestOptions;
+use danso_runner::plan::parts::Parts;
+use danso_runner::plan::spec::{Spec, is_test_file};
+use danso_runner::plan::{headline, planner};
+use danso_runner::run::junit;
+use danso_runner::run::launch::{FinishedRun, Launch};
+use danso_runner::run::live_check::LiveCheck;
 use danso_sandbox::network::{self, Ability, Choice};
 use danso_vocab::point::{self, PointTable};
 use danso_vocab::stored::{Explanation, FailedRehearsal};
@@ -13,16 +23,6 @@ use danso_vocab::{NodeId, Plan, Verdict, codec};
 use crate::commands::args::{LimitArgs, TestArgs};
 use crate::commands::exit::Exit;
 use crate::commands::{command_line, signals};
-use crate::common::error::usage;
-use crate::common::observer::Observer;
-use crate::common::shell;
-use crate::plan::options::TestOptions;
-use crate::plan::parts::Parts;
-use crate::plan::spec::{Spec, is_test_file};
-use crate::plan::{headline, planner};
-use crate::run::junit;
-use crate::run::launch::{FinishedRun, Launch};
-use crate::run::live_check::LiveCheck;
 use crate::terminal::{Terminal, github, json, points, say, summary};
 
 #[derive(Args, Clone, Default)]
@@ -141,7 +141,7 @@ pub(crate) fn run(args: &RunArgs) -> anyhow::Result<Exit> {
 fn next(args: &RunArgs, ended: &FinishedRun) -> String {
     let test = &args.test.test;
     let run = shell::quote([&*args.out.join("latest").to_string_lossy()]);
-    let pairs = ended.loaded.plan.as_ref().and_then(crate::plan::pairs::list);
+    let pairs = ended.loaded.plan.as_ref().and_then(danso_judge::plan::pairs::list);
     match (ended.results.verdict, ended.explanations.first()) {
         (Verdict::Valid, _) if pairs.is_some() => String::new(),
         (_, Some(Explanation { pair: Some(_), .. }))

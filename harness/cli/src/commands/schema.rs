@@ -1,7 +1,8 @@
 //! `danso schema`: the JSON Schema of test files.
 
+use danso_runner::plan::schema::test_file;
+
 use crate::commands::exit::Exit;
-use crate::plan::schema::test_file;
 
 pub(crate) const EXAMPLES: &str = "\
 Example:

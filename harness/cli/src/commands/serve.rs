@@ -4,12 +4,11 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::path::PathBuf;
 
 use clap::Args;
+use danso_runner::common::error::usage;
+use danso_runner::common::files::OUTPUT_FOLDERS;
 
 use crate::commands::exit::Exit;
-use crate::common::error::usage;
-use crate::common::files::OUTPUT_FOLDERS;
-use crate::serve;
-use crate::serve::ServeOptions;
+use crate::serve::{self, ServeOptions};
 
 /// Where from, and for whom.
 #[derive(Args)]

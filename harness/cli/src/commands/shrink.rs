@@ -8,26 +8,27 @@ use clap::Args;
 use danso_checkers::find;
 use danso_checkers::saga::TableChecker;
 use danso_checkers::shrink::{Refusal, Without};
+use danso_runner::check::budget::Budget;
+use danso_runner::check::checkers::within;
+use danso_runner::check::load::{self, LoadOptions, Loaded};
+use danso_runner::check::model::{self, ModelOptions, SelectedChecker};
+use danso_runner::check::{created, order, record, unrecorded};
+use danso_runner::common::error::usage;
+use danso_runner::common::files::write_whole;
+use danso_runner::common::shell;
+use danso_runner::plan::parts::stored_workload;
+use danso_runner::plan::spec::{Spec, duration};
+use danso_runner::shrink::history::{ShrunkHistory, small};
+use danso_runner::shrink::rerun::{self, RerunOptions};
 use danso_vocab::certificate::Certifier;
 use danso_vocab::stored::RunPlan;
+use danso_vocab::words::counted;
 use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Results, Value, Verdict};
 use serde_json::json;
 
-use crate::check::budget::Budget;
-use crate::check::checkers::within;
-use crate::check::load::{self, LoadOptions, Loaded};
-use crate::check::model::{self, ModelOptions, SelectedChecker};
-use crate::check::{created, judge, order, record, unrecorded};
 use crate::commands::args::{LimitArgs, ModelArgs, NOT_FOR_SAGAS, ReadArgs, without_transactions};
 use crate::commands::exit::Exit;
 use crate::commands::{command_line, signals, timed};
-use crate::common::error::usage;
-use crate::common::files::write_whole;
-use crate::common::{shell, text};
-use crate::plan::parts::stored_workload;
-use crate::plan::spec::{Spec, duration};
-use crate::shrink::history::{ShrunkHistory, small};
-use crate::shrink::rerun::{self, RerunOptions};
 use crate::terminal::{Terminal, is_verbose, say, summary};
 
 /// Examples of `--help`.
@@ -157,7 +158,7 @@ pub(crate) fn shrink(args: &ShrinkArgs) -> anyhow::Result<Exit> {
             loaded.name
         )));
     }
-    if named.is_none() && loaded.plan.as_ref().is_some_and(crate::plan::pairs::is_serial) {
+    if named.is_none() && loaded.plan.as_ref().is_some_and(danso_judge::plan::pairs::is_serial) {
         return Err(usage(format!(
             "{}: each anomaly of the model serial has only two operations already; add --schedule to write a test of each",
             loaded.name
@@ -240,7 +241,7 @@ fn load_with_sagas(
     let plan =
         loaded.plan.as_ref().filter(|plan| plan.workload.name == danso_workloads::saga::NAME);
     let table = plan
-        .map(|plan| load::effects::table(&crate::plan::saga::params(&RunPlan::new(plan))))
+        .map(|plan| load::effects::table(&danso_judge::plan::saga::params(&RunPlan::new(plan))))
         .transpose()?;
     Ok((loaded, table.map(TableChecker::for_runs)))
 }
@@ -283,7 +284,7 @@ fn print(
     args: &ShrinkArgs,
     model: &[String],
 ) {
-    say!("{}: {}", loaded.name, text::count(loaded.history.len(), "operation"));
+    say!("{}: {}", loaded.name, counted(loaded.history.len(), "operation"));
     for notice in &loaded.notices {
         say!("note: {notice}");
     }
@@ -359,7 +360,7 @@ fn as_json(small: &ShrunkHistory, out: &Path) -> serde_json::Value {
 /// Writes the report of the small history, if one was asked for.
 fn write_report(args: &ShrinkArgs, history: History, finding: Finding) -> anyhow::Result<()> {
     let Some(file) = &args.report else { return Ok(()) };
-    let mut results = judge::judge(&history, None, &[], vec![finding], None);
+    let mut results = danso_judge::judge(&history, None, &[], vec![finding], None);
     results.reproduce = shell::danso(&command_line());
     results.environment = record::machine();
     let loaded = load::from_history(args.out.display().to_string(), history);

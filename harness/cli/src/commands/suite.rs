@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use clap::{Args, ValueEnum};
 use danso_reports::suite::{Outcome, State, Suite, Test};
+use danso_runner::common::error::usage;
+use danso_runner::plan::spec::duration;
 use danso_vocab::words::counted;
 
 use crate::commands::exit::Exit;
 use crate::commands::{command_line, signals};
-use crate::common::error::usage;
-use crate::plan::spec::duration;
 use crate::suite::{PlannedSuite, SuiteOptions};
 use crate::terminal::suite::SuiteScreen;
 use crate::terminal::{self, github, json, say};

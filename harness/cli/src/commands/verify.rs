@@ -4,14 +4,13 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use danso_checkers::find;
+use danso_runner::check::{created, load, model, order};
+use danso_runner::common::error::usage;
 use danso_vocab::certificate::{Claim, Fingerprint, Proof, Rejected, TxnCertificate};
 use danso_vocab::{Certificate, History, OpId, Value, Verdict, codec};
 
-use crate::check::created;
-use crate::check::{load, model, order};
 use crate::commands::args::ReadArgs;
 use crate::commands::exit::Exit;
-use crate::common::error::usage;
 use crate::terminal::say;
 
 /// The number of operations that are printed.

@@ -7,6 +7,7 @@ use danso_reports::browse::{
     self, Choice, Comparison, File, Folder, List, Measured, Overview, Run, Side, State as RunState,
     Tail,
 };
+use danso_runner::check::{load, record};
 use danso_sandbox::task;
 use danso_vocab::Results;
 use hyper::header::{self, HeaderMap, HeaderValue};
@@ -19,8 +20,6 @@ use super::files::{self, Body};
 use super::live::Followers;
 use super::root::{Found, RelativePath, Root, entries};
 use super::runs::{self, Runs};
-use crate::check::load;
-use crate::check::record;
 
 /// The number of runs on a page.
 const RUNS_PER_PAGE: usize = 100;

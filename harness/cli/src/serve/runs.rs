@@ -7,11 +7,11 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, SystemTime};
 
 use danso_reports::browse::{Listed, Run, State};
+use danso_runner::run::run_lock;
 use danso_vocab::codec::{self, json};
 use danso_vocab::{Plan, Results, Timestamp};
 
 use super::root::{Entry, Found, RelativePath, Root, entries};
-use crate::run::run_lock;
 
 /// The maximum number of bytes of a plan or of results.
 const MAX_FILE_BYTES: u64 = 64 << 20;

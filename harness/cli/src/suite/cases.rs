@@ -3,11 +3,10 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use danso_runner::common::shell;
+use danso_runner::plan::options::TestOptions;
+use danso_runner::plan::spec::is_test_file;
 use danso_vocab::Rng;
-
-use crate::common::shell;
-use crate::plan::options::TestOptions;
-use crate::plan::spec::is_test_file;
 
 /// One run of a suite.
 #[derive(Clone, Default)]

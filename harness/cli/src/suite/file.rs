@@ -4,12 +4,10 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use danso_config::ConfigError;
+use danso_runner::common::error::usage;
+use danso_runner::plan::spec::places::Places;
+use danso_runner::plan::spec::{duration, text};
 use serde::Deserialize;
-
-use crate::common::error::usage;
-use crate::plan::spec::duration;
-use crate::plan::spec::places::Places;
-use crate::plan::spec::text;
 
 /// A suite file.
 #[derive(Debug, Deserialize)]

@@ -8,14 +8,12 @@ use anyhow::Context;
 use danso_engine::record::progress::Interrupt;
 use danso_reports::hunt::{self, HuntResult};
 use danso_reports::suite::{Outcome, Try};
+use danso_runner::plan::options::TestOptions;
+use danso_runner::plan::planner;
+use danso_runner::plan::spec::Spec;
+use danso_runner::run::child::{self, ChildSpec};
+use danso_runner::run::outcome::{anomalies, judged};
 use danso_vocab::{Anomaly, Finding, Plan, Results, Verdict};
-
-use crate::plan::options::TestOptions;
-use crate::plan::planner;
-use crate::plan::spec::Spec;
-use crate::run::child;
-use crate::run::child::ChildSpec;
-use crate::run::outcome::{anomalies, judged};
 
 /// Runs a hunt; `root` is the folder of the suite.
 ///

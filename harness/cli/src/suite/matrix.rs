@@ -6,17 +6,18 @@ use std::collections::BTreeSet;
 use std::path::{Component, Path, PathBuf};
 
 use danso_engine::nemesis;
+use danso_judge::expectation;
+use danso_judge::plan::table_of;
+use danso_runner::common::error::is_usage;
+use danso_runner::plan::options::TestOptions;
+use danso_runner::plan::spec::{Spec, is_test_file, no_such};
+use danso_runner::plan::{lookup, planner};
 use danso_vocab::Plan;
 use danso_vocab::stored::RunPlan;
 
 use super::cases::{TestCase, drawn_seed};
 use super::file::{FaultChoice, Seeds, SuiteFile, TestEntry, TestSettings};
 use super::selection::Selection;
-use crate::check::judge::expectation;
-use crate::common::error::is_usage;
-use crate::plan::options::TestOptions;
-use crate::plan::spec::{Spec, is_test_file, no_such};
-use crate::plan::{lookup, planner};
 
 /// The kinds of targets whose planning connects to other machines, or starts programs.
 const STARTING_KINDS: [&str; 3] = ["ssh", "kubernetes", "compose"];
@@ -182,7 +183,7 @@ impl EntryExpander<'_> {
     /// Fails if a name in a matrix is unknown: that is a mistake, not an impossible combination.
     fn known(&self, workloads: &[Option<String>], faults: &[Option<String>]) -> anyhow::Result<()> {
         let several = !self.entry.workloads.is_empty();
-        let bundled = workloads.iter().flatten().filter(|name| lookup::table_of(name).is_none());
+        let bundled = workloads.iter().flatten().filter(|name| table_of(name).is_none());
         for workload in bundled.filter(|_| several) {
             lookup::workload(workload).map_err(|e| self.blame("workloads", &e.to_string()))?;
         }
@@ -407,7 +408,7 @@ fn planned(of: &Combination, case: TestCase, plan: &Plan) -> TestCase {
         faults: if faults.is_empty() { "none".to_owned() } else { faults },
         expected: expectation::wanted(plan),
         load: case.hunt.unwrap_or(plan.load.time),
-        extra_closing_time: crate::plan::closing::extra_time(&RunPlan::new(plan)),
+        extra_closing_time: danso_runner::plan::closing::extra_time(&RunPlan::new(plan)),
         kinds,
         ..case
     }

@@ -7,16 +7,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use danso_judge::system::listed;
 use danso_reports::hunt::{self, HuntResult};
 use danso_reports::shard::Shard;
 use danso_reports::suite::{self, Outcome, State, Suite, Test, Try};
+use danso_runner::common::error::usage;
+use danso_runner::common::files::{children, relative};
 use danso_vocab::Verdict;
 
 use self::findings::Findings;
 use super::store;
-use crate::check::judge::system::listed;
-use crate::common::error::usage;
-use crate::common::files::{children, relative};
 
 const SUITE: &str = "suite.json";
 const HUNT: &str = "hunt.json";

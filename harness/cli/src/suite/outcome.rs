@@ -3,12 +3,11 @@
 use std::path::Path;
 
 use danso_reports::suite::{Outcome, Try};
+use danso_runner::check::record;
+use danso_runner::common::error::ERROR_LABEL;
+use danso_runner::run::child::ChildResult;
+use danso_runner::run::outcome::{anomalies, judged};
 use danso_vocab::{Verdict, codec};
-
-use crate::check::record;
-use crate::common::error::ERROR_LABEL;
-use crate::run::child::ChildResult;
-use crate::run::outcome::{anomalies, judged};
 
 /// The record of a try, from the result of its child; `root` is the folder of the suite.
 pub(super) fn tried(ended: &ChildResult, root: &Path) -> Try {

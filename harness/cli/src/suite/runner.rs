@@ -6,14 +6,13 @@ use std::time::{Duration, Instant};
 
 use danso_engine::record::progress::Interrupt;
 use danso_reports::suite::{Outcome, State, Suite, Try};
+use danso_runner::run::child;
 use danso_vocab::stored::RunFacts;
 
-use super::SuiteObserver;
 use super::cases::TestCase;
 use super::queue::TestQueue;
 use super::store::SuiteStore;
-use super::{PlannedSuite, SuiteOptions, hunts, outcome, record, test};
-use crate::run::child;
+use super::{PlannedSuite, SuiteObserver, SuiteOptions, hunts, outcome, record, test};
 
 /// How often the screen is refreshed.
 const REFRESH_INTERVAL: Duration = Duration::from_millis(200);

@@ -4,13 +4,13 @@
 use std::collections::BTreeSet;
 
 use danso_reports::shard::Shard;
+use danso_runner::common::error::usage;
+use danso_runner::plan::options::TestOptions;
+use danso_runner::plan::spec::{Spec, definition};
 use danso_vocab::Verdict;
 
 use super::SuiteOptions;
 use super::cases::TestCase;
-use crate::common::error::usage;
-use crate::plan::options::TestOptions;
-use crate::plan::spec::{Spec, definition};
 
 /// See the [module](self).
 pub(super) struct Selection<'a> {

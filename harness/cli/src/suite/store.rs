@@ -7,10 +7,9 @@ use std::time::Instant;
 use anyhow::Context;
 use danso_engine::record::run_dir::RunDir;
 use danso_reports::suite::{self, Suite};
-
-use crate::common::clock::now;
-use crate::common::error::usage;
-use crate::common::files::{folder_name, write_whole};
+use danso_runner::common::clock::now;
+use danso_runner::common::error::usage;
+use danso_runner::common::files::{folder_name, write_whole};
 
 /// The folder of a suite.
 pub(super) struct SuiteStore {

@@ -4,15 +4,13 @@
 use std::path::Path;
 use std::time::Duration;
 
-use danso_reports::Summary;
+use danso_hunt::HuntObserver;
 use danso_reports::hunt::{CrashPoints, Found, Hunt};
-use danso_reports::inert_line;
+use danso_reports::{Summary, inert_line};
+use danso_vocab::words::counted;
 
-use crate::common::text::count;
-use crate::hunt::HuntObserver;
-use crate::terminal::is_verbose;
 use crate::terminal::status_line::{StatusLine, time_left};
-use crate::terminal::{escape, say};
+use crate::terminal::{escape, is_verbose, say};
 
 /// How often a line is printed if the output is not a terminal.
 const LINE_INTERVAL: Duration = Duration::from_secs(30);
@@ -78,14 +76,14 @@ fn progress(hunt: &Hunt, doing: &str, budget: Duration) -> String {
 fn tried(hunt: &Hunt) -> String {
     let tables = [(&hunt.crash_points, "crash point"), (&hunt.calls, "call")].into_iter();
     let tables = tables.filter(|(table, _)| !table.points.is_empty());
-    let mut runs = count(hunt.lifetimes.total(), "run");
+    let mut runs = counted(hunt.lifetimes.total(), "run");
     runs.extend(
         (!hunt.pairs.is_empty()).then(|| {
-            format!(", {} of {}", hunt.completed_pairs(), count(hunt.pairs.len(), "pair"))
+            format!(", {} of {}", hunt.completed_pairs(), counted(hunt.pairs.len(), "pair"))
         }),
     );
     tables.fold(runs, |all, (table, noun)| {
-        format!("{all}, {} of {}", table.tried(), count(table.points.len(), noun))
+        format!("{all}, {} of {}", table.tried(), counted(table.points.len(), noun))
     })
 }
 
@@ -135,7 +133,7 @@ pub(crate) fn summary(hunt: &Hunt, root: &Path) {
 
 /// A line for each anomaly, what is known about the cause of the first, and what was tested.
 fn add_briefly(hunt: &Hunt, summary: &mut Summary) {
-    let runs = count(hunt.lifetimes.total(), "run");
+    let runs = counted(hunt.lifetimes.total(), "run");
     summary.add_pairs(hunt.found.iter().filter_map(|it| it.explanation.as_ref()));
     for (at, found) in hunt.found.iter().enumerate().filter(|(_, it)| it.pair().is_none()) {
         let names = inert_line(&found.anomalies.join(", "), MAX_REASON_CHARS);
@@ -179,7 +177,11 @@ fn details(hunt: &Hunt, root: &Path) {
     call_table(&hunt.calls);
     for found in &hunt.found {
         let names = inert_line(&found.anomalies.join(", "), MAX_REASON_CHARS);
-        say!("anomaly     {names}, in {} of {}", found.times, count(hunt.lifetimes.total(), "run"));
+        say!(
+            "anomaly     {names}, in {} of {}",
+            found.times,
+            counted(hunt.lifetimes.total(), "run")
+        );
         say!("            {}", inert_line(&found.reason, MAX_REASON_CHARS));
         if !found.diagram.is_empty() {
             danso_reports::calls::lines(&found.diagram)

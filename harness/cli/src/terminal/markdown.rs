@@ -5,8 +5,7 @@
 use std::fmt::Write as _;
 
 use console::{Style, measure_text_width};
-
-use crate::common::manual::{page, topic_of};
+use danso_runner::common::manual::{page, topic_of};
 
 /// Columns that text is indented by below its heading.
 const INDENT: usize = 2;
@@ -220,9 +219,9 @@ fn inline(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use console::strip_ansi_codes;
+    use danso_runner::common::manual::{pages, provide};
 
     use super::*;
-    use crate::common::manual::pages;
 
     fn plain(markdown: &str, width: usize) -> String {
         strip_ansi_codes(&render(markdown, width)).into_owned()
@@ -247,6 +246,7 @@ mod tests {
 
     #[test]
     fn links_name_their_page() {
+        provide(danso_testing::manual_file);
         let links = "see [faults](faults.md#kinds), [the manual](docs/guides/ci.md) and [it](https://x.y), not [this]";
         let shown = "  see faults, the manual (danso help ci) and it <https://x.y>, not [this]\n";
         assert_eq!(plain(links, 100), shown);
@@ -258,6 +258,8 @@ mod tests {
 
     #[test]
     fn no_page_loses_a_word() {
+        provide(danso_testing::manual_file);
+        assert!(pages().len() > 20);
         for page in pages() {
             let shown = plain(page.text, 80);
             let words = page.text.split(|c: char| !c.is_alphanumeric()).filter(|w| w.len() > 12);

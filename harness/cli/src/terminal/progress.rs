@@ -5,10 +5,10 @@ use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
 use danso_engine::record::progress::Monitor;
+use danso_runner::common::observer::Activity;
 use danso_sandbox::task;
 use danso_vocab::Progress;
 
-use crate::common::observer::Activity;
 use crate::terminal::status_line::{StatusLine, time_left};
 
 /// How often a terminal is refreshed.

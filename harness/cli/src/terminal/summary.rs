@@ -2,11 +2,11 @@
 
 use danso_reports::Summary;
 use danso_reports::explanation::text::Tone;
+use danso_runner::check::load::Loaded;
+use danso_runner::check::record;
 use danso_vocab::Results;
 use danso_vocab::stored::Explanation;
 
-use crate::check::load::Loaded;
-use crate::check::{judge, record};
 use crate::terminal::{escape, is_verbose};
 
 /// Prints the explanation and the verdict, followed by these named lines.
@@ -24,11 +24,11 @@ pub(crate) fn print(
     if let Some(words) = loaded
         .plan
         .as_ref()
-        .and_then(|plan| judge::expectation::outcome_of_run(&loaded.history, plan, results))
+        .and_then(|plan| danso_judge::expectation::outcome_of_run(&loaded.history, plan, results))
     {
         summary.add("expected", &words.to_string());
     }
-    summary.add("note", judge::advice(results).filter(|_| is_verbose()).unwrap_or_default());
+    summary.add("note", danso_judge::advice(results).filter(|_| is_verbose()).unwrap_or_default());
     more.iter().for_each(|(name, text)| summary.add(name, text));
     show(&summary);
 }

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use crate::common::error::usage;
+use danso_runner::common::error::usage;
 
 /// The environment variable with its path.
 const VARIABLE: &str = "DANSO_BIN";

@@ -2,9 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
+use danso_runner::run::launch::FinishedRun;
 use danso_vocab::{Results, Verdict};
-
-use crate::run::launch::FinishedRun;
 
 /// The result of a test. The complete data, with the history and a page to read, is in
 /// [`Report::path`].

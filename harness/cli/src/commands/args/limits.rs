@@ -1,10 +1,10 @@
 //! The arguments that limit checking.
 
 use clap::Args;
+use danso_runner::check::budget::Budget;
+use danso_runner::common::error::usage;
+use danso_runner::plan::spec::duration;
 
-use crate::check::budget::Budget;
-use crate::common::error::usage;
-use crate::plan::spec::duration;
 use crate::terminal::Terminal;
 
 /// How much checking may cost.

@@ -1,9 +1,8 @@
 //! The arguments that select a checker.
 
 use clap::{Arg, Args};
+use danso_runner::check::model::ModelOptions;
 use danso_vocab::Value;
-
-use crate::check::model::ModelOptions;
 
 /// The options that select a checker.
 #[derive(Args, Clone, Default)]

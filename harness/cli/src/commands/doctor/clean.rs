@@ -4,11 +4,11 @@
 use std::path::{Path, PathBuf};
 
 use danso_engine::record::undo::{HOSTS, Leftover, ON_PLATFORM, leftovers};
+use danso_runner::common::error::usage;
+use danso_runner::common::files::OUTPUT_FOLDERS;
 use serde::Serialize;
 
 use crate::commands::exit::Exit;
-use crate::common::error::usage;
-use crate::common::files::OUTPUT_FOLDERS;
 use crate::terminal::{json, say};
 
 /// Something that a run left behind, and what was done about it.

@@ -1,11 +1,11 @@
 //! The cache of unpacked images: its size, and `danso doctor --empty-images`.
 
 use danso_images::{CacheUsage, cache_folder, cache_usage, empty_cache};
+use danso_runner::common::error::usage;
+use danso_vocab::words::counted;
 use serde::Serialize;
 
 use crate::commands::exit::Exit;
-use crate::common::error::usage;
-use crate::common::text::count;
 use crate::terminal::{json, say};
 
 /// What the cache contains.
@@ -56,5 +56,5 @@ pub(super) fn empty(as_json: bool) -> anyhow::Result<Exit> {
 }
 
 fn amount(layers: u64, bytes: u64) -> String {
-    format!("{} ({} MiB)", count(layers as usize, "layer"), bytes.div_ceil(1 << 20))
+    format!("{} ({} MiB)", counted(layers as usize, "layer"), bytes.div_ceil(1 << 20))
 }

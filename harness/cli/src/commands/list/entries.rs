@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 use anyhow::Context;
 use danso_checkers::CHECKERS;
 use danso_engine::nemesis::{NEMESES, SETTINGS, TIMING};
+use danso_runner::plan::embedded::{self, EmbeddedTest};
 use danso_targets::{TARGETS, TargetSpec};
 use danso_vocab::{Params, Verdict, Workload};
 use danso_workloads::{WORKLOADS, standard_name};
 use serde::Deserialize;
 
 use super::entry::{CheckerSummary, Entry, Expected, Named, Preset, Setting};
-use crate::plan::embedded::{self, EmbeddedTest};
 
 /// A list.
 pub(super) struct List {

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use danso_runner::common::toml::{fault_tables, table};
 use danso_vocab::Value;
 use toml_edit::DocumentMut;
 
 use super::flags::MaelstromArgs;
-use crate::common::toml::{fault_tables, table};
 
 /// A key and its value.
 type Entry = (&'static str, Value);

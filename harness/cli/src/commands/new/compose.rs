@@ -4,11 +4,11 @@ use std::path::Path;
 
 use danso_adapters::compose::{self, ServiceOutline};
 use danso_adapters::{Settings, client};
+use danso_runner::common::error::usage;
+use danso_runner::common::toml::as_toml;
 use danso_vocab::Value;
 
 use super::{NewFile, write_all};
-use crate::common::error::usage;
-use crate::common::toml::as_toml;
 use crate::terminal::{say, say_on_stderr};
 
 const TEMPLATE: &str = include_str!("compose.toml.in");

@@ -1,17 +1,18 @@
 //! `danso shrink` for a table `[saga]`: the rows of one saga that has an anomaly.
 
 use danso_checkers::saga::TableChecker;
+use danso_runner::check::budget::Budget;
+use danso_runner::check::checkers::within;
+use danso_runner::check::load::Loaded;
+use danso_runner::common::files::write_whole;
+use danso_runner::common::shell;
+use danso_runner::shrink::saga::small;
+use danso_vocab::words::counted;
 use danso_vocab::{Checker, Value, Verdict};
 use serde_json::json;
 
 use super::{ShrinkArgs, explain, write_report};
-use crate::check::budget::Budget;
-use crate::check::checkers::within;
-use crate::check::load::Loaded;
 use crate::commands::exit::Exit;
-use crate::common::files::write_whole;
-use crate::common::{shell, text};
-use crate::shrink::saga::small;
 use crate::terminal::say;
 
 pub(super) fn shrink(
@@ -57,15 +58,11 @@ pub(super) fn shrink(
         println!("{json:#}");
     } else {
         let sagas = whole.stats.get("sagas").copied().unwrap_or_default();
-        say!("{}: {}", loaded.name, text::count(sagas as usize, "saga"));
+        say!("{}: {}", loaded.name, counted(sagas as usize, "saga"));
         for notice in &loaded.notices {
             say!("note: {notice}");
         }
-        say!(
-            "{}: one saga with {} shows it",
-            anomaly.name,
-            text::count(small.history.len(), "row")
-        );
+        say!("{}: one saga with {} shows it", anomaly.name, counted(small.history.len(), "row"));
         let mut same = whole
             .anomalies
             .iter()

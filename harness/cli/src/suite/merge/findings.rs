@@ -6,9 +6,8 @@ use std::path::{Component, Path, PathBuf};
 use anyhow::Context;
 use danso_reports::hunt::{FoundResult, HuntResult, KnownBug, NEW_TESTS};
 use danso_reports::suite::{Outcome, Test, Try};
+use danso_runner::common::shell;
 use danso_vocab::Verdict;
-
-use crate::common::shell;
 
 /// See the [module](self).
 #[derive(Default)]

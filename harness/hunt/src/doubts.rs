@@ -1,0 +1,140 @@
+//! [`Doubts`]: why a hunt without anomalies may still not be `valid`. No number of valid runs outweighs
+//! one that the system has made `unknown` twice.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use danso_judge::names::NO_RECOVERY;
+use danso_judge::{Cause, FinalVerdict, Tested};
+use danso_reports::hunt::Found;
+use danso_vocab::stored::Rules;
+
+use super::search::Proposal;
+
+/// What the runs of a hunt have shown, apart from anomalies.
+#[derive(Default)]
+pub(crate) struct Doubts {
+    /// In a hunt of only pairs: what the checker of its first valid run said.
+    pub(crate) of_pairs: Option<String>,
+    /// Whether a pair of this shard has not been completed.
+    pub(crate) lacks_pairs: bool,
+    /// That of a valid run of pairs, or of one in which a fault took effect.
+    pub(crate) tested: Option<Tested>,
+    /// The number of runs that only missed their faults. They count neither way.
+    pub(crate) missed: u32,
+    /// Whether the hunt could inject faults at calls that write, and whether it has.
+    pub(crate) has_writing_calls: bool,
+    pub(crate) has_tried_writing_call: bool,
+    /// The rules of the test, if only the hunt assumes that the system recovers within the deadline.
+    pub(crate) assumed: Option<Rules>,
+    /// The reason of the first run that rules out `valid`.
+    lasting: Option<String>,
+    /// The runs to repeat, and the repetitions in progress by their number, each with its reason.
+    queue: VecDeque<(Proposal, String)>,
+    repeating: BTreeMap<u32, String>,
+    /// The rules by which the system has made a run `unknown`.
+    rules: BTreeSet<&'static str>,
+}
+
+impl Doubts {
+    /// Whether these anomalies break no promise of the test.
+    pub(crate) fn is_only_assumed(&self, found: &Found) -> bool {
+        self.assumed.is_some() && found.anomalies.iter().all(|name| name == NO_RECOVERY)
+    }
+
+    /// Whether `valid` still needs a fault at a call that writes.
+    pub(crate) fn lacks_writing_call(&self) -> bool {
+        self.has_writing_calls && !self.has_tried_writing_call
+    }
+
+    /// Whether a run waits for its repetition.
+    pub(crate) fn is_waiting(&self) -> bool {
+        !self.queue.is_empty()
+    }
+
+    /// The next repetition, which gets this number.
+    pub(crate) fn next(&mut self, number: u32) -> Option<Proposal> {
+        let (proposal, reason) = self.queue.pop_front()?;
+        self.repeating.insert(number, reason);
+        Some(proposal)
+    }
+
+    pub(crate) fn is_repetition(&self, number: u32) -> bool {
+        self.repeating.contains_key(&number)
+    }
+
+    /// Counts the verdict of a run. `again` returns the same run.
+    pub(crate) fn add(
+        &mut self,
+        number: u32,
+        verdict: FinalVerdict,
+        reason: &str,
+        again: impl FnOnce() -> Proposal,
+    ) {
+        let is_repetition = self.repeating.remove(&number).is_some();
+        let FinalVerdict::Unknown(doubt) = verdict else { return };
+        let lasting = match doubt.cause {
+            Cause::Missed => return self.missed += 1,
+            Cause::Test => return,
+            Cause::Evidence => format!("in run {number}, {reason}"),
+            Cause::System if is_repetition || !self.rules.insert(doubt.rule) => {
+                format!("the system has made more than one run unknown; in run {number}, {reason}")
+            }
+            Cause::System if self.lasting.is_some() => return,
+            Cause::System => return self.queue.push_back((again(), reason.to_owned())),
+        };
+        self.lasting.get_or_insert(lasting);
+        self.queue.clear();
+    }
+
+    /// What rules out `valid`, however many runs were.
+    pub(crate) fn objection(&self) -> Option<String> {
+        let mut open = self.repeating.values().chain(self.queue.iter().map(|(_, reason)| reason));
+        self.lasting
+            .clone()
+            .or(open.next().map(|reason| format!("a run could not be repeated: {reason}")))
+    }
+
+    /// The end of the reason of a valid hunt.
+    pub(crate) fn remark(&self) -> String {
+        match Vec::from_iter(self.rules.iter().copied()).join(", ") {
+            rules if rules.is_empty() => rules,
+            rules => format!("; unknown once, but not when repeated: {rules}"),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use danso_judge::Doubt;
+
+    use super::super::corpus::tests::plan;
+    use super::*;
+
+    /// Whether a hunt can be valid after runs with these causes of `unknown`.
+    fn may_be_valid(causes: &[Option<Cause>]) -> bool {
+        let mut doubts = Doubts::default();
+        for (number, cause) in (1..).zip(causes) {
+            doubts.next(number);
+            let unknown = cause.map(|cause| FinalVerdict::Unknown(Doubt { cause, rule: "rule" }));
+            let again = || Proposal { plan: plan("a"), live: false, purpose: Default::default() };
+            doubts.add(
+                number,
+                unknown.unwrap_or(FinalVerdict::Valid(Tested::EXAMPLE)),
+                "why",
+                again,
+            );
+        }
+        doubts.objection().is_none()
+    }
+
+    #[test]
+    fn valid_runs_do_not_outvote_what_recurs() {
+        let [system, evidence, missed] = [Cause::System, Cause::Evidence, Cause::Missed].map(Some);
+        assert!(may_be_valid(&[None, system, None]));
+        assert!(may_be_valid(&[missed, missed, None]));
+        assert!(!may_be_valid(&[None, system]));
+        assert!(!may_be_valid(&[system, system, None, None, None]));
+        assert!(!may_be_valid(&[system, None, system, None, None]));
+        assert!(!may_be_valid(&[evidence, None, None]));
+    }
+}

@@ -1,0 +1,478 @@
+//! [`Observation`]: what the history of a run says about points: which were reached, in which
+//! situations, and what became of its experiments.
+
+mod cause;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use danso_engine::cluster::{FirstStart, NOT_RECOVERED};
+use danso_engine::nemesis::{CrashState, Trigger};
+use danso_judge::names::CRASHED;
+use danso_reports::hunt::UnsyncedWrites;
+use danso_runner::plan::spec::Exclusion;
+use danso_vocab::event::note;
+use danso_vocab::point::{CallKind, Effects, POINT_MISSED, Point, PointRow, PointTable, Sample};
+use danso_vocab::{Fault, History, NodeId, Note, Plan, Results, Time};
+
+use self::cause::Dating;
+use super::super::{chain, conditions};
+use super::sequence::{AGAIN, POINT, Sequencer};
+use crate::site::{Experiment, PointAction, Reach, Role, Site, Situation};
+
+/// A point is frequent if the load alone reaches it this often per second.
+const FREQUENT_PER_SECOND: f64 = 2.0;
+/// A point that occurs in this many unrelated situations is caused by none of them.
+const MIN_PERIODIC_SITUATIONS: usize = 3;
+/// A point that is missed this close to the end of the load was cut off by it.
+const END_OF_LOAD: Duration = Duration::from_millis(500);
+
+/// What a run showed.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Observation {
+    /// The system calls.
+    pub(crate) table: PointTable,
+    /// The calls between services.
+    requests: Vec<PointRow>,
+    pub(crate) effects: Effects,
+    /// The service of each node.
+    services: Vec<String>,
+    /// When the load began and ended.
+    load: (Time, Time),
+    /// The leaders from each time on.
+    leaders: Vec<(Time, Vec<NodeId>)>,
+    /// When nodes were started.
+    starts: Vec<(Time, NodeId)>,
+    /// The sequences that have begun, by name.
+    pub(crate) sequences: BTreeMap<String, SequenceRun>,
+    /// When the first anomaly of each name happened.
+    anomalies: BTreeMap<String, Dating>,
+    /// For those that have a diagram, the sequence of its fault, and whether that is evidence.
+    drawn: BTreeMap<String, (String, bool)>,
+    conditions: Vec<(Time, Exclusion)>,
+    /// The power failures that lost something.
+    crash_states: Vec<(Time, UnsyncedWrites)>,
+    first_starts: Vec<FirstStart>,
+}
+
+/// A sequence that has begun.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct SequenceRun {
+    /// The times of its first and its last note.
+    pub(crate) period: (Time, Time),
+    /// The first node that it affected.
+    subject: Option<NodeId>,
+    /// Whether its fault was injected at the point; `None` if it did not get that far.
+    pub(crate) is_injected: Option<bool>,
+    /// When that was, and on which node.
+    injection: Option<(Time, NodeId)>,
+    /// The point at which its second restart began, if there was one.
+    pub(crate) second_point: Option<Point>,
+}
+
+impl Observation {
+    /// That of a run of `plan`, whose nodes belong to these services.
+    pub(crate) fn new(
+        history: &History,
+        plan: &Plan,
+        results: &Results,
+        services: Vec<String>,
+    ) -> Observation {
+        let phase = |name: &str| {
+            let mut phases = history.notes().filter(|(_, _, noted)| noted.f == note::PHASE);
+            phases.find(|(_, _, noted)| noted.value.str() == Some(name)).map(|(_, time, _)| time)
+        };
+        let [load, heal] = ["load", "heal"].map(|name| phase(name).unwrap_or(history.end()));
+        let mut table = PointTable::from_history(history).unwrap_or_default();
+        let requests = table.rows.extract_if(.., |row| row.point.is_request()).collect();
+        let (effects, load_period) = (Effects::from_history(history), (load, heal));
+        let mut seen = Observation {
+            table,
+            requests,
+            effects,
+            services,
+            load: load_period,
+            ..Default::default()
+        };
+        seen.first_starts = FirstStart::all(history);
+        // The nodes that may exit, because a call of their process has failed.
+        let mut may_exit: Vec<NodeId> = Vec::new();
+        for (_, time, noted) in history.notes() {
+            match &*noted.f {
+                note::LEADER => seen.leaders.push((time, noted.nodes.clone())),
+                note::NODE_UP => seen.starts.extend(noted.nodes.iter().map(|node| (time, *node))),
+                note::NODE_DOWN | note::NODE_CRASHED if noted.nodes == may_exit => may_exit.clear(),
+                note::NODE_CRASHED | NOT_RECOVERED => {
+                    let name = if noted.f == NOT_RECOVERED { NOT_RECOVERED } else { CRASHED };
+                    let crash = Dating::Crash(time, noted.nodes.clone());
+                    seen.anomalies.entry(name.to_owned()).or_insert(crash);
+                }
+                _ => {}
+            }
+            let injection = noted.fault.and_then(|id| plan.schedule.injections.get(id.0 as usize));
+            let Some(fault) = injection.map(|injection| &injection.fault) else { continue };
+            let is_injection = noted.f == fault.kind;
+            if is_injection {
+                seen.add_injection(time, fault, noted);
+                if fault.kind == PointAction::FailCall.kind() {
+                    // The exit may have been noted first.
+                    seen.anomalies.remove(CRASHED);
+                    may_exit.clone_from(&noted.nodes);
+                }
+            }
+            let is_missed = noted.f == POINT_MISSED || noted.f == note::FAULT_FAILED;
+            let is_cut_off = is_missed && time + END_OF_LOAD >= heal;
+            let Some(name) = chain::sequence_of(fault).filter(|_| !is_cut_off) else { continue };
+            let subject = noted.nodes.first().copied();
+            let new = SequenceRun {
+                period: (time, time),
+                subject,
+                is_injected: None,
+                injection: None,
+                second_point: None,
+            };
+            let sequence = seen.sequences.entry(name).or_insert(new);
+            sequence.period.1 = time;
+            let trigger = Trigger::from_fault(fault);
+            let is_part =
+                |part| is_injection && trigger.label.as_ref().is_some_and(|it| it.ends_with(part));
+            if let Some(at) = trigger.point.as_ref().filter(|_| is_part(AGAIN)) {
+                sequence.second_point = at.point.parse().ok();
+            }
+            if is_missed && trigger.point.is_some() {
+                sequence.is_injected.get_or_insert(false);
+            } else if is_part(POINT) {
+                sequence.is_injected = Some(true);
+                sequence.injection = subject.map(|node| (time, node));
+            }
+        }
+        for anomaly in results.findings.iter().flat_map(|finding| &finding.anomalies) {
+            if let Some(dating) = Dating::new(anomaly, history, heal) {
+                seen.anomalies.entry(anomaly.name.to_string()).or_insert(dating);
+            }
+            if let Some(drawn) = cause::in_diagram(anomaly, plan) {
+                seen.drawn.entry(anomaly.name.to_string()).or_insert(drawn);
+            }
+        }
+        seen
+    }
+
+    fn add_injection(&mut self, time: Time, fault: &Fault, noted: &Note) {
+        self.conditions.extend(conditions::of_injection(fault, noted).map(|it| (time, it)));
+        if let Some(CrashState { survived, lost, .. }) = CrashState::from_note(noted)
+            && !lost.is_empty()
+        {
+            self.crash_states.push((time, UnsyncedWrites { survived, lost }));
+        }
+    }
+
+    /// Whether any node was seen to lead.
+    pub(crate) fn has_leader(&self) -> bool {
+        self.leaders.iter().any(|(_, nodes)| !nodes.is_empty())
+    }
+
+    /// How long the cluster took to start; zero without a load.
+    pub(crate) fn start_time(&self) -> Duration {
+        if self.load_time().is_zero() { Duration::ZERO } else { self.load.0 - Time(0) }
+    }
+
+    /// How long the load lasted.
+    pub(crate) fn load_time(&self) -> Duration {
+        self.load.1 - self.load.0
+    }
+
+    fn service_of(&self, node: NodeId) -> &str {
+        self.services.get(node.index()).map_or("", String::as_str)
+    }
+
+    /// The points that were reached, each with its service, and whether that was during the load.
+    pub(crate) fn reached(&self) -> BTreeMap<(&str, &Point), bool> {
+        let mut reached = BTreeMap::new();
+        for row in &self.table.rows {
+            let during_load = within(row, self.load).next().is_some();
+            *reached.entry((self.service_of(row.node), &row.point)).or_default() |= during_load;
+        }
+        reached
+    }
+
+    /// The calls between services, each with the service of its caller: about how often the load made
+    /// it, and whether a start did.
+    pub(crate) fn calls(&self) -> BTreeMap<(&str, &Point), (u64, bool)> {
+        let mut calls = BTreeMap::<_, (u64, bool)>::new();
+        for row in &self.requests {
+            let call = calls.entry((self.service_of(row.node), &row.point)).or_default();
+            if within(row, self.load).any(|sample| !sample.during_start) {
+                call.0 += row.count.saturating_sub(row.during_start);
+            }
+            call.1 |= row.during_start > 0;
+        }
+        calls
+    }
+
+    /// The coverage points of the load, each with the time of an occurrence since its beginning.
+    pub(crate) fn coverage(&self) -> BTreeMap<String, Option<Duration>> {
+        let mut points = BTreeMap::new();
+        for row in &self.table.rows {
+            if let Some(first) = within(row, self.load).next() {
+                let name = coverage_name(self.service_of(row.node), &row.point.to_string());
+                points.entry(name).or_insert(Some(first.time - self.load.0));
+            }
+        }
+        points
+    }
+
+    /// The mean time from one sequence to the next.
+    pub(crate) fn mean_sequence(&self) -> Duration {
+        let first = self.sequences.values().map(|run| run.period.0).min().unwrap_or(self.load.1);
+        (self.load.1 - first) / self.sequences.len().max(1) as u32
+    }
+
+    /// The median time from the loss of a leader to the next one.
+    pub(crate) fn failover(&self) -> Option<Duration> {
+        let gaps =
+            self.leaders.windows(2).filter(|pair| pair[0].0 > self.load.0 && pair[0].1.is_empty());
+        let mut gaps: Vec<Duration> = gaps.map(|pair| pair[1].0 - pair[0].0).collect();
+        gaps.sort_unstable();
+        gaps.get(gaps.len().checked_sub(1)? / 2).copied()
+    }
+
+    /// The sites of a survey: a run with a load alone, and then a chain that provokes `situations`.
+    pub(crate) fn sites(
+        &self,
+        situations: &[Situation],
+        sequencer: &Sequencer,
+    ) -> BTreeMap<Site, Reach> {
+        let begun = situations.iter().enumerate();
+        let begun = begun.filter_map(|(i, s)| Some((s, self.sequences.get(&chain::name(i))?)));
+        let begun: Vec<(&Situation, &SequenceRun)> = begun.collect();
+        let start = |i: usize| begun.get(i).map_or(self.load.1, |(_, run)| run.period.0);
+        let affected =
+            |row: &&PointRow| sequencer.nodes_of(self.service_of(row.node)).contains(&row.node);
+        let rows: Vec<&PointRow> = self.table.rows.iter().filter(affected).collect();
+        let mut sites = BTreeMap::new();
+        let calm = (self.load.0, start(0));
+        for row in &rows {
+            let Some(mut reach) = self.reach(row, calm) else { continue };
+            let length = calm.1 - calm.0;
+            reach.wait = length / reach.count.min(1_000) as u32;
+            reach.is_frequent = reach.count as f64 >= FREQUENT_PER_SECOND * length.as_secs_f64();
+            self.add(&mut sites, row, (Situation::Load, self.role(row.node, calm.1)), reach);
+        }
+        let of_load = sites.clone();
+        for (i, (situation, run)) in begun.iter().enumerate() {
+            for row in &rows {
+                let same = |(site, _): &(&Site, &Reach)| {
+                    site.point == row.point && site.service == self.service_of(row.node)
+                };
+                let usual = of_load.iter().find(same).map(|(_, reach)| reach.is_frequent);
+                let period = (run.period.0, start(i + 1));
+                let Some((role, from)) = self.part(row, situation, run, usual) else { continue };
+                // A single node has nothing to catch up with: once it serves, this is the load again.
+                let is_of_load = self.services.len() == 1
+                    && role == Role::Starting
+                    && usual.is_some()
+                    && !within(row, (from, period.1)).any(|sample| sample.during_start);
+                if let Some(reach) = self.reach(row, (from, period.1)).filter(|_| !is_of_load) {
+                    let reach = Reach { is_frequent: usual == Some(true), ..reach };
+                    self.add(&mut sites, row, ((*situation).clone(), role), reach);
+                }
+            }
+        }
+        merge_periodic(&mut sites, calm.1 - calm.0);
+        let in_new_files: Vec<(Site, Reach)> = first_writes(&sites).collect();
+        sites.extend(in_new_files);
+        for FirstStart { node, process, point, count, .. } in self.first_starts.iter().cloned() {
+            let (service, situation) =
+                (self.service_of(node).to_owned(), Situation::FirstStart(process));
+            let site = Site { service, point, situation, role: Role::Any, opened_by: None };
+            sites.insert(site, Reach { count, ..Reach::default() });
+        }
+        sites
+    }
+
+    /// The sites that a node reached while it started after the crash of this sequence.
+    pub(crate) fn recovery_sites(&self, name: &str, crash: &Experiment) -> BTreeMap<Site, Reach> {
+        let mut sites = BTreeMap::new();
+        let Some((time, node)) = self.sequences.get(name).and_then(|run| run.injection) else {
+            return sites;
+        };
+        let mut starts = self.starts.iter().filter(|(at, own)| *own == node && *at >= time);
+        let end = starts.nth(1).map_or(self.load.1, |(at, _)| *at);
+        let situation = Situation::Recovery(crash.action, crash.site.point.clone());
+        let rows = self.table.rows.iter().filter(|row| row.node == node);
+        for row in rows.filter(|row| row.point.call() != CallKind::Send) {
+            let mut samples = within(row, (time, end)).take_while(|sample| sample.during_start);
+            if let Some(first) = samples.next() {
+                let (count, wait) = (1 + samples.count() as u64, first.time - time);
+                let reach = Reach { count, wait, ..Reach::default() };
+                self.add(&mut sites, row, (situation.clone(), Role::Starting), reach);
+            }
+        }
+        sites
+    }
+
+    /// The role of the node of `row` in a situation, and from when its occurrences count. `None` if
+    /// the situation adds nothing to the load; `usual` says whether that reaches the point, and
+    /// whether frequently.
+    fn part(
+        &self,
+        row: &PointRow,
+        situation: &Situation,
+        run: &SequenceRun,
+        usual: Option<bool>,
+    ) -> Option<(Role, Time)> {
+        let (begin, is_send) = (run.period.0, row.point.call() == CallKind::Send);
+        if let Situation::Action(_) = situation {
+            return (usual.is_none() || !is_send).then_some((Role::Any, begin));
+        }
+        let subject = run.subject.filter(|n| self.service_of(*n) == self.service_of(row.node))?;
+        if *situation == Situation::Failover {
+            return (row.node != subject).then_some((Role::Peer, begin));
+        }
+        let (up, _) = self.starts.iter().find(|(time, node)| *node == subject && *time >= begin)?;
+        if row.node == subject {
+            // The program may reach its first point before its start is noted.
+            return Some((Role::Starting, begin.max(Time(up.0.saturating_sub(100_000_000)))));
+        }
+        (usual.is_none() && *situation != Situation::QuorumChange).then_some((Role::Peer, *up))
+    }
+
+    /// How a point was reached in a period, if it was.
+    fn reach(&self, row: &PointRow, period: (Time, Time)) -> Option<Reach> {
+        let (first, last) = (within(row, period).next()?, within(row, period).last()?);
+        let count = last.nth.saturating_sub(first.nth) + 1;
+        let follows_change = row.point.call() != CallKind::Send
+            && self.follows_change(row.node, (period.0, first.time));
+        Some(Reach { count, wait: first.time - period.0, is_frequent: false, follows_change })
+    }
+
+    /// Whether the last recorded change of a node's files in a period added, replaced or removed a
+    /// file that is not temporary. A file is temporary if it is renamed.
+    fn follows_change(&self, node: NodeId, period: (Time, Time)) -> bool {
+        let rows = || self.table.rows.iter().filter(|row| row.node == node);
+        let changes = rows().filter(|row| row.point.call() != CallKind::Send);
+        let times = changes.filter_map(|row| Some((within(row, period).last()?.time, &row.point)));
+        let Some((_, last)) = times.max() else { return false };
+        match last.call() {
+            CallKind::Rename | CallKind::Link | CallKind::Unlink | CallKind::Truncate => true,
+            CallKind::Create => {
+                let renamed = Point::file(CallKind::Rename, last.name());
+                !rows().any(|row| row.point == renamed)
+            }
+            _ => false,
+        }
+    }
+
+    /// Whether a node led before this time.
+    fn role(&self, node: NodeId, time: Time) -> Role {
+        let is_peer = |other: &NodeId| self.service_of(*other) == self.service_of(node);
+        let is_alone = self.services.iter().filter(|s| *s == self.service_of(node)).count() <= 1;
+        let known =
+            self.leaders.iter().rfind(|(at, nodes)| *at <= time && nodes.iter().any(is_peer));
+        match known.filter(|_| !is_alone) {
+            Some((_, leaders)) if leaders.contains(&node) => Role::Leader,
+            Some(_) => Role::Follower,
+            None => Role::Any,
+        }
+    }
+
+    fn add(
+        &self,
+        sites: &mut BTreeMap<Site, Reach>,
+        row: &PointRow,
+        (situation, role): (Situation, Role),
+        reach: Reach,
+    ) {
+        let (service, point) = (self.service_of(row.node).to_owned(), row.point.clone());
+        let site = Site { service, point, situation, role, opened_by: None };
+        let known = sites.entry(site).or_insert(reach);
+        if reach.count > known.count {
+            *known = reach;
+        }
+    }
+}
+
+/// The name of a point as a coverage point.
+pub(crate) fn coverage_name(service: &str, point: &str) -> String {
+    match service {
+        "" => format!("point `{point}`"),
+        service => format!("point `{point}` of {service}"),
+    }
+}
+
+/// The recorded occurrences in a period.
+fn within(row: &PointRow, (from, to): (Time, Time)) -> impl Iterator<Item = &Sample> {
+    row.samples.iter().filter(move |sample| (from..to).contains(&sample.time))
+}
+
+/// Leaves the points that occur from time to time, whatever happens, with their sites under load.
+/// `calm` is how long the load ran alone.
+fn merge_periodic(sites: &mut BTreeMap<Site, Reach>, calm: Duration) {
+    let is_incidental = |site: &Site, reach: &Reach| {
+        matches!(site.situation, Situation::Action(_) | Situation::Failover) && !reach.is_frequent
+    };
+    let all = sites.clone();
+    for (site, reach) in all.iter().filter(|(site, reach)| is_incidental(site, reach)) {
+        let same =
+            || all.iter().filter(|(s, _)| (&s.service, &s.point) == (&site.service, &site.point));
+        let is_of_load = same().any(|(other, _)| other.situation == Situation::Load);
+        let incidents = same().filter(|(other, reach)| is_incidental(other, reach)).count();
+        if is_of_load || incidents >= MIN_PERIODIC_SITUATIONS {
+            sites.remove(site);
+        }
+        if !is_of_load && incidents >= MIN_PERIODIC_SITUATIONS {
+            let site = Site { situation: Situation::Load, role: Role::Any, ..site.clone() };
+            sites.insert(site, Reach { wait: calm, ..*reach });
+        }
+    }
+}
+
+/// The first writes to files that are created again and again, such as the segments of a log. They
+/// are too few among all writes to be met by chance.
+fn first_writes(sites: &BTreeMap<Site, Reach>) -> impl Iterator<Item = (Site, Reach)> {
+    let opens = |(site, reach): &(&Site, &Reach)| {
+        let calls = [CallKind::Create, CallKind::Truncate];
+        // A file that the load creates all the time is not the work of another situation.
+        let is_caused = site.situation == Situation::Load || !reach.is_frequent;
+        site.role != Role::Starting && is_caused && calls.contains(&site.point.call())
+    };
+    sites.iter().filter(opens).filter_map(|(open, reach)| {
+        let point = Point::file(CallKind::Write, open.point.name());
+        let is_busy = |(site, writes): (&Site, &Reach)| {
+            site.point == point && writes.is_frequent && writes.count > reach.count
+        };
+        sites.iter().any(is_busy).then(|| {
+            let site = Site { point, opened_by: Some(open.point.clone()), ..open.clone() };
+            (site, Reach { count: 2, is_frequent: false, follows_change: true, ..*reach })
+        })
+    })
+}
+
+#[cfg(test)]
+impl Observation {
+    /// That of a run which reached these points, and in which the fault of each sequence was injected.
+    pub(crate) fn simulated(points: Vec<Point>, sequences: usize, load: Duration) -> Self {
+        let (period, samples) =
+            ((Time(0), load.into()), vec![Sample { nth: 1, time: Time(1), during_start: false }]);
+        let row = |point| PointRow {
+            node: NodeId(1),
+            point,
+            count: 1,
+            during_start: 0,
+            samples: samples.clone(),
+        };
+        let run = SequenceRun {
+            period,
+            subject: None,
+            is_injected: Some(true),
+            injection: None,
+            second_point: None,
+        };
+        Observation {
+            table: PointTable { rows: points.into_iter().map(row).collect(), omitted: 0 },
+            sequences: (0..sequences).map(|i| (chain::name(i), run.clone())).collect(),
+            load: period,
+            ..Observation::default()
+        }
+    }
+}

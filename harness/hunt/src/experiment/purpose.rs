@@ -1,0 +1,115 @@
+//! [`Purpose`]: what a run is for, and which of its experiments may have caused an anomaly.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use danso_vocab::point::Point;
+
+use super::observe::Observation;
+use crate::scheduler::Strategy;
+use crate::site::{Experiment, Situation};
+
+/// What a run is for.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Purpose {
+    /// The index of its setup, if it has one.
+    pub(crate) setup: Option<usize>,
+    /// The situations of a survey.
+    pub(crate) survey: Option<Vec<Situation>>,
+    /// The experiments, each with the name of its sequence.
+    pub(crate) experiments: Vec<(String, Experiment)>,
+    pub(crate) strategy: Strategy,
+}
+
+/// A sequence of a chain that may have caused an anomaly.
+#[derive(Clone, Debug)]
+pub(crate) struct Suspect {
+    pub(crate) name: String,
+    pub(crate) took: Duration,
+    /// Its experiment, if its fault was injected.
+    pub(crate) experiment: Option<Experiment>,
+    /// Whether the history connects the anomaly with this sequence, and with no other.
+    pub(crate) has_evidence: bool,
+}
+
+impl Suspect {
+    /// Whether the history shows that its fault at a call is the cause.
+    pub(crate) fn is_proven_call(&self) -> bool {
+        self.has_evidence && self.experiment.as_ref().is_some_and(|it| it.site.point.is_request())
+    }
+}
+
+impl Purpose {
+    /// Whether the run has a random schedule, from which others can be derived.
+    pub(crate) fn is_random(&self) -> bool {
+        self.strategy == Strategy::Random
+    }
+
+    /// Whether its experiments are at calls between services.
+    pub(crate) fn is_at_calls(&self) -> bool {
+        matches!(self.strategy, Strategy::Calls(_))
+    }
+
+    /// Whether it performs pairs of operations.
+    pub(crate) fn has_pairs(&self) -> bool {
+        self.strategy == Strategy::Pairs
+    }
+
+    /// Whether the run has faults at points.
+    pub(crate) fn has_experiments(&self) -> bool {
+        !self.experiments.is_empty()
+    }
+
+    /// The points at which its faults were injected.
+    pub(crate) fn injected(&self, observed: &Observation) -> BTreeSet<Point> {
+        let is_injected =
+            |name| observed.sequences.get(name).is_some_and(|run| run.is_injected == Some(true));
+        self.experiments
+            .iter()
+            .filter(|(name, _)| is_injected(name))
+            .map(|(_, it)| it.site.point.clone())
+            .collect()
+    }
+
+    /// The experiment with which the history connects the anomalies with these names.
+    pub(crate) fn evidence(
+        &self,
+        observed: &Observation,
+        names: &BTreeSet<String>,
+    ) -> Option<Experiment> {
+        self.suspects(observed, names).into_iter().next().filter(|it| it.has_evidence)?.experiment
+    }
+
+    /// Whether one of its faults was injected at a call that writes.
+    pub(crate) fn has_hit_writing_call(&self, observed: &Observation) -> bool {
+        !self.injected(observed).is_disjoint(&observed.effects.writes)
+    }
+
+    /// The sequences that may have caused the anomalies with these names, the most likely one first.
+    pub(crate) fn suspects(
+        &self,
+        observed: &Observation,
+        anomalies: &BTreeSet<String>,
+    ) -> Vec<Suspect> {
+        let cause = observed.cause(anomalies);
+        let suspect = |name: &str| {
+            let run = observed.sequences.get(name)?;
+            let experiment = self.experiments.iter().find(|(own, _)| own == name);
+            let experiment = experiment.filter(|_| run.is_injected == Some(true));
+            Some(Suspect {
+                name: name.to_owned(),
+                took: run.period.1 - run.period.0,
+                experiment: experiment.map(|(_, experiment)| Experiment {
+                    followed_by: run.second_point.clone(),
+                    ..experiment.clone()
+                }),
+                has_evidence: cause == Some(name),
+            })
+        };
+        let suspects = observed
+            .suspects(anomalies)
+            .into_iter()
+            .filter(|_| self.setup.is_some() || self.is_at_calls());
+        suspects.filter_map(suspect).collect()
+    }
+}

@@ -1,0 +1,189 @@
+//! `danso hunt`: searches for anomalies without a schedule made by hand. It makes many runs of a
+//! few seconds each, with different faults and loads. Schedules that show new coverage are kept
+//! and changed, as a coverage-guided fuzzer does with its inputs. Other runs try every action
+//! at every point that the nodes reach.
+
+mod attribution;
+mod chain;
+mod chain_kind;
+mod combinations;
+mod conditions;
+mod corpus;
+mod coverage;
+mod custom;
+mod doubts;
+mod experiment;
+mod faults;
+mod finding;
+mod findings;
+mod focus;
+mod jobs;
+mod leader_outage;
+mod mode;
+mod outcome;
+mod recorded;
+mod regression;
+mod runner;
+mod scheduler;
+mod search;
+mod selection;
+mod servers;
+mod site;
+mod sometimes;
+mod store;
+mod strategy;
+mod system;
+mod tally;
+#[cfg(test)]
+mod tests;
+mod trial;
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use danso_engine::record::progress::Interrupt;
+use danso_engine::record::run_dir::RunDir;
+use danso_reports::hunt::{Found, Hunt, KnownBug};
+use danso_reports::shard::Shard;
+use danso_runner::common::clock::now;
+use danso_runner::common::error::usage;
+use danso_runner::common::files::folder_name;
+use danso_runner::common::shell;
+use danso_runner::plan::options::TestOptions;
+use danso_runner::plan::planner;
+use danso_runner::plan::spec::{definition, is_test_file};
+
+use self::corpus::Corpus;
+use self::faults::FaultRole;
+use self::recorded::RecordedBug;
+use self::search::PlanSearch;
+use self::store::CorpusStore;
+use self::system::HuntedSystem;
+
+/// How to hunt.
+pub struct HuntOptions {
+    /// The test, and the flags that change it.
+    pub test: TestOptions,
+    /// When no further cluster is started.
+    pub budget: Duration,
+    /// How many clusters run at once; `None` adapts to the machine.
+    pub jobs: Option<usize>,
+    /// Where schedules are kept between hunts.
+    pub corpus: Option<PathBuf>,
+    /// The regression tests of the bugs to tolerate, or folders of them.
+    pub known: Vec<PathBuf>,
+    /// The part of the experiments that comes first.
+    pub shard: Option<Shard>,
+    /// Whether schedules that showed new coverage are changed, or all are drawn anew.
+    pub guided: bool,
+    /// Whether to end at the first anomaly.
+    pub until_found: bool,
+    /// The hunt ends at the first anomaly with one of these names.
+    pub until: Vec<String>,
+    /// Time to look for a smaller test of each anomaly.
+    pub shrink: Duration,
+    /// The parent of the folder of the hunt.
+    pub out: PathBuf,
+    /// The arguments of danso that repeat the hunt.
+    pub command_line: Vec<String>,
+}
+
+/// Receives the progress of a hunt.
+pub trait HuntObserver {
+    /// A line about the hunt.
+    fn message(&self, line: &str);
+
+    /// A new anomaly was found.
+    fn found(&self, found: &Found);
+
+    /// Called regularly; `doing` is what is running.
+    fn tick(&mut self, hunt: &Hunt, doing: &str);
+}
+
+/// A hunt that is ready to start.
+pub struct PreparedHunt {
+    options: HuntOptions,
+    run_dir: RunDir,
+    search: PlanSearch,
+    store: Option<CorpusStore>,
+    hunt: Hunt,
+    known: Vec<RecordedBug>,
+}
+
+impl PreparedHunt {
+    /// Plans the first runs, opens the corpus and creates the folder of the hunt.
+    ///
+    /// # Errors
+    /// If the options are invalid, or this machine cannot run the test.
+    pub fn new(options: HuntOptions) -> anyhow::Result<PreparedHunt> {
+        let mut system = HuntedSystem::new(&options.test)?;
+        let (known, left_out) = RecordedBug::known(&options.known, &system, &options.out)?;
+        system.left_out.extend(left_out);
+        let until = system.resolve_anomalies(&options.until)?;
+        let options = HuntOptions { until, ..options };
+        let seed = planner::seed_or_random(options.test.seed)?;
+        let name = folder_name(&system.name, "hunt");
+        let (store, mut corpus) = match &options.corpus {
+            Some(folder) => CorpusStore::open(folder, &name, options.shard.is_some())
+                .map(|(store, corpus)| (Some(store), corpus))?,
+            None => (None, Corpus::default()),
+        };
+        corpus.crash_points.focus.shard = options.shard;
+        let stamp = now().compact()
+            + &options.shard.map(|it| format!("-s{}", it.index)).unwrap_or_default();
+        let run_dir =
+            RunDir::create(&options.out, &name, &format!("{stamp}-{seed}")).map_err(|e| {
+                let out = options.out.display();
+                usage(format!("--out {out}: {e}; name a folder that can be written"))
+            })?;
+        let excluded = (0..system.modes()).flat_map(|mode| system.spec(mode).exclusions());
+        let excluded = conditions::described(&excluded.copied().collect());
+        let reported = |bug: &RecordedBug| KnownBug {
+            test: bug.file.to_string_lossy().into_owned(),
+            anomalies: bug.symptoms.iter().cloned().collect(),
+            cause: bug.cause.to_string(),
+            times: 0,
+            reason: "its test has not run".to_owned(),
+        };
+        let hunt = Hunt {
+            known_bugs: known.iter().map(reported).collect(),
+            shard: options
+                .shard
+                .map(|shard| shard.of(&[definition(&options.test), options.guided.to_string()])),
+            excluded: excluded.into_iter().map(|condition| condition.exclude).collect(),
+            name: system.name.clone(),
+            seed,
+            reproduce: shell::danso_with_seed(&options.command_line, seed),
+            started: now().to_string(),
+            known: corpus.points.len(),
+            roles: FaultRole::ALL.map(|role| role.word().to_owned()).into(),
+            verdict: danso_vocab::Verdict::Unknown,
+            reason: "the hunt has not ended".to_owned(),
+            ..Hunt::default()
+        };
+        let mut search = PlanSearch::new(system, corpus, options.guided, seed);
+        search.has_known_bugs = !known.is_empty();
+        Ok(PreparedHunt { options, run_dir, search, store, hunt, known })
+    }
+
+    /// Runs the hunt. Returns its results and its folder.
+    ///
+    /// # Errors
+    /// If no cluster can be run, or the results cannot be stored.
+    pub fn run(
+        self,
+        interrupt: &Interrupt,
+        observer: &mut dyn HuntObserver,
+    ) -> anyhow::Result<(Hunt, PathBuf)> {
+        let folder = self.run_dir.root().to_owned();
+        Ok((runner::run(self, interrupt, observer)?, folder))
+    }
+}
+
+/// Where tests of anomalies are written: beside the user's test file, because the paths in it are
+/// relative to its folder, otherwise in the folder of the hunt.
+fn tests_folder(options: &HuntOptions, run_dir: &RunDir) -> PathBuf {
+    let test = Path::new(&options.test.test);
+    let folder = test.parent().filter(|_| is_test_file(&options.test.test));
+    folder.map_or_else(|| run_dir.root().to_owned(), Path::to_owned)
+}

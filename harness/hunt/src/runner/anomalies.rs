@@ -1,0 +1,352 @@
+//! Records the anomalies of runs, and the tests that were made of them.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use danso_judge::names::{CRASHED, NO_RECOVERY};
+use danso_judge::plan::pairs;
+use danso_reports::hunt::{Found, NEW_TESTS};
+use danso_runner::check::record;
+use danso_runner::common::files::folder_name;
+use danso_runner::common::shell;
+use danso_runner::plan::settings;
+use danso_vocab::codec::call_row::CallRow;
+use danso_vocab::stored::Explanation;
+use danso_vocab::{Plan, Results};
+
+use super::HuntState;
+use crate::experiment::{Observation, Purpose};
+use crate::finding::{self, Reproducer, free_file, name_of, without_message};
+use crate::findings::Origin;
+use crate::regression::{self, Regression};
+use crate::{conditions, tests_folder};
+
+/// A run with anomalies.
+#[derive(Clone, Copy)]
+pub(super) struct InvalidRun<'a> {
+    pub(super) number: u32,
+    pub(super) plan: &'a Plan,
+    /// Whether its test had shown no anomaly before, so that its runs may end at the first one.
+    pub(super) live: bool,
+    pub(super) results: &'a Results,
+    pub(super) folder: &'a Path,
+    pub(super) purpose: &'a Purpose,
+    pub(super) observed: &'a Observation,
+}
+
+impl HuntState<'_> {
+    /// Counts the anomalies of a run, and requests their tests. Returns whether one is new.
+    ///
+    /// # Errors
+    /// If its plan is invalid.
+    pub(super) fn found(
+        &mut self,
+        run: InvalidRun<'_>,
+        mut identities: BTreeSet<String>,
+    ) -> anyhow::Result<bool> {
+        if run.purpose.has_pairs() {
+            let (explanations, before) =
+                (record::stored_explanations(run.folder), self.found.len());
+            explanations.iter().for_each(|it| self.add_pair(run, it, &identities));
+            if !explanations.is_empty() {
+                identities.retain(|own| {
+                    explanations.iter().any(|it| it.pair.is_none() && it.name == name_of(own))
+                });
+            }
+            return Ok(self.add(run, identities)? || self.found.len() > before);
+        }
+        let (crashes, others): (BTreeSet<String>, _) =
+            identities.iter().cloned().partition(|it| name_of(it) == CRASHED);
+        let likely =
+            |all: &BTreeSet<String>| run.observed.suspects(&names_of(all)).first().copied();
+        // A crash ends its chain, in which an earlier fault may have shown another bug.
+        match likely(&crashes).zip(likely(&others)) {
+            Some((one, other)) if one != other => {
+                Ok(self.add(run, crashes)? | self.add(run, others)?)
+            }
+            _ => self.add(run, identities),
+        }
+    }
+
+    /// Adds the finding of a pair, if this explains a new one.
+    fn add_pair(
+        &mut self,
+        run: InvalidRun<'_>,
+        explanation: &Explanation,
+        identities: &BTreeSet<String>,
+    ) {
+        let (InvalidRun { plan, folder, results, .. }, name) = (run, &explanation.name);
+        let Some(pair) =
+            explanation.pair.as_ref().filter(|it| self.search.pairs.add_anomaly(plan, it, name))
+        else {
+            return;
+        };
+        let anomalies: Vec<_> =
+            identities.iter().filter(|it| name_of(it) == name).cloned().collect();
+        let origin = Origin { pair: Some(pair.clone()), ..Origin::default() };
+        let i = self.findings.add(&anomalies, plan, self.free_test(&pair.join("-")), origin);
+        if self.options.until_found || self.options.until.contains(name) {
+            self.reach_goal(i);
+        }
+        let anomaly = results.findings.iter().flat_map(|it| &it.anomalies).nth(explanation.anomaly);
+        let found = self.located(
+            run,
+            Found {
+                anomalies,
+                reason: explanation.because.clone(),
+                cause: Some(danso_vocab::scenario::pair_name(pair)),
+                explanation: Some(explanation.clone()),
+                diagram: anomaly.map(CallRow::from_anomaly).unwrap_or_default(),
+                ..Found::default()
+            },
+        );
+        self.observer.found(&found);
+        if !self.options.shrink.is_zero() {
+            let base = self.base(plan);
+            self.findings.request(i, |test| Regression {
+                run: Some(folder.to_owned()),
+                plan: pairs::only(plan, std::slice::from_ref(pair), 1),
+                live: false,
+                suspects: Vec::new(),
+                at_calls: Vec::new(),
+                names: [name.clone()].into(),
+                symptoms: symptoms_of(&found.anomalies),
+                base,
+                test,
+            });
+        }
+        self.found.push(found);
+    }
+
+    /// A new file for the test of this subject.
+    fn free_test(&self, subject: &str) -> PathBuf {
+        let stem = folder_name(&format!("{}-{subject}", self.hunt.name), "hunt");
+        free_file(
+            &tests_folder(self.options, self.run_dir),
+            &stem,
+            &self.findings.files(),
+            self.options.shard,
+        )
+    }
+
+    /// The file that the test of a plan extends.
+    fn base(&self, plan: &Plan) -> Option<PathBuf> {
+        let system = &self.search.system;
+        system.spec(system.mode_of(plan)?).files().into_iter().next()
+    }
+
+    fn reach_goal(&mut self, i: usize) {
+        self.goal.get_or_insert(i);
+        self.stop_runs.raise("the hunt has found its anomaly");
+    }
+
+    /// A new finding with the facts of its run.
+    fn located(&self, run: InvalidRun<'_>, found: Found) -> Found {
+        Found {
+            settings: settings::described(run.plan),
+            after: self.hunt.took,
+            lifetime: run.number,
+            times: 1,
+            reproduce: shell::quote(["danso", "replay", &run.folder.to_string_lossy()]),
+            folder: Some(self.relative(run.folder)),
+            ..found
+        }
+    }
+
+    /// Counts anomalies that may have one cause.
+    pub(super) fn add(
+        &mut self,
+        run: InvalidRun<'_>,
+        identities: BTreeSet<String>,
+    ) -> anyhow::Result<bool> {
+        let InvalidRun { plan, live, results, folder, purpose, observed, .. } = run;
+        let suspects = |names: &BTreeSet<String>| purpose.suspects(observed, names);
+        let conditions = observed.conditions(&names_of(&identities));
+        let evidence = purpose.evidence(observed, &names_of(&identities));
+        let points = evidence.map_or_else(
+            || purpose.injected(observed),
+            |it| [it.site.point].into_iter().chain(it.followed_by).collect(),
+        );
+        let (known, mut new) = self.findings.recognize(identities, plan, &conditions, &points);
+        let base = self.base(plan);
+        let is_named =
+            |identity: &String| self.options.until.iter().any(|n| n == name_of(identity));
+        let is_assumed = self.doubts.assumed.is_some() && new.iter().all(|it| it == NO_RECOVERY);
+        let is_goal = self.options.until_found && !is_assumed || new.iter().any(is_named);
+        // The test is to show the anomaly that the user has named.
+        let is_alone = is_goal && !self.options.until_found;
+
+        new.retain(|identity| !is_alone || is_named(identity));
+        // Nor is it to show one that is known from a cluster of another size, if there are others.
+        let is_known = |name: &String| self.found.iter().any(|f| f.anomalies.contains(name));
+        if !new.iter().all(is_known) {
+            new.retain(|identity| !is_known(identity));
+        }
+        let regression = |found: &Found, run: Option<&Path>, test: PathBuf| Regression {
+            run: run.map(Path::to_owned),
+            plan: plan.clone(),
+            // A violation could end a run before its node has crashed.
+            live: live && found.anomalies.iter().all(|name| !name.contains(':')),
+            suspects: suspects(&names_of(&found.anomalies)),
+            at_calls: Vec::new(),
+            names: names_of(&found.anomalies),
+            symptoms: symptoms_of(&found.anomalies),
+            base: base.clone(),
+            test,
+        };
+        let makes_tests = !self.options.shrink.is_zero();
+        for &i in &known {
+            let found = &mut self.found[i];
+            found.times += 1;
+            self.findings.origin(i).strategies.insert(purpose.strategy);
+            if let Some(point) = self.findings.origin(i).point().filter(|it| points.contains(it)) {
+                self.search.separate(purpose.strategy, point);
+            }
+            if makes_tests
+                && self.findings.origin(i).pair.is_none()
+                && !suspects(&names_of(&found.anomalies)).is_empty()
+            {
+                self.findings.request(i, |test| regression(found, None, test));
+            }
+        }
+        let Some(first) = new.first() else { return Ok(false) };
+        let file = self.free_test(name_of(first));
+        let names = names_of(&new);
+        let likely = suspects(&names).into_iter().next();
+        let cause = likely.clone().filter(|it| it.has_evidence).and_then(|it| it.experiment);
+        let guess = likely.filter(|_| cause.is_none() && observed.is_dated(&names));
+        let accompanies = known.into_iter().find(|i| {
+            finding::are_connected(results, &names, &names_of(&self.found[*i].anomalies))
+        });
+        let origin = Origin {
+            conditions: observed.conditions(&names),
+            cause,
+            accompanies,
+            pair: None,
+            strategies: [purpose.strategy].into(),
+        };
+        let explained = finding::explained(folder, &symptoms_of(&new))?;
+        let i = self.findings.add(&new, plan, file, origin.clone());
+        if is_goal {
+            self.reach_goal(i);
+        }
+        let found = self.located(
+            run,
+            Found {
+                trigger: origin.cause.as_ref().map(ToString::to_string),
+                suspect: guess.and_then(|it| it.experiment).map(|it| it.to_string()),
+                needs: conditions::described(&origin.conditions),
+                writes: observed.writes(&names),
+                anomalies: new,
+                cause: origin.point().map(ToString::to_string),
+                ..explained
+            },
+        );
+        self.observer.found(&found);
+        if makes_tests {
+            let (system, tally) = (&self.search.system, &self.search.corpus.crash_points);
+            let at_calls = self.search.calls.narrow(system, tally, plan, &found.diagram)?;
+            self.findings.request(i, |test| Regression {
+                at_calls,
+                ..regression(&found, Some(folder), test)
+            });
+        }
+        origin.point().iter().for_each(|point| self.search.separate(purpose.strategy, point));
+        self.found.push(found);
+        Ok(true)
+    }
+
+    pub(super) fn shrunk(&mut self, i: usize, smallest: Reproducer) -> anyhow::Result<()> {
+        self.hunt.took = self.since.elapsed();
+        self.findings.ended(
+            i,
+            smallest.is_old || regression::is_reliable(smallest.rate),
+            &smallest.unshown,
+        );
+        let folder = smallest.run.as_deref().map(|run| self.relative(run));
+        let found = &mut self.found[i];
+        if found.test.is_some() && smallest.file.is_none() {
+            // Another run has not led to a better test.
+            return Ok(());
+        }
+        if let Some(run) = &smallest.run {
+            let Found { reason, diagram, explanation, .. } =
+                finding::explained(run, &symptoms_of(&found.anomalies))?;
+            *found = Found { reason, diagram, explanation, folder, history: None, ..found.clone() };
+        }
+        found.recurs = smallest.words;
+        found.settings = smallest.settings.or(found.settings.take());
+        if smallest.rate.is_some_and(|rate| rate.found > 0) {
+            let cause = smallest.cause.map(|(cause, plan)| {
+                let names = &names_of(&found.anomalies) - &smallest.unshown;
+                self.search.corpus.crash_points.confirm(&cause, &plan, &names);
+                cause
+            });
+            (found.trigger, found.suspect) = (cause.as_ref().map(ToString::to_string), None);
+            let origin = self.findings.origin(i);
+            origin.cause = cause;
+            if let Some(point) = origin.point() {
+                origin.strategies.iter().for_each(|it| self.search.separate(*it, point));
+            }
+            found.cause = origin
+                .point()
+                .map(ToString::to_string)
+                .or(origin.pair.as_ref().map(danso_vocab::scenario::pair_name));
+        }
+        if let Some((conditions, writes)) = smallest.state {
+            (found.needs, found.writes) = (conditions::described(&conditions), writes);
+            self.findings.origin(i).conditions = conditions;
+        }
+        let inside = |file: &PathBuf| Some(file.strip_prefix(self.run_dir.root()).ok()?.to_owned());
+        let history = smallest.history.as_ref().and_then(inside);
+        let history = history.map(|file| file.to_string_lossy().into_owned());
+        found.history = history.or(found.history.take());
+        match smallest.file {
+            Some(file) => self.adopt_test(i, &file, smallest.is_old)?,
+            None => self.observer.message(&format!("no test     {}", found.recurs)),
+        }
+        self.write()
+    }
+
+    /// Makes a file the test of a finding, unless that has turned out to be one that has a test.
+    fn adopt_test(&mut self, i: usize, file: &Path, mut is_old: bool) -> anyhow::Result<()> {
+        let (own, mut test) = (&self.found[i], file.to_string_lossy().into_owned());
+        let is_same = |it: &&Found| {
+            own.cause.is_some()
+                && it.cause == own.cause
+                && it.needs.iter().all(|need| own.needs.contains(need))
+                && own.anomalies.iter().all(|name| it.anomalies.contains(name))
+        };
+        if !is_old
+            && own.test.is_none()
+            && let Some(other) = self.found.iter().filter(is_same).find_map(|it| it.test.clone())
+        {
+            std::fs::remove_file(file)?;
+            (test, is_old) = (other, true);
+            self.findings.ended(i, true, &BTreeSet::new());
+        }
+        if !is_old {
+            let copies = self.run_dir.root().join(NEW_TESTS);
+            std::fs::create_dir_all(&copies)?;
+            std::fs::copy(file, copies.join(file.file_name().unwrap_or_default()))?;
+        }
+        let found = &mut self.found[i];
+        let words = match &*found.recurs {
+            _ if is_old => "it exists already",
+            "" => "no time was left to confirm it",
+            recurs => recurs,
+        };
+        self.observer.message(&format!("test        {test}: {words}"));
+        found.reproduce = shell::quote(["danso", "run", &test]);
+        found.test = Some(test);
+        Ok(())
+    }
+}
+
+fn symptoms_of(identities: &[String]) -> BTreeSet<String> {
+    identities.iter().map(|identity| without_message(identity).to_owned()).collect()
+}
+
+fn names_of<'a>(identities: impl IntoIterator<Item = &'a String>) -> BTreeSet<String> {
+    identities.into_iter().map(|identity| name_of(identity).to_owned()).collect()
+}

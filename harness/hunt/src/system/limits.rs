@@ -1,0 +1,240 @@
+//! What the tests of a [`HuntedSystem`] and this machine allow a hunt to do.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use danso_engine::target::capabilities::Need;
+use danso_runner::common::error::usage;
+use danso_runner::plan::parts::stored_workload;
+use danso_runner::plan::planner;
+use danso_runner::plan::settings::fill::NODES;
+use danso_runner::plan::spec::{Faults, Spec};
+use danso_sandbox::network::Ability;
+use danso_vocab::{NodeId, Plan, Rng, Schedule, Value};
+
+use super::{DEFAULT_RATE, HuntedSystem};
+use crate::mode::ClusterSize;
+use crate::servers;
+
+/// A rate is not lowered below this: too few operations would be at risk during a fault.
+const MIN_RATE: u32 = 50;
+/// Nor is it raised above this.
+const MAX_RAISED_RATE: u32 = 200;
+/// Some runs have this many clients, and four times the rate.
+const MANY_CLIENTS: u32 = 32;
+/// A load of experiments lasts this many times as long as the start of its cluster.
+const LOAD_PER_START: u64 = 3;
+
+/// The load of a run, as far as the user has not chosen it.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Clients {
+    Usual,
+    /// All use the same key at a time, so that a read soon follows each write.
+    OneKey,
+    /// Many, at a higher rate.
+    Busy,
+}
+
+impl HuntedSystem {
+    /// The test of a mode.
+    pub(crate) fn spec(&self, mode: usize) -> &Spec {
+        &self.modes[mode].spec
+    }
+
+    /// The default number of nodes of a mode.
+    pub(crate) fn usual_nodes(&self, mode: usize) -> u16 {
+        self.modes[mode].sizes[0].nodes
+    }
+
+    /// The kinds of faults that a mode tolerates with that number.
+    pub(crate) fn usual_kinds(&self, mode: usize) -> &[String] {
+        &self.modes[mode].sizes[0].kinds
+    }
+
+    /// The sizes of the clusters of all modes.
+    pub(crate) fn sizes(&self) -> impl Iterator<Item = &ClusterSize> {
+        self.modes.iter().flat_map(|mode| &mode.sizes)
+    }
+
+    /// Whether it always has one node.
+    pub(crate) fn is_single(&self) -> bool {
+        self.sizes().all(|size| size.nodes == 1)
+    }
+
+    /// The roles whose points are not searched in any mode: they are spared, or have `use`.
+    pub(crate) fn spared_services(&self) -> BTreeSet<String> {
+        let (mut spared, mut affected) = (BTreeSet::new(), BTreeSet::new());
+        for size in self.sizes() {
+            for node in NodeId::all(size.nodes) {
+                let services =
+                    if size.spared.contains(&node) { &mut spared } else { &mut affected };
+                services.insert(size.capabilities.roles.of(node).unwrap_or_default().to_owned());
+            }
+        }
+        let servers = self.modes.iter().map(|mode| servers::roles(&mode.spec.options));
+        &(&spared - &affected) | &servers.reduce(|a, b| &a & &b).unwrap_or_default()
+    }
+
+    /// Restricts the faults of a random schedule to those that roles with `use` must tolerate.
+    pub(crate) fn protect_servers(&self, mode: usize, plan: &mut Plan) {
+        let (roles, count) = (servers::roles(&plan.target.options), plan.target.nodes());
+        let all = &self.capabilities(mode, count).roles;
+        let mut nodes = NodeId::all(count);
+        nodes.retain(|node| all.of(*node).is_some_and(|role| roles.contains(role)));
+        if !nodes.is_empty() {
+            plan.schedule =
+                Schedule::new(servers::protect(plan.schedule.injections.clone(), &nodes));
+        }
+    }
+
+    /// Whether all runs use the same nodes or machines, so that they would disturb each other.
+    pub(crate) fn is_shared(&self) -> bool {
+        self.modes[0].sizes[0].capabilities.have(Need::Here).is_err()
+    }
+
+    /// Why points cannot be recorded, if they cannot.
+    pub(crate) fn points_unavailable(&self) -> Option<String> {
+        let have = |mode| self.capabilities(mode, self.usual_nodes(mode)).have(Need::Points);
+        (0..self.modes()).find_map(|mode| have(mode).err()).map(|why| why.to_string())
+    }
+
+    /// Why calls between services cannot be seen, if they cannot.
+    pub(crate) fn calls_unavailable(&self) -> Option<String> {
+        let capabilities = self.capabilities(0, self.usual_nodes(0));
+        if capabilities.have(Need::Here).is_err() || capabilities.platform.is_some() {
+            return Some(
+                "danso sees only those of nodes that it starts on this machine".to_owned(),
+            );
+        }
+        capabilities.have(Need::Link(Ability::Calls)).err().map(|why| why.to_string())
+    }
+
+    /// Whether calls between services are worth mentioning.
+    pub(crate) fn may_have_calls(&self) -> bool {
+        self.usual_nodes(0) > 1
+    }
+
+    /// Whether runs can record crash points or calls.
+    pub(crate) fn can_record(&self) -> bool {
+        self.points_unavailable().is_none() || self.calls_unavailable().is_none()
+    }
+
+    /// A cluster took this long to start; zero if it failed to.
+    pub(crate) fn starts_in(&mut self, time: Duration) {
+        if !time.is_zero() {
+            self.start = Some(self.start.map_or(time, |known| known.min(time)));
+        }
+    }
+
+    /// The load of a run of experiments, which is longer than `usual` where starts are slow.
+    pub(crate) fn extended(&self, usual: Duration) -> Duration {
+        Duration::from_secs(self.start.unwrap_or_default().as_secs() * LOAD_PER_START)
+            .clamp(usual, usual * 6)
+    }
+
+    /// The values of all settings besides their defaults.
+    pub(crate) fn varied_settings(&self) -> BTreeSet<(String, Value)> {
+        let all = self.modes.iter().flat_map(|mode| &mode.spec.settings);
+        all.flat_map(|(name, it)| {
+            it.values.iter().skip(1).map(|value| (name.clone(), value.clone()))
+        })
+        .collect()
+    }
+
+    /// Draws a plan without faults, and with random settings. A `size` selects the number of
+    /// nodes: 0 is the default, and the others follow in turn.
+    ///
+    /// # Errors
+    /// If it cannot be drawn.
+    pub(crate) fn draw_load(
+        &self,
+        mode: usize,
+        size: Option<usize>,
+        clients: Clients,
+        rng: &Rng,
+    ) -> anyhow::Result<Plan> {
+        let mode = &self.modes[mode];
+        let mut choice = mode.draw_settings(&rng.split("settings"));
+        if let Some((size, all)) = size.zip(mode.spec.settings.get(NODES)) {
+            let mut sizes = all.values.iter().chain(all.values.iter().skip(1).cycle());
+            choice.extend(sizes.nth(size).map(|nodes| (NODES.to_owned(), nodes.clone())));
+        }
+        let mut spec = mode.spec_with(&choice);
+        spec.faults = Faults::Kinds(Vec::new());
+        let seed = rng.split("plan").seed() >> 32;
+        let mut varied = spec.clone();
+        if clients == Clients::OneKey && self.free_keys {
+            varied.params.insert("keys".to_owned(), Value::Int(1));
+        }
+        if clients == Clients::Busy && self.free_clients && spec.processes > 1 {
+            varied.processes *= (MANY_CLIENTS / spec.processes).max(1);
+            let raised = |usual: u32| usual.saturating_mul(4).min(DEFAULT_RATE).max(usual);
+            varied.rate = spec.rate.map(|usual| if self.free_rate { raised(usual) } else { usual });
+        }
+        // A workload may limit its clients, or have no keys.
+        planner::draw(&varied, seed).or_else(|_| planner::draw(&spec, seed))
+    }
+
+    /// These names of anomalies as results have them.
+    ///
+    /// # Errors
+    /// If no test can report one of them.
+    pub(crate) fn resolve_anomalies(&self, names: &[String]) -> anyhow::Result<Vec<String>> {
+        let resolve = |name: &String| {
+            let mut why = String::new();
+            for mode in 0..self.modes() {
+                let (workload, params) = stored_workload(&self.draw(mode, true, &Rng::new(0))?)?;
+                match planner::expect::reported_name(name, workload.spec, &params) {
+                    Ok(name) => return Ok(name),
+                    Err(reason) if mode == 0 => why = reason,
+                    Err(_) => {}
+                }
+            }
+            Err(usage(format!("--until: {why}")))
+        };
+        names.iter().map(resolve).collect()
+    }
+
+    /// Draws a plan of a mode with the settings that it shares with the plan of another one.
+    ///
+    /// # Errors
+    /// If it cannot be drawn.
+    pub(crate) fn draw_across(&self, mode: usize, other: &Plan, rng: &Rng) -> anyhow::Result<Plan> {
+        let mut choice = self.modes[mode].draw_settings(&rng.split("settings"));
+        choice.extend(self.modes[mode].settings_of(other));
+        self.draw_with(mode, &choice, false, rng)
+    }
+
+    /// Makes half of the faults that hold links hold one connection instead, if the network can.
+    pub(crate) fn hold_connections(&self, mode: usize, plan: &mut Plan, rng: &mut Rng) {
+        let capabilities = self.capabilities(mode, plan.target.nodes());
+        if capabilities.have(Need::Link(Ability::HoldConnection)).is_err() {
+            return;
+        }
+        for injection in &mut plan.schedule.injections {
+            if let ("hold", Value::Map(args)) = (&*injection.fault.kind, &mut injection.fault.args)
+                && rng.chance(1, 2)
+            {
+                args.insert("connection".to_owned(), "random".into());
+                args.insert("seed".to_owned(), rng.below(1_000).cast_signed().into());
+            }
+        }
+    }
+
+    /// The rate for experiments. Those on a single node mostly wait for operations, so a low rate is
+    /// doubled there unless the user has chosen it.
+    pub(crate) fn experiment_rate(&self, mode: usize, rng: &mut Rng) -> Option<u32> {
+        match self.spec(mode).rate.filter(|_| self.is_single() && self.free_rate) {
+            Some(usual) => Some(usual.saturating_mul(2).min(MAX_RAISED_RATE).max(usual)),
+            None => self.low_rate(mode, rng),
+        }
+    }
+
+    /// The rate of the test, or a half or a quarter of it unless the user has chosen it. Most of
+    /// the processor time of a run goes to operations that no fault affects.
+    pub(crate) fn low_rate(&self, mode: usize, rng: &mut Rng) -> Option<u32> {
+        let usual = self.spec(mode).rate.unwrap_or(DEFAULT_RATE);
+        let divisor = rng.pick(&[1, 2, 2, 4]).copied().filter(|_| self.free_rate).unwrap_or(1);
+        Some((usual / divisor).max(usual.min(MIN_RATE)))
+    }
+}

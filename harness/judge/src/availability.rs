@@ -1,0 +1,48 @@
+//! The share of operations that must succeed, where a test requires one.
+
+use danso_vocab::stored::ErrorCode;
+use danso_vocab::{Anomaly, Finding, History, Plan, Status};
+
+use crate::names::UNAVAILABLE;
+
+/// At most this many of the operations that did not succeed are shown.
+const MAX_SHOWN: usize = 10;
+
+/// Whether as many operations succeeded as `availability` requires; `None` if it is not set.
+pub(crate) fn judge(history: &History, plan: &Plan) -> Option<Finding> {
+    let wanted = danso_adapters::find(&plan.target.name)
+        .and_then(|_| plan.target.options.get("availability"))
+        .and_then(|given| danso_adapters::availability(given).ok())?;
+    let sent =
+        |reason: Option<&str>| !reason.is_some_and(|it| ErrorCode::Unsupported.is_code_of(it));
+    let (mut all, mut ok, mut others) = (0_u64, 0_u64, Vec::new());
+    for op in history.ops().filter(|op| sent(op.reason())) {
+        all += 1;
+        if op.status() == Status::Ok {
+            ok += 1;
+        } else if others.len() < MAX_SHOWN {
+            others.push(op.id());
+        }
+    }
+    if all == 0 {
+        return None;
+    }
+    let share = ok as f64 / all as f64;
+    let reported = format!("{ok} of {all} operations succeeded");
+    if share >= wanted {
+        return Some(Finding::valid("availability", reported));
+    }
+    let because = match wanted {
+        1.0 => format!("{reported}, but all must"),
+        _ => format!("{reported}, a share of {share:.4}, but {wanted} must"),
+    };
+    let anomaly = Anomaly {
+        name: UNAVAILABLE.into(),
+        key: None,
+        ops: others,
+        because,
+        explain: Vec::new(),
+        figure: None,
+    };
+    Some(Finding::invalid("availability", vec![anomaly]))
+}

@@ -1,0 +1,143 @@
+//! Whether what the final reads lack is lost or only late, and what came late. Checkers judge the
+//! last round of reads; the notes of the rounds show whether the system was still catching up.
+
+use std::time::Duration;
+
+use danso_checkers::late::{MISSING, PERMANENT, stat};
+use danso_engine::run::late::{Ending, Wait};
+use danso_vocab::event::note;
+use danso_vocab::stored::{RunPlan, RunRule};
+use danso_vocab::{Anomaly, Finding, History, Note, Verdict};
+use danso_workloads::{custom, late, standard_name};
+
+use crate::plan::{closing, table_of};
+
+/// The name of the finding.
+const NAME: &str = "late effects";
+/// The words before and after the size of a backlog.
+const EFFECTS: (&str, &str) = ("", "effect");
+
+/// Qualifies the findings of the checkers, and adds one if something came late or may still come.
+pub(crate) fn judge(history: &History, plan: &RunPlan, findings: &mut Vec<Finding>) {
+    let Some(wait) = closing::wait(plan) else { return name_bound(plan, findings) };
+    let wait = match wait.recorded(history) {
+        Ok(wait) => wait,
+        Err(damaged) => return findings.push(Finding::unknown(NAME, damaged.to_string())),
+    };
+    let has_ended = history.notes().any(|(.., note)| is_phase(note, "end"));
+    let is_interrupted = history.notes().any(|(.., note)| note.f == note::INTERRUPTED);
+    // A program's own workload may have the name of a bundled one.
+    if wait.rounds.is_empty() && has_ended && !is_interrupted {
+        return;
+    }
+    // A model that is a program cannot count effects.
+    let is_program = plan.workload.name == custom::NAME
+        && plan.workload.params.get("model").is_some_and(|model| model.map().is_some());
+    let unit = if is_program { ("effects on ", "key") } else { EFFECTS };
+    let (ending, words) = (wait.ending(), in_units(&wait, "the final reads", unit));
+    let mut is_explained = false;
+    for finding in lacking(findings).filter(|_| ending != Ending::Complete) {
+        is_explained = true;
+        let is_proven = |anomaly: &Anomaly| has_recent_reads(anomaly, history, &wait);
+        let is_lost = ending == Ending::Stalled && finding.anomalies.iter().any(is_proven);
+        if is_lost || stat(finding, PERMANENT) > 0 {
+            annotate(finding, &words);
+            continue;
+        }
+        finding.reason = match ending {
+            Ending::Stalled => format!("{words}, but the nodes that lack them no longer answered"),
+            _ => format!("{words}; so far, {}", finding.reason),
+        };
+        finding.verdict = Verdict::Unknown;
+        finding.anomalies.clear();
+    }
+    let own = match ending {
+        Ending::Complete => wait.first_lacking().map(|_| Finding::valid(NAME, words)),
+        Ending::Stalled => None,
+        _ if is_explained || wait.rounds.is_empty() => None,
+        _ => Some(Finding::unknown(NAME, words)),
+    };
+    let late = wait.rounds.iter().map(|round| round.backlog.missing).max().unwrap_or(0);
+    findings.extend(own.map(|own| own.stat("rounds", wait.rounds.len() as u64).stat("late", late)));
+}
+
+/// The invalid findings whose last reads lack something.
+fn lacking(findings: &mut [Finding]) -> impl Iterator<Item = &mut Finding> {
+    findings.iter_mut().filter(|it| it.verdict == Verdict::Invalid && stat(it, MISSING) > 0)
+}
+
+fn annotate(finding: &mut Finding, words: &str) {
+    finding.reason += &format!("; {words}");
+    if stat(finding, PERMANENT) == 0 {
+        finding.anomalies.iter_mut().for_each(|anomaly| anomaly.explain.push(words.to_owned()));
+    }
+}
+
+/// Names the parameter with which the test has limited the delay.
+fn name_bound(plan: &RunPlan, findings: &mut [Finding]) {
+    let (name, params) = (&plan.workload.name, &plan.workload.params);
+    let could_wait = plan.rules_with(RunRule::LateEffects).and(late::repetition(name, params));
+    let Some((bound, _)) = could_wait.and(late::bound(name)) else { return };
+    let Some(value) = params.get(bound) else { return };
+    let (table, key) = (table_of(name).unwrap_or("params"), standard_name(name, bound));
+    let words = format!("the test limits the wait with {table}.{key} = {value}");
+    lacking(findings).for_each(|finding| annotate(finding, &words));
+}
+
+fn is_phase(note: &Note, name: &str) -> bool {
+    note.f == note::PHASE && note.value.str() == Some(name)
+}
+
+/// Whether an anomaly rests on reads from the end of the wait. The last answer of a node that then
+/// stopped answering proves no loss.
+fn has_recent_reads(anomaly: &Anomaly, history: &History, wait: &Wait) -> bool {
+    let closing = history.notes().find(|(.., note)| is_phase(note, "closing"));
+    let is_partial = wait.rounds.last().is_some_and(|last| !last.whole);
+    let Some((_, from, _)) = closing.filter(|_| is_partial) else { return true };
+    let ops = anomaly.ops.iter().filter_map(|id| history.op(*id));
+    let recent = ops.filter(|op| op.inv_time() >= from + wait.last_third()).count();
+    recent >= if anomaly.name == "divergence" { 2 } else { 1 }
+}
+
+/// How the wait for `subject` ended, in words.
+pub(crate) fn described(wait: &Wait, subject: &str) -> String {
+    in_units(wait, subject, EFFECTS)
+}
+
+fn in_units(wait: &Wait, subject: &str, (prefix, unit): (&str, &str)) -> String {
+    let setting = format!("expect.deadline = {:?}", wait.deadline);
+    let first = wait.first_lacking().map(|round| round.backlog.clone()).unwrap_or_default();
+    let last = wait.rounds.last().cloned().unwrap_or_default();
+    let effects =
+        |count: u64| format!("{prefix}{count} {unit}{}", if count == 1 { "" } else { "s" });
+    let (before, left) = (first.missing, effects(last.backlog.missing));
+    let seconds = |time: Duration| format!("{:.1} s", time.as_secs_f64());
+    match (wait.ending(), wait.last_progress()) {
+        (Ending::Complete, _) => {
+            let after = seconds(wait.agreeing().first().unwrap_or(&last).after());
+            let late = effects(before);
+            format!("{late} came late for {subject}, within {after} (at first: {})", first.example)
+        }
+        (Ending::Unconfirmed, _) if last.whole => {
+            format!("the rounds of {subject} did not agree within {setting}")
+        }
+        (Ending::Unconfirmed, _) => format!("the last round of {subject} did not finish"),
+        (Ending::Early, _) => {
+            format!("what {subject} lacked may only be late: the run ended before {setting}")
+        }
+        (Ending::Shrinking, _) if before == last.backlog.missing => format!(
+            "the system was still catching up after {setting}: {subject} lacked {left}, and kept \
+             changing; raise expect.deadline"
+        ),
+        (Ending::Shrinking, _) => format!(
+            "the system was still catching up after {setting}: {subject} lacked {left}, and \
+             {before} at first; raise expect.deadline"
+        ),
+        (Ending::Stalled, Some(progress)) => format!(
+            "{subject} still lacked {left} after {setting}, and {before} at first; nothing arrived \
+             after the first {}",
+            seconds(progress.after())
+        ),
+        (Ending::Stalled, None) => format!("{subject} still lacked {left} after {setting}"),
+    }
+}

@@ -1,0 +1,50 @@
+//! What a run and its judge must derive from a plan in the same way.
+
+pub mod closing;
+pub mod pairs;
+pub mod saga;
+
+use std::collections::BTreeSet;
+
+use danso_vocab::{Name, Plan};
+use danso_workloads::custom;
+
+/// A kind of operation of a workload.
+pub struct Operation {
+    /// Its name.
+    pub f: Name,
+    /// Whether it has no effect.
+    pub reads: bool,
+    /// Whether it is called only if a parameter asks for it.
+    pub is_optional: bool,
+    /// What must happen before it can be called, in words.
+    pub precondition: Option<String>,
+}
+
+impl Operation {
+    /// An operation that can always be called.
+    pub const fn new(f: &'static str, reads: bool) -> Operation {
+        Operation { f: Name::Borrowed(f), reads, is_optional: false, precondition: None }
+    }
+}
+
+/// The operations in the plan's mix; `None` if it has no mix.
+pub fn asked_for(plan: &Plan) -> Option<BTreeSet<&str>> {
+    let mix = plan.workload.params.get("mix")?.map()?;
+    Some(mix.iter().filter(|(_, w)| w.int() != Some(0)).map(|(f, _)| f.as_str()).collect())
+}
+
+/// The point that an injection waits for, as its test names it.
+pub fn point_of(injection: &danso_vocab::Injection) -> Option<String> {
+    Some(danso_engine::nemesis::Trigger::from_fault(&injection.fault).point?.point)
+}
+
+/// The table of a test file that describes the workload called `name`, and is its parameters; `None`
+/// for a bundled workload.
+pub fn table_of(name: &str) -> Option<&'static str> {
+    match name {
+        custom::NAME => Some("workload"),
+        danso_workloads::saga::NAME => Some("saga"),
+        _ => None,
+    }
+}

@@ -1,0 +1,58 @@
+//! The closing phase of a plan: whether it waits for late effects, and the time that it may take.
+//!
+//! A plan waits if it has rules, its effects may be late, and it lacks the parameter that would
+//! bound their delay.
+
+use std::time::Duration;
+
+use danso_engine::run::CLOSING_TIMEOUT;
+use danso_engine::run::late::{AGREEING_ROUNDS, Wait};
+use danso_vocab::stored::{RunPlan, RunRule};
+use danso_workloads::late::{self, Repetition};
+
+use super::saga;
+
+/// The longest `settle` that is part of the usual closing phase. Stored runs are judged by the
+/// limit that they had, so it must not change.
+const INCLUDED_SETTLE: Duration = Duration::from_secs(15);
+
+/// How the closing operations of a plan are repeated; `None` if they run once.
+pub fn repetition(plan: &RunPlan) -> Option<Repetition> {
+    plan.rules_with(RunRule::LateEffects)?;
+    let (name, params) = (&plan.workload.name, &plan.workload.params);
+    let is_bounded = late::bound(name).is_some_and(|(bound, _)| params.contains_key(bound));
+    late::repetition(name, params).filter(|_| !is_bounded)
+}
+
+/// The number of complete rounds in a row that end a wait.
+pub fn agreeing_rounds(repetition: Repetition) -> usize {
+    if repetition.consumes { 1 } else { AGREEING_ROUNDS }
+}
+
+/// The wait of a plan for its final reads, before the first round.
+pub fn wait(plan: &RunPlan) -> Option<Wait> {
+    let deadline = plan.rules_with(RunRule::LateEffects)?.deadline;
+    Some(Wait::new(None, deadline, agreeing_rounds(repetition(plan)?)))
+}
+
+/// Whether a plan forbids duplicates, and can repeat its final reads to find them.
+pub fn can_watch(plan: &RunPlan) -> bool {
+    let (name, params) = (&plan.workload.name, &plan.workload.params);
+    late::forbids_duplicates(name, params)
+        && (name == danso_workloads::saga::NAME || repetition(plan).is_some())
+}
+
+/// How much longer than usual one round of closing operations may take.
+pub fn extra_round_time(plan: &RunPlan) -> Duration {
+    let params = danso_vocab::Params::stored(plan.workload.params.clone());
+    let settle = params.millis("settle", 0..=u32::MAX).ok();
+    let settle = settle.filter(|settle| *settle > INCLUDED_SETTLE).unwrap_or_default();
+    settle.saturating_add(saga::extra_closing_time(plan))
+}
+
+/// How long one round of closing operations may take.
+pub fn timeout(plan: &RunPlan) -> Duration {
+    let deadline =
+        plan.rules_with(RunRule::CloseUntilDeadline).map_or(Duration::ZERO, |rules| rules.deadline);
+    CLOSING_TIMEOUT.max(deadline).saturating_add(extra_round_time(plan))
+}

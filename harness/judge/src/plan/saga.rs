@@ -1,0 +1,48 @@
+//! Whether the timestamps of a `[saga]` can be compared, and how long its closing phase may take.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use danso_checkers::saga::SagaTable;
+use danso_engine::run::CLOSING_TIMEOUT;
+use danso_vocab::Value;
+use danso_vocab::stored::{RunPlan, RunRule};
+use danso_workloads::saga::{DEADLINE, NAME, SHARED_CLOCK, SHARED_DATA};
+
+/// The kinds of targets whose nodes all run on this machine.
+const LOCAL_KINDS: [&str; 2] = ["process", "compose"];
+
+/// The kinds of targets that run before the test, and keep their data.
+pub const RUNNING_KINDS: [&str; 2] = ["external", "kubernetes"];
+
+/// The kind of fault that changes clocks.
+const CLOCK_FAULT: &str = "clock";
+
+/// How many calls may time out in the last round of the closing phase.
+const MAX_TIMEOUTS: u32 = 20;
+
+/// The parameters of a plan's workload. Those of a saga say whether all its services read one
+/// clock, and whether they have other data. That is derived here, because `hunt` and `shrink` change the faults of a plan.
+pub fn params(plan: &RunPlan) -> BTreeMap<String, Value> {
+    let mut params = plan.workload.params.clone();
+    if plan.workload.name == NAME {
+        let mut faults = plan.schedule.injections.iter().map(|injection| &injection.fault);
+        let is_shared =
+            LOCAL_KINDS.contains(&&*plan.target.name) && faults.all(|f| f.kind != CLOCK_FAULT);
+        params.insert(SHARED_CLOCK.to_owned(), is_shared.into());
+        if let Some(rules) = plan.rules_with(RunRule::LateEffects) {
+            params.insert(DEADLINE.to_owned(), format!("{}ms", rules.deadline.as_millis()).into());
+        }
+        params.insert(SHARED_DATA.to_owned(), RUNNING_KINDS.contains(&&*plan.target.name).into());
+    }
+    params
+}
+
+/// How much longer than for other workloads the closing phase of this plan may take.
+pub(super) fn extra_closing_time(plan: &RunPlan) -> Duration {
+    let table = (plan.workload.name == NAME).then(|| SagaTable::parse(&params(plan)).ok());
+    table.flatten().map_or(Duration::ZERO, |table| {
+        let last_round = plan.load.timeout.saturating_mul(MAX_TIMEOUTS);
+        table.recovery().saturating_add(last_round).saturating_add(2 * CLOSING_TIMEOUT)
+    })
+}

@@ -1,0 +1,237 @@
+//! Faults that begin at a point, in words: where they began, or why they did not.
+
+use std::collections::BTreeSet;
+
+use danso_engine::cluster::FirstStart;
+use danso_engine::nemesis::{CrashState, FIRST_START, Trigger, When};
+use danso_vocab::event::note;
+use danso_vocab::point::{POINT_MISSED, Point, PointTable};
+use danso_vocab::stored::{FaultStatus, RunPlan};
+use danso_vocab::words::times;
+use danso_vocab::{FaultId, Finding, History, NodeId, Note, Time, Value};
+
+use super::status::JudgedFault;
+use crate::plan::point_of;
+
+/// The most recorded points that a message lists.
+const MAX_LISTED: usize = 8;
+/// The most faults that the explanation of an anomaly names.
+const MAX_EXPLAINED: usize = 3;
+
+/// Where the fault of this note began, if that was at a point: "n2 killed before `rename
+/// snapshot.new`, after `unlink log`".
+pub(crate) fn began(note: &Note) -> Option<String> {
+    let text = |name| note.value.get(name).and_then(Value::str);
+    let (point, source) = (text("point")?, text("source")?);
+    let is_affected = note.nodes.iter().any(|node| node.to_string() == source);
+    let mut words = match (&*note.f, is_affected) {
+        _ if text("callee").is_some() => {
+            format!("at the {} of `{point}` from {source}", text("message")?)
+        }
+        ("fail-call", _) if note.value.get("short") == Some(&true.into()) => {
+            format!("{source} got a short write from `{point}`")
+        }
+        ("fail-call", _) => format!("{source} got an error from `{point}`"),
+        ("kill" | "crash-loop" | "kill-on-start" | "slow-start", true) => {
+            format!("{source} killed before `{point}`")
+        }
+        ("power-failure", true) => format!("{source} lost power before `{point}`"),
+        ("pause", true) => format!("{source} paused before `{point}`"),
+        ("stall", _) => format!("{source} stalled before `{point}`"),
+        _ => format!("injected while {source} was held before `{point}`"),
+    };
+    words.extend(text(FIRST_START).map(|_| " in its first start"));
+    words.extend(text("after").map(|after| format!(", after `{after}`")));
+    let nth = note.value.get("nth").and_then(Value::int).filter(|nth| *nth > 1);
+    let nth = nth.map(|nth| format!("occurrence {nth}"));
+    let hold = text("hold").map(|hold| format!("held for {hold}"));
+    let details: Vec<_> = nth.into_iter().chain(hold).collect();
+    if !details.is_empty() {
+        words += &format!(" ({})", details.join(", "));
+    }
+    Some(words)
+}
+
+/// Why an injection with this trigger and no note of its own never began; `None` if it waits only
+/// for its time. `injected` has the labels of those that did.
+pub(crate) fn never_began(
+    trigger: &Trigger,
+    injected: &BTreeSet<&str>,
+) -> Option<(FaultStatus, String)> {
+    Some(match (&trigger.after, &trigger.point) {
+        (Some((_, When::Finished)), _) => {
+            (FaultStatus::Skipped, "the load ended or a node crashed first".to_owned())
+        }
+        (Some((label, _)), _) if injected.contains(label.as_str()) => {
+            (FaultStatus::Skipped, "it selects no node, or the load ended first".to_owned())
+        }
+        (Some((label, _)), _) => (FaultStatus::Skipped, format!("`{label}` did not happen")),
+        (None, Some(at)) => {
+            (FaultStatus::NotReached, format!("the load ended before `{}`", at.point))
+        }
+        (None, None) => return None,
+    })
+}
+
+/// Why the point of this note was missed, with the recorded points, the most similar first.
+pub(crate) fn missed(note: &Note, trigger: &Trigger, table: Option<&PointTable>) -> String {
+    let number = |name| note.value.get(name).and_then(Value::int).unwrap_or_default();
+    let wanted = note.value.get("point").and_then(Value::str).unwrap_or_default();
+    let nodes: Vec<_> = note.nodes.iter().map(NodeId::to_string).collect();
+    let mut words = format!("`{wanted}`");
+    let preceded_by = trigger.point.as_ref().and_then(|at| at.preceded_by.as_ref());
+    words.extend(preceded_by.map(|point| format!(" after `{point}`")));
+    let (nth, count) = (number("nth"), number("count"));
+    if count > 0 {
+        return format!("{words} occurred {} on one node, but nth = {nth}", times(count as u64));
+    }
+    words += &format!(" did not occur on {} while it was armed", nodes.join(", "));
+    let Some(table) = table else { return words };
+    let point = wanted.parse::<Point>().ok();
+    let is_wanted = |recorded: &Point| point.as_ref().is_some_and(|point| point.matches(recorded));
+    let elsewhere = table.rows.iter().filter(|row| is_wanted(&row.point));
+    let (total, starting) =
+        elsewhere.fold((0, 0), |(all, start), row| (all + row.count, start + row.during_start));
+    if total > 0 {
+        words += &match total == starting {
+            true => ", only while nodes started".to_owned(),
+            false => format!(", but {} in the whole run", times(total)),
+        };
+    }
+    let mut recorded = table.points();
+    let is_request = point.as_ref().is_some_and(Point::is_request);
+    recorded.retain(|recorded| recorded.is_request() == is_request);
+    if recorded.is_empty() && is_request {
+        return words + "; no call was recorded: do the nodes connect to each other by TCP?";
+    }
+    if recorded.is_empty() {
+        return words + "; no point was recorded: do the nodes write to {data}?";
+    }
+    recorded.sort_by_cached_key(|recorded| {
+        (!is_wanted(recorded), point.as_ref().map(|point| distance(point, recorded)))
+    });
+    let listed: Vec<_> = recorded.iter().take(MAX_LISTED).map(|it| format!("`{it}`")).collect();
+    words += &format!("; recorded: {}", listed.join(", "));
+    if recorded.len() > MAX_LISTED {
+        words += &format!(" and {} more", recorded.len() - MAX_LISTED);
+    }
+    words
+}
+
+/// Why the point of this note was missed in the first start of `process`, with those that occurred.
+pub(crate) fn missed_at_first_start(
+    note: &Note,
+    trigger: &Trigger,
+    process: &str,
+    history: &History,
+) -> String {
+    let mut words = format!("in the first start of `{process}`, {}", missed(note, trigger, None));
+    let mut recorded = FirstStart::all(history);
+    recorded.retain(|it| note.nodes.contains(&it.node));
+    let Some(FirstStart { node, process, .. }) = recorded.first().cloned() else {
+        return words + "; no point of a serving process was recorded";
+    };
+    recorded.retain(|it| it.node == node);
+    let listed = recorded.iter().take(MAX_LISTED).map(|it| format!("`{}`", it.point));
+    let listed = listed.collect::<Vec<_>>().join(", ");
+    words += &format!("; the serving process of {node} is `{process}`, and reached {listed}");
+    if recorded.len() > MAX_LISTED {
+        words += &format!(" and {} more", recorded.len() - MAX_LISTED);
+    }
+    words
+}
+
+/// The points that a test names, and at which none of its faults began. Its code may have changed.
+pub(crate) fn never_reached(
+    history: &History,
+    plan: &RunPlan,
+    faults: &[JudgedFault],
+) -> Vec<String> {
+    if !plan.rules().is_some_and(|rules| rules.requires_points) {
+        return Vec::new();
+    }
+    let faults = plan.schedule.injections.iter().zip(faults);
+    let named: Vec<_> = faults.filter_map(|(it, fault)| Some((point_of(it)?, fault))).collect();
+    let mut seen: BTreeSet<_> = named
+        .iter()
+        .filter(|(_, fault)| !super::effects::is_left_out(fault))
+        .map(|(name, _)| name)
+        .collect();
+    let missed: Vec<_> = named.iter().filter(|(name, _)| seen.insert(name)).collect();
+    let Some((name, fault)) = missed.first() else { return Vec::new() };
+    let recorded = PointTable::from_history(history).unwrap_or_default();
+    let closest = name.parse::<Point>().ok().and_then(|wanted| {
+        let alike = recorded
+            .rows
+            .iter()
+            .map(|row| &row.point)
+            .filter(|it| it.is_request() == wanted.is_request());
+        alike
+            .min_by_key(|it| (!wanted.matches(it), distance(&wanted, it)))
+            .filter(|it| !wanted.matches(it))
+    });
+    let others = match missed.len() {
+        1 => String::new(),
+        count => format!(" (nor {} more)", count - 1),
+    };
+    let fix = match closest {
+        Some(closest) => format!("the closest name is `{closest}`"),
+        None => format!("fault {} was {}", fault.id, fault.effect),
+    };
+    vec![format!(
+        "the test never reached its point `{name}`{others}: {fix}; correct the test, or hunt again and delete it"
+    )]
+}
+
+/// How different two points are: the edit distance of their names, without the directories that
+/// `wanted` leaves out, and a little for another kind of call.
+fn distance(wanted: &Point, recorded: &Point) -> usize {
+    if wanted.is_request() {
+        return strsim::damerau_levenshtein(wanted.name(), recorded.name());
+    }
+    let depth = wanted.name().split('/').count();
+    let start = recorded.name().rmatch_indices('/').nth(depth - 1).map_or(0, |(at, _)| at + 1);
+    let names = strsim::damerau_levenshtein(wanted.name(), &recorded.name()[start..]);
+    2 * names + 3 * usize::from(wanted.call() != recorded.call())
+}
+
+/// The faults that began at a point, in order, each also as a sentence.
+pub(crate) fn injected(history: &History) -> Vec<(Time, FaultId, &Note, String)> {
+    let notes = history.notes().filter(|(_, _, n)| n.f != POINT_MISSED && n.f != note::HEAL);
+    notes.filter_map(|(_, time, note)| Some((time, note.fault?, note, began(note)?))).collect()
+}
+
+/// The unsynced writes that survived the power failure of this note and those that did not, as
+/// indented lines. None if nothing was lost.
+pub(crate) fn writes(note: &Note) -> Vec<String> {
+    let Some(state) = CrashState::from_note(note).filter(|state| !state.lost.is_empty()) else {
+        return Vec::new();
+    };
+    let survived = state.survived.iter().map(|line| format!("  survived: {line}"));
+    let lost = state.lost.iter().map(|line| format!("  lost: {line}"));
+    let model = state.needs_posix.then(|| "  only the disk model posix allows this state".into());
+    survived.chain(lost).chain(model).collect()
+}
+
+/// Adds faults at points to the explanation of each anomaly of operations: the first ones after its
+/// first operation, and if these are few, the last ones before it.
+pub(crate) fn explain(history: &History, findings: &mut [Finding]) {
+    let mut injected = injected(history);
+    // Those at calls between services affect single operations, which their diagram shows.
+    injected.retain(|(_, _, note, _)| note.value.get("callee").is_none());
+    for anomaly in findings.iter_mut().flat_map(|finding| &mut finding.anomalies) {
+        let ops = || anomaly.ops.iter().filter_map(|id| history.op(*id));
+        let until = |time: Option<Time>| {
+            injected.partition_point(|it| time.is_none_or(|time| it.0 <= time))
+        };
+        let last = until(ops().map(|op| op.res_time().unwrap_or(op.inv_time())).max());
+        let end = last.min(until(ops().map(|op| op.inv_time()).min()) + MAX_EXPLAINED);
+        let mut lines = Vec::new();
+        for (time, id, note, words) in &injected[end.saturating_sub(MAX_EXPLAINED)..end] {
+            lines.push(format!("fault {id} at {time}: {words}"));
+            lines.extend(writes(note));
+        }
+        lines.extend((last > end).then(|| format!("later faults at points: {}", last - end)));
+        anomaly.explain.splice(..0, lines);
+    }
+}

@@ -1,0 +1,102 @@
+//! Whether each kind of operation worked again after the last fault.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use danso_engine::record::recovery::{Attempts, Recovery};
+use danso_engine::target::refusal;
+use danso_vocab::stored::{Rules, RunPlan, RunRule};
+use danso_vocab::{FaultId, History, Op};
+
+use super::case::Case;
+use super::errors::quoted_counts;
+use super::status::JudgedFault;
+
+/// The kinds that were not tried, or that ended in errors until the deadline.
+pub(crate) fn missing(history: &History, plan: &RunPlan, faults: &[JudgedFault]) -> Vec<String> {
+    let Some(Rules { deadline, .. }) = plan.rules_with(RunRule::RetryAfterHealing) else {
+        return Vec::new();
+    };
+    let Some(recovery) = Recovery::from_history(history) else {
+        let why = "the run ended before it had tried all operations again after the last fault";
+        return Vec::from_iter(faults.iter().any(|it| it.stop.is_some()).then(|| why.to_owned()));
+    };
+    if plan.follows(RunRule::JudgeRecovery) {
+        // These kinds have a finding of their own.
+        return Vec::new();
+    }
+    let failed = recovery.overall().filter(|(_, attempts)| attempts.has_only_errors());
+    let words = failed.map(|(f, attempts)| {
+        let last_ok = history.ops().filter(|op| op.is_ok() && op.f() == f).map(Op::inv_time).max();
+        let later = faults.iter().filter(|fault| fault.stop > last_ok);
+        let first = later.min_by_key(|fault| fault.start).map(|fault| fault.id);
+        format!(
+            "no {f} has succeeded since {}, nor within expect.deadline = {deadline:?} after the final \
+             reads{}",
+            since(first),
+            errors(attempts)
+        )
+    });
+    words.collect()
+}
+
+/// The time from the end of the last fault until an operation had succeeded, and so had each kind at
+/// each node that first had errors. `None` without faults, or if the system did not recover.
+pub(crate) fn duration(case: Case<'_>) -> Option<Duration> {
+    let healed = case.faults.iter().filter_map(|fault| fault.stop).max()?;
+    // For each kind and node: whether it had an error before its first success, and when that ended.
+    let mut kinds = BTreeMap::new();
+    for op in case.history.ops().filter(|op| op.inv_time() >= healed) {
+        match kinds.entry((op.f(), op.node())).or_insert((false, None)) {
+            (_, Some(_)) => {}
+            (_, first_ok) if op.is_ok() => *first_ok = op.res_time(),
+            (had_error, _) => *had_error |= !op.reason().is_some_and(refusal::has_code),
+        }
+    }
+    let mut kinds: Vec<_> = kinds.into_values().collect();
+    for attempts in Recovery::from_history(case.history).unwrap_or_default().kinds.values() {
+        if attempts.has_only_errors() {
+            return None;
+        }
+        kinds.push((!attempts.errors.is_empty(), attempts.first_ok));
+    }
+    let first = kinds.iter().filter_map(|(_, first_ok)| *first_ok).min();
+    let last =
+        kinds.iter().filter_map(|(had_error, first_ok)| first_ok.filter(|_| *had_error)).max();
+    Some(first.max(last)? - healed)
+}
+
+/// The kinds of a valid run that did not succeed again, or only late.
+pub(crate) fn remarks(case: Case<'_>) -> Vec<String> {
+    let deadline = case
+        .plan
+        .and_then(|plan| plan.rules_with(RunRule::JudgeRecovery))
+        .map(|rules| rules.deadline);
+    let slow = deadline.zip(duration(case)).filter(|(deadline, took)| took > deadline);
+    let slow = slow.map(|(deadline, took)| {
+        format!(
+            "recovery took {:.1} s; expect.deadline = {deadline:?} begins only when the load has \
+             ended and all nodes are ready",
+            took.as_secs_f64()
+        )
+    });
+    let recovery = Recovery::from_history(case.history).unwrap_or_default();
+    let since = since(recovery.after);
+    let without_success = recovery.overall().filter(|(_, it)| it.ok == 0 && !it.has_only_errors());
+    let words = without_success.map(|(f, attempts)| match attempts.refused {
+        0 => format!("{f} was not tested after {since}: the workload no longer called it"),
+        n => format!(
+            "after {since}, {f} was refused {n} times and never succeeded{}",
+            errors(attempts)
+        ),
+    });
+    words.chain(slow).collect()
+}
+
+fn since(fault: Option<FaultId>) -> String {
+    fault.map_or_else(|| "the last restart of a node".to_owned(), |id| id.to_string())
+}
+
+pub(crate) fn errors(attempts: &Attempts) -> String {
+    quoted_counts(attempts.errors.iter().map(|(error, count)| (error.as_str(), *count)))
+}

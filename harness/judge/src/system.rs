@@ -1,0 +1,91 @@
+//! The findings on what the system itself knows: its checks, its logs and its assertions. They come
+//! from the notes of the history alone. What the plan asks for and the history lacks is `unknown`.
+
+mod assertions;
+mod checks;
+mod logs;
+#[cfg(test)]
+mod tests;
+
+use danso_engine::cluster::inspect::notes::DamagedNote;
+use danso_vocab::stored::{RunPlan, RunRule};
+use danso_vocab::{Anomaly, Finding, History};
+use danso_workloads::custom;
+
+use super::subject::{Judged, Subject};
+
+/// The names of the findings.
+pub(crate) const NAMES: [&str; 3] = [checks::NAME, logs::NAME, assertions::NAME];
+/// The statistic of a checker that has compared no result. Its value is 0.
+pub const COMPARED: &str = "results-compared";
+/// The maximum number of names in a list.
+const MAX_LISTED: usize = 8;
+
+/// One finding for each kind of inspection that the plan asks for.
+pub(crate) fn findings(history: &History, plan: &RunPlan) -> Vec<Judged> {
+    let request = plan.inspection();
+    let deadline = plan.rules().unwrap_or_default().deadline;
+    let judged = [
+        (!request.checks.is_empty()).then(|| checks::judge(history, &request.checks, deadline)),
+        (!request.logs_lack.is_empty()).then(|| logs::judge(history, &request.logs_lack)),
+        request.assertions.then(|| assertions::judge(history)),
+    ];
+    let finding = |(judged, name): (Option<Result<Judged, DamagedNote>>, &'static str)| {
+        Some(judged?.unwrap_or_else(|damaged| Finding::unknown(name, damaged.to_string()).into()))
+    };
+    judged.into_iter().zip(NAMES).filter_map(finding).collect()
+}
+
+/// `unknown` if no checker has compared a result, and no check or assertion takes their place.
+pub(crate) fn unchecked(plan: Option<&RunPlan>, findings: &[Finding]) -> Option<Finding> {
+    let mut of_results =
+        findings.iter().filter(|it| it.checker != custom::Creation::CHECKER).peekable();
+    let why = match (plan, of_results.peek()) {
+        (Some(plan), _) if judges_results(plan) => return None,
+        (Some(plan), None) if plan.workload.name == custom::NAME => {
+            "nothing checks the results: add `model` to [workload], or a [[check]]"
+        }
+        (Some(plan), _) if !plan.follows(RunRule::RequireCheckedResults) => return None,
+        (_, Some(_)) => of_results.all(|finding| finding.stats.get(COMPARED) == Some(&0)).then_some(
+            "no result was compared, since the model has none for the operations that succeeded: a \
+                 read must succeed, and the model must return its result",
+        )?,
+        (_, None) => return None,
+    };
+    Some(Finding::unknown(checks::NAME, why))
+}
+
+/// Whether checks or assertions judge what the operations did.
+pub(crate) fn judges_results(plan: &RunPlan) -> bool {
+    let request = plan.inspection();
+    !request.checks.is_empty() || request.assertions
+}
+
+fn anomaly(name: &'static str, because: String, explain: Vec<String>) -> Anomaly {
+    Anomaly { name: name.into(), key: None, ops: Vec::new(), because, explain, figure: None }
+}
+
+/// The finding for these anomalies, reasons for `unknown`, and facts.
+fn finding(
+    name: &'static str,
+    anomalies: Vec<(Subject, Anomaly)>,
+    gaps: Vec<String>,
+    facts: Vec<String>,
+) -> Judged {
+    if !anomalies.is_empty() {
+        let mut judged = Judged::invalid(name, anomalies);
+        judged.finding.reason.extend(gaps.iter().map(|gap| format!("; also, {gap}")));
+        return Judged { has_gaps: !gaps.is_empty(), ..judged };
+    }
+    match gaps.is_empty() {
+        true => Finding::valid(name, facts.join("; ")).into(),
+        false => Finding::unknown(name, gaps.join("; ")).into(),
+    }
+}
+
+/// Names in quotes, separated by commas.
+pub fn listed(names: &[String]) -> String {
+    let mut words: Vec<_> = names.iter().take(MAX_LISTED).map(|name| format!("`{name}`")).collect();
+    words.extend((names.len() > MAX_LISTED).then(|| format!("{} more", names.len() - MAX_LISTED)));
+    words.join(", ")
+}

@@ -1,0 +1,70 @@
+//! The finding on the assertions of the Antithesis SDK.
+
+use danso_engine::cluster::inspect::notes::{
+    AssertionViolated, AssertionsRead, DamagedNote, Recorded,
+};
+use danso_vocab::words::counted;
+use danso_vocab::{Anomaly, History};
+
+use super::{anomaly, finding, listed};
+use crate::names::ASSERTION_VIOLATED;
+use crate::subject::{Judged, Subject};
+
+pub(super) const NAME: &str = "assertions";
+
+pub(super) fn judge(history: &History) -> Result<Judged, DamagedNote> {
+    let anomalies = anomalies(history)?;
+    let Some((.., read)) = AssertionsRead::all(history)?.pop() else {
+        let gap = "the run ended before its assertions were read to their end".to_owned();
+        return Ok(finding(NAME, anomalies, vec![gap], Vec::new()));
+    };
+    let AssertionsRead { known, evaluated, held, never_held, never_reached, mut gaps, remarks } =
+        read;
+    // `unreachable` and `always_or_unreachable` hold if they are only declared.
+    let must_be_reached = !never_held.is_empty() || !never_reached.is_empty();
+    if known == 0 {
+        gaps.push(
+            "assertions = true, but no node reported an assertion: make sure that the Antithesis \
+             SDK is enabled in the build, and that the program receives danso's \
+             $ANTITHESIS_SDK_LOCAL_OUTPUT"
+                .to_owned(),
+        );
+    } else if evaluated == 0 && must_be_reached {
+        gaps.push(format!("the load reached no assertion, of {known} declared"));
+    }
+    let mut facts =
+        vec![format!("no assertion was violated, of {}", counted(known as usize, "assertion"))];
+    let lists = [("never held", &never_held), ("never reached", &never_reached)];
+    let lists = lists.into_iter().filter(|(_, messages)| !messages.is_empty());
+    facts.extend(lists.map(|(words, messages)| format!("{words}: {}", listed(messages))));
+    facts.extend(remarks);
+    Ok(finding(NAME, anomalies, gaps, facts)
+        .stat("assertions", known)
+        .stat("evaluated", evaluated)
+        .stat("sometimes held", held.len() as u64)
+        .stat("sometimes never held", never_held.len() as u64))
+}
+
+/// One anomaly for each violated assertion, with a line for each node.
+fn anomalies(history: &History) -> Result<Vec<(Subject, Anomaly)>, DamagedNote> {
+    let mut anomalies: Vec<(String, Anomaly)> = Vec::new();
+    for (time, node, violated) in AssertionViolated::all(history)? {
+        let AssertionViolated { message, kind, location, details, live } = violated;
+        let node = node.map_or("a node".to_owned(), |node| node.to_string());
+        let place = if live { format!("{node} at {time}") } else { node };
+        let known = anomalies.iter().position(|(known, _)| *known == message);
+        let index = known.unwrap_or_else(|| {
+            let what = if kind == "unreachable" { "was reached" } else { "was false" };
+            let because = format!("the assertion `{message}` ({kind}) {what} on {place}");
+            let explain = location.map(|location| format!("source: {location}"));
+            anomalies
+                .push((message, anomaly(ASSERTION_VIOLATED, because, Vec::from_iter(explain))));
+            anomalies.len() - 1
+        });
+        match details {
+            Some(details) => anomalies[index].1.explain.push(format!("{place}: {details}")),
+            None => anomalies[index].1.explain.extend(known.map(|_| format!("also on {place}"))),
+        }
+    }
+    Ok(anomalies.into_iter().map(|(message, anomaly)| (Some(message), anomaly)).collect())
+}

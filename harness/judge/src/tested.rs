@@ -1,0 +1,61 @@
+//! What a run has tested, as statistics of the finding `coverage`, which reports present.
+
+use danso_engine::record::recovery::Recovery;
+use danso_reports::tested::stat;
+use danso_vocab::event::note;
+use danso_vocab::{Finding, History, Verdict};
+
+use super::case::{Case, phase};
+use super::overlap::Overlap;
+use super::{recovery, serving};
+
+/// Adds the statistics, and a remark if almost no operations overlapped.
+pub(crate) fn measure(mut finding: Finding, case: Case<'_>) -> Finding {
+    let Case { history, plan, ops, faults, .. } = case;
+    let overlap = Overlap::new(history, plan.map(|plan| &**plan), ops);
+    let name = if ops.is_empty() { stat::OVERLAPPED } else { stat::OVERLAPPED_WRITE };
+    finding = finding.stat(name, overlap.overlapping).stat(stat::SUCCEEDED, overlap.succeeded);
+    let Some(plan) = plan else { return finding };
+    if let Some(remark) =
+        overlap.remark(plan, history.len() as u64).filter(|_| finding.verdict == Verdict::Valid)
+    {
+        finding.reason += &format!("; {remark}");
+    }
+    if let Some(start) = phase(history, "load") {
+        let end = phase(history, "heal").or(phase(history, "end")).unwrap_or(history.end());
+        let served = serving::mean_time(history, plan, ops, (start, end));
+        finding = finding.stat(stat::LOAD_MS, (end - start).as_millis() as u64);
+        finding = finding.stat(stat::SERVED_MS, served.as_millis() as u64);
+        let of_load = history.ops().take_while(|op| op.inv_time() < end);
+        let stopped = of_load.map(|op| op.res_time().unwrap_or(end)).max().unwrap_or(end);
+        match faults
+            .iter()
+            .filter(|it| it.start > Some(stopped.max(start + plan.load.time)))
+            .count()
+        {
+            0 => {}
+            count => finding = finding.stat(stat::AFTER_LOAD, count as u64),
+        }
+    }
+    if let Some(changes) = leader_changes(history) {
+        finding = finding.stat(stat::LEADER_CHANGES, changes);
+    }
+    if let Some(healed) = faults.iter().filter_map(|fault| fault.stop).max() {
+        let recorded = history.ops().filter(|op| op.is_ok() && op.inv_time() > healed).count();
+        let recovery = Recovery::from_history(history).unwrap_or_default();
+        let later: u64 = recovery.overall().map(|(_, attempts)| attempts.ok).sum();
+        finding = finding.stat(stat::AFTER_HEALING, recorded as u64 + later);
+    }
+    if let Some(took) = recovery::duration(case) {
+        finding = finding.stat(stat::RECOVERY_MS, took.as_millis() as u64);
+    }
+    finding
+}
+
+/// How often a node was seen to lead that was not among the previous leaders; `None` without leaders.
+fn leader_changes(history: &History) -> Option<u64> {
+    let notes = history.notes().filter(|(_, _, it)| it.f == note::LEADER && !it.nodes.is_empty());
+    let leaders: Vec<_> = notes.map(|(_, _, note)| &note.nodes).collect();
+    let changes = leaders.windows(2).filter(|two| two[1].iter().any(|it| !two[0].contains(it)));
+    (!leaders.is_empty()).then(|| changes.count() as u64)
+}

@@ -1,0 +1,51 @@
+//! The first stage: from a test file and options to a [`Plan`]. Nothing is started here.
+
+pub mod closing;
+#[cfg(test)]
+mod duration_tests;
+pub mod embedded;
+pub mod folder;
+pub mod inspection;
+pub mod lookup;
+pub(crate) mod model_program;
+pub mod options;
+pub mod parts;
+pub mod planner;
+pub mod saga;
+pub mod schema;
+pub mod settings;
+pub mod spec;
+pub mod workload;
+
+use danso_judge::plan::pairs;
+use danso_vocab::Plan;
+use danso_vocab::words::counted;
+
+/// The plan as one line.
+pub fn headline(plan: &Plan) -> String {
+    let bug = match plan.target.options.get("bug").and_then(|b| b.str()) {
+        Some(bug) => format!(" --bug {bug}"),
+        None => String::new(),
+    };
+    let rate = plan.load.rate.map_or("full speed".to_owned(), |r| format!("{r} ops/s"));
+    let settings = settings::described(plan).map_or_else(String::new, |it| format!("; {it}"));
+    if let Some(list) = pairs::list(plan) {
+        let (nodes, pairs) =
+            (counted(plan.target.nodes(), "node"), counted(list.pairs.len(), "pair"));
+        return format!(
+            "seed {}: {nodes} of {}{bug}, {pairs} of operations, no faults{settings}",
+            plan.seed,
+            plan.system()
+        );
+    }
+    format!(
+        "seed {}: {} of {}{bug}, {} with the workload {} at {rate} for {:?}, {}{settings}",
+        plan.seed,
+        counted(plan.target.nodes(), "node"),
+        plan.system(),
+        counted(plan.load.workers() as usize, "client"),
+        plan.workload.name,
+        plan.load.time,
+        counted(plan.schedule.injections.len(), "fault"),
+    )
+}

@@ -1,0 +1,115 @@
+//! The parameters of the closing phase of a plan, and the time that its run may take after healing.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use danso_engine::run::late::max_wait;
+use danso_engine::run::{CLOSING_TIMEOUT, max_overtime};
+use danso_judge::plan::closing::{can_watch, extra_round_time, wait};
+use danso_judge::plan::saga;
+use danso_vocab::Value;
+use danso_vocab::stored::{Promise, RunPlan, RunRule};
+use danso_workloads::late;
+
+use super::inspection;
+
+/// Removes the bound of the delay from the parameters of a new plan, unless the test has `given` it.
+pub(super) fn omit_default_bound(
+    workload: &str,
+    given: &BTreeMap<String, Value>,
+    stored: &mut BTreeMap<String, Value>,
+) {
+    if let Some((bound, _)) = late::repetition(workload, stored).and(late::bound(workload))
+        && !given.contains_key(bound)
+    {
+        stored.remove(bound);
+    }
+}
+
+/// The parameters of a plan's workload, with those that it leaves to the run.
+pub fn params(plan: &RunPlan) -> BTreeMap<String, Value> {
+    let mut params = saga::params(plan);
+    let rules = plan.rules_with(RunRule::LateEffects);
+    if let Some((bound, value)) = rules.and(late::bound(&plan.workload.name)) {
+        params.entry(bound.to_owned()).or_insert(value);
+    }
+    params
+}
+
+/// How long after healing the last round of final reads begins at the earliest.
+pub(super) fn watch_time(plan: &RunPlan) -> Duration {
+    let rules = plan
+        .rules_with(RunRule::WatchDuplicates)
+        .filter(|it| it.promise == Promise::Test && can_watch(plan));
+    rules.map_or(Duration::ZERO, |rules| rules.deadline)
+}
+
+/// The time that a run of this plan may take after healing, beyond one usual round of closing
+/// operations: for late effects, for checks, and for operations to succeed again. Its pairs count too.
+pub fn extra_time(plan: &RunPlan) -> Duration {
+    let round = (CLOSING_TIMEOUT + extra_round_time(plan)).saturating_add(plan.load.timeout);
+    let rounds = wait(plan).map(|wait| max_wait(wait.deadline, round));
+    let rules = plan.rules_with(RunRule::RetryAfterHealing);
+    let retries = rules.map(|rules| rules.deadline.saturating_add(plan.load.timeout));
+    let parts = [extra_round_time(plan), inspection::max_time(plan)].into_iter();
+    // Pending operations, closing operations that fail, and operations that begin after the deadline.
+    let overtime = plan.rules_with(RunRule::AwaitPending).map(|rules| {
+        let pending = plan.load.timeout.min(rules.deadline);
+        (pending + rules.deadline).saturating_add(max_overtime(plan.load.timeout))
+    });
+    parts
+        .chain(rounds)
+        .chain(retries)
+        .chain(overtime)
+        .chain(danso_judge::plan::pairs::max_time(plan))
+        .fold(Duration::ZERO, Duration::saturating_add)
+}
+
+#[cfg(test)]
+mod tests {
+    use danso_judge::plan::closing::timeout;
+    use danso_vocab::Plan;
+    use danso_vocab::stored::RunOptions;
+
+    use super::*;
+    use crate::plan::options::TestOptions;
+    use crate::plan::planner;
+    use crate::plan::spec::Spec;
+
+    fn plan(test: &str, set: &[&str]) -> RunPlan {
+        let options = TestOptions {
+            test: test.to_owned(),
+            faults: Some("none".to_owned()),
+            set: set.iter().map(ToString::to_string).collect(),
+            ..Default::default()
+        };
+        RunPlan::new(&planner::draw(&Spec::from_options(&options).unwrap(), 1).unwrap())
+    }
+
+    #[test]
+    fn only_new_plans_without_a_bound_wait() {
+        assert!(wait(&plan("crdt", &[])).is_some());
+        assert!(wait(&plan("crdt", &["params.settle=3000"])).is_none());
+        assert!(wait(&plan("queue", &["params.drain-timeout=8"])).is_none());
+        let batch = plan("batch", &[]);
+        assert!(wait(&batch).is_some());
+        let mut stored = Plan::clone(&batch);
+        RunOptions::edit(&mut stored.target.options, |options| options.rules = None);
+        let batch = RunPlan::new(&stored);
+        assert!(wait(&batch).is_none() && extra_time(&batch).is_zero());
+    }
+
+    #[test]
+    fn time_limits_include_each_deadline() {
+        let hours = |test| extra_time(&plan(test, &["expect.deadline=1h"])).as_secs() / 3600;
+        assert_eq!(["raft-kv", "crdt"].map(hours), [2, 3]);
+    }
+
+    #[test]
+    fn a_long_time_to_settle_is_added() {
+        let seconds = |settle: u32| {
+            timeout(&plan("couchdb", &[&format!("params.settle={settle}")])).as_secs()
+        };
+        assert_eq!([0, 15_000, 16_000, 120_000].map(seconds), [30, 30, 46, 150]);
+    }
+}

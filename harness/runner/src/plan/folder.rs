@@ -1,0 +1,132 @@
+//! Finds the test files in a folder and below it.
+
+use crate::common::files::children;
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use serde::Serialize;
+
+use crate::common::error::usage;
+use crate::plan::options::TestOptions;
+use crate::plan::planner;
+use crate::plan::spec::recognize::{self, Content};
+use crate::plan::spec::{Spec, is_test_file};
+
+/// A TOML file that is not run, or a folder that is not searched.
+#[derive(Debug, Serialize)]
+pub struct SkippedPath {
+    /// The file or folder.
+    pub path: String,
+    /// Why it was skipped.
+    pub reason: String,
+}
+
+/// The result of the search, in alphabetical order.
+#[derive(Default)]
+pub struct FolderContents {
+    /// The paths of the test files.
+    pub tests: Vec<String>,
+    /// What is not a test.
+    pub skipped: Vec<SkippedPath>,
+    /// The canonical paths of the files that tests extend.
+    bases: BTreeSet<PathBuf>,
+}
+
+impl FolderContents {
+    /// Searches `folder`, except for the output folder `out`.
+    ///
+    /// # Errors
+    /// If it or a TOML file cannot be read, or if there is no test.
+    pub fn search(folder: &Path, out: &Path) -> anyhow::Result<FolderContents> {
+        let (shown, mut found) = (folder.display(), FolderContents::list(folder, out)?);
+        for test in std::mem::take(&mut found.tests) {
+            let is_base = Path::new(&test).canonicalize().is_ok_and(|it| found.bases.contains(&it));
+            if is_base && recognize::is_partial(&test) && !can_be_planned(&test) {
+                found.skip(test, "only a part of the tests that extend it");
+            } else {
+                found.tests.push(test);
+            }
+        }
+        found.skipped.sort_by(|a, b| a.path.cmp(&b.path));
+        if found.tests.is_empty() {
+            let skipped = found.skipped.iter().take(5);
+            let skipped = skipped.map(|it| format!("; skipped {}: {}", it.path, it.reason));
+            return Err(usage(format!(
+                "{shown}: no .toml file has a [target] table or extends a test: name another \
+                 folder or a suite file{}",
+                skipped.collect::<Vec<_>>().concat()
+            )));
+        }
+        Ok(found)
+    }
+
+    /// The same, but there may be no test, and partial ones are included.
+    ///
+    /// # Errors
+    /// If the folder or a TOML file cannot be read.
+    pub fn list(folder: &Path, out: &Path) -> anyhow::Result<FolderContents> {
+        let mut found = FolderContents::default();
+        let paths =
+            children(folder).map_err(|error| usage(format!("{}: {error}", folder.display())))?;
+        found.visit(&paths, out.canonicalize().ok().as_deref())?;
+        Ok(found)
+    }
+
+    fn visit(&mut self, paths: &[PathBuf], out: Option<&Path>) -> anyhow::Result<()> {
+        for path in paths.iter().filter(|path| !path.ends_with(".git")) {
+            let name = path.strip_prefix(".").unwrap_or(path).to_string_lossy().into_owned();
+            if path.is_dir() {
+                let inside = match reason_to_skip(path, out) {
+                    Some(reason) => Err(reason.to_owned()),
+                    None => children(path).map_err(|error| error.to_string()),
+                };
+                match inside {
+                    Ok(paths) => self.visit(&paths, out)?,
+                    Err(reason) => self.skip(name + "/", &reason),
+                }
+            } else if is_test_file(&name) {
+                // Reading a named pipe would block.
+                let content = if path.exists() && !path.is_file() {
+                    Content::Other("not a regular file")
+                } else {
+                    recognize::content(&name)?
+                };
+                match content {
+                    Content::Test { base } => {
+                        self.bases.extend(base);
+                        self.tests.push(name);
+                    }
+                    Content::Other(reason) => self.skip(name, reason),
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn skip(&mut self, path: String, reason: &str) {
+        self.skipped.push(SkippedPath { path, reason: reason.to_owned() });
+    }
+}
+
+fn reason_to_skip(folder: &Path, out: Option<&Path>) -> Option<&'static str> {
+    let has = |name: &str| folder.join(name).is_file();
+    if folder.is_symlink() {
+        Some("a symbolic link")
+    } else if crate::common::files::OUTPUT_FOLDERS.iter().any(|it| folder.ends_with(it))
+        || out.is_some_and(|out| folder.canonicalize().is_ok_and(|it| it == out))
+        || has("plan.json") && has("history.jsonl")
+        || has("index.html") && has("suite.json")
+        || has("report.html") && has("hunt.json")
+    {
+        Some("output of danso")
+    } else if folder.ends_with("node_modules") || has("pyvenv.cfg") || has("CACHEDIR.TAG") {
+        Some("installed packages or a cache")
+    } else {
+        None
+    }
+}
+
+fn can_be_planned(test: &str) -> bool {
+    let options = TestOptions { test: test.to_owned(), ..TestOptions::default() };
+    Spec::from_options(&options).and_then(|spec| planner::draw(&spec, 0)).is_ok()
+}

@@ -1,0 +1,391 @@
+//! [`Launch`]: one run, from its plan to its report. `danso run` and [`crate::Test`] share it.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::Context;
+use danso_engine::nemesis::{self, DrawContext};
+use danso_engine::record::progress::{Interrupt, Monitor};
+use danso_engine::record::run_dir::RunDir;
+use danso_engine::run::{PairLoad, Rehearsal};
+use danso_engine::target::capabilities::{Capabilities, Need};
+use danso_engine::{RunError, RunStats, Setup};
+use danso_sandbox::network::{
+    Ability, Backend, Ip, Network, Prepared, Shortfall, Spec as NetworkSpec,
+};
+use danso_vocab::event::note;
+use danso_vocab::stored::{Explanation, RunFacts, RunPlan, RunRule};
+use danso_vocab::{History, NodeId, Plan, Results, Value, codec, warning};
+use danso_workloads::custom;
+
+use crate::check::budget::Budget;
+use crate::check::load::{self, LoadOptions, Loaded};
+use crate::check::program::{self, Trust};
+use crate::check::{check_run, record};
+use crate::common::clock::now;
+use crate::common::error::usage;
+use crate::common::files::write_whole;
+use crate::common::observer::{Activity, Observer};
+use crate::plan::parts::{Parts, RunGenerators};
+use crate::plan::workload::WorkloadSource;
+use crate::run::live_check::LiveCheck;
+use crate::run::run_lock::RunLock;
+use crate::run::{expected_calls, junit, late, log, run_name};
+
+/// Everything a run needs except the network.
+pub struct Launch<'a> {
+    /// What to run.
+    pub plan: &'a Plan,
+    /// The target and the workload of that plan.
+    pub parts: &'a Parts,
+    /// The danso binary.
+    pub exe: &'a Path,
+    /// The parent of run folders.
+    pub out: &'a Path,
+    /// The limits of checking.
+    pub budget: &'a Budget,
+    /// Whether packets are captured.
+    pub pcap: bool,
+    /// Whether `traffic.jsonl` is written.
+    pub traffic: bool,
+    /// The check that ends the load at the first violation.
+    pub live_check: Option<LiveCheck>,
+    /// The name of each operation, and the place in the test file that defines its request.
+    pub places: Vec<(String, String)>,
+    /// The absolute path of the test file, which a regression test extends.
+    pub test_file: Option<String>,
+    /// Ends the run early.
+    pub interrupt: Interrupt,
+    /// The command that reproduces the run.
+    pub reproduce: String,
+    /// Receives messages and progress.
+    pub observer: &'a dyn Observer,
+}
+
+/// A finished run.
+pub struct FinishedRun {
+    /// Its folder.
+    pub run_dir: RunDir,
+    /// Its history and its plan, as read from that folder.
+    pub loaded: Loaded,
+    /// Its verdict and findings.
+    pub results: Results,
+    /// The explanation of each kind of anomaly.
+    pub explanations: Vec<Explanation>,
+    /// Why the history is incomplete, if it is.
+    torn: Option<String>,
+    stored: anyhow::Result<()>,
+}
+
+impl FinishedRun {
+    /// Fails if the run folder lacks something, whatever the verdict.
+    ///
+    /// # Errors
+    /// If the history or the report could not be written.
+    pub fn ensure_complete(&mut self) -> anyhow::Result<()> {
+        if let Some(why) = &self.torn {
+            let history = self.run_dir.history();
+            anyhow::bail!("{}: {why}; free some space and run again", history.display());
+        }
+        std::mem::replace(&mut self.stored, Ok(()))
+    }
+}
+
+impl Launch<'_> {
+    /// Runs the plan, checks the history, and stores the results.
+    ///
+    /// # Errors
+    /// If there is no history to check.
+    pub fn run(mut self, prepared: &Prepared) -> anyhow::Result<FinishedRun> {
+        ensure_supported(self.plan, self.parts, prepared.backend)?;
+        let mut warnings = program::rehearse(&self.parts.workload, &self.parts.params)?;
+        if let WorkloadSource::Table(definition) = &self.parts.workload.source {
+            warnings.extend(definition.warnings());
+        }
+        warnings.iter().for_each(|text| self.observer.message(&format!("warning: {text}")));
+        self.parts.target.load_images(&|line| self.observer.message(line)).map_err(usage)?;
+        let run_dir = run_dir(self.out, self.plan)?;
+        let _lock =
+            RunLock::hold(run_dir.root()).with_context(|| run_dir.root().display().to_string())?;
+        let _log = log::start(&run_dir, self.observer)?;
+        prepared.notes.iter().for_each(|note| self.observer.message(&format!("network: {note}")));
+        let network_spec = self.network_spec(&run_dir);
+        let network = match self.parts.target.hosts() {
+            Some(hosts) => hosts.open(&network_spec)?,
+            None => prepared.open(&network_spec)?,
+        };
+        let elsewhere = self.parts.target.platform().is_some();
+        let (word, about) = match elsewhere {
+            true => {
+                ("platform", "the nodes' own; what runs them also injects the faults".to_owned())
+            }
+            false => (network.backend().word(), network.describe()),
+        };
+        self.observer.detail(&format!("network: {word}: {about}"));
+        let network_handle = network.clone();
+        if let Some(live_check) = &mut self.live_check {
+            live_check.follow(run_dir.root())?;
+        }
+        let facts = match self.execute(&run_dir, network) {
+            Ok(facts) => Some(facts),
+            // A truncated history is still worth checking; the exit code reports the failure.
+            Err(RunError::Recording(_)) => None,
+            Err(RunError::Command(why) | RunError::Client(why)) => return Err(usage(why)),
+            Err(error) => return Err(error).with_context(|| run_dir.root().display().to_string()),
+        };
+        if let Some(left) = facts.as_ref().and_then(|facts| facts.left.as_ref()) {
+            self.observer
+                .message(&format!("left on hosts: {left}; `danso doctor --clean` removes it"));
+        }
+        let live_result = self.live_check.take().map(LiveCheck::finish);
+        live_result.iter().for_each(|text| self.observer.detail(&format!("live check  {text}")));
+        self.observer.detail("checking…");
+        // The cause of the interruption may have prevented its record in the history.
+        let interrupted = self.interrupt.raised();
+        let (loaded, mut results) = conclude(&run_dir, self.parts, self.budget, interrupted)?;
+        loaded.notices.iter().for_each(|notice| self.observer.message(&format!("note: {notice}")));
+        results.environment =
+            environment(&about, (!elsewhere).then_some(&*network_handle), facts.as_ref());
+        if let Some(found) = opening(&loaded.history) {
+            self.observer.message(&format!("system: {found}"));
+            results.environment.insert("system before the load".to_owned(), found);
+        }
+        drop(network_handle);
+        if let Some(text) = live_result {
+            results.environment.insert("live check".to_owned(), text);
+        }
+        warnings.extend(warning::all(&loaded.history));
+        let recorded = RunFacts {
+            test_file: self.test_file.take(),
+            time_zero: facts.as_ref().map(|facts| format!("{:.6}", now() - facts.base.elapsed())),
+            warnings: (!warnings.is_empty()).then(|| warnings.join("; ")),
+            expectation: danso_judge::expectation::outcome_of_run(
+                &loaded.history,
+                self.plan,
+                &results,
+            ),
+        };
+        recorded.store(&mut results);
+        results.reproduce.clone_from(&self.reproduce);
+        let explanations = record::explain(&loaded, &results);
+        let stored = store(&run_dir, &loaded, &results, &explanations);
+        let torn = facts.is_none().then(|| results.interrupted.clone().unwrap_or_default());
+        Ok(FinishedRun { run_dir, loaded, results, explanations, torn, stored })
+    }
+
+    /// Runs the plan and records the history.
+    ///
+    /// # Errors
+    /// As [`danso_engine::run`].
+    pub fn execute(
+        &self,
+        run_dir: &RunDir,
+        network: Arc<dyn Network>,
+    ) -> Result<RunStats, RunError> {
+        let monitor = Arc::new(Monitor::default());
+        let Parts { target, workload, connect, .. } = self.parts;
+        let RunGenerators { load, closing, again, pairs } = self.parts.generators(&monitor);
+        let setup = Setup {
+            rehearsal: self.rehearsal(run_dir),
+            target: target.clone(),
+            network,
+            run_dir: run_dir.clone(),
+            exe: self.exe.to_owned(),
+            connect: connect.clone(),
+            expected_calls: expected_calls::collect(self.plan, self.parts).into(),
+            load,
+            pairs: pairs.map(|run| self.pair_load(run)),
+            closing,
+            closing_timeout: danso_judge::plan::closing::timeout(&RunPlan::new(self.plan)),
+            late: late::effects(self.parts, again, run_dir, self.budget),
+            inspection: self.parts.inspection.clone(),
+            reads: workload.reads().cloned().collect(),
+            interrupt: self.interrupt.clone(),
+            observer: None,
+            stop_load: self.live_check.as_ref().map(LiveCheck::stop_load).unwrap_or_default(),
+            load_ops: load_ops().map_err(RunError::Start)?,
+            monitor: monitor.clone(),
+        };
+        let _activity = self.observer.begin(Activity::Running(monitor, self.plan.load.time));
+        danso_engine::run(&RunPlan::new(self.plan), setup)
+    }
+
+    fn pair_load(&self, run: custom::Run) -> PairLoad {
+        let (rng, workers) =
+            (danso_vocab::Rng::new(self.plan.seed).split("pairs"), self.plan.load.workers());
+        // A running system may still have the unique values of an earlier run with this seed.
+        let is_running = danso_judge::plan::saga::RUNNING_KINDS.contains(&&*self.plan.target.name);
+        let salt = if is_running { now().since_1970().as_micros() as u64 } else { rng.seed() };
+        Arc::new(move |driver| custom::perform_pairs(&run, driver, &rng, workers, salt))
+    }
+
+    /// Only the operations of a test file are rehearsed, and only if they are expected to be correct.
+    fn rehearsal(&self, run_dir: &RunDir) -> Option<Rehearsal> {
+        let is_wanted = matches!(self.parts.workload.source, WorkloadSource::Table(_))
+            && self.plan.expect.verdict == danso_vocab::Verdict::Valid
+            && RunPlan::new(self.plan).follows(RunRule::Rehearsal);
+        is_wanted.then(|| {
+            // Without a model whose violations are final, only errors end the rehearsal.
+            let (check, run) =
+                (LiveCheck::from_parts(self.parts, self.budget).ok(), run_dir.root().to_owned());
+            let check = std::sync::Mutex::new(check);
+            let is_violated = move || {
+                danso_sandbox::task::lock(&check).take().is_some_and(|check| check.once(&run))
+            };
+            Rehearsal { is_violated: Arc::new(is_violated), places: self.places.clone() }
+        })
+    }
+
+    /// The network that the run requires.
+    fn network_spec(&self, run_dir: &RunDir) -> NetworkSpec {
+        let nodes = NodeId::all(self.plan.target.nodes());
+        let mut spec = NetworkSpec::new(nodes, self.parts.target.ports.clone());
+        if self.plan.ipv6 {
+            spec.ip = Ip::V6;
+        }
+        spec.seed = danso_vocab::Rng::new(self.plan.seed).split("network").seed();
+        spec.capture = self.pcap.then(|| run_dir.root().join("nodes"));
+        spec.traffic = self.traffic.then(|| run_dir.root().join("traffic.jsonl"));
+        spec.hosts = self.parts.target.has_images().then(|| run_dir.hosts());
+        spec
+    }
+}
+
+/// Fails if this machine cannot run a plan, which may have been drawn on another one.
+fn ensure_supported(plan: &Plan, parts: &Parts, backend: Backend) -> anyhow::Result<()> {
+    let capabilities = Capabilities::for_target(backend, &parts.target);
+    if plan.ipv6 {
+        let have = capabilities.have(Need::Link(Ability::Ipv6));
+        have.map_err(|e| usage(format!("ip = v6: {e}")))?;
+    }
+    let nodes = NodeId::all(plan.target.nodes());
+    let context = DrawContext { nodes: &nodes, capabilities: &capabilities, load: plan.load.time };
+    for injection in &plan.schedule.injections {
+        let fault = &injection.fault;
+        let nemesis =
+            nemesis::find(&fault.kind).ok_or_else(|| usage(nemesis::unknown_kind(&fault.kind)))?;
+        let args = fault.args.map().cloned().unwrap_or_default();
+        nemesis::available(nemesis, &args, &context)
+            .map_err(|e| usage(format!("{}: {e}", injection.id)))?;
+    }
+    Ok(())
+}
+
+/// Creates the run folder and stores the plan in it.
+fn run_dir(out: &Path, plan: &Plan) -> anyhow::Result<RunDir> {
+    let stamp = now().compact();
+    let unwritable = |e: std::io::Error| {
+        usage(format!("--out {}: {e}; name a folder that can be written", out.display()))
+    };
+    let name = run_name::folder(out, plan);
+    let run_dir =
+        RunDir::create(out, &name, &format!("{stamp}-{}", plan.seed)).map_err(unwritable)?;
+    std::fs::write(run_dir.plan(), codec::plan::write(plan)).map_err(unwritable)?;
+    Ok(run_dir)
+}
+
+/// Checks the content of a run folder; `interrupted` is a reason that its history may lack.
+///
+/// # Errors
+/// If it has no readable history.
+pub fn conclude(
+    run_dir: &RunDir,
+    parts: &Parts,
+    budget: &Budget,
+    interrupted: Option<String>,
+) -> anyhow::Result<(Loaded, Results)> {
+    let budget = &budget.started();
+    let loaded = load::load_within(run_dir.root(), &LoadOptions::default(), budget)?;
+    if let Some(results) = loaded.results_if_unread() {
+        return Ok((loaded, results));
+    }
+    let results =
+        check_run(&loaded, &parts.workload, &parts.params, budget, Trust::Granted, interrupted);
+    Ok((loaded, results))
+}
+
+/// Stores results, report and junit.xml; each completely or not at all.
+fn store(
+    run_dir: &RunDir,
+    loaded: &Loaded,
+    results: &Results,
+    explanations: &[Explanation],
+) -> anyhow::Result<()> {
+    let stored =
+        write_whole(&run_dir.results(), &codec::results::write_explained(results, explanations));
+    let html = record::html(loaded, results);
+    let stored = stored.and(html.and_then(|html| write_whole(&run_dir.report(), html.as_bytes())));
+    let Some(plan) = &loaded.plan else { return stored };
+    let junit = danso_reports::junit(&junit::from_run(plan, loaded, results, explanations));
+    stored.and(write_whole(&run_dir.root().join("junit.xml"), junit.as_bytes()))
+}
+
+/// The recorded state of a system that was not started for the run.
+fn opening(history: &History) -> Option<String> {
+    let (_, _, note) = history.notes().find(|(_, _, note)| note.f == note::OPENING)?;
+    let words = note.value.map()?.iter().map(|(name, value)| match value {
+        Value::Str(text) => format!("{name} {text}"),
+        value => format!("{name} {value}"),
+    });
+    Some(words.collect::<Vec<_>>().join("; "))
+}
+
+/// The environment of the run.
+fn environment(
+    network: &str,
+    network_handle: Option<&dyn Network>,
+    facts: Option<&RunStats>,
+) -> BTreeMap<String, String> {
+    let mut environment = record::machine();
+    environment.insert("network".to_owned(), network.to_owned());
+    if let Some(network_handle) = network_handle {
+        links(&mut environment, network_handle, facts);
+    }
+    if let Some(facts) = facts {
+        let seconds = |d: Duration| format!("{:.3} s", d.as_secs_f64());
+        environment.insert("cluster ready after".to_owned(), seconds(facts.ready));
+        environment.insert("nodes kept together by".to_owned(), facts.isolation.clone());
+        if let Some(clients) = &facts.clients {
+            environment.insert("clients".to_owned(), clients.clone());
+        }
+        if let Some(left) = &facts.left {
+            environment.insert("left on hosts".to_owned(), left.clone());
+        }
+        environment.insert("teardown".to_owned(), seconds(facts.teardown));
+        environment.insert("controller CPU during the load".to_owned(), seconds(facts.cpu));
+    }
+    environment
+}
+
+/// What is to be known about the links of danso's own network.
+fn links(
+    environment: &mut BTreeMap<String, String>,
+    network_handle: &dyn Network,
+    facts: Option<&RunStats>,
+) {
+    let backend = network_handle.backend();
+    for (name, can) in [("links can have", true), ("links cannot have", false)] {
+        let abilities = Ability::ALL.into_iter().filter(|a| backend.can(*a) == can);
+        let words: Vec<_> = abilities.map(Ability::word).collect();
+        environment.insert(name.to_owned(), words.join(", "));
+    }
+    let shortfall = network_handle.shortfall();
+    if shortfall != Shortfall::default() {
+        environment.insert("not carried".to_owned(), shortfall.to_string());
+    }
+    if let (Some(opened), Some(facts)) = (network_handle.opened(), facts) {
+        let ahead = facts.base.saturating_duration_since(opened).as_nanos();
+        let text = format!("times count from {ahead} ns before time 0 of the history");
+        environment.insert("traffic.jsonl".to_owned(), text);
+    }
+}
+
+/// `DANSO_LOAD_OPS`, with which danso's own tests get enough operations on a machine of any speed. As a
+/// variable, it reaches the runs of hunts, replays and suites, and does not change their plans.
+fn load_ops() -> Result<u64, String> {
+    let Some(text) = std::env::var_os("DANSO_LOAD_OPS") else { return Ok(0) };
+    let count = text.to_string_lossy().parse();
+    count.map_err(|_| format!("DANSO_LOAD_OPS is {text:?}: expected a number of operations"))
+}

@@ -1,0 +1,32 @@
+//! Whether a run passes as a test.
+
+use danso_judge::expectation::expectation;
+use danso_reports::suite::Outcome;
+use danso_vocab::{Plan, Results, Verdict};
+
+/// The anomalies found, each name once.
+pub fn anomalies(results: &Results) -> Vec<String> {
+    let mut names = Vec::new();
+    for anomaly in results.findings.iter().flat_map(|f| &f.anomalies) {
+        let name = anomaly.name.to_string();
+        if !names.contains(&name) {
+            names.push(name);
+        }
+    }
+    names
+}
+
+/// The outcome of a run, given its plan; `cut` is the reason if it was interrupted.
+pub fn judged(plan: &Plan, results: &Results, cut: Option<&str>) -> (Outcome, String) {
+    let reason = &danso_reports::reason_with_count(results);
+    match (expectation(plan, results), results.verdict, cut) {
+        // An interrupted run has no verdict of its own.
+        (_, Verdict::Unknown, Some(cut)) => (Outcome::Unknown, format!("{cut}: {reason}")),
+        (Ok(()), ..) => (Outcome::Passed, reason.clone()),
+        (Err(_), Verdict::Unknown, None) => (Outcome::Unknown, reason.clone()),
+        (Err(_), Verdict::Invalid, _) if plan.expect.verdict == Verdict::Valid => {
+            (Outcome::Failed, reason.clone())
+        }
+        (Err(why), ..) => (Outcome::Failed, format!("{why}: {reason}")),
+    }
+}

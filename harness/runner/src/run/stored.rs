@@ -1,0 +1,46 @@
+//! The plans of earlier runs, read to run them again.
+
+use std::path::{Path, PathBuf};
+
+use danso_vocab::{Plan, Results, codec};
+
+use crate::common::clock::now;
+use crate::common::error::usage;
+use crate::plan::parts::Parts;
+
+/// The plan of a run folder, or a plan.json, and its results, if they are known.
+pub fn read(run: &Path) -> anyhow::Result<(Plan, Option<Results>)> {
+    let read = |file: &Path, fix: &str| {
+        std::fs::read(file).map_err(|e| usage(format!("{}: {e}; {fix}", file.display())))
+    };
+    let file = match run.is_dir() {
+        true => run.join("plan.json"),
+        false => run.to_owned(),
+    };
+    const FIX: &str = "name a run folder, or its plan.json (a test file is for `danso run`)";
+    let bytes = read(&file, FIX)?;
+    let place = |e: codec::ReadError| usage(format!("{}: {e}; {FIX}", file.display()));
+    let plan = codec::plan::read(&bytes).map_err(place)?;
+    let results = run.join("results.json");
+    let results = match results.is_file() {
+        true => {
+            let bytes = read(&results, "make it readable, or remove it")?;
+            let place = |e: codec::ReadError| usage(format!("{}: {e}", results.display()));
+            Some(codec::results::read(&bytes).map_err(place)?)
+        }
+        false => None,
+    };
+    Ok((plan, results))
+}
+
+/// Fails if this danso cannot run a plan.
+pub fn ensure_runnable(plan: &Plan, run: &Path) -> anyhow::Result<()> {
+    let parts = Parts::new(plan).map_err(|e| e.context(run.display().to_string()))?;
+    parts.target.fits().map_err(usage)
+}
+
+/// A new folder below `out` for the runs that the command `command` makes of a plan.
+pub fn repeats_folder(out: &Path, command: &str, plan: &Plan) -> PathBuf {
+    let stamp = now().compact();
+    out.join(format!("{command}-{stamp}-{}", plan.seed))
+}

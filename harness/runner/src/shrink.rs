@@ -1,0 +1,12 @@
+//! Shrinks violations: to small histories, and to small tests that reproduce them.
+
+mod deadline;
+pub mod history;
+pub mod regression;
+pub mod rerun;
+pub mod saga;
+pub mod schedule;
+pub mod sequence;
+pub mod settings;
+pub mod summary;
+pub mod test_file;

@@ -1,0 +1,386 @@
+//! Smaller plans: fewer and shorter injections, closer together, less time, fewer clients. Each is
+//! tried by running it, so this module handles only plans and their results.
+//!
+//! Injections are removed as in delta debugging (Zeller and Hildebrandt, 2002), in chunks of halving
+//! size; the other steps are greedy. The best plan so far has always shown the anomaly. A round takes
+//! a number of trials that is about linear in the number of injections.
+
+use std::time::Duration;
+
+use danso_engine::nemesis::{self, Trigger};
+use danso_engine::nemesis::{after_ready, set_after_ready};
+use danso_vocab::{Injection, Plan, Schedule, Start, Time};
+
+use super::sequence;
+
+/// The minimum time between the start of the load and the first injection, between two injections,
+/// and after the last: room for the anomaly to occur.
+const MARGIN: Duration = Duration::from_millis(500);
+/// The minimum length of an injection and of the load.
+const MIN_FAULT_DURATION: Duration = Duration::from_millis(100);
+const MIN_LOAD: Duration = Duration::from_secs(1);
+
+/// Whether the anomaly recurred.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Recurrence {
+    /// The anomaly showed again.
+    Recurs,
+    /// It did not.
+    Gone,
+    /// There is no time left to try: the best plan so far is the result.
+    Over,
+}
+
+/// Which steps a search takes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Steps {
+    /// One round of those that make runs shorter. It leaves out shorter injections and fewer
+    /// clients, which tend to end with a plan that shows the anomaly only just often enough.
+    ShorterRuns,
+    /// All of them.
+    All,
+}
+
+/// How a plan differs from the previous one, in a few words.
+pub fn described(plan: &Plan) -> String {
+    let of = |n: usize, what: &str| format!("{n} {what}{}", if n == 1 { "" } else { "s" });
+    let all = &plan.schedule.injections;
+    let faults: Duration = all.iter().map(|injection| injection.lasts).sum();
+    let injections = match all.len() {
+        0 => "no injections".to_owned(),
+        n => format!("{} of {faults:?}", of(n, "injection")),
+    };
+    let points = all.iter().filter_map(|injection| Trigger::from_fault(&injection.fault).point);
+    let injections = match &points.collect::<Vec<_>>()[..] {
+        [at] if at.nth == 1 && at.hold.is_zero() => format!("{injections} at `{}`", at.point),
+        [at] => format!("{injections} at `{}` (nth {}, hold {:?})", at.point, at.nth, at.hold),
+        _ => injections,
+    };
+    let clients = of(plan.load.streams.len(), "client");
+    format!("{injections} in {:?}, {clients}", plan.load.time)
+}
+
+/// The smallest plan found for which `recurs` confirms the anomaly. `at` is when the anomaly was
+/// complete in a run of `plan`, if that is known.
+///
+/// # Errors
+/// What `recurs` fails with.
+pub fn minimize(
+    plan: &Plan,
+    at: Option<Duration>,
+    steps: Steps,
+    recurs: impl FnMut(&Plan) -> anyhow::Result<Recurrence>,
+) -> anyhow::Result<Plan> {
+    let mut search = Search { best: plan.clone(), recurs, over: false };
+    if sequence::has_events(&plan.schedule.injections) {
+        search.minimize_sequences()?;
+    }
+    if search.over || sequence::has_events(&search.best.schedule.injections) {
+        return Ok(search.best);
+    }
+    if let Some(at) = at.filter(|_| search.best == *plan) {
+        let cut = cut(plan, at);
+        search.consider(cut)?;
+    }
+    loop {
+        let before = search.best.clone();
+        search.drop_injections()?;
+        search.close_up()?;
+        search.shorten_load()?;
+        if steps == Steps::ShorterRuns {
+            return Ok(search.best);
+        }
+        search.shorten()?;
+        search.fewer_clients()?;
+        if search.over || search.best == before {
+            return Ok(search.best);
+        }
+    }
+}
+
+struct Search<R> {
+    best: Plan,
+    recurs: R,
+    over: bool,
+}
+
+impl<R: FnMut(&Plan) -> anyhow::Result<Recurrence>> Search<R> {
+    /// Continues with this plan if the anomaly recurs with it.
+    fn consider(&mut self, plan: Plan) -> anyhow::Result<bool> {
+        if self.over || plan == self.best {
+            return Ok(false);
+        }
+        let answer = (self.recurs)(&plan)?;
+        self.over = answer == Recurrence::Over;
+        if answer == Recurrence::Recurs {
+            self.best = plan;
+        }
+        Ok(answer == Recurrence::Recurs)
+    }
+
+    /// Shrinks a plan whose injections wait for events. How long these take depends on the machine,
+    /// so durations stay as they are, and the load ends with the last injection instead.
+    fn minimize_sequences(&mut self) -> anyhow::Result<()> {
+        self.drop_injections()?;
+        // Timed faults may cause the anomaly on their own.
+        let mut timed = self.best.schedule.injections.clone();
+        timed.retain(|injection| Trigger::from_fault(&injection.fault).is_timed());
+        if !timed.is_empty() && self.consider(with(&self.best, timed))? {
+            return Ok(());
+        }
+        if let Some(ending) = sequence::ending_load(&self.best.schedule.injections) {
+            self.consider(with(&self.best, ending))?;
+        }
+        for i in 0..self.count() {
+            for way in 0..sequence::WAYS {
+                let mut plan = self.best.clone();
+                let injection = &mut plan.schedule.injections[i];
+                *injection = sequence::simplified(injection, way);
+                self.consider(plan)?;
+            }
+        }
+        self.close_up()
+    }
+
+    fn count(&self) -> usize {
+        self.best.schedule.injections.len()
+    }
+
+    /// Removes many at once, then fewer, then single ones; tries the latest last.
+    fn drop_injections(&mut self) -> anyhow::Result<()> {
+        let mut size = self.count();
+        while size > 0 {
+            let mut from = 0;
+            while from < self.count() && !self.over {
+                let to = (from + size).min(self.count());
+                let fewer = sequence::without(&self.best.schedule.injections, from..to);
+                let loses_points = sequence::has_point(&self.best.schedule.injections)
+                    && !sequence::has_point(&fewer);
+                if loses_points || !self.consider(with(&self.best, fewer))? {
+                    from = to;
+                }
+            }
+            size /= 2;
+        }
+        Ok(())
+    }
+
+    /// Moves each injection, with those after it, as close to the previous one as the minimum
+    /// allows; or half as close.
+    fn close_up(&mut self) -> anyhow::Result<()> {
+        for i in 0..self.count() {
+            for divisor in [1, 2] {
+                let injections = &self.best.schedule.injections;
+                let before = injections[..i].iter().map(end).max().unwrap_or_default() + MARGIN;
+                let gap = start(&injections[i]).saturating_sub(before) / divisor;
+                let gap = rounded(gap);
+                if gap < MARGIN {
+                    break;
+                }
+                let mut closer = injections.clone();
+                closer[i..].iter_mut().for_each(|injection| earlier(injection, gap));
+                let mut plan = with(&self.best, closer);
+                plan.load.time = fitting(&plan, plan.load.time.saturating_sub(gap));
+                if self.consider(plan)? {
+                    break;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn shorten_load(&mut self) -> anyhow::Result<()> {
+        for time in [Duration::ZERO, self.best.load.time / 2, self.best.load.time * 3 / 4] {
+            let mut plan = self.best.clone();
+            plan.load.time = fitting(&plan, rounded(time));
+            if plan.load.time < self.best.load.time && self.consider(plan)? {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    fn shorten(&mut self) -> anyhow::Result<()> {
+        for i in 0..self.count() {
+            loop {
+                let mut plan = self.best.clone();
+                let lasts = &mut plan.schedule.injections[i].lasts;
+                let half = rounded(*lasts / 2).max(MIN_FAULT_DURATION);
+                if half >= *lasts {
+                    break;
+                }
+                *lasts = half;
+                if !self.consider(plan)? {
+                    break;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn fewer_clients(&mut self) -> anyhow::Result<()> {
+        loop {
+            let now = self.best.load.streams.len();
+            let mut plan = self.best.clone();
+            plan.load.streams.truncate(now.div_ceil(2));
+            if now < 2 || !self.consider(plan)? {
+                return Ok(());
+            }
+        }
+    }
+}
+
+/// The plan with other injections, in order and numbered.
+fn with(plan: &Plan, mut injections: Vec<Injection>) -> Plan {
+    nemesis::drop_orphans(&mut injections);
+    Plan { schedule: Schedule::new(injections), ..plan.clone() }
+}
+
+/// The plan up to the time when the anomaly was complete, with room after it.
+fn cut(plan: &Plan, at: Duration) -> Plan {
+    let all = plan.schedule.injections.iter();
+    let begun = all.filter(|injection| start(injection) < at).cloned();
+    let mut plan = with(plan, begun.collect());
+    plan.load.time = fitting(&plan, rounded(at + 2 * MARGIN)).min(plan.load.time);
+    plan
+}
+
+/// The shortest load of at least `time` that has room for all injections.
+fn fitting(plan: &Plan, time: Duration) -> Duration {
+    let last = plan.schedule.injections.iter().map(end).max();
+    let needed = last.map_or(MIN_LOAD, |last| last + MARGIN);
+    time.max(needed).max(MIN_LOAD)
+}
+
+fn start(injection: &Injection) -> Duration {
+    injection.start.earliest().since_start()
+}
+
+fn end(injection: &Injection) -> Duration {
+    start(injection) + injection.lasts
+}
+
+fn earlier(injection: &mut Injection, by: Duration) {
+    let (Start::At(time) | Start::OnLog { from: time, .. }) = &mut injection.start;
+    *time = Time::from(time.since_start().saturating_sub(by));
+}
+
+/// The plan with readable times: whole milliseconds.
+pub fn in_milliseconds(plan: &Plan) -> Plan {
+    let mut injections = plan.schedule.injections.clone();
+    for injection in &mut injections {
+        injection.lasts = rounded(injection.lasts).max(Duration::from_millis(1));
+        let (Start::At(time) | Start::OnLog { from: time, .. }) = &mut injection.start;
+        *time = Time::from(rounded(time.since_start()));
+        let serves = after_ready(&injection.fault).map(rounded);
+        set_after_ready(&mut injection.fault, serves);
+    }
+    let mut plan = with(plan, injections);
+    let last = plan.schedule.injections.iter().map(end).max().unwrap_or_default();
+    plan.load.time = rounded(plan.load.time).max(last);
+    plan
+}
+
+fn rounded(time: Duration) -> Duration {
+    Duration::from_millis(u64::try_from(time.as_millis()).unwrap_or(u64::MAX))
+}
+
+#[cfg(test)]
+mod tests {
+    use danso_vocab::plan::{Expect, LoadPlan, Resilience, TargetPlan, WorkloadPlan};
+    use danso_vocab::{Fault, FaultId, NodeId, Nodes, Value};
+
+    use super::*;
+
+    fn injection(kind: &'static str, at: u64, lasts: u64) -> Injection {
+        Injection {
+            id: FaultId(0),
+            fault: Fault {
+                kind: kind.into(),
+                nodes: Nodes::These(vec![NodeId(1)]),
+                args: Value::from_entries([]),
+            },
+            start: Start::At(Time::from(Duration::from_millis(at))),
+            lasts: Duration::from_millis(lasts),
+        }
+    }
+
+    fn plan(injections: Vec<Injection>) -> Plan {
+        Plan {
+            name: "test".to_owned(),
+            seed: 1,
+            target: TargetPlan {
+                name: "raft-kv".to_owned(),
+                options: Default::default(),
+                seeds: vec![1; 3],
+            },
+            workload: WorkloadPlan { name: "register".to_owned(), params: Default::default() },
+            load: LoadPlan {
+                rate: None,
+                time: Duration::from_secs(60),
+                timeout: Duration::from_secs(1),
+                streams: (0..10).collect(),
+                resilience: Resilience::default(),
+            },
+            network: "auto".to_owned(),
+            ipv6: false,
+            schedule: Schedule::new(injections),
+            left_out: Vec::new(),
+            expect: Expect::default(),
+        }
+    }
+
+    /// Twelve injections, of which the anomaly requires a partition of 400 ms and a kill after it,
+    /// with three clients.
+    #[test]
+    fn only_what_it_takes_is_left() {
+        let kinds = ["pause", "delay", "partition", "loss", "kill", "clock"];
+        let all = (0..12).map(|i| injection(kinds[i % 6], 5_000 * i as u64 + 123, 3_000));
+        let whole = plan(all.collect());
+        let mut runs = 0;
+        let small = minimize(&whole, Some(Duration::from_secs(40)), Steps::All, |plan| {
+            runs += 1;
+            let all = &plan.schedule.injections;
+            assert!(all.iter().all(|i| end(i) <= plan.load.time), "{plan:#?}");
+            let parted = all
+                .iter()
+                .position(|i| i.fault.kind == "partition" && i.lasts >= Duration::from_millis(400));
+            let killed = all.iter().rposition(|i| i.fault.kind == "kill");
+            let both = parted.is_some() && parted < killed && plan.load.workers() >= 3;
+            Ok(if both { Recurrence::Recurs } else { Recurrence::Gone })
+        })
+        .unwrap();
+        let left: Vec<_> = small.schedule.injections.iter().map(|i| &*i.fault.kind).collect();
+        assert_eq!(left, ["partition", "kill"]);
+        assert!(small.load.time <= Duration::from_secs(3), "{:?}", small.load.time);
+        assert!(small.schedule.injections[0].lasts < Duration::from_millis(800));
+        assert_eq!(small.load.workers(), 3);
+        assert_eq!(small.load.streams, [0, 1, 2]);
+        assert!(runs < 60, "{runs}");
+    }
+
+    #[test]
+    fn shorter_runs_keep_the_clients_and_the_length_of_injections() {
+        let whole = plan((0..4).map(|i| injection("kill", 5_000 * i + 4_000, 1_000)).collect());
+        let short = minimize(&whole, None, Steps::ShorterRuns, |plan| {
+            let is_healthy = plan.schedule.injections.is_empty();
+            Ok(if is_healthy { Recurrence::Gone } else { Recurrence::Recurs })
+        });
+        assert_eq!(described(&short.unwrap()), "1 injection of 1s in 2s, 10 clients");
+    }
+
+    #[test]
+    fn without_time_the_best_so_far_stays() {
+        let whole = plan((0..4).map(|i| injection("kill", 2_000 * i + 1_000, 1_000)).collect());
+        let mut left = 1;
+        let small = minimize(&whole, None, Steps::All, |_| {
+            left -= 1;
+            Ok(if left < 0 { Recurrence::Over } else { Recurrence::Recurs })
+        })
+        .unwrap();
+        assert_eq!(small.schedule.injections.len(), 0, "the first candidate was accepted");
+        assert_eq!(left, -1, "and after the end nothing is tried");
+        let same = minimize(&whole, None, Steps::All, |_| Ok(Recurrence::Gone)).unwrap();
+        assert_eq!(same, whole);
+    }
+}
