@@ -8,7 +8,7 @@ use danso_runner::common::error::usage;
 /// The environment variable with its path.
 const VARIABLE: &str = "DANSO_BIN";
 const NAME: &str = "danso";
-const INSTALL: &str = "cargo install --path harness/cli";
+const INSTALL: &str = "cargo install --locked --path harness/cli";
 
 /// The danso binary: the value of `DANSO_BIN`, or beside the running program (cargo puts tests and
 /// examples into folders of `target/debug`), or in `PATH`.
@@ -82,6 +82,6 @@ mod tests {
         assert!(refused("/nonexistent/danso").contains("DANSO_BIN"));
         let output = refused("/bin/true");
         assert!(output.contains("/bin/true is not danso"), "{output}");
-        assert!(output.contains("cargo install --path"), "{output}");
+        assert!(output.contains("cargo install --locked --path"), "{output}");
     }
 }
