@@ -113,6 +113,8 @@ fn a_new_workload_gets_a_crate_if_there_is_none() {
     test.run().unwrap().assert_valid();
 
     let manifest = read("Cargo.toml");
+    let profile = "[profile.dev.package.\"*\"]\ndebug = false\nincremental = false\n";
+    assert!(manifest.contains(profile), "{manifest}");
     for folder in [dir.path(), &dir.path().join("tests")] {
         danso(folder, &["new", "workload", "other"]).exits(0).says("[dev-dependencies]");
         assert!(folder.join("other.rs").exists() && !folder.join("tests/other.toml").exists());
