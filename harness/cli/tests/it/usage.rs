@@ -378,7 +378,9 @@ fn histories_of_transactions_lead_to_their_model() {
     // The command line of elle-cli.
     let elle = ["--consistency-models", "snapshot-isolation", "--cycle-search-timeout", "1000"];
     let elle = [&[txns, "--model", "list-append", "--verbose", "--directory", "out"], &elle[..]];
-    check(&elle.concat()).exits(0).says("--directory has no effect; --report FILE.html");
+    let checked = check(&elle.concat());
+    checked.exits(0).says("--directory has no effect; --report FILE.html");
+    assert!(!checked.err.contains("--verbose has no effect"), "{}", checked.err);
     check(&[txns, "--model", "list-append", "--consistency", "Repeatable Read"]).exits(1);
     // A folder of Jepsen's store, and any other one.
     let store = tempfile::tempdir().unwrap();

@@ -15,8 +15,6 @@ pub(super) struct ElleArgs {
     plot_timeout: Option<String>,
     #[arg(long, hide = true)]
     max_plot_bytes: Option<String>,
-    #[arg(long, hide = true)]
-    verbose: bool,
 }
 
 impl ElleArgs {
@@ -33,7 +31,6 @@ impl ElleArgs {
             ("plot-format", given(&self.plot_format), "reports contain SVG"),
             ("plot-timeout", given(&self.plot_timeout), "reports contain all figures"),
             ("max-plot-bytes", given(&self.max_plot_bytes), "reports contain all figures"),
-            ("verbose", self.verbose, "--json prints everything"),
         ];
         let given = all.into_iter().filter(|(_, given, _)| *given);
         given.map(|(name, _, instead)| format!("--{name} has no effect; {instead}"))
