@@ -22,6 +22,8 @@ pub mod certificate;
 pub mod checker;
 pub mod codec;
 #[doc(hidden)]
+pub mod compact;
+#[doc(hidden)]
 pub mod driver;
 pub mod event;
 pub mod fault;
