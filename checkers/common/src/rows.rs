@@ -85,10 +85,4 @@ impl<T, R: Copy + TryInto<usize>> Rows<T, R> {
     pub fn of(&self, row: R) -> &[T] {
         &self.items[self.range(row)]
     }
-
-    /// The items of a row.
-    pub fn of_mut(&mut self, row: R) -> &mut [T] {
-        let range = self.range(row);
-        &mut self.items[range]
-    }
 }
