@@ -1,6 +1,9 @@
 //! The parts of names that several protocols share.
 
+use std::hash::Hasher;
+
 use danso_vocab::point::normalize;
+use fnv::FnvHasher;
 
 /// The maximum length of a name, in bytes.
 pub(crate) const MAX_NAME: usize = 200;
@@ -12,8 +15,9 @@ const MAX_MEMBERS: usize = 8;
 /// FNV-1a. Names are stored, so their hashes must be the same in every build, which those of the
 /// standard library are not.
 pub(crate) fn hash(bytes: &[u8]) -> u64 {
-    let mix = |hash: u64, byte: &u8| (hash ^ u64::from(*byte)).wrapping_mul(0x100_0000_01b3);
-    bytes.iter().fold(0xcbf2_9ce4_8422_2325, mix)
+    let mut hasher = FnvHasher::default();
+    hasher.write(bytes);
+    hasher.finish()
 }
 
 /// Eight hexadecimal digits that identify `bytes`.
@@ -80,5 +84,16 @@ impl Members {
         }
         let more = if self.has_more { ", …" } else { "" };
         bounded(format!("{verb} ({}{more})", self.names.join(", ")))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn hashes_are_those_of_stored_names() {
+        assert_eq!(hash(b""), 0xcbf2_9ce4_8422_2325);
+        assert_eq!(hash(b"foobar"), 0x8594_4171_f739_67e8);
     }
 }
