@@ -91,20 +91,24 @@ fn every_cut_of_a_recording_is_readable() {
 #[test]
 fn errors_name_line_column_and_fix() {
     let cases = [
-        ("{\"process\":0,\"type\":\"ok\",\"f\":\"read\",\"value\":1}", 1, "without having invoked"),
-        ("\n{\"process\":0", 2, "EOF"),
-        ("{\"process\":0,\"type\":\"begin\",\"f\":\"read\"}", 14, "invoke, ok, fail or info"),
-        ("{\"process\":\"me\",\"type\":\"ok\",\"f\":\"read\"}", 2, "number the clients"),
+        (
+            "{\"process\":0,\"type\":\"ok\",\"f\":\"read\",\"value\":1}",
+            (1, 2),
+            "without having invoked",
+        ),
+        ("\n{\"process\":0", (2, 12), "EOF"),
+        ("{\"process\":0,\"type\":\"begin\",\"f\":\"read\"}", (1, 14), "invoke, ok, fail or info"),
+        ("{\"process\":\"me\",\"type\":\"ok\",\"f\":\"read\"}", (1, 2), "number the clients"),
         (
             "{\"format\":9,\"process\":\"nemesis\",\"type\":\"info\",\"f\":\"history\"}",
-            1,
+            (1, 2),
             "format 9",
         ),
     ];
     for (text, place, say) in cases {
         let error = read(text.as_bytes(), Tail::Strict).unwrap_err();
         assert!(error.to_string().contains(say), "{text}: {error}");
-        assert!(error.line == place || error.column >= place, "{text}: {error}");
+        assert_eq!((error.line, error.column), place, "{text}: {error}");
     }
     let two = "{\"process\":0,\"type\":\"invoke\",\"f\":\"r\"}\n{\"process\":0,\"type\":\"invoke\",\"f\":\"r\"}\n";
     assert_eq!(read(two.as_bytes(), Tail::Strict).unwrap_err().line, 2);
