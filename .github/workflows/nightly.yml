@@ -5,6 +5,12 @@ on:
   schedule:
     - cron: "17 2 * * *"
   workflow_dispatch:
+  workflow_call:
+    inputs:
+      parts:
+        description: The parts to run, as a JSON list.
+        type: string
+        required: true
 
 permissions:
   contents: read
@@ -15,7 +21,9 @@ jobs:
       fail-fast: false
       matrix:
         # Not `kubernetes`: it needs cgroup v1, which hosted runners do not have.
-        part: [tests, systems, python, minimal, docs, canaries, hunts, real-bugs, models, levels]
+        part: >-
+          ${{ fromJSON(inputs.parts ||
+          '["tests", "systems", "python", "minimal", "docs", "canaries", "hunts", "real-bugs", "models", "levels"]') }}
     runs-on: ubuntu-24.04
     timeout-minutes: 330
     steps:

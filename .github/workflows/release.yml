@@ -20,8 +20,14 @@ jobs:
       # Many faults need root.
       - run: sudo -E env "PATH=$PATH" ci/test --full
 
+  # The tests marked `#[ignore = "nightly"]`.
+  nightly:
+    uses: ./.github/workflows/nightly.yml
+    with:
+      parts: '["tests"]'
+
   package:
-    needs: test
+    needs: [test, nightly]
     strategy:
       matrix:
         runner: [ubuntu-24.04, ubuntu-24.04-arm]
