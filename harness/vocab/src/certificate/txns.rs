@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 
 use super::{Claim, Fingerprint, Rejected};
+use crate::compact::CompactSort;
 use crate::{Finding, History, Limits, OpId, Value, Verdict};
 
 /// A verdict about the transactions of one history, with its proof.
@@ -62,7 +63,7 @@ impl TxnProof {
             TxnProof::Cycles(cycles) => cycles.iter().flatten().map(|step| step.op).collect(),
             TxnProof::Anomaly { ops, .. } => ops.clone(),
         };
-        ops.sort_unstable();
+        ops.compact_sort();
         ops.dedup();
         ops
     }

@@ -10,6 +10,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::{FORMAT, ReadError, check_format};
+use crate::compact::CompactSort;
 use crate::point::LoggedCall;
 use crate::{NodeId, Time};
 
@@ -104,7 +105,7 @@ pub fn read(bytes: &[u8]) -> Result<Vec<LoggedCall>, ReadError> {
             is_guess: stored.guess,
         });
     }
-    calls.sort_by_key(|call| call.number);
+    calls.compact_sort_by_key(|call| call.number);
     Ok(calls)
 }
 

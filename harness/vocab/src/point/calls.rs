@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{POINTS, Point};
+use crate::compact::CompactCollect;
 use crate::{History, NodeId, Time, Value};
 
 /// One of the two messages of a call.
@@ -102,7 +103,7 @@ impl Effects {
         let note = history.notes().filter(|(_, _, note)| &*note.f == POINTS).last();
         let [writes, answered] = Effects::KEYS.map(|key| {
             let points = note.and_then(|(_, _, note)| note.value.get(key)?.list());
-            points.into_iter().flatten().filter_map(|point| point.str()?.parse().ok()).collect()
+            points.into_iter().flatten().filter_map(|point| point.str()?.parse().ok()).collect_set()
         });
         Effects { writes, answered }
     }

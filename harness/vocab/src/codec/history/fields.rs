@@ -27,6 +27,7 @@ pub(super) use survey::{Facts, Place, Summary, digest};
 
 use super::TimeUnit;
 use crate::codec::ReadError;
+use crate::compact::CompactSort;
 use crate::suggest::no_such;
 use crate::{History, Status, Value};
 use survey::Survey;
@@ -338,7 +339,7 @@ fn close<'a>(
         doubt::find(&survey).map_or(Ok(()), Err)?;
     }
     let mut names = survey.names();
-    names.sort_unstable();
+    names.compact_sort();
     let more = match names.len().saturating_sub(MAX_SHOWN) {
         0 => String::new(),
         more => format!(" and {more} more"),

@@ -9,6 +9,7 @@ use crate::codec::history::framing::table::{self, Layout, Table};
 use crate::codec::history::source::Source;
 use crate::codec::number::is_digits;
 use crate::codec::{ReadError, json};
+use crate::compact::{CompactCollect, CompactSort};
 use crate::time::digits;
 use crate::{Timestamp, Value};
 
@@ -46,7 +47,9 @@ pub(super) fn read(source: &mut Source<'_>, sink: &mut dyn RowSink) -> Result<Ro
             Some(_) if cells.iter().skip(columns).any(|cell| !cell.trim().is_empty()) => {
                 return Err(table::wrong_length(line, cells.len(), columns));
             }
-            Some(names) => Value::Map(names.iter().cloned().zip(cells.iter().map(value)).collect()),
+            Some(names) => {
+                Value::Map(names.iter().cloned().zip(cells.iter().map(value)).collect_map())
+            }
             None => {
                 columns = cells.len();
                 Value::List(unframed(&cells, layout.delimiter).iter().map(value).collect())
@@ -68,7 +71,7 @@ fn layout(bytes: &[u8], sink: &dyn RowSink) -> (Layout, bool) {
         }
     });
     rows.retain(|(_, cells)| cells.len() > 1);
-    rows.sort_by_key(|(it, cells)| {
+    rows.compact_sort_by_key(|(it, cells)| {
         (it.delimiter == NO_DELIMITER, it.above, usize::MAX - cells.len())
     });
     let is_header = |cells: &[String]| cells.iter().any(|cell| sink.is_heading(cell));

@@ -7,6 +7,7 @@ use super::names::Topic;
 use super::reason::Reason;
 use super::survey::{Survey, Total, Unused};
 use super::{Ambiguity, Role, flags, option, words};
+use crate::compact::CompactSort;
 
 /// The number of fields that are offered for one role.
 const MAX_SUGGESTIONS: usize = 4;
@@ -120,7 +121,7 @@ fn best(mut fields: Vec<&Unused>, matches: impl Fn(&Unused) -> bool) -> Vec<&Unu
     let top = fields.iter().map(|field| rank(field)).max();
     fields.retain(|field| Some(rank(field)) == top);
     // The fields of an object come before the object as a whole.
-    fields.sort_by_key(|field| field.is_object);
+    fields.compact_sort_by_key(|field| field.is_object);
     fields
 }
 
@@ -149,7 +150,7 @@ fn value<'s>(survey: &'s Survey, f: usize, total: &Total) -> Gap<'s> {
     if name != "cas" {
         return Some((Role::Value, best(fields, read)));
     }
-    fields.sort_by_key(|field| {
+    fields.compact_sort_by_key(|field| {
         (field.topic.is_metadata() || field.is_flag() && field.has_text, field.is_object)
     });
     fields.truncate(2);

@@ -8,6 +8,7 @@ use rustc_hash::{FxHashMap, FxHashSet, FxHasher};
 use super::names::Topic;
 use super::{FieldId, Role, outcomes, words};
 use crate::codec::json;
+use crate::compact::CompactSort;
 use crate::{Status, Value};
 
 /// The number of different values of a field that are counted.
@@ -351,7 +352,7 @@ fn candidates<'a>(fields: impl Iterator<Item = &'a Unused>, role: Role) -> Vec<&
         }
     };
     let mut fields: Vec<&Unused> = fields.filter(fits).collect();
-    fields.sort_by_key(|field| std::cmp::Reverse(likely(field)));
+    fields.compact_sort_by_key(|field| std::cmp::Reverse(likely(field)));
     if fields.first().is_some_and(|field| likely(field) == 2) {
         fields.retain(|field| likely(field) == 2);
     }

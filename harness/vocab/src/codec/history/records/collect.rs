@@ -26,6 +26,7 @@ use crate::codec::history::ReadOptions;
 use crate::codec::history::fields::{
     Ambiguity, Facts, Fields, Mark, Place, Role, Summary, digest, words,
 };
+use crate::compact::CompactSort;
 use crate::history::token::Datum;
 use crate::{History, IllFormed, Marks, Status, Value};
 
@@ -278,7 +279,7 @@ impl<'o> Collector<'o> {
     /// The key: a list if the user named several fields.
     fn key(&mut self, record: &mut Record<'_>) -> Result<u32, RecordError> {
         record.keys.retain(|(_, cell)| !cell.is_nil());
-        record.keys.sort_by_key(|(option, _)| *option);
+        record.keys.compact_sort_by_key(|(option, _)| *option);
         // One name may be that of a field in the input and in the output.
         record.keys.dedup_by_key(|(option, _)| *option);
         match record.keys.as_slice() {

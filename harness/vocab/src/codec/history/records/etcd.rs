@@ -18,6 +18,7 @@ use super::object::fields;
 use super::row::{NONE, RecordBody};
 use super::store::RecordStore;
 use crate::codec::ReadError;
+use crate::compact::btree_map;
 use crate::history::token::Datum;
 use crate::{Status, Value};
 
@@ -241,7 +242,7 @@ impl Etcd {
             let found = Found::Revision(condition.expected_revision);
             let touch = KeyAccess { found, new: Some(new.clone()) };
             let at = bodies.len();
-            self.bodies(store, [((*key).clone(), touch)].into(), bodies);
+            self.bodies(store, btree_map([((*key).clone(), touch)]), bodies);
             bodies[at..].iter_mut().for_each(|body| (body.status, body.ret) = (Status::Info, NONE));
             return;
         }

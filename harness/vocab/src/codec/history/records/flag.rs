@@ -10,6 +10,7 @@ use super::row::{LateError, NONE, Row};
 use super::store::RecordStore;
 use crate::Status;
 use crate::codec::history::fields::{FieldId, Fields, option, words};
+use crate::compact::CompactSort;
 
 /// One field with a truth value.
 struct Flag {
@@ -71,7 +72,7 @@ impl Flags {
     ) -> Result<Vec<String>, LateError> {
         let mut flags = std::mem::take(&mut self.0);
         // A timeout leaves the flag for refusals unset, too.
-        flags.sort_by_key(|flag| flag.given == Some(Status::Fail));
+        flags.compact_sort_by_key(|flag| flag.given == Some(Status::Fail));
         let mut notices = Vec::new();
         for flag in flags {
             flag.settle(store, fields.path(flag.id), &mut notices)?;

@@ -3,6 +3,7 @@
 use super::cell::brief;
 use super::row::Row;
 use crate::NodeId;
+use crate::compact::CompactSort;
 use crate::history::Interner;
 
 /// The node with a name such as `n2` or `2`.
@@ -36,7 +37,7 @@ impl Nodes {
             return Ok(None);
         }
         let mut sorted: Vec<&String> = self.names.iter().collect();
-        sorted.sort_unstable();
+        sorted.compact_sort();
         if parse(&sorted.len().to_string()).is_none() {
             return Err(format!("{} different nodes are too many: check --field", sorted.len()));
         }

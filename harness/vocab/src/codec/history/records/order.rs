@@ -5,6 +5,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use super::cell::brief;
 use super::row::{LateError, NONE, OPEN, Row};
 use super::store::{RecordStore, lent};
+use crate::compact::CompactSort;
 use crate::history::{Begin, End};
 use crate::{History, HistoryBuilder, IllFormed, Process, Status, Stop, Time};
 
@@ -31,7 +32,7 @@ pub(super) fn arrange(
     stop: &Stop,
 ) -> Result<History, LateError> {
     let mut notes = std::mem::take(&mut store.notes);
-    notes.sort_by_key(|(time, _)| *time);
+    notes.compact_sort_by_key(|(time, _)| *time);
     let mut notes = notes.into_iter().peekable();
     let store = &*store;
     let rows = &store.rows;

@@ -10,6 +10,7 @@ use super::record::Record;
 use super::row::{LateError, Row};
 use super::store::RecordStore;
 use crate::codec::history::fields::{FieldId, Fields, option, words};
+use crate::compact::CompactCollect;
 use crate::{Status, Value};
 
 /// The number of writes and of reads that are compared.
@@ -89,5 +90,9 @@ const VERSIONS: [&str; 6] = ["version", "revision", "offset", "token", "zxid", "
 
 /// The names of the fields of those values that are objects.
 fn names(values: &[Value]) -> BTreeSet<&str> {
-    values.iter().filter_map(Value::map).flat_map(|map| map.keys().map(String::as_str)).collect()
+    values
+        .iter()
+        .filter_map(Value::map)
+        .flat_map(|map| map.keys().map(String::as_str))
+        .collect_set()
 }

@@ -1,7 +1,5 @@
 //! Records as rows of a table: CSV as spreadsheets and programs export it.
 
-use std::collections::BTreeSet;
-
 use super::cell::{Cell, brief};
 use super::collect::Collector;
 use super::column::Column;
@@ -15,6 +13,7 @@ use crate::codec::history::fields::{FieldId, words};
 use crate::codec::history::framing::rows::Rows;
 use crate::codec::history::framing::table::{self, Layout, Table, error};
 use crate::codec::history::source::Source;
+use crate::compact::CompactCollect;
 
 /// Finds the header in the beginning of a file: the row that names most columns, or else a row of
 /// names above one that looks like an operation.
@@ -24,7 +23,7 @@ pub(super) fn layout(bytes: &[u8], options: &ReadOptions) -> Option<Layout> {
     let mut names: Option<(Layout, usize)> = None;
     table::candidates(bytes, &mut |layout, cells| {
         let known = cells.iter().filter_map(|cell| column(cell, options));
-        let known = known.map(|column| column as usize).collect::<BTreeSet<usize>>().len();
+        let known = known.map(|column| column as usize).collect_set().len();
         if known > best.map_or(2, |(count, _)| count) {
             best = Some((known, layout));
         }
