@@ -51,6 +51,7 @@ use danso_checkers_common::known::{Fit, KnownOps};
 use danso_linearizable::linearizable::Linearizability;
 use danso_linearizable::models::counter::added;
 use danso_linearizable::models::lin_set::{LinSet, SetWord};
+use danso_vocab::compact::CompactSort;
 use danso_vocab::{
     Checker, Finding, History, IsolationLevels, Limits, Op, ParamError, ParamSpec, Params,
     UnknownCause, Value, Verdict,
@@ -377,7 +378,7 @@ impl Consistency {
             place.unwrap_or(first.len())
         };
         let mut order: Vec<usize> = levels_of(self.kind.object).collect();
-        order.sort_by_key(place);
+        order.compact_sort_by_key(place);
         order
     }
 

@@ -13,6 +13,7 @@ use danso_linearizable::linearizable::polynomial::{
 use danso_linearizable::linearizable::{CellAccess, Cells, Linearizability, Linearizable};
 use danso_linearizable::models::{MultiRegister, multi_register};
 use danso_vocab::certificate::{TxnCertifier, TxnProof};
+use danso_vocab::compact::CompactSort;
 use danso_vocab::{Finding, Limits, Model, Op, Ret, Status, Value};
 use rustc_hash::{FxHashMap, FxHashSet};
 
@@ -41,7 +42,7 @@ impl Polynomial for Dependencies {
             status => status == Status::Ok,
         });
         let mut ops: Vec<Op<'_>> = ops.collect();
-        ops.sort_by_key(|op| op.inv_rank());
+        ops.sort_by_u32(|op| op.inv_rank());
         let history = derived::history(self.transactions(&ops)?.into_iter());
         let history = history.map_err(|error| Unsupported(error.to_string()))?;
         let limits = Limits { stop: options.stop.clone(), ..Limits::default() };

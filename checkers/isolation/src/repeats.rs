@@ -14,6 +14,7 @@ use danso_checkers_common::assignment::{self, Assignment, Conflict, Variable};
 use danso_checkers_common::brief::{counted, joined};
 use danso_checkers_common::limits::CheckError;
 use danso_checkers_common::minimize::minimize;
+use danso_vocab::compact::CompactCollect;
 use danso_vocab::{Anomaly, Limits};
 
 use crate::explain::{add_ops, anomaly};
@@ -235,7 +236,7 @@ impl<'s, 'h> WriterSearch<'s, 'h> {
         writers: Writers<'_>,
         (name, anomaly): (&'static str, Anomaly),
     ) -> WriterCase {
-        let writers = reads.iter().filter_map(|&read| Some((read, writers(read)?))).collect();
+        let writers = reads.iter().filter_map(|&read| Some((read, writers(read)?))).collect_map();
         WriterCase { txns: txns.to_vec(), writers, name, anomaly }
     }
 

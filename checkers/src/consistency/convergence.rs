@@ -12,6 +12,7 @@ use danso_checkers_common::late::MISSING;
 use danso_invariants::delivery::{Guarantee, delivery};
 use danso_invariants::eventual::{self, eventual};
 use danso_isolation::explain;
+use danso_vocab::compact::CompactCollect;
 use danso_vocab::{Checker, Finding, History, Limits, NodeId, Op, Status, Value, Verdict};
 use rustc_hash::FxHashMap;
 
@@ -168,7 +169,7 @@ fn list(read: Op<'_>) -> Vec<Value> {
 /// The entries of a read that another one has, too. Reads that are marked as final may differ by
 /// entries of unknown outcome.
 fn common(read: Op<'_>, other: Op<'_>) -> Vec<Value> {
-    let other: BTreeSet<Value> = list(other).into_iter().collect();
+    let other: BTreeSet<Value> = list(other).into_iter().collect_set();
     list(read).into_iter().filter(|entry| other.contains(entry)).collect()
 }
 

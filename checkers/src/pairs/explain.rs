@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::stored::FieldRow;
 
 use super::observation::{Observation, Reply};
@@ -53,7 +54,7 @@ impl SerialOrders<'_> {
 
     /// Whether a trial differs from an order only at paths where other elements vary.
     pub(super) fn may_be_chance(&self, trial: &Observation) -> bool {
-        let varying: BTreeSet<String> = self.varying.iter().map(|path| general(path)).collect();
+        let varying: BTreeSet<String> = self.varying.iter().map(|path| general(path)).collect_set();
         let is_known = |(at, it): &Located| {
             varying.contains(&general(&it.path))
                 || at.is_some_and(|at| matches!(trial.steps[at].reply, Reply::Unknown(..)))
@@ -105,7 +106,7 @@ impl SerialOrders<'_> {
                 ));
             }
         }
-        rows.sort_by_key(|(rank, _)| *rank);
+        rows.compact_sort_by_key(|(rank, _)| *rank);
         rows.into_iter().map(|(_, row)| row).collect()
     }
 }

@@ -1,8 +1,9 @@
 //! Ids vary between runs, but whether two of them in one field are equal usually does not.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use danso_vocab::Value;
+use danso_vocab::compact::{CompactCollect, btree_set};
 
 use super::observation::{Observation, Reply, Step, TIME};
 use super::pattern::Difference;
@@ -45,7 +46,7 @@ fn fields(run: &Observation, counts: impl Fn(&Step) -> bool) -> BTreeMap<String,
 
 /// The number of values, and of distinct ones.
 fn shape(values: &[&Value]) -> (usize, usize) {
-    (values.len(), BTreeSet::from_iter(values).len())
+    (values.len(), btree_set(values).len())
 }
 
 /// The fields with ids in the runs of one order, each with the [`shape`] that all of them have.
@@ -59,7 +60,7 @@ impl IdFields {
             let mut occurrences = BTreeMap::<&Value, usize>::new();
             for run in &all {
                 let values = run.get(path).filter(|values| shape(values) == shape(first))?;
-                BTreeSet::from_iter(values)
+                btree_set(values)
                     .into_iter()
                     .for_each(|it| *occurrences.entry(it).or_default() += 1);
             }
@@ -69,7 +70,7 @@ impl IdFields {
                 && occurrences.iter().all(|(it, count)| *count == 1 && !is_time(it));
             are_ids.then(|| (path.clone(), shape(first)))
         });
-        IdFields(agreed.collect())
+        IdFields(agreed.collect_map())
     }
 
     /// The fields in which a trial has as many ids, but more or fewer distinct ones.

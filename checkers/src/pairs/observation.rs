@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
 use danso_checkers_common::brief::brief;
+use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::scenario::Scenario;
 use danso_vocab::{Call, Outcome, Value};
 use regex::{Captures, Regex};
@@ -100,8 +101,8 @@ impl Observation {
     /// That of a scenario whose steps ended like this, and which these operations are to read.
     pub fn new(scenario: Scenario, steps: Vec<(Call, Outcome)>, reads: &[String]) -> Observation {
         let args: String = steps.iter().map(|(call, _)| format!("{} ", call.arg)).collect();
-        let given_times = TIMES.find_iter(&args).map(|it| whole_seconds(it.as_str())).collect();
-        let reads = reads.iter().map(|f| (f.clone(), Reads::default())).collect();
+        let given_times = TIMES.find_iter(&args).map(|it| whole_seconds(it.as_str())).collect_set();
+        let reads = reads.iter().map(|f| (f.clone(), Reads::default())).collect_map();
         let mut new = Observation { scenario, steps: Vec::new(), reads, given_times };
         let steps = new.scenario.steps.iter().zip(steps).map(|(step, (call, outcome))| {
             let reply = match outcome {
@@ -232,7 +233,7 @@ impl Observation {
             Value::Str(text) => self.normalize_text(text).into(),
             Value::List(list) => {
                 let mut list: Vec<_> = list.iter().map(|it| self.normalize(it)).collect();
-                list.sort();
+                list.compact_sort();
                 Value::List(list)
             }
             // Of a refusal, only the status is compared.
@@ -240,7 +241,7 @@ impl Observation {
                 Value::from_entries([("status", status(value).unwrap_or_default().into())])
             }
             Value::Map(map) => Value::Map(
-                map.iter().map(|(name, it)| (self.rename(name), self.normalize(it))).collect(),
+                map.iter().map(|(name, it)| (self.rename(name), self.normalize(it))).collect_map(),
             ),
             Value::Nil | Value::Bool(_) => value.clone(),
         }

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use danso_vocab::Value;
+use danso_vocab::compact::CompactCollect;
 
 use super::ids::{IdFields, leaves};
 use super::observation::{Observation, Reply, Step, TIME};
@@ -42,7 +43,7 @@ impl<'a> SerialOrders<'a> {
             .filter(|run| run.is_answered() && run.unread().is_none())
             .partition(|run| run.error().is_none());
         let labels = |run: &'a Observation| Vec::from_iter(run.steps.iter().map(|it| &it.label));
-        let known: BTreeSet<_> = clean.iter().copied().map(labels).collect();
+        let known = clean.iter().copied().map(labels).collect_set();
         failed.retain(|run| !known.contains(&labels(run)));
         clean.into_iter().chain(failed).for_each(|run| orders.add(run));
         for node in &mut orders.nodes {

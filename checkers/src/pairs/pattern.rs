@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use danso_checkers_common::brief::brief;
 use danso_vocab::Value;
+use danso_vocab::compact::{CompactCollect, CompactSort};
 
 /// What stands for a field or an element that does not exist.
 pub(super) const ABSENT: &str = "absent";
@@ -72,7 +73,7 @@ impl Pattern {
     pub(super) fn new(value: &Value) -> Pattern {
         match value {
             Value::Map(map) => Pattern::Map(
-                map.iter().map(|(name, it)| (name.clone(), Pattern::new(it))).collect(),
+                map.iter().map(|(name, it)| (name.clone(), Pattern::new(it))).collect_map(),
                 Bag::default(),
             ),
             Value::List(list) => Pattern::List(Bag {
@@ -185,9 +186,9 @@ impl Pattern {
         match self {
             Pattern::Exact(value) => value.clone(),
             Pattern::Scalar | Pattern::Any => "any".into(),
-            Pattern::Map(fields, _) => {
-                Value::Map(fields.iter().map(|(name, it)| (name.clone(), it.example())).collect())
-            }
+            Pattern::Map(fields, _) => Value::Map(
+                fields.iter().map(|(name, it)| (name.clone(), it.example())).collect_map(),
+            ),
             Pattern::List(bag) => Value::List(bag.elements.iter().map(Pattern::example).collect()),
         }
     }
@@ -243,7 +244,7 @@ impl Bag {
             if candidates.is_empty() {
                 return chosen;
             }
-            candidates.sort_unstable();
+            candidates.compact_sort();
             for (.., element, at) in candidates {
                 if chosen[element].is_none() && owners[at].is_none() {
                     (chosen[element], owners[at]) = (Some(at), Some(element));
@@ -271,7 +272,7 @@ impl Bag {
             Some(at) => own.differences(values[at], &path_of(at)),
             None => vec![Difference::new(format!("{path}[]"), brief(own.example()), ABSENT)],
         });
-        let taken: BTreeSet<_> = chosen.iter().flatten().collect();
+        let taken = chosen.iter().flatten().collect_set();
         let extra = (0..values.len()).filter(|at| !self.is_open && !taken.contains(at));
         own.chain(extra.map(|at| Difference::new(path_of(at), ABSENT, brief(values[at])))).collect()
     }

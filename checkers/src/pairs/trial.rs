@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use danso_vocab::compact::btree_set;
 use danso_vocab::{
     AnyOf, Call, Event, History, Limits, Nondeterministic, Outcome, Process, Ret, Time, Value,
     Verdict,
@@ -169,7 +170,7 @@ impl SerialOrders<'_> {
     fn transitions(&self, trial: &Observation, is_compared: &dyn Fn(&Step) -> bool) -> Transitions {
         let mut table = BTreeMap::new();
         for order in trial.both_orders() {
-            let mut nodes = BTreeSet::from([ROOT]);
+            let mut nodes = btree_set([ROOT]);
             for at in order {
                 for node in std::mem::take(&mut nodes) {
                     let step = &trial.steps[at];

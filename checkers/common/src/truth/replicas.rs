@@ -1,5 +1,6 @@
 //! Explanations of anomalies in replicas that must converge.
 
+use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::{Op, Value};
 
 use super::{Claim, Said, elements, lives, precedes};
@@ -90,7 +91,7 @@ pub const REPLICAS: &[Claim] = &[
             };
             let set = |read: Op<'_>| {
                 let mut all = elements(&state(&read));
-                all.sort();
+                all.compact_sort();
                 all.dedup();
                 all
             };
@@ -167,7 +168,7 @@ pub const REPLICAS: &[Claim] = &[
         words: "the read {read} lists an element twice",
         holds: |s| {
             let all = elements(&state(&s.op("read")));
-            all.iter().collect::<std::collections::BTreeSet<_>>().len() < all.len()
+            all.iter().collect_set().len() < all.len()
         },
     },
     Claim {

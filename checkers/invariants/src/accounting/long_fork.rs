@@ -23,6 +23,7 @@ use danso_checkers_common::known::{Fit, KnownOps};
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::numbering::{Numbering, entry, stored};
 use danso_checkers_common::objects::describe;
+use danso_vocab::compact::CompactSort;
 use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, Status, UnknownCause, Value};
 use rustc_hash::{FxHashMap, FxHashSet};
 
@@ -207,7 +208,7 @@ impl<'h> ReadGroups<'h> {
     ) -> Result<(), CheckError> {
         let mut seen: Vec<(u32, &MicroOp<'h>)> =
             steps.iter().map(|step| (numbers.value(step.key), step)).collect();
-        seen.sort_by_key(|(key, _)| *key);
+        seen.sort_by_u32(|(key, _)| *key);
         if seen.len() > 64 || seen.windows(2).any(|two| two[0].0 == two[1].0) {
             return Err(CheckError::Input(format!("{read} reads a key twice, or more than 64")));
         }

@@ -24,6 +24,7 @@ use danso_checkers_common::index::{OptionIdx, Row};
 use danso_checkers_common::late::MISSING;
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::objects::{Object, describe, time_phrase};
+use danso_vocab::compact::CompactSort;
 use danso_vocab::time::human;
 use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, Time, UnknownCause};
 
@@ -165,7 +166,7 @@ impl<'h> SetAudit<'_, 'h> {
     ) -> Result<IndexVec<ElementIdx, Timeline>, CheckError> {
         let reads = self.object.ops().filter(|op| op.f() == "read");
         let mut reads: Vec<_> = reads.filter_map(|op| Some((op, shown(op)?))).collect();
-        reads.sort_by_key(|(read, _)| read.inv_rank());
+        reads.sort_by_u32(|(read, _)| read.inv_rank());
         let mut timelines = index_vec![Timeline::BLANK; elements.iter().count()];
         for op in self.object.ops().filter(|op| op.f() != "read" && op.is_ok()) {
             let timeline = &mut timelines[elements.added(op)];
@@ -271,7 +272,7 @@ impl<'h> SetAudit<'_, 'h> {
                 }
             }
         }
-        late.sort_by_key(|(age, _)| std::cmp::Reverse(*age));
+        late.compact_sort_by_key(|(age, _)| std::cmp::Reverse(*age));
         for (_, number) in late {
             self.stale(elements, elements.get(number), &timelines[number]);
         }

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use danso_checkers_common::brief::joined;
+use danso_vocab::compact::CompactSort;
 
 use danso_vocab::time::human;
 use danso_vocab::{Process, Time};
@@ -44,7 +45,7 @@ pub(super) fn select<'k, 'h>(
     let mut last: FxHashMap<Replica, &Read<'h>> = others.iter().copied().collect();
     let mut there: Vec<Replica> =
         finals.iter().chain(&others).map(|(replica, _)| *replica).collect();
-    there.sort_unstable();
+    there.compact_sort();
     there.dedup();
     let is_marked = !finals.is_empty();
     report.marked += finals.len() as u64;
@@ -66,7 +67,7 @@ pub(super) fn select<'k, 'h>(
         }
     }
     finals.extend(last);
-    finals.sort_by_key(|(replica, read)| (*replica, read.op.row()));
+    finals.compact_sort_by_key(|(replica, read)| (*replica, read.op.row()));
     if !key.updates.iter().any(|op| may_have_happened(*op)) {
         return finals;
     }

@@ -6,6 +6,7 @@ use danso_checkers_common::index_types;
 use danso_checkers_common::known::Fit;
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_linearizable::models::{counter, lin_set::LinSet, lin_set::SetWord, register};
+use danso_vocab::compact::CompactSort;
 use danso_vocab::{History, Limits, Op, OpId, Status, UnknownCause, Value};
 use index_vec::IndexVec;
 
@@ -137,7 +138,7 @@ impl<'h> KeyHistory<'h> {
                 OpKind::Other => {}
             }
         }
-        key.updates.sort_by_key(|op| op.inv_rank());
+        key.updates.raw.sort_by_u32(|op| op.inv_rank());
         key.reads.sort_by_key(|read| read.op.inv_rank());
         key.quiet = key.quiet.after(&key.updates.raw);
         Ok(key)

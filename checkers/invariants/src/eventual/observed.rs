@@ -6,6 +6,7 @@
 
 use std::collections::BTreeMap;
 
+use danso_vocab::compact::CompactSort;
 use danso_vocab::{History, NodeId, Op};
 
 /// The additions of one element that are gone for this reason: their rows, each with a read.
@@ -31,7 +32,7 @@ pub(super) fn removed<'h>(
         };
         let mut reads: Vec<_> =
             reads.iter().filter_map(|op| Some((*op, removed_by(*op)?))).collect();
-        reads.sort_by_key(|(read, _)| read.res_rank());
+        reads.sort_by_u32(|(read, _)| read.res_rank());
         let mut adds = adds.iter().copied().peekable();
         // Until when an addition that is removed anyway explains reads; the other additions that
         // have begun, and how many of them were removed.

@@ -1,6 +1,7 @@
 //! How far reads were behind: a statistic, not an anomaly.
 
 use danso_vocab::Op;
+use danso_vocab::compact::CompactSort;
 
 use super::key::KeyHistory;
 use super::report::Findings;
@@ -19,7 +20,7 @@ pub(super) fn measure<'h>(
     // By invocation; and by end, as indices into the former.
     let writes: Vec<Op<'h>> = key.updates.iter().filter(|op| op.is_ok()).copied().collect();
     let mut ended: Vec<u32> = (0..writes.len() as u32).collect();
-    ended.sort_by_key(|place| writes[*place as usize].res_rank());
+    ended.sort_by_u32(|place| writes[*place as usize].res_rank());
     // The earliest end among the writes from an index on.
     let mut first_end: Vec<u64> = writes.iter().map(|op| end(*op)).collect();
     for place in (1..first_end.len()).rev() {

@@ -2,6 +2,7 @@
 
 use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::limits::CheckError;
+use danso_vocab::compact::CompactSort;
 use danso_vocab::{History, Status};
 use rustc_hash::FxHashMap;
 
@@ -24,7 +25,7 @@ pub(super) fn judge(
     let mut tried = FxHashMap::<String, Vec<(u32, i64)>>::default();
     let commits = history.ops().filter(|op| op.f() == "commit-offsets");
     let mut commits: Vec<_> = commits.filter(|op| op.status() != Status::Fail).collect();
-    commits.sort_by_key(|op| op.inv_rank());
+    commits.sort_by_u32(|op| op.inv_rank());
     for op in commits {
         let arg = op.arg();
         for (key, offset) in offsets(&arg).ok_or_else(|| malformed(op))? {

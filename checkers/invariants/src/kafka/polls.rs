@@ -4,6 +4,7 @@ use danso_checkers_common::brief::counted;
 use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::objects::{retyped, type_mismatch};
+use danso_vocab::compact::CompactSort;
 use danso_vocab::{History, Limits, Op, Status, Time, Value};
 use rustc_hash::FxHashMap;
 
@@ -186,7 +187,7 @@ fn unpolled(
         .filter_map(|(_, send)| Some((send.ret()?.int()?, *send)))
         .filter(|(offset, _)| !log.lost.contains(offset))
         .collect();
-    unpolled.sort_by_key(|(offset, send)| (*offset, send.row()));
+    unpolled.compact_sort_by_key(|(offset, send)| (*offset, send.row()));
     let mut open = 0;
     for (offset, send) in unpolled {
         match empty_poll {

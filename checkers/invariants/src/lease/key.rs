@@ -6,6 +6,7 @@ use danso_checkers_common::brief::brief;
 use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::objects::{Object, describe, retyped, type_mismatch};
+use danso_vocab::compact::CompactSort;
 use danso_vocab::time::human;
 use danso_vocab::{Anomaly, History, Limits, Op, Status, Value};
 use rustc_hash::FxHashMap;
@@ -152,7 +153,7 @@ impl<'b, 'h> Key<'b, 'h> {
         let possible = begun.filter(|it| replaced(it) >= read.inv_rank());
         let mut possible: Vec<_> =
             possible.filter_map(|it| Some((it.span(), &leases.lives[it.lease?]))).collect();
-        possible.sort_by_key(|(_, life)| life.promise().time);
+        possible.compact_sort_by_key(|(_, life)| life.promise().time);
         let others = possible
             .iter()
             .flat_map(|(it, life)| [it.op, it.witness, life.renewal_for(read), life.grant]);
@@ -273,7 +274,7 @@ struct FirstToEnd<'h>(Vec<(u32, Span<'h>)>);
 
 impl<'h> FirstToEnd<'h> {
     fn new(mut spans: Vec<Span<'h>>) -> FirstToEnd<'h> {
-        spans.sort_by_key(|it| it.op.inv_rank());
+        spans.sort_by_u32(|it| it.op.inv_rank());
         let mut suffixes: Vec<_> = spans.into_iter().map(|it| (it.op.inv_rank(), it)).collect();
         for i in (1..suffixes.len()).rev() {
             if suffixes[i].1.end() < suffixes[i - 1].1.end() {

@@ -11,6 +11,7 @@ use danso_checkers_common::brief::{brief, joined};
 use danso_checkers_common::finding::anomaly;
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::objects::of_key;
+use danso_vocab::compact::btree_set;
 use danso_vocab::{Anomaly, History, Limits, Op};
 use rustc_hash::FxHashSet;
 
@@ -319,7 +320,7 @@ impl Problem for Order<'_> {
 
     fn choose(&mut self, (read, constraint): Self::Choice) -> Option<Vec<Goal>> {
         self.trail.push(Edit::Choice);
-        self.affected = [read].into();
+        self.affected = btree_set([read]);
         let is_possible = match constraint {
             Constraint::Required => self.insert(read),
             Constraint::Precedes(first, second) => self.precede(first, second),

@@ -22,6 +22,7 @@ use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::known::{Fit, KnownOps};
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::objects::{Object, describe, judge_each};
+use danso_vocab::compact::CompactSort;
 use danso_vocab::{
     Anomaly, Checker, Finding, History, Limits, Op, Process, Status, Time, UnknownCause, Value,
 };
@@ -177,7 +178,7 @@ impl<'h> LockHolds<'_, 'h> {
             builder.undecided(|| format!("no acquire{of} ever succeeded"));
         }
         self.tokens(&holds, builder);
-        holds.sort_by_key(|hold| hold.acquire.res_rank());
+        holds.sort_by_u32(|hold| hold.acquire.res_rank());
         self.overlaps(&holds, builder);
         self.resource(limits, builder)
     }
@@ -318,7 +319,7 @@ impl<'h> LockHolds<'_, 'h> {
             ended.extend(seen.map(|token| (op, token)));
         }
         let mut greatest = RunningMax::new(ended.clone());
-        ended.sort_by_key(|(op, _)| op.inv_rank());
+        ended.sort_by_u32(|(op, _)| op.inv_rank());
         for (op, token) in ended {
             let Some((before, max)) = greatest.before(op).filter(|(_, max)| *max > token) else {
                 continue;

@@ -1,6 +1,7 @@
 //! Reassembles a journal from the pages that clients read.
 
 use danso_checkers_common::index::Row;
+use danso_vocab::compact::CompactSort;
 use danso_vocab::{History, Value};
 
 /// One successful read of a journal: entries from position `from`.
@@ -62,8 +63,8 @@ impl<'h> Pages<'h> {
         let ended = |row: Row| row.op(history).res_rank();
         let mut ends: Vec<Page<'h>> =
             pages.iter().filter(|p| p.whole || p.entries.is_empty()).copied().collect();
-        ends.sort_by_key(|page| begun(page.row));
-        pages.sort_by_key(|page| ended(page.row));
+        ends.sort_by_u32(|page| begun(page.row));
+        pages.sort_by_u32(|page| ended(page.row));
         let mut earlier = pages.iter().peekable();
         // The longest journal seen so far, and the read that showed it.
         let mut longest = (0, Row::default());

@@ -12,6 +12,7 @@ use danso_checkers_common::brief::joined;
 use danso_checkers_common::finding::anomaly;
 use danso_checkers_common::limits::{CheckError, check_time};
 use danso_checkers_common::objects::describe;
+use danso_vocab::compact::CompactCollect;
 use danso_vocab::{Anomaly, Limits, Op, Value};
 use rustc_hash::{FxHashMap, FxHashSet};
 
@@ -155,7 +156,7 @@ impl<'a> Outcomes<'a> {
                 None => {}
             }
         }
-        for key in self.log.keys().map(|(key, _)| *key).collect::<BTreeSet<_>>() {
+        for key in self.log.keys().map(|(key, _)| *key).collect_set() {
             check_time(&limits.stop)?;
             goals.extend(self.violated(self.facts.of(key, -1..i64::MAX)));
         }

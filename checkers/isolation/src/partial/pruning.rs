@@ -17,6 +17,7 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
 use danso_vocab::Stop;
+use danso_vocab::compact::CompactSort;
 use index_vec::{IndexVec, index_vec};
 
 use super::PartialGraph;
@@ -107,7 +108,7 @@ impl<'p> Pruning<'p> {
         for txn in &txns {
             depth[*txn] = before[*txn].iter().map(|other| depth[*other] + 1).max().unwrap_or(0);
         }
-        txns.sort_by_key(|txn| depth[*txn]);
+        txns.sort_by_u32(|txn| depth[*txn]);
         let mut position = index_vec![0; count];
         (0..).zip(&txns).for_each(|(at, txn)| position[*txn] = at);
         let (starts, processes) = starts(partial, index, 1 << split);

@@ -11,6 +11,7 @@
 //! `state` is the result of running `ran`. It backtracks only so often, so its cost is linear in the
 //! number of transactions.
 
+use danso_vocab::compact::CompactSort;
 use index_vec::{IndexVec, index_vec};
 use rustc_hash::FxHashSet;
 
@@ -93,7 +94,7 @@ impl<'r> Scheduler<'r> {
             time << 31 | u64::from(txn.raw())
         });
         let mut queue: Vec<TxnId> = txns.ids().filter(|txn| registers.committed[*txn]).collect();
-        queue.sort_by_key(|txn| spans[*txn].inv);
+        queue.sort_by_u32(|txn| spans[*txn].inv);
         Scheduler {
             accesses,
             precedence,
@@ -135,7 +136,7 @@ impl<'r> Scheduler<'r> {
         let mut position = index_vec![Position::ABSENT; self.waits.len()];
         self.ran.iter().enumerate().for_each(|(at, (txn, _))| position[*txn] = at.into());
         self.queue.retain(|txn| position[*txn] == Position::ABSENT);
-        self.queue.sort_by_key(|txn| self.precedence.spans[*txn].res);
+        self.queue.sort_by_u32(|txn| self.precedence.spans[*txn].res);
         (self.ran.len()..).zip(&self.queue).for_each(|(at, txn)| position[*txn] = at.into());
         position
     }

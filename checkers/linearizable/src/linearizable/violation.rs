@@ -38,6 +38,7 @@ use std::time::Duration;
 use danso_checkers_common::brief::{brief, joined};
 use danso_checkers_common::index::Row;
 use danso_checkers_common::minimize::minimize;
+use danso_vocab::compact::CompactSort;
 use danso_vocab::{Anomaly, History, Op, RegisterAccess, Ret, Status, Value};
 
 use super::object::erased::ErasedModel;
@@ -134,7 +135,7 @@ pub(super) fn stalest_first(violations: Vec<Violation>, history: &History) -> Ve
     let places: Vec<bool> = violations.iter().map(Violation::is_stale_read).collect();
     let (mut stale, others): (Vec<_>, Vec<_>) =
         violations.into_iter().partition(Violation::is_stale_read);
-    stale.sort_by_key(|violation| std::cmp::Reverse(violation.age(history)));
+    stale.compact_sort_by_key(|violation| std::cmp::Reverse(violation.age(history)));
     let (mut stale, mut others) = (stale.into_iter(), others.into_iter());
     let next = |is_stale| if is_stale { stale.next() } else { others.next() };
     places.into_iter().filter_map(next).collect()

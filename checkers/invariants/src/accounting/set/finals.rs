@@ -7,6 +7,7 @@ use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::late::MISSING;
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::objects::{Object, time_phrase};
+use danso_vocab::compact::CompactSort;
 use danso_vocab::{Anomaly, History, Limits, NodeId, Op, OpId};
 
 use super::super::elements::{Element, ElementIdx, ElementSet, Elements, shown};
@@ -91,7 +92,7 @@ impl<'h> FinalReads<'h> {
         };
         let mut finals: Vec<Op<'h>> =
             answered.filter(|read| read.is_final() || is_last(read)).collect();
-        finals.sort_by_key(|read| read.row());
+        finals.compact_sort_by_key(|read| read.row());
         // Each marked read is a group of its own.
         let mut groups = BTreeMap::<(Option<NodeId>, Option<usize>), Vec<usize>>::new();
         for (place, read) in finals.iter().enumerate() {

@@ -2,6 +2,7 @@
 
 use danso_vocab::Value;
 use danso_vocab::codec::history::words::plain;
+use danso_vocab::compact::CompactCollect;
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::attempt::{Attempt, Uncertainty};
@@ -177,7 +178,7 @@ impl Attributes {
         reading.has_times |= time.is_some();
         reading.has_ids |= id.is_some();
         if attempt == Attempt::Done {
-            let row = Value::Map(others.into_iter().collect());
+            let row = Value::Map(others.into_iter().collect_map());
             reading.survey.add(&self.table, &row, reading.rows.len() as u32, false);
             reading.rows.push(Row {
                 saga,

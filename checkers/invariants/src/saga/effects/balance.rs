@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use danso_checkers_common::brief::brief;
+use danso_vocab::compact::CompactCollect;
 use danso_vocab::{Anomaly, OpId, Value};
 
 use super::clock::number;
@@ -213,7 +214,7 @@ impl<'a> Balance<'a> {
         tally: &mut AnomalyTally,
     ) {
         let objects: BTreeSet<&str> =
-            self.accounts.keys().copied().chain(net.keys().copied()).collect();
+            self.accounts.keys().copied().chain(net.keys().copied()).collect_set();
         for object in objects {
             let account = self.accounts.get(object).copied().unwrap_or_default();
             let net = net.get(object).copied().unwrap_or_default();

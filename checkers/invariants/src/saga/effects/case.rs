@@ -1,6 +1,7 @@
 //! [`Case`]: the effects of one saga as sets of steps, and the effects that it still lacks.
 
 use danso_vocab::codec::saga_row::SagaRow;
+use danso_vocab::compact::CompactSort;
 use danso_vocab::{OpId, Value};
 
 use super::clock::Interval;
@@ -166,7 +167,8 @@ impl<'a> Case<'a> {
                 None => firsts.push(effect),
             }
         }
-        firsts.sort_by_key(|effect| (effect.time, effect.action.is_undo, effect.action.step));
+        firsts
+            .compact_sort_by_key(|effect| (effect.time, effect.action.is_undo, effect.action.step));
         let [applied, compensations] = proven;
         Case {
             table,

@@ -1,5 +1,6 @@
 //! The rows of files as a history, which reports can draw.
 
+use danso_vocab::compact::CompactSort;
 use danso_vocab::history::{HistoryBuilder, IllFormed};
 use danso_vocab::{History, Outcome, Process, Time, Value};
 
@@ -35,7 +36,9 @@ pub(super) fn illustrate(
             events.push((time, services.len(), ("outcome", at, Ok(&**word)), place));
         }
     }
-    events.sort_by_key(|(time, _, _, place)| (time.map(|it| it.start), place.file, place.line));
+    events.compact_sort_by_key(|(time, _, _, place)| {
+        (time.map(|it| it.start), place.file, place.line)
+    });
     let mut builder = HistoryBuilder::new();
     let origin = extent.filter(|_| log.clock.has_unit()).map(|all| all.start);
     if origin.is_none() {

@@ -8,6 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use danso_checkers_common::brief::{brief, joined};
+use danso_vocab::compact::CompactCollect;
 
 use super::case::Case;
 use super::log::{Attempt, Effect, EffectIdx, Log};
@@ -63,7 +64,7 @@ impl Items {
             |at: &EffectIdx| steps.iter().all(|it| it & effects[*at].action.mask() == 0);
         let common: Vec<EffectIdx> = case.effects.iter().copied().filter(is_common).collect();
         let extremes: BTreeSet<&str> =
-            bounds.iter().filter_map(|at| effects[*at].item.as_deref()).collect();
+            bounds.iter().filter_map(|at| effects[*at].item.as_deref()).collect_set();
         let firsts: Vec<&Vec<EffectIdx>> =
             groups.iter().filter_map(|it| it.values().next()).collect();
         let is_aborting =

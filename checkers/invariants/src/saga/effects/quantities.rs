@@ -6,6 +6,7 @@
 
 use std::collections::BTreeMap;
 
+use danso_vocab::compact::CompactCollect;
 use danso_vocab::{OpId, Value};
 
 use super::balance::{Balance, Bounds, NAME, differ, of};
@@ -217,7 +218,7 @@ fn check_states(
     let mut balance = Balance::new(quantity, &states, |value| Some(decimal(value)?.0));
     balance.check_sum(&mut totals.tally);
     if let Ok(net) = &net {
-        let amounts = net.iter().map(|(object, bounds)| (&**object, *bounds)).collect();
+        let amounts = net.iter().map(|(object, bounds)| (&**object, *bounds)).collect_map();
         balance.check_net(&amounts, "the effects took", &mut totals.tally);
         if net.values().any(|bounds| bounds.min != bounds.max) {
             let why = "within the range that failed attempts leave";

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use danso_vocab::Value;
 use danso_vocab::codec::history::split_row;
 use danso_vocab::codec::json;
+use danso_vocab::compact::CompactCollect;
 
 use crate::saga::table::EffectFields;
 
@@ -73,7 +74,9 @@ pub(super) fn enclosed(object: &Value, fields: &EffectFields) -> Option<Vec<Valu
             Some(items @ [Value::Map(_) | Value::List(_), ..]) => {
                 let rows = items.iter().flat_map(|item| match (item.list(), &columns) {
                     (Some(cells), Some(names)) => {
-                        vec![Value::Map(names.iter().cloned().zip(cells.iter().cloned()).collect())]
+                        vec![Value::Map(
+                            names.iter().cloned().zip(cells.iter().cloned()).collect_map(),
+                        )]
                     }
                     _ => with_enclosed(item, fields).unwrap_or_else(|| vec![item.clone()]),
                 });

@@ -3,6 +3,7 @@
 use danso_vocab::Value;
 use danso_vocab::codec::history::words;
 use danso_vocab::codec::json;
+use danso_vocab::compact::CompactSort;
 
 use super::field::{Field, scalar};
 
@@ -62,7 +63,7 @@ pub(in crate::saga) fn setting(name: &str, given: &Condition, more: &Condition) 
     let entries = more.iter().map(|(field, values)| {
         let before = given.iter().filter(|(it, _)| it.is(field)).flat_map(|(_, values)| values);
         let mut values: Vec<String> = before.chain(values).map(|it| quoted(it)).collect();
-        values.sort_unstable();
+        values.compact_sort();
         values.dedup();
         match values.as_slice() {
             [only] => format!("{} = {only}", key(&field.to_string())),

@@ -31,6 +31,7 @@ mod text;
 pub(in crate::linearizable) mod tests;
 
 use danso_checkers_common::index::Row;
+use danso_vocab::compact::CompactSort;
 use danso_vocab::{Anomaly, Value};
 use rustc_hash::FxHashSet;
 
@@ -394,7 +395,7 @@ impl<'f, 'p> Finder<'f, 'p> {
     fn items(&self, some: &[usize]) -> Vec<Item> {
         let mut items: Vec<Item> = some.iter().map(|at| self.path.items[*at]).collect();
         items.push(self.x);
-        items.sort_unstable_by_key(|item| item.row);
+        items.sort_by_u32(|item| item.row);
         items
     }
 

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use danso_checkers_common::numbering::stored;
 use danso_vocab::Op;
+use danso_vocab::compact::CompactSort;
 
 use super::{Journals, UNIT};
 use crate::saga::effects::balance::{Balance, Bounds};
@@ -29,7 +30,7 @@ impl Journals<'_> {
                 unchecked.state(&journal.service);
                 continue;
             };
-            states.sort_by_key(|state| includes(state));
+            states.compact_sort_by_key(|state| includes(state));
             let (mut net, mut done) = (Some(BTreeMap::new()), 0);
             for state in states {
                 let op = self.op(state.row);

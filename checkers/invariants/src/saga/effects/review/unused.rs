@@ -6,6 +6,7 @@ use danso_vocab::Status;
 use danso_vocab::codec::history::field_kind::{FieldKind, Meaning};
 use danso_vocab::codec::history::outcomes::{MIN_SETTING_ROWS, Suggestion, UnusedField};
 use danso_vocab::codec::history::words;
+use danso_vocab::compact::CompactSort;
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::doubts::{Origin, Review};
@@ -51,7 +52,7 @@ struct Proposal<'c> {
 pub(super) fn review(review: &mut Review<'_>) {
     let (fields, survey) = (&review.table.effect, &review.log.reading.survey);
     let mut columns: Vec<&Column> = survey.columns.values().filter(|it| it.filled > 0).collect();
-    columns.sort_by_key(|column| column.kind);
+    columns.compact_sort_by_key(|column| column.kind);
     let mut sizes = FxHashMap::<SagaIdx, usize>::default();
     review.log.reading.rows.iter().for_each(|row| *sizes.entry(row.saga).or_default() += 1);
     let mut totals = FxHashMap::<Action, u64>::default();

@@ -1,6 +1,7 @@
 //! Which elements removals of unknown result may have taken.
 
 use danso_checkers_common::index::{OptionIdx, Row};
+use danso_vocab::compact::CompactSort;
 use index_vec::{IndexSlice, index_vec};
 use rustc_hash::FxHashSet;
 
@@ -20,7 +21,7 @@ impl Container {
             return;
         }
         let mut left = self.left();
-        left.sort_by_key(|v| self.inside_from[*v]);
+        left.sort_by_u32(|v| self.inside_from[*v]);
         self.give(&left);
     }
 

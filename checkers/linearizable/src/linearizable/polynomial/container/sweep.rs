@@ -1,6 +1,7 @@
 //! One pass over the events: where no element is certainly inside, and which elements leave too
 //! early.
 
+use danso_vocab::compact::CompactSort;
 use index_vec::{IndexVec, index_vec};
 
 use super::ranks::Rank;
@@ -120,7 +121,7 @@ pub(in super::super) fn chain(
         .elements()
         .filter(|v| container.is_inside(*v) && from[*v] < res && until[*v] > inv && eligible(*v))
         .collect();
-    around.sort_by_key(|v| from[*v]);
+    around.sort_by_u32(|v| from[*v]);
     let (mut covered, mut elements, mut next) = (inv, Vec::new(), 0);
     while covered < res {
         let mut best: Option<ElementIdx> = None;

@@ -1,6 +1,7 @@
 //! A linearization of a queue.
 
 use danso_checkers_common::index::Row;
+use danso_vocab::compact::CompactSort;
 
 use super::super::container::ranks::Rank;
 use super::super::container::{Container, ElementIdx, Observation};
@@ -17,7 +18,7 @@ pub(super) fn schedule(
     instants: &[Rank],
 ) -> Vec<Row> {
     let mut empties: Vec<usize> = (0..instants.len()).collect();
-    empties.sort_by_key(|e| instants[*e]);
+    empties.sort_by_u32(|e| instants[*e]);
     let mut cuts = instants.to_vec();
     cuts.sort_unstable();
     cuts.dedup();
@@ -26,7 +27,7 @@ pub(super) fn schedule(
         order.sort_by_key(segment);
     }
     let mut peeks = queue.peeks.raw.clone();
-    peeks.sort_by_key(|peek| peek.element);
+    peeks.sort_by_u32(|peek| peek.element);
     let mut rows = Vec::with_capacity(2 * order.len() + peeks.len() + empties.len());
     let (mut elements, mut empties) = (order.as_slice(), empties.into_iter().peekable());
     for at in 0..=cuts.len() {

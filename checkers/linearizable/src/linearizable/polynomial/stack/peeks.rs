@@ -4,6 +4,7 @@ use std::ops::Range;
 
 use danso_checkers_common::index::{OptionIdx, indices};
 use danso_checkers_common::index_types;
+use danso_vocab::compact::CompactSort;
 use index_vec::{IndexSlice, IndexVec, index_vec};
 
 use super::super::container::{Container, ElementIdx};
@@ -44,7 +45,7 @@ impl Peeks {
         heights.iter_mut().for_each(|height| *height = (*height - 1).max(0));
         let mut order: Vec<_> = waiting.indices().filter(|i| waiting[*i].peek.is_some()).collect();
         // Stable: they are already ordered by first segment.
-        order.sort_by_key(|i| waiting[*i].element);
+        order.sort_by_u32(|i| waiting[*i].element);
         let first = indices::<ElementIdx>(stack.len() + 1)
             .map(|v| SortedIdx::new(order.partition_point(|i| waiting[*i].element < v)))
             .collect();

@@ -1,6 +1,7 @@
 //! The sentence, the lines and the figure of a counterexample.
 
 use danso_checkers_common::brief::{brief, joined};
+use danso_vocab::compact::CompactSort;
 use danso_vocab::{Anomaly, Value};
 use rustc_hash::FxHashSet;
 
@@ -134,7 +135,7 @@ impl Finder<'_, '_> {
         let named = states.iter().take(MAX_OTHER_STATES);
         let mut results: Vec<Value> = named.map(expected).flat_map(|it| it.results).collect();
         results.retain(|result| !self.expected.results.contains(result));
-        results.sort();
+        results.compact_sort();
         results.dedup();
         let such_as = if states.len() > MAX_OTHER_STATES { "results such as " } else { "" };
         match results.is_empty() {
