@@ -9,6 +9,7 @@
 use std::time::Duration;
 
 use danso_checkers::accounting::SetFull;
+use danso_vocab::compact::btree_map;
 use danso_vocab::{
     Call, Checker, Generator, OpSpec, Outcome, ParamError, ParamSpec, Params, Rng, Step, Value,
     WorkerInfo, Workload,
@@ -38,7 +39,7 @@ const SESSIONS: &str = "read-your-writes,monotonic-reads";
 
 /// The checker of [`SESSIONS`].
 fn sessions() -> Option<Box<dyn Checker>> {
-    let levels = [("consistency".to_owned(), SESSIONS.into())].into();
+    let levels = btree_map([("consistency".to_owned(), SESSIONS.into())]);
     let made = danso_checkers::find("set")?.checker(&levels);
     Some(made.ok()?.into_checker())
 }

@@ -15,6 +15,7 @@
 use std::time::Duration;
 
 use danso_checkers::AnyChecker;
+use danso_vocab::compact::CompactCollect;
 use danso_vocab::{
     Call, Checker, Generator, Outcome, ParamError, ParamSpec, Params, Rng, Step, Value, WorkerInfo,
 };
@@ -73,7 +74,7 @@ pub(crate) fn checker(name: &str, params: &Params) -> Result<Box<dyn Checker>, P
     let spec = levels::spec(name)?;
     let known = |name: &str| spec.params.iter().any(|param| param.name == name);
     let given = params.all().iter().filter(|(name, _)| known(name));
-    let given = given.map(|(name, value)| (name.clone(), value.clone())).collect();
+    let given = given.map(|(name, value)| (name.clone(), value.clone())).collect_map();
     spec.checker(&given).map(AnyChecker::into_checker)
 }
 

@@ -17,6 +17,7 @@ mod watcher;
 mod writer;
 
 use danso_checkers::watch::Watch;
+use danso_vocab::compact::CompactCollect;
 use danso_vocab::{
     Call, Generator, NodeId, OpSpec, Outcome, ParamError, ParamSpec, Params, Rng, Step, Value,
     Workload,
@@ -91,7 +92,9 @@ const PARAMS: &[ParamSpec] = &[
                 watch and poll, relative to each other",
         default: || {
             let weights = OPS.iter().zip([20, 8, 10, 4, 2, 1, 6]);
-            Value::Map(weights.map(|(op, weight)| (op.f.to_owned(), Value::Int(weight))).collect())
+            Value::Map(
+                weights.map(|(op, weight)| (op.f.to_owned(), Value::Int(weight))).collect_map(),
+            )
         },
     },
     ParamSpec {

@@ -8,6 +8,7 @@
 
 use std::collections::BTreeMap;
 
+use danso_vocab::compact::btree_map;
 use danso_vocab::{ParamSpec, Value};
 use serde::{Deserialize, Serialize};
 
@@ -84,7 +85,7 @@ impl Query {
         let (path, query) = match self {
             Query::Key(key) => (vec!["kv".to_owned(), key.clone()], BTreeMap::new()),
             Query::Prefix(prefix) => {
-                (vec!["kv".to_owned()], [("prefix".to_owned(), prefix.clone())].into())
+                (vec!["kv".to_owned()], btree_map([("prefix".to_owned(), prefix.clone())]))
             }
         };
         Request { method: Method::Get, path, query, body: Value::Nil }
@@ -93,7 +94,7 @@ impl Query {
     /// The keys and values in a response to it; `None` if it is an error.
     pub(super) fn values(&self, response: &Response) -> Option<BTreeMap<String, Value>> {
         match (self, response.status, response.body.get("value")) {
-            (Query::Key(key), 200, Some(value)) => Some([(key.clone(), value.clone())].into()),
+            (Query::Key(key), 200, Some(value)) => Some(btree_map([(key.clone(), value.clone())])),
             (Query::Key(_), 404, _) => Some(BTreeMap::new()),
             (Query::Prefix(_), 200, Some(Value::Map(values))) => Some(values.clone()),
             _ => None,

@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use danso_vocab::codec::json;
+use danso_vocab::compact::{btree_map, btree_set};
 use danso_vocab::{NodeId, Value};
 use serde::{Deserialize, Serialize};
 
@@ -32,7 +33,7 @@ pub(super) struct Set {
 impl Set {
     /// A delta state: joining it to this state adds `element` under a new tag.
     pub(super) fn add(element: &Value, tag: Tag) -> Set {
-        let elements = [(json::to_string(element), [tag].into())].into();
+        let elements = btree_map([(json::to_string(element), btree_set([tag]))]);
         Set { elements, removed: BTreeSet::new() }
     }
 

@@ -7,6 +7,7 @@
 
 use std::collections::BTreeMap;
 
+use danso_vocab::compact::CompactCollect;
 use danso_vocab::{NodeId, Rng, Value};
 use serde::Serialize;
 
@@ -54,7 +55,7 @@ impl Byzantine {
         };
         let names = ["equivocated", "replayed", "withheld"];
         let counts = names.into_iter().zip(self.counts);
-        let counts = counts.map(|(name, count)| (name.to_owned(), count.into())).collect();
+        let counts = counts.map(|(name, count)| (name.to_owned(), count.into())).collect_map();
         *self = Byzantine { act, ..Byzantine::new(self.rng.clone()) };
         Some(Response::ok(Value::Map(counts)))
     }

@@ -10,6 +10,8 @@
 
 use std::collections::BTreeMap;
 
+use danso_vocab::compact::CompactSort;
+
 use super::chain::Chain;
 use super::keys::Keys;
 use super::message::{Block, Certified, Message, Phase, Proposal, Record, Vote};
@@ -56,7 +58,7 @@ impl Rules {
         };
         let mut nodes: Vec<u16> = votes.iter().map(|vote| vote.node).collect();
         if self.bug != Some(Bug::CountTwice) {
-            nodes.sort();
+            nodes.compact_sort();
             nodes.dedup();
         }
         nodes.len() >= self.quorum() && votes.iter().all(fits)
@@ -232,7 +234,7 @@ impl Consensus {
             *last = round.max(*last);
         }
         let mut rounds: Vec<u64> = rounds.into_values().collect();
-        rounds.sort_by(|a, b| b.cmp(a));
+        rounds.compact_sort_by(|a, b| b.cmp(a));
         rounds.get(rules.max_faulty()).copied().filter(|round| *round > self.round)
     }
 

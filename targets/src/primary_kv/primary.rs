@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use danso_vocab::NodeId;
+use danso_vocab::compact::CompactCollect;
 
 use super::log::Position;
 use super::settings::{Bug, Replication, Settings};
@@ -61,7 +62,7 @@ impl Primary {
             echoed: 0,
             heard_at: now,
         };
-        let peers = view.members().map(|n| (n, peer(n))).collect();
+        let peers = view.members().map(|n| (n, peer(n))).collect_map();
         Primary { settings, began, peers, round, repeat_at: now }
     }
 

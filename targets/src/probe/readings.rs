@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use danso_vocab::Value;
+use danso_vocab::compact::CompactCollect;
 use nix::time::{ClockId, clock_gettime};
 
 use super::echo::Echoes;
@@ -28,7 +29,7 @@ pub(super) fn take(node: &str, started: u64, store: &Store, echoes: &Echoes) -> 
         ("started", count(started)),
         ("realtime", clock(ClockId::CLOCK_REALTIME)),
         ("monotonic", clock(ClockId::CLOCK_MONOTONIC)),
-        ("echo", Value::Map(echoes.collect())),
+        ("echo", Value::Map(echoes.collect_map())),
         ("written", count(store.written)),
         ("durable", count(store.durable)),
         ("refused", count(store.refused)),

@@ -8,6 +8,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use danso_vocab::Value;
+use danso_vocab::compact::CompactCollect;
 use serde::{Deserialize, Serialize};
 
 use super::settings::{Bug, Rules};
@@ -252,7 +253,7 @@ impl Partition {
                 ("deliveries", int(group.deliveries)),
             ])
         };
-        let groups = self.groups.iter().map(|(name, g)| (name.clone(), group(g))).collect();
+        let groups = self.groups.iter().map(|(name, g)| (name.clone(), group(g))).collect_map();
         Value::from_entries([
             ("first", int(self.first)),
             ("end", int(self.end())),

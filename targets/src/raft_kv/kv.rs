@@ -14,6 +14,7 @@
 
 use std::collections::BTreeMap;
 
+use danso_vocab::compact::CompactCollect;
 use danso_vocab::{ParamSpec, Value};
 use serde::{Deserialize, Serialize};
 
@@ -98,7 +99,7 @@ impl Kv {
     pub(crate) fn list(&self, prefix: &str) -> Reply {
         let keys = self.values.range(prefix.to_owned()..);
         let keys = keys.take_while(|(key, _)| key.starts_with(prefix));
-        let values = keys.map(|(key, held)| (key.clone(), held.0.clone())).collect();
+        let values = keys.map(|(key, held)| (key.clone(), held.0.clone())).collect_map();
         Reply::Value { value: Value::Map(values) }
     }
 

@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use danso_vocab::compact::CompactCollect;
 use danso_vocab::{NodeId, Rng, Value};
 
 use super::accounts;
@@ -81,7 +82,7 @@ impl Coordinator {
         for record in records {
             match record {
                 Record::Commit { id, participants } => {
-                    let participants = participants.into_iter().map(NodeId).collect();
+                    let participants = participants.into_iter().map(NodeId).collect_set();
                     decided.insert(id, Decision { participants, repeat_at: now });
                 }
                 Record::End { id } => drop(decided.remove(&id)),
@@ -115,14 +116,16 @@ impl Coordinator {
         let age = *transaction.age.get_or_insert(id);
         let part = |node: NodeId, work: Work| (node, SubTransaction { id, age, work });
         let parts = match transaction.operation {
-            ClientRequest::Read => self.participants.iter().map(|n| part(*n, Work::Read)).collect(),
+            ClientRequest::Read => {
+                self.participants.iter().map(|n| part(*n, Work::Read)).collect_map()
+            }
             ClientRequest::Transfer { from, to, amount } => {
                 let mut moves: BTreeMap<NodeId, Vec<(u64, i64)>> = BTreeMap::new();
                 for (account, amount) in [(from, -amount), (to, amount)] {
                     let node = accounts::home(account, &self.participants);
                     moves.entry(node).or_default().push((account, amount));
                 }
-                moves.into_iter().map(|(node, moves)| part(node, Work::Move(moves))).collect()
+                moves.into_iter().map(|(node, moves)| part(node, Work::Move(moves))).collect_map()
             }
         };
         let attempt = Attempt {
@@ -189,7 +192,7 @@ impl Coordinator {
     /// the decision, and only then sends it.
     fn commit(&mut self, now: u64, id: TxId) {
         let Some(attempt) = self.attempts.remove(&id) else { return };
-        let participants: BTreeSet<NodeId> = attempt.parts.keys().copied().collect();
+        let participants: BTreeSet<NodeId> = attempt.parts.keys().copied().collect_set();
         let answer = match attempt.transaction.operation {
             ClientRequest::Read => {
                 let balances = attempt.balances.iter().map(|(a, b)| (a.to_string(), (*b).into()));
@@ -197,10 +200,10 @@ impl Coordinator {
                 // and abort are equivalent, and the decision need not be remembered (Mohan et al.
                 // §3.1).
                 self.send_decision(&participants, id, true);
-                Response::ok(Value::Map(balances.collect()))
+                Response::ok(Value::Map(balances.collect_map()))
             }
             ClientRequest::Transfer { .. } => {
-                let numbers = participants.iter().map(|n| n.0).collect();
+                let numbers = participants.iter().map(|n| n.0).collect_set();
                 self.record(Record::Commit { id, participants: numbers });
                 self.ready.notices.push(format!("committed {}.{}", id.0, id.1));
                 self.send_decision(&participants, id, true);
@@ -216,7 +219,7 @@ impl Coordinator {
     /// confirm it.
     fn abort(&mut self, id: TxId) -> Option<Transaction> {
         let attempt = self.attempts.remove(&id)?;
-        let participants = attempt.parts.keys().copied().collect();
+        let participants = attempt.parts.keys().copied().collect_set();
         self.send_decision(&participants, id, false);
         Some(attempt.transaction)
     }
@@ -292,7 +295,7 @@ impl Coordinator {
         }
         let commit = |(id, decision): (&TxId, &Decision)| Record::Commit {
             id: *id,
-            participants: decision.participants.iter().map(|n| n.0).collect(),
+            participants: decision.participants.iter().map(|n| n.0).collect_set(),
         };
         self.decided.iter().map(commit).collect()
     }

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use danso_vocab::compact::CompactCollect;
 use danso_vocab::{NodeId, Value};
 
 use super::accounts::COORDINATOR;
@@ -58,7 +59,7 @@ impl Participant {
     fn remember(&mut self, record: Record, now: u64) {
         match record {
             Record::State { balances, low, finished } => {
-                self.balances = balances.into_iter().collect();
+                self.balances = balances.into_iter().collect_map();
                 (self.low, self.finished) = (low, finished);
                 self.prepared.clear();
             }
@@ -208,7 +209,7 @@ impl Participant {
         Value::from_entries([
             ("id", id.to_string().into()),
             ("role", "participant".into()),
-            ("balances", Value::Map(balances.collect())),
+            ("balances", Value::Map(balances.collect_map())),
             ("in-doubt", (self.prepared.len() as i64).into()),
             ("waiting", (self.waiting.len() as i64).into()),
         ])

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use danso_checkers::pairs::{self, Serial};
 use danso_config::ConfigError;
+use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::scenario::Pair;
 use danso_vocab::{Params, Value};
 
@@ -68,7 +69,7 @@ impl Definition {
             return Err(params.bad("settle", "a duration of at most 10s, as in \"2s\"").into());
         }
         let references = ops.iter().flat_map(|op| op.value.references());
-        let sources = references.map(|reference| reference.source.clone()).collect();
+        let sources = references.map(|reference| reference.source.clone()).collect_set();
         let serial = serial(&config, &ops)?;
         if serial.is_some() {
             config.keys.get_or_insert(KeysConfig::Count(1));
@@ -207,7 +208,9 @@ fn all_pairs(ops: &[Operation]) -> Vec<Pair> {
         .enumerate()
         .flat_map(|(at, first)| ops[at..].iter().map(move |second| [*first, *second]));
     let mut all: Vec<_> = all.filter(|pair| pair.iter().any(|op| !op.reads)).collect();
-    all.sort_by_key(|[first, second]| (first.reads || second.reads, first.name != second.name));
+    all.compact_sort_by_key(|[first, second]| {
+        (first.reads || second.reads, first.name != second.name)
+    });
     all.into_iter().map(|pair| pair.map(|op| op.name.clone())).collect()
 }
 
@@ -218,7 +221,7 @@ fn serial(config: &WorkloadConfig, ops: &[Operation]) -> Result<Option<Serial>, 
         .iter()
         .filter(|(_, op)| op.allow.is_some())
         .map(|(name, _)| name.clone())
-        .collect();
+        .collect_set();
     let mistake = |at: &[&str], why: &str| Err(ConfigError::new(why).within(at));
     if config.model.0.str() != Some(pairs::NAME) {
         return allowed.first().map_or(Ok(None), |op| {
@@ -249,7 +252,7 @@ fn serial(config: &WorkloadConfig, ops: &[Operation]) -> Result<Option<Serial>, 
             "the model serial needs an operation that returns the whole object, as in look = { reads = true }",
         );
     }
-    let writes = ops.iter().filter(|op| !op.reads).map(|op| op.name.clone()).collect();
+    let writes = ops.iter().filter(|op| !op.reads).map(|op| op.name.clone()).collect_set();
     Ok(Some(Serial {
         closing_reads: closing().map(|op| op.name.clone()).collect(),
         writes,
@@ -349,7 +352,7 @@ fn validate_arguments(ops: &[Operation]) -> Result<(), ConfigError> {
 /// Fails if an operation can never be called, because the calls that its value needs never happen.
 fn validate_reachable(ops: &[Operation]) -> Result<(), ConfigError> {
     let creating = ops.iter().filter(|op| op.creates.is_some());
-    let mut called: BTreeSet<&str> = creating.map(|op| op.name.as_str()).collect();
+    let mut called: BTreeSet<&str> = creating.map(|op| op.name.as_str()).collect_set();
     loop {
         let is_called = |name: &str| called.contains(name);
         let is_new = |op: &&Operation| {

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use danso_vocab::compact::btree_map;
 use danso_vocab::{Call, Generator, Outcome, Rng, Step, Value, WorkerInfo};
 
 use super::closing::{self, Closing, Objects};
@@ -86,7 +87,7 @@ impl Run {
     /// Lets the closing operations continue after pairs with these objects and unique numbers.
     pub(super) fn continue_after(&self, objects: Objects, unique: Unique) {
         let mut state = self.state();
-        (state.objects, state.unique) = (objects, [(0, unique)].into());
+        (state.objects, state.unique) = (objects, btree_map([(0, unique)]));
     }
 
     fn state(&self) -> MutexGuard<'_, State> {

@@ -7,6 +7,7 @@ mod schema;
 use std::collections::BTreeMap;
 
 use danso_config::ConfigError;
+use danso_vocab::compact::CompactCollect;
 use danso_vocab::{Rng, Value, WorkerInfo};
 
 pub(super) use self::schema::Notation;
@@ -117,7 +118,7 @@ impl ValueSpec {
         earlier: &'a EarlierCalls,
         given: Option<(&'a Source, &'a EarlierCall)>,
     ) -> Option<Value> {
-        let mut picked: BTreeMap<&Source, &EarlierCall> = given.into_iter().collect();
+        let mut picked: BTreeMap<&Source, &EarlierCall> = given.into_iter().collect_map();
         self.root.draw(rng, unique, &mut |i, rng| {
             let reference = &self.references[i];
             let source = &reference.source;

@@ -23,6 +23,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use danso_checkers::saga::SagaOutcome;
+use danso_vocab::compact::CompactCollect;
 use danso_vocab::{Call, Outcome, Step, Value};
 
 use super::{EFFECTS, OUTCOME, Settings, Shared};
@@ -281,7 +282,7 @@ impl Closing {
             Status::Refused => Some((id.clone(), SagaOutcome::Aborted)),
             _ => None,
         });
-        let unfinished = settings.table.unfinished(&self.reads(), &ended.collect());
+        let unfinished = settings.table.unfinished(&self.reads(), &ended.collect_map());
         // A system that danso has not started also has the sagas of others.
         let table = &settings.table;
         let may_all_be_ours =

@@ -30,6 +30,7 @@ use danso_engine::target::secret;
 use danso_engine::target::{Client, Fut, Startup};
 use danso_sandbox::shell::Command;
 use danso_sandbox::task;
+use danso_vocab::compact::CompactCollect;
 use danso_vocab::{Call, Outcome, Process, Value};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -173,12 +174,12 @@ impl Shared {
         if table.command.is_empty() {
             return Err(ConfigError::new("the program is missing").at("command"));
         }
-        let env = table.env.iter().map(|(name, text)| {
+        let env = table.env.iter().map(|(name, text)| -> Result<_, ConfigError> {
             Ok((name.clone(), template(&text.0, name).map_err(|m| m.at("env"))?))
         });
         Ok(Shared {
             command,
-            env: env.collect::<Result<_, ConfigError>>()?,
+            env: env.try_collect_map()?,
             literal_env: Vec::new(),
             max_response: MAX_RESPONSE,
             dir,

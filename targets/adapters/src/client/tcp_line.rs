@@ -18,6 +18,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use danso_engine::target::{Client, Fut};
+use danso_vocab::compact::{CompactSort, btree_map};
 use danso_vocab::stored::ErrorCode;
 use danso_vocab::{Call, Outcome, Value};
 use schemars::JsonSchema;
@@ -141,7 +142,7 @@ impl Op {
             }
             responses.push((prefix.clone(), None));
         }
-        responses.sort_by_key(|(prefix, _)| std::cmp::Reverse(prefix.len()));
+        responses.compact_sort_by_key(|(prefix, _)| std::cmp::Reverse(prefix.len()));
         Ok(Op { send, responses })
     }
 
@@ -261,8 +262,11 @@ fn is_usable(connection: &BufReader<TcpStream>) -> bool {
 /// For fuzzing: the outcome of a read with this response.
 pub(crate) fn replay(line: &str) -> Outcome {
     let ok = [("VALUE ".to_owned(), "json".to_owned()), ("NONE".to_owned(), "nil".to_owned())];
-    let op =
-        TcpLineOpConfig { send: "GET".to_owned(), ok: ok.into(), fail: vec!["BUSY".to_owned()] };
+    let op = TcpLineOpConfig {
+        send: "GET".to_owned(),
+        ok: btree_map(ok),
+        fail: vec!["BUSY".to_owned()],
+    };
     Op::new(&op).expect("a valid operation").outcome(line, &|_| Ok(Value::Nil))
 }
 

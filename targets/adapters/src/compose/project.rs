@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use danso_vocab::compact::CompactCollect;
 use serde::Deserialize;
 use serde_json::Value as Json;
 
@@ -256,7 +257,7 @@ impl Service {
             let first: u16 = port.published.as_ref()?.split('-').next()?.parse().ok()?;
             (first != 0).then(|| vec![first, port.target])
         };
-        let pairs: std::collections::BTreeSet<_> = self.tcp_mappings().filter_map(pair).collect();
+        let pairs = self.tcp_mappings().filter_map(pair).collect_set();
         pairs.into_iter().collect()
     }
 

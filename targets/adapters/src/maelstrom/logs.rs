@@ -2,6 +2,7 @@
 //! are `"0"`, `"1"` …, as in Maelstrom, since programs expect numbers written as text.
 
 use danso_vocab::Value;
+use danso_vocab::compact::CompactCollect;
 
 /// The prefix of a log's name in histories.
 const PREFIX: &str = "log-";
@@ -15,7 +16,7 @@ pub(super) fn to_message(names: Value) -> Value {
     match names {
         Value::Str(one) => Value::Str(name(one)),
         Value::List(all) => Value::List(all.into_iter().map(to_message).collect()),
-        Value::Map(all) => Value::Map(all.into_iter().map(|(key, v)| (name(key), v)).collect()),
+        Value::Map(all) => Value::Map(all.into_iter().map(|(key, v)| (name(key), v)).collect_map()),
         other => other,
     }
 }
@@ -33,7 +34,7 @@ pub(super) fn from_message(answer: Value) -> Result<Value, String> {
         false => Ok(name),
     };
     let named = all.into_iter().map(|(key, value)| Ok((name(key)?, value)));
-    named.collect::<Result<_, _>>().map(Value::Map)
+    named.try_collect_map().map(Value::Map)
 }
 
 /// Whether this is the canonical notation of a number.

@@ -17,6 +17,7 @@ use std::net::IpAddr;
 
 use danso_sandbox::network::{Block, Link, LinkStats, Party, Policy};
 use danso_vocab::NodeId;
+use danso_vocab::compact::CompactCollect;
 
 use super::netem::{self, Queue, Queues};
 
@@ -59,7 +60,7 @@ impl HostContext {
     /// The queues that these policies need here.
     pub(super) fn queues<'a>(&self, policies: &'a Policies) -> BTreeMap<Queue, &'a Policy> {
         let queue = |(link, policy)| Some((self.queue(link, policy)?, policy));
-        policies.iter().filter_map(queue).collect()
+        policies.iter().filter_map(queue).collect_map()
     }
 
     /// The queue through which the packets of a link pass here.

@@ -10,6 +10,7 @@
 use std::collections::BTreeMap;
 
 use danso_vocab::NodeId;
+use danso_vocab::compact::CompactCollect;
 
 use super::QuorumKv;
 use crate::quorum_kv::merkle::{self, is_leaf};
@@ -73,7 +74,7 @@ impl QuorumKv {
         theirs: Vec<(String, u64)>,
     ) {
         let mine = self.leaf(range, leaf);
-        let theirs: BTreeMap<String, u64> = theirs.into_iter().collect();
+        let theirs: BTreeMap<String, u64> = theirs.into_iter().collect_map();
         let wanted = theirs.iter().filter(|(key, digest)| mine.get(*key) != Some(*digest));
         let keys: Vec<String> = wanted.map(|(key, _)| key.clone()).collect();
         if !keys.is_empty() {
@@ -88,6 +89,6 @@ impl QuorumKv {
 
     fn leaf(&self, range: Range, leaf: u32) -> BTreeMap<String, u64> {
         let keys = self.store.within(range).filter(|(key, _)| merkle::leaf(key) == leaf);
-        keys.map(|(key, entry)| (key.to_owned(), entry.digest)).collect()
+        keys.map(|(key, entry)| (key.to_owned(), entry.digest)).collect_map()
     }
 }

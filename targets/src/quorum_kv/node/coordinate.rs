@@ -19,6 +19,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use danso_vocab::compact::CompactCollect;
 use danso_vocab::{NodeId, Value};
 
 use super::{MS, QuorumKv};
@@ -246,7 +247,7 @@ impl QuorumKv {
             }
             (RequestKind::Get, Some(state)) => {
                 let same = found.iter().filter(|(_, s)| s.as_ref() == Some(&state));
-                let done = same.map(|(node, _)| *node).collect();
+                let done = same.map(|(node, _)| *node).collect_set();
                 if self.settings.bug == Some(Bug::NoReadRepair) {
                     self.answer(op, state.shown());
                     op.deadline = 0;

@@ -15,6 +15,8 @@
 
 use std::collections::VecDeque;
 
+use danso_vocab::compact::btree_set;
+
 use super::replication::LeaderState;
 use super::{Bug, Data, Raft, Role};
 use crate::kit::Now;
@@ -61,7 +63,7 @@ impl<C: Data, S: Data> Raft<C, S> {
         if self.role != Role::Leader {
             return false;
         }
-        let alone = self.has_committed_in_term() && self.is_majority(&[self.config.id].into());
+        let alone = self.has_committed_in_term() && self.is_majority(&btree_set([self.config.id]));
         if self.config.bug == Some(Bug::StaleRead) || alone {
             self.reads.confirmed.push((id, self.commit));
         } else {

@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use danso_vocab::NodeId;
+use danso_vocab::compact::CompactCollect;
 
 use super::members::Members;
 use super::message::{AppendEntries, AppendResponse, AppendResult, InstallSnapshot, Message};
@@ -202,7 +203,7 @@ impl<C: Data, S: Data> Raft<C, S> {
                 _ => continue,
             }
             if let Content::Members(nodes) = &entry.content {
-                let nodes = nodes.iter().map(|n| NodeId(*n)).collect();
+                let nodes = nodes.iter().map(|n| NodeId(*n)).collect_set();
                 self.members = Members { nodes, at: entry.index };
             }
             self.log.push(entry.clone());

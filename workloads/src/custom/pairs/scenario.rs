@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
+use danso_vocab::compact::CompactSort;
 use danso_vocab::driver::{Driver, Performed, SecondStart, Write};
 use danso_vocab::scenario::{Scenario, ScenarioStep, Trial};
 use danso_vocab::{Call, Outcome, Rng, Value};
@@ -108,7 +109,7 @@ impl<'a> Scenarios<'a> {
             // The arguments of a pair do not depend on the order of its operations.
             let mut drawn =
                 if action.argument == Argument::Setup { vec![*action] } else { rest.to_vec() };
-            drawn.sort();
+            drawn.compact_sort();
             for Action { op, argument, .. } in drawn {
                 if let std::collections::btree_map::Entry::Vacant(entry) =
                     calls.entry((op, argument))
@@ -121,7 +122,7 @@ impl<'a> Scenarios<'a> {
                 let both = [first, second].map(call);
                 let (ended, held) = self.driver.overlap(first.client, both, start);
                 let mut pair = both.map(|call| call.f.to_string());
-                pair.sort();
+                pair.compact_sort();
                 trial = Some(Trial { pair, held });
                 performed.extend(both.into_iter().cloned().zip(ended));
             } else {
@@ -150,7 +151,7 @@ impl<'a> Scenarios<'a> {
             label: format!("{} {} by client {}", call.f, action.argument as u8, action.client),
             invoked: ended.invoked.0,
         });
-        object.names.sort_by_key(|(text, _)| std::cmp::Reverse(text.len()));
+        object.names.compact_sort_by_key(|(text, _)| std::cmp::Reverse(text.len()));
         let scenario = Scenario {
             steps: steps.collect(),
             read: reads.first().map(|(it, _)| it.invoked.0),

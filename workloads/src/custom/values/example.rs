@@ -1,6 +1,7 @@
 //! A value of the form that an operation will have, before there are earlier calls.
 
 use danso_vocab::Value;
+use danso_vocab::compact::CompactCollect;
 
 use super::{Node, ValueSpec};
 
@@ -23,7 +24,7 @@ fn example(node: &Node) -> Option<Value> {
         Node::Repeat { fresh, .. } => example(fresh)?,
         Node::List(nodes) => Value::List(nodes.iter().map(part).collect()),
         Node::Table(nodes) => {
-            Value::Map(nodes.iter().map(|(name, node)| (name.clone(), part(node))).collect())
+            Value::Map(nodes.iter().map(|(name, node)| (name.clone(), part(node))).collect_map())
         }
     })
 }

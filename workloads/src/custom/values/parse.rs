@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 
 use danso_config::ConfigError;
 use danso_vocab::Value;
+use danso_vocab::compact::CompactCollect;
 use danso_vocab::suggest::{no_such, similar};
 
 use super::{MILLION, Node, ValueSpec};
@@ -61,7 +62,7 @@ impl Parser<'_> {
             }
             Value::Map(table) => {
                 let table = table.iter().map(|(name, value)| (name.as_str(), value));
-                self.table(table.collect(), is_choice)
+                self.table(table.collect_map(), is_choice)
             }
             constant => Ok(Node::Const(constant.clone())),
         }
@@ -116,7 +117,7 @@ impl Parser<'_> {
             let fields = table
                 .iter()
                 .map(|(name, value)| self.part(name, value).map(|node| ((*name).to_owned(), node)));
-            return fields.collect::<Result<_, _>>().map(Node::Table);
+            return fields.try_collect_map().map(Node::Table);
         };
         let is_extra = |name: &&&str| **name != word && (word, **name) != ("from", "except");
         if let Some(other) = table.keys().find(is_extra) {

@@ -14,6 +14,7 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
 use danso_vocab::Value;
+use danso_vocab::compact::CompactCollect;
 
 use super::session::QueueDeclaration;
 use crate::ConfigError;
@@ -71,7 +72,8 @@ impl Queues {
             add("x-overflow", "reject-publish");
         }
         let kind = self.arguments.get_key_value("x-queue-type");
-        let arguments = kind.map(|(name, kind)| (name.clone(), kind.clone())).into_iter().collect();
+        let arguments =
+            kind.map(|(name, kind)| (name.clone(), kind.clone())).into_iter().collect_map();
         (queue, Some(QueueDeclaration { name: dead, arguments }))
     }
 

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use danso_vocab::Value;
 use danso_vocab::codec::json;
+use danso_vocab::compact::CompactCollect;
 use tokio::time::timeout;
 
 use super::super::socket::{Socket, protocol_error};
@@ -48,7 +49,7 @@ fn connect_command(login: &Login, secure: bool, info: &Value) -> String {
         }
     }
     let connect_command =
-        connect_command.into_iter().map(|(name, value)| (name.to_owned(), value)).collect();
+        connect_command.into_iter().map(|(name, value)| (name.to_owned(), value)).collect_map();
     format!("CONNECT {}\r\nPING\r\n", json::to_string(&Value::Map(connect_command)))
 }
 
