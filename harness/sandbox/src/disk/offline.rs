@@ -7,6 +7,7 @@ use std::os::unix::fs::{FileExt, MetadataExt, PermissionsExt, lchown, symlink};
 use std::path::{Path, PathBuf};
 
 use danso_vocab::Rng;
+use danso_vocab::compact::CompactSort;
 use glob::Pattern;
 
 use super::rules::matches;
@@ -68,7 +69,7 @@ pub fn files(data: &Path, patterns: &[String]) -> io::Result<Vec<PathBuf>> {
             }
         }
     }
-    found.sort();
+    found.compact_sort();
     Ok(found)
 }
 
@@ -227,7 +228,7 @@ pub fn put_back(copy: &Path, data: &Path) -> io::Result<()> {
 pub fn differences(one: &Path, other: &Path) -> io::Result<Vec<PathBuf>> {
     let mut all = files(one, &[])?;
     all.extend(files(other, &[])?);
-    all.sort();
+    all.compact_sort();
     all.dedup();
     let mut different = Vec::new();
     for file in all {

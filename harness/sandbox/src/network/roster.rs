@@ -3,6 +3,8 @@
 
 use std::collections::BTreeMap;
 
+use danso_vocab::compact::CompactCollect;
+
 use super::{Backend, Link, NetworkError, Party, Policy, Spec};
 
 /// The maximum number of nodes in one network: one byte of the address identifies the party.
@@ -33,7 +35,7 @@ impl Roster {
             parties.push(Party::Node(*node));
         }
         parties.extend([Party::Clients, Party::Control]);
-        let index: BTreeMap<_, _> = parties.iter().copied().zip(0..).collect();
+        let index = parties.iter().copied().zip(0..).collect_map();
         if index.len() != parties.len() {
             return Err(NetworkError("a node is listed twice".to_owned()));
         }

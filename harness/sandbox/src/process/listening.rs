@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::net::{IpAddr, SocketAddr};
 
+use danso_vocab::compact::CompactCollect;
 use nix::unistd::Pid;
 
 use crate::procfs;
@@ -26,7 +27,7 @@ pub fn listening(root: Pid) -> Option<BTreeSet<SocketAddr>> {
         address(fields[1])
             .filter(|_| fields[3] == LISTEN && files.contains(std::path::Path::new(&name)))
     });
-    Some(own.collect())
+    Some(own.collect_set())
 }
 
 /// The kernel prints an address as words of 32 bits in the byte order of the machine.

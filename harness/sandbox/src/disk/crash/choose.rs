@@ -3,6 +3,7 @@
 use std::ops::Range;
 
 use danso_vocab::Rng;
+use danso_vocab::compact::CompactSort;
 
 use super::{Crash, CrashModel, Keep, MILLION, Subset};
 use crate::disk::names::NameLog;
@@ -138,7 +139,7 @@ fn in_order<'a>(files: &'a mut [Unsynced], names: &'a mut NameLog) -> Vec<Change
             false => (edit.order, Change::Truncation(&mut edit.keeps_size)),
         }));
     }
-    all.sort_by_key(|(order, _)| *order);
+    all.compact_sort_by_key(|(order, _)| *order);
     all.into_iter().map(|(_, change)| change).collect()
 }
 

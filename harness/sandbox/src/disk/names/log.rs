@@ -7,6 +7,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 
+use danso_vocab::compact::CompactCollect;
+
 /// A name in the directory with this inode number.
 pub(super) type Name = (u64, OsString);
 
@@ -154,8 +156,8 @@ impl NameLog {
                 *target = if change.is_kept { *after } else { *target };
             }
         }
-        let mut differing: BTreeSet<_> =
-            first.keys().copied().filter(|name| first[name] != wanted[name]).collect();
+        let mut differing =
+            first.keys().copied().filter(|name| first[name] != wanted[name]).collect_set();
         for (order, change) in &self.changes {
             if differing.is_empty() && *order > least.max(self.committed) {
                 break;

@@ -7,6 +7,7 @@ use std::sync::{Arc, mpsc};
 use std::time::Duration;
 
 use danso_vocab::Rng;
+use danso_vocab::compact::CompactSort;
 use nix::errno::Errno;
 use nix::sys::epoll::{Epoll, EpollCreateFlags, EpollEvent, EpollFlags, EpollTimeout};
 use nix::sys::eventfd::{EfdFlags, EventFd};
@@ -402,7 +403,7 @@ impl Worker {
             .into_iter()
             .filter_map(|(link, policy)| self.view.apply(link, policy).then_some(link))
             .collect();
-        changed.sort();
+        changed.compact_sort();
         changed.dedup();
         let now = now();
         for link in changed {

@@ -4,6 +4,8 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use danso_vocab::compact::CompactSort;
+
 use super::Controller;
 
 /// The file with the controllers that the groups below a group have.
@@ -121,7 +123,7 @@ fn candidates(controller: &str, mounts: &str, ours: &str) -> Vec<CgroupParent> {
             }
         }
     }
-    homes.sort_by_key(|h| h.version == Version::V2);
+    homes.compact_sort_by_key(|h| h.version == Version::V2);
     homes
 }
 
