@@ -11,6 +11,7 @@ use danso::vocab::{Event, Time};
 
 use crate::harness::{danso, project, results};
 
+mod hunts;
 mod later;
 #[allow(deprecated, unused_imports, reason = "these names were released")]
 mod later_names;

@@ -11,7 +11,8 @@ use tempfile::TempDir;
 use crate::harness::{conclusive, counted, danso, project, results, shell, turn};
 
 /// The commits, and the numbers of their run folders.
-const RELEASES: [(&str, usize); 3] = [("61b86b71", 10), ("35cfd464", 16), ("82139489", 20)];
+const RELEASES: [(&str, usize); 4] =
+    [("61b86b71", 10), ("35cfd464", 16), ("82139489", 20), ("d3d07adc", 30)];
 
 /// The call of the recorded shop.
 const CALL: &str = "shop -> payments POST /charges";
@@ -21,14 +22,14 @@ fn folder() -> PathBuf {
 }
 
 /// A copy of the files of a release and of the system that it tested.
-fn copy(release: &str) -> TempDir {
+pub(super) fn copy(release: &str) -> TempDir {
     let dir = tempfile::tempdir().unwrap();
     let copy = format!("cp -R '{}'/{{{release},system}}/* .", folder().display());
     shell(dir.path(), &format!("{copy}; sed -i \"s,/tmp/example,$PWD,g\" */plan.json")).exits(0);
     dir
 }
 
-fn read_json(path: &Path) -> Value {
+pub(super) fn read_json(path: &Path) -> Value {
     serde_json::from_slice(&std::fs::read(path).unwrap()).unwrap()
 }
 
@@ -39,6 +40,12 @@ fn judgement(results: &Value) -> Value {
     let names: Vec<_> = anomalies.map(|anomaly| anomaly["name"].clone()).collect();
     let effects = list(&results["faults"]).into_iter().map(|it| it["bit"].as_bool().unwrap());
     json!([results["verdict"], names, effects.collect::<Vec<_>>()])
+}
+
+/// The parts of the explanations that do not depend on their wording.
+fn explanations(results: &Value) -> Vec<Value> {
+    let all = results["explanations"].as_array().into_iter().flatten();
+    all.map(|it| json!([it["name"], it["count"], it["faults"], it["pair"], it["fields"]])).collect()
 }
 
 fn exit_code(results: &Value) -> i32 {
@@ -57,7 +64,11 @@ fn run_folders_keep_their_verdicts() {
             let stored = results(&dir.join(name));
             let checked = danso(dir, &["check", name, "--json", "--trust"]);
             checked.exits(exit_code(&stored));
-            assert_eq!(judgement(&serde_json::from_str(&checked.out).unwrap()), judgement(&stored));
+            let checked: Value = serde_json::from_str(&checked.out).unwrap();
+            assert_eq!(judgement(&checked), judgement(&stored));
+            if stored.get("explanations").is_some() {
+                assert_eq!(explanations(&checked), explanations(&stored));
+            }
             danso(dir, &["report", name]).exits(0);
         }
         for name in ["append", "rate"] {
@@ -120,6 +131,7 @@ fn stored_plans_keep_their_operations_and_schedules() {
     replay("35cfd464", "rate");
     replay("35cfd464", "kills");
     replay("82139489", "read-only");
+    replay("d3d07adc", "read-only");
 }
 
 #[test]
@@ -151,19 +163,22 @@ fn a_hunt_continues_from_a_stored_corpus() {
 
 #[test]
 fn a_hunt_keeps_the_calls_of_a_stored_corpus() {
-    let (_turn, dir) = (turn(), copy("82139489"));
-    let corpus = || read_json(&dir.path().join("calls-corpus/fixed/corpus.json"));
-    let before = corpus();
-    let hunt = "$DANSO hunt calls/fixed.toml --budget 20s --jobs 1 --corpus calls-corpus --seed 3";
-    let ran = conclusive(|| shell(dir.path(), hunt));
-    if ran.lacks_fault() {
-        return;
+    for release in ["82139489", "d3d07adc"] {
+        let (_turn, dir) = (turn(), copy(release));
+        let corpus = || read_json(&dir.path().join("calls-corpus/fixed/corpus.json"));
+        let before = corpus();
+        let hunt =
+            "$DANSO hunt calls/fixed.toml --budget 20s --jobs 1 --corpus calls-corpus --seed 3";
+        let ran = conclusive(|| shell(dir.path(), hunt));
+        if ran.lacks_fault() {
+            return;
+        }
+        ran.exits(0);
+        let after = corpus();
+        let [before, after] = [&before, &after].map(|it| &it["crash_points"]["shop"][CALL]);
+        assert!(before["call"]["has-effect"] == true && after["call"]["has-effect"] == true);
+        assert!(after["runs"].as_u64() > before["runs"].as_u64(), "{after}");
     }
-    ran.exits(0);
-    let after = corpus();
-    let [before, after] = [&before, &after].map(|it| &it["crash_points"]["shop"][CALL]);
-    assert!(before["call"]["has-effect"] == true && after["call"]["has-effect"] == true);
-    assert!(after["runs"].as_u64() > before["runs"].as_u64(), "{after}");
 }
 
 #[test]
@@ -173,6 +188,28 @@ fn recorded_calls_explain_an_anomaly() {
     let calls = danso::vocab::codec::calls::read(stored.as_bytes()).unwrap();
     assert_eq!(calls.len(), stored.lines().count() - 1);
     danso(dir.path(), &["check", "lost-reply"]).exits(1).says("POST /charges");
+}
+
+#[test]
+fn stored_evidence_is_on_the_screen_and_in_the_report() {
+    let dir = copy("d3d07adc");
+    for (name, evidence) in [
+        ("check-long", "order-3"),
+        ("check-pending", "no job is left"),
+        ("crashed", "no space for element 5"),
+        ("log-matched", "PUT /3"),
+        ("lost-reply", "POST /charges"),
+        ("missed-point", "fsync log"),
+        ("no-restart", "page 7 is corrupt"),
+        ("pairs-race", "PUT /accounts/#"),
+        ("rehearsal", "PUT /buy"),
+        ("rehearsal-result", "GET /seats/k0"),
+    ] {
+        danso(dir.path(), &["check", name, "--trust"]).says(evidence);
+        danso(dir.path(), &["report", name]).exits(0);
+        let page = std::fs::read_to_string(dir.path().join(name).join("report.html")).unwrap();
+        assert!(page.contains(evidence), "the report of {name} lacks `{evidence}`");
+    }
 }
 
 #[test]
@@ -207,8 +244,11 @@ fn the_version_is_that_of_the_changelog_and_of_no_earlier_release() {
 /// The tests of `json` compare the output of the commands with the manual.
 #[test]
 fn json_fields_keep_their_names_and_types() {
-    let added =
-        [include_str!("35cfd464/json-fields.tsv"), include_str!("82139489/json-fields.tsv")];
+    let added = [
+        include_str!("35cfd464/json-fields.tsv"),
+        include_str!("82139489/json-fields.tsv"),
+        include_str!("d3d07adc/json-fields.tsv"),
+    ];
     for line in added.into_iter().flat_map(str::lines) {
         let words: Vec<_> = line.split('\t').collect();
         let field = (words[1].to_owned(), words[2].to_owned());
@@ -219,7 +259,7 @@ fn json_fields_keep_their_names_and_types() {
 #[test]
 fn a_python_program_works() {
     let path = format!("PYTHONPATH='{}'", project().join("harness/python").display());
-    for release in ["35cfd464", "82139489"] {
+    for release in ["35cfd464", "82139489", "d3d07adc"] {
         let (_turn, dir) = (turn(), copy(release));
         shell(dir.path(), &format!("{path} DANSO_BIN=$DANSO python3 -B program.py")).exits(0);
     }
@@ -234,4 +274,14 @@ fn a_rust_program_runs_a_released_test_file() {
     assert_eq!(report.reason(), report.results().reason);
     assert!(report.anomalies().is_empty() && report.path().exists());
     let _: (&str, &[String]) = (report.network(), report.notes());
+}
+
+#[test]
+fn a_rust_program_runs_pairs_of_operations() {
+    let (_turn, dir) = (turn(), copy("d3d07adc"));
+    let test = Test::from_file(dir.path().join("account.toml")).set("workload.pairs.times", 1);
+    let report = test.seed(2).network("proxy").out(dir.path().join("out")).run().unwrap();
+    let results = report.assert_finds("impossible-state").results();
+    let mut lines = results.findings.iter().flat_map(|it| &it.anomalies).flat_map(|it| &it.explain);
+    assert!(lines.any(|line| line.starts_with("field: look")));
 }

@@ -212,3 +212,7 @@ const _: () = {
 };
 const _: fn(&mut danso::vocab::Rng) -> u64 = |rng| rng.shared_in_burst(|rng| rng.below(2));
 const _: fn() -> std::process::ExitCode = danso::main;
+
+// d3d07adc
+const _: fn(&str, &std::collections::BTreeMap<String, danso::vocab::Value>) -> bool =
+    danso::workloads::late::forbids_duplicates;
