@@ -8,7 +8,7 @@
 mod run;
 
 use danso_browser::Browser;
-use danso_reports::Record;
+use danso_record::Record;
 use danso_vocab::codec::jsonl::{self, Tail};
 
 const OPS: [u64; 2] = [20_000, 200_000];
@@ -34,9 +34,8 @@ fn main() {
     println!("{:>7} {:>10} {:>10} {:>16} {:>16}", "ops", "loaded", "drawn", "zoom", "pan");
     for ops in OPS {
         let history = jsonl::read(&run::history(2 * ops)[..], Tail::Strict).unwrap().history;
-        let results = run::results(&history);
-        let record =
-            Record { title: "bench", plan: None, history: &history, results: &results, logs: &[] };
+        let judgement = run::judgement(&history);
+        let record = Record::new("bench", None, &history, &judgement);
         let file = folder.path().join(format!("{ops}.html"));
         std::fs::write(&file, danso_reports::html(&record)).unwrap();
         let mut page = browser.open(&format!("file://{}", file.display()));

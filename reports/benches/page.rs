@@ -9,7 +9,7 @@ mod run;
 
 use std::time::Instant;
 
-use danso_reports::Record;
+use danso_record::Record;
 use danso_vocab::codec::jsonl::{self, Tail};
 
 const EVENTS: [u64; 3] = [40_000, 400_000, 1_000_000];
@@ -21,9 +21,8 @@ fn main() {
         let started = Instant::now();
         let history = jsonl::read(&bytes, Tail::Strict).unwrap().history;
         let read = started.elapsed();
-        let results = run::results(&history);
-        let record =
-            Record { title: "bench", plan: None, history: &history, results: &results, logs: &[] };
+        let judgement = run::judgement(&history);
+        let record = Record::new("bench", None, &history, &judgement);
         let started = Instant::now();
         let page = danso_reports::html(&record);
         let render = started.elapsed();

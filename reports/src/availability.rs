@@ -11,11 +11,12 @@ mod sentence;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use danso_vocab::event::note;
-use danso_vocab::{FaultId, History, NodeId, Note, Op, Time};
+use danso_record::notes::{Injected, Phase};
+use danso_record::timeline::InjectedFault;
+use danso_record::{Record, Window, serving_node};
+use danso_vocab::{History, NodeId, Op};
 
-use crate::windows::{self, Window};
-use crate::{Record, staleness};
+use crate::staleness;
 
 pub(crate) use access::AccessStats;
 use access::Requests;
@@ -102,8 +103,7 @@ struct Span {
 pub(crate) fn measure(record: &Record<'_>) -> Option<Availability> {
     let mut faults = active_faults(record);
     // There are no clients yet during a first start.
-    faults
-        .retain(|it| it.note.is_none_or(|it| it.value.get(crate::trigger::FIRST_START).is_none()));
+    faults.retain(|fault| !fault.injected.is_some_and(Injected::is_at_first_start));
     if record.history.is_empty() || faults.is_empty() {
         return None;
     }
@@ -131,12 +131,12 @@ pub(crate) fn measure(record: &Record<'_>) -> Option<Availability> {
         history.each(span, |op, which, age| {
             let affected = op.node().is_some_and(|node| fault.window.nodes.contains(&node));
             sides[usize::from(!affected)].0[which].push(op, span, age);
-            if let Some(node) = crate::serving_node(op) {
+            if let Some(node) = serving_node(op) {
                 nodes.entry(node).or_default().0[which].push(op, span, age);
             }
         });
         let groups = [sides[0].finish(span), sides[1].finish(span)];
-        let mut opening = opening::opening(&fault.window, fault.note, &members);
+        let mut opening = opening::opening(&fault.window, fault.injected, &members);
         // A node behind others, such as the database of a service, has no clients of its own.
         opening.partial &=
             contacted.is_empty() || fault.window.nodes.iter().any(|n| contacted.contains(n));
@@ -165,39 +165,23 @@ struct ActiveFault<'r> {
     span: Span,
     /// When its injection began, and when it was healed completely.
     around: Span,
-    /// The note that records its injection.
-    note: Option<&'r Note>,
+    /// Its injection, if the history has it.
+    injected: Option<Injected<'r>>,
 }
 
 /// An injection is recorded when it is complete, and so is its end: neither the time until the
 /// former nor the time that healing took shows what the fault does to clients.
 fn active_faults<'r>(record: &Record<'r>) -> Vec<ActiveFault<'r>> {
-    let mut injected = BTreeMap::<FaultId, (Time, &Note)>::new();
-    let mut healed = BTreeMap::<FaultId, Time>::new();
-    for (_, time, what) in record.history.notes() {
-        let Some(id) = what.fault else { continue };
-        if what.f == note::HEAL {
-            healed.entry(id).or_insert(time_before(time, what));
-        } else {
-            injected.entry(id).or_insert((time, what));
-        }
-    }
     let fault = |mut window: Window| {
-        let note = injected.get(&window.id).filter(|(_, note)| note.f != note::FAULT_FAILED);
-        let begun = note.map_or(window.start, |(time, note)| time_before(*time, note));
+        let injected = record.timeline.faults.get(window.id);
+        let begun = injected.map_or(window.start, InjectedFault::began);
         let around = Span { start: begun.min(window.start).0, stop: window.stop.0 };
-        let until = healed.get(&window.id).copied().unwrap_or(window.stop);
+        let until = injected.and_then(InjectedFault::lifted).unwrap_or(window.stop);
         window.stop = until.clamp(window.start, window.stop);
         let span = Span { start: window.start.0, stop: window.stop.0 };
-        ActiveFault { window, span, around, note: note.map(|(_, note)| *note) }
+        ActiveFault { window, span, around, injected: injected.map(|fault| fault.what) }
     };
-    windows::all(record).into_iter().map(fault).collect()
-}
-
-/// The time of a note minus the duration of what it records.
-fn time_before(time: Time, what: &Note) -> Time {
-    let took = what.value.get(note::TOOK).and_then(danso_vocab::Value::int);
-    Time(time.0.saturating_sub(took.and_then(|took| u64::try_from(took).ok()).unwrap_or(0)))
+    record.windows.iter().cloned().map(fault).collect()
 }
 
 /// The faults that were in force at the same time as fault `i`, and for how long.
@@ -213,13 +197,10 @@ fn overlapping(faults: &[ActiveFault<'_>], i: usize) -> Vec<(String, Span)> {
 
 /// The periods of the load without any fault.
 fn fault_free(record: &Record<'_>, faults: &[ActiveFault<'_>]) -> Vec<Span> {
-    let phase = |name: &str| {
-        let is = |what: &Note| what.f == note::PHASE && what.value.str() == Some(name);
-        record.history.notes().find_map(|(_, time, what)| is(what).then_some(time.0))
-    };
+    let phase = |phase| Some(record.timeline.phase(phase)?.0);
     let first = record.history.ops().next().map_or(0, |op| op.inv_time().0);
-    let mut from = phase("load").unwrap_or(first);
-    let end = phase("heal").unwrap_or(record.history.end().0);
+    let mut from = phase(Phase::Load).unwrap_or(first);
+    let end = phase(Phase::Heal).unwrap_or(record.history.end().0);
     let mut around: Vec<Span> = faults.iter().map(|fault| fault.around).collect();
     around.sort_by_key(|span| span.start);
     around.push(Span { start: end, stop: end });

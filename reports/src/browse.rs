@@ -15,13 +15,13 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::time::Duration;
 
+use danso_record::{AnomalyCount, Judgement, inert};
+use danso_vocab::Verdict;
 use danso_vocab::history::Counts;
-use danso_vocab::{Results, Verdict};
+use danso_vocab::words::number;
 use maud::{DOCTYPE, Markup, html};
 
-use crate::anomaly_count::AnomalyCount;
-use crate::inert;
-use crate::label::{number, percent};
+use crate::label::percent;
 
 pub use compare::{Comparison, Measured, Side};
 pub use files::{File, Folder, Tail, folder, tail};
@@ -66,8 +66,8 @@ impl State {
     ];
 
     /// The state of a run that has ended: the same as in its report's banner.
-    pub fn from_results(results: &Results) -> State {
-        match (results.verdict, &results.interrupted) {
+    pub fn from_judgement(judgement: &Judgement) -> State {
+        match (judgement.verdict, &judgement.interrupted) {
             (Verdict::Invalid, _) => State::Invalid,
             (_, Some(_)) => State::Interrupted,
             (Verdict::Unknown, None) => State::Unknown,

@@ -3,10 +3,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use danso_record::Record;
 use danso_vocab::history::Counts;
 use danso_vocab::{Status, Time};
-
-use crate::Record;
 
 /// One row of statistics.
 #[derive(Clone, Debug, Default)]
@@ -69,7 +68,7 @@ pub(crate) fn op_stats(record: &Record<'_>) -> (BTreeMap<String, OpStats>, OpSta
         by_f.insert(f.to_owned(), figures);
     }
     if record.history.is_empty() {
-        for (f, counts) in &record.results.counts {
+        for (f, counts) in &record.judgement.counts {
             by_f.insert(f.clone(), OpStats { counts: *counts, latencies: Vec::new() });
             all.counts.ok += counts.ok;
             all.counts.fail += counts.fail;

@@ -11,9 +11,8 @@ mod embed;
 pub(crate) mod lanes;
 mod table;
 
+use danso_record::Record;
 use maud::{Markup, PreEscaped, html};
-
-use crate::Record;
 
 /// The maximum number of operations in a page.
 pub(crate) const MAX_OPS: usize = 200_000;

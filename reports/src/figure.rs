@@ -11,10 +11,9 @@ mod layered;
 mod orders;
 mod subgraph;
 
-use danso_vocab::{Anomaly, Figure};
+use danso_record::{Anomaly, Record};
+use danso_vocab::Figure;
 use maud::Markup;
-
-use crate::Record;
 
 /// The figure of the anomaly with this number; `None` if it has none.
 pub(crate) fn render(record: &Record<'_>, anomaly: &Anomaly, number: usize) -> Option<Markup> {

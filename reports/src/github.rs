@@ -6,7 +6,8 @@
 
 use std::fmt::Write as _;
 
-use crate::inert;
+use danso_record::inert;
+
 use crate::suite::{Outcome, State, Suite, Test};
 
 /// GitHub shows at most this many annotations of a step.

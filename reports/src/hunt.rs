@@ -9,9 +9,10 @@ mod stored;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use danso_record::Symptom;
+use danso_record::explanation::Explanation;
 use danso_vocab::Verdict;
 use danso_vocab::codec::call_row::CallRow;
-use danso_vocab::stored::Explanation;
 
 pub use page::html;
 pub use points::{CrashPoint, CrashPoints, PointTrials};
@@ -77,7 +78,7 @@ pub struct KnownBug {
     /// Its regression test.
     pub test: String,
     /// The `expect.finding` of that test.
-    pub anomalies: Vec<String>,
+    pub anomalies: Vec<Symptom>,
     /// Its cause, in words.
     pub cause: String,
     /// The number of runs that showed it, including those of its test.
@@ -96,7 +97,7 @@ impl KnownBug {
     pub fn described(&self) -> String {
         match self.times {
             0 => format!("{}: {}", self.status(), self.reason),
-            _ => format!("{}, {}", self.anomalies.join(", "), self.cause),
+            _ => format!("{}, {}", Symptom::join(&self.anomalies), self.cause),
         }
     }
 }
@@ -187,7 +188,7 @@ pub struct UnsyncedWrites {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Found {
     /// The names of all anomalies that were new in this lifetime, and of the related ones.
-    pub anomalies: Vec<String>,
+    pub anomalies: Vec<Symptom>,
     /// One sentence: the evidence.
     pub reason: String,
     /// The settings of its run that differ from their defaults, or those that its test needs.

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use danso_record::inert;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
-use crate::inert;
 use crate::suite::{Outcome, State, Suite, Test};
 
 const STYLE: &str = include_str!("page/style.css");

@@ -4,9 +4,9 @@
 use std::fmt::{Display, Write as _};
 use std::time::Duration;
 
+use danso_record::inert;
 use maud::Escaper;
 
-use crate::inert;
 use crate::suite::{Outcome, State, Suite, Test};
 
 /// The maximum number of characters of a sentence that are shown.

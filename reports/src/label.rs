@@ -3,9 +3,8 @@
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
-use danso_vocab::{Anomaly, Op, Status, Value};
-
-use crate::inert;
+use danso_record::{Anomaly, inert};
+use danso_vocab::{Op, Status, Value};
 
 /// The longest label of a bar, in characters.
 const MAX_LABEL_CHARS: usize = 30;
@@ -184,19 +183,6 @@ pub(crate) fn result(op: Op<'_>, anomaly: &Anomaly) -> String {
     }
 }
 
-/// A number with separated thousands.
-pub(crate) fn number(n: u64) -> String {
-    let digits = n.to_string();
-    let mut out = String::new();
-    for (i, digit) in digits.chars().enumerate() {
-        if i > 0 && (digits.len() - i).is_multiple_of(3) {
-            out.push('\u{202f}');
-        }
-        out.push(digit);
-    }
-    out
-}
-
 /// A percentage, never rounded to 0 or 100.
 pub(crate) fn percent(part: u64, whole: u64) -> String {
     match (part, whole) {
@@ -211,6 +197,7 @@ pub(crate) fn percent(part: u64, whole: u64) -> String {
 
 #[cfg(test)]
 mod tests {
+    use danso_vocab::words::number;
     use danso_vocab::{Call, Event, History, Outcome, Process, Time};
 
     use super::*;
@@ -258,10 +245,8 @@ mod tests {
         let mut anomaly = Anomaly {
             name: "uncompensated".into(),
             key: Some("s1234".into()),
-            ops: Vec::new(),
             because: "the saga was charged".to_owned(),
-            explain: Vec::new(),
-            figure: None,
+            ..Anomaly::default()
         };
         assert_eq!(relevant(&journal, &anomaly), format!("… {} …", entry(1234)));
         anomaly.key = None;

@@ -2,10 +2,9 @@
 //!
 //! The page's script handles them; without it they lead to the timeline's section.
 
+use danso_record::Record;
 use danso_vocab::{OpId, Time};
 use maud::{Markup, Render, html};
-
-use crate::Record;
 
 /// The anchor of the large timeline.
 pub(crate) const TIMELINE: &str = "#timeline";

@@ -4,12 +4,10 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use danso_vocab::codec::saga_row::SagaRow;
-use danso_vocab::event::note;
-use danso_vocab::stored::FailedRehearsal;
-use danso_vocab::{Anomaly, History, Results, Time};
-
-use crate::{Stamped, saga};
+use danso_record::notes::FailedRehearsal;
+use danso_record::timeline::Period;
+use danso_record::{Anomaly, Record, Stamped};
+use danso_vocab::Time;
 
 /// The time before and after each event.
 const CONTEXT_TIME: Duration = Duration::from_millis(500);
@@ -22,28 +20,25 @@ const EVENT_LINES: usize = 200;
 /// The maximum number of bytes of a line.
 const MAX_LINE_BYTES: usize = 400;
 
-/// The beginning and the end of an event.
-pub(crate) type Period = (Time, Time);
-
 /// The lines of one log that a report contains, in their order. Each anomaly has its own share of
 /// them, so that a long log of faults does not displace its lines.
-pub fn select(lines: &[(Time, &str)], history: &History, results: &Results) -> Vec<Stamped> {
+pub fn select(lines: &[(Time, &str)], record: &Record<'_>) -> Vec<Stamped> {
+    let Record { history, judgement, .. } = *record;
     let times = Times::new(lines.iter().map(|(time, _)| *time));
     let mut names = BTreeSet::new();
-    let anomalies = results.findings.iter().flat_map(|finding| &finding.anomalies);
+    let anomalies = judgement.anomalies();
     let (firsts, others): (Vec<_>, Vec<_>) = anomalies.partition(|a| names.insert(&a.name));
     let anomalies = firsts.into_iter().chain(others).take(MAX_ANOMALIES);
-    let mut kept: BTreeSet<usize> = anomalies
-        .flat_map(|a| times.nearest(&periods(history, results, a), ANOMALY_LINES))
-        .collect();
+    let mut kept: BTreeSet<usize> =
+        anomalies.flat_map(|a| times.nearest(&periods(record, a), ANOMALY_LINES)).collect();
 
     if FailedRehearsal::from_history(history).is_some() {
         kept.extend(lines.len().saturating_sub(ANOMALY_LINES)..lines.len());
     }
 
-    let crashes = history.notes().filter(|(_, _, what)| what.f == note::NODE_CRASHED);
-    let faults = results.faults.iter().flat_map(|fault| [fault.start, fault.stop]).flatten();
-    let events = crashes.map(|(_, time, _)| time).chain(faults).take(EVENT_LINES);
+    let crashes = record.timeline.nodes.crashes();
+    let faults = judgement.faults.iter().flat_map(|fault| [fault.start, fault.stop]).flatten();
+    let events = crashes.map(|crash| crash.time).chain(faults).take(EVENT_LINES);
     kept.extend(times.nearest(&events.map(|time| (time, time)).collect::<Vec<_>>(), EVENT_LINES));
 
     let stamped = |(time, line): (Time, &str)| Stamped {
@@ -55,13 +50,11 @@ pub fn select(lines: &[(Time, &str)], history: &History, results: &Results) -> V
 
 /// The periods of the first operations of an anomaly, and of the faults between them. The rows of a
 /// saga are read much later, so their own times count: those of the anomaly itself, then the last ones.
-pub(crate) fn periods(history: &History, results: &Results, anomaly: &Anomaly) -> Vec<Period> {
-    let mut rows = SagaRow::from_anomaly(anomaly);
+pub(crate) fn periods(record: &Record<'_>, anomaly: &Anomaly) -> Vec<Period> {
+    let Record { history, judgement, .. } = *record;
+    let mut rows = anomaly.saga_rows();
     rows.sort_by_key(|row| !row.problem.is_empty());
-    let times = rows
-        .iter()
-        .filter(|row| row.op.is_none())
-        .filter_map(|row| saga::time(history, results, row));
+    let times = rows.iter().filter(|row| row.op.is_none()).filter_map(|row| record.time_of(row));
     let periods: Vec<Period> = times.rev().take(MAX_OPS).map(|time| (time, time)).collect();
     if !periods.is_empty() {
         return periods;
@@ -70,7 +63,7 @@ pub(crate) fn periods(history: &History, results: &Results, anomaly: &Anomaly) -
     let mut periods: Vec<Period> =
         ops.map(|op| (op.inv_time(), op.res_time().unwrap_or(op.inv_time()))).collect();
     let extent = periods.iter().map(|it| it.0).min()..periods.iter().map(|it| it.1).max();
-    let between = results.faults.iter().filter(|fault| extent.contains(&fault.start));
+    let between = judgement.faults.iter().filter(|fault| extent.contains(&fault.start));
     periods.extend(between.filter_map(|fault| fault.start.zip(fault.stop)).take(MAX_OPS));
     periods
 }

@@ -4,12 +4,13 @@ use std::sync::LazyLock;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use danso_vocab::stored::Explanation;
+use danso_record::explanation::Explanation;
+use danso_record::{Record, inert};
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use sha2::{Digest as _, Sha256};
 
 use crate::section::{SECTIONS, TABS, banner, tab};
-use crate::{Record, explanation, explorer, inert};
+use crate::{explanation, explorer};
 
 const STYLE: &str = concat!(include_str!("page/style.css"), include_str!("page/explorer.css"));
 
@@ -85,7 +86,7 @@ fn explained(record: &Record<'_>, explanations: &[Explanation]) -> Markup {
 pub fn html(record: &Record<'_>) -> String {
     let sections: Vec<_> =
         SECTIONS.iter().filter_map(|section| Some((section, (section.render)(record)?))).collect();
-    let explanations = explanation::explain(record);
+    let explanations = &record.judgement.explanations;
     let ids = || {
         explanations
             .first()
@@ -121,7 +122,7 @@ pub fn html(record: &Record<'_>) -> String {
                     a #all href="#all" data-tab="All" { "All" }
                 }
                 main #main {
-                    @if !explanations.is_empty() { (explained(record, &explanations)) }
+                    @if !explanations.is_empty() { (explained(record, explanations)) }
                     @for (section, content) in &sections {
                         section id=(section.id) data-tab=(tab(section.id)) aria-labelledby={ (section.id) "-title" } {
                             h2 id={ (section.id) "-title" } { (section.title) }

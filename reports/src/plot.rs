@@ -15,7 +15,7 @@ mod theme;
 
 use std::ops::Range;
 
-use danso_vocab::event::note;
+use danso_record::{Record, Window};
 use danso_vocab::{Status, Time};
 use maud::Markup;
 use plotters::backend::SVGBackend;
@@ -30,8 +30,7 @@ use plotters::element::{PathElement, Polygon, Rectangle, Text};
 use plotters::style::text_anchor::{HPos, Pos, VPos};
 use plotters::style::{Color, IntoFont, RGBColor, TextStyle};
 
-use crate::windows::{self, Window};
-use crate::{Record, inert};
+use crate::windows;
 
 /// The width of a plot in its own units, which are pixels on a wide screen.
 pub(crate) const WIDTH: u32 = 1080;
@@ -131,7 +130,7 @@ pub(crate) fn all(record: &Record<'_>, backdrop: &Backdrop) -> Vec<Plot> {
         plots.extend(rate::ok_share(tally, backdrop));
         plots.extend(nodes::availability(tally, backdrop));
     }
-    plots.extend(clock::offsets(history, backdrop));
+    plots.extend(clock::offsets(&record.timeline, backdrop));
     plots.extend(staleness::draw(history, record.plan, backdrop));
     plots.extend(tally.map(|tally| quantiles::panels(&tally, backdrop)).unwrap_or_default());
     plots
@@ -153,7 +152,7 @@ pub(crate) struct Backdrop {
     rows: Vec<usize>,
     phases: Vec<(f64, String)>,
     crashes: Vec<(f64, String)>,
-    names: crate::NodeNames,
+    names: danso_record::NodeNames,
 }
 
 impl Backdrop {
@@ -162,22 +161,19 @@ impl Backdrop {
         let history = record.history;
         let end = history.end().secs();
         let ops = history.ops().map(|op| op.inv_time());
-        let first =
-            ops.min()?.min(history.notes().map(|(_, t, _)| t).min().unwrap_or(Time(u64::MAX)));
+        let first = ops.min()?.min(record.timeline.first_note.unwrap_or(Time(u64::MAX)));
         // A history from another source may start at any time.
         let start = if first.secs() < 0.2 * end { 0.0 } else { first.secs() };
         if end <= start {
             return None;
         }
-        let windows: Vec<Window> = windows::all(record);
+        let windows: Vec<Window> = record.windows.clone();
         let rows = windows::rows(&windows, FAULT_ROWS);
-        let notes = |f: &'static str| history.notes().filter(move |(_, _, note)| note.f == f);
-        let phases = notes(note::PHASE)
-            .filter_map(|(_, t, note)| Some((t.secs(), inert::brief(note.value.str()?, 16))))
-            .collect();
-        let crashes = notes(note::NODE_CRASHED)
-            .map(|(_, t, note)| (t.secs(), windows::nodes(record, &note.nodes)))
-            .collect();
+        let phases = record.timeline.phases.iter();
+        let phases = phases.map(|(time, phase)| (time.secs(), phase.word().to_owned())).collect();
+        let crashes = record.timeline.nodes.crashes();
+        let crashes =
+            crashes.map(|crash| (crash.time.secs(), windows::nodes(record, crash.nodes))).collect();
         Some(Backdrop { span: start..end, windows, rows, phases, crashes, names: record.names() })
     }
 

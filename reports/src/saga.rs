@@ -3,27 +3,14 @@
 mod diagram;
 mod table;
 
-use std::time::Duration;
-
-use danso_vocab::codec::call_row::CallRow;
+use danso_record::{Anomaly, Record, Window, inert, suspects};
+use danso_vocab::Time;
 use danso_vocab::codec::saga_row::{RowResult, SagaRow};
-use danso_vocab::stored::FieldRow;
-use danso_vocab::stored::RunFacts;
-use danso_vocab::{Anomaly, History, Results, Time, Timestamp};
 use maud::{Markup, html};
 
-use crate::windows::{self, Window};
-use crate::{Record, inert};
-
-/// How long before the first row and after the last one a fault is still shown.
-const MARGIN: Duration = Duration::from_millis(500);
 /// The maximum numbers of faults and of rows.
 const MAX_FAULTS: usize = 6;
 const MAX_ROWS: usize = 120;
-/// The number of entries on a terminal, apart from those of the anomaly itself.
-const MAX_TEXT_ENTRIES: usize = 24;
-/// More lines than these after the rows describe the graph, and are not shown at first.
-pub(crate) const MAX_REMARKS: usize = 3;
 
 enum Event {
     Row(SagaRow),
@@ -66,44 +53,12 @@ pub(crate) struct SagaView {
     is_timed: bool,
 }
 
-/// The time of a row on the clock of the run, if it is within the run.
-pub(crate) fn time(history: &History, results: &Results, row: &SagaRow) -> Option<Time> {
-    if let Some(op) = row.op.and_then(|op| history.op(op)) {
-        return if row.result == RowResult::Requested {
-            Some(op.inv_time())
-        } else {
-            op.res_time()
-        };
-    }
-    let since_1970 = |text: &str| Some(text.parse::<Timestamp>().ok()?.since_1970());
-    let zero = since_1970(&RunFacts::from_results(results).time_zero?)?;
-    Some(since_1970(&row.time)?.checked_sub(zero)?.into()).filter(|time| *time <= history.end())
-}
-
-/// The lines of an explanation that are not rows of a saga or of calls.
-pub(crate) fn other_lines(anomaly: &Anomaly) -> Vec<&String> {
-    let is_row = |line| {
-        SagaRow::from_line(line).is_some()
-            || CallRow::from_line(line).is_some()
-            || FieldRow::from_line(line).is_some()
-    };
-    anomaly.explain.iter().filter(|line| !is_row(line.as_str())).collect()
-}
-
-/// How long before or after a period a fault was active.
-fn distance(fault: &Window, from: Time, to: Time) -> Duration {
-    (fault.start - to).max(from - fault.stop)
-}
-
 impl SagaView {
     /// `None` if the anomaly has no rows.
     pub(crate) fn new(record: &Record<'_>, anomaly: &Anomaly) -> Option<SagaView> {
-        let entry = |row| Entry {
-            time: time(record.history, record.results, &row),
-            event: Event::Row(row),
-        };
+        let entry = |row| Entry { time: record.time_of(&row), event: Event::Row(row) };
         let entries: Vec<Entry> =
-            SagaRow::from_anomaly(anomaly).into_iter().take(MAX_ROWS).map(entry).collect();
+            anomaly.saga_rows().into_iter().take(MAX_ROWS).map(entry).collect();
         if entries.is_empty() {
             return None;
         }
@@ -158,16 +113,9 @@ impl SagaView {
         else {
             return Vec::new();
         };
-        let mut faults = windows::all(record);
-        // A missing row has no time, so a later fault may still have prevented it.
         let is_complete =
             self.entries.iter().filter(|it| it.is_marked()).all(|it| it.time.is_some());
-        faults.retain(|fault| {
-            distance(fault, from, to) <= MARGIN && (fault.start <= last.0 || !is_complete)
-        });
-        faults.sort_by_key(|fault| {
-            (distance(fault, first.0, last.0), fault.start.0.abs_diff(first.0.0))
-        });
+        let mut faults = suspects::near_saga(record, (from, to), (first.0, last.0), is_complete);
         faults.truncate(MAX_FAULTS);
         faults
     }
@@ -179,49 +127,6 @@ impl SagaView {
             (table::render(record, self, number))
             (diagram::render(self, number))
         }
-    }
-
-    /// The entries as lines for a terminal.
-    pub(crate) fn lines(&self) -> Vec<String> {
-        let line = |entry: &Entry| {
-            let part = |before: &str, text: &str, after: &str| match text {
-                "" => String::new(),
-                text => format!("{before}{}{after}", inert::clip(text, 160)),
-            };
-            let at = part(" at ", &entry.when(), "");
-            let row = match &entry.event {
-                Event::Begins(fault) => {
-                    return format!("-- {} began{at}", self.faults[*fault].label());
-                }
-                Event::Heals(fault) => {
-                    return format!("-- {} healed{at}", self.faults[*fault].label());
-                }
-                Event::Row(row) => row,
-            };
-            let result = match row.result {
-                RowResult::Done
-                | RowResult::Missing
-                | RowResult::Requested
-                | RowResult::Reported => "",
-                result => result.word(),
-            };
-            [
-                inert::clip(&row.step, 80),
-                part(" (", result, ")"),
-                at,
-                part(" (", &row.place, ")"),
-                part(", ", &row.amounts, ""),
-                part("  <- ", &row.problem, ""),
-            ]
-            .concat()
-        };
-        let entries = self.entries.iter().enumerate();
-        let shown = entries.filter(|(at, entry)| *at < MAX_TEXT_ENTRIES || entry.is_marked());
-        let mut lines: Vec<String> =
-            shown.take(2 * MAX_TEXT_ENTRIES).map(|(_, entry)| line(entry)).collect();
-        let omitted = self.entries.len() - lines.len();
-        lines.extend((omitted > 0).then(|| format!("… and {omitted} more in the report")));
-        lines
     }
 }
 

@@ -17,9 +17,10 @@ pub(crate) mod reproduce;
 pub(crate) mod system;
 mod tested;
 
+use danso_record::Record;
 use maud::Markup;
 
-use crate::{Record, explorer};
+use crate::explorer;
 
 /// A section of the page.
 pub(crate) struct Section {

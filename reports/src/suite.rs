@@ -5,8 +5,8 @@ mod stored;
 
 use std::time::Duration;
 
+use danso_record::explanation::Explanation;
 use danso_vocab::Verdict;
-use danso_vocab::stored::Explanation;
 
 pub use stored::{read, write};
 

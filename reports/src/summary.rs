@@ -1,15 +1,18 @@
 //! [`Summary`]: how a command ends on a terminal: one explanation, then named lines for people and scripts.
 
+mod verbose;
+
 use std::collections::BTreeSet;
 
+use danso_record::explanation::Explanation;
+use danso_record::{Record, inert};
 use danso_vocab::scenario::{PairReport, pair_name};
-use danso_vocab::stored::Explanation;
 use danso_vocab::words::counted;
 use danso_vocab::{Verdict, warning};
 
 use crate::explanation::text::{self, COLUMNS, Line, Tone, wrap};
 use crate::section::levels::sentences;
-use crate::{Record, inert, responses, tested};
+use crate::{responses, tested};
 
 /// The rows of a summary with an explanation, which leave one for the prompt; and those of a valid one.
 const ROWS: usize = 23;
@@ -32,6 +35,8 @@ const OPTIONAL: [&str; 2] = ["next", "tested"];
 pub struct Summary {
     verdict: Verdict,
     explanation: Option<Explanation>,
+    /// With `--verbose`, what takes its place: the first anomalies with all their evidence.
+    in_full: Vec<Line>,
     /// The lines before the explanation, and those after it.
     before: Vec<(&'static str, String)>,
     after: Vec<(&'static str, String)>,
@@ -43,7 +48,7 @@ fn undecided_pairs(record: &Record<'_>) -> Vec<String> {
     // The judge reports damaged notes.
     let reports = PairReport::from_history(record.history).unwrap_or_default();
     let incomplete = reports.iter().filter(|it| it.problem.is_some()).map(|it| pair_name(&it.pair));
-    let stats = record.results.findings.iter().flat_map(|it| it.stats.keys());
+    let stats = record.judgement.findings.iter().flat_map(|it| it.stats.keys());
     let open = stats.filter_map(|name| name.strip_prefix("undecided ")).map(str::to_owned);
     Vec::from_iter(incomplete.chain(open).collect::<BTreeSet<_>>())
 }
@@ -51,24 +56,40 @@ fn undecided_pairs(record: &Record<'_>) -> Vec<String> {
 impl Summary {
     /// One without named lines. With `is_verbose`, nothing is left out for lack of room.
     pub fn new(verdict: Verdict, explanation: Option<Explanation>, is_verbose: bool) -> Summary {
-        Summary { verdict, explanation, before: Vec::new(), after: Vec::new(), is_verbose }
+        Summary {
+            verdict,
+            explanation,
+            in_full: Vec::new(),
+            before: Vec::new(),
+            after: Vec::new(),
+            is_verbose,
+        }
+    }
+
+    /// One with only the clearest explanation of a record; with `is_verbose`, with its first anomalies.
+    pub fn explaining(record: &Record<'_>, is_verbose: bool) -> Summary {
+        let judgement = record.judgement;
+        let mut summary =
+            Summary::new(judgement.verdict, judgement.explanations.first().cloned(), is_verbose);
+        if is_verbose {
+            summary.in_full = verbose::lines(judgement);
+        }
+        summary
     }
 
     /// That of a run or a check, up to the line `reproduce`. With `is_verbose`, it follows
     /// [`details`](crate::details), and does not repeat them.
-    pub fn from_record(
-        record: &Record<'_>,
-        explanations: &[Explanation],
-        is_verbose: bool,
-    ) -> Summary {
-        let results = record.results;
-        let mut summary = Summary::new(results.verdict, explanations.first().cloned(), is_verbose);
+    pub fn from_record(record: &Record<'_>, is_verbose: bool) -> Summary {
+        let explanations = &record.judgement.explanations;
+        let judgement = record.judgement;
+        let mut summary = Summary::explaining(record, is_verbose);
         for text in warning::all(record.history).iter().take(MAX_WARNINGS) {
             summary.before.push(("warning", inert::clip(text, 1200)));
         }
-        let mut reason = results.reason.clone();
+        let mut reason = judgement.reason.clone();
         // The reason of a broken model continues with its traceback.
-        for finding in results.findings.iter().filter(|it| it.stats.contains_key("model-errors")) {
+        for finding in judgement.findings.iter().filter(|it| it.stats.contains_key("model-errors"))
+        {
             let Some((first, traceback)) = finding.reason.split_once('\n') else { continue };
             for (i, line) in traceback.lines().take(MAX_TRACEBACK_LINES).enumerate() {
                 summary.before.push((
@@ -81,9 +102,9 @@ impl Summary {
         if !is_verbose {
             summary.add_briefly(record, explanations);
         }
-        summary.add("verdict", results.verdict.word());
+        summary.add("verdict", judgement.verdict.word());
         if let Some(why) =
-            results.interrupted.as_ref().filter(|_| is_verbose || explanations.is_empty())
+            judgement.interrupted.as_ref().filter(|_| is_verbose || explanations.is_empty())
         {
             summary.add(
                 "interrupted",
@@ -91,7 +112,7 @@ impl Summary {
             );
         }
         summary.add("reason", &inert::clip(&reason, 1200));
-        summary.add("reproduce", &results.reproduce);
+        summary.add("reproduce", &judgement.reproduce);
         summary
     }
 
@@ -109,7 +130,7 @@ impl Summary {
             self.add("undecided", &inert::clip(undecided_pairs(record).join(", "), 240));
             return;
         }
-        for (checker, levels) in record.results.levels.iter().filter(|_| record.plan.is_none()) {
+        for (checker, levels) in record.judgement.levels.iter().filter(|_| record.plan.is_none()) {
             let name = if checker == "consistency" { "consistency" } else { "isolation" };
             self.add(name, &sentences(levels).join(" "));
         }
@@ -125,7 +146,7 @@ impl Summary {
         let missed = tested::not_reached(record);
         self.add("not reached", &missed.join(", "));
         if record.plan.is_some() {
-            let faults = || record.results.faults.iter().filter(|fault| fault.took_effect());
+            let faults = || record.judgement.faults.iter().filter(|fault| fault.took_effect());
             let kinds: BTreeSet<_> = faults().map(|fault| &*fault.kind).collect();
             let kinds = match kinds.len() {
                 0 => String::new(),
@@ -177,8 +198,10 @@ impl Summary {
         }
         let left = ROWS.saturating_sub(height(&self.before) + height(&after));
         let rows = if self.is_verbose { VERBOSE_ROWS } else { left.max(LEAST_ROWS) };
-        let explanation =
-            self.explanation.as_ref().map(|it| text::lines(it, rows)).unwrap_or_default();
+        let explanation = match &self.explanation {
+            Some(explanation) if self.in_full.is_empty() => text::lines(explanation, rows),
+            _ => self.in_full.clone(),
+        };
         [fields(&self.before, wrapped), explanation, fields(&after, wrapped)].concat()
     }
 

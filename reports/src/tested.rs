@@ -1,40 +1,16 @@
 //! What was tested, in words: the rows of a section of the page, and a line for the terminal.
 
-use danso_vocab::Value;
+use danso_record::notes::Recorded;
+use danso_record::notes::inspection::AssertionsRead;
+use danso_record::notes::recovery::Recovery;
+use danso_record::{Record, inert, stat};
+use danso_vocab::History;
 use danso_vocab::results::FaultReport;
 use danso_vocab::words::counted;
 
 use crate::label::percent;
-use crate::notes::never_held;
-use crate::{Record, inert};
-
-/// The names of the statistics of the finding `coverage`.
-pub mod stat {
-    /// In the finding `serial`: what precedes the path of each ignored field.
-    pub const IGNORED: &str = "ignored ";
-    /// The operations that succeeded.
-    pub const SUCCEEDED: &str = "succeeded";
-    /// Those that overlapped a successful write of their key.
-    pub const OVERLAPPED_WRITE: &str = "overlapped-a-write";
-    /// In its place if no workload declares the reads: those that overlapped any other of their key.
-    pub const OVERLAPPED: &str = "overlapped";
-    /// The duration of the load.
-    pub const LOAD_MS: &str = "load-ms";
-    /// The mean part of it in which a node served.
-    pub const SERVED_MS: &str = "served-ms";
-    /// How often another node became a leader.
-    pub const LEADER_CHANGES: &str = "leader-changes";
-    /// The operations that succeeded after the last fault.
-    pub const AFTER_HEALING: &str = "succeeded-after-healing";
-    /// The time from the end of the last fault until each kind of operation had succeeded again.
-    pub const RECOVERY_MS: &str = "recovery-ms";
-    /// The faults that began when the clients had stopped.
-    pub const AFTER_LOAD: &str = "faults-after-the-load";
-}
 
 const FINDING: &str = "coverage";
-/// The note with the operations that were tried again after the final reads, as the engine writes it.
-const RECOVERY: &str = "recovery";
 /// The most items of one sort that are named.
 const MAX_NAMED: usize = 5;
 
@@ -49,7 +25,7 @@ pub(crate) struct Aspect {
 
 /// All aspects. A history without a run has only those that its operations show.
 pub(crate) fn aspects(record: &Record<'_>) -> Vec<Aspect> {
-    let finding = record.results.findings.iter().find(|finding| finding.checker == FINDING);
+    let finding = record.judgement.findings.iter().find(|finding| finding.checker == FINDING);
     let get = |name: &str| finding?.stats.get(name).copied();
     let aspect = |title, words, otherwise| {
         let unmeasured = "not in these results; danso check measures it";
@@ -87,23 +63,26 @@ pub(crate) fn aspects(record: &Record<'_>) -> Vec<Aspect> {
 
 /// What the test contains, but did not happen.
 pub(crate) fn not_reached(record: &Record<'_>) -> Vec<String> {
-    let results = record.results;
+    let judgement = record.judgement;
     let faults = |is: fn(&FaultReport) -> bool| {
-        results.faults.iter().filter(move |it| is(it)).map(|it| format!("{} {}", it.id, it.kind))
+        judgement.faults.iter().filter(move |it| is(it)).map(|it| format!("{} {}", it.id, it.kind))
     };
-    let never_ok = results.counts.iter().filter(|(_, counts)| counts.ok == 0).map(|(f, _)| f);
-    let notes = record.history.notes().filter(|(_, _, note)| note.f == RECOVERY);
-    let kinds = notes.filter_map(|(_, _, note)| note.value.get("kinds")?.list()).flatten();
-    let kinds = kinds.filter(|kind| kind.get("node").is_none_or(Value::is_nil));
-    let not_again = kinds.filter(|kind| kind.get("ok") == Some(&Value::Int(0)));
+    let never_ok = judgement.counts.iter().filter(|(_, counts)| counts.ok == 0).map(|(f, _)| f);
+    let recovery = Recovery::from_history(record.history).unwrap_or_default();
+    let not_again = recovery.overall().filter(|(_, attempts)| attempts.ok == 0);
     let all = [
         listed("never injected", faults(|it| it.start.is_none())),
         listed("no observed effect", faults(|it| it.start.is_some() && !it.took_effect())),
         listed("never succeeded", never_ok),
-        listed("no success after healing", not_again.filter_map(|kind| kind.get("f")?.str())),
+        listed("no success after healing", not_again.map(|(f, _)| f)),
         listed("never held", never_held(record.history).into_iter()),
     ];
     all.into_iter().flatten().collect()
+}
+
+/// The messages of the `sometimes` and `reachable` assertions that never held.
+pub(crate) fn never_held(history: &History) -> Vec<String> {
+    AssertionsRead::intact(history).into_iter().flat_map(|(.., read)| read.never_held).collect()
 }
 
 /// All of it in one line; `None` if nothing is known.

@@ -6,15 +6,15 @@
 mod layout;
 mod select;
 
+use danso_record::{Anomaly, Record, Window, inert};
+use danso_vocab::Op;
 use danso_vocab::time::human;
-use danso_vocab::{Anomaly, Op};
+use layout::{Bar, Layout};
 use maud::{Markup, html};
+use select::{OpRole, Selection};
 
 use crate::label::Roles;
-use crate::windows::{self, Window};
-use crate::{Record, inert, label, link};
-use layout::{Bar, Layout};
-use select::{OpRole, Selection};
+use crate::{link, windows};
 
 /// Heights, in pixels.
 const LANE: i32 = 30;
@@ -73,12 +73,12 @@ fn caption(selection: &Selection<'_>) -> String {
     let mut out = format!(
         "{shown} of {} operations {what}. The time axis is not to scale, so that the order is \
          readable; the ticks show the real times.",
-        label::number(selection.total as u64)
+        danso_vocab::words::number(selection.total as u64)
     );
     if selection.left_out > 0 {
         out.push_str(&format!(
             " {} operations between them are omitted at the dotted lines.",
-            label::number(selection.left_out as u64)
+            danso_vocab::words::number(selection.left_out as u64)
         ));
     }
     out
@@ -120,7 +120,9 @@ struct Band {
 /// The windows that overlap the timeline.
 fn bands(record: &Record<'_>, layout: &Layout<'_>) -> Vec<Band> {
     let Some((first, last)) = layout.span() else { return Vec::new() };
-    let windows: Vec<Window> = windows::all(record)
+    let windows: Vec<Window> = record
+        .windows
+        .clone()
         .into_iter()
         .filter(|w| w.start <= last && w.stop >= first && w.stop > w.start)
         .collect();

@@ -22,6 +22,7 @@ const CRATES: &[&str] = &[
     "harness/images",
     "harness/judge",
     "harness/protocols",
+    "harness/record",
     "harness/runner",
     "harness/sandbox",
     "harness/vocab",

@@ -105,7 +105,7 @@ const MESSAGE_READERS: &[(&str, &str)] = &[
     ("harness/runner/src/check/program/session.rs", "the errors of Python"),
     ("harness/runner/src/check/program/steps.rs", "the errors of Python"),
     ("harness/cli/src/commands/exit.rs", "the errors of the standard library"),
-    ("harness/judge/src/crash_message.rs", "the errors of crashed nodes"),
+    ("harness/record/src/symptom/crash_message.rs", "the errors of crashed nodes"),
     ("harness/engine/src/cluster/inspect/", "the errors of shells and sanitizers"),
     ("targets/adapters/src/client/mysql/", "the errors of mysql_async"),
     ("targets/adapters/src/client/redis/", "the errors of Redis"),

@@ -25,6 +25,7 @@ const SANDBOX_VOCABULARY: &[&str] = &[
     "Value",
     "codec::calls",
     "codec::traffic",
+    "compact",
     "fuzz",
     "point::CallKind",
     "point::Effects",
@@ -47,6 +48,12 @@ const RESERVED: &[(&[&str], &[&str])] = &[
         &["terminal", "commands"],
     ),
 ];
+
+/// The ways to scan notes or to parse `explain`.
+const UNTYPED_READS: &[&str] =
+    &[".notes()", "History::notes", ".explain", "Row::from_line", "Row::from_anomaly"];
+/// The types of `danso_vocab` for which `danso_record` has its own.
+const RELEASED_TYPES: &[&str] = &["Results", "Finding", "Anomaly", "Note", "Event"];
 
 #[test]
 fn modules_import_only_lower_layers() {
@@ -127,6 +134,65 @@ fn imports_are_found_however_they_are_written() {
     assert_eq!(found("// crate::a\npub(crate) const B: &str = \"crate::b\";", 1), [""; 0]);
 }
 
+#[test]
+fn only_the_record_reads_notes_and_explain() {
+    let mut problems = Vec::new();
+    for krate in ["judge", "runner", "hunt", "cli", "../reports"] {
+        for Source { path, text, .. } in all_sources(krate) {
+            // A model that is a program is a checker, and returns the released types.
+            if path.ends_with("tests.rs") || krate == "runner" && path.starts_with("check/program")
+            {
+                continue;
+            }
+            let mut found = untyped_reads(product(&text));
+            // The other two call checkers, and export the released types.
+            if !["runner", "cli"].contains(&krate) {
+                found.extend(released_types(product(&text)));
+            }
+            problems.extend(found.iter().map(|name| format!("{krate}/{}: {name}", path.display())));
+        }
+    }
+    assert!(
+        problems.is_empty(),
+        "use the timeline and the evidence of danso-record: {problems:#?}"
+    );
+}
+
+/// The uses of the notes of a history, and of the lines of a released anomaly.
+fn untyped_reads(text: &str) -> Vec<&'static str> {
+    let code = code(text);
+    let is_used = |name: &&str| {
+        code.match_indices(name).any(|(at, _)| {
+            // In a template of a page, `ol .explain` is a class.
+            !code[..at].ends_with("ol ") && !code[at + name.len()..].starts_with(is_in_name)
+        })
+    };
+    UNTYPED_READS.iter().copied().filter(is_used).collect()
+}
+
+fn released_types(text: &str) -> Vec<&'static str> {
+    let names: Vec<_> = paths(text, &["danso_vocab"]).into_iter().flatten().collect();
+    RELEASED_TYPES
+        .iter()
+        .copied()
+        .filter(|wanted| names.iter().any(|name| name == wanted))
+        .collect()
+}
+
+#[test]
+fn untyped_reads_are_found_however_they_are_written() {
+    for text in [
+        "history\n    .notes()",
+        "map(History::notes)",
+        "a\n    .explain\n",
+        "SagaRow::from_line(x)",
+    ] {
+        assert_eq!(untyped_reads(text).len(), 1, "{text}");
+    }
+    assert_eq!(untyped_reads("proof.notes.len(); x.explained(); // y.explain"), [""; 0]);
+    assert_eq!(released_types("use danso_vocab::{verdict::Anomaly as A, Time};"), ["Anomaly"]);
+}
+
 /// A file of the crate.
 struct Source {
     /// Relative to `src`.
@@ -140,6 +206,12 @@ struct Source {
 
 /// All files of a crate in `harness`, except the roots of the library and the binaries.
 fn sources(krate: &str) -> Vec<Source> {
+    let mut sources = all_sources(krate);
+    sources.retain(|source| !["lib", "main", "bin"].contains(&source.module.as_str()));
+    sources
+}
+
+fn all_sources(krate: &str) -> Vec<Source> {
     let src = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../../harness/{krate}/src"));
     let (mut folders, mut sources) = (vec![src.clone()], Vec::new());
     while let Some(folder) = folders.pop() {
@@ -149,9 +221,7 @@ fn sources(krate: &str) -> Vec<Source> {
             let module = path.iter().next().unwrap().to_str().unwrap().trim_end_matches(".rs");
             if file.is_dir() {
                 folders.push(file);
-            } else if path.extension().is_some_and(|e| e == "rs")
-                && !["lib", "main", "bin"].contains(&module)
-            {
+            } else if path.extension().is_some_and(|e| e == "rs") {
                 let (module, depth) = (module.to_owned(), path.iter().count());
                 sources.push(Source {
                     path,

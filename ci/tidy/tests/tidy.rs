@@ -11,10 +11,11 @@ use cargo_metadata::{DependencyKind, Metadata, MetadataCommand, Package, Package
 /// workspace).
 const IMPORTS: &[(&str, &[&str])] = &[
     ("danso-vocab", &[]),
+    ("danso-record", &["danso-vocab"]),
     ("danso-config", &["danso-vocab"]),
     ("danso-protocols", &["danso-vocab"]),
     ("danso-sandbox", &["danso-vocab", "danso-protocols"]),
-    ("danso-engine", &["danso-vocab", "danso-sandbox"]),
+    ("danso-engine", &["danso-vocab", "danso-record", "danso-sandbox"]),
     ("danso-checkers-common", &["danso-vocab"]),
     ("danso-linearizable", &["danso-vocab", "danso-checkers-common"]),
     (
@@ -37,24 +38,32 @@ const IMPORTS: &[(&str, &[&str])] = &[
     ("danso-images", &[]),
     (
         "danso-adapters",
-        &["danso-vocab", "danso-config", "danso-sandbox", "danso-engine", "danso-images"],
+        &[
+            "danso-vocab",
+            "danso-record",
+            "danso-config",
+            "danso-sandbox",
+            "danso-engine",
+            "danso-images",
+        ],
     ),
-    ("danso-reports", &["danso-vocab"]),
+    ("danso-reports", &["danso-vocab", "danso-record"]),
     (
         "danso-judge",
         &[
             "danso-vocab",
+            "danso-record",
             "danso-engine",
             "danso-checkers",
             "danso-workloads",
             "danso-adapters",
-            "danso-reports",
         ],
     ),
     (
         "danso-runner",
         &[
             "danso-vocab",
+            "danso-record",
             "danso-config",
             "danso-sandbox",
             "danso-engine",
@@ -70,6 +79,7 @@ const IMPORTS: &[(&str, &[&str])] = &[
         "danso-hunt",
         &[
             "danso-vocab",
+            "danso-record",
             "danso-sandbox",
             "danso-engine",
             "danso-checkers",
@@ -84,6 +94,7 @@ const IMPORTS: &[(&str, &[&str])] = &[
         "danso",
         &[
             "danso-vocab",
+            "danso-record",
             "danso-config",
             "danso-sandbox",
             "danso-engine",
@@ -106,8 +117,14 @@ const IMPORTS: &[(&str, &[&str])] = &[
 
 /// Crates that must not be reachable from the pure crates, directly or indirectly.
 const IMPURE: &[&str] = &["tokio", "reqwest", "hyper", "nix", "socket2", "mio", "axum", "rand"];
-const PURE: &[&str] =
-    &["danso-vocab", "danso-protocols", "danso-checkers", "danso-workloads", "danso-reports"];
+const PURE: &[&str] = &[
+    "danso-vocab",
+    "danso-record",
+    "danso-protocols",
+    "danso-checkers",
+    "danso-workloads",
+    "danso-reports",
+];
 
 /// The maximum number of lines of a source file. A table or a test may be long, a concept may not.
 const FILE_LINES: usize = 600;

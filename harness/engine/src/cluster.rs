@@ -2,7 +2,6 @@
 
 mod acknowledged;
 mod containers;
-mod first_start;
 mod foreign;
 pub mod inspect;
 mod jobs;
@@ -40,16 +39,10 @@ use futures_util::future::join_all;
 use tokio::sync::RwLock;
 
 use self::acknowledged::Acknowledged;
-pub use self::first_start::FirstStart;
 use self::inspect::assertions::Assertions;
 use self::leaders::Leaders;
 pub use self::not_ready::NotReady;
 use self::restart::Restarts;
-pub use self::restart::{NODE_EXITED, NOT_RECOVERED};
-pub use self::shared_mounts::SHARED_WRITE;
-pub use self::stuck::NODE_STUCK;
-pub use self::unseen_syncs::SYNCS_UNSEEN;
-pub use self::unsupported::UnsupportedCall;
 use self::versions::Versions;
 use self::writes::Writes;
 use crate::record::run_dir::RunDir;

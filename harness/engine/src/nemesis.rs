@@ -68,7 +68,6 @@ use self::args::Args;
 pub use self::arrange::{arrange, without_leader};
 pub use self::auto::auto;
 use self::choices::Choices;
-pub use self::crash_state::CrashState;
 pub(crate) use self::custom::{custom_commands, undo_entries};
 pub use self::custom::{fill_commands, heal_leftover};
 pub use self::error::DrawError;

@@ -10,7 +10,6 @@
 
 pub mod progress;
 pub mod recorder;
-pub mod recovery;
 mod redact;
 pub mod run_dir;
 pub mod undo;

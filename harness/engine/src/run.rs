@@ -19,7 +19,6 @@ mod commands;
 mod driver;
 mod inspect;
 mod interpreter;
-pub mod late;
 mod observe;
 mod phases;
 mod recovery;
@@ -36,17 +35,18 @@ use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock, mpsc};
 use std::time::{Duration, Instant};
 
-use danso_sandbox::network::{Network, Party};
-use danso_sandbox::shell::Session;
-use danso_sandbox::task;
-use danso_vocab::event::note;
-use danso_vocab::stored::RunPlan;
-use danso_vocab::{Event, Generator, Name, NodeId, Note, Plan, WorkerInfo, warning};
+use danso_record::notes::{Phase, RunNote};
 
-use self::late::Backlog;
 pub use self::recovery::max_overtime;
 use self::resilience::RetryPolicy;
 pub use self::resilience::is_transient;
+use danso_record::notes::late::Backlog;
+use danso_sandbox::network::{Network, Party};
+use danso_sandbox::shell::Session;
+use danso_sandbox::task;
+use danso_vocab::stored::RunPlan;
+use danso_vocab::{Event, Generator, Name, NodeId, Note, Plan, WorkerInfo, warning};
+
 use crate::cluster::Cluster;
 use crate::cluster::inspect::Inspection;
 use crate::cluster::inspect::assertions::Assertions;
@@ -60,9 +60,6 @@ use crate::target::{Connect, Member, Printed};
 
 /// The usual [`Setup::closing_timeout`].
 pub const CLOSING_TIMEOUT: Duration = Duration::from_secs(20);
-
-/// The note of a round of closing operations that did not finish; its value is its time limit in ms.
-pub const CLOSING_STOPPED: &str = "closing-stopped";
 
 /// Creates the generator of a worker.
 pub type Generators = Box<dyn Fn(WorkerInfo) -> Box<dyn Generator> + Send + Sync>;
@@ -288,10 +285,11 @@ struct Controller {
 
 impl Controller {
     /// Announces a phase in the log, the display and the history.
-    fn phase(&self, name: &'static str) {
+    fn phase(&self, phase: Phase) {
+        let name = phase.word();
         tracing::info!("phase {name}");
         self.setup.monitor.enter(name);
-        self.note(Note::new(note::PHASE, name));
+        self.note(RunNote::Phase(phase).note());
     }
 
     fn note(&self, note: Note) {

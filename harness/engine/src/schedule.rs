@@ -11,23 +11,21 @@ mod timetable;
 
 use std::sync::{Arc, Mutex};
 
+use danso_record::notes::{Healed, Injected, RunNote};
 use danso_sandbox::points::Hit;
 use danso_sandbox::task::lock;
 use danso_vocab::event::note;
-use danso_vocab::{
-    Event, Fault, FaultId, Injection, NodeId, Nodes, Note, Schedule, Start, Time, Value,
-};
+use danso_vocab::{Event, Fault, FaultId, Injection, NodeId, Nodes, Schedule, Start, Time, Value};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until};
 
 pub(crate) use self::first_start::FirstStartFaults;
-pub use self::readiness::NODE_READY;
 use self::resolve::{Source, resolve_nodes};
 pub(crate) use self::sequence::Sequences;
 pub(crate) use self::timetable::Timetable;
+pub use self::timetable::awaits_nodes;
 pub(crate) use self::timetable::is_generated;
-pub use self::timetable::{FAULTS_SKIPPED, awaits_nodes};
 use crate::cluster::Cluster;
 use crate::nemesis::{self, Active, When};
 use crate::record::progress::Monitor;
@@ -253,7 +251,9 @@ impl InjectionContext {
                     let took = i64::try_from(begun.elapsed().as_nanos()).unwrap_or(i64::MAX);
                     detail.insert(note::TOOK.to_owned(), took.into());
                 }
-                let note = Note::new(fault.kind.clone(), Value::Map(detail));
+                let note =
+                    RunNote::Injected(Injected { kind: &fault.kind, args: &Value::Map(detail) })
+                        .note();
                 let note = note.nodes(active.nodes.clone()).fault(id);
                 self.recorder.record(&Event::Note(note));
                 let label = |node: &NodeId| self.cluster.roles.label(*node);
@@ -276,17 +276,13 @@ impl InjectionContext {
         match active.heal().await {
             Ok(effect) => {
                 tracing::info!("{} healed: {}", injection.id, effect.words);
-                let words = effect.words.as_str().into();
-                let took = i64::try_from(begun.elapsed().as_nanos()).unwrap_or(i64::MAX);
-                let mut value = Value::from_entries([
-                    ("bit", effect.observed.into()),
-                    ("effect", words),
-                    (note::TOOK, took.into()),
-                ]);
-                if let (true, Value::Map(value)) = (injection.fault.is_unchecked(), &mut value) {
-                    value.insert("checked".to_owned(), false.into());
-                }
-                let note = Note::new(note::HEAL, value).nodes(nodes).fault(injection.id);
+                let healed = Healed {
+                    took_effect: effect.observed,
+                    is_checked: !injection.fault.is_unchecked(),
+                    effect: &effect.words,
+                    took: begun.elapsed(),
+                };
+                let note = RunNote::Healed(healed).note().nodes(nodes).fault(injection.id);
                 self.recorder.record(&Event::Note(note));
                 self.undone(injection);
             }
@@ -303,7 +299,7 @@ impl InjectionContext {
 
     fn record_failure(&self, injection: &Injection, reason: &str) {
         tracing::warn!(fault = %injection.id, kind = %injection.fault.kind, reason);
-        let note = Note::new(note::FAULT_FAILED, reason).fault(injection.id);
+        let note = RunNote::FaultFailed(reason).note().fault(injection.id);
         self.recorder.record(&Event::Note(note));
     }
 }

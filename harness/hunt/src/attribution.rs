@@ -3,18 +3,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use danso_judge::names::CHECK_VIOLATED;
+use danso_judge::calls::named_operations;
 use danso_judge::plan::point_of;
-use danso_reports::calls::named_operations;
-use danso_vocab::codec::call_row::CallRow;
+use danso_record::anomaly::CHECK_VIOLATED;
+use danso_record::{Anomaly, Judgement, Timeline, suspects};
 use danso_vocab::point::{LoggedCall, Point};
-use danso_vocab::{Anomaly, History, OpId, Plan, Results, Time};
+use danso_vocab::{History, OpId, Plan, Time};
 
 use super::recorded::BugCause;
 use super::site::{Experiment, PointAction};
-
-/// A fault is noted once it is in force, which can be after the end of an operation that it has affected.
-const NOTE_DELAY: std::time::Duration = std::time::Duration::from_millis(200);
 
 /// The calls of some operations that faults have affected.
 #[derive(Default)]
@@ -49,22 +46,26 @@ pub(crate) struct Exposure<'a> {
 impl<'a> Exposure<'a> {
     pub(crate) fn new(
         history: &'a History,
-        (plan, results): (&Plan, &Results),
+        plan: &Plan,
+        judgement: &Judgement,
         log: &'a [LoggedCall],
         points: BTreeSet<Point>,
     ) -> Exposure<'a> {
         let faults = || {
-            plan.schedule.injections.iter().zip(&results.faults).filter(|(_, it)| it.took_effect())
+            plan.schedule
+                .injections
+                .iter()
+                .zip(&judgement.faults)
+                .filter(|(_, it)| it.took_effect())
         };
         // The other faults at calls affect only their own.
         let of_nodes: Vec<_> = faults()
             .filter(|(it, _)| point_of(it).is_none() || it.fault.kind == PointAction::Kill.kind())
             .map(|(_, it)| it)
             .collect();
-        let aimed: BTreeSet<i64> = history
-            .notes()
-            .filter_map(|(_, _, note)| note.fault.and(note.value.get("call")?.int()))
-            .collect();
+        let injected = Timeline::new(history).faults.injected;
+        let aimed: BTreeSet<u64> =
+            injected.iter().filter_map(|fault| fault.what.hit()?.call).collect();
         let ends: BTreeMap<Time, Time> =
             history.ops().filter_map(|op| Some((op.inv_time(), op.res_time()?))).collect();
         let affected = |call: &'a LoggedCall| {
@@ -72,14 +73,10 @@ impl<'a> Exposure<'a> {
                 .ops
                 .iter()
                 .filter_map(|op| ends.get(op).copied())
-                .chain([call.replied.unwrap_or(history.end())])
-                .max();
+                .fold(call.replied.unwrap_or(history.end()), Time::max);
             let is_disturbed = call.is_cut
-                || of_nodes.iter().any(|it| {
-                    it.start <= end.map(|end| end + NOTE_DELAY)
-                        && it.stop.is_none_or(|stop| call.sent <= stop)
-                });
-            let is_aimed = aimed.contains(&call.number.cast_signed());
+                || of_nodes.iter().any(|fault| suspects::may_disturb(fault, (call.sent, end)));
+            let is_aimed = aimed.contains(&call.number);
             (is_aimed || is_disturbed).then_some((call, is_aimed))
         };
         Exposure {
@@ -92,8 +89,7 @@ impl<'a> Exposure<'a> {
 
     /// For each case of an anomaly that names operations, their calls. Each line of a check is a case.
     fn cases(&self, anomaly: &Anomaly) -> Vec<AffectedCalls> {
-        let output =
-            &anomaly.explain[..anomaly.explain.len() - CallRow::from_anomaly(anomaly).len()];
+        let output = anomaly.output();
         let cases: Vec<Vec<OpId>> = match anomaly.name == CHECK_VIOLATED && !anomaly.ops.is_empty()
         {
             true => output.chunks(1).map(|line| named_operations(self.history, line).0).collect(),
@@ -121,7 +117,37 @@ impl<'a> Exposure<'a> {
         evidence: Option<&Experiment>,
         causes: &[&BugCause],
     ) -> BTreeSet<usize> {
-        self.of_cases(&self.cases(anomaly), evidence, causes).unwrap_or_default()
+        let attributed = match &anomaly.pair {
+            // Its pair, its cases and its time all come from its lines, and the missing ones may have others.
+            _ if anomaly.is_output_cut => self.of_whole_run(evidence, causes),
+            Some(pair) => {
+                let is_own =
+                    |cause: &&BugCause| matches!(cause, BugCause::Pair(known) if known == pair);
+                causes.iter().position(is_own).map(|position| [position].into())
+            }
+            None => self.of_cases(&self.cases(anomaly), evidence, causes),
+        };
+        attributed.unwrap_or_default()
+    }
+
+    /// The causes that explain an anomaly whatever its operations are: one that needs no point, or
+    /// those of all experiments of the run.
+    fn of_whole_run(
+        &self,
+        evidence: Option<&Experiment>,
+        causes: &[&BugCause],
+    ) -> Option<BTreeSet<usize>> {
+        let needs_no_point = |cause: &&BugCause| match cause {
+            BugCause::Faults(kinds) => self.had(kinds, evidence),
+            _ => false,
+        };
+        if let Some(position) = causes.iter().position(needs_no_point) {
+            return Some([position].into());
+        }
+        if self.points.is_empty() {
+            return None;
+        }
+        self.points.iter().map(|point| position_of(point, causes)).collect()
     }
 
     fn of_cases(
@@ -130,16 +156,11 @@ impl<'a> Exposure<'a> {
         evidence: Option<&Experiment>,
         causes: &[&BugCause],
     ) -> Option<BTreeSet<usize>> {
-        let needs_no_point = |cause: &&BugCause| matches!(cause, BugCause::Faults(kinds) if self.had(kinds, evidence));
-        if let Some(i) = causes.iter().position(needs_no_point) {
-            return Some([i].into());
+        if let Some(all) = self.of_whole_run(evidence, causes) {
+            return Some(all);
         }
-        let known = |point: &Point| {
-            causes.iter().position(|it| matches!(it, BugCause::Point(own) if own.matches(point)))
-        };
-        let of_all: Option<BTreeSet<usize>> = self.points.iter().map(known).collect();
-        match evidence.map(|it| &it.site.point) {
-            _ if of_all.as_ref().is_some_and(|all| !all.is_empty()) => of_all,
+        let known = |point: &Point| position_of(point, causes);
+        match evidence.map(|experiment| &experiment.site.point) {
             Some(point) if known(point).is_none() => None,
             Some(point) if !point.is_request() => Some([known(point)?].into()),
             _ if !cases.is_empty() => {
@@ -159,9 +180,16 @@ impl<'a> Exposure<'a> {
     }
 }
 
+/// The position of the cause that has this point.
+fn position_of(point: &Point, causes: &[&BugCause]) -> Option<usize> {
+    causes.iter().position(|cause| matches!(cause, BugCause::Point(own) if own.matches(point)))
+}
+
 #[cfg(test)]
 mod tests {
-    use danso_vocab::NodeId;
+    use danso_record::evidence::Source;
+    use danso_vocab::scenario::Pair;
+    use danso_vocab::{Event, NodeId};
 
     use super::*;
 
@@ -198,6 +226,47 @@ mod tests {
         assert!(!is_known(a, "ab", &[("a", ""), ("b", "a")]));
         assert!(!is_known(a, "", &[("", "a"), ("", "")]));
         assert!(!is_known(&BugCause::Point(call('b')), "", &[]));
+    }
+
+    #[test]
+    fn a_check_whose_output_was_cut_is_not_attributed_by_its_lines() {
+        let process = danso_vocab::Process(0);
+        let order =
+            Event::Invoke { process, node: None, call: danso_vocab::Call::new("order", "order-1") };
+        let history = &History::from_events([(Time(1), order)]).unwrap();
+        let mut lost = LoggedCall::new(call('a'), NodeId(1), NodeId(2), Time(2));
+        lost.ops = vec![Time(1)];
+        let pair = ["order", "order"].map(str::to_owned);
+        let causes = [&BugCause::Point(call('a')), &BugCause::Pair(pair.clone())];
+        let known_if_whole_and_cut = |experiments: &str, pair: Option<&Pair>| {
+            let run = Exposure {
+                history,
+                kinds: BTreeSet::new(),
+                points: experiments.chars().map(call).collect(),
+                calls: vec![(&lost, true)],
+            };
+            [false, true].map(|is_output_cut| {
+                let anomaly = Anomaly {
+                    ops: vec![history.row(0).id()],
+                    is_output_cut,
+                    pair: pair.cloned(),
+                    ..Anomaly::new(
+                        CHECK_VIOLATED,
+                        String::new(),
+                        Source::Stdout.lines(&["order-1"]),
+                    )
+                };
+                !run.attribute(&anomaly, None, &causes).is_empty()
+            })
+        };
+        assert_eq!(known_if_whole_and_cut("ab", None), [true, false]);
+        assert_eq!(known_if_whole_and_cut("", None), [true, false]);
+        assert_eq!(known_if_whole_and_cut("", Some(&pair)), [true, false]);
+        assert_eq!(
+            known_if_whole_and_cut("a", None),
+            [true, true],
+            "the run had no other experiment"
+        );
     }
 
     #[test]

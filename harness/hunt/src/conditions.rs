@@ -2,10 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use danso_engine::nemesis::{CrashState, is_at_first_start};
+use danso_engine::nemesis::is_at_first_start;
+use danso_record::notes::Injected;
 use danso_reports::hunt::Condition;
 use danso_runner::plan::spec::Exclusion;
-use danso_vocab::{Fault, Note, Value};
+use danso_vocab::{Fault, Value};
 
 use super::site::PointAction;
 
@@ -30,8 +31,8 @@ pub(crate) fn of_fault(fault: &Fault) -> Option<Exclusion> {
 }
 
 /// The one that it did bring about, according to the note of its injection.
-pub(crate) fn of_injection(fault: &Fault, note: &Note) -> Option<Exclusion> {
-    let needs_posix = || CrashState::from_note(note).is_some_and(|state| state.needs_posix);
+pub(crate) fn of_injection(fault: &Fault, injected: Injected<'_>) -> Option<Exclusion> {
+    let needs_posix = || injected.crash_state().is_some_and(|state| state.needs_posix);
     of_fault(fault).filter(|condition| *condition != Exclusion::Posix || needs_posix())
 }
 

@@ -6,10 +6,12 @@ use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use danso_judge::template::{fragment, template};
-use danso_vocab::event::note;
+use danso_record::Timeline;
+use danso_record::notes::{NodeNote, Phase};
+use danso_record::template::{fragment, template};
+use danso_record::timeline::NodeEvent;
 use danso_vocab::stored::ErrorCode;
-use danso_vocab::{History, Note, Status, Time};
+use danso_vocab::{History, Status, Time};
 
 use super::faults::{Combination, FaultWindow, recovery, windows};
 
@@ -17,8 +19,6 @@ use super::faults::{Combination, FaultWindow, recovery, windows};
 /// least [`MIN_SLOW_LATENCY`].
 const SLOW_FACTOR: u32 = 10;
 const MIN_SLOW_LATENCY: Duration = Duration::from_millis(100);
-/// The phase of a run in which faults are injected.
-const LOAD_PHASE: &str = "load";
 /// The number of different templates of one run; more are ignored.
 const MAX_TEMPLATES: usize = 500;
 /// A template with more lines than this describes the load, not an event.
@@ -43,13 +43,11 @@ pub(crate) struct Coverage {
 impl Coverage {
     /// The coverage recorded in a history of `nodes` nodes, and in their output.
     pub(crate) fn new(history: &History, nodes: usize, logs: &[String]) -> Coverage {
-        let windows = windows(history, nodes);
-        let loaded = |(_, time, noted): (u32, Time, &Note)| {
-            (noted.f == note::PHASE && noted.value.str() == Some(LOAD_PHASE)).then_some(time)
-        };
-        let load = history.notes().find_map(loaded).unwrap_or_default();
+        let timeline = Timeline::new(history);
+        let windows = windows(&timeline, nodes);
+        let load = timeline.phase(Phase::Load).unwrap_or_default();
         let mut events = Events { windows: &windows, load, seen: BTreeMap::new() };
-        events.add_cluster_events(history);
+        events.add_cluster_events(&timeline);
         events.add_client_events(history);
         let texts = events.add_log_events(logs);
         let points = events.seen;
@@ -89,34 +87,37 @@ impl Events<'_> {
     }
 
     /// Nodes and leaders, from the start of the load on.
-    fn add_cluster_events(&mut self, history: &History) {
-        let (mut before, mut loaded, mut led) = ("start of the load", false, &[][..]);
-        for (_, time, noted) in history.notes() {
-            let event = match &*noted.f {
-                note::PHASE => {
-                    loaded = true;
-                    continue;
-                }
-                note::LEADER => {
-                    let earlier = std::mem::replace(&mut led, &noted.nodes);
-                    match noted.nodes.len() {
-                        0 => "no leader",
-                        1 if earlier.is_empty() => "a leader",
-                        1 => "another leader",
-                        _ => "several leaders",
-                    }
-                }
-                note::NODE_UP => "start of a node",
-                note::NODE_DOWN => "end of a node",
-                danso_engine::cluster::NODE_EXITED => "exit of a node",
-                note::NODE_CRASHED => "crash of a node",
+    fn add_cluster_events(&mut self, timeline: &Timeline<'_>) {
+        let Some(&(started, _)) = timeline.phases.first() else { return };
+        let mut events = Vec::new();
+        let mut had_leader = false;
+        for (time, leaders) in &timeline.leaders {
+            let event = match leaders.len() {
+                0 => "no leader",
+                1 if had_leader => "another leader",
+                1 => "a leader",
+                _ => "several leaders",
+            };
+            events.push((*time, event));
+            had_leader = !leaders.is_empty();
+        }
+        for NodeEvent { time, what, .. } in &timeline.nodes.events {
+            let event = match what {
+                NodeNote::Up => "start of a node",
+                NodeNote::Down(_) => "end of a node",
+                NodeNote::Exited(_) => "exit of a node",
+                NodeNote::Crashed(_) => "crash of a node",
                 _ => continue,
             };
-            if loaded {
-                self.add(event, time);
-                self.first(format!("{before}, then {event}"), time);
-                before = event;
-            }
+            events.push((*time, event));
+        }
+        events.retain(|(time, _)| *time >= started);
+        events.sort_by_key(|(time, _)| *time);
+        let mut before = "start of the load";
+        for (time, event) in events {
+            self.add(event, time);
+            self.first(format!("{before}, then {event}"), time);
+            before = event;
         }
     }
 
@@ -194,6 +195,7 @@ impl Events<'_> {
 
 #[cfg(test)]
 mod tests {
+    use danso_vocab::event::note;
     use danso_vocab::{Call, Event, FaultId, NodeId, Note, Outcome, Process, Value};
 
     use super::super::faults::FaultRole;

@@ -3,12 +3,14 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use danso_judge::names::NO_RECOVERY;
-use danso_judge::{Cause, FinalVerdict, Tested};
+use danso_record::anomaly::NO_RECOVERY;
+use danso_record::judgement::Cause;
 use danso_reports::hunt::Found;
+use danso_vocab::Name;
 use danso_vocab::stored::Rules;
 
 use super::search::Proposal;
+use crate::verdict::{RunVerdict, Tested};
 
 /// What the runs of a hunt have shown, apart from anomalies.
 #[derive(Default)]
@@ -32,13 +34,13 @@ pub(crate) struct Doubts {
     queue: VecDeque<(Proposal, String)>,
     repeating: BTreeMap<u32, String>,
     /// The rules by which the system has made a run `unknown`.
-    rules: BTreeSet<&'static str>,
+    rules: BTreeSet<Name>,
 }
 
 impl Doubts {
     /// Whether these anomalies break no promise of the test.
     pub(crate) fn is_only_assumed(&self, found: &Found) -> bool {
-        self.assumed.is_some() && found.anomalies.iter().all(|name| name == NO_RECOVERY)
+        self.assumed.is_some() && found.anomalies.iter().all(|symptom| symptom.name == NO_RECOVERY)
     }
 
     /// Whether `valid` still needs a fault at a call that writes.
@@ -66,12 +68,12 @@ impl Doubts {
     pub(crate) fn add(
         &mut self,
         number: u32,
-        verdict: FinalVerdict,
+        verdict: RunVerdict,
         reason: &str,
         again: impl FnOnce() -> Proposal,
     ) {
         let is_repetition = self.repeating.remove(&number).is_some();
-        let FinalVerdict::Unknown(doubt) = verdict else { return };
+        let RunVerdict::Unknown(doubt) = verdict else { return };
         let lasting = match doubt.cause {
             Cause::Missed => return self.missed += 1,
             Cause::Test => return,
@@ -96,7 +98,7 @@ impl Doubts {
 
     /// The end of the reason of a valid hunt.
     pub(crate) fn remark(&self) -> String {
-        match Vec::from_iter(self.rules.iter().copied()).join(", ") {
+        match Vec::from_iter(self.rules.iter().cloned()).join(", ") {
             rules if rules.is_empty() => rules,
             rules => format!("; unknown once, but not when repeated: {rules}"),
         }
@@ -105,7 +107,7 @@ impl Doubts {
 
 #[cfg(test)]
 mod tests {
-    use danso_judge::Doubt;
+    use danso_record::judgement::Doubt;
 
     use super::super::corpus::tests::plan;
     use super::*;
@@ -115,14 +117,10 @@ mod tests {
         let mut doubts = Doubts::default();
         for (number, cause) in (1..).zip(causes) {
             doubts.next(number);
-            let unknown = cause.map(|cause| FinalVerdict::Unknown(Doubt { cause, rule: "rule" }));
+            let unknown =
+                cause.map(|cause| RunVerdict::Unknown(Doubt { cause, ..Doubt::undecided("why") }));
             let again = || Proposal { plan: plan("a"), live: false, purpose: Default::default() };
-            doubts.add(
-                number,
-                unknown.unwrap_or(FinalVerdict::Valid(Tested::EXAMPLE)),
-                "why",
-                again,
-            );
+            doubts.add(number, unknown.unwrap_or(RunVerdict::Valid(Tested::EXAMPLE)), "why", again);
         }
         doubts.objection().is_none()
     }

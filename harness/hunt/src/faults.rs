@@ -1,11 +1,9 @@
-//! The faults of a run as they happened: when each was in force, and which part of the cluster
-//! it affected.
+//! Which part of the cluster each fault of a run affected, and how long the cluster took to recover.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use danso_vocab::event::note;
-use danso_vocab::{FaultId, History, NodeId, Time, Value};
+use danso_record::Timeline;
+use danso_vocab::{History, NodeId, Time};
 
 /// A shorter one can have other causes.
 const MIN_INTERRUPTION: Duration = Duration::from_millis(50);
@@ -67,30 +65,17 @@ pub(crate) struct FaultWindow {
 }
 
 /// The faults that took effect, in order of their start.
-pub(crate) fn windows(history: &History, count: usize) -> Vec<FaultWindow> {
-    let mut leaders: &[NodeId] = &[];
-    let mut begun = BTreeMap::<FaultId, FaultWindow>::new();
-    let mut effective = BTreeSet::new();
-    for (_, time, noted) in history.notes() {
-        if noted.f == note::LEADER {
-            leaders = &noted.nodes;
-        }
-        let Some(id) = noted.fault.filter(|_| noted.f != note::FAULT_FAILED) else { continue };
-        if noted.f != note::HEAL {
-            let role = FaultRole::new(&noted.nodes, leaders, count);
-            let kind = noted.f.to_string();
-            begun.insert(id, FaultWindow { kind, role, start: time, stop: history.end() });
-        } else if let Some(window) = begun.get_mut(&id) {
-            window.stop = time;
-            if noted.value.get("bit").and_then(Value::bool) == Some(true) {
-                effective.insert(id);
-            }
-        }
-    }
-    begun.retain(|id, _| effective.contains(id));
-    let mut windows: Vec<_> = begun.into_values().collect();
-    windows.sort_by_key(|window| window.start);
-    windows
+pub(crate) fn windows(timeline: &Timeline<'_>, count: usize) -> Vec<FaultWindow> {
+    let effective = timeline.faults.injected.iter().filter(|fault| fault.took_effect());
+    let windows = effective.filter_map(|fault| {
+        Some(FaultWindow {
+            kind: fault.what.kind.to_owned(),
+            role: FaultRole::new(fault.nodes, timeline.leaders_at(fault.time), count),
+            start: fault.time,
+            stop: fault.healed()?,
+        })
+    });
+    windows.collect()
 }
 
 /// How long the cluster usually takes to serve again: from the beginning of a fault of a few nodes,
@@ -123,7 +108,8 @@ pub(crate) fn recovery(history: &History, windows: &[FaultWindow]) -> Option<Dur
 
 #[cfg(test)]
 mod tests {
-    use danso_vocab::{Call, Event, Note, Outcome, Process};
+    use danso_vocab::event::note;
+    use danso_vocab::{Call, Event, FaultId, Note, Outcome, Process, Value};
 
     use super::*;
 
@@ -148,7 +134,7 @@ mod tests {
         ];
         let events = (1..).map(Time).zip(notes.into_iter().map(Event::Note));
         let history = History::from_events(events).unwrap();
-        let found: Vec<_> = windows(&history, 3)
+        let found: Vec<_> = windows(&Timeline::new(&history), 3)
             .into_iter()
             .map(|window| (window.kind, window.role, window.start.0, window.stop.0))
             .collect();

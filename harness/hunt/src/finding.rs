@@ -5,18 +5,14 @@ use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use anyhow::Context;
 use danso_engine::record::progress::Interrupt;
-use danso_judge::names::CRASHED;
-use danso_judge::{Subjects, crash_message};
+use danso_record::{Anomaly, Judgement, Symptom};
 use danso_reports::hunt::{Found, UnsyncedWrites};
 use danso_reports::shard::Shard;
-use danso_runner::check::{load, record};
-use danso_runner::run::child;
 use danso_runner::run::repeat::Frequency;
+use danso_runner::run::{child, stored};
 use danso_runner::shrink::summary::ShrinkSummary;
-use danso_vocab::codec::call_row::CallRow;
-use danso_vocab::{Anomaly, Plan, Results};
+use danso_vocab::Plan;
 
 use super::conditions::Conditions;
 use super::site::Experiment;
@@ -34,14 +30,9 @@ const MIN_HISTORY_TIME: Duration = Duration::from_secs(2);
 /// How long the run may take that is in progress when the budget is spent, if it hangs.
 const LAST_RUN_TIMEOUT: Duration = Duration::from_secs(300);
 
-/// The identities of all anomalies in these results. An anomaly has one name whatever its keys and
-/// values are; a node can crash for different reasons.
-pub(crate) fn identities(results: &Results, subjects: &Subjects) -> BTreeSet<String> {
-    let all = results.findings.iter().flat_map(|finding| {
-        let subject = |i: usize| subjects.get(&finding.checker)?.get(i)?.as_deref();
-        finding.anomalies.iter().enumerate().map(move |(i, anomaly)| identity(anomaly, subject(i)))
-    });
-    all.collect()
+/// The [exact](Symptom::exact) symptoms of a run, which identify its anomalies within a hunt.
+pub(crate) fn identities(judgement: &Judgement) -> BTreeSet<Symptom> {
+    judgement.anomalies().map(Symptom::exact).collect()
 }
 
 /// The explanation of an anomaly with one of these symptoms in the folder of a run, with its sentence and
@@ -49,23 +40,22 @@ pub(crate) fn identities(results: &Results, subjects: &Subjects) -> BTreeSet<Str
 ///
 /// # Errors
 /// If the folder cannot be read.
-pub(crate) fn explained(run: &Path, symptoms: &BTreeSet<String>) -> anyhow::Result<Found> {
-    let loaded = load::load_run(run)?;
-    let (plan, results) =
-        loaded.plan.as_ref().zip(loaded.results.as_ref()).context("a run has no results")?;
-    let all = danso_judge::symptoms(&loaded.history, plan, results);
+pub(crate) fn explained(run: &Path, symptoms: &BTreeSet<Symptom>) -> anyhow::Result<Found> {
+    let (_, judgement) = stored::judged(run)?;
+    let all: Vec<_> = judgement.anomalies().collect();
     let is_wanted = |position: &usize| {
-        all.get(*position).is_some_and(|it| symptoms.contains(without_message(&it.0)))
+        all.get(*position)
+            .is_some_and(|anomaly| symptoms.contains(&Symptom::new(anomaly).without_message()))
     };
     let explanation =
-        record::stored_explanations(run).into_iter().find(|it| is_wanted(&it.anomaly));
+        judgement.explanations.iter().find(|explanation| is_wanted(&explanation.anomaly)).cloned();
     let position =
         explanation.as_ref().map(|it| it.anomaly).or_else(|| (0..all.len()).find(is_wanted));
-    let anomaly = position.map(|position| all[position].1);
+    let anomaly = position.map(|position| all[position]);
     let is_reason = position == Some(0) && (0..all.len()).all(|it| is_wanted(&it));
     Ok(Found {
-        reason: anomaly.filter(|_| !is_reason).map_or(&results.reason, |it| &it.because).clone(),
-        diagram: anomaly.map(CallRow::from_anomaly).unwrap_or_default(),
+        reason: anomaly.filter(|_| !is_reason).map_or(&judgement.reason, |it| &it.because).clone(),
+        diagram: anomaly.map(Anomaly::call_rows).unwrap_or_default(),
         explanation,
         ..Found::default()
     })
@@ -73,42 +63,17 @@ pub(crate) fn explained(run: &Path, symptoms: &BTreeSet<String>) -> anyhow::Resu
 
 /// Whether an anomaly with one of these names shares an operation or a key with one of the `others`.
 pub(crate) fn are_connected(
-    results: &Results,
+    judgement: &Judgement,
     names: &BTreeSet<String>,
     others: &BTreeSet<String>,
 ) -> bool {
-    let all = || results.findings.iter().flat_map(|finding| &finding.anomalies);
+    let all = || judgement.anomalies();
     all().filter(|one| names.contains(&*one.name)).any(|one| {
         all().filter(|other| others.contains(&*other.name)).any(|other| {
             one.key.is_some() && one.key == other.key
                 || one.ops.iter().any(|op| other.ops.contains(op))
         })
     })
-}
-
-/// The name of the anomaly with this identity.
-pub(crate) fn name_of(identity: &str) -> &str {
-    identity.split(':').next().unwrap_or(identity)
-}
-
-/// An identity or a symptom without the message of a crash, which may vary among the runs of a test.
-pub(crate) fn without_message(identity: &str) -> &str {
-    if name_of(identity) == CRASHED { CRASHED } else { identity }
-}
-
-fn identity(anomaly: &Anomaly, subject: Option<&str>) -> String {
-    let name = &anomaly.name;
-    if name != CRASHED {
-        return subject.map_or_else(|| name.to_string(), |subject| format!("{name}: {subject}"));
-    }
-    let cause = crash_message::stated(anomaly).unwrap_or_else(|| {
-        // The last line says little, so the file of an earlier crash counts too.
-        let last = crash_message::last_line(anomaly);
-        subject
-            .and_then(|point| point.split_once(' '))
-            .map_or(last.clone(), |(_, file)| format!("{last} (after a fault at {file})"))
-    });
-    format!("{name}: {cause}")
 }
 
 /// The smallest test of an anomaly.
@@ -225,35 +190,7 @@ fn smallest(test: &Path, summary: ShrinkSummary, output: &str) -> Reproducer {
 
 #[cfg(test)]
 mod tests {
-    use danso_vocab::Finding;
-
     use super::*;
-
-    #[test]
-    fn anomalies_differ_by_name_and_crashes_by_cause() {
-        let anomaly = |name: &'static str, explain: &[&str]| Anomaly {
-            name: name.into(),
-            key: None,
-            ops: Vec::new(),
-            because: String::new(),
-            explain: explain.iter().map(ToString::to_string).collect(),
-            figure: None,
-        };
-        let crash = |line| anomaly("node-crashed", &["up", line, "note: run with"]);
-        let all = vec![
-            anomaly("stale-read", &["k1"]),
-            anomaly("stale-read", &["k2"]),
-            crash("thread 'main' (812) panicked at src/log.rs:88:5"),
-            crash("thread 'main' (977) panicked at src/log.rs:88:5"),
-            crash("thread 'main' (990) panicked at src/log.rs:91:5"),
-            crash("panic: snapshot 12 not found"),
-            crash("panic: snapshot 15 not found"),
-            crash("java.io.IOException: no log"),
-        ];
-        let findings = vec![Finding::invalid("x", all)];
-        let found = identities(&Results { findings, ..Results::default() }, &Subjects::new());
-        assert_eq!(found.len(), 5, "{found:?}");
-    }
 
     #[test]
     fn what_shrink_says_is_read() {

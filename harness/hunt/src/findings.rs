@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::path::{Path, PathBuf};
 
+use danso_record::Symptom;
 use danso_reports::hunt::Found;
 use danso_vocab::Plan;
 use danso_vocab::point::Point;
 
 use super::conditions::Conditions;
-use super::finding::name_of;
 use super::regression::Regression;
 use super::scheduler::Strategy;
 use super::site::Experiment;
@@ -24,7 +24,7 @@ const MAX_CAUSES: usize = 6;
 pub(crate) struct Findings {
     /// The indices of each anomaly, by its identity and by whether the cluster has a single node: such
     /// a node runs other code. It has several if it was seen under different conditions.
-    known: BTreeMap<(String, bool), Vec<usize>>,
+    known: BTreeMap<(Symptom, bool), Vec<usize>>,
     tests: Vec<TestState>,
     queue: VecDeque<(usize, Regression)>,
 }
@@ -63,11 +63,11 @@ impl Findings {
     /// that was seen only at other points than the `suspects`, if there are any.
     pub(crate) fn recognize(
         &self,
-        identities: BTreeSet<String>,
+        identities: BTreeSet<Symptom>,
         plan: &Plan,
         conditions: &Conditions,
         suspects: &BTreeSet<Point>,
-    ) -> (BTreeSet<usize>, Vec<String>) {
+    ) -> (BTreeSet<usize>, Vec<Symptom>) {
         let (mut known, mut new) = (BTreeSet::new(), Vec::new());
         for identity in identities {
             let all = self.known.get(&(identity.clone(), plan.target.nodes() == 1));
@@ -89,7 +89,7 @@ impl Findings {
     /// Adds new anomalies of a run, whose test is to be `file`. Returns their index.
     pub(crate) fn add(
         &mut self,
-        identities: &[String],
+        identities: &[Symptom],
         plan: &Plan,
         file: PathBuf,
         origin: Origin,
@@ -172,7 +172,7 @@ impl Findings {
     /// The work on a test has ended. The anomalies that it does not show count as new again.
     pub(crate) fn ended(&mut self, i: usize, is_reliable: bool, unshown: &BTreeSet<String>) {
         for ((identity, _), indices) in self.known.iter_mut().filter(|_| is_reliable) {
-            indices.retain(|own| *own != i || !unshown.contains(name_of(identity)));
+            indices.retain(|own| *own != i || !unshown.contains(&identity.name));
         }
         self.tests[i].is_settled = is_reliable;
     }
@@ -199,7 +199,7 @@ mod tests {
         let (mut findings, mut all) = (Findings::default(), Vec::new());
         for (lifetime, (name, origin)) in (1..).zip(runs) {
             let (_, new) = findings.recognize(
-                [name.to_string()].into(),
+                [name.to_string().into()].into(),
                 &plan("a"),
                 &origin.conditions,
                 &origin.point().cloned().into_iter().collect(),

@@ -37,6 +37,7 @@ mod tally;
 #[cfg(test)]
 mod tests;
 mod trial;
+mod verdict;
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;

@@ -3,13 +3,15 @@
 use std::collections::BTreeMap;
 
 use danso_engine::nemesis;
-use danso_judge::template::template;
-use danso_judge::{FinalVerdict, Tested, no_recovery};
+use danso_judge::no_recovery;
+use danso_record::Judgement;
+use danso_record::template::template;
 use danso_reports::hunt::{Hunt, Undecided};
 use danso_vocab::results::FaultReport;
-use danso_vocab::{Plan, Results, Value, Verdict};
+use danso_vocab::{Plan, Value, Verdict};
 
 use super::doubts::Doubts;
+use crate::verdict::{RunVerdict, Tested};
 
 /// How many kinds of reasons of undecided runs are listed; the last entry counts all further ones.
 const MAX_REASONS: usize = 6;
@@ -84,8 +86,8 @@ impl ModeTallies {
 pub(crate) struct ActionTallies(BTreeMap<String, Option<String>>);
 
 impl ActionTallies {
-    pub(crate) fn count(&mut self, plan: &Plan, results: &Results) {
-        for (injection, report) in plan.schedule.injections.iter().zip(&results.faults) {
+    pub(crate) fn count(&mut self, plan: &Plan, judgement: &Judgement) {
+        for (injection, report) in plan.schedule.injections.iter().zip(&judgement.faults) {
             let is_over = nemesis::is_action(&injection.fault) && report.stop.is_some();
             let name = injection.fault.args.get("name").and_then(Value::str);
             let Some(name) = name.filter(|_| is_over) else { continue };
@@ -96,7 +98,7 @@ impl ActionTallies {
                     && (other.stop.is_none() || report.start <= other.stop)
             };
             // Another fault may explain the error.
-            if !report.took_effect() && results.faults.iter().any(overlaps) {
+            if !report.took_effect() && judgement.faults.iter().any(overlaps) {
                 continue;
             }
             let error = self.0.entry(name.to_owned()).or_insert(Some(String::new()));
@@ -124,7 +126,7 @@ pub(crate) fn verdict(
         return (Verdict::Unknown, format!("{}; {}", first.reason, no_recovery::advice(rules)));
     }
     let (verdict, mut reason) = match tested(hunt, modes, doubts, interrupted) {
-        Ok((tested, reason)) => (FinalVerdict::Valid(tested).into(), reason),
+        Ok((tested, reason)) => (RunVerdict::Valid(tested).plain(), reason),
         Err(reason) => (Verdict::Unknown, reason),
     };
     // Otherwise the reason says that nothing was tested.

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use danso_engine::nemesis::{Trigger, is_action};
 use danso_judge::plan::{pairs, point_of};
+use danso_record::Symptom;
 use danso_runner::common::error::usage;
 use danso_runner::common::files::children;
 use danso_runner::plan::folder::FolderContents;
@@ -84,7 +85,7 @@ pub(crate) struct RecordedBug {
     /// It has the name of the hunted test that it belongs to.
     pub(crate) plan: Plan,
     /// Its `expect.finding`.
-    pub(crate) symptoms: BTreeSet<String>,
+    pub(crate) symptoms: BTreeSet<Symptom>,
     pub(crate) cause: BugCause,
 }
 
@@ -106,7 +107,7 @@ impl RecordedBug {
         let file = file.strip_prefix(".").unwrap_or(file).to_owned();
         Ok(RecordedBug {
             file,
-            symptoms: spec.finding().iter().cloned().collect(),
+            symptoms: spec.finding().iter().cloned().map(Symptom::from).collect(),
             cause: BugCause::of(&plan),
             plan,
         })

@@ -15,7 +15,8 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use danso_engine::record::progress::Interrupt;
-use danso_judge::names::CRASHED;
+use danso_record::Symptom;
+use danso_record::anomaly::CRASHED;
 use danso_runner::check::load;
 use danso_runner::common::files::children;
 use danso_runner::common::observer::Silent;
@@ -58,7 +59,7 @@ pub(crate) struct Regression {
     /// The names of its anomalies.
     pub(crate) names: BTreeSet<String>,
     /// The same with their checks.
-    pub(crate) symptoms: BTreeSet<String>,
+    pub(crate) symptoms: BTreeSet<Symptom>,
     pub(crate) test: PathBuf,
     /// The file that it extends.
     pub(crate) base: Option<PathBuf>,
@@ -296,17 +297,17 @@ impl Regression {
         let out = effort.out.join(witnesses.len().to_string());
         let ended = trial::run_plan(&unrecorded(plan), live, &out, effort.interrupt)?;
         let (mut names, mut observed) = (BTreeSet::new(), Observation::default());
-        if let (Some(results), Some(folder)) = (&ended.results, ended.folder) {
+        if let (Some(judgement), Some(folder)) = (&ended.judgement, ended.folder) {
             let history = load::load_run(&folder)?.history;
-            let shown = Shown::new(&history, plan, results);
+            let shown = Shown::new(plan, judgement);
             names.extend(
                 shown
                     .symptoms
                     .iter()
-                    .filter(|it| self.symptoms.contains(finding::without_message(it)))
-                    .map(|it| finding::name_of(it).to_owned()),
+                    .filter(|symptom| self.symptoms.contains(&symptom.without_message()))
+                    .map(|symptom| symptom.name.clone()),
             );
-            observed = trial::observation(&history, plan, results)?;
+            observed = trial::observation(&history, plan, judgement)?;
             match witnesses.iter_mut().find(|it| it.plan == *plan) {
                 _ if names.is_empty() => {}
                 Some(witness) => witness.shown.add(shown),
@@ -333,9 +334,12 @@ impl Regression {
             (None, None) => return Ok(Reproducer::default()),
         };
         // A checker has several names for one bug, and a run that ends early shows only the first.
-        shown
-            .symptoms
-            .extend(self.symptoms.intersection(&self.names).filter(|it| *it != CRASHED).cloned());
+        let of_checkers = self.symptoms.iter().filter(|symptom| {
+            symptom.detail.is_none()
+                && symptom.name != CRASHED
+                && self.names.contains(&symptom.name)
+        });
+        shown.symptoms.extend(of_checkers.cloned());
         let names = Vec::from_iter(self.names.iter().map(String::as_str)).join(", ");
         let mut heading = vec![
             format!("{names}: {}.", finding::explained(&run, &self.symptoms)?.reason),

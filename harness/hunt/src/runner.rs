@@ -10,13 +10,13 @@ use std::time::{Duration, Instant};
 
 use danso_engine::record::progress::Interrupt;
 use danso_engine::record::run_dir::RunDir;
-use danso_judge::template::template;
-use danso_judge::{Cause, Doubt, FinalVerdict};
+use danso_record::judgement::{Cause, Doubt};
+use danso_record::template::template;
 use danso_reports::hunt::{Found, Growth, Hunt, html, write};
 use danso_runner::common::error::{ERROR_LABEL, usage};
 use danso_runner::common::files::write_whole;
 use danso_runner::run::repeat::anomalies;
-use danso_vocab::stored::{Promise, RunFacts, RunOptions};
+use danso_vocab::stored::{Promise, RunOptions};
 use danso_vocab::{Value, Verdict};
 
 use self::anomalies::InvalidRun;
@@ -33,6 +33,7 @@ use super::sometimes::Sometimes;
 use super::store::CorpusStore;
 use super::trial::{self, Trial, TrialResult};
 use super::{HuntObserver, HuntOptions, PreparedHunt, combinations, tests_folder};
+use crate::verdict::RunVerdict;
 
 /// How often the screen is refreshed.
 const REFRESH_INTERVAL: Duration = Duration::from_millis(200);
@@ -321,13 +322,13 @@ impl HuntState<'_> {
     fn ended(&mut self, number: u32, trial: Trial) -> anyhow::Result<()> {
         self.hunt.took = self.since.elapsed();
         let out = self.run_dir.root().join(number.to_string());
-        let invalid = trial.seen.as_ref().is_some_and(|seen| seen.verdict == FinalVerdict::Invalid);
+        let invalid = trial.seen.as_ref().is_some_and(|seen| seen.verdict == RunVerdict::Invalid);
         if self.stop_runs.raised().is_some() && !invalid {
             // It was cut short, and says nothing.
             return remove(&out);
         }
         let Trial { plan, purpose, ended, seen } = trial;
-        let names = ended.results.as_ref().map(anomalies).unwrap_or_default();
+        let names = ended.judgement.as_ref().map(anomalies).unwrap_or_default();
         let nothing = Observation::default();
         let points = seen.as_ref().map_or(&nothing, |seen| &seen.points);
         let live = self.search.is_live(&plan);
@@ -336,40 +337,44 @@ impl HuntState<'_> {
         }
         if purpose.has_pairs() {
             let is_valid =
-                seen.as_ref().is_some_and(|it| matches!(it.verdict, FinalVerdict::Valid(_)));
+                seen.as_ref().is_some_and(|it| matches!(it.verdict, RunVerdict::Valid(_)));
             self.search.pairs.learn(&plan, seen.as_ref().map_or(&[], |it| &it.pairs), is_valid);
             if is_valid && self.search.pairs.is_only_strategy && self.doubts.of_pairs.is_none() {
-                self.doubts.of_pairs =
-                    ended.results.as_ref().and_then(|it| Some(it.findings.first()?.reason.clone()));
+                self.doubts.of_pairs = ended
+                    .judgement
+                    .as_ref()
+                    .and_then(|it| Some(it.findings.first()?.reason.clone()));
             }
         }
-        let Some(TrialResult { verdict, reason, observed, points, sometimes, subjects, .. }) = seen
-        else {
+        let Some(TrialResult { verdict, reason, observed, points, sometimes, .. }) = seen else {
             return self.failed(&plan.name, &ended.output, ended.code, &out);
         };
-        let results = ended.results.as_ref().filter(|_| invalid);
-        let mut identities =
-            results.map(|it| finding::identities(it, &subjects)).unwrap_or_default();
-        let run = results.zip(ended.folder.as_deref()).map(|(results, folder)| InvalidRun {
+        let judgement = ended.judgement.as_ref().filter(|_| invalid);
+        let mut identities = judgement.map(finding::identities).unwrap_or_default();
+        let run = judgement.zip(ended.folder.as_deref()).map(|(judgement, folder)| InvalidRun {
             number,
             plan: &plan,
             live,
-            results,
+            judgement,
             folder,
             purpose: &purpose,
             observed: &points,
         });
         let verdict = run.map_or(Ok(verdict), |run| self.tolerate(run, &mut identities))?;
-        let reason = if invalid && verdict != FinalVerdict::Invalid {
+        let reason = if invalid && verdict != RunVerdict::Invalid {
             "it showed a known bug, and tested too little else".to_owned()
         } else {
             reason
         };
         let again = || Proposal { plan: plan.clone(), live, purpose: purpose.clone() };
-        self.doubts.add(number, verdict, &reason, again);
-        if let FinalVerdict::Valid(tested) = verdict
+        self.doubts.add(number, verdict.clone(), &reason, again);
+        if let RunVerdict::Valid(tested) = verdict
             && (purpose.has_pairs()
-                || ended.results.iter().flat_map(|it| &it.faults).any(|fault| fault.took_effect()))
+                || ended
+                    .judgement
+                    .iter()
+                    .flat_map(|it| &it.faults)
+                    .any(|fault| fault.took_effect()))
         {
             self.doubts.tested = Some(tested);
             let choice = RunOptions::from_plan(&plan).settings.choice;
@@ -379,15 +384,15 @@ impl HuntState<'_> {
         self.doubts.has_writing_calls |=
             self.search.calls.can_hit_writing_call(&self.search.corpus.crash_points, &points);
         self.search.lacks_writing_call = self.doubts.lacks_writing_call()
-            && verdict != FinalVerdict::Invalid
+            && verdict != RunVerdict::Invalid
             && self.found.is_empty();
-        if !matches!(verdict, FinalVerdict::Unknown(Doubt { cause: Cause::Missed, .. })) {
-            self.modes.count(&plan.name, verdict.into(), &reason);
+        if !matches!(verdict, RunVerdict::Unknown(Doubt { cause: Cause::Missed, .. })) {
+            self.modes.count(&plan.name, verdict.plain(), &reason);
         }
-        let verdict = Verdict::from(verdict);
+        let verdict = verdict.plain();
         self.has_leader |= points.has_leader();
         self.sometimes.add(sometimes);
-        ended.results.iter().for_each(|results| self.actions.count(&plan, results));
+        ended.judgement.iter().for_each(|judgement| self.actions.count(&plan, judgement));
         match verdict {
             Verdict::Valid => self.hunt.lifetimes.valid += 1,
             Verdict::Unknown => self.hunt.lifetimes.unknown += 1,
@@ -400,7 +405,7 @@ impl HuntState<'_> {
         if let Some(store) = self.store {
             store.write(&self.search.corpus)?;
         }
-        let warnings = ended.results.as_ref().and_then(|it| RunFacts::from_results(it).warnings);
+        let warnings = ended.judgement.as_ref().and_then(|it| it.facts().warnings);
         if let Some(warnings) = warnings
             .filter(|it| self.warnings.len() < MAX_WARNINGS && self.warnings.insert(template(it)))
         {

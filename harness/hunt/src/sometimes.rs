@@ -3,8 +3,9 @@
 
 use std::collections::BTreeMap;
 
-use danso_engine::cluster::inspect::notes::{AssertionsRead, Recorded};
 use danso_judge::system::listed;
+use danso_record::notes::Recorded;
+use danso_record::notes::inspection::AssertionsRead;
 use danso_vocab::History;
 
 /// For each message, whether the assertion has held.

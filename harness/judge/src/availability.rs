@@ -1,9 +1,9 @@
 //! The share of operations that must succeed, where a test requires one.
 
+use danso_record::anomaly::UNAVAILABLE;
+use danso_record::{Anomaly, Finding};
 use danso_vocab::stored::ErrorCode;
-use danso_vocab::{Anomaly, Finding, History, Plan, Status};
-
-use crate::names::UNAVAILABLE;
+use danso_vocab::{History, Plan, Status};
 
 /// At most this many of the operations that did not succeed are shown.
 const MAX_SHOWN: usize = 10;
@@ -36,13 +36,6 @@ pub(crate) fn judge(history: &History, plan: &Plan) -> Option<Finding> {
         1.0 => format!("{reported}, but all must"),
         _ => format!("{reported}, a share of {share:.4}, but {wanted} must"),
     };
-    let anomaly = Anomaly {
-        name: UNAVAILABLE.into(),
-        key: None,
-        ops: others,
-        because,
-        explain: Vec::new(),
-        figure: None,
-    };
+    let anomaly = Anomaly { ops: others, ..Anomaly::new(UNAVAILABLE, because, Vec::new()) };
     Some(Finding::invalid("availability", vec![anomaly]))
 }

@@ -1,12 +1,9 @@
 //! [`Case`]: what the judge knows besides the findings of the checkers.
 
-use std::collections::BTreeMap;
-
-use danso_vocab::event::note;
+use danso_record::Timeline;
 use danso_vocab::stored::RunPlan;
-use danso_vocab::{History, Injection, Note, Time};
+use danso_vocab::{History, Injection, Time};
 
-use super::faults::time_before;
 use super::status::JudgedFault;
 use crate::plan::Operation;
 
@@ -14,6 +11,7 @@ use crate::plan::Operation;
 #[derive(Clone, Copy)]
 pub(crate) struct Case<'a> {
     pub(crate) history: &'a History,
+    pub(crate) timeline: &'a Timeline<'a>,
     pub(crate) plan: Option<&'a RunPlan>,
     pub(crate) ops: &'a [Operation],
     pub(crate) faults: &'a [JudgedFault],
@@ -31,12 +29,9 @@ pub(crate) struct Begun<'a> {
 impl<'a> Case<'a> {
     /// The faults that began, in that order.
     pub(crate) fn begun(self) -> Vec<Begun<'a>> {
-        let notes = self.history.notes().filter(|(_, _, it)| it.f != note::HEAL);
-        let early: BTreeMap<_, _> =
-            notes.filter_map(|(_, time, it)| Some((it.fault?, time_before(time, it)?))).collect();
         let planned = self.plan.into_iter().flat_map(|plan| &plan.schedule.injections);
         let begun = planned.zip(self.faults).filter_map(|(injection, report)| {
-            let start = early.get(&report.id).copied().or(report.start)?;
+            let start = self.timeline.faults.get(report.id)?.began();
             Some(Begun {
                 injection,
                 report,
@@ -47,10 +42,4 @@ impl<'a> Case<'a> {
         begun.sort_by_key(|fault| fault.period);
         begun
     }
-}
-
-/// When a phase of the run began.
-pub(crate) fn phase(history: &History, name: &str) -> Option<Time> {
-    let is = |n: &Note| n.f == note::PHASE && n.value.str() == Some(name);
-    history.notes().find_map(|(_, time, n)| is(n).then_some(time))
 }

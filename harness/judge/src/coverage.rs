@@ -4,15 +4,15 @@
 use std::collections::BTreeSet;
 
 use danso_engine::nemesis;
+use danso_record::notes::{NodeNote, Phase};
+use danso_record::{Finding, Timeline};
 use danso_vocab::stored::RunPlan;
-use danso_vocab::{Finding, History, Op, Time};
+use danso_vocab::{History, Op, Time};
 use danso_workloads::saga;
 
-use super::case::{Case, phase};
+use super::case::Case;
 use super::errors::quoted;
-use super::faults::in_force;
-use super::status::JudgedFault;
-use super::{closing, effects, evidence, postponed, recovery};
+use super::{closing, effects, postponed, recovery, unchecked};
 use crate::plan::{Operation, asked_for};
 
 /// The name of the finding.
@@ -42,10 +42,10 @@ pub(crate) fn too_few_successes(case: Case<'_>, plan: &RunPlan) -> Vec<String> {
 pub(crate) fn finding(case: Case<'_>, mut missing: Vec<String>) -> Finding {
     let Case { history, plan, faults, interrupted, .. } = case;
     if interrupted.is_none()
-        && phase(history, "load").is_none()
+        && case.timeline.phase(Phase::Load).is_none()
         && plan.is_some_and(crashes_first_start)
     {
-        let why = closing::not_recovered(history).unwrap_or("a node exited");
+        let why = closing::not_recovered(case).unwrap_or("a node exited");
         let reason = format!("the load never began: after a crash of the first start, {why}");
         return Finding::unknown(NAME, reason);
     }
@@ -66,10 +66,10 @@ pub(crate) fn finding(case: Case<'_>, mut missing: Vec<String>) -> Finding {
             format!("every kind of operation succeeded and {}", effects::summary(plan, faults))
         }
     }];
-    reasons.extend(postponed::remark(history));
+    reasons.extend(postponed::remark(case.timeline));
     if let Some(plan) = plan {
-        reasons.extend(closing::remarks(history, plan));
-        reasons.extend(evidence::remarks(case, plan));
+        reasons.extend(closing::remarks(case, plan));
+        reasons.extend(unchecked::remarks(case, plan));
     }
     reasons.extend(rarely_succeeded(history));
     reasons.extend(recovery::remarks(case));
@@ -135,21 +135,18 @@ fn too_few(history: &History, plan: &RunPlan) -> Option<String> {
 }
 
 /// Nodes of unknown state, because the connection to their host was lost.
-pub(crate) fn lost(history: &History) -> impl Iterator<Item = String> + '_ {
-    let lost = history.notes().filter(|(_, _, n)| n.f == danso_engine::target::remote::NODE_LOST);
-    let nodes: BTreeSet<danso_vocab::NodeId> = lost.flat_map(|(_, _, n)| n.nodes.clone()).collect();
-    nodes.into_iter().map(|node| format!("the connection to the host of {node} was lost"))
+pub(crate) fn lost(timeline: &Timeline<'_>) -> Vec<String> {
+    let lost = timeline.nodes.events.iter().filter(|event| matches!(event.what, NodeNote::Lost(_)));
+    let nodes: BTreeSet<_> = lost.flat_map(|event| event.nodes).collect();
+    nodes.into_iter().map(|node| format!("the connection to the host of {node} was lost")).collect()
 }
 
 /// Faults during which fewer operations succeeded than the test requires.
-pub(crate) fn during_faults(
-    history: &History,
-    plan: &RunPlan,
-    faults: &[JudgedFault],
-) -> Vec<String> {
+pub(crate) fn during_faults(case: Case<'_>, plan: &RunPlan) -> Vec<String> {
+    let Case { history, timeline, faults, .. } = case;
     let missed = plan.schedule.injections.iter().zip(faults).filter_map(|(injection, fault)| {
         let least = nemesis::ok_rate(&injection.fault).filter(|least| *least > 0.0)?;
-        let (start, stop) = in_force(history, fault)?;
+        let (start, stop) = fault.start.zip(timeline.faults.get(fault.id)?.lifted())?;
         // An operation that succeeded only after healing is not evidence for the time before.
         let late = |op: &Op<'_>| op.is_ok() && op.res_time().is_some_and(|time| time > stop);
         let begun = || begun_within(history, start, stop).filter(|op| !late(op));

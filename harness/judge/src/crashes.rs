@@ -1,19 +1,19 @@
 //! Nodes that terminated although no fault explains it, or that did not start again after a crash.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
-use danso_engine::cluster::{NODE_EXITED, NODE_STUCK, NOT_RECOVERED};
 use danso_engine::nemesis;
-use danso_vocab::event::note;
+use danso_record::anomaly::{CRASHED, NOT_RECOVERED, NodeFailure};
+use danso_record::evidence::Source;
+use danso_record::notes::{Exit, NodeNote, Phase, Stuck};
+use danso_record::timeline::{NodeEvent, Nodes};
+use danso_record::{Anomaly, Evidence, suspects};
 use danso_vocab::results::FaultReport;
-use danso_vocab::{Anomaly, FaultId, Finding, History, Injection, NodeId, Note, Plan, Time, Value};
+use danso_vocab::{FaultId, Injection, NodeId, Op, Time};
 
-use super::faults::time_before;
-use super::status::JudgedFault;
-use super::subject::{Judged, Subject};
-use super::{points, unsupported};
-use crate::names::CRASHED;
+use crate::case::{Begun, Case};
+use crate::examined::Examined;
+use crate::{points, unsupported};
 
 pub(crate) const NAME: &str = "nodes";
 /// A fault may terminate a node up to this long after it was healed.
@@ -36,99 +36,62 @@ const CRASHES: [&str; 8] = [
     "upgrade",
 ];
 
-/// The notes and faults of a run.
+/// The nodes and faults of a run.
 struct Run<'a> {
-    history: &'a History,
-    faults: Vec<(&'a Injection, &'a FaultReport)>,
-    /// When the injection of each fault began, where that is recorded. An injection is recorded
-    /// once it is complete, and the first node it affects may have terminated by then.
-    begun: BTreeMap<FaultId, Time>,
+    case: Case<'a>,
+    nodes: &'a Nodes<'a>,
+    /// In the order of the plan.
+    faults: Vec<Begun<'a>>,
+}
+
+/// How the failure of a node counts.
+enum Assessment {
+    Anomaly(Box<Anomaly>),
+    /// It leaves something untested.
+    Gap(String),
+    /// A fault allows it.
+    Excused(String),
 }
 
 /// Judges the nodes; `None` if there is nothing to say.
-pub(crate) fn judge(
-    history: &History,
-    plan: Option<&Plan>,
-    faults: &[JudgedFault],
-) -> Option<Judged> {
-    let injections = history.notes().filter(|(_, _, n)| n.f != note::HEAL);
-    let begun = injections.filter_map(|(_, time, n)| Some((n.fault?, time_before(time, n)?)));
-    let planned = plan.iter().flat_map(|plan| &plan.schedule.injections);
-    let faults = planned.zip(faults.iter().map(|fault| &fault.report)).collect();
-    let run = Run { history, faults, begun: begun.collect() };
-    let can_restart =
-        plan.is_some_and(|plan| ["process", "compose", "ssh"].contains(&&*plan.target.name));
-    let (mut anomalies, mut doubts, mut excused) = (Vec::new(), Vec::new(), Vec::new());
-    let fatal_calls = unsupported::fatal_calls(history);
-    for (_, time, note) in history.notes() {
-        if let Some(doubt) = unsupported::doubt(&fatal_calls, time, note) {
-            doubts.push(doubt);
-            continue;
-        }
-        let node = note.nodes.first().copied();
-        if note.f == note::NODE_CRASHED
-            && let Some(FaultReport { id, kind, .. }) = run.excuse(time, note)
-        {
-            let status = text(note, "status");
-            excused.extend(node.map(|node| {
-                format!("{node} terminated with {status}, which fault {id} ({kind}) allows")
-            }));
-        } else if note.f == note::NODE_CRASHED {
-            match node.and_then(|node| Some((node, run.failed_call(node, time)?))) {
-                Some((node, id)) => excused.push(format!(
-                    "{node} terminated after the failed call of fault {id}, which is allowed"
-                )),
-                None => match node.and_then(|node| Some((node, run.down_since(node, time)?))) {
-                    Some((node, FaultReport { id, kind, .. })) => doubts.push(format!(
-                        "{node} failed to start after fault {id} ({kind}) had terminated it: that \
-                         is allowed, but its recovery was not checked"
-                    )),
-                    // After healing, a node that did not start is started once more.
-                    None if node.is_some_and(|node| run.fails_again(node, time)) => {}
-                    None => anomalies.push(run.crashed(time, note, can_restart)),
-                },
+pub(crate) fn examine(case: Case<'_>) -> Option<Examined> {
+    let mut run = Run { case, nodes: &case.timeline.nodes, faults: case.begun() };
+    run.faults.sort_by_key(|fault| fault.report.id);
+    let fatal_calls = unsupported::fatal_calls(case);
+    let mut anomalies = Vec::new();
+    let mut gaps = Vec::new();
+    let mut excused = Vec::new();
+    for event in &run.nodes.events {
+        let assessment = match event.what {
+            _ if let Some(gap) = unsupported::doubt(&fatal_calls, event) => {
+                Some(Assessment::Gap(gap))
             }
-        }
-        let Some(node) = node.filter(|_| note.f == NOT_RECOVERED) else { continue };
-        if run.must_recover(node, time) && !run.answers_again(node) {
-            match run.not_recovered(node, time) {
-                Some(anomaly) => anomalies.push((None, run.with_writes(anomaly, node, time))),
-                // A node that has exited has an anomaly or a finding of its own.
-                None if run.has_exited(node, time) => {}
-                None => doubts.push(format!(
-                    "{node} may not have recovered from its crash: {}",
-                    note.value.str().unwrap_or_default()
-                )),
-            }
+            NodeNote::Crashed(exit) => run.assess_crash(event, exit),
+            NodeNote::NotRecovered(why) => run.assess_recovery(event, why),
+            _ => None,
+        };
+        match assessment {
+            Some(Assessment::Anomaly(anomaly)) => anomalies.push(*anomaly),
+            Some(Assessment::Gap(gap)) => gaps.push(gap),
+            Some(Assessment::Excused(why)) => excused.push(why),
+            None => {}
         }
     }
-    doubts.dedup();
+    if anomalies.is_empty() && gaps.is_empty() && excused.is_empty() {
+        return None;
+    }
+    gaps.dedup();
     excused.dedup();
-    match (anomalies.is_empty(), doubts.is_empty(), excused.is_empty()) {
-        (false, _, _) => Some(Judged::invalid(NAME, anomalies)),
-        (true, false, _) => Some(Finding::unknown(NAME, doubts.join("; ")).into()),
-        (true, true, false) => Some(Finding::valid(NAME, excused.join("; ")).into()),
-        (true, true, true) => None,
-    }
-}
-
-fn text<'a>(note: &'a Note, name: &str) -> &'a str {
-    note.value.get(name).and_then(Value::str).unwrap_or_default()
+    Some(Examined::new(NAME, anomalies, gaps, &excused))
 }
 
 /// The end of what a node printed before it ended. Many programs log to stdout why they do not start.
-fn output(note: &Note, is_start: bool) -> String {
-    match (text(note, "stdout"), text(note, "stderr")) {
-        (stdout, stderr) if !stdout.is_empty() && (is_start || stderr.trim().is_empty()) => {
-            format!("{stdout}\n{stderr}")
-        }
-        (_, stderr) => stderr.to_owned(),
+fn output(Exit { stdout, stderr, .. }: Exit<'_>, is_start: bool) -> String {
+    if !stdout.is_empty() && (is_start || stderr.trim().is_empty()) {
+        format!("{stdout}\n{stderr}")
+    } else {
+        stderr.to_owned()
     }
-}
-
-pub(crate) fn anomaly(name: &'static str, because: String, output: &str) -> Anomaly {
-    let explain = output.lines().map(str::to_owned).collect();
-    Anomaly { name: name.into(), key: None, ops: Vec::new(), because, explain, figure: None }
 }
 
 /// Whether this is a failed call after which the process may exit, but must be able to start again.
@@ -142,95 +105,118 @@ fn may_crash_nodes(injection: &Injection) -> bool {
         && nemesis::find(&injection.fault.kind).is_some_and(|nemesis| nemesis.may_crash_nodes())
 }
 
-impl Run<'_> {
-    /// The starts and ends of `node` until `time`.
-    fn turns(&self, node: NodeId, time: Time) -> impl Iterator<Item = (Time, &Note)> {
-        const TURNS: [&str; 4] = [note::NODE_UP, note::NODE_DOWN, note::NODE_CRASHED, NODE_EXITED];
-        let notes = self.history.notes().take_while(move |(_, at, _)| *at <= time);
-        let own = notes.filter(move |(_, _, n)| n.nodes == [node] && TURNS.contains(&&*n.f));
-        own.map(|(_, time, note)| (time, note))
+impl<'a> Run<'a> {
+    fn assess_crash(&self, crash: &NodeEvent<'_>, exit: Exit<'_>) -> Option<Assessment> {
+        let node = crash.nodes.first().copied();
+        if let Some(FaultReport { id, kind, .. }) = self.excuse(crash) {
+            return Some(Assessment::Excused(format!(
+                "{} terminated with {}, which fault {id} ({kind}) allows",
+                node?, exit.status
+            )));
+        }
+        if let Some(node) = node {
+            if let Some(id) = self.failed_call(node, crash.time) {
+                return Some(Assessment::Excused(format!(
+                    "{node} terminated after the failed call of fault {id}, which is allowed"
+                )));
+            }
+            if let Some(FaultReport { id, kind, .. }) = self.lasting_excuse(node, crash.time) {
+                return Some(Assessment::Gap(format!(
+                    "{node} failed to start after fault {id} ({kind}) had terminated it: that \
+                     is allowed, but its recovery was not checked"
+                )));
+            }
+            // After healing, a node that did not start is started once more.
+            if self.fails_again(node, crash.time, exit) {
+                return None;
+            }
+        }
+        Some(Assessment::Anomaly(self.crashed(node, crash.time, exit).into()))
+    }
+
+    fn assess_recovery(&self, event: &NodeEvent<'_>, why: &str) -> Option<Assessment> {
+        let node = *event.nodes.first()?;
+        if !self.must_recover(node, event.time) || self.answers_again(node) {
+            return None;
+        }
+        match self.not_recovered(node, event.time) {
+            Some(anomaly) => Some(Assessment::Anomaly(anomaly.into())),
+            // A node that has exited has an anomaly or a finding of its own.
+            None if self.has_exited(node, event.time) => None,
+            None => Some(Assessment::Gap(format!(
+                "{node} may not have recovered from its crash: {why}"
+            ))),
+        }
     }
 
     /// Whether `node` had exited on its own between its last crash and `time`.
     fn has_exited(&self, node: NodeId, time: Time) -> bool {
-        let ends = self.turns(node, time).filter(|(_, note)| note.f != note::NODE_UP);
-        ends.last().is_some_and(|(_, note)| note.f != note::NODE_DOWN)
+        self.nodes
+            .ends(node, time)
+            .next_back()
+            .is_some_and(|end| !matches!(end.what, NodeNote::Down(_)))
     }
 
-    /// The times at which `node` started, until `time`.
-    fn starts(&self, node: NodeId, time: Time) -> Vec<Time> {
-        self.turns(node, time).filter(|(_, n)| n.f == note::NODE_UP).map(|(at, _)| at).collect()
+    fn answers(&self, node: NodeId) -> impl Iterator<Item = Op<'a>> {
+        self.case.history.ops().filter(move |op| op.is_ok() && op.node() == Some(node))
     }
 
     /// Whether `node`, which ended at `time`, had been restarted and never served since.
     fn failed_to_start(&self, node: NodeId, time: Time) -> bool {
-        let [_, .., start] = self.starts(node, time)[..] else { return false };
-        let mut answers = self.history.ops().filter(|op| op.is_ok() && op.node() == Some(node));
-        if answers.clone().next().is_none() {
+        let [_, .., start] = self.nodes.starts(node, time)[..] else { return false };
+        if self.answers(node).next().is_none() {
             return time - start < USUAL_START;
         }
         time - start < LONGEST_START
-            && !answers.any(|op| op.inv_time() >= start && op.res_time() <= Some(time))
+            && !self.answers(node).any(|op| op.inv_time() >= start && op.res_time() <= Some(time))
     }
 
     /// Whether `node` failed to start at `time` as it did the time before, which was an anomaly.
-    fn fails_again(&self, node: NodeId, time: Time) -> bool {
-        let turns: Vec<_> = self.turns(node, time).collect();
-        let [.., (before, earlier), _, (_, last)] = turns[..] else { return false };
-        earlier.f == note::NODE_CRASHED
-            && text(earlier, "status") == text(last, "status")
-            && !self.is_during_fault(before, earlier)
-            && self.failed_call(node, before).is_none()
-            && [before, time].iter().all(|time| self.failed_to_start(node, *time))
+    fn fails_again(&self, node: NodeId, time: Time, exit: Exit<'_>) -> bool {
+        let Some(earlier) = self.nodes.starts_and_ends(node, time).nth_back(2) else {
+            return false;
+        };
+        matches!(earlier.what, NodeNote::Crashed(Exit { status, .. }) if status == exit.status)
+            && self.excuse(&earlier).is_none()
+            && self.failed_call(node, earlier.time).is_none()
+            && self.failed_to_start(node, earlier.time)
+            && self.failed_to_start(node, time)
     }
 
     /// Whether `node` has answered a client since its last start, whatever its probe says.
     fn answers_again(&self, node: NodeId) -> bool {
-        let start = self.starts(node, self.history.end()).pop();
-        let mut answers = self.history.ops().filter(|op| op.is_ok() && op.node() == Some(node));
-        answers.any(|op| Some(op.inv_time()) >= start)
-    }
-
-    /// When a fault began, if it did.
-    fn start(&self, fault: &FaultReport) -> Option<Time> {
-        self.begun.get(&fault.id).copied().or(fault.start)
+        let start = self.nodes.starts(node, self.case.history.end()).pop();
+        self.answers(node).any(|op| Some(op.inv_time()) >= start)
     }
 
     /// The faults that affected `node` until `time`.
-    fn affecting(&self, node: NodeId, time: Time) -> Vec<(&Injection, &FaultReport)> {
-        let affects = |fault: &FaultReport| {
-            fault.nodes.contains(&node) && self.start(fault).is_some_and(|start| start <= time)
-        };
-        self.faults.iter().copied().filter(|(_, fault)| affects(fault)).collect()
+    fn affecting(&self, node: NodeId, time: Time) -> impl Iterator<Item = &Begun<'a>> {
+        self.faults
+            .iter()
+            .filter(move |fault| fault.report.nodes.contains(&node) && fault.period.0 <= time)
     }
 
-    /// Whether the nodes of this note were under a fault that may terminate them.
-    fn is_during_fault(&self, time: Time, note: &Note) -> bool {
-        self.excuse(time, note).is_some()
-    }
-
-    /// The fault that may have terminated the nodes of this note.
-    fn excuse(&self, time: Time, note: &Note) -> Option<&FaultReport> {
-        let found = self.faults.iter().find(|(injection, fault)| {
-            may_crash_nodes(injection)
-                && self.start(fault).is_some_and(|start| start <= time)
-                && fault.stop.is_none_or(|stop| time <= stop + AFTERMATH)
-                && note.nodes.iter().all(|node| fault.nodes.contains(node))
+    /// The fault that may have caused this crash.
+    fn excuse(&self, crash: &NodeEvent<'_>) -> Option<&'a FaultReport> {
+        let found = self.faults.iter().find(|fault| {
+            let (began, healed) = fault.period;
+            may_crash_nodes(fault.injection)
+                && (began..=healed + AFTERMATH).contains(&crash.time)
+                && crash.nodes.iter().all(|node| fault.report.nodes.contains(node))
         });
-        found.map(|(_, fault)| *fault)
+        Some(found?.report)
     }
 
     /// The fault that excuses a crash of `node` since which all its starts until `time` failed.
     /// The damage that such a fault does to files outlasts its healing.
-    fn down_since(&self, node: NodeId, time: Time) -> Option<&FaultReport> {
-        let ends: Vec<_> = self.turns(node, time).filter(|(_, n)| n.f != note::NODE_UP).collect();
-        for (at, end) in ends.into_iter().rev() {
-            if end.f == note::NODE_CRASHED
-                && let Some(fault) = self.excuse(at, end)
+    fn lasting_excuse(&self, node: NodeId, time: Time) -> Option<&'a FaultReport> {
+        for end in self.nodes.ends(node, time).rev() {
+            if let NodeNote::Crashed(_) = end.what
+                && let Some(fault) = self.excuse(&end)
             {
                 return Some(fault);
             }
-            if !self.failed_to_start(node, at) {
+            if !self.failed_to_start(node, end.time) {
                 break;
             }
         }
@@ -240,46 +226,44 @@ impl Run<'_> {
     /// The `fail-call` that explains why `node` ended at `time`: the process that got the error may
     /// exit at any later time, and may have left files from which it cannot start.
     fn failed_call(&self, node: NodeId, time: Time) -> Option<FaultId> {
-        let failed = self.affecting(node, time).into_iter();
-        let failed = failed.filter(|(injection, _)| injection.fault.kind == "fail-call");
-        let (injection, fault) = failed.max_by_key(|(_, fault)| fault.start)?;
-        let mut ends = self.turns(node, time).filter(|(at, n)| n.f != note::NODE_UP && *at < time);
-        let is_caller = ends.all(|(at, _)| Some(at) < self.start(fault));
-        let explains = is_caller || !must_restart(injection) && self.failed_to_start(node, time);
-        explains.then_some(fault.id)
+        let failed =
+            self.affecting(node, time).filter(|fault| fault.injection.fault.kind == "fail-call");
+        let fault = failed.max_by_key(|fault| fault.report.start)?;
+        let is_caller =
+            !self.nodes.ends(node, time).any(|end| (fault.period.0..time).contains(&end.time));
+        let explains =
+            is_caller || !must_restart(fault.injection) && self.failed_to_start(node, time);
+        explains.then_some(fault.report.id)
     }
 
     /// The last faults of `node` before `time`, as part of a sentence.
     fn describe_faults(&self, node: NodeId, time: Time) -> String {
-        let last = self.affecting(node, time).into_iter().map(|(_, fault)| fault);
-        let last = last.filter(|fault| fault.start <= Some(time)).max_by_key(|fault| fault.start);
-        let mut words = match last {
+        let reports = self.case.faults.iter().map(|fault| &fault.report);
+        let mut words = match suspects::last_at_node(reports, node, time) {
             Some(FaultReport { id, kind, stop: Some(stop), .. }) if *stop <= time => {
                 format!(", after fault {id} ({kind}), which ended at {stop}")
             }
             Some(FaultReport { id, kind, .. }) => format!(", during fault {id} ({kind})"),
             None => String::new(),
         };
-        let at_point = self.last_at_point(node, time);
-        words.extend(at_point.map(|(_, id, _, began)| format!("; fault {id}: {began}")));
+        if let Some(fault) = suspects::last_at_point(self.case.timeline, node, time)
+            && let Some(began) = points::began(&fault)
+        {
+            words += &format!("; fault {}: {began}", fault.id);
+        }
         words
     }
 
-    /// The last fault at a point that involved `node` before `time`.
-    fn last_at_point(&self, node: NodeId, time: Time) -> Option<(Time, FaultId, &Note, String)> {
-        points::injected(self.history).into_iter().rfind(|(at, _, note, _)| {
-            *at <= time && (note.nodes.contains(&node) || text(note, "source") == node.to_string())
-        })
-    }
-
     /// The anomaly of a node that terminated unexpectedly.
-    fn crashed(&self, time: Time, note: &Note, can_restart: bool) -> (Subject, Anomaly) {
-        let node = note.nodes.first().copied();
+    fn crashed(&self, node: Option<NodeId>, time: Time, exit: Exit<'_>) -> Anomaly {
         let name = node.map_or_else(String::new, |node| node.to_string());
         let faults = node.map_or_else(String::new, |node| self.describe_faults(node, time));
-        let ended =
-            format!("terminated unexpectedly at {time} with {}{faults}", text(note, "status"));
+        let ended = format!("terminated unexpectedly at {time} with {}{faults}", exit.status);
         let is_start = node.is_some_and(|node| self.failed_to_start(node, time));
+        let can_restart = self
+            .case
+            .plan
+            .is_some_and(|plan| ["process", "compose", "ssh"].contains(&&*plan.target.name));
         let because = match (is_start, can_restart) {
             (true, false) => format!("node {name} did not start again: it {ended}"),
             (true, true) => format!(
@@ -292,77 +276,88 @@ impl Run<'_> {
                  again, set restart = \"always\""
             ),
         };
-        let at_point = node.and_then(|node| self.last_at_point(node, time));
-        let point = at_point.map(|(_, _, note, _)| text(note, "point").to_owned());
-        let anomaly = anomaly(CRASHED, because, &output(note, is_start));
-        (point, node.into_iter().fold(anomaly, |it, node| self.with_writes(it, node, time)))
+        self.anomaly(CRASHED, because, &output(exit, is_start), node, time)
     }
 
-    /// Adds what the last fault of `node` before `time` lost, if that was a power failure.
-    fn with_writes(&self, mut anomaly: Anomaly, node: NodeId, time: Time) -> Anomaly {
-        let notes =
-            self.history.notes().take_while(|(_, at, _)| *at <= time).map(|(.., note)| note);
-        let last = notes.filter(|it| CRASHES.contains(&&*it.f) && it.nodes.contains(&node)).last();
-        let writes = last.map(points::writes).filter(|writes| !writes.is_empty());
-        if let Some((writes, id)) = writes.zip(last.and_then(|note| note.fault)) {
-            let printed = if anomaly.explain.is_empty() { " nothing" } else { ":" };
-            let before = [format!("the writes that were not synced at fault {id}:")];
-            let after = [format!("{node} printed{printed}")];
-            anomaly.explain.splice(..0, before.into_iter().chain(writes).chain(after));
+    /// The anomaly of a node that failed at `time`. If its last fault was a power failure, the writes
+    /// that it lost precede its output.
+    fn anomaly(
+        &self,
+        name: &'static str,
+        because: String,
+        output: &str,
+        node: Option<NodeId>,
+        time: Time,
+    ) -> Anomaly {
+        let output = Source::Node.lines(&Vec::from_iter(output.lines()));
+        let Some(node) = node else { return Anomaly::new(name, because, output) };
+        let timeline = self.case.timeline;
+        let last_crash = timeline.faults.injected.iter().rfind(|fault| {
+            fault.time <= time && CRASHES.contains(&fault.what.kind) && fault.nodes.contains(&node)
+        });
+        let mut evidence = Vec::new();
+        if let Some(fault) = last_crash.filter(|fault| fault.what.loss().is_some()) {
+            let printed = if output.is_empty() { " nothing" } else { ":" };
+            evidence.push(Evidence::Loss(format!(
+                "the writes that were not synced at fault {}:",
+                fault.id
+            )));
+            evidence.extend(points::writes(fault));
+            evidence.push(Evidence::Text(format!("{node} printed{printed}")));
         }
-        anomaly
+        evidence.extend(output);
+        let hit = suspects::last_at_point(timeline, node, time).and_then(|fault| fault.what.hit());
+        let failure = NodeFailure { node, time, point: hit.map(|hit| hit.point.to_owned()) };
+        Anomaly { failure: Some(failure), ..Anomaly::new(name, because, evidence) }
     }
 
     /// Whether `node` has crashed, and no fault may have damaged the data or changed the members
     /// that it needs to start.
     fn must_recover(&self, node: NodeId, time: Time) -> bool {
-        let changes_cluster = |(injection, fault): &(&Injection, &FaultReport)| {
-            fault.start.is_some()
-                && (nemesis::changes_members(&injection.fault)
-                    || fault.nodes.contains(&node) && may_crash_nodes(injection))
+        let changes_cluster = |fault: &Begun<'_>| {
+            nemesis::changes_members(&fault.injection.fault)
+                || fault.report.nodes.contains(&node) && may_crash_nodes(fault.injection)
         };
-        let is_crash = |injection: &Injection| CRASHES.contains(&&*injection.fault.kind);
-        self.affecting(node, time).iter().any(|(injection, _)| is_crash(injection))
+        self.affecting(node, time).any(|fault| CRASHES.contains(&&*fault.injection.fault.kind))
             && !self.faults.iter().any(changes_cluster)
     }
 
     /// The anomaly of a node that does not serve after healing, if neither a slow machine nor other
     /// nodes can be the cause.
     fn not_recovered(&self, node: NodeId, time: Time) -> Option<Anomaly> {
-        let mut notes = self.history.notes().map(|(_, _, note)| note);
-        if self.history.notes().any(|(_, _, n)| n.f == NOT_RECOVERED && n.nodes != [node]) {
+        if self.nodes.not_recovered().any(|(other, _)| other != [node]) {
             return None;
         }
         // It may be waiting for the others to reach its version.
-        if self.faults.iter().any(|(it, fault)| it.fault.kind == "upgrade" && fault.start.is_some())
-        {
+        if self.faults.iter().any(|fault| fault.injection.fault.kind == "upgrade") {
             return None;
         }
         let faults = self.describe_faults(node, time);
-        if let Some(stuck) = notes.find(|note| note.f == NODE_STUCK && note.nodes == [node]) {
-            let because = format!(
-                "node {node} did not start again: it is idle, but has not served for {} since all \
-                 faults were healed{faults}; the last answer to its `ready` probe: {}",
-                text(stuck, "waited"),
-                text(stuck, "answer"),
-            );
-            return Some(anomaly(NOT_RECOVERED, because, text(stuck, "output")));
+        for event in self.nodes.until(node, self.case.history.end()) {
+            if let NodeNote::Stuck(Stuck { waited, answer, output }) = event.what {
+                let because = format!(
+                    "node {node} did not start again: it is idle, but has not served for {waited} since all \
+                     faults were healed{faults}; the last answer to its `ready` probe: {answer}"
+                );
+                return Some(self.anomaly(NOT_RECOVERED, because, output, Some(node), time));
+            }
         }
         // The closing operations leave time for more attempts. Then all nodes are stopped.
-        let is_end = |n: &Note| n.f == note::PHASE && n.value.str() == Some("end");
-        let end = self.history.notes().find(|(_, _, note)| is_end(note));
-        let turns: Vec<_> = self.turns(node, end.map_or(time, |(_, end, _)| end)).collect();
-        let crash = turns.iter().rposition(|(_, note)| note.f == note::NODE_DOWN)?;
-        let exits: Vec<_> = turns[crash..].iter().filter(|(_, n)| n.f == NODE_EXITED).collect();
-        let (_, last) = exits.last()?;
-        let first = exits.get(..MIN_FAILED_STARTS)?;
-        first.iter().all(|(at, _)| self.failed_to_start(node, *at)).then(|| {
-            let (count, status) = (exits.len(), text(last, "status"));
-            let because = format!(
-                "node {node} did not start again: it exited {count} times, last with {status}{faults}"
-            );
-            anomaly(NOT_RECOVERED, because, &output(last, true))
-        })
+        let end = self.case.timeline.phase(Phase::End).unwrap_or(time);
+        let crash =
+            self.nodes.ends(node, end).rfind(|end| matches!(end.what, NodeNote::Down(_)))?;
+        let mut exits = self.nodes.exits(node, end);
+        exits.retain(|(at, _)| *at >= crash.time);
+        if !exits.get(..MIN_FAILED_STARTS)?.iter().all(|(at, _)| self.failed_to_start(node, *at)) {
+            return None;
+        }
+        let (_, last) = *exits.last()?;
+        let because = format!(
+            "node {node} did not start again: it exited {} times, last with {}{faults}",
+            exits.len(),
+            last.status
+        );
+        Some(self.anomaly(NOT_RECOVERED, because, &output(last, true), Some(node), time))
     }
 }
 

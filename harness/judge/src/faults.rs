@@ -1,121 +1,120 @@
-//! The faults of a run: when each was in force, and whether it had an effect.
+//! What became of each planned fault, and whether it had an effect.
 
 mod failover;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use danso_engine::nemesis::{self, Trigger};
-use danso_vocab::event::note;
-use danso_vocab::point::{POINT_MISSED, PointTable};
+use danso_record::Timeline;
+use danso_record::notes::NodeNote;
+use danso_record::timeline::InjectedFault;
+use danso_vocab::point::PointTable;
 use danso_vocab::results::FaultReport;
 use danso_vocab::stored::FaultStatus;
-use danso_vocab::{FaultId, History, Injection, NodeId, Note, Plan, Start, Time, Value};
+use danso_vocab::{History, Injection, NodeId, Plan, Start, Time};
 
-use super::points;
-use super::status::JudgedFault;
+use crate::points;
+use crate::status::JudgedFault;
 
 /// The result of each planned injection, according to the history.
-pub(crate) fn reports(history: &History, plan: &Plan) -> Vec<JudgedFault> {
-    let mut notes = BTreeMap::<FaultId, Vec<(Time, &Note)>>::new();
-    for (_, time, note) in history.notes() {
-        if let Some(id) = note.fault {
-            notes.entry(id).or_default().push((time, note));
-        }
-    }
-    let labels = notes.values().flatten().filter_map(|(_, note)| note.value.get("label")?.str());
-    let injected: BTreeSet<_> = labels.collect();
-    let table = PointTable::from_history(history);
-    let report = |i: &Injection| {
-        report(history, i, notes.get(&i.id).map_or(&[][..], |n| n), table.as_ref(), &injected)
+pub(crate) fn reports(history: &History, timeline: &Timeline<'_>, plan: &Plan) -> Vec<JudgedFault> {
+    let labels = timeline.faults.injected.iter().filter_map(|fault| fault.what.text("label"));
+    let run = Run {
+        history,
+        timeline,
+        points: PointTable::from_history(history),
+        labels: labels.collect(),
     };
-    let mut reports: Vec<_> = plan.schedule.injections.iter().map(report).collect();
-    failover::require(history, plan, &mut reports);
+    let mut reports: Vec<_> =
+        plan.schedule.injections.iter().map(|injection| run.report(injection)).collect();
+    failover::require(timeline, plan, &mut reports);
     reports
 }
 
-fn report(
-    history: &History,
-    injection: &Injection,
-    notes: &[(Time, &Note)],
-    table: Option<&PointTable>,
-    injected: &BTreeSet<&str>,
-) -> JudgedFault {
-    let trigger = Trigger::from_fault(&injection.fault);
-    let mut at_point = None;
-    let report = FaultReport {
-        id: injection.id,
-        kind: nemesis::label(&injection.fault).into(),
-        nodes: Vec::new(),
-        start: None,
-        stop: None,
-        bit: false,
-        effect: "never began".to_owned(),
-    };
-    let mut fault = JudgedFault::new(report, nemesis::is_action(&injection.fault));
-    if let Start::OnLog { text, .. } = &injection.start {
-        fault.omit(FaultStatus::NeverBegan, &format!("never began: no node printed `{text}`"));
-    } else if let Some((status, why)) = points::never_began(&trigger, injected) {
-        fault.omit(status, &why);
+struct Run<'a> {
+    history: &'a History,
+    timeline: &'a Timeline<'a>,
+    points: Option<PointTable>,
+    /// Those of the faults that were injected.
+    labels: BTreeSet<&'a str>,
+}
+
+impl Run<'_> {
+    fn report(&self, injection: &Injection) -> JudgedFault {
+        let injected = self.timeline.faults.get(injection.id);
+        // A node begins to shut down when it is asked to.
+        let is_shutdown = nemesis::is_shutdown(&injection.fault);
+        let start = injected.map(|fault| if is_shutdown { fault.began() } else { fault.time });
+        let report = FaultReport {
+            id: injection.id,
+            kind: nemesis::label(&injection.fault).into(),
+            nodes: injected.map(|fault| fault.nodes.to_vec()).unwrap_or_default(),
+            start,
+            stop: injected.and_then(InjectedFault::healed),
+            bit: injected.is_some_and(InjectedFault::took_effect),
+            effect: injected
+                .zip(start)
+                .map(|(fault, start)| self.effect(fault, start))
+                .unwrap_or_default(),
+        };
+        let mut fault = JudgedFault::new(report, nemesis::is_action(&injection.fault));
+        if injected.is_none() {
+            let (status, why) = self.why_not_injected(injection);
+            fault.omit(status, &why);
+        }
+        fault
     }
-    for (time, note) in notes {
-        let report = &mut fault.report;
-        if note.f == note::HEAL {
-            report.stop = Some(*time);
-            report.bit = note.value.get("bit").and_then(Value::bool).unwrap_or(false);
-            let effect = note.value.get("effect").and_then(Value::str);
-            effect.unwrap_or_default().clone_into(&mut report.effect);
-        } else if note.f == note::FAULT_FAILED {
-            fault.omit(FaultStatus::NeverBegan, note.value.str().unwrap_or_default());
-        } else if note.f == POINT_MISSED {
+
+    /// What a fault did, in words.
+    fn effect(&self, fault: &InjectedFault<'_>, start: Time) -> String {
+        let mut words = match (self.timeline.faults.failed.get(&fault.id), fault.healing) {
+            (Some((_, why)), _) => why.to_string(),
+            (None, Some((_, healed))) => healed.effect.to_owned(),
+            (None, None) => "never healed".to_owned(),
+        };
+        if !fault.took_effect() {
+            let crashed: Vec<_> =
+                fault.nodes.iter().filter_map(|node| self.crashed(*node, start)).collect();
+            if !crashed.is_empty() {
+                words += &format!(" ({})", crashed.join(", "));
+            }
+        }
+        match points::began(fault) {
+            Some(at_point) => format!("{at_point}; {words}"),
+            None => words,
+        }
+    }
+
+    /// Since when `node` had been down at `time`, if it had terminated unexpectedly.
+    fn crashed(&self, node: NodeId, time: Time) -> Option<String> {
+        let end = self.timeline.nodes.down_since(node, time)?;
+        matches!(end.what, NodeNote::Crashed(_))
+            .then(|| format!("{node} was down since it terminated at {}", end.time))
+    }
+
+    fn why_not_injected(&self, injection: &Injection) -> (FaultStatus, String) {
+        let faults = &self.timeline.faults;
+        let trigger = Trigger::from_fault(&injection.fault);
+        if faults.skipped.contains(&injection.id) {
+            (
+                FaultStatus::Skipped,
+                "the load ended while faults waited for nodes to restart".to_owned(),
+            )
+        } else if let Some((_, why)) = faults.failed.get(&injection.id) {
+            (FaultStatus::NeverBegan, why.to_string())
+        } else if let Some(missed) = faults.missed.get(&injection.id) {
             let why = match nemesis::first_start(&injection.fault) {
-                Some(process) => points::missed_at_first_start(note, &trigger, process, history),
-                None => points::missed(note, &trigger, table),
+                Some(process) => {
+                    points::missed_at_first_start(missed, &trigger, process, self.history)
+                }
+                None => points::missed(missed, &trigger, self.points.as_ref()),
             };
-            fault.omit(FaultStatus::NotReached, &why);
+            (FaultStatus::NotReached, why)
+        } else if let Start::OnLog { text, .. } = &injection.start {
+            (FaultStatus::NeverBegan, format!("never began: no node printed `{text}`"))
         } else {
-            at_point = points::began(note);
-            let requested =
-                time_before(*time, note).filter(|_| nemesis::is_shutdown(&injection.fault));
-            report.start = requested.or(Some(*time));
-            report.nodes.clone_from(&note.nodes);
-            "never healed".clone_into(&mut report.effect);
+            points::never_began(&trigger, &self.labels)
+                .unwrap_or((FaultStatus::NeverBegan, "never began".to_owned()))
         }
     }
-    let report = &mut fault.report;
-    if !report.bit
-        && let Some(start) = report.start
-    {
-        let gone = report.nodes.iter().filter_map(|node| gone(history, *node, start));
-        let gone: Vec<_> = gone.collect();
-        if !gone.is_empty() {
-            report.effect = format!("{} ({})", report.effect, gone.join(", "));
-        }
-    }
-    if let Some(at_point) = at_point {
-        report.effect = format!("{at_point}; {}", report.effect);
-    }
-    fault
-}
-
-/// Since when `node` had been down at `time`, if it had terminated unexpectedly.
-fn gone(history: &History, node: NodeId, time: Time) -> Option<String> {
-    let about = history.notes().filter(|(_, at, n)| *at <= time && n.nodes.contains(&node));
-    let turns = about.filter(|(_, _, n)| n.f == note::NODE_CRASHED || n.f == note::NODE_UP);
-    let (_, at, last) = turns.last()?;
-    (last.f == note::NODE_CRASHED).then(|| format!("{node} was down since it terminated at {at}"))
-}
-
-/// The time of a note minus the duration of the injection it records.
-pub(crate) fn time_before(time: Time, note: &Note) -> Option<Time> {
-    let took = u64::try_from(note.value.get(note::TOOK)?.int()?).ok()?;
-    Some(Time(time.0.saturating_sub(took)))
-}
-
-/// The period in which a fault was in force on all its nodes: until healing began.
-pub(crate) fn in_force(history: &History, fault: &FaultReport) -> Option<(Time, Time)> {
-    let healed = |(_, time, n): (u32, Time, &Note)| {
-        let is = n.fault == Some(fault.id) && n.f == note::HEAL;
-        is.then(|| time_before(time, n).unwrap_or(time))
-    };
-    Some((fault.start?, history.notes().find_map(healed)?))
 }

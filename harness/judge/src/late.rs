@@ -3,13 +3,15 @@
 
 use std::time::Duration;
 
-use danso_checkers::late::{MISSING, PERMANENT, stat};
-use danso_engine::run::late::{Ending, Wait};
-use danso_vocab::event::note;
+use danso_checkers::late::{MISSING, PERMANENT};
+use danso_record::notes::Phase;
+use danso_record::notes::late::{Ending, Wait};
+use danso_record::{Anomaly, Evidence, Finding};
+use danso_vocab::Verdict;
 use danso_vocab::stored::{RunPlan, RunRule};
-use danso_vocab::{Anomaly, Finding, History, Note, Verdict};
 use danso_workloads::{custom, late, standard_name};
 
+use crate::case::Case;
 use crate::plan::{closing, table_of};
 
 /// The name of the finding.
@@ -18,14 +20,15 @@ const NAME: &str = "late effects";
 const EFFECTS: (&str, &str) = ("", "effect");
 
 /// Qualifies the findings of the checkers, and adds one if something came late or may still come.
-pub(crate) fn judge(history: &History, plan: &RunPlan, findings: &mut Vec<Finding>) {
+pub(crate) fn judge(case: Case<'_>, findings: &mut Vec<Finding>) {
+    let Some(plan) = case.plan else { return };
     let Some(wait) = closing::wait(plan) else { return name_bound(plan, findings) };
-    let wait = match wait.recorded(history) {
+    let wait = match wait.recorded(case.history) {
         Ok(wait) => wait,
         Err(damaged) => return findings.push(Finding::unknown(NAME, damaged.to_string())),
     };
-    let has_ended = history.notes().any(|(.., note)| is_phase(note, "end"));
-    let is_interrupted = history.notes().any(|(.., note)| note.f == note::INTERRUPTED);
+    let has_ended = case.timeline.phase(Phase::End).is_some();
+    let is_interrupted = case.timeline.interrupted.is_some();
     // A program's own workload may have the name of a bundled one.
     if wait.rounds.is_empty() && has_ended && !is_interrupted {
         return;
@@ -38,18 +41,16 @@ pub(crate) fn judge(history: &History, plan: &RunPlan, findings: &mut Vec<Findin
     let mut is_explained = false;
     for finding in lacking(findings).filter(|_| ending != Ending::Complete) {
         is_explained = true;
-        let is_proven = |anomaly: &Anomaly| has_recent_reads(anomaly, history, &wait);
+        let is_proven = |anomaly: &Anomaly| has_recent_reads(anomaly, case, &wait);
         let is_lost = ending == Ending::Stalled && finding.anomalies.iter().any(is_proven);
         if is_lost || stat(finding, PERMANENT) > 0 {
             annotate(finding, &words);
             continue;
         }
-        finding.reason = match ending {
+        finding.retract(match ending {
             Ending::Stalled => format!("{words}, but the nodes that lack them no longer answered"),
             _ => format!("{words}; so far, {}", finding.reason),
-        };
-        finding.verdict = Verdict::Unknown;
-        finding.anomalies.clear();
+        });
     }
     let own = match ending {
         Ending::Complete => wait.first_lacking().map(|_| Finding::valid(NAME, words)),
@@ -61,6 +62,10 @@ pub(crate) fn judge(history: &History, plan: &RunPlan, findings: &mut Vec<Findin
     findings.extend(own.map(|own| own.stat("rounds", wait.rounds.len() as u64).stat("late", late)));
 }
 
+fn stat(finding: &Finding, name: &str) -> u64 {
+    finding.stats.get(name).copied().unwrap_or(0)
+}
+
 /// The invalid findings whose last reads lack something.
 fn lacking(findings: &mut [Finding]) -> impl Iterator<Item = &mut Finding> {
     findings.iter_mut().filter(|it| it.verdict == Verdict::Invalid && stat(it, MISSING) > 0)
@@ -69,7 +74,10 @@ fn lacking(findings: &mut [Finding]) -> impl Iterator<Item = &mut Finding> {
 fn annotate(finding: &mut Finding, words: &str) {
     finding.reason += &format!("; {words}");
     if stat(finding, PERMANENT) == 0 {
-        finding.anomalies.iter_mut().for_each(|anomaly| anomaly.explain.push(words.to_owned()));
+        finding
+            .anomalies
+            .iter_mut()
+            .for_each(|anomaly| anomaly.evidence.push(Evidence::Text(words.to_owned())));
     }
 }
 
@@ -84,17 +92,13 @@ fn name_bound(plan: &RunPlan, findings: &mut [Finding]) {
     lacking(findings).for_each(|finding| annotate(finding, &words));
 }
 
-fn is_phase(note: &Note, name: &str) -> bool {
-    note.f == note::PHASE && note.value.str() == Some(name)
-}
-
 /// Whether an anomaly rests on reads from the end of the wait. The last answer of a node that then
 /// stopped answering proves no loss.
-fn has_recent_reads(anomaly: &Anomaly, history: &History, wait: &Wait) -> bool {
-    let closing = history.notes().find(|(.., note)| is_phase(note, "closing"));
+fn has_recent_reads(anomaly: &Anomaly, case: Case<'_>, wait: &Wait) -> bool {
+    let closing = case.timeline.phase(Phase::Closing);
     let is_partial = wait.rounds.last().is_some_and(|last| !last.whole);
-    let Some((_, from, _)) = closing.filter(|_| is_partial) else { return true };
-    let ops = anomaly.ops.iter().filter_map(|id| history.op(*id));
+    let Some(from) = closing.filter(|_| is_partial) else { return true };
+    let ops = anomaly.ops.iter().filter_map(|id| case.history.op(*id));
     let recent = ops.filter(|op| op.inv_time() >= from + wait.last_third()).count();
     recent >= if anomaly.name == "divergence" { 2 } else { 1 }
 }

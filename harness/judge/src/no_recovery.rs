@@ -5,16 +5,19 @@
 #[cfg(test)]
 mod tests;
 
-use danso_engine::cluster::inspect::notes::{CheckResult, Recorded};
 use danso_engine::nemesis;
-use danso_engine::record::recovery::{Attempts, Kind, Recovery};
-use danso_engine::run::late::{AGREEING_ROUNDS, Ending, Wait};
+use danso_record::anomaly::NO_RECOVERY;
+use danso_record::evidence::Source;
+use danso_record::notes::Recorded;
+use danso_record::notes::inspection::CheckResult;
+use danso_record::notes::late::{AGREEING_ROUNDS, Ending, Wait};
+use danso_record::notes::recovery::{Attempts, Kind, Recovery};
+use danso_record::{Anomaly, Evidence, Finding};
 use danso_vocab::stored::{Promise, Rules, RunPlan, RunRule};
-use danso_vocab::{Anomaly, Finding, Op, Verdict};
+use danso_vocab::{Op, Verdict};
 
 use super::case::{Begun, Case};
 use super::{crashes, recovery};
-use crate::names::NO_RECOVERY;
 
 /// The name of the finding.
 pub(crate) const NAME: &str = "recovery";
@@ -29,7 +32,8 @@ struct Failure {
 }
 
 /// `None` if everything works. `others` are the findings so far.
-pub(crate) fn judge(case: Case<'_>, plan: &RunPlan, others: &[Finding]) -> Option<Finding> {
+pub(crate) fn judge(case: Case<'_>, others: &[Finding]) -> Option<Finding> {
+    let plan = case.plan?;
     let rules = plan.rules_with(RunRule::JudgeRecovery).filter(|_| case.interrupted.is_none())?;
     let faults = case.begun();
     let mut kinds = Recovery::from_history(case.history).unwrap_or_default().kinds;
@@ -56,7 +60,7 @@ pub(crate) fn judge(case: Case<'_>, plan: &RunPlan, others: &[Finding]) -> Optio
     }
     let doubtful = Vec::from_iter(failures.extract_if(.., |failure| failure.doubt.is_some()));
     let also = doubtful.into_iter().map(|failure| format!("also, {}", failure.anomaly.because));
-    failures[0].anomaly.explain.extend(also);
+    failures[0].anomaly.evidence.extend(also.map(Evidence::Text));
     Some(Finding::invalid(NAME, failures.into_iter().map(|failure| failure.anomaly).collect()))
 }
 
@@ -137,7 +141,10 @@ fn of_operation(
     let ops = failed().take(1).chain(last_ok).map(Op::id).collect();
     let legend = "these are its first failure and its last success; the counted errors are those after the closing operations";
     Failure {
-        anomaly: Anomaly { ops, explain: vec![legend.to_owned()], ..anomaly(because) },
+        anomaly: Anomaly {
+            ops,
+            ..Anomaly::new(NO_RECOVERY, because, vec![Evidence::Text(legend.to_owned())])
+        },
         doubt,
     }
 }
@@ -158,15 +165,16 @@ fn backlogs(case: Case<'_>, plan: &RunPlan, rules: Rules) -> Vec<Failure> {
             rules.deadline,
             last.after().saturating_sub(changed.after()).as_secs_f64()
         );
-        let (ops, key) = danso_reports::calls::named_operations(case.history, &result.output);
-        let explain = result.output.iter().map(|line| format!("stdout: {line}")).collect();
+        let (ops, key) = crate::calls::named_operations(case.history, &result.output);
+        let anomaly = Anomaly {
+            ops,
+            key,
+            is_output_cut: result.lacks_output(),
+            ..Anomaly::new(NO_RECOVERY, because, Source::Stdout.lines(&result.output))
+        };
         let doubt = (last == changed).then_some("the check has reported it only once");
-        Some(Failure { anomaly: Anomaly { ops, key, explain, ..anomaly(because) }, doubt })
+        Some(Failure { anomaly, doubt })
     };
     let results = CheckResult::all(case.history).into_iter().flatten().map(|(.., result)| result);
     results.filter(|result| result.is_pending).filter_map(stalled).collect()
-}
-
-fn anomaly(because: String) -> Anomaly {
-    crashes::anomaly(NO_RECOVERY, because, "")
 }

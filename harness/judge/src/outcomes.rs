@@ -1,7 +1,7 @@
 //! Anomalies that more likely come from the client's rules for outcomes than from the system.
 
-use danso_vocab::{Finding, History, Status};
-use danso_vocab::{Op, Value};
+use danso_record::{Evidence, Finding};
+use danso_vocab::{History, Op, Status, Value};
 
 use super::errors::quoted;
 
@@ -35,13 +35,13 @@ pub(crate) fn suspect_refusals(case: super::case::Case<'_>, findings: &mut [Find
     for anomaly in of_models.flat_map(|finding| &mut finding.anomalies) {
         let mut ops =
             anomaly.ops.iter().take(2).filter_map(|id| case.history.op(*id)).filter(is_write);
-        anomaly.explain.extend(ops.find_map(|op| {
+        anomaly.evidence.extend(ops.find_map(|op| {
             let result = refusal(op).filter(|it| !occurs_alone(case.history, op.f(), it))?;
-            Some(format!(
-                "{} returned {result} only under contention. If that is a refusal without an effect, declare it as `fail` (`fails` in a client class).",
+            Some(Evidence::Advice(format!(
+"{} returned {result} only under contention. If that is a refusal without an effect, declare it as `fail` (`fails` in a client class).",
                 op.f()
-            ))
-        }));
+)))
+}));
     }
 }
 

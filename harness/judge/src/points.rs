@@ -2,15 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use danso_engine::cluster::FirstStart;
-use danso_engine::nemesis::{CrashState, FIRST_START, Trigger, When};
-use danso_vocab::event::note;
-use danso_vocab::point::{POINT_MISSED, Point, PointTable};
+use danso_engine::nemesis::{Trigger, When};
+use danso_record::notes::{FirstStart, PointMiss};
+use danso_record::timeline::{InjectedFault, MissedFault};
+use danso_record::{Evidence, Finding, suspects};
+use danso_vocab::point::{Point, PointTable};
 use danso_vocab::stored::{FaultStatus, RunPlan};
 use danso_vocab::words::times;
-use danso_vocab::{FaultId, Finding, History, NodeId, Note, Time, Value};
+use danso_vocab::{History, NodeId};
 
-use super::status::JudgedFault;
+use crate::case::Case;
 use crate::plan::point_of;
 
 /// The most recorded points that a message lists.
@@ -18,17 +19,17 @@ const MAX_LISTED: usize = 8;
 /// The most faults that the explanation of an anomaly names.
 const MAX_EXPLAINED: usize = 3;
 
-/// Where the fault of this note began, if that was at a point: "n2 killed before `rename
+/// Where a fault began, if that was at a point: "n2 killed before `rename
 /// snapshot.new`, after `unlink log`".
-pub(crate) fn began(note: &Note) -> Option<String> {
-    let text = |name| note.value.get(name).and_then(Value::str);
-    let (point, source) = (text("point")?, text("source")?);
-    let is_affected = note.nodes.iter().any(|node| node.to_string() == source);
-    let mut words = match (&*note.f, is_affected) {
-        _ if text("callee").is_some() => {
-            format!("at the {} of `{point}` from {source}", text("message")?)
+pub(crate) fn began(fault: &InjectedFault<'_>) -> Option<String> {
+    let hit = fault.what.hit()?;
+    let point = hit.point;
+    let source = hit.source?;
+    let mut words = match (fault.what.kind, fault.nodes.contains(&source)) {
+        _ if hit.callee.is_some() => {
+            format!("at the {} of `{point}` from {source}", hit.message?.word())
         }
-        ("fail-call", _) if note.value.get("short") == Some(&true.into()) => {
+        ("fail-call", _) if fault.what.args.get("short") == Some(&true.into()) => {
             format!("{source} got a short write from `{point}`")
         }
         ("fail-call", _) => format!("{source} got an error from `{point}`"),
@@ -40,11 +41,14 @@ pub(crate) fn began(note: &Note) -> Option<String> {
         ("stall", _) => format!("{source} stalled before `{point}`"),
         _ => format!("injected while {source} was held before `{point}`"),
     };
-    words.extend(text(FIRST_START).map(|_| " in its first start"));
-    words.extend(text("after").map(|after| format!(", after `{after}`")));
-    let nth = note.value.get("nth").and_then(Value::int).filter(|nth| *nth > 1);
-    let nth = nth.map(|nth| format!("occurrence {nth}"));
-    let hold = text("hold").map(|hold| format!("held for {hold}"));
+    if fault.what.is_at_first_start() {
+        words += " in its first start";
+    }
+    if let Some(after) = hit.after {
+        words += &format!(", after `{after}`");
+    }
+    let nth = (hit.nth > 1).then(|| format!("occurrence {}", hit.nth));
+    let hold = fault.what.text("hold").map(|hold| format!("held for {hold}"));
     let details: Vec<_> = nth.into_iter().chain(hold).collect();
     if !details.is_empty() {
         words += &format!(" ({})", details.join(", "));
@@ -73,17 +77,20 @@ pub(crate) fn never_began(
     })
 }
 
-/// Why the point of this note was missed, with the recorded points, the most similar first.
-pub(crate) fn missed(note: &Note, trigger: &Trigger, table: Option<&PointTable>) -> String {
-    let number = |name| note.value.get(name).and_then(Value::int).unwrap_or_default();
-    let wanted = note.value.get("point").and_then(Value::str).unwrap_or_default();
-    let nodes: Vec<_> = note.nodes.iter().map(NodeId::to_string).collect();
+/// Why the point of a fault was missed, with the recorded points, the most similar first.
+pub(crate) fn missed(
+    fault: &MissedFault<'_>,
+    trigger: &Trigger,
+    table: Option<&PointTable>,
+) -> String {
+    let PointMiss { point: wanted, nth, count } = fault.what;
+    let nodes: Vec<_> = fault.nodes.iter().map(NodeId::to_string).collect();
     let mut words = format!("`{wanted}`");
     let preceded_by = trigger.point.as_ref().and_then(|at| at.preceded_by.as_ref());
     words.extend(preceded_by.map(|point| format!(" after `{point}`")));
-    let (nth, count) = (number("nth"), number("count"));
+
     if count > 0 {
-        return format!("{words} occurred {} on one node, but nth = {nth}", times(count as u64));
+        return format!("{words} occurred {} on one node, but nth = {nth}", times(count));
     }
     words += &format!(" did not occur on {} while it was armed", nodes.join(", "));
     let Some(table) = table else { return words };
@@ -118,16 +125,16 @@ pub(crate) fn missed(note: &Note, trigger: &Trigger, table: Option<&PointTable>)
     words
 }
 
-/// Why the point of this note was missed in the first start of `process`, with those that occurred.
+/// Why the point of a fault was missed in the first start of `process`, with those that occurred.
 pub(crate) fn missed_at_first_start(
-    note: &Note,
+    fault: &MissedFault<'_>,
     trigger: &Trigger,
     process: &str,
     history: &History,
 ) -> String {
-    let mut words = format!("in the first start of `{process}`, {}", missed(note, trigger, None));
+    let mut words = format!("in the first start of `{process}`, {}", missed(fault, trigger, None));
     let mut recorded = FirstStart::all(history);
-    recorded.retain(|it| note.nodes.contains(&it.node));
+    recorded.retain(|it| fault.nodes.contains(&it.node));
     let Some(FirstStart { node, process, .. }) = recorded.first().cloned() else {
         return words + "; no point of a serving process was recorded";
     };
@@ -142,11 +149,7 @@ pub(crate) fn missed_at_first_start(
 }
 
 /// The points that a test names, and at which none of its faults began. Its code may have changed.
-pub(crate) fn never_reached(
-    history: &History,
-    plan: &RunPlan,
-    faults: &[JudgedFault],
-) -> Vec<String> {
+pub(crate) fn never_reached(Case { history, faults, .. }: Case<'_>, plan: &RunPlan) -> Vec<String> {
     if !plan.rules().is_some_and(|rules| rules.requires_points) {
         return Vec::new();
     }
@@ -195,43 +198,33 @@ fn distance(wanted: &Point, recorded: &Point) -> usize {
     2 * names + 3 * usize::from(wanted.call() != recorded.call())
 }
 
-/// The faults that began at a point, in order, each also as a sentence.
-pub(crate) fn injected(history: &History) -> Vec<(Time, FaultId, &Note, String)> {
-    let notes = history.notes().filter(|(_, _, n)| n.f != POINT_MISSED && n.f != note::HEAL);
-    notes.filter_map(|(_, time, note)| Some((time, note.fault?, note, began(note)?))).collect()
-}
-
-/// The unsynced writes that survived the power failure of this note and those that did not, as
-/// indented lines. None if nothing was lost.
-pub(crate) fn writes(note: &Note) -> Vec<String> {
-    let Some(state) = CrashState::from_note(note).filter(|state| !state.lost.is_empty()) else {
-        return Vec::new();
-    };
+/// The unsynced writes that survived a power failure and those that did not. None if nothing was lost.
+pub(crate) fn writes(fault: &InjectedFault<'_>) -> Vec<Evidence> {
+    let Some(state) = fault.what.loss() else { return Vec::new() };
     let survived = state.survived.iter().map(|line| format!("  survived: {line}"));
     let lost = state.lost.iter().map(|line| format!("  lost: {line}"));
-    let model = state.needs_posix.then(|| "  only the disk model posix allows this state".into());
-    survived.chain(lost).chain(model).collect()
+    let mut lines: Vec<_> = survived.chain(lost).map(Evidence::Loss).collect();
+    if state.needs_posix {
+        lines.push(Evidence::Text("  only the disk model posix allows this state".to_owned()));
+    }
+    lines
 }
 
-/// Adds faults at points to the explanation of each anomaly of operations: the first ones after its
-/// first operation, and if these are few, the last ones before it.
-pub(crate) fn explain(history: &History, findings: &mut [Finding]) {
-    let mut injected = injected(history);
-    // Those at calls between services affect single operations, which their diagram shows.
-    injected.retain(|(_, _, note, _)| note.value.get("callee").is_none());
+/// Puts the nearest faults at system calls before the evidence of each anomaly. Those at calls between
+/// services affect single operations, which their diagram shows.
+pub(crate) fn add_evidence(case: Case<'_>, findings: &mut [Finding]) {
     for anomaly in findings.iter_mut().flat_map(|finding| &mut finding.anomalies) {
-        let ops = || anomaly.ops.iter().filter_map(|id| history.op(*id));
-        let until = |time: Option<Time>| {
-            injected.partition_point(|it| time.is_none_or(|time| it.0 <= time))
-        };
-        let last = until(ops().map(|op| op.res_time().unwrap_or(op.inv_time())).max());
-        let end = last.min(until(ops().map(|op| op.inv_time()).min()) + MAX_EXPLAINED);
+        let (nearest, later) =
+            suspects::at_points(case.timeline, case.history, anomaly, MAX_EXPLAINED);
         let mut lines = Vec::new();
-        for (time, id, note, words) in &injected[end.saturating_sub(MAX_EXPLAINED)..end] {
-            lines.push(format!("fault {id} at {time}: {words}"));
-            lines.extend(writes(note));
+        for fault in &nearest {
+            let Some(words) = began(fault) else { continue };
+            lines.push(Evidence::Fault(format!("fault {} at {}: {words}", fault.id, fault.time)));
+            lines.extend(writes(fault));
         }
-        lines.extend((last > end).then(|| format!("later faults at points: {}", last - end)));
-        anomaly.explain.splice(..0, lines);
+        if later > 0 {
+            lines.push(Evidence::Fault(format!("later faults at points: {later}")));
+        }
+        anomaly.evidence.splice(..0, lines);
     }
 }

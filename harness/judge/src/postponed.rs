@@ -3,31 +3,17 @@
 use std::collections::BTreeSet;
 
 use danso_engine::nemesis::{RequiredEffect, is_action};
-use danso_engine::schedule::FAULTS_SKIPPED;
-use danso_vocab::stored::FaultStatus;
-use danso_vocab::{FaultId, History, Plan};
+use danso_record::Timeline;
+use danso_vocab::stored::RunPlan;
 
 use super::status::JudgedFault;
+use crate::case::Case;
 
 const ADVICE: &str = "raise load.time, and schedule.gap to the time that a node needs to restart";
 
-fn skipped(history: &History) -> BTreeSet<FaultId> {
-    let notes = history.notes().filter(|(_, _, note)| note.f == FAULTS_SKIPPED);
-    let ids = notes.filter_map(|(_, _, note)| note.value.list()).flatten();
-    ids.filter_map(|id| id.int()?.try_into().ok()).map(FaultId).collect()
-}
-
-/// Says in their reports why they never began.
-pub(crate) fn mark(history: &History, faults: &mut [JudgedFault]) {
-    let skipped = skipped(history);
-    for fault in faults.iter_mut().filter(|fault| skipped.contains(&fault.id)) {
-        fault.omit(FaultStatus::Skipped, "the load ended while faults waited for nodes to restart");
-    }
-}
-
 /// The kinds of which the test requires one that was skipped.
-pub(crate) fn missing(history: &History, plan: &Plan, faults: &[JudgedFault]) -> Vec<String> {
-    let skipped = skipped(history);
+pub(crate) fn missing(Case { timeline, faults, .. }: Case<'_>, plan: &RunPlan) -> Vec<String> {
+    let skipped = &timeline.faults.skipped;
     let planned = plan.schedule.injections.iter().zip(faults);
     let required =
         planned.filter(|(_, fault)| skipped.contains(&fault.id)).filter(|(injection, fault)| {
@@ -46,8 +32,8 @@ pub(crate) fn missing(history: &History, plan: &Plan, faults: &[JudgedFault]) ->
 }
 
 /// What the reason of a valid run says about them.
-pub(crate) fn remark(history: &History) -> Option<String> {
-    let count = skipped(history).len();
+pub(crate) fn remark(timeline: &Timeline<'_>) -> Option<String> {
+    let count = timeline.faults.skipped.len();
     let verb = if count == 1 { "was" } else { "were" };
     (count > 0).then(|| format!("{count} {verb} skipped because nodes were restarting ({ADVICE})"))
 }

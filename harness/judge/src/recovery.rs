@@ -3,17 +3,16 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use danso_engine::record::recovery::{Attempts, Recovery};
 use danso_engine::target::refusal;
+use danso_record::notes::recovery::{Attempts, Recovery};
 use danso_vocab::stored::{Rules, RunPlan, RunRule};
-use danso_vocab::{FaultId, History, Op};
+use danso_vocab::{FaultId, Op};
 
 use super::case::Case;
 use super::errors::quoted_counts;
-use super::status::JudgedFault;
 
 /// The kinds that were not tried, or that ended in errors until the deadline.
-pub(crate) fn missing(history: &History, plan: &RunPlan, faults: &[JudgedFault]) -> Vec<String> {
+pub(crate) fn missing(Case { history, faults, .. }: Case<'_>, plan: &RunPlan) -> Vec<String> {
     let Some(Rules { deadline, .. }) = plan.rules_with(RunRule::RetryAfterHealing) else {
         return Vec::new();
     };

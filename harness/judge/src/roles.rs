@@ -1,8 +1,8 @@
 //! Adds the roles of nodes to the sentences of a run: `hotel/n3` for `n3`.
 
-use danso_reports::NodeNames;
+use danso_record::{Anomaly, Finding, NodeNames};
 use danso_vocab::results::FaultReport;
-use danso_vocab::{Anomaly, Finding, History, Plan};
+use danso_vocab::{History, Plan};
 
 /// Rewrites reasons, anomalies and the effects of faults.
 pub(crate) fn name(

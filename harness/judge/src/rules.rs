@@ -1,50 +1,28 @@
 //! The rules of the judge, in the order in which they apply. `docs/guarantees/verdicts.md` has the same table.
 
-use danso_vocab::stored::FailedRehearsal;
+use danso_record::Finding;
+use danso_record::judgement::Cause::{self, Evidence, Missed, System, Test};
+use danso_record::judgement::Doubt;
+use danso_record::notes::FailedRehearsal;
+use danso_vocab::Verdict;
 use danso_vocab::stored::RunPlan;
-use danso_vocab::{Finding, Verdict};
 
-use self::Cause::{Evidence, Missed, System, Test};
-use self::Step::{Coverage, FinalGaps, Findings, Gaps, RunFindings, RunGaps};
-use super::case::Case;
-use super::{
-    availability, closing, coverage, crashes, effects, evidence, late, no_recovery, outcomes,
-    points, postponed, recovery, restarts, shared_mounts, syncs, system, tested,
+use self::Method::{Adds, Changes, Coverage, Examines, FinalGaps, Gaps, RunGaps};
+use crate::case::Case;
+use crate::examined::Examined;
+use crate::{
+    availability, closing, coverage, crashes, effects, late, no_recovery, outcomes, pairs, points,
+    postponed, recovery, restarts, shared_mounts, syncs, system, tested, unchecked,
 };
 
-/// What makes a run `unknown`, from the least serious. A hunt treats each differently.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Cause {
-    /// A fault did not happen.
-    Missed,
-    /// The test, the machine or the limits of a checker.
-    Test,
-    /// What the system did.
-    System,
-    /// A result that may be wrong was not checked.
-    Evidence,
-}
-
-/// A rule that makes a run `unknown`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Doubt {
-    /// Its cause.
-    pub cause: Cause,
-    /// The name of the rule.
-    pub rule: &'static str,
-}
-
-impl Doubt {
-    /// That of a checker.
-    pub const UNDECIDED: Doubt = Doubt { cause: Test, rule: "checkers" };
-}
-
 /// How a rule works, and to what it applies.
-enum Step {
-    /// It adds or changes findings.
-    Findings(fn(Case<'_>, &mut Vec<Finding>)),
-    /// The same, for runs only.
-    RunFindings(fn(Case<'_>, &RunPlan, &mut Vec<Finding>)),
+enum Method {
+    /// It changes the findings so far.
+    Changes(fn(Case<'_>, &mut Vec<Finding>)),
+    /// It may add a finding to those so far.
+    Adds(fn(Case<'_>, &[Finding]) -> Option<Finding>),
+    /// It adds findings that can have gaps beside their anomalies.
+    Examines(fn(Case<'_>) -> Vec<Examined>),
     /// It names what was not tested.
     Gaps(fn(Case<'_>) -> Vec<String>),
     /// The same, for runs only.
@@ -55,39 +33,38 @@ enum Step {
     Coverage,
 }
 
-#[rustfmt::skip]
-const RULES: &[(&str, Cause, Step)] = &[
-    ("late effects", System, RunFindings(|it, plan, all| late::judge(it.history, plan, all))),
-    ("checkers", Test, Findings(|it, all| explain(it, all))),
-    ("nothing compared", Test, Findings(|it, all| all.extend(system::unchecked(it.plan, all)))),
-    ("checks, logs and assertions", System, RunFindings(inspected)),
-    ("crashes", System, Findings(crashed)),
-    ("unseen syncs", Test, Findings(|it, all| syncs::excuse(it.history, all))),
-    ("restarts", System, Findings(|it, all| all.extend(restarts::judge(it.history, it.plan.map(|plan| &**plan))))),
-    ("availability", System, RunFindings(|it, plan, all| all.extend(availability::judge(it.history, plan)))),
-    ("recovery", System, RunFindings(|it, plan, all| all.extend(no_recovery::judge(it, plan, all)))),
+const RULES: &[(&str, Cause, Method)] = &[
+    ("late effects", System, Changes(late::judge)),
+    ("checkers", Test, Changes(|case, all| annotate(case, all))),
+    ("nothing compared", Test, Adds(|case, all| system::unchecked(case.plan, all))),
+    ("checks, logs and assertions", System, Examines(system::examine)),
+    ("crashes", System, Examines(|case| Vec::from_iter(crashes::examine(case)))),
+    ("unseen syncs", Test, Changes(|case, all| syncs::excuse(case.timeline, all))),
+    ("restarts", System, Adds(|case, _| restarts::judge(case))),
+    ("availability", System, Adds(|case, _| availability::judge(case.history, case.plan?))),
+    ("recovery", System, Adds(no_recovery::judge)),
     ("interruption", Test, Gaps(coverage::incomplete)),
-    ("pairs", Test, RunGaps(super::pairs::incomplete)),
+    ("pairs", Test, RunGaps(pairs::incomplete)),
     ("operations", Test, RunGaps(coverage::too_few_successes)),
-    ("dropped results", Evidence, RunGaps(evidence::dropped_results)),
-    ("assertions of clients", Evidence, RunGaps(evidence::failed_assertions)),
-    ("abandoned operations", System, FinalGaps(evidence::abandoned)),
+    ("dropped results", Evidence, RunGaps(unchecked::dropped_results)),
+    ("assertions of clients", Evidence, RunGaps(unchecked::failed_assertions)),
+    ("abandoned operations", System, FinalGaps(unchecked::abandoned)),
     ("closing operations", System, FinalGaps(closing::missing)),
-    ("operations after healing", System, FinalGaps(|it, plan| recovery::missing(it.history, plan, it.faults))),
-    ("operations during faults", System, FinalGaps(|it, plan| coverage::during_faults(it.history, plan, it.faults))),
-    ("healing", System, RunGaps(|it, _| effects::never_healed(it.faults))),
-    ("named points", Missed, FinalGaps(|it, plan| points::never_reached(it.history, plan, it.faults))),
+    ("operations after healing", System, FinalGaps(recovery::missing)),
+    ("operations during faults", System, FinalGaps(coverage::during_faults)),
+    ("healing", System, RunGaps(|case, _| effects::never_healed(case.faults))),
+    ("named points", Missed, FinalGaps(points::never_reached)),
     ("effects of faults", Missed, RunGaps(missing_effects)),
-    ("postponed faults", Missed, RunGaps(|it, plan| Vec::from_iter(postponed::missing(it.history, plan, it.faults)))),
-    ("hosts", Test, RunGaps(|it, _| coverage::lost(it.history).collect())),
+    ("postponed faults", Missed, RunGaps(postponed::missing)),
+    ("hosts", Test, RunGaps(|case, _| coverage::lost(case.timeline))),
     ("load", Test, Coverage),
-    ("shared mounts", Test, Findings(|it, all| shared_mounts::judge(it.history, all))),
+    ("shared mounts", Test, Changes(|case, all| shared_mounts::judge(case.timeline, all))),
 ];
 
-fn explain(case: Case<'_>, findings: &mut [Finding]) {
+fn annotate(case: Case<'_>, findings: &mut [Finding]) {
     outcomes::suspect_wrong_failures(case.history, findings);
     outcomes::suspect_refusals(case, findings);
-    points::explain(case.history, findings);
+    points::add_evidence(case, findings);
 }
 
 /// After a failed rehearsal no fault was to begin, and the rule "interruption" applies.
@@ -98,51 +75,84 @@ fn missing_effects(case: Case<'_>, plan: &RunPlan) -> Vec<String> {
     }
 }
 
-fn inspected(case: Case<'_>, plan: &RunPlan, findings: &mut Vec<Finding>) {
-    findings.extend(system::findings(case.history, plan).into_iter().map(|it| it.finding));
+/// The result of all rules.
+pub(crate) struct Ruling {
+    pub(crate) findings: Vec<Finding>,
+    pub(crate) doubts: Vec<Doubt>,
 }
 
-fn crashed(case: Case<'_>, findings: &mut Vec<Finding>) {
-    let judged = crashes::judge(case.history, case.plan.map(|plan| &**plan), case.faults);
-    findings.extend(judged.map(|it| it.finding));
+impl Ruling {
+    /// The worst verdict of the findings. With any doubt, it is not `valid`.
+    pub(crate) fn verdict(&self) -> Verdict {
+        let best = if self.doubts.is_empty() { Verdict::Valid } else { Verdict::Unknown };
+        self.findings.iter().map(|finding| finding.verdict).fold(best, Verdict::max)
+    }
 }
 
-/// Applies all rules to the findings of the checkers. Returns the most serious doubt.
-pub(crate) fn apply(case: Case<'_>, findings: &mut Vec<Finding>) -> Option<Doubt> {
-    let doubts = |findings: &[Finding], gaps: &[String]| {
-        gaps.len() + findings.iter().filter(|it| it.verdict == Verdict::Unknown).count()
-    };
+/// Applies all rules to the findings of the checkers.
+pub(crate) fn apply(case: Case<'_>, mut findings: Vec<Finding>) -> Ruling {
+    let mut doubts: Vec<_> = undecided(&findings).map(doubt_of_checker).collect();
     let mut gaps = Vec::new();
-    let mut worst = (doubts(findings, &gaps) > 0).then_some(Doubt::UNDECIDED);
-    for (rule, cause, step) in RULES {
-        let before = doubts(findings, &gaps);
-        match (step, case.plan) {
-            (Findings(judge), _) => judge(case, findings),
-            (RunFindings(judge), Some(plan)) => judge(case, plan, findings),
+    for (rule, cause, method) in RULES {
+        let mut reported: Vec<_> =
+            undecided(&findings).map(|finding| finding.reason.clone()).collect();
+        let earlier_gaps = gaps.len();
+        let mut reasons = Vec::new();
+        match (method, case.plan) {
+            (Changes(change), _) => change(case, &mut findings),
+            (Adds(judge), _) => findings.extend(judge(case, &findings)),
+            (Examines(examine), _) => {
+                for Examined { finding, hidden_gaps } in examine(case) {
+                    findings.push(finding);
+                    reasons.extend(hidden_gaps);
+                }
+            }
             (Gaps(find), _) => gaps.extend(find(case)),
             (RunGaps(find), Some(plan)) => gaps.extend(find(case, plan)),
             (FinalGaps(find), Some(plan)) if case.interrupted.is_none() => {
                 gaps.extend(find(case, plan))
             }
-            (RunFindings(_) | RunGaps(_) | FinalGaps(_), _) => {}
+            (RunGaps(_) | FinalGaps(_), _) => {}
             (Coverage, _) => {
-                findings.push(tested::measure(
-                    coverage::finding(case, std::mem::take(&mut gaps)),
-                    case,
-                ));
+                let finding = tested::measure(coverage::finding(case, gaps.clone()), case);
+                if !gaps.is_empty() {
+                    reported.push(finding.reason.clone());
+                }
+                findings.push(finding);
             }
         }
-        if doubts(findings, &gaps) > before && worst.is_none_or(|worst| worst.cause < *cause) {
-            worst = Some(Doubt { cause: *cause, rule });
+        reasons.extend_from_slice(&gaps[earlier_gaps..]);
+        let new = undecided(&findings).filter(|finding| !reported.contains(&finding.reason));
+        reasons.extend(new.map(|finding| finding.reason.clone()));
+        if !reasons.is_empty() {
+            doubts.push(Doubt { rule: (*rule).into(), cause: *cause, reason: reasons.join("; ") });
         }
     }
-    debug_assert!(gaps.is_empty(), "no rule with gaps follows the finding `coverage`");
-    worst
+    Ruling { findings, doubts }
+}
+
+fn undecided(findings: &[Finding]) -> impl Iterator<Item = &Finding> {
+    findings.iter().filter(|finding| finding.verdict == Verdict::Unknown)
+}
+
+fn doubt_of_checker(finding: &Finding) -> Doubt {
+    let mut doubt = Doubt::undecided(&finding.reason);
+    // No other run outweighs a trial that no serial order explains.
+    if finding.stats.get(danso_checkers::pairs::UNDECIDED) > Some(&0) {
+        doubt.cause = Evidence;
+    }
+    doubt
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_finding_coverage_follows_all_gaps() {
+        let mut later = RULES.iter().skip_while(|(.., method)| !matches!(method, Coverage));
+        assert!(!later.any(|(.., method)| matches!(method, Gaps(_) | RunGaps(_) | FinalGaps(_))));
+    }
 
     #[test]
     fn the_manual_has_the_same_table() {

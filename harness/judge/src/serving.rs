@@ -5,16 +5,17 @@
 
 use std::time::Duration;
 
-use danso_engine::cluster::NODE_EXITED;
-use danso_engine::schedule::{NODE_READY, awaits_nodes};
-use danso_vocab::event::note;
+use danso_engine::schedule::awaits_nodes;
+use danso_record::Timeline;
+use danso_record::notes::NodeNote;
+use danso_record::timeline::NodeEvent;
 use danso_vocab::{History, NodeId, Plan, Status, Time};
 
 use crate::plan::Operation;
 
 /// The reasons for which a node does not serve.
 #[derive(Clone, Copy)]
-enum Cause {
+enum OutageKind {
     Down,
     Paused,
     Errors,
@@ -29,7 +30,7 @@ struct Outages {
 }
 
 impl Outages {
-    fn set(&mut self, cause: Cause, applies: bool, time: Time) {
+    fn set(&mut self, cause: OutageKind, applies: bool, time: Time) {
         let open = &mut self.open[cause as usize];
         if applies {
             open.get_or_insert(time);
@@ -54,6 +55,7 @@ impl Outages {
 /// The mean time for which the nodes served during `load`.
 pub(crate) fn mean_time(
     history: &History,
+    timeline: &Timeline<'_>,
     plan: &Plan,
     ops: &[Operation],
     load: (Time, Time),
@@ -66,16 +68,18 @@ pub(crate) fn mean_time(
         }
     };
     let is_probed = awaits_nodes(&plan.schedule);
-    for (_, time, note) in history.notes().filter(|(_, time, _)| *time >= load.0) {
-        match &*note.f {
-            note::NODE_DOWN | note::NODE_CRASHED | NODE_EXITED => {
-                set(&note.nodes, Cause::Down, true, time);
-                set(&note.nodes, Cause::Paused, false, time);
+    for &NodeEvent { time, nodes, what } in
+        timeline.nodes.events.iter().filter(|event| event.time >= load.0)
+    {
+        match what {
+            _ if what.is_end() => {
+                set(nodes, OutageKind::Down, true, time);
+                set(nodes, OutageKind::Paused, false, time);
             }
-            note::NODE_UP => set(&note.nodes, Cause::Down, is_probed, time),
-            NODE_READY => set(&note.nodes, Cause::Down, false, time),
-            note::NODE_PAUSED => set(&note.nodes, Cause::Paused, true, time),
-            note::NODE_RESUMED => set(&note.nodes, Cause::Paused, false, time),
+            NodeNote::Up => set(nodes, OutageKind::Down, is_probed, time),
+            NodeNote::Ready => set(nodes, OutageKind::Down, false, time),
+            NodeNote::Paused => set(nodes, OutageKind::Paused, true, time),
+            NodeNote::Resumed => set(nodes, OutageKind::Paused, false, time),
             _ => {}
         }
     }
@@ -86,7 +90,7 @@ pub(crate) fn mean_time(
         if !may_be_refusal {
             let node = op.node();
             let ids = if node.is_some() { node.as_slice() } else { &all };
-            set(ids, Cause::Errors, !op.is_ok(), op.inv_time());
+            set(ids, OutageKind::Errors, !op.is_ok(), op.inv_time());
         }
     }
     let total: Duration = nodes.into_iter().map(|node| node.uncovered(load)).sum();
@@ -95,6 +99,7 @@ pub(crate) fn mean_time(
 
 #[cfg(test)]
 mod tests {
+    use danso_vocab::event::note;
     use danso_vocab::{Call, Event, Note, Outcome, Process, Value};
 
     use super::super::tests::plan;
@@ -118,7 +123,13 @@ mod tests {
             state(800, note::NODE_PAUSED, 2),
         ];
         let history = History::from_events(events.concat()).unwrap();
-        let mean = mean_time(&history, &plan(vec![]), &[], (Time(0), Time(1_000)));
+        let mean = mean_time(
+            &history,
+            &Timeline::new(&history),
+            &plan(vec![]),
+            &[],
+            (Time(0), Time(1_000)),
+        );
         assert_eq!(mean.as_nanos(), (600 + 800 + 1_000) / 3);
     }
 }

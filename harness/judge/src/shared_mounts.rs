@@ -1,7 +1,7 @@
 //! Runs in which a node wrote to its copy of a mount that it should share with others.
 
-use danso_engine::cluster::SHARED_WRITE;
-use danso_vocab::{Finding, History, Verdict};
+use danso_record::{Finding, Timeline};
+use danso_vocab::Verdict;
 
 use super::coverage;
 
@@ -9,9 +9,8 @@ use super::coverage;
 const MAX_NAMED: usize = 5;
 
 /// Makes such a run `unknown`: separate copies can both cause anomalies and hide them.
-pub(crate) fn judge(history: &History, findings: &mut [Finding]) {
-    let notes = history.notes().filter(|(_, _, note)| note.f == SHARED_WRITE);
-    let writes: Vec<_> = notes.filter_map(|(_, _, note)| note.value.str()).collect();
+pub(crate) fn judge(timeline: &Timeline<'_>, findings: &mut [Finding]) {
+    let writes = &timeline.shared_writes;
     if writes.is_empty() {
         return;
     }
@@ -24,7 +23,7 @@ pub(crate) fn judge(history: &History, findings: &mut [Finding]) {
          in `mounts` of the service, or in `volumes` for a new volume"
     );
     for finding in findings {
-        finding.reason = match (finding.checker == coverage::NAME, finding.verdict) {
+        let reason = match (finding.checker == coverage::NAME, finding.verdict) {
             (true, Verdict::Valid) => gap.clone(),
             (true, _) => format!("{gap}; {}", finding.reason),
             (false, Verdict::Invalid) => {
@@ -32,7 +31,6 @@ pub(crate) fn judge(history: &History, findings: &mut [Finding]) {
             }
             (false, _) => continue,
         };
-        finding.verdict = Verdict::Unknown;
-        finding.anomalies.clear();
+        finding.retract(reason);
     }
 }

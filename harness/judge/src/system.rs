@@ -7,12 +7,12 @@ mod logs;
 #[cfg(test)]
 mod tests;
 
-use danso_engine::cluster::inspect::notes::DamagedNote;
+use danso_record::Finding;
 use danso_vocab::stored::{RunPlan, RunRule};
-use danso_vocab::{Anomaly, Finding, History};
 use danso_workloads::custom;
 
-use super::subject::{Judged, Subject};
+use crate::case::Case;
+use crate::examined::Examined;
 
 /// The names of the findings.
 pub(crate) const NAMES: [&str; 3] = [checks::NAME, logs::NAME, assertions::NAME];
@@ -22,7 +22,8 @@ pub const COMPARED: &str = "results-compared";
 const MAX_LISTED: usize = 8;
 
 /// One finding for each kind of inspection that the plan asks for.
-pub(crate) fn findings(history: &History, plan: &RunPlan) -> Vec<Judged> {
+pub(crate) fn examine(Case { history, plan, .. }: Case<'_>) -> Vec<Examined> {
+    let Some(plan) = plan else { return Vec::new() };
     let request = plan.inspection();
     let deadline = plan.rules().unwrap_or_default().deadline;
     let judged = [
@@ -30,10 +31,19 @@ pub(crate) fn findings(history: &History, plan: &RunPlan) -> Vec<Judged> {
         (!request.logs_lack.is_empty()).then(|| logs::judge(history, &request.logs_lack)),
         request.assertions.then(|| assertions::judge(history)),
     ];
-    let finding = |(judged, name): (Option<Result<Judged, DamagedNote>>, &'static str)| {
-        Some(judged?.unwrap_or_else(|damaged| Finding::unknown(name, damaged.to_string()).into()))
-    };
-    judged.into_iter().zip(NAMES).filter_map(finding).collect()
+    let mut all = Vec::new();
+    for (judged, name) in judged.into_iter().zip(NAMES) {
+        let mut examined = match judged {
+            Some(Ok(examined)) => examined,
+            Some(Err(damaged)) => Examined::new(name, Vec::new(), vec![damaged.to_string()], &[]),
+            None => continue,
+        };
+        for gap in &examined.hidden_gaps {
+            examined.finding.reason += &format!("; also, {gap}");
+        }
+        all.push(examined);
+    }
+    all
 }
 
 /// `unknown` if no checker has compared a result, and no check or assertion takes their place.
@@ -59,28 +69,6 @@ pub(crate) fn unchecked(plan: Option<&RunPlan>, findings: &[Finding]) -> Option<
 pub(crate) fn judges_results(plan: &RunPlan) -> bool {
     let request = plan.inspection();
     !request.checks.is_empty() || request.assertions
-}
-
-fn anomaly(name: &'static str, because: String, explain: Vec<String>) -> Anomaly {
-    Anomaly { name: name.into(), key: None, ops: Vec::new(), because, explain, figure: None }
-}
-
-/// The finding for these anomalies, reasons for `unknown`, and facts.
-fn finding(
-    name: &'static str,
-    anomalies: Vec<(Subject, Anomaly)>,
-    gaps: Vec<String>,
-    facts: Vec<String>,
-) -> Judged {
-    if !anomalies.is_empty() {
-        let mut judged = Judged::invalid(name, anomalies);
-        judged.finding.reason.extend(gaps.iter().map(|gap| format!("; also, {gap}")));
-        return Judged { has_gaps: !gaps.is_empty(), ..judged };
-    }
-    match gaps.is_empty() {
-        true => Finding::valid(name, facts.join("; ")).into(),
-        false => Finding::unknown(name, gaps.join("; ")).into(),
-    }
 }
 
 /// Names in quotes, separated by commas.

@@ -1,11 +1,11 @@
 //! What a run has tested, as statistics of the finding `coverage`, which reports present.
 
-use danso_engine::record::recovery::Recovery;
-use danso_reports::tested::stat;
-use danso_vocab::event::note;
-use danso_vocab::{Finding, History, Verdict};
+use danso_record::notes::Phase;
+use danso_record::notes::recovery::Recovery;
+use danso_record::{Finding, Timeline, stat};
+use danso_vocab::Verdict;
 
-use super::case::{Case, phase};
+use super::case::Case;
 use super::overlap::Overlap;
 use super::{recovery, serving};
 
@@ -21,9 +21,13 @@ pub(crate) fn measure(mut finding: Finding, case: Case<'_>) -> Finding {
     {
         finding.reason += &format!("; {remark}");
     }
-    if let Some(start) = phase(history, "load") {
-        let end = phase(history, "heal").or(phase(history, "end")).unwrap_or(history.end());
-        let served = serving::mean_time(history, plan, ops, (start, end));
+    if let Some(start) = case.timeline.phase(Phase::Load) {
+        let end = case
+            .timeline
+            .phase(Phase::Heal)
+            .or(case.timeline.phase(Phase::End))
+            .unwrap_or(history.end());
+        let served = serving::mean_time(history, case.timeline, plan, ops, (start, end));
         finding = finding.stat(stat::LOAD_MS, (end - start).as_millis() as u64);
         finding = finding.stat(stat::SERVED_MS, served.as_millis() as u64);
         let of_load = history.ops().take_while(|op| op.inv_time() < end);
@@ -37,7 +41,7 @@ pub(crate) fn measure(mut finding: Finding, case: Case<'_>) -> Finding {
             count => finding = finding.stat(stat::AFTER_LOAD, count as u64),
         }
     }
-    if let Some(changes) = leader_changes(history) {
+    if let Some(changes) = leader_changes(case.timeline) {
         finding = finding.stat(stat::LEADER_CHANGES, changes);
     }
     if let Some(healed) = faults.iter().filter_map(|fault| fault.stop).max() {
@@ -53,9 +57,8 @@ pub(crate) fn measure(mut finding: Finding, case: Case<'_>) -> Finding {
 }
 
 /// How often a node was seen to lead that was not among the previous leaders; `None` without leaders.
-fn leader_changes(history: &History) -> Option<u64> {
-    let notes = history.notes().filter(|(_, _, it)| it.f == note::LEADER && !it.nodes.is_empty());
-    let leaders: Vec<_> = notes.map(|(_, _, note)| &note.nodes).collect();
+fn leader_changes(timeline: &Timeline<'_>) -> Option<u64> {
+    let leaders: Vec<_> = timeline.known_leaders().into_iter().map(|(_, nodes)| nodes).collect();
     let changes = leaders.windows(2).filter(|two| two[1].iter().any(|it| !two[0].contains(it)));
     (!leaders.is_empty()).then(|| changes.count() as u64)
 }

@@ -1,12 +1,14 @@
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use danso_engine::nemesis::RequiredEffect;
+use danso_record::Anomaly;
+use danso_vocab::event::note;
 use danso_vocab::plan::{Expect, LoadPlan, TargetPlan, WorkloadPlan};
 use danso_vocab::results::FaultReport;
-
 use danso_vocab::{
-    Anomaly, Call, Event, Fault, FaultId, Injection, IsolationLevels, Name, NodeId, Nodes, Note,
-    Outcome, Process, Schedule, Start, Time, Value,
+    Call, Event, Fault, FaultId, Injection, IsolationLevels, Name, NodeId, Nodes, Note, Outcome,
+    Process, Schedule, Start, Time, Value,
 };
 
 use super::effects::masked;
@@ -72,7 +74,7 @@ pub(crate) fn good() -> Vec<Event> {
     events
 }
 
-pub(crate) fn judged(events: Vec<Event>, plan: &Plan) -> Results {
+pub(crate) fn judged(events: Vec<Event>, plan: &Plan) -> Judgement {
     let timed = events.into_iter().enumerate().map(|(i, e)| (Time(i as u64 + 1), e));
     let history = History::from_events(timed).unwrap();
     judge(&history, Some(plan), OPS, vec![Finding::valid("linearizable", "fine")], None)
@@ -80,9 +82,9 @@ pub(crate) fn judged(events: Vec<Event>, plan: &Plan) -> Results {
 
 #[track_caller]
 fn unknown(events: Vec<Event>, plan: &Plan, say: &str) {
-    let results = judged(events, plan);
-    assert_eq!(results.verdict, Verdict::Unknown, "{}", results.reason);
-    assert!(results.reason.contains(say), "{}", results.reason);
+    let judgement = judged(events, plan);
+    assert_eq!(judgement.verdict, Verdict::Unknown, "{}", judgement.reason);
+    assert!(judgement.reason.contains(say), "{}", judgement.reason);
 }
 
 fn without(events: Vec<Event>, drop: impl Fn(&Event) -> bool) -> Vec<Event> {
@@ -91,9 +93,9 @@ fn without(events: Vec<Event>, drop: impl Fn(&Event) -> bool) -> Vec<Event> {
 
 #[test]
 fn a_good_run_is_valid() {
-    let results = judged(good(), &plan(vec![]));
-    assert_eq!(results.verdict, Verdict::Valid, "{}", results.reason);
-    assert_eq!(results.interrupted, None);
+    let judgement = judged(good(), &plan(vec![]));
+    assert_eq!(judgement.verdict, Verdict::Valid, "{}", judgement.reason);
+    assert_eq!(judgement.interrupted, None);
 }
 
 #[test]
@@ -198,8 +200,8 @@ fn closing_operations_may_take_several_tries() {
         (Time(if end { 30_000_000_000 } else { i as u64 }), event)
     });
     let history = History::from_events(slow).unwrap();
-    let results = judge(&history, Some(&plan(vec![])), OPS, Vec::new(), None);
-    assert!(results.reason.contains("after healing only 2 of 5"), "{}", results.reason);
+    let judgement = judge(&history, Some(&plan(vec![])), OPS, Vec::new(), None);
+    assert!(judgement.reason.contains("after healing only 2 of 5"), "{}", judgement.reason);
 }
 
 #[test]
@@ -229,9 +231,9 @@ fn a_share_of_operations_can_be_required_during_faults() {
         (&half[1..], 0.01, "only 0 of 1"),
         (&[], 0.01, "during fault F0 (kill) only 0 of 0"),
     ] {
-        let results = run(during, rate);
-        assert_eq!(results.verdict, Verdict::Unknown, "{}", results.reason);
-        assert!(results.reason.contains(say), "{}", results.reason);
+        let judgement = run(during, rate);
+        assert_eq!(judgement.verdict, Verdict::Unknown, "{}", judgement.reason);
+        assert!(judgement.reason.contains(say), "{}", judgement.reason);
     }
 }
 
@@ -242,9 +244,9 @@ fn what_to_do_depends_on_the_cause_of_an_unknown_verdict() {
     let timed = good().into_iter().enumerate().map(|(i, e)| (Time(i as u64), e));
     let history = History::from_events(timed).unwrap();
     let findings = vec![Finding::unknown("x", "gave up"), Finding::unknown("y", "too large")];
-    let results = judge(&history, Some(&plan(vec![])), OPS, findings, None);
-    assert_eq!(results.reason, "gave up; too large");
-    assert!(advice(&results).unwrap().contains("could not be decided"));
+    let judgement = judge(&history, Some(&plan(vec![])), OPS, findings, None);
+    assert_eq!(judgement.reason, "gave up; too large");
+    assert!(advice(&judgement).unwrap().contains("could not be decided"));
     assert_eq!(advice(&judged(good(), &plan(vec![]))), None);
 }
 
@@ -264,15 +266,15 @@ fn every_fault_must_have_bitten() {
     let many = plan(vec![Start::At(Time(1)); 3]);
     unknown(good(), &many, "fault F0 (kill) and 2 more had no observed effect: never began");
     unknown(with_fault(0, false), &one, "had no observed effect");
-    let results = judged(with_fault(0, true), &one);
-    assert_eq!(results.verdict, Verdict::Valid, "{}", results.reason);
-    assert_eq!(results.faults[0].nodes, [NodeId(1)]);
-    assert_eq!(results.faults[0].effect, "seen");
+    let judgement = judged(with_fault(0, true), &one);
+    assert_eq!(judgement.verdict, Verdict::Valid, "{}", judgement.reason);
+    assert_eq!(judgement.faults[0].nodes, [NodeId(1)]);
+    assert_eq!(judgement.faults[0].effect, "seen");
 }
 
 /// Judges a run with drawn faults: the kind of each, whether the user named it, and whether it took
 /// effect.
-fn with_drawn(faults: &[(&'static str, bool, bool)]) -> Results {
+fn with_drawn(faults: &[(&'static str, bool, bool)]) -> Judgement {
     let mut plan = plan(vec![Start::At(Time(1)); faults.len()]);
     let mut events = good();
     for (injection, (kind, named, effective)) in plan.schedule.injections.iter_mut().zip(faults) {
@@ -301,9 +303,9 @@ fn half_of_the_drawn_faults_and_one_of_each_named_kind_must_take_effect() {
         (&[kill, named, named_idle], Verdict::Valid, "2 of 3 faults took effect"),
         (&[kill, kill, named_idle], Verdict::Unknown, "no partition took effect; fault F2"),
     ] {
-        let results = with_drawn(faults);
-        assert_eq!(results.verdict, verdict, "{}", results.reason);
-        assert!(results.reason.contains(reason), "{}", results.reason);
+        let judgement = with_drawn(faults);
+        assert_eq!(judgement.verdict, verdict, "{}", judgement.reason);
+        assert!(judgement.reason.contains(reason), "{}", judgement.reason);
     }
 }
 
@@ -338,10 +340,10 @@ fn history(events: Vec<Event>) -> History {
 fn a_history_in_which_nothing_succeeded_is_unknown() {
     let outcomes = [Outcome::Fail("refused".into()), Outcome::Info("timeout".into())];
     let history = history(operations("write", outcomes));
-    let results = judge(&history, None, &[], vec![Finding::valid("x", "fine")], None);
-    assert_eq!(results.verdict, Verdict::Unknown);
-    assert!(results.reason.starts_with("none of 2 operations succeeded (errors: 1 × refused"));
-    assert!(!advice(&results).unwrap().contains("run"));
+    let judgement = judge(&history, None, &[], vec![Finding::valid("x", "fine")], None);
+    assert_eq!(judgement.verdict, Verdict::Unknown);
+    assert!(judgement.reason.starts_with("none of 2 operations succeeded (errors: 1 × refused"));
+    assert!(!advice(&judgement).unwrap().contains("run"));
 }
 
 #[test]
@@ -349,12 +351,12 @@ fn a_valid_run_mentions_operations_that_rarely_succeeded() {
     let mut events = good();
     let mismatch = |got: i32| Outcome::Fail(format!("mismatch: expected 0, got {got}").into());
     events.splice(1..1, operations("write", (1..=20).map(mismatch)));
-    let results = judged(events, &plan(vec![]));
-    assert_eq!(results.verdict, Verdict::Valid);
+    let judgement = judged(events, &plan(vec![]));
+    assert_eq!(judgement.verdict, Verdict::Valid);
     let said = "only 1 of 21 write operations succeeded (errors: 20 × mismatch: expected 0, got 1); \
                 races were hardly tested: 0 of 3 operations overlapped a write of their key (raise \
                 load.processes)";
-    assert!(results.reason.ends_with(said), "{}", results.reason);
+    assert!(judgement.reason.ends_with(said), "{}", judgement.reason);
 }
 
 #[test]
@@ -438,12 +440,12 @@ fn a_node_that_crashes_is_an_anomaly() {
     let value =
         Value::from_entries([("status", "exit status 3".into()), ("stderr", "boom\nbang".into())]);
     events.insert(1, Event::Note(Note::new(note::NODE_CRASHED, value).nodes([NodeId(2)])));
-    let results = judged(events, &plan(vec![]));
-    assert_eq!(results.verdict, Verdict::Invalid);
+    let judgement = judged(events, &plan(vec![]));
+    assert_eq!(judgement.verdict, Verdict::Invalid);
     let said = "node n2 terminated unexpectedly at 0.000 s with exit status 3: a correct node";
-    assert!(results.reason.contains(said), "{}", results.reason);
-    let anomaly = &results.findings.iter().find(|f| f.checker == "nodes").unwrap().anomalies[0];
-    assert_eq!((anomaly.name.as_ref(), anomaly.explain.len()), ("node-crashed", 2));
+    assert!(judgement.reason.contains(said), "{}", judgement.reason);
+    let anomaly = &judgement.findings.iter().find(|f| f.checker == "nodes").unwrap().anomalies[0];
+    assert_eq!((anomaly.name.as_ref(), anomaly.output().len()), ("node-crashed", 2));
 }
 
 #[test]
@@ -452,15 +454,15 @@ fn faults_of_a_node_that_is_gone_say_so() {
     let died = Event::Note(Note::new(note::NODE_CRASHED, value).nodes([NodeId(1)]));
     let mut events = with_fault(0, false);
     events.insert(1, died.clone());
-    let results = judged(events, &plan(vec![Start::At(Time(1))]));
-    assert!(results.faults[0].effect.contains("n1 was down since it terminated at"));
+    let judgement = judged(events, &plan(vec![Start::At(Time(1))]));
+    assert!(judgement.faults[0].effect.contains("n1 was down since it terminated at"));
     let mut events = with_fault(0, true);
     events.insert(3, died);
-    let results = judged(events, &plan(vec![Start::At(Time(1))]));
+    let judgement = judged(events, &plan(vec![Start::At(Time(1))]));
     assert!(
-        results.reason.contains(", after fault F0 (kill), which ended at"),
+        judgement.reason.contains(", after fault F0 (kill), which ended at"),
         "{}",
-        results.reason
+        judgement.reason
     );
 }
 
@@ -504,20 +506,13 @@ fn a_node_may_end_of_a_fault_that_is_still_being_injected_but_not_before() {
 }
 
 /// A finding of each of these anomalies.
-fn found(names: &[&'static str]) -> Results {
-    let anomaly = |name: &&'static str| Anomaly {
-        name: (*name).into(),
-        key: None,
-        ops: Vec::new(),
-        because: String::new(),
-        explain: Vec::new(),
-        figure: None,
-    };
+fn found(names: &[&'static str]) -> Judgement {
+    let anomaly = |name: &&'static str| Anomaly { name: (*name).into(), ..Anomaly::default() };
     let finding = match names {
         [] => Finding::valid("x", ""),
         _ => Finding::invalid("x", names.iter().map(anomaly).collect()),
     };
-    Results { verdict: finding.verdict, findings: vec![finding], ..Results::default() }
+    Judgement { verdict: finding.verdict, findings: vec![finding], ..Judgement::default() }
 }
 
 #[test]
@@ -526,7 +521,7 @@ fn an_expectation_is_a_verdict_and_one_of_the_named_anomalies() {
     assert_eq!(expectation(&plan, &found(&[])), Ok(()));
     let unexpected = expectation(&plan, &found(&["stale-read"]));
     assert_eq!(unexpected, Err("expected valid, got invalid".to_owned()));
-    let unknown = Results { verdict: Verdict::Unknown, ..Results::default() };
+    let unknown = Judgement { verdict: Verdict::Unknown, ..Judgement::default() };
     assert_eq!(expectation(&plan, &unknown), Err("expected valid, got unknown".to_owned()));
 
     plan.expect.verdict = Verdict::Invalid;
@@ -559,8 +554,8 @@ fn nothing_is_expected_of_levels_that_were_not_required() {
     plan.expect.verdict = Verdict::Invalid;
     let said = |required: Vec<Name>| {
         let levels = IsolationLevels { required, levels: Vec::new() };
-        let results = Results { levels: [("consistency".into(), levels)].into(), ..found(&[]) };
-        outcome(&plan, &results).unwrap().to_string()
+        let judgement = Judgement { levels: [("consistency".into(), levels)].into(), ..found(&[]) };
+        outcome(&plan, &judgement).unwrap().to_string()
     };
     assert_eq!(said(vec![]), "invalid: not judged, since no consistency level was required");
     assert!(said(vec!["causal".into()]).starts_with("not met: expected invalid, got valid"));

@@ -2,9 +2,11 @@
 
 use std::time::Duration;
 
-use danso_engine::cluster::{NODE_EXITED, NOT_RECOVERED, UnsupportedCall};
-use danso_vocab::event::note;
-use danso_vocab::{History, Note, Time};
+use danso_record::notes::{NodeNote, Phase, UnsupportedCall};
+use danso_record::timeline::NodeEvent;
+use danso_vocab::Time;
+
+use crate::case::Case;
 
 /// Other threads may still answer clients for this long after a fatal error.
 const EXIT_TIME: Duration = Duration::from_millis(100);
@@ -13,45 +15,50 @@ const MAX_EXIT_TIME: Duration = Duration::from_secs(10);
 
 /// The calls after which their nodes failed. A node that went on to serve has a fallback for its
 /// call, which therefore excuses nothing.
-pub(crate) fn fatal_calls(history: &History) -> Vec<UnsupportedCall> {
-    let mut calls = UnsupportedCall::all(history);
-    calls.retain(|call| is_fatal(history, call));
+pub(crate) fn fatal_calls(case: Case<'_>) -> Vec<UnsupportedCall> {
+    let mut calls = UnsupportedCall::all(case.history);
+    calls.retain(|call| is_fatal(case, call));
     calls
 }
 
-/// Why this note of a failed node is not an anomaly, if one of the `fatal` calls precedes it.
-pub(crate) fn doubt(fatal: &[UnsupportedCall], time: Time, note: &Note) -> Option<String> {
-    let own = fatal.iter().filter(|call| is_failure(call, note) && call.first <= time);
+/// Why this failure of a node is not an anomaly, if one of the `fatal` calls precedes it.
+pub(crate) fn doubt(fatal: &[UnsupportedCall], event: &NodeEvent<'_>) -> Option<String> {
+    let own = fatal.iter().filter(|call| is_failure(call, event) && call.first <= event.time);
     let UnsupportedCall { node, call, .. } = own.max_by_key(|call| call.first)?;
     Some(format!("{node} failed after it had called {call}, which danso's disk lacks"))
 }
 
-fn is_failure(call: &UnsupportedCall, note: &Note) -> bool {
-    note.nodes == [call.node]
-        && [note::NODE_CRASHED, NODE_EXITED, NOT_RECOVERED].contains(&&*note.f)
+fn is_failure(call: &UnsupportedCall, event: &NodeEvent<'_>) -> bool {
+    event.nodes == [call.node]
+        && matches!(
+            event.what,
+            NodeNote::Crashed(_) | NodeNote::Exited(_) | NodeNote::NotRecovered(_)
+        )
 }
 
-fn is_fatal(history: &History, call: &UnsupportedCall) -> bool {
+fn is_fatal(Case { history, timeline, .. }: Case<'_>, call: &UnsupportedCall) -> bool {
+    let mut events = timeline.nodes.events.iter();
+    let Some(failure) = events.find(|event| event.time >= call.first && is_failure(call, event))
+    else {
+        return false;
+    };
     let serving = call.first + EXIT_TIME;
-    let mut since = call.first;
-    for (_, time, note) in history.notes().filter(|(_, time, _)| *time >= call.first) {
-        if note.f == note::PHASE && note.value.str() == Some("load") && time > serving {
-            return false;
-        } else if note.f == note::NODE_UP && note.nodes == [call.node] {
-            // A fault has ended the first caller.
-            since = time;
-        } else if is_failure(call, note) {
-            let mut answers = history.ops().filter(|op| op.is_ok() && op.node() == Some(call.node));
-            return (note.f == NOT_RECOVERED || time - since < MAX_EXIT_TIME)
-                && !answers.any(|op| op.inv_time() > serving && op.res_time() <= Some(time));
-        }
+    if timeline.phase(Phase::Load).is_some_and(|load| serving < load && load < failure.time) {
+        return false;
     }
-    false
+    // A fault may have ended the first caller.
+    let since =
+        timeline.nodes.starts(call.node, failure.time).into_iter().fold(call.first, Time::max);
+    let mut answers = history.ops().filter(|op| op.is_ok() && op.node() == Some(call.node));
+    (matches!(failure.what, NodeNote::NotRecovered(_)) || failure.time - since < MAX_EXIT_TIME)
+        && !answers.any(|op| op.inv_time() > serving && op.res_time() <= Some(failure.time))
 }
 
 #[cfg(test)]
 mod tests {
-    use danso_vocab::{Call, Event, Finding, NodeId, Outcome, Process, Value, Verdict};
+    use danso_record::Finding;
+    use danso_vocab::event::note;
+    use danso_vocab::{Call, Event, History, NodeId, Note, Outcome, Process, Value, Verdict};
 
     use super::*;
 

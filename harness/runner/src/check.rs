@@ -1,4 +1,4 @@
-//! From a history to its [`Results`]: reading, checking, and the verdict of a whole run.
+//! From a history to its [`Judgement`]: reading, checking, and the verdict of a whole run.
 
 pub mod budget;
 pub mod calls;
@@ -15,7 +15,8 @@ pub mod uncompared;
 pub mod unrecorded;
 
 use anyhow::Context;
-use danso_vocab::{Params, Results};
+use danso_record::{Judgement, released};
+use danso_vocab::Params;
 
 use self::budget::Budget;
 use self::load::Loaded;
@@ -31,24 +32,29 @@ pub(crate) fn check_run(
     budget: &Budget,
     trust: Trust,
     interrupted: Option<String>,
-) -> Results {
+) -> Judgement {
     let own = program::checkers(workload, params, trust);
     let (mut findings, levels) = checkers::check(&loaded.history, &own, budget);
     if workload.is_custom() && danso_workloads::custom::builtin_model(params).is_some() {
         uncompared::mark_built_in(&loaded.history, &own, &mut findings);
     }
     let plan = loaded.plan.as_ref();
-    let mut results =
-        danso_judge::judge(&loaded.history, plan, &workload.ops, findings, interrupted);
-    calls::explain(loaded, &mut results);
-    Results { levels, ..results }
+    let mut judgement = danso_judge::judge(
+        &loaded.history,
+        plan,
+        &workload.ops,
+        released::from_findings(findings),
+        interrupted,
+    );
+    calls::add_diagrams(loaded, &mut judgement);
+    Judgement { levels, ..judgement }
 }
 
 /// Checks a loaded run with the checkers that its plan names.
 ///
 /// # Errors
 /// If it has no plan, or the plan has an unknown name.
-pub fn recheck_run(loaded: &Loaded, budget: &Budget, trust: Trust) -> anyhow::Result<Results> {
+pub fn recheck_run(loaded: &Loaded, budget: &Budget, trust: Trust) -> anyhow::Result<Judgement> {
     let plan = loaded.plan.as_ref().context("a run folder has a plan")?;
     let (workload, params) = stored_workload(plan)?;
     Ok(check_run(loaded, &workload, &params, budget, trust, None))

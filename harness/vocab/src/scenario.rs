@@ -4,7 +4,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::codec::json;
-use crate::{Anomaly, History, Note, Op, Time, Value};
+use crate::{History, Note, Op, Time, Value};
 
 /// The names of two operations, in alphabetical order.
 pub type Pair = [String; 2];
@@ -115,20 +115,6 @@ impl Scenario {
     pub fn key(&self, history: &History) -> Option<Value> {
         let invoked = self.steps.first().map(|step| step.invoked).or(self.read)?;
         Some(invoked_at(history, invoked)?.key()?.into_owned())
-    }
-
-    /// The trial in which an anomaly arose: the last scenario on its key before it showed.
-    pub fn of_anomaly<'s>(
-        all: &'s [Scenario],
-        history: &History,
-        anomaly: &Anomaly,
-    ) -> Option<&'s Scenario> {
-        let op = anomaly.ops.first().and_then(|id| history.op(*id));
-        let key = anomaly.key.clone().or_else(|| Some(op?.key()?.into_owned()))?;
-        let shown = op.and_then(Op::res_time).map_or(u64::MAX, |time| time.0);
-        let mut earlier =
-            all.iter().filter(|it| it.steps.first().is_some_and(|step| step.invoked <= shown));
-        earlier.rfind(|it| it.key(history).as_ref() == Some(&key)).filter(|it| it.trial.is_some())
     }
 }
 

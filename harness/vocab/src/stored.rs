@@ -12,27 +12,23 @@
 //! | [`FaultStatus`] | the report of a fault |
 //! | [`RunFacts`] | the environment of results |
 //! | [`ErrorCode`] | the error of an operation |
-//! | [`Explanation`] | a field of `results.json` that `Results` lacks |
-//! | [`FailedRehearsal`] | a note of the history |
 
 pub mod args;
 mod error_code;
-mod explanation;
 mod facts;
 mod fault_status;
+mod field_row;
 mod inspection;
-mod rehearsal;
 mod rules;
 mod run_plan;
 mod settings;
 pub mod trigger;
 
 pub use self::error_code::{ErrorCode, is_failed_comparison};
-pub use self::explanation::{Explanation, ExplanationStep, FieldRow, StepKind};
 pub use self::facts::{Expectation, RunFacts};
 pub use self::fault_status::FaultStatus;
+pub use self::field_row::FieldRow;
 pub use self::inspection::InspectionRequest;
-pub use self::rehearsal::{Exchange, FailedRehearsal};
 pub use self::rules::{Promise, Rules, RunRule};
 pub use self::run_plan::{OptionKind, RunOptions, RunPlan};
 pub use self::settings::{ChosenSettings, SettingTemplate};

@@ -13,3 +13,16 @@ pub fn times(count: impl Display) -> String {
     let count = count.to_string();
     if count == "1" { "once".to_owned() } else { format!("{count} times") }
 }
+
+/// A number with separated thousands.
+pub fn number(n: u64) -> String {
+    let digits = n.to_string();
+    let mut out = String::new();
+    for (i, digit) in digits.chars().enumerate() {
+        if i > 0 && (digits.len() - i).is_multiple_of(3) {
+            out.push('\u{202f}');
+        }
+        out.push(digit);
+    }
+    out
+}

@@ -1,10 +1,11 @@
 //! A long run, as its history file and the results of its check.
 
+use danso_judge::explanation::explain;
+use danso_record::{Anomaly, Finding, Judgement, Record};
 use danso_vocab::codec::jsonl::Writer;
 use danso_vocab::event::note;
 use danso_vocab::{
-    Anomaly, Call, Event, FaultId, Finding, History, NodeId, Note, OpId, Outcome, Process, Results,
-    Rng, Time, Value,
+    Call, Event, FaultId, History, NodeId, Note, OpId, Outcome, Process, Rng, Time, Value,
 };
 
 const WORKERS: u64 = 50;
@@ -50,16 +51,17 @@ pub(crate) fn history(events: u64) -> Vec<u8> {
     std::mem::take(writer.sink())
 }
 
-pub(crate) fn results(history: &History) -> Results {
+pub(crate) fn judgement(history: &History) -> Judgement {
     let at = |part: usize| history.row(history.len() * part / 10).id();
     let anomaly = |ops: Vec<OpId>| Anomaly {
-        name: "stale-read".into(),
-        key: None,
         ops,
-        because: "It is stale.".to_owned(),
-        explain: Vec::new(),
-        figure: None,
+        ..Anomaly::new("stale-read", "It is stale.".to_owned(), Vec::new())
     };
     let found = vec![anomaly(vec![at(7), at(6)]), anomaly(vec![at(2)])];
-    Results { findings: vec![Finding::invalid("linearizable", found)], ..Results::default() }
+    let judgement = Judgement {
+        findings: vec![Finding::invalid("linearizable", found)],
+        ..Judgement::default()
+    };
+    let explanations = explain(&Record::new("bench", None, history, &judgement));
+    Judgement { explanations, ..judgement }
 }

@@ -2,10 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use danso_vocab::{NodeId, Note, Value};
-
-use crate::windows::Window;
-use crate::{NodeNames, inert};
+use danso_record::notes::Injected;
+use danso_record::{NodeNames, Window, inert};
+use danso_vocab::{NodeId, Value};
 
 /// More nodes than this are counted, not listed.
 const MAX_LISTED_NODES: usize = 4;
@@ -32,13 +31,17 @@ enum Cut {
     Partly,
 }
 
-/// The beginning of the sentence about the fault in `window`; `note` records its injection.
-pub(super) fn opening(window: &Window, note: Option<&Note>, members: &BTreeSet<NodeId>) -> Opening {
+/// The beginning of the sentence about the fault in `window`.
+pub(super) fn opening(
+    window: &Window,
+    injected: Option<Injected<'_>>,
+    members: &BTreeSet<NodeId>,
+) -> Opening {
     let one = window.nodes.len() == 1;
     let (was, whose) = if one { ("was", "its") } else { ("were", "their") };
     let partial = !window.nodes.is_empty() && members.iter().any(|n| !window.nodes.contains(n));
     let nodes = list(&window.nodes, &window.names);
-    let cut = note.and_then(|note| note.value.get("cut"));
+    let cut = injected.and_then(|injected| injected.args.get("cut"));
     let state = match &*window.kind {
         _ if window.nodes.is_empty() => None,
         "kill" | "stop" | "power-failure" => Some("down"),
@@ -102,7 +105,7 @@ fn cut_off(window: &Window, cut: &Value, members: &BTreeSet<NodeId>) -> Cut {
 
 #[cfg(test)]
 mod tests {
-    use danso_vocab::{FaultId, Time};
+    use danso_vocab::{FaultId, Note, Time};
 
     use super::*;
 
@@ -111,10 +114,24 @@ mod tests {
         let (start, stop) = (Time(0), Time(1));
         let id = FaultId(0);
         let names = NodeNames::default();
-        let window = Window { id, kind: kind.to_owned(), nodes, names, start, stop, healed: true };
+        let window = Window {
+            id,
+            kind: kind.to_owned(),
+            nodes,
+            names,
+            start,
+            stop,
+            healed: true,
+            had_no_effect: false,
+        };
         let links: Vec<Value> = cut.iter().map(|pair| Value::from(*pair)).collect();
         let note = Note::new(kind, Value::from_entries([("cut", Value::List(links))]));
-        opening(&window, Some(&note), &NodeId::all(3).into_iter().collect()).words
+        opening(
+            &window,
+            Some(Injected { kind, args: &note.value }),
+            &NodeId::all(3).into_iter().collect(),
+        )
+        .words
     }
 
     #[test]

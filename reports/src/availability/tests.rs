@@ -1,6 +1,10 @@
 //! Histories made by hand, whose sentence is known.
 
-use danso_vocab::{Call, Event, HistoryBuilder, Name, Outcome, Process, Results, Value};
+use danso_record::Judgement;
+use danso_vocab::event::note;
+use danso_vocab::{
+    Call, Event, FaultId, HistoryBuilder, Name, Note, Outcome, Process, Time, Value,
+};
 
 use super::*;
 
@@ -83,9 +87,8 @@ impl Made {
         for (time, event) in self.events {
             builder.push(Time(time * MS), event).unwrap();
         }
-        let (history, results) = (builder.finish(), Results::default());
-        let record =
-            Record { title: "", plan: None, history: &history, results: &results, logs: &[] };
+        let (history, judgement) = (builder.finish(), Judgement::default());
+        let record = Record::new("", None, &history, &judgement);
         measure(&record).unwrap()
     }
 

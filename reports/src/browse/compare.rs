@@ -9,11 +9,11 @@ mod text;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use danso_record::{Judgement, Record};
+use danso_vocab::Plan;
 use danso_vocab::results::FaultReport;
-use danso_vocab::{Plan, Results};
 
 use super::Run;
-use crate::Record;
 use crate::availability::{self, Availability};
 
 /// One of the two runs.
@@ -73,12 +73,12 @@ impl<'a> Side<'a> {
     pub fn new(
         run: &'a Run,
         plan: Result<Plan, String>,
-        results: Results,
+        judgement: Judgement,
         measured: Result<Measured, String>,
     ) -> Side<'a> {
-        let anomalies = results.findings.into_iter().flat_map(|finding| finding.anomalies);
+        let anomalies = judgement.findings.into_iter().flat_map(|finding| finding.anomalies);
         let anomalies = anomalies.map(|anomaly| (anomaly.name.to_string(), anomaly.because));
-        Side { run, plan, anomalies: anomalies.collect(), faults: results.faults, measured }
+        Side { run, plan, anomalies: anomalies.collect(), faults: judgement.faults, measured }
     }
 }
 

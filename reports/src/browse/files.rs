@@ -1,9 +1,9 @@
 //! The content of a folder, and the end of a log.
 
+use danso_record::inert;
 use maud::{Markup, html};
 
 use super::{address, page, size};
-use crate::inert;
 
 /// A file or folder.
 #[derive(Clone, Debug, PartialEq, Eq)]

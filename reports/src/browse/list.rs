@@ -1,10 +1,10 @@
 //! All runs, the newest first.
 
+use danso_record::inert;
+use danso_vocab::words::number;
 use maud::{Markup, html};
 
 use super::{Run, State, address, encode, page, share};
-use crate::inert;
-use crate::label::number;
 
 /// The filter that the reader has chosen.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

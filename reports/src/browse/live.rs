@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
+use danso_record::inert;
 use danso_vocab::history::Counts;
+use danso_vocab::words::number;
 use maud::{Markup, html};
 
 use super::{Run, address, page, run, share, span};
-use crate::inert;
-use crate::label::number;
 
 /// A run in progress.
 #[derive(Clone, Debug)]

@@ -1,9 +1,9 @@
 //! One run that is over: its results, and links to all its files.
 
+use danso_record::inert;
 use maud::{Markup, html};
 
 use super::{File, Run, State, address, facts, files, page};
-use crate::{catalog, inert};
 
 /// One run that is over.
 #[derive(Clone, Debug)]
@@ -53,7 +53,7 @@ pub fn run(about: &Overview<'_>) -> String {
                 @for (name, explanation) in about.anomalies.iter().take(MAX_ANOMALIES) {
                     article .card {
                         h3 { span .name { (inert::clip(name, 80)) } }
-                        (catalog::definition(name, None))
+                        (crate::definition::definition(name, None))
                         p .because { (inert::clip(explanation, 1000)) }
                     }
                 }

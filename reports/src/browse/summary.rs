@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use danso_vocab::{Plan, Results};
+use danso_record::{AnomalyCount, Judgement};
+use danso_vocab::Plan;
 
 use super::{Run, State};
-use crate::anomaly_count::AnomalyCount;
 
 impl Run {
     /// The run with this plan and these results, each with the reason if it cannot be read. Without
@@ -15,7 +15,7 @@ impl Run {
         path: String,
         began: String,
         plan: &Result<Plan, String>,
-        results: Option<&Result<Results, String>>,
+        judgement: Option<&Result<Judgement, String>>,
     ) -> Run {
         let mut run = Run {
             name: path.clone(),
@@ -43,15 +43,15 @@ impl Run {
             }
             Err(why) => run.reason.clone_from(why),
         }
-        match results {
-            Some(Ok(results)) => {
-                run.state = State::from_results(results);
-                for (name, count) in AnomalyCount::by_name(results) {
+        match judgement {
+            Some(Ok(judgement)) => {
+                run.state = State::from_judgement(judgement);
+                for (name, count) in AnomalyCount::by_name(judgement) {
                     run.anomalies.insert(name.to_owned(), count.total as usize);
                 }
-                run.anomaly_count = AnomalyCount::from_results(results);
-                run.reason.clone_from(&results.reason);
-                run.counts.clone_from(&results.counts);
+                run.anomaly_count = AnomalyCount::from_judgement(judgement);
+                run.reason.clone_from(&judgement.reason);
+                run.counts.clone_from(&judgement.counts);
             }
             Some(Err(why)) => (run.state, run.reason) = (State::Damaged, why.clone()),
             None => {}

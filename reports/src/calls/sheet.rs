@@ -1,14 +1,10 @@
 //! What the terminal and the figure have in common: columns, shapes and safe texts.
 
+use danso_record::evidence::{CLIENTS, STATUS};
+use danso_record::inert;
 use danso_vocab::OpId;
 use danso_vocab::codec::call_row::{CallRow, RowKind};
 
-use crate::inert;
-
-/// The party that invokes the operations.
-pub(super) const CLIENTS: &str = "clients";
-/// Between the name of a call and the status of its reply.
-pub(super) const STATUS: &str = " → ";
 /// The meaning of the mark of a guess.
 pub(super) const GUESS: &str = "? the operation of this call is a guess from its key and its time";
 

@@ -1,11 +1,15 @@
 //! Diagrams of small runs.
 
-use danso_vocab::codec::call_row::RowKind;
-use danso_vocab::point::{POINTS, Point, PointRow, PointTable};
+use danso_judge::calls::{diagram, named_operations};
+use danso_judge::explanation::explain;
+use danso_record::anomaly::CHECK_VIOLATED;
+use danso_record::evidence::Source;
+use danso_record::{Anomaly, Evidence, Finding, Judgement, Record};
+use danso_vocab::codec::call_row::{CallRow, RowKind};
+use danso_vocab::point::{LoggedCall, POINTS, Point, PointRow, PointTable};
 use danso_vocab::results::FaultReport;
 use danso_vocab::{
-    Call, Event, FaultId, Finding, History, NodeId, Note, OpId, Outcome, Process, Results, Time,
-    Value,
+    Call, Event, FaultId, History, NodeId, Note, OpId, Outcome, Process, Time, Value,
 };
 
 use super::*;
@@ -23,7 +27,7 @@ fn ms(millis: u64) -> Time {
 struct Run {
     events: Vec<(Time, Event)>,
     log: Vec<LoggedCall>,
-    results: Results,
+    judgement: Judgement,
 }
 
 impl Run {
@@ -79,16 +83,20 @@ impl Run {
     /// The rows, the text and the page for a check with this output.
     fn explain(&self, output: &str) -> (Vec<CallRow>, String, String) {
         let history = self.history();
-        let explain: Vec<String> = output.lines().map(str::to_owned).collect();
-        let (ops, key) = named_operations(&history, &explain);
-        let (name, because) = ("check-violated".into(), "The check printed a row.".to_owned());
-        let mut anomaly = Anomaly { name, key, ops, because, explain, figure: None };
-        let results = &self.results;
-        let record = Record { title: "run", plan: None, history: &history, results, logs: &[] };
-        let rows = diagram(&record, &self.log, &anomaly);
-        anomaly.explain.extend(rows.iter().map(ToString::to_string));
-        let findings = vec![Finding::invalid("checks", vec![anomaly])];
-        let record = Record { results: &Results { findings, ..results.clone() }, ..record };
+        let output: Vec<_> = output.lines().collect();
+        let (ops, key) = named_operations(&history, &output);
+        let because = "The check printed a row.".to_owned();
+        let mut anomaly = Anomaly {
+            key,
+            ops,
+            ..Anomaly::new(CHECK_VIOLATED, because, Source::Stdout.lines(&output))
+        };
+        let mut judgement = self.judgement.clone();
+        let rows = diagram(&Record::new("run", None, &history, &judgement), &self.log, &anomaly);
+        anomaly.evidence.extend(rows.iter().cloned().map(Evidence::Call));
+        judgement.findings = vec![Finding::invalid("checks", vec![anomaly])];
+        judgement.explanations = explain(&Record::new("run", None, &history, &judgement));
+        let record = Record::new("run", None, &history, &judgement);
         (rows, crate::text(&record), crate::html(&record))
     }
 }
@@ -196,7 +204,7 @@ fn without_a_fault_at_a_call_the_last_overlap_is_shown_with_other_faults() {
         run.op("k3", from, from + 5);
         run.call(from, from + 1, [APP, DB], "INSERT INTO payments");
     }
-    run.results.faults.push(FaultReport {
+    run.judgement.faults.push(FaultReport {
         id: FaultId(4),
         kind: "pause".into(),
         nodes: vec![DB],
@@ -217,7 +225,7 @@ fn only_one_line_of_a_check_is_drawn_with_the_faults_of_its_operations() {
         run.op("k3", from, from + 5);
         run.call(from, from + 1, [APP, DB], "INSERT INTO payments");
     }
-    run.results.faults.extend([(0, 20), (1, 500)].map(|(id, start)| FaultReport {
+    run.judgement.faults.extend([(0, 20), (1, 500)].map(|(id, start)| FaultReport {
         id: FaultId(id),
         kind: "kill".into(),
         nodes: vec![APP, DB],

@@ -1,25 +1,12 @@
 //! The table of the fields in which a trial differs from its serial orders.
 
-use danso_vocab::Anomaly;
 use danso_vocab::stored::FieldRow;
 use maud::{Markup, html};
 
-use crate::inert;
 use crate::layout::scroller;
 
-const MAX_ROWS: usize = 30;
 /// The widths that a field and a value get on a terminal, however long the others are.
 const MIN_WIDTHS: [usize; 4] = [24, 8, 8, 8];
-
-/// Those of an anomaly, as inert text.
-pub(crate) fn of_anomaly(anomaly: &Anomaly) -> Vec<FieldRow> {
-    let rows = anomaly.explain.iter().filter_map(|line| FieldRow::from_line(line)).take(MAX_ROWS);
-    rows.map(|row| FieldRow {
-        field: inert::brief(row.field, 200),
-        values: row.values.map(|it| inert::brief(it, 160)),
-    })
-    .collect()
-}
 
 /// A line of titles and one for each row, of at most so many columns.
 pub(super) fn lines(rows: &[FieldRow], columns: usize) -> Vec<String> {

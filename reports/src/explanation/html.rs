@@ -2,14 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use danso_vocab::stored::{Explanation, ExplanationStep, StepKind};
+use danso_record::explanation::{Explanation, ExplanationStep, StepKind};
+use danso_record::{Record, Stamped, inert};
 use danso_vocab::time::human;
 use danso_vocab::{NodeId, OpId, Time};
 use maud::{Markup, html};
 
-use super::{logs, text};
+use super::text;
+use crate::link;
 use crate::log_lines::Times;
-use crate::{Record, Stamped, inert, link};
 
 /// The steps that fit on a screen. Only the operations and effects of the proof may exceed them.
 const SCREEN_STEPS: usize = 13;
@@ -34,7 +35,7 @@ pub(crate) fn render(record: Option<&Record<'_>>, explanation: &Explanation, nam
     let lane =
         |step: &ExplanationStep| lanes.iter().position(|it| Some(*it) == step.node.as_deref());
     let selected = steps.iter().rposition(|step| step.wrong).unwrap_or(0);
-    let logs = record.iter().flat_map(|record| record.logs);
+    let logs = record.iter().flat_map(|record| &record.logs);
     let mut lines: Vec<_> =
         logs.flat_map(|log| log.around.iter().flatten().map(|line| (log.node, line))).collect();
     lines.sort_by_key(|(_, line)| line.time);
@@ -78,7 +79,7 @@ fn moment(
     lines: &[(NodeId, &Stamped)],
 ) -> Markup {
     let names = record.names();
-    let fault = record.results.faults.iter().find(|fault| Some(fault.id.0) == step.fault);
+    let fault = record.judgement.faults.iter().find(|fault| Some(fault.id.0) == step.fault);
     let calls = explanation
         .steps
         .iter()
@@ -98,7 +99,7 @@ fn moment(
             @for call in calls { p { b { (call.node.as_deref().unwrap_or_default()) } " " (call.text) } }
             p .none { @if lines.is_empty() { "The report has no log lines of this moment." } @else { "Logs of this moment" } }
             @for (node, it) in lines {
-                div { (it.time) " " b { (names.name(*node)) } " " (inert::brief(logs::without_time(&it.line), 160)) }
+                div { (it.time) " " b { (names.name(*node)) } " " (inert::brief(it.without_time(), 160)) }
             }
         }
     }

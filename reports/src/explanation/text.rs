@@ -1,10 +1,12 @@
 //! An explanation in rows of 80 columns.
 
+use danso_record::explanation::{Explanation, ExplanationStep, StepKind};
 use danso_vocab::Time;
-use danso_vocab::stored::{Explanation, ExplanationStep, StepKind};
 
 /// The width of a terminal.
 pub const COLUMNS: usize = 80;
+/// The rows of [`Explanation::lines`].
+const STORED_ROWS: usize = 30;
 const MAX_NODE: usize = 16;
 /// A history whose times are all below this has only an order.
 const LEAST_TIME_NS: u64 = 1_000_000;
@@ -172,4 +174,10 @@ pub fn lines(explanation: &Explanation, rows: usize) -> Vec<Line> {
     all.extend(notes);
     all.extend((room > 0).then(blank));
     all
+}
+
+/// Adds its [`Explanation::lines`] to an explanation.
+pub fn with_lines(explanation: Explanation) -> Explanation {
+    let lines = lines(&explanation, STORED_ROWS).into_iter().map(|line| line.text).collect();
+    Explanation { lines, ..explanation }
 }

@@ -2,11 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use danso_record::{Record, Window};
+use danso_vocab::words::number;
 use danso_vocab::{Op, Status};
-
-use crate::Record;
-use crate::label::number;
-use crate::windows::{self, Window};
 
 /// The distance from relevant events within which everything is kept: the first that fits. In ns,
 /// and as text.
@@ -84,7 +82,7 @@ pub(super) fn choose(record: &Record<'_>, max: usize) -> OpSelection {
     if !named.is_empty() {
         parts.push("the operations of all anomalies".to_owned());
     }
-    let around = match (named.is_empty(), timed && !windows::all(record).is_empty()) {
+    let around = match (named.is_empty(), timed && !record.windows.clone().is_empty()) {
         (false, false) => Some("an anomaly"),
         (true, true) => Some("the start or end of a fault"),
         (false, true) => Some("an anomaly or the start or end of a fault"),
@@ -112,7 +110,7 @@ pub(super) fn choose(record: &Record<'_>, max: usize) -> OpSelection {
 /// The operations that anomalies name.
 pub(super) fn named<'h>(record: &Record<'h>) -> impl Iterator<Item = Op<'h>> {
     let history = record.history;
-    let findings = record.results.findings.iter();
+    let findings = record.judgement.findings.iter();
     findings.flat_map(|f| &f.anomalies).flat_map(|a| &a.ops).filter_map(|id| history.op(*id))
 }
 
@@ -125,7 +123,7 @@ fn distances(record: &Record<'_>, timed: bool) -> Vec<u64> {
         named(record).flat_map(|op| [Some(begin(op)), end(op)]).flatten().collect();
     if timed {
         let edges = |w: Window| [w.start.0, w.stop.0];
-        marks.extend(windows::all(record).into_iter().flat_map(edges));
+        marks.extend(record.windows.clone().into_iter().flat_map(edges));
     }
     marks.sort();
     marks.dedup();

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use danso_record::{Record, inert, serving_node};
 use danso_vocab::{NodeId, Op, OpId, Status, Time};
 use serde::Serialize;
 
@@ -9,7 +10,6 @@ use super::choice::{self, choose};
 use super::column::Column;
 use super::lanes::{self, Lane};
 use super::table::{StringTable, Tables, Text, ValueTable, cut};
-use crate::{Record, inert, windows};
 
 /// The version of this format; page and script are written together, so no other reader exists.
 const FORMAT: u32 = 1;
@@ -98,7 +98,7 @@ fn json_with_limit(record: &Record<'_>, max: usize) -> String {
     let choice = choose(record, max);
     let timed = choice::timed(record);
     let first = history.ops().map(|op| op.inv_time().0).min().unwrap_or(0);
-    let noted = history.notes().map(|(_, t, _)| t.0).min().unwrap_or(first);
+    let noted = record.timeline.first_note.map_or(first, |time| time.0);
     let origin = first.min(noted);
     let from = |time: Time| time.0.saturating_sub(origin);
     let last_index = history.ops().map(|op| op.res_index().unwrap_or(op.id().0)).max().unwrap_or(0);
@@ -106,8 +106,8 @@ fn json_with_limit(record: &Record<'_>, max: usize) -> String {
 
     let (mut values, mut reasons) = (ValueTable::default(), StringTable::default());
     let columns = columns(record, &choice.rows, origin, &mut values, &mut reasons);
-    let windows = windows::all(record);
-    let lanes = lanes::lanes(record, &windows).into_iter();
+    let windows = &record.windows;
+    let lanes = lanes::lanes(record).into_iter();
     let data = Data {
         format: FORMAT,
         total: history.len(),
@@ -150,7 +150,7 @@ fn lane_data(node: NodeId, lane: &Lane, origin: u64) -> LaneData {
 }
 
 fn anomalies(record: &Record<'_>) -> Vec<AnomalyData> {
-    let all = record.results.findings.iter().flat_map(|finding| &finding.anomalies);
+    let all = record.judgement.anomalies();
     all.take(MAX_ANOMALIES)
         .map(|anomaly| AnomalyData {
             name: inert::brief(&anomaly.name, 60),
@@ -192,7 +192,7 @@ fn columns<'h>(
         took.push(encoded_latency(op));
         close.push(op.res_index().map_or(0, |i| u64::from(i - op.id().0) + 1));
         process.push(u64::from(op.process().0));
-        node.push(crate::serving_node(op).map_or(0, |n| u64::from(n.0)));
+        node.push(serving_node(op).map_or(0, |n| u64::from(n.0)));
         kind.push(u64::from(op.f_id()) * 3 + op.status() as u64);
         key.push(values.number(history, op.key_id()));
         arg.push(values.number(history, Some(op.arg_id())));

@@ -3,7 +3,7 @@
 
 use std::fmt::Write as _;
 
-use crate::inert;
+use danso_record::inert;
 
 /// Escapes all characters of a JSON text that markup or a terminal would interpret. They occur
 /// only in strings, where `\u` escapes are valid.

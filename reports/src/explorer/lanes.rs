@@ -3,35 +3,14 @@
 
 use std::collections::BTreeMap;
 
-use danso_vocab::event::note;
+use danso_record::Record;
+use danso_record::notes::NodeState;
+use danso_record::timeline::NodeEvent;
 use danso_vocab::{NodeId, Time};
-
-use crate::windows::Window;
-use crate::{Record, inert};
 
 /// Kinds of faults whose windows show that nodes were down, if the history does not record that.
 const STOPPING_FAULTS: [&str; 3] = ["kill", "stop", "power-failure"];
 const PAUSE_FAULT: &str = "pause";
-
-/// The state of a node.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum NodeState {
-    Up,
-    Down,
-    Crashed,
-    Paused,
-}
-
-impl NodeState {
-    pub(crate) fn word(self) -> &'static str {
-        match self {
-            NodeState::Up => "up",
-            NodeState::Down => "down",
-            NodeState::Crashed => "crashed",
-            NodeState::Paused => "paused",
-        }
-    }
-}
 
 /// The states of one node over time.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -43,10 +22,10 @@ pub(crate) struct Lane {
 }
 
 /// The lanes of all nodes about which data exists.
-pub(crate) fn lanes(record: &Record<'_>, windows: &[Window]) -> BTreeMap<NodeId, Lane> {
+pub(crate) fn lanes(record: &Record<'_>) -> BTreeMap<NodeId, Lane> {
     let end = record.history.end();
     let mut lanes = BTreeMap::<NodeId, Lane>::new();
-    for (node, changes) in changes(record, windows) {
+    for (node, changes) in changes(record) {
         let lane = lanes.entry(node).or_default();
         for (i, (from, state)) in changes.iter().enumerate() {
             let to = changes.get(i + 1).map_or(end, |next| next.0).max(*from);
@@ -57,8 +36,7 @@ pub(crate) fn lanes(record: &Record<'_>, windows: &[Window]) -> BTreeMap<NodeId,
         }
     }
     let mut leader: Option<(Time, &[NodeId])> = None;
-    let changes = record.history.notes().filter(|(_, _, n)| n.f == note::LEADER);
-    let changes = changes.map(|(_, time, n)| (time, n.nodes.as_slice()));
+    let changes = record.timeline.leaders.iter().copied();
     for (time, nodes) in changes.chain([(end, [].as_slice())]) {
         if let Some((from, led)) = leader.replace((time, nodes)) {
             for node in led {
@@ -75,24 +53,18 @@ pub(crate) fn lanes(record: &Record<'_>, windows: &[Window]) -> BTreeMap<NodeId,
 
 /// The state changes of each node. Older histories, which do not record the ends and pauses of
 /// nodes, use the windows of the faults that cause them.
-fn changes(record: &Record<'_>, windows: &[Window]) -> BTreeMap<NodeId, Vec<(Time, NodeState)>> {
+fn changes(record: &Record<'_>) -> BTreeMap<NodeId, Vec<(Time, NodeState)>> {
     let mut changes = BTreeMap::<NodeId, Vec<(Time, NodeState)>>::new();
     let (mut downs, mut pauses) = (false, false);
-    for (_, time, what) in record.history.notes() {
-        let state = match &*what.f {
-            note::NODE_UP | note::NODE_RESUMED => NodeState::Up,
-            note::NODE_DOWN | crate::NODE_EXITED => NodeState::Down,
-            note::NODE_CRASHED => NodeState::Crashed,
-            note::NODE_PAUSED => NodeState::Paused,
-            _ => continue,
-        };
+    for &NodeEvent { time, nodes, what } in &record.timeline.nodes.events {
+        let Some(state) = what.state() else { continue };
         downs |= state == NodeState::Down;
         pauses |= state == NodeState::Paused;
-        for node in &what.nodes {
+        for node in nodes {
             changes.entry(*node).or_default().push((time, state));
         }
     }
-    for window in windows {
+    for window in &record.windows {
         let state = match &*window.kind {
             kind if !downs && STOPPING_FAULTS.contains(&kind) => NodeState::Down,
             PAUSE_FAULT if !pauses => NodeState::Paused,
@@ -112,25 +84,24 @@ fn changes(record: &Record<'_>, windows: &[Window]) -> BTreeMap<NodeId, Vec<(Tim
 
 /// The phases of the run, each with its start.
 pub(crate) fn phases(record: &Record<'_>) -> Vec<(Time, String)> {
-    let notes = record.history.notes().filter(|(_, _, n)| n.f == note::PHASE);
-    notes.filter_map(|(_, time, n)| Some((time, inert::brief(n.value.str()?, 24)))).collect()
+    record.timeline.phases.iter().map(|(time, phase)| (*time, phase.word().to_owned())).collect()
 }
 
 #[cfg(test)]
 mod tests {
-    use danso_vocab::{Event, FaultId, History, Note, Results};
+    use danso_record::Judgement;
+    use danso_vocab::event::note;
+    use danso_vocab::{Event, FaultId, History, Note};
 
     use super::*;
-    use crate::windows;
 
     fn lane(notes: &[(u64, &'static str)]) -> Lane {
         let note = |f| Note::new(f, ()).nodes([NodeId(1)]).fault(FaultId(0));
         let events = notes.iter().map(|(t, f)| (Time(*t), Event::Note(note(*f))));
         let history = History::from_events(events).unwrap();
-        let results = Results::default();
-        let record =
-            Record { title: "", plan: None, history: &history, results: &results, logs: &[] };
-        lanes(&record, &windows::all(&record)).remove(&NodeId(1)).unwrap()
+        let judgement = Judgement::default();
+        let record = Record::new("", None, &history, &judgement);
+        lanes(&record).remove(&NodeId(1)).unwrap()
     }
 
     #[test]

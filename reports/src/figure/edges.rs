@@ -1,11 +1,12 @@
 //! The arrows of a graph: their styles by kind, their labels, and a list of them as text.
 
+use danso_record::{Record, inert};
 use danso_vocab::figure::Edge;
 use maud::{Markup, html};
 
 use super::bend::{Curve, Rect, length, px};
 use super::subgraph::{DrawnEdge, Subgraph};
-use crate::{Record, inert, link};
+use crate::link;
 
 /// With more edges than this only those in the cycle or violated are labelled; the legend explains
 /// the others.

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use danso_record::{Record, inert};
 use danso_vocab::figure::{Graph, Vertex};
 use maud::{Markup, html};
 
@@ -9,7 +10,7 @@ use super::bend::{self, Rect, px};
 use super::subgraph::{DrawnEdge, Subgraph, select_subgraph};
 use super::{circle, edges, layered};
 use crate::layout::scroller;
-use crate::{Record, inert, link};
+use crate::link;
 
 /// The maximum number of vertices of a ring.
 const MAX_RING_VERTICES: usize = 10;

@@ -1,11 +1,11 @@
 //! The lattice of isolation or consistency levels: stronger levels are further up, each connected
 //! with the levels that it implies. Colour, sign and border show which of them a history allows.
 
+use danso_record::inert;
 use danso_vocab::{IsolationLevels, LevelStatus};
 use maud::{Markup, html};
 
 use super::bend::px;
-use crate::inert;
 use crate::layout::scroller;
 
 /// The maximum number of levels that are drawn.

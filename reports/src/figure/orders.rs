@@ -1,10 +1,11 @@
 //! Shows where linearization gets stuck: each order of the operations up to its last possible step.
 
+use danso_record::{Record, inert};
 use danso_vocab::figure::{Order, OrderStep};
 use danso_vocab::{OpId, Status};
 use maud::{Markup, html};
 
-use crate::{Record, inert, label, link};
+use crate::{label, link};
 
 /// The number of orders that are visible, and that are folded.
 const EXPANDED_ORDERS: usize = 3;

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use danso_record::inert;
 use danso_vocab::point::Point;
 use danso_vocab::words::counted;
 use maud::{Markup, html};
 
 use super::points::{self, CrashPoint, CrashPoints};
-use crate::inert;
 
 impl CrashPoint {
     /// How many of its possible actions were injected.

@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use danso_record::{Symptom, inert};
 use danso_vocab::Verdict;
 use maud::{Markup, html};
 
 use super::{Found, Hunt, calls, points};
 use crate::index::{frame, link};
 use crate::layout::with_code;
-use crate::{catalog, inert};
 
 /// The size of the plot.
 const WIDTH: u32 = 1000;
@@ -144,7 +144,7 @@ fn head(hunt: &Hunt) -> Markup {
 }
 
 fn anomaly(found: &Found) -> Markup {
-    let names = found.anomalies.join(", ");
+    let names = Symptom::join(&found.anomalies);
     let lifetimes = if found.times == 1 { "run" } else { "runs" };
     html! {
         article .card {
@@ -160,8 +160,8 @@ fn anomaly(found: &Found) -> Markup {
             // A cause may follow the name.
             details open[found.anomalies.len() == 1] {
                 summary { "Definitions" }
-                @for name in found.anomalies.iter().filter_map(|it| it.split(':').next()).collect::<BTreeSet<_>>() {
-                    (catalog::definition(name, None))
+                @for name in found.anomalies.iter().map(|symptom| &symptom.name).collect::<BTreeSet<_>>() {
+                    (crate::definition::definition(name, None))
                 }
             }
             @if !found.diagram.is_empty() {
@@ -193,7 +193,7 @@ fn anomaly(found: &Found) -> Markup {
             pre tabindex="0" { code { (inert::line(&found.reproduce)) } }
             @for related in &found.related {
                 details {
-                    summary { "With the same cause: " (inert::clip(related.anomalies.join(", "), 300)) }
+                    summary { "With the same cause: " (inert::clip(Symptom::join(&related.anomalies), 300)) }
                     (anomaly(related))
                 }
             }
@@ -321,7 +321,7 @@ mod tests {
     fn what_a_target_sent_stays_text() {
         let evil = "<img src=x onerror=alert(1)>\u{202e}".to_owned();
         let found = Found {
-            anomalies: vec![evil.clone()],
+            anomalies: vec![evil.clone().into()],
             reason: evil.clone(),
             recurs: evil.clone(),
             writes: Some(UnsyncedWrites { survived: Vec::new(), lost: vec![evil.clone()] }),

@@ -2,11 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use danso_record::inert;
 use danso_vocab::point::{CallKind, Point};
 use maud::{Markup, html};
 use serde::Serialize;
-
-use crate::inert;
 
 /// The actions that cut the power.
 const POWER_FAILURES: [&str; 3] = ["power-failure", "torn-writes", "posix"];

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use danso_record::Symptom;
+use danso_record::explanation::Explanation;
 use danso_vocab::codec::FORMAT;
-use danso_vocab::stored::Explanation;
 use serde::{Deserialize, Serialize};
 
 use super::{Condition, CrashPoints, Found, Hunt, Undecided, UnsyncedWrites};
@@ -60,7 +61,7 @@ struct StoredFault<'a> {
 
 #[derive(Serialize)]
 struct StoredFound<'a> {
-    anomalies: &'a [String],
+    anomalies: &'a [Symptom],
     reason: &'a str,
     settings: Option<&'a str>,
     trigger: Option<&'a str>,

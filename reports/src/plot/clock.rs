@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use danso_vocab::event::note;
-use danso_vocab::{History, NodeId};
+use danso_record::Timeline;
+use danso_vocab::NodeId;
 use maud::html;
 use plotters::element::{Circle, PathElement};
 use plotters::style::Color;
@@ -15,13 +15,10 @@ const HEIGHT: u32 = 200;
 const MAX_POINTS: usize = 2000;
 
 /// `None` if no clock was read.
-pub(super) fn offsets(history: &History, backdrop: &Backdrop) -> Option<Plot> {
+pub(super) fn offsets(timeline: &Timeline<'_>, backdrop: &Backdrop) -> Option<Plot> {
     let mut nodes: BTreeMap<NodeId, Vec<(f64, f64)>> = BTreeMap::new();
-    for (_, time, what) in history.notes().filter(|(_, _, what)| what.f == note::CLOCK_OFFSET) {
-        let Some(ahead) = what.value.int() else { continue };
-        for node in &what.nodes {
-            nodes.entry(*node).or_default().push((time.secs(), ahead as f64 / 1e9));
-        }
+    for &(time, node, ahead) in &timeline.clock_offsets {
+        nodes.entry(node).or_default().push((time.secs(), ahead as f64 / 1e9));
     }
     let all = || nodes.values().flatten().map(|p| p.1);
     let (low, high) = (all().reduce(f64::min)?, all().reduce(f64::max)?);

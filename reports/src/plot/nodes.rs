@@ -34,7 +34,7 @@ pub(super) fn availability(tally: &Tally<'_>, backdrop: &Backdrop) -> Option<Plo
             let mut at = (LEFT as i32 - 34, top + BAR / 2);
             // The margin is too narrow for both in one line.
             if let Some(role) = backdrop.names.role(*id) {
-                let role = crate::inert::brief(role, MAX_ROLE_CHARS);
+                let role = danso_record::inert::brief(role, MAX_ROLE_CHARS);
                 area.draw(&Text::new(role, (2, at.1 - 6), text_style(INK, 11.0)))?;
                 at = (2, at.1 + 6);
             }

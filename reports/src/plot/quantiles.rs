@@ -1,15 +1,15 @@
 //! Latencies by operation and outcome: quantiles over time, and as a table.
 
+use danso_record::inert;
 use danso_vocab::Status;
 use danso_vocab::time::human;
+use danso_vocab::words::number;
 use maud::{Markup, html};
 use plotters::element::{Circle, PathElement};
 use plotters::style::{Color, RGBColor};
 
 use super::tally::{Latencies, Tally, quantile};
 use super::{Backdrop, DrawResult, Plot, Q50, Q95, Q99, QMAX, logarithmic, render_svg};
-use crate::inert;
-use crate::label::number;
 use crate::layout::scroller;
 
 const HEIGHT: u32 = 190;

@@ -1,11 +1,11 @@
 //! The latency of each operation, over time.
 
+use danso_vocab::words::number;
 use danso_vocab::{History, Op, Status};
 use plotters::element::{Circle, Cross, TriangleMarker};
 use plotters::style::Color;
 
 use super::{Backdrop, Plot, colour, logarithmic, render_svg};
-use crate::label::number;
 
 const HEIGHT: u32 = 340;
 /// The maximum number of points: the slowest, all of unknown outcome (but at most `MAX_INFO_POINTS`), and

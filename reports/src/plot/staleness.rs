@@ -3,12 +3,13 @@
 use std::time::Duration;
 
 use danso_vocab::time::human;
+use danso_vocab::words::number;
 use danso_vocab::{History, Plan, Time};
 use plotters::element::Circle;
 use plotters::style::Color;
 
 use super::{Backdrop, INFO, Plot, logarithmic, render_svg};
-use crate::label::{number, percent};
+use crate::label::percent;
 use crate::staleness::measure;
 
 const HEIGHT: u32 = 200;

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use danso_record::serving_node;
 use danso_vocab::{History, NodeId, Status, Time};
 
 /// The possible widths of slots, in seconds: the first that needs at most `MAX_SLOTS` slots is used.
@@ -98,7 +99,7 @@ impl<'h> Tally<'h> {
             let (own, status) = (op.res_time().unwrap_or(op.inv_time()), at(op.status()));
             let slot = slots.index(own.secs());
             outcomes[slot][status] += 1;
-            if let Some(node) = crate::serving_node(op) {
+            if let Some(node) = serving_node(op) {
                 if nodes.len() <= node.index() {
                     nodes.resize_with(node.index() + 1, || None);
                 }

@@ -1,11 +1,11 @@
 //! The rows of a saga in one lane for each service, with the faults behind them.
 
+use danso_record::inert;
 use danso_vocab::Timestamp;
 use danso_vocab::codec::saga_row::{RowResult, SagaRow};
 use maud::{Markup, html};
 
 use super::{Entry, Event, SagaView, class};
-use crate::inert;
 
 /// Sizes, in pixels.
 const LANE: usize = 30;

@@ -1,11 +1,12 @@
 //! The rows of a saga and the faults as a table.
 
+use danso_record::{Record, inert};
 use danso_vocab::codec::saga_row::{RowResult, SagaRow};
 use maud::{Markup, html};
 
 use super::{Entry, Event, SagaView, class};
 use crate::layout::scroller;
-use crate::{Record, inert, link};
+use crate::link;
 
 pub(super) fn render(record: &Record<'_>, view: &SagaView, number: usize) -> Markup {
     let has = |text: fn(&SagaRow) -> &str| {

@@ -5,11 +5,11 @@ mod logs;
 
 use std::collections::BTreeSet;
 
-use danso_vocab::{Anomaly, Name, Value, Verdict};
+use danso_record::{Anomaly, AnomalyCount, Record, inert};
+use danso_vocab::{Name, Value, Verdict};
 use maud::{Markup, html};
 
-use crate::anomaly_count::AnomalyCount;
-use crate::{Record, inert, link};
+use crate::link;
 
 /// The maximum number of cards: readers would ignore more.
 const MAX_CARDS: usize = 20;
@@ -50,7 +50,7 @@ pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
 
 /// Why there are no anomalies. An empty section must not look like a success.
 fn empty_message(record: &Record<'_>) -> &'static str {
-    match (record.results.verdict, &record.results.interrupted, record.history.is_empty()) {
+    match (record.judgement.verdict, &record.judgement.interrupted, record.history.is_empty()) {
         (_, _, true) => "No operation was recorded, so nothing was checked.",
         (_, Some(_), _) => "No anomaly was found before the run was interrupted.",
         (Verdict::Valid, None, _) => "No anomaly was found.",
@@ -67,9 +67,9 @@ fn empty_message(record: &Record<'_>) -> &'static str {
 /// leaves room for a rare one.
 fn groups<'r>(record: &Record<'r>) -> Vec<AnomalyGroup<'r>> {
     let mut groups: Vec<AnomalyGroup<'r>> = Vec::new();
-    let counts = AnomalyCount::by_name(record.results);
+    let counts = AnomalyCount::by_name(record.judgement);
     let all =
-        record.results.findings.iter().flat_map(|f| f.anomalies.iter().map(|a| (&f.checker, a)));
+        record.judgement.findings.iter().flat_map(|f| f.anomalies.iter().map(|a| (&f.checker, a)));
     for (i, (checker, anomaly)) in all.enumerate() {
         let found = NumberedAnomaly { number: i + 1, checker, anomaly };
         match groups.iter_mut().find(|group| *group.name == anomaly.name) {
@@ -205,19 +205,13 @@ fn others(record: &Record<'_>, groups: &[AnomalyGroup<'_>]) -> Markup {
 
 #[cfg(test)]
 mod tests {
-    use danso_vocab::{Finding, History, Results};
+    use danso_record::{Finding, Judgement};
+    use danso_vocab::History;
 
     use super::*;
 
     fn anomaly(name: &'static str) -> Anomaly {
-        Anomaly {
-            name: name.into(),
-            key: None,
-            ops: Vec::new(),
-            because: String::new(),
-            explain: Vec::new(),
-            figure: None,
-        }
+        Anomaly { name: name.into(), ..Anomaly::default() }
     }
 
     #[test]
@@ -225,9 +219,9 @@ mod tests {
         let mut anomalies = vec![anomaly("common"); 47];
         anomalies.push(anomaly("rare"));
         let findings = vec![Finding::invalid("saga", anomalies)];
-        let (history, results) = (History::default(), Results { findings, ..Results::default() });
-        let record =
-            Record { title: "", plan: None, history: &history, results: &results, logs: &[] };
+        let (history, judgement) =
+            (History::default(), Judgement { findings, ..Judgement::default() });
+        let record = Record::new("", None, &history, &judgement);
         let groups = groups(&record);
         assert_eq!(groups.iter().map(|g| g.cards).collect::<Vec<_>>(), [19, 1]);
         assert_eq!(groups[1].found[0].number, 48);

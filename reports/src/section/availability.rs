@@ -1,13 +1,15 @@
 //! What clients could do while faults were active.
 
+use danso_record::{Record, inert};
+use danso_vocab::words::number;
 use maud::{Markup, html};
 
 use crate::availability::{
     AccessStats, Availability, ClientGroup, FaultAvailability, duration, measure,
 };
-use crate::label::{number, percent};
+use crate::label::percent;
 use crate::layout::scroller;
-use crate::{Record, inert, link};
+use crate::link;
 
 /// The maximum number of faults that are described one by one.
 const MAX_FAULTS: usize = 100;

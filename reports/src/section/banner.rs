@@ -2,16 +2,19 @@
 
 use std::collections::BTreeSet;
 
+use danso_record::explanation::Explanation;
+use danso_record::notes::FailedRehearsal;
+use danso_record::{AnomalyCount, Judgement, Record, inert};
 use danso_vocab::results::FaultReport;
-use danso_vocab::stored::{Expectation, Explanation, FailedRehearsal, RunFacts};
-use danso_vocab::{Results, Verdict, warning};
+use danso_vocab::stored::Expectation;
+use danso_vocab::words::number;
+use danso_vocab::{Verdict, warning};
 use maud::{Markup, html};
 
-use crate::anomaly_count::AnomalyCount;
 use crate::counts::op_stats;
 use crate::fault_count::FaultCount;
-use crate::label::{number, percent};
-use crate::{Record, inert, link};
+use crate::label::percent;
+use crate::link;
 
 /// The maximum number of warnings that are shown.
 const MAX_WARNINGS: usize = 10;
@@ -31,7 +34,7 @@ impl BannerState {
     /// incomplete.
     /// A failed rehearsal ends a run early, but with a result.
     pub(crate) fn from_record(record: &Record<'_>) -> BannerState {
-        match BannerState::from_results(record.results) {
+        match BannerState::from_judgement(record.judgement) {
             BannerState::Interrupted if FailedRehearsal::from_history(record.history).is_some() => {
                 BannerState::Unknown
             }
@@ -39,8 +42,8 @@ impl BannerState {
         }
     }
 
-    fn from_results(results: &Results) -> BannerState {
-        match (results.verdict, &results.interrupted) {
+    fn from_judgement(judgement: &Judgement) -> BannerState {
+        match (judgement.verdict, &judgement.interrupted) {
             (Verdict::Invalid, _) => BannerState::Invalid,
             (_, Some(_)) => BannerState::Interrupted,
             (Verdict::Unknown, None) => BannerState::Unknown,
@@ -108,7 +111,7 @@ impl BannerState {
 
 /// The head of the page.
 pub(crate) fn render(record: &Record<'_>, explanation: Option<&Explanation>) -> Markup {
-    let results = record.results;
+    let judgement = record.judgement;
     let state = BannerState::from_record(record);
     html! {
         header .banner.(state.word()).explained[explanation.is_some()] {
@@ -120,7 +123,7 @@ pub(crate) fn render(record: &Record<'_>, explanation: Option<&Explanation>) -> 
                         h1 { (state.word()) }
                         @if let Some(more) = explanation.map(|it| &*it.headline).or(qualifier(record, state)) { p .qualifier { (more) } }
                     }
-                    p .reason { (link::prose(record, &reason(results, state))) }
+                    p .reason { (link::prose(record, &reason(judgement, state))) }
                     @if let Some(note) = note(record, state) { p .note { (note) } }
                     @for warning in warning::all(record.history).iter().take(MAX_WARNINGS) {
                         p .warning { "Warning: " (inert::clip(warning, 1200)) }
@@ -138,11 +141,11 @@ pub(crate) fn render(record: &Record<'_>, explanation: Option<&Explanation>) -> 
                     div { dt { (name) } dd { (value) @if !more.is_empty() { small { (more) } } } }
                 }
             }
-            @if !results.reproduce.is_empty() {
+            @if !judgement.reproduce.is_empty() {
                 div .again {
                     span #again { "Reproduce" }
                     pre tabindex="0" aria-labelledby="again" {
-                        code #again-command { (inert::line(&results.reproduce)) }
+                        code #again-command { (inert::line(&judgement.reproduce)) }
                     }
                     // The page's script makes it visible.
                     button type="button" data-copy="#again-command" hidden { "Copy" }
@@ -152,30 +155,30 @@ pub(crate) fn render(record: &Record<'_>, explanation: Option<&Explanation>) -> 
     }
 }
 
-fn reason(results: &Results, state: BannerState) -> String {
-    match (&results.interrupted, state) {
+fn reason(judgement: &Judgement, state: BannerState) -> String {
+    match (&judgement.interrupted, state) {
         (Some(why), BannerState::Interrupted) if why.is_empty() => {
             "The run was interrupted.".to_owned()
         }
         (Some(why), BannerState::Interrupted) => {
             format!("The run was interrupted: {}", inert::clip(why, 600))
         }
-        _ if results.reason.is_empty() => "No reason was recorded.".to_owned(),
-        _ => inert::clip(&results.reason, 1200),
+        _ if judgement.reason.is_empty() => "No reason was recorded.".to_owned(),
+        _ => inert::clip(&judgement.reason, 1200),
     }
 }
 
 /// Information that prevents a misreading of the verdict.
 fn note(record: &Record<'_>, state: BannerState) -> Option<String> {
-    let results = record.results;
+    let judgement = record.judgement;
     if state == BannerState::Interrupted {
-        let judged = format!("The history up to that point is {}", results.verdict);
-        return Some(match results.reason.is_empty() {
+        let judged = format!("The history up to that point is {}", judgement.verdict);
+        return Some(match judgement.reason.is_empty() {
             true => format!("{judged}."),
-            false => format!("{judged}: {}", inert::clip(&results.reason, 600)),
+            false => format!("{judged}: {}", inert::clip(&judgement.reason, 600)),
         });
     }
-    if let Some(why) = &results.interrupted {
+    if let Some(why) = &judgement.interrupted {
         return Some(format!("The run was also interrupted: {}", inert::clip(why, 600)));
     }
     None
@@ -186,7 +189,7 @@ fn qualifier(record: &Record<'_>, state: BannerState) -> Option<&'static str> {
     if state != BannerState::Unknown {
         return None;
     }
-    let undecided = record.results.findings.iter().filter(|f| f.verdict == Verdict::Unknown);
+    let undecided = record.judgement.findings.iter().filter(|f| f.verdict == Verdict::Unknown);
     Some(match undecided.map(|f| &*f.checker).collect::<Vec<_>>().as_slice() {
         _ if record.history.is_empty() => "nothing was tested",
         ["coverage"] => "too little was tested",
@@ -198,7 +201,7 @@ fn qualifier(record: &Record<'_>, state: BannerState) -> Option<&'static str> {
 /// comparison; without that record only the verdict is compared.
 fn expected(record: &Record<'_>) -> Option<(bool, String)> {
     let expect = &record.plan?.expect;
-    if let Some(recorded) = RunFacts::from_results(record.results).expectation {
+    if let Some(recorded) = record.judgement.facts().expectation {
         let met = matches!(recorded, Expectation::Met(_));
         return Some((met, format!("Expected {}", inert::clip(recorded, 300))));
     }
@@ -207,7 +210,7 @@ fn expected(record: &Record<'_>) -> Option<(bool, String)> {
         "" => String::new(),
         names => format!(", with {}", inert::clip(names, 80)),
     };
-    let met = expect.verdict == record.results.verdict;
+    let met = expect.verdict == record.judgement.verdict;
     (expect.verdict != Verdict::Valid)
         .then(|| (met, format!("The plan expected {}{with}.", expect.verdict)))
 }
@@ -231,7 +234,7 @@ fn facts(record: &Record<'_>) -> Vec<(&'static str, String, String)> {
     }
     facts.push(("Operations", number(total), share));
     facts.push(("Duration", format!("{:.1} s", record.history.end().secs()), String::new()));
-    let faults = &record.results.faults;
+    let faults = &record.judgement.faults;
     let unchecked = faults.iter().filter(|fault| record.is_unchecked(fault)).count();
     let applied = faults.iter().filter(|fault| fault.is_only_applied()).count();
     let effective = faults.iter().filter(|fault| fault.took_effect()).count() - unchecked - applied;
@@ -247,11 +250,11 @@ fn facts(record: &Record<'_>) -> Vec<(&'static str, String, String)> {
     if record.plan.is_some() || !faults.is_empty() {
         facts.push(("Faults", number(faults.len() as u64), seen));
     }
-    let anomalies = AnomalyCount::from_results(record.results);
+    let anomalies = AnomalyCount::from_judgement(record.judgement);
     if anomalies.shown > 0 {
         facts.push(("Anomalies", number(anomalies.shown), anomalies.suffix()));
     }
-    if let Some(seed) = record.results.seed.or(record.plan.map(|plan| plan.seed)) {
+    if let Some(seed) = record.judgement.seed.or(record.plan.map(|plan| plan.seed)) {
         facts.push(("Seed", seed.to_string(), String::new()));
     }
     facts
@@ -274,10 +277,10 @@ mod tests {
     #[test]
     fn a_violation_outlives_an_interruption() {
         let of = |verdict, interrupted: Option<&str>| {
-            BannerState::from_results(&Results {
+            BannerState::from_judgement(&Judgement {
                 verdict,
                 interrupted: interrupted.map(str::to_owned),
-                ..Results::default()
+                ..Judgement::default()
             })
         };
         assert_eq!(of(Verdict::Invalid, Some("^C")), BannerState::Invalid);

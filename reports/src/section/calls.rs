@@ -4,13 +4,14 @@ mod graph;
 
 use std::collections::BTreeMap;
 
-use danso_vocab::point::{self, Point, PointTable};
-use danso_vocab::{FaultId, Note, Time, Value};
+use danso_record::timeline::PointFault;
+use danso_record::{Record, inert};
+use danso_vocab::point::{Point, PointTable};
+use danso_vocab::words::number;
 use maud::{Markup, html};
 
-use crate::label::number;
 use crate::layout::scroller;
-use crate::{Record, inert, link};
+use crate::link;
 
 /// The maximum numbers of rows, and of faults in one; the history has all.
 const MAX_CALLS: usize = 300;
@@ -20,8 +21,8 @@ const MAX_FAULTS: usize = 12;
 #[derive(Default)]
 struct Row<'r> {
     count: u64,
-    /// The notes of the faults that began at it, or waited for it in vain.
-    faults: Vec<(FaultId, Time, &'r Note)>,
+    /// The faults that began at it, or waited for it in vain.
+    faults: Vec<PointFault<'r>>,
 }
 
 pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
@@ -39,7 +40,7 @@ pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
     }
     rows.sort_by_key(|(_, row)| row.faults.is_empty());
     let seen = rows.iter().filter(|(_, row)| row.count > 0).count();
-    let has_begun = |row: &Row<'_>| row.faults.iter().any(|(.., n)| n.f != point::POINT_MISSED);
+    let has_begun = |row: &Row<'_>| row.faults.iter().any(|waited| waited.injected.is_some());
     let tried = rows.iter().filter(|(_, row)| has_begun(row)).count();
     let content = html! {
         table {
@@ -52,8 +53,8 @@ pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
                         th .call scope="row" { code { (inert::clip(name, 200)) } }
                         td .num { (number(row.count)) }
                         td .prose {
-                            @for (id, time, note) in row.faults.iter().take(MAX_FAULTS) {
-                                div { (fault(record, *id, *time, note)) }
+                            @for waited in row.faults.iter().take(MAX_FAULTS) {
+                                div { (fault(record, waited)) }
                             }
                             @if row.faults.len() > MAX_FAULTS { "… and " (row.faults.len() - MAX_FAULTS) " more" }
                         }
@@ -76,30 +77,30 @@ fn rows<'r>(record: &Record<'r>, table: &PointTable) -> BTreeMap<Point, Row<'r>>
         let row = rows.entry(reached.point.clone()).or_default();
         row.count = row.count.saturating_add(reached.count);
     }
-    for (_, time, note) in record.history.notes() {
-        let named = note.value.get(point::ARG).and_then(|it| it.str()?.parse::<Point>().ok());
-        let (Some(id), Some(named)) = (note.fault, named.filter(Point::is_request)) else {
+    for waited in record.timeline.faults.at_points() {
+        let Some(named) = waited.point.parse().ok().filter(Point::is_request) else {
             continue;
         };
         // A call that was missed has the name from the plan, which may be a pattern.
         let matching = rows.keys().find(|point| named.matches(point)).cloned();
         let point = matching.filter(|_| !rows.contains_key(&named)).unwrap_or(named);
-        rows.entry(point).or_default().faults.push((id, time, note));
+        rows.entry(point).or_default().faults.push(waited);
     }
     rows
 }
 
 /// `F2 kill db/n1, at the reply`.
-fn fault(record: &Record<'_>, id: FaultId, time: Time, note: &Note) -> Markup {
-    let reported = record.results.faults.iter().find(|fault| fault.id == id);
-    if note.f == point::POINT_MISSED {
+fn fault(record: &Record<'_>, waited: &PointFault<'_>) -> Markup {
+    let PointFault { id, time, .. } = *waited;
+    let reported = record.judgement.faults.iter().find(|fault| fault.id == id);
+    let Some((injected, hit)) = waited.injected else {
         let kind = reported.map(|fault| inert::clip(&fault.kind, 40)).unwrap_or_default();
         return html! { (id) " " (kind) ": the call did not occur while the fault was armed" };
-    }
+    };
     let end = reported.and_then(|fault| fault.stop).unwrap_or(time).max(time);
     html! {
-        (link::span(record, time, end, id.to_string())) " " (inert::clip(&note.f, 40))
-        @if !note.nodes.is_empty() { " " (record.names().join(&note.nodes, " ")) }
-        @if let Some(message) = note.value.get("message").and_then(Value::str) { ", at the " (inert::clip(message, 20)) }
+        (link::span(record, time, end, id.to_string())) " " (inert::clip(injected.what.kind, 40))
+        @if !injected.nodes.is_empty() { " " (record.names().join(injected.nodes, " ")) }
+        @if let Some(message) = hit.message { ", at the " (message.word()) }
     }
 }

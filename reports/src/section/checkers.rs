@@ -1,14 +1,14 @@
 //! The checkers, and their statistics.
 
+use danso_record::{Record, inert};
 use danso_vocab::Verdict;
+use danso_vocab::words::number;
 use maud::{Markup, html};
 
-use crate::label::number;
 use crate::layout::scroller;
-use crate::{Record, inert};
 
 pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
-    let findings = &record.results.findings;
+    let findings = &record.judgement.findings;
     if findings.is_empty() {
         return Some(html! { p .none { "No checker ran on this history." } });
     }
@@ -24,7 +24,7 @@ pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
                             td { (badge(finding.verdict)) }
                             td .prose { (inert::clip(&finding.reason, 600)) }
                             td .stats {
-                                @for (name, value) in finding.stats.iter().filter(|(name, _)| !name.starts_with(crate::tested::stat::IGNORED)) {
+                                @for (name, value) in finding.stats.iter().filter(|(name, _)| !name.starts_with(danso_record::stat::IGNORED)) {
                                     span { (inert::clip(name, 60)) " " b { (number(*value)) } }
                                 }
                             }

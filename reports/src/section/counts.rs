@@ -2,13 +2,15 @@
 
 use std::time::Duration;
 
+use danso_record::{Record, inert};
 use danso_vocab::time::human;
+use danso_vocab::words::number;
 use maud::{Markup, html};
 
 use crate::counts::{OpStats, QUANTILES, op_stats, reasons};
-use crate::label::{number, percent};
+use crate::label::percent;
 use crate::layout::scroller;
-use crate::{Record, inert, responses};
+use crate::responses;
 
 /// The maximum number of reasons; further ones are summarized.
 const MAX_REASONS: usize = 12;
@@ -90,7 +92,7 @@ fn unexpected(record: &Record<'_>) -> Markup {
                 details open[response.body.len() < 500] {
                     summary { (response.heading) }
                     @if response.body.is_empty() { p .none { "No body was received." } }
-                    @else { pre { (inert::block(response.body, MAX_BODY_BYTES)) } }
+                    @else { pre { (inert::block(&response.body, MAX_BODY_BYTES)) } }
                 }
             }
         }

@@ -1,12 +1,12 @@
 //! The environment of the run.
 
+use danso_record::{Record, inert};
 use maud::{Markup, html};
 
 use crate::layout::pairs;
-use crate::{Record, inert};
 
 pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
-    let environment = &record.results.environment;
+    let environment = &record.judgement.environment;
     if environment.is_empty() {
         record.plan?;
         return Some(html! { p .none { "The environment was not recorded." } });

@@ -1,25 +1,25 @@
 //! The injected faults, and their observed effects.
 
+use danso_record::notes::{CrashState, Injected};
+use danso_record::{Record, inert};
 use danso_vocab::event::note;
 use danso_vocab::results::FaultReport;
 use danso_vocab::time::human;
-use danso_vocab::{Note, Time, Value};
+use danso_vocab::{Time, Value};
 use maud::{Markup, html};
 
 use crate::fault_count::FaultCount;
 use crate::layout::scroller;
-use crate::windows::{all, nodes};
-use crate::{Record, inert, link};
+use crate::link;
+use crate::windows::nodes;
 
 /// The maximum number of rows; the results have all faults.
 const MAX_FAULTS: usize = 300;
-/// The entry in the note of a power failure that lists the changes that were not synced.
-const UNSYNCED: &str = "unsynced";
 /// The maximum number of lines of each of its lists.
 const MAX_CHANGES: usize = 200;
 
 pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
-    let faults = &record.results.faults;
+    let faults = &record.judgement.faults;
     if faults.is_empty() {
         return unreported(record);
     }
@@ -94,18 +94,14 @@ fn row(record: &Record<'_>, fault: &FaultReport) -> Markup {
     }
 }
 
-/// The value of the note that records the injection of a fault.
-fn injection<'a>(record: &'a Record<'_>, fault: &FaultReport) -> Option<&'a Value> {
-    let own = |what: &&Note| {
-        what.fault == Some(fault.id) && what.f != note::HEAL && what.f != note::FAULT_FAILED
-    };
-    record.history.notes().map(|(_, _, what)| what).find(own).map(|what| &what.value)
+fn injection<'a>(record: &Record<'a>, fault: &FaultReport) -> Option<Injected<'a>> {
+    Some(record.timeline.faults.get(fault.id)?.what)
 }
 
 /// The unsynced changes that survived a power failure, and those that did not.
-fn unsynced(injection: &Value) -> Option<Markup> {
-    let lines = |name| injection.get(UNSYNCED)?.get(name)?.list();
-    let lists = [("Survived", lines("survived")?), ("Lost", lines("lost")?)];
+fn unsynced(injection: Injected<'_>) -> Option<Markup> {
+    let state = injection.crash_state()?;
+    let lists = [("Survived", state.survived), ("Lost", state.lost)];
     lists.iter().any(|(_, lines)| !lines.is_empty()).then(|| {
         html! {
             details {
@@ -113,7 +109,7 @@ fn unsynced(injection: &Value) -> Option<Markup> {
                 @for (title, lines) in lists.iter().filter(|(_, lines)| !lines.is_empty()) {
                     b { (title) }
                     ul {
-                        @for line in lines.iter().filter_map(Value::str).take(MAX_CHANGES) {
+                        @for line in lines.iter().take(MAX_CHANGES) {
                             li { (inert::clip(line, 300)) }
                         }
                     }
@@ -130,7 +126,7 @@ fn fault_arguments(record: &Record<'_>, fault: &FaultReport) -> Option<String> {
         .plan
         .and_then(|plan| plan.schedule.injections.iter().find(|i| i.id == fault.id))
         .map(|injection| &injection.fault);
-    let noted = || injection(record, fault);
+    let noted = || Some(injection(record, fault)?.args);
     let role = planned.and_then(|f| f.nodes.word().map(|_| record.names().selected(f, " ")));
     let args = planned.map(|f| &f.args).filter(|args| !args.is_nil()).or_else(noted);
     let parts: Vec<String> = role.into_iter().chain(args.map(arguments)).collect();
@@ -158,7 +154,7 @@ fn arguments(args: &Value) -> String {
     };
     // Details that only the injection or the verdict needed add nothing to the observed effect.
     let is_shown = |name: &str| {
-        ![note::TOOK, "effect", "spare", "primary", "relative", UNSYNCED].contains(&name)
+        ![note::TOOK, "effect", "spare", "primary", "relative", CrashState::ARG].contains(&name)
     };
     let entries = map.iter().filter(|(name, value)| !value.is_nil() && is_shown(name));
     entries.map(entry).collect::<Vec<_>>().join(", ")
@@ -166,7 +162,7 @@ fn arguments(args: &Value) -> String {
 
 /// The results contain no faults, but the history may.
 fn unreported(record: &Record<'_>) -> Option<Markup> {
-    let windows = all(record);
+    let windows = &record.windows;
     if windows.is_empty() {
         // Faults in a history from another source are unknown here.
         record.plan?;
@@ -176,7 +172,7 @@ fn unreported(record: &Record<'_>) -> Option<Markup> {
         table {
             thead { tr { th { "fault" } th { "nodes" } th .num { "start" } th .num { "end" } } }
             tbody {
-                @for window in &windows {
+                @for window in windows {
                     tr {
                         th scope="row" { (link::span(record, window.start, window.stop, window.short())) }
                         td { (nodes(record, &window.nodes)) }
@@ -201,11 +197,11 @@ mod tests {
     fn unsynced_changes_are_listed_as_text() {
         let lists =
             [("survived", vec!["n1: create <a>"].into()), ("lost", vec!["n1: unlink b"].into())];
-        let note = Value::from_entries([(UNSYNCED, Value::from_entries(lists))]);
-        let html = unsynced(&note).unwrap().into_string();
+        let note = Value::from_entries([(CrashState::ARG, Value::from_entries(lists))]);
+        let html = unsynced(Injected { kind: "power-failure", args: &note }).unwrap().into_string();
         assert!(html.contains("<b>Survived</b><ul><li>n1: create &lt;a&gt;</li></ul>"), "{html}");
         assert!(html.contains("<b>Lost</b><ul><li>n1: unlink b</li></ul>"), "{html}");
-        assert!(unsynced(&Value::Nil).is_none());
+        assert!(unsynced(Injected { kind: "kill", args: &Value::Nil }).is_none());
     }
 
     #[test]

@@ -1,13 +1,13 @@
 //! Which isolation or consistency levels allow a history.
 
+use danso_record::{Record, inert};
 use danso_vocab::{IsolationLevel, IsolationLevels, LevelStatus};
 use maud::{Markup, html};
 
 use crate::figure::lattice;
-use crate::{Record, inert};
 
 pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
-    let all = &record.results.levels;
+    let all = &record.judgement.levels;
     if all.is_empty() {
         return None;
     }

@@ -5,17 +5,20 @@ pub(super) mod logs;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use danso_vocab::event::note;
+use danso_record::notes::{Exit, NodeNote, NodeState, RunNote};
+use danso_record::timeline::{ListedEvent, NodeEvent};
+use danso_record::{Record, inert, serving_node};
 use danso_vocab::history::Counts;
-use danso_vocab::point::{ARG, POINT_MISSED, VERSION};
+use danso_vocab::point::ARG;
 use danso_vocab::time::human;
-use danso_vocab::{NodeId, Note, Time, Value};
+use danso_vocab::words::number;
+use danso_vocab::{NodeId, Time};
 use maud::{Markup, html};
 
-use crate::explorer::lanes::{self, Lane, NodeState};
-use crate::label::{number, percent};
+use crate::explorer::lanes::{self, Lane};
+use crate::label::percent;
 use crate::layout::scroller;
-use crate::{NODE_EXITED, Record, inert, link, windows};
+use crate::link;
 
 /// The maximum number of lines about one node; the events have all.
 const MAX_EVENTS: usize = 40;
@@ -36,44 +39,51 @@ pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
 struct Node<'r> {
     id: NodeId,
     lane: Lane,
-    notes: Vec<(Time, &'r Note)>,
+    /// What its card lists.
+    listed: Vec<&'r ListedEvent<'r>>,
+    events: Vec<NodeEvent<'r>>,
     requests: Counts,
 }
 
-fn nodes<'r>(record: &Record<'r>) -> Vec<Node<'r>> {
+fn nodes<'r>(record: &'r Record<'_>) -> Vec<Node<'r>> {
     let planned = record.plan.map_or(0, |plan| plan.target.nodes());
     let mut ids: BTreeSet<NodeId> = NodeId::all(planned).into_iter().collect();
-    let mut notes: BTreeMap<NodeId, Vec<(Time, &Note)>> = BTreeMap::new();
-    for (_, time, what) in record.history.notes() {
-        for id in &what.nodes {
-            ids.insert(*id);
-            // The plots, the timeline and the table show clocks and leaders.
-            if ![note::CLOCK_OFFSET, note::LEADER, POINT_MISSED].contains(&&*what.f) {
-                notes.entry(*id).or_default().push((time, what));
+    ids.extend(record.timeline.named_nodes());
+    let mut listed: BTreeMap<NodeId, Vec<_>> = BTreeMap::new();
+    for event in &record.timeline.listing {
+        // The timeline and the tables show leaders and missed points.
+        if !matches!(event.what, Some(RunNote::Leaders | RunNote::PointMissed(_))) {
+            for id in event.nodes {
+                listed.entry(*id).or_default().push(event);
             }
         }
     }
     let mut requests: BTreeMap<NodeId, Counts> = BTreeMap::new();
     for op in record.history.ops() {
-        if let Some(id) = crate::serving_node(op) {
+        if let Some(id) = serving_node(op) {
             requests.entry(id).or_default().add(op.status());
         }
     }
-    let mut lanes = lanes::lanes(record, &windows::all(record));
+    let mut lanes = lanes::lanes(record);
     ids.extend(requests.keys().chain(lanes.keys()));
     ids.extend(record.logs.iter().map(|log| log.node));
     let node = |id| Node {
         id,
         lane: lanes.remove(&id).unwrap_or_default(),
-        notes: notes.remove(&id).unwrap_or_default(),
+        listed: listed.remove(&id).unwrap_or_default(),
+        events: record.timeline.nodes.until(id, record.history.end()).collect(),
         requests: requests.remove(&id).unwrap_or_default(),
     };
     ids.into_iter().map(node).collect()
 }
 
 impl Node<'_> {
-    fn count(&self, f: &str) -> usize {
-        self.notes.iter().filter(|(_, what)| what.f == f).count()
+    fn starts(&self) -> usize {
+        self.events.iter().filter(|event| event.what == NodeNote::Up).count()
+    }
+
+    fn crashes(&self) -> usize {
+        self.events.iter().filter(|event| matches!(event.what, NodeNote::Crashed(_))).count()
     }
 
     /// The total time in a state.
@@ -88,12 +98,19 @@ impl Node<'_> {
 
     /// The versions that it ran, each with the time of its first start: `3.4, then 3.5 from 4.1 s`.
     fn versions(&self) -> String {
-        let notes = self.notes.iter().filter(|(_, what)| what.f == VERSION).take(MAX_EVENTS);
-        let words = |(i, (time, what)): (usize, &(Time, &Note))| match i {
-            0 => version(what),
-            _ => format!("then {} from {time}", version(what)),
-        };
-        notes.enumerate().map(words).collect::<Vec<_>>().join(", ")
+        let mut words = Vec::new();
+        for event in &self.events {
+            if let NodeNote::Version(version) = event.what {
+                let version = inert::clip(version, 60);
+                words.push(if words.is_empty() {
+                    version
+                } else {
+                    format!("then {version} from {}", event.time)
+                });
+            }
+        }
+        words.truncate(MAX_EVENTS);
+        words.join(", ")
     }
 
     fn last(&self) -> Option<NodeState> {
@@ -101,14 +118,10 @@ impl Node<'_> {
     }
 }
 
-fn version(note: &Note) -> String {
-    inert::clip(note.value.str().unwrap_or_default(), 60)
-}
-
 fn table(record: &Record<'_>, nodes: &[Node<'_>]) -> Markup {
     let led = nodes.iter().any(|node| !node.lane.leads.is_empty());
     let requests = nodes.iter().any(|node| node.requests.total() > 0);
-    let versions = nodes.iter().any(|node| node.count(VERSION) > 0);
+    let versions = nodes.iter().any(|node| !node.versions().is_empty());
     // The time before a node's first start does not count as downtime.
     let share = |node: &Node<'_>, part: Duration| {
         let from = node.lane.states.first().map_or(Time::ZERO, |(from, ..)| *from);
@@ -134,8 +147,8 @@ fn table(record: &Record<'_>, nodes: &[Node<'_>]) -> Markup {
                             td .num { @if !node.lane.states.is_empty() { (share(node, node.spent(NodeState::Up))) } }
                             td .num { (duration_cell(node.spent(NodeState::Down) + node.spent(NodeState::Crashed))) }
                             td .num { (duration_cell(node.spent(NodeState::Paused))) }
-                            td .num { (node.count(note::NODE_UP).saturating_sub(1)) }
-                            td .num { (node.count(note::NODE_CRASHED)) }
+                            td .num { (node.starts().saturating_sub(1)) }
+                            td .num { (node.crashes()) }
                             @if led { td .num { (share(node, node.led())) } }
                             @if requests {
                                 td .num { (number(node.requests.total())) }
@@ -172,63 +185,61 @@ fn status(state: Option<NodeState>) -> Markup {
 }
 
 fn card(record: &Record<'_>, node: &Node<'_>) -> Markup {
-    let (id, notes) = (record.names().name(node.id), &node.notes);
-    let crashes = node.count(note::NODE_CRASHED);
+    let id = record.names().name(node.id);
+    let listed = &node.listed;
+    let crashes = node.crashes();
     let mut ever_up = false;
     html! {
         article .node aria-label={ "Node " (id) } {
             h3 { (id) @if crashes > 0 { span .badge.invalid { span aria-hidden="true" { "✗ " } "crashed" @if crashes > 1 { " " (crashes) "×" } } } }
-            @if notes.is_empty() { p .none { "No events were recorded." } }
+            @if listed.is_empty() { p .none { "No events were recorded." } }
             ol .story {
-                @for (time, note) in notes.iter().take(MAX_EVENTS) {
-                    (line(record, *time, note, &mut ever_up))
+                @for event in listed.iter().take(MAX_EVENTS) {
+                    (line(record, event, &mut ever_up))
                 }
             }
-            @if notes.len() > MAX_EVENTS { p .none { "… and " (notes.len() - MAX_EVENTS) " more events." } }
+            @if listed.len() > MAX_EVENTS { p .none { "… and " (listed.len() - MAX_EVENTS) " more events." } }
         }
     }
 }
 
-fn line(record: &Record<'_>, time: Time, what: &Note, ever_up: &mut bool) -> Markup {
-    let crashed = what.f == note::NODE_CRASHED;
-    let words = match &*what.f {
-        note::NODE_UP if *ever_up => "restarted".to_owned(),
-        note::NODE_UP => "up".to_owned(),
-        note::NODE_DOWN => match what.value.str() {
-            Some(how) => format!("down: {}", inert::clip(how, 200)),
-            None => "down".to_owned(),
-        },
-        note::NODE_PAUSED => "paused".to_owned(),
-        note::NODE_RESUMED => "resumed".to_owned(),
-        note::NODE_CRASHED => match what.value.get("status") {
-            Some(Value::Str(status)) => format!("crashed: {}", inert::clip(status, 200)),
-            Some(status) => format!("crashed: {}", inert::clip(status, 200)),
-            None => "crashed".to_owned(),
-        },
-        NODE_EXITED => {
-            let status = what.value.get("status").and_then(Value::str).unwrap_or_default();
-            format!("exited: {}", inert::clip(status, 200))
-        }
-        note::HEAL => "healed".to_owned(),
-        VERSION => format!("version {}", version(what)),
-        f => {
+fn line(record: &Record<'_>, event: &ListedEvent<'_>, ever_up: &mut bool) -> Markup {
+    let time = event.time;
+    let of_node = if let Some(RunNote::Node(what)) = event.what { Some(what) } else { None };
+    let words = match of_node {
+        Some(NodeNote::Up) if *ever_up => "restarted".to_owned(),
+        Some(NodeNote::Up) => "up".to_owned(),
+        Some(NodeNote::Down("")) => "down".to_owned(),
+        Some(NodeNote::Down(how)) => format!("down: {}", inert::clip(how, 200)),
+        Some(NodeNote::Paused) => "paused".to_owned(),
+        Some(NodeNote::Resumed) => "resumed".to_owned(),
+        Some(NodeNote::Crashed(Exit { status: "", .. })) => "crashed".to_owned(),
+        Some(NodeNote::Crashed(exit)) => format!("crashed: {}", inert::clip(exit.status, 200)),
+        Some(NodeNote::Exited(exit)) => format!("exited: {}", inert::clip(exit.status, 200)),
+        Some(NodeNote::Version(version)) => format!("version {}", inert::clip(version, 60)),
+        _ if matches!(event.what, Some(RunNote::Healed(_))) => "healed".to_owned(),
+        _ => {
             let detail = |name, before| {
-                Some(format!("{before}{}", inert::clip(what.value.get(name)?.str()?, 160)))
+                Some(format!("{before}{}", inert::clip(event.details.get(name)?.str()?, 160)))
             };
             let details = [detail("name", " "), detail(ARG, " at ")].into_iter().flatten();
-            inert::clip(f, 60) + &details.collect::<String>()
+            inert::clip(event.name, 60) + &details.collect::<String>()
         }
     };
-    *ever_up |= what.f == note::NODE_UP;
-    let stderr = what.value.get("stderr").and_then(|v| v.str()).unwrap_or_default();
+    *ever_up |= of_node == Some(NodeNote::Up);
+    let crashed = matches!(of_node, Some(NodeNote::Crashed(_)));
+    let stderr = match of_node {
+        Some(NodeNote::Crashed(exit) | NodeNote::Exited(exit)) => exit.stderr,
+        _ => "",
+    };
     let around = Duration::from_millis(500);
     let from = Time(time.0.saturating_sub(Time::from(around).0));
     html! {
         li .crash[crashed] {
             time { (link::span(record, from, time + around, time.to_string())) } " "
-            @if let Some(id) = what.fault { b { (id) } " " }
+            @if let Some(id) = event.fault { b { (id) } " " }
             (words)
-            @if (crashed || what.f == NODE_EXITED) && !stderr.is_empty() {
+            @if  !stderr.is_empty() {
                 pre .tail tabindex="0" { (inert::block(stderr, 4 << 10)) }
             }
         }

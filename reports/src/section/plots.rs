@@ -1,9 +1,9 @@
 //! The context of the anomalies: latencies, rates and outcomes over time, with faults in the
 //! background.
 
+use danso_record::Record;
 use maud::{Markup, PreEscaped, html};
 
-use crate::Record;
 use crate::layout::scroller;
 use crate::plot::{self, Backdrop, Plot};
 

@@ -2,13 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use danso_record::timeline::PointFault;
+use danso_record::{Record, inert};
 use danso_vocab::point::{self, PointTable};
-use danso_vocab::{FaultId, NodeId, Note, Time, Value};
+use danso_vocab::words::number;
+use danso_vocab::{NodeId, Time};
 use maud::{Markup, html};
 
-use crate::label::number;
 use crate::layout::scroller;
-use crate::{Record, inert, link};
+use crate::link;
 
 /// The maximum numbers of rows, and of faults in one; the history has all.
 const MAX_POINTS: usize = 300;
@@ -20,8 +22,8 @@ struct Row<'r> {
     count: u64,
     nodes: BTreeSet<NodeId>,
     first: Option<Time>,
-    /// The notes of the faults that began at it, or waited for it in vain.
-    faults: Vec<(FaultId, Time, &'r Note)>,
+    /// The faults that began at it, or waited for it in vain.
+    faults: Vec<PointFault<'r>>,
 }
 
 pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
@@ -35,7 +37,7 @@ pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
         return (!has_requests).then(|| html! { p .none { (none) } });
     }
     let reached = rows.iter().filter(|(_, row)| row.count > 0).count();
-    let has_begun = |row: &Row<'_>| row.faults.iter().any(|(.., n)| n.f != point::POINT_MISSED);
+    let has_begun = |row: &Row<'_>| row.faults.iter().any(|waited| waited.injected.is_some());
     let tried = rows.iter().filter(|(_, row)| has_begun(row)).count();
     let content = html! {
         table {
@@ -48,8 +50,8 @@ pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
                         td { (record.names().join(&Vec::from_iter(row.nodes.iter().copied()), " ")) }
                         td .num { @if let Some(time) = row.first { (time) } @else { "never" } }
                         td .prose {
-                            @for (id, time, note) in row.faults.iter().take(MAX_FAULTS) {
-                                div { (fault(record, *id, *time, note)) }
+                            @for waited in row.faults.iter().take(MAX_FAULTS) {
+                                div { (fault(record, waited)) }
                             }
                             @if row.faults.len() > MAX_FAULTS { "… and " (row.faults.len() - MAX_FAULTS) " more" }
                         }
@@ -77,8 +79,8 @@ fn rows<'r>(record: &Record<'r>, table: &PointTable) -> BTreeMap<String, Row<'r>
         row.first = row.first.into_iter().chain([reached.first()]).min();
     }
     let recorded = table.points();
-    for (_, time, note) in record.history.notes() {
-        let (Some(id), Some(written)) = (note.fault, text(note, point::ARG)) else { continue };
+    for waited in record.timeline.faults.at_points() {
+        let written = waited.point;
         if written.parse().is_ok_and(|point: point::Point| point.is_request()) {
             continue;
         }
@@ -86,28 +88,25 @@ fn rows<'r>(record: &Record<'r>, table: &PointTable) -> BTreeMap<String, Row<'r>
         let named = written.parse::<point::Point>().ok().filter(|_| !rows.contains_key(written));
         let matching = named.and_then(|named| recorded.iter().find(|point| named.matches(point)));
         let name = matching.map_or_else(|| written.to_owned(), ToString::to_string);
-        rows.entry(name).or_default().faults.push((id, time, note));
+        rows.entry(name).or_default().faults.push(waited);
     }
     rows
 }
 
-fn text<'n>(note: &'n Note, field: &str) -> Option<&'n str> {
-    note.value.get(field)?.str()
-}
-
 /// `F2 kill, at call 3 of n1, after unlink log`.
-fn fault(record: &Record<'_>, id: FaultId, time: Time, note: &Note) -> Markup {
-    let reported = record.results.faults.iter().find(|fault| fault.id == id);
-    let nth = note.value.get("nth").and_then(Value::int).unwrap_or(1);
+fn fault(record: &Record<'_>, waited: &PointFault<'_>) -> Markup {
+    let PointFault { id, time, .. } = *waited;
+    let reported = record.judgement.faults.iter().find(|fault| fault.id == id);
+    let nth = waited.nth;
     let kind = reported.map(|fault| inert::clip(&fault.kind, 40)).unwrap_or_default();
-    if note.f == point::POINT_MISSED {
+    let Some((_, hit)) = waited.injected else {
         return html! { (id) " " (kind) ": call " (nth) " was not reached while the fault was armed" };
-    }
+    };
     let end = reported.and_then(|fault| fault.stop).unwrap_or(time).max(time);
-    let source = text(note, "source").and_then(|name| name.parse().ok());
+
     html! {
         (link::span(record, time, end, id.to_string())) " " (kind) " before call " (nth)
-        @if let Some(node) = source { " of " (record.names().name(node)) }
-        @if let Some(before) = text(note, "after") { ", after " code { (inert::clip(before, 160)) } }
+        @if let Some(node) = hit.source { " of " (record.names().name(node)) }
+        @if let Some(before) = hit.after { ", after " code { (inert::clip(before, 160)) } }
     }
 }

@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use danso_record::{NodeNames, Record, inert};
 use danso_vocab::stored::{ChosenSettings, OptionKind, RunOptions};
 use danso_vocab::time::human;
 use danso_vocab::{Fault, Injection, Plan, Start, Value};
 use maud::{Markup, html};
 
 use crate::layout::{pairs, scroller};
-use crate::{NodeNames, Record, inert};
 
 /// The maximum number of injections; the plan's file has all.
 const MAX_FAULTS: usize = 60;
@@ -17,14 +17,14 @@ const MAX_FAULTS: usize = 60;
 const MAX_EXPANDED_OPTIONS: usize = 3;
 
 pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
-    let results = record.results;
+    let judgement = record.judgement;
     let Some(plan) = record.plan else {
-        if results.reproduce.is_empty() {
+        if judgement.reproduce.is_empty() {
             return None;
         }
         return Some(html! {
             p { "The history was recorded elsewhere; this command checks it again." }
-            (command(&results.reproduce))
+            (command(&judgement.reproduce))
         });
     };
     let target = inert::clip(&plan.target.name, 80);
@@ -35,7 +35,7 @@ pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
              its start time. Real processes interleave differently in each run, so a rare anomaly \
              may need several runs."
         }
-        @if !results.reproduce.is_empty() { (command(&results.reproduce)) }
+        @if !judgement.reproduce.is_empty() { (command(&judgement.reproduce)) }
         (pairs(&plan_summary(plan)))
         (settings(plan))
         (choices(&format!("Options of {target}"), &plan.target.options))
@@ -159,8 +159,8 @@ fn row(Injection { id, fault, start, lasts }: &Injection, names: &NodeNames) -> 
             td { (inert::clip(kind, 40)) }
             td { (names.selected(fault, " ")) }
             td { (match start {
-                Start::At(time) => match crate::trigger::awaited(fault) {
-                    Some(event) if crate::trigger::precedes_load(fault) => event,
+                Start::At(time) => match danso_record::trigger::awaited(fault) {
+                    Some(event) if danso_record::trigger::precedes_load(fault) => event,
                     Some(event) => format!("{event}, from {time}"),
                     None => time.to_string(),
                 },

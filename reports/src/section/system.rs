@@ -1,17 +1,15 @@
 //! What the system itself reported: the results of the user's checks, panics and reports of
 //! sanitizers in its logs, and assertions that never held.
 
-use danso_vocab::{History, Note, Time, Value, Verdict};
+use danso_record::notes::Recorded;
+use danso_record::notes::inspection::{AssertionsRead, CheckResult, LogExcerpt};
+use danso_record::{Record, inert};
+use danso_vocab::{History, NodeId, Time, Verdict};
 use maud::{Markup, html};
 
 use crate::layout::scroller;
-use crate::notes::{ASSERTIONS_READ, named, text, texts};
 use crate::section::checkers::badge;
-use crate::{NodeNames, Record, inert};
 
-/// The names of the notes, which the engine records.
-const CHECK: &str = "check";
-const LOG_EXCERPT: &str = "log-excerpt";
 /// The maximum number of excerpts, and of messages in a list.
 const MAX_EXCERPTS: usize = 30;
 const MAX_MESSAGES: usize = 200;
@@ -27,13 +25,14 @@ pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
     (!parts.is_empty()).then(|| html! { @for part in parts { (part) } })
 }
 
-fn block(lines: &[&str]) -> Markup {
+fn block(lines: &[String]) -> Markup {
     html! { pre .tail tabindex="0" { (inert::block(&lines.join("\n"), MAX_BLOCK_BYTES)) } }
 }
 
 fn checks(history: &History) -> Option<Markup> {
-    named(history, CHECK).next()?;
-    let verdict = |note: &Note| match note.value.get("holds").and_then(Value::bool) {
+    let checks = CheckResult::intact(history);
+    checks.first()?;
+    let verdict = |check: &CheckResult| match check.holds {
         Some(true) => Verdict::Valid,
         Some(false) => Verdict::Invalid,
         None => Verdict::Unknown,
@@ -42,15 +41,14 @@ fn checks(history: &History) -> Option<Markup> {
         table {
             thead { tr { th { "check" } th { "verdict" } th { "result" } } }
             tbody {
-                @for note in named(history, CHECK) {
+                @for (_, _, check) in &checks {
                     tr {
-                        th scope="row" { (inert::clip(text(note, "name").unwrap_or_default(), 80)) }
-                        td { (badge(verdict(note))) }
+                        th scope="row" { (inert::clip(&check.name, 80)) }
+                        td { (badge(verdict(check))) }
                         td .prose {
-                            (inert::clip(text(note, "why").unwrap_or_default(), 600))
-                            @for (field, title) in [("output", "Output"), ("errors", "Standard error")] {
-                                @let lines = texts(note, field);
-                                @if !lines.is_empty() { details { summary { (title) } (block(&lines)) } }
+                            (inert::clip(&check.why, 600))
+                            @for (lines, title) in [(&check.output, "Output"), (&check.errors, "Standard error")] {
+                                @if !lines.is_empty() { details { summary { (title) } (block(lines)) } }
                             }
                         }
                     }
@@ -62,25 +60,24 @@ fn checks(history: &History) -> Option<Markup> {
 }
 
 fn reports(record: &Record<'_>) -> Option<Markup> {
-    let (history, names) = (record.history, NodeNames::new(record.plan));
-    let all = named(history, LOG_EXCERPT).filter_map(|note| Some((note, text(note, "report")?)));
-    let mut all: Vec<_> = all.collect();
-    all.sort_by_key(|(note, _)| note.value.get("at").and_then(Value::int).unwrap_or(i64::MAX));
-    let heading = |note: &Note, what: &str| {
-        let at = note.value.get("at").and_then(Value::int);
-        let at = at.map(|at| format!(" at {}", Time(at.cast_unsigned()))).unwrap_or_default();
-        let log = text(note, "log").unwrap_or_default();
-        inert::clip(format!("{} logged {what}{at} ({log})", names.join(&note.nodes, ", ")), 200)
+    let mut all = LogExcerpt::intact(record.history);
+    all.retain(|(.., excerpt)| excerpt.report.is_some());
+    all.sort_by_key(|(.., excerpt)| excerpt.at.unwrap_or(u64::MAX));
+    let heading = |node: Option<NodeId>, excerpt: &LogExcerpt| {
+        let node = record.names().join(node.as_slice(), ", ");
+        let what = excerpt.report.as_deref().unwrap_or_default();
+        let at = excerpt.at.map(|at| format!(" at {}", Time(at))).unwrap_or_default();
+        inert::clip(format!("{node} logged {what}{at} ({})", excerpt.log), 200)
     };
-    let lines = |note| {
-        [texts(note, "before"), Vec::from_iter(text(note, "line")), texts(note, "after")].concat()
+    let lines = |excerpt: &LogExcerpt| {
+        [&excerpt.before, std::slice::from_ref(&excerpt.line), &excerpt.after].concat()
     };
     (!all.is_empty()).then(|| {
         html! {
             h3 { "Panics and sanitizer reports" }
             p .none { "These do not change the verdict. A line that matches " code { "expect.logs-lack" } " is an anomaly." }
-            @for (i, (note, what)) in all.iter().take(MAX_EXCERPTS).enumerate() {
-                details open[i < EXPANDED_EXCERPTS] { summary { (heading(note, what)) } (block(&lines(note))) }
+            @for (i, (_, node, excerpt)) in all.iter().take(MAX_EXCERPTS).enumerate() {
+                details open[i < EXPANDED_EXCERPTS] { summary { (heading(*node, excerpt)) } (block(&lines(excerpt))) }
             }
             @if all.len() > MAX_EXCERPTS { p .none { "… and " (all.len() - MAX_EXCERPTS) " more in the history." } }
         }
@@ -88,13 +85,12 @@ fn reports(record: &Record<'_>) -> Option<Markup> {
 }
 
 fn assertions(history: &History) -> Option<Markup> {
-    let note = named(history, ASSERTIONS_READ).next()?;
-    let lists = [
-        ("never_held", "“Sometimes” assertions that never held"),
-        ("never_reached", "“Always” assertions that were never reached"),
-        ("held", "“Sometimes” assertions that held"),
+    let (.., read) = AssertionsRead::intact(history).pop()?;
+    let mut lists = vec![
+        ("“Sometimes” assertions that never held", read.never_held),
+        ("“Always” assertions that were never reached", read.never_reached),
+        ("“Sometimes” assertions that held", read.held),
     ];
-    let mut lists = lists.map(|(field, title)| (title, texts(note, field))).to_vec();
     lists.retain(|(_, messages)| !messages.is_empty());
     (!lists.is_empty()).then(|| {
         html! {

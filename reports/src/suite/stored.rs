@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
+use danso_record::explanation::Explanation;
 use danso_vocab::Verdict;
 use danso_vocab::codec::FORMAT;
-use danso_vocab::stored::Explanation;
 use serde::{Deserialize, Serialize};
 
 use super::{Outcome, State, Suite, Test, Try};

@@ -3,7 +3,8 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-use danso_vocab::{Anomaly, History, Op, Process, Status, Value};
+use danso_record::Anomaly;
+use danso_vocab::{History, Op, Process, Status, Value};
 
 /// The maximum number of operations in one timeline.
 const MAX_OPS: usize = 60;

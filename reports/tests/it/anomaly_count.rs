@@ -1,7 +1,7 @@
 //! Every view says how many anomalies it omits.
 
+use danso_record::{AnomalyCount, reason_with_count};
 use danso_reports::browse::{self, Choice, List, Run};
-use danso_reports::{AnomalyCount, reason_with_count};
 use danso_vocab::Verdict;
 
 use crate::sample::{self, Sample};
@@ -16,7 +16,7 @@ fn with(stored: usize, stats: &[(&'static str, u64)]) -> Sample {
 }
 
 fn count(sample: &Sample) -> String {
-    AnomalyCount::from_results(&sample.results).to_string()
+    AnomalyCount::from_judgement(&sample.judgement()).to_string()
 }
 
 #[test]
@@ -40,9 +40,9 @@ fn all_views_say_how_many_are_shown() {
     assert!(html.contains(" × 4 shown of 18: "));
     assert!(sample.text().contains("\nanomalies   4 shown of 18\n"));
     assert!(with(7, &[]).text().contains("\nanomalies   5 shown of 7\n"));
-    assert!(reason_with_count(&sample.results).ends_with("in the report: 4 shown of 18"));
+    assert!(reason_with_count(&sample.judgement()).ends_with("in the report: 4 shown of 18"));
 
-    let results = Ok(sample.results);
+    let results = Ok(sample.judgement());
     let run = Run::new("run".to_owned(), String::new(), &Err(String::new()), Some(&results));
     assert_eq!(run.anomalies["stale-read"], 18);
     let list = browse::list(&List {
@@ -65,5 +65,5 @@ fn all_views_say_how_many_are_shown() {
 fn a_complete_list_has_no_remark() {
     let sample = with(4, &[("stale-read", 4)]);
     assert!(!sample.html().contains("shown of") && !sample.text().contains("shown of"));
-    assert_eq!(reason_with_count(&sample.results), sample.results.reason);
+    assert_eq!(reason_with_count(&sample.judgement()), sample.results.reason);
 }

@@ -1,7 +1,6 @@
 //! What an explanation says about faults is true, and it fits a terminal.
 
 use danso_reports::Summary;
-use danso_reports::explanation::explain;
 use danso_vocab::results::FaultReport;
 use danso_vocab::{FaultId, NodeId, Time};
 use proptest::prelude::*;
@@ -28,9 +27,9 @@ fn no_named_fault_began_after_the_anomaly_was_complete() {
             effect: String::new(),
         };
         results.faults = (0..).zip(faults).map(report).collect();
-        let record = danso_reports::Record { results: &results, ..sample.record() };
-        let all = explain(&record);
-        let (explanation, fault) = (&all[0], |id: u32| &results.faults[id as usize]);
+        let judgement = sample.explained(results.clone());
+        let record = sample.record(&judgement);
+        let (explanation, fault) = (&judgement.explanations[0], |id: u32| &results.faults[id as usize]);
 
         let shown = explanation.steps.iter().filter_map(|step| step.fault);
         for id in shown.chain(explanation.faults.iter().copied()) {
@@ -44,7 +43,7 @@ fn no_named_fault_began_after_the_anomaly_was_complete() {
             prop_assert!(is_true, "{}", explanation.timing);
         }
         prop_assert!(explanation.steps.is_sorted_by_key(|step| step.time_ns));
-        let lines = Summary::from_record(&record, &all, false).lines(true);
+        let lines = Summary::from_record(&record, false).lines(true);
         let rows = lines.iter().map(|line| line.text.chars().count().div_ceil(80).max(1));
         prop_assert!(rows.sum::<usize>() <= 24);
     });
@@ -55,5 +54,8 @@ fn a_failure_to_recover_is_complete_only_at_the_end() {
     let mut sample = sample::invalid();
     let anomaly = &mut sample.results.findings[0].anomalies[0];
     (anomaly.name, anomaly.ops) = ("no-recovery".into(), vec![sample.history.row(0).id()]);
-    assert_eq!(explain(&sample.record())[0].timing, "after a partition of n1 and a kill of n3");
+    assert_eq!(
+        sample.judgement().explanations[0].timing,
+        "after a partition of n1 and a kill of n3"
+    );
 }

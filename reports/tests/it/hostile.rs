@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use danso_reports::{NodeLog, Stamped};
+use danso_record::{NodeLog, Stamped};
 use danso_vocab::event::note;
 use danso_vocab::{
     Anomaly, Fault, FaultId, Finding, HistoryBuilder, Injection, NodeId, Nodes, Note, Outcome,

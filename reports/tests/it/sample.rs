@@ -6,15 +6,15 @@ mod cluster;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use danso_reports::{NodeLog, Record};
+use cluster::{Cluster, KEYS, KILL, MS, PARTITION, simulate};
+use danso_judge::explanation::explain;
+use danso_record::{Judgement, NodeLog, Record, released};
 use danso_vocab::plan::{Expect, LoadPlan, TargetPlan, WorkloadPlan};
 use danso_vocab::results::FaultReport;
 use danso_vocab::{
     Anomaly, Fault, FaultId, Finding, History, Injection, NodeId, Nodes, Plan, Results, Schedule,
     Start, Time, Value, Verdict,
 };
-
-use cluster::{Cluster, KEYS, KILL, MS, PARTITION, simulate};
 
 /// Everything a record borrows.
 pub(crate) struct Sample {
@@ -26,22 +26,28 @@ pub(crate) struct Sample {
 }
 
 impl Sample {
-    pub(crate) fn record(&self) -> Record<'_> {
-        Record {
-            title: &self.title,
-            plan: self.plan.as_ref(),
-            history: &self.history,
-            results: &self.results,
-            logs: &self.logs,
-        }
+    /// Its results with their explanations.
+    pub(crate) fn judgement(&self) -> Judgement {
+        self.explained(self.results.clone())
+    }
+
+    /// The same for other results of its run.
+    pub(crate) fn explained(&self, results: Results) -> Judgement {
+        let judgement = released::from_results(results);
+        Judgement { explanations: explain(&self.record(&judgement)), ..judgement }
+    }
+
+    pub(crate) fn record<'a>(&'a self, judgement: &'a Judgement) -> Record<'a> {
+        let record = Record::new(&self.title, self.plan.as_ref(), &self.history, judgement);
+        Record { logs: self.logs.clone(), ..record }
     }
 
     pub(crate) fn html(&self) -> String {
-        danso_reports::html(&self.record())
+        danso_reports::html(&self.record(&self.judgement()))
     }
 
     pub(crate) fn text(&self) -> String {
-        danso_reports::text(&self.record())
+        danso_reports::text(&self.record(&self.judgement()))
     }
 }
 

@@ -1,6 +1,6 @@
 //! The exact text of each section of the page.
 
-use danso_reports::Stamped;
+use danso_record::Stamped;
 use danso_vocab::point::{self, PointRow, PointTable};
 use danso_vocab::{Event, FaultId, Finding, History, NodeId, Note, Time, Value, Verdict};
 

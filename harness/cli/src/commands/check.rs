@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueEnum};
 use danso_checkers::linearizable::Algorithm;
+use danso_record::{Judgement, released};
 use danso_runner::check::budget::Budget;
 use danso_runner::check::load::{self, Loaded};
 use danso_runner::check::model::{self, SelectedChecker, change_params};
@@ -16,9 +17,9 @@ use danso_runner::check::{
 };
 use danso_runner::common::error::usage;
 use danso_runner::common::shell;
-use danso_vocab::stored::{Explanation, RunFacts};
+use danso_vocab::stored::RunFacts;
 use danso_vocab::words::counted;
-use danso_vocab::{History, Op, Results, Value, codec};
+use danso_vocab::{History, Op, Value, codec};
 use serde_json::json;
 
 use self::elle::ElleArgs;
@@ -193,44 +194,57 @@ fn check_one(
             let changed =
                 findings.iter().zip(before).filter(|(after, before)| after.verdict != *before);
             changed.for_each(|(finding, _)| drop(levels.remove(&finding.checker)));
-            let results = danso_judge::judge(&loaded.history, plan.as_ref(), &[], findings, None);
-            Ok(Results { levels, ..results })
+            let judgement = danso_judge::judge(
+                &loaded.history,
+                plan.as_ref(),
+                &[],
+                released::from_findings(findings),
+                None,
+            );
+            Ok(Judgement { levels, ..judgement })
         }
         (None, Some(_)) => recheck_run(loaded, budget, Trust::from_flag(args.trust)),
         (None, None) => {
             Err(usage(format!("{}: {}", loaded.name, model::missing_model(&loaded.history))))
         }
     };
-    let verdict = |results: &Results| results.verdict;
-    let (results, took) = timed(|| match loaded.results_if_unread() {
-        Some(results) => Ok(results),
+    let verdict = |judgement: &Judgement| judgement.verdict;
+    let (judgement, took) = timed(|| match loaded.judgement_if_unread() {
+        Some(judgement) => Ok(judgement),
         None if !saga.is_empty() => {
             let (findings, _) = checkers::check(&loaded.history, &saga, budget);
-            Ok(danso_judge::judge(&loaded.history, loaded.plan.as_ref(), &[], findings, None))
+            Ok(danso_judge::judge(
+                &loaded.history,
+                loaded.plan.as_ref(),
+                &[],
+                released::from_findings(findings),
+                None,
+            ))
         }
         None => order::decide(&mut loaded, budget, verdict, decide),
     });
-    let mut results = results?;
-    results.reproduce = shell::danso(&command_line());
-    results.environment = record::machine();
-    let time_zero = loaded.results.as_ref().and_then(|run| RunFacts::from_results(run).time_zero);
-    RunFacts { time_zero, ..RunFacts::default() }.store(&mut results);
+    let mut judgement = judgement?;
+    judgement.reproduce = shell::danso(&command_line());
+    judgement.environment = record::machine();
+    let time_zero = loaded.judgement.as_ref().and_then(|run| run.facts().time_zero);
+    RunFacts { time_zero, ..RunFacts::default() }.store(&mut judgement.environment);
+    record::explain(&loaded, &mut judgement);
     if is_open && loaded.plan.is_none() {
-        loaded.notices.extend(began_with(&loaded.history, &results));
+        loaded.notices.extend(began_with(&loaded.history, &judgement));
     }
     // Files first: the reader of the output may stop at any line.
     if let Some(file) = &args.report {
-        let html = record::html(&loaded, &results)?;
+        let html = record::html(&loaded, &judgement);
         std::fs::write(file, html)
             .map_err(|e| usage(format!("--report {}: {e}", file.display())))?;
     }
-    let mut exit = Exit::from_verdict(results.verdict);
+    let mut exit = Exit::from_verdict(judgement.verdict);
     if let (Some(file), None) = (&args.certificate, &loaded.unread) {
         let selected = match selected {
             Some(selected) => selected,
             None => certificate::model_of_run(&loaded)?,
         };
-        match certificate::write(file, &loaded, &selected, &results, budget)? {
+        match certificate::write(file, &loaded, &selected, &judgement, budget)? {
             Ok(verdict) => say_on_stderr!("certificate: {} ({verdict})", file.display()),
             Err(why) => {
                 say_on_stderr!("note: no certificate was written: {why}");
@@ -239,27 +253,25 @@ fn check_one(
             }
         }
     }
-    let explanations = record::explain(&loaded, &results);
-    let stored = codec::results::write_explained(&results, &explanations);
+    let stored = released::write(&judgement);
     if args.json {
         loaded.notices.iter().for_each(|notice| say_on_stderr!("note: {}: {notice}", loaded.name));
         if args.read.merge || args.histories.len() == 1 {
             print!("{}", String::from_utf8_lossy(&stored));
         }
     } else {
-        print(&loaded, &results, &explanations, took);
+        print(&loaded, &judgement, took);
     }
     Ok((exit, stored))
 }
 
 /// A hint where the anomaly is a read of a value from before the first operation, unless the anomaly
-/// has it.
-fn began_with(history: &History, results: &Results) -> Option<String> {
-    let mut steps = results.findings.iter().flat_map(|f| &f.anomalies).flat_map(|a| &a.explain);
-    if steps.any(|step| step.contains("--initial")) {
+/// has advice of its own.
+fn began_with(history: &History, judgement: &Judgement) -> Option<String> {
+    if judgement.anomalies().any(|anomaly| anomaly.advice().next().is_some()) {
         return None;
     }
-    let anomalies = results.findings.iter().flat_map(|finding| &finding.anomalies);
+    let anomalies = judgement.anomalies();
     let suspects = anomalies.flat_map(|anomaly| &anomaly.ops).filter_map(|id| history.op(*id));
     let mut reads = suspects.filter(|op| matches!(op.f(), "read" | "get") && op.is_ok());
     let read = reads.find(|read| {
@@ -284,12 +296,7 @@ fn began_with(history: &History, results: &Results) -> Option<String> {
     ))
 }
 
-fn print(
-    loaded: &Loaded,
-    results: &Results,
-    explanations: &[Explanation],
-    took: std::time::Duration,
-) {
+fn print(loaded: &Loaded, judgement: &Judgement, took: std::time::Duration) {
     let operations = counted(loaded.history.len(), "operation");
     match loaded.unread {
         Some(_) => say!("{}: not checked", loaded.name),
@@ -298,5 +305,5 @@ fn print(
     for notice in &loaded.notices {
         say!("note: {notice}");
     }
-    summary::print(loaded, results, explanations, &[]);
+    summary::print(loaded, judgement, &[]);
 }

@@ -52,18 +52,18 @@ fn summary(path: &Path, loaded: &Loaded) -> anyhow::Result<Run> {
     let leaf = folder.file_name().unwrap_or_default().to_string_lossy();
     let began = serve::began(&leaf, &folder.join("plan.json").metadata()?);
     let plan = loaded.plan.clone().ok_or_else(|| "it has no plan".to_owned());
-    let results = loaded.results.clone().map(Ok);
-    let run = Run::new(path.display().to_string(), began, &plan, results.as_ref());
+    let judgement = loaded.judgement.clone().map(Ok);
+    let run = Run::new(path.display().to_string(), began, &plan, judgement.as_ref());
     let lasted = Some(loaded.history.end().since_start());
-    match results {
+    match judgement {
         Some(_) => Ok(Run { lasted, ..run }),
         None => Ok(run.unfinished(run_lock::is_held(&File::open(folder)?)?, lasted)),
     }
 }
 
 fn side<'a>(run: &'a Run, loaded: &Loaded) -> Side<'a> {
-    let results = loaded.results.clone().unwrap_or_default();
-    let measured = Measured::new(&record::record(loaded, &results, &[]));
+    let judgement = loaded.judgement.clone().unwrap_or_default();
+    let measured = Measured::new(&record::record(loaded, &judgement));
     let plan = loaded.plan.clone().ok_or_else(|| "it has no plan".to_owned());
-    Side::new(run, plan, results, Ok(measured))
+    Side::new(run, plan, judgement, Ok(measured))
 }

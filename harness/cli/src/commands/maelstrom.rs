@@ -62,7 +62,7 @@ fn repeat(args: &MaelstromArgs, file: &Path) -> anyhow::Result<Exit> {
         let spec = ChildSpec { args: &words, out: &args.out, timeout: None };
         let ended = child::run(&spec, &interrupt)?;
         println!("{}", ended.output);
-        match (ended.code, ended.results.map(|results| results.verdict)) {
+        match (ended.code, ended.judgement.map(|judgement| judgement.verdict)) {
             (Some(0), _) => {}
             (Some(1 | 2), Some(verdict @ (Verdict::Invalid | Verdict::Unknown))) => {
                 return Ok(Exit::from_verdict(verdict));

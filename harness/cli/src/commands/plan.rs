@@ -5,7 +5,7 @@ use std::io::Write;
 
 use clap::Args;
 use danso_judge::plan::table_of;
-use danso_reports::trigger;
+use danso_record::trigger;
 use danso_runner::common::toml::as_toml;
 use danso_runner::plan::spec::Spec;
 use danso_runner::plan::{headline, lookup, planner};
@@ -119,7 +119,7 @@ fn far_ends(fault: &Fault, members: u16) -> Vec<NodeId> {
 }
 
 fn schedule(plan: &Plan) -> Vec<String> {
-    let names = danso_reports::NodeNames::new(Some(plan));
+    let names = danso_record::NodeNames::new(Some(plan));
     let line = |i: &danso_vocab::Injection| {
         let start = match &i.start {
             Start::At(time) => match trigger::awaited(&i.fault) {

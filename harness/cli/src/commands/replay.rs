@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use danso_record::Judgement;
 use danso_runner::plan::headline;
 use danso_runner::run::repeat::{Attempt, Frequency, Repeat, anomalies};
 use danso_runner::run::stored;
-use danso_vocab::Results;
 use serde_json::json;
 
 use crate::commands::exit::Exit;
@@ -91,11 +91,11 @@ pub(crate) fn replay(args: &ReplayArgs) -> anyhow::Result<Exit> {
     worst.ok_or_else(|| anyhow::anyhow!("interrupted before the first run ended"))
 }
 
-fn before(original: Option<&Results>, wanted: &BTreeSet<String>) -> String {
+fn before(original: Option<&Judgement>, wanted: &BTreeSet<String>) -> String {
     match original {
         None => "before: no results were stored".to_owned(),
-        Some(results) if wanted.is_empty() => format!("before: {}", results.verdict),
-        Some(results) => format!("before: {}, {}", results.verdict, listed(wanted)),
+        Some(judgement) if wanted.is_empty() => format!("before: {}", judgement.verdict),
+        Some(judgement) => format!("before: {}, {}", judgement.verdict, listed(wanted)),
     }
 }
 
@@ -105,9 +105,9 @@ fn listed(names: &BTreeSet<String>) -> String {
 
 /// The exit of a run.
 fn exit(attempt: &Attempt) -> Exit {
-    match (attempt.ended.code, &attempt.ended.results) {
+    match (attempt.ended.code, &attempt.ended.judgement) {
         (Some(254), _) => Exit::Usage,
-        (Some(0..=2), Some(results)) => Exit::from_verdict(results.verdict),
+        (Some(0..=2), Some(judgement)) => Exit::from_verdict(judgement.verdict),
         _ => Exit::Internal,
     }
 }
@@ -118,13 +118,13 @@ fn line(attempt: &Attempt, times: u32) -> String {
     let seconds = ended.took.as_secs_f64();
     let cut = ended.cut.map_or_else(String::new, |why| format!(", {why}"));
     let head = format!("run {number} of {times}: {seconds:.1} s{cut}: ");
-    match (&ended.results, &ended.folder) {
-        (Some(results), Some(folder)) => {
+    match (&ended.judgement, &ended.folder) {
+        (Some(judgement), Some(folder)) => {
             let names = attempt.anomalies();
             let found =
                 if names.is_empty() { String::new() } else { format!(" {}", listed(&names)) };
             let report = folder.join("report.html");
-            format!("{head}{}{found}  {}", results.verdict, report.display())
+            format!("{head}{}{found}  {}", judgement.verdict, report.display())
         }
         _ => {
             format!(
@@ -148,7 +148,7 @@ fn rates(attempts: &[Attempt], wanted: &BTreeSet<String>) -> BTreeMap<String, Fr
 
 /// The runs with a decided verdict.
 fn decided(attempts: &[Attempt]) -> impl Iterator<Item = &Attempt> {
-    attempts.iter().filter(|attempt| attempt.ended.results.is_some())
+    attempts.iter().filter(|attempt| attempt.ended.judgement.is_some())
 }
 
 fn any(attempts: &[Attempt]) -> Frequency {
@@ -180,7 +180,7 @@ fn as_json(
     };
     let run = |attempt: &Attempt| {
         let ended = &attempt.ended;
-        let word = ended.results.as_ref().map(|results| results.verdict.word());
+        let word = ended.judgement.as_ref().map(|judgement| judgement.verdict.word());
         json!({
             "run": attempt.number,
             "verdict": word,
@@ -206,30 +206,24 @@ fn as_json(
 mod tests {
     use std::time::Duration;
 
+    use danso_record::{Anomaly, Finding};
     use danso_runner::run::child::ChildResult;
-    use danso_vocab::{Anomaly, Finding, Verdict};
+    use danso_vocab::Verdict;
 
     use super::*;
 
     fn attempt(number: u32, names: &[&'static str], code: i32) -> Attempt {
-        let anomaly = |name: &&'static str| Anomaly {
-            name: (*name).into(),
-            key: None,
-            ops: Vec::new(),
-            because: String::new(),
-            explain: Vec::new(),
-            figure: None,
-        };
+        let anomaly = |name: &&'static str| Anomaly { name: (*name).into(), ..Anomaly::default() };
         let verdict = if names.is_empty() { Verdict::Valid } else { Verdict::Invalid };
         let found = (!names.is_empty())
             .then(|| Finding::invalid("linearizable", names.iter().map(anomaly).collect()));
-        let results =
-            Results { verdict, findings: found.into_iter().collect(), ..Results::default() };
+        let judgement =
+            Judgement { verdict, findings: found.into_iter().collect(), ..Judgement::default() };
         let ended = ChildResult {
             code: Some(code),
             cut: None,
             folder: None,
-            results: (code < 254).then_some(results),
+            judgement: (code < 254).then_some(judgement),
             output: "error: no such thing".to_owned(),
             took: Duration::from_secs(1),
         };

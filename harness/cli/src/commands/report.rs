@@ -6,7 +6,7 @@ use anyhow::Context;
 use clap::Args;
 use danso_runner::check::budget::Budget;
 use danso_runner::check::program::Trust;
-use danso_runner::check::record::html;
+use danso_runner::check::record;
 use danso_runner::check::{load, recheck_run};
 use danso_runner::common::files::write_whole;
 use danso_runner::common::shell;
@@ -64,19 +64,20 @@ fn of_run(run: &Path, args: &ReportArgs) -> anyhow::Result<Exit> {
     for notice in &loaded.notices {
         say!("note: {notice}");
     }
-    let results = match &loaded.results {
-        Some(results) => results.clone(),
+    let mut judgement = match &loaded.judgement {
+        Some(judgement) => judgement.clone(),
         None => {
             let budget = Budget::with_defaults(&Terminal);
-            let results = recheck_run(&loaded, &budget, Trust::from_flag(args.trust))?;
-            if results.verdict == Verdict::Unknown {
-                say!("note: the verdict is unknown: {}", results.reason);
+            let judgement = recheck_run(&loaded, &budget, Trust::from_flag(args.trust))?;
+            if judgement.verdict == Verdict::Unknown {
+                say!("note: the verdict is unknown: {}", judgement.reason);
             }
-            results
+            judgement
         }
     };
     let run_dir = loaded.run_dir.as_ref().context("a run folder has a place")?;
-    let html = html(&loaded, &results)?;
+    record::explain(&loaded, &mut judgement);
+    let html = record::html(&loaded, &judgement);
     write_whole(&run_dir.report(), html.as_bytes())?;
     say!("report: {}", run_dir.report().display());
     Ok(Exit::Valid)

@@ -5,6 +5,9 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use danso_engine::record::run_dir::RunDir;
 use danso_engine::target::capabilities::{Capabilities, Need};
+use danso_record::explanation::Explanation;
+use danso_record::notes::FailedRehearsal;
+use danso_record::released;
 use danso_runner::common::error::usage;
 use danso_runner::common::observer::Observer;
 use danso_runner::common::shell;
@@ -17,7 +20,6 @@ use danso_runner::run::launch::{FinishedRun, Launch};
 use danso_runner::run::live_check::LiveCheck;
 use danso_sandbox::network::{self, Ability, Choice};
 use danso_vocab::point::{self, PointTable};
-use danso_vocab::stored::{Explanation, FailedRehearsal};
 use danso_vocab::{NodeId, Plan, Verdict, codec};
 
 use crate::commands::args::{LimitArgs, TestArgs};
@@ -115,26 +117,18 @@ pub(crate) fn run(args: &RunArgs) -> anyhow::Result<Exit> {
     let complete = ended.ensure_complete();
     let last =
         [("report", ended.run_dir.report().display().to_string()), ("next", next(args, &ended))];
-    summary::print(
-        &ended.loaded,
-        &ended.results,
-        &ended.explanations,
-        if complete.is_ok() { &last } else { &[] },
-    );
+    summary::print(&ended.loaded, &ended.judgement, if complete.is_ok() { &last } else { &[] });
     complete?;
-    if args.discard_data && ended.results.verdict == Verdict::Valid {
+    if args.discard_data && ended.judgement.verdict == Verdict::Valid {
         discard_data(&ended.run_dir, &plan);
     }
-    let mut suite = junit::from_run(&plan, &ended.loaded, &ended.results, &ended.explanations);
+    let mut suite = junit::from_run(&plan, &ended.loaded, &ended.judgement);
     suite.file = Some(args.test.test.clone()).filter(|file| is_test_file(file));
     github::report(&suite)?;
     if args.json {
-        json::print_stored(
-            &codec::results::write_explained(&ended.results, &ended.explanations),
-            ended.run_dir.root(),
-        )?;
+        json::print_stored(&released::write(&ended.judgement), ended.run_dir.root())?;
     }
-    Ok(Exit::from_verdict(ended.results.verdict))
+    Ok(Exit::from_verdict(ended.judgement.verdict))
 }
 
 /// The command that finds out more, with its purpose; empty if there is none.
@@ -142,7 +136,7 @@ fn next(args: &RunArgs, ended: &FinishedRun) -> String {
     let test = &args.test.test;
     let run = shell::quote([&*args.out.join("latest").to_string_lossy()]);
     let pairs = ended.loaded.plan.as_ref().and_then(danso_judge::plan::pairs::list);
-    match (ended.results.verdict, ended.explanations.first()) {
+    match (ended.judgement.verdict, ended.judgement.explanations.first()) {
         (Verdict::Valid, _) if pairs.is_some() => String::new(),
         (_, Some(Explanation { pair: Some(_), .. }))
             if pairs.is_some_and(|it| it.pairs.len() > 1) =>

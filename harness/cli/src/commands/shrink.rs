@@ -8,6 +8,8 @@ use clap::Args;
 use danso_checkers::find;
 use danso_checkers::saga::TableChecker;
 use danso_checkers::shrink::{Refusal, Without};
+use danso_record::{Judgement, released};
+use danso_reports::Summary;
 use danso_runner::check::budget::Budget;
 use danso_runner::check::checkers::within;
 use danso_runner::check::load::{self, LoadOptions, Loaded};
@@ -23,7 +25,7 @@ use danso_runner::shrink::rerun::{self, RerunOptions};
 use danso_vocab::certificate::Certifier;
 use danso_vocab::stored::RunPlan;
 use danso_vocab::words::counted;
-use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Results, Value, Verdict};
+use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Value, Verdict};
 use serde_json::json;
 
 use crate::commands::args::{LimitArgs, ModelArgs, NOT_FOR_SAGAS, ReadArgs, without_transactions};
@@ -301,7 +303,7 @@ fn print(
         "{}{on}: {left} of {of} operations show it ({tried} parts checked in {took:.2?})",
         anomaly.name
     );
-    let lines = small.lines(&danso_reports::NodeNames::new(loaded.plan.as_ref()));
+    let lines = small.lines(&danso_record::NodeNames::new(loaded.plan.as_ref()));
     for line in lines.iter().filter(|_| is_verbose()) {
         say!("  {line}");
     }
@@ -316,18 +318,17 @@ fn print(
 
 /// Prints an anomaly of this history, with the faults and logs of its run.
 fn explain(loaded: &Loaded, anomaly: &Anomaly) {
-    let results = &Results {
+    let mut judgement = Judgement {
         verdict: Verdict::Invalid,
-        findings: vec![Finding::invalid("", vec![anomaly.clone()])],
-        ..loaded.results.clone().unwrap_or_default()
+        findings: released::from_findings(vec![Finding::invalid("", vec![anomaly.clone()])]),
+        ..loaded.judgement.clone().unwrap_or_default()
     };
-    if is_verbose() {
-        danso_reports::reasoning(&record::record(loaded, results, &[]))
-            .lines()
-            .for_each(|line| say!("{line}"));
-    }
-    let explanation = record::explain(loaded, results).into_iter().next();
-    let mut summary = danso_reports::Summary::new(results.verdict, explanation, true);
+    record::explain(loaded, &mut judgement);
+    let mut summary = if is_verbose() {
+        Summary::explaining(&record::record(loaded, &judgement), true)
+    } else {
+        Summary::new(judgement.verdict, judgement.explanations.first().cloned(), true)
+    };
     summary.add("reason", &anomaly.because);
     summary::show(&summary);
 }
@@ -360,11 +361,13 @@ fn as_json(small: &ShrunkHistory, out: &Path) -> serde_json::Value {
 /// Writes the report of the small history, if one was asked for.
 fn write_report(args: &ShrinkArgs, history: History, finding: Finding) -> anyhow::Result<()> {
     let Some(file) = &args.report else { return Ok(()) };
-    let mut results = danso_judge::judge(&history, None, &[], vec![finding], None);
-    results.reproduce = shell::danso(&command_line());
-    results.environment = record::machine();
+    let mut judgement =
+        danso_judge::judge(&history, None, &[], released::from_findings(vec![finding]), None);
+    judgement.reproduce = shell::danso(&command_line());
+    judgement.environment = record::machine();
     let loaded = load::from_history(args.out.display().to_string(), history);
-    std::fs::write(file, record::html(&loaded, &results)?)
+    record::explain(&loaded, &mut judgement);
+    std::fs::write(file, record::html(&loaded, &judgement))
         .map_err(|e| usage(format!("--report {}: {e}", file.display())))?;
     if !args.json {
         say!("report      {}", file.display());

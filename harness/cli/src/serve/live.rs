@@ -6,11 +6,14 @@ use std::io::{self, Read, Seek, SeekFrom};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use danso_record::notes::RunNote;
+use danso_record::timeline::ListedEvent;
+use danso_record::{NodeNames, Timeline};
 use danso_reports::browse::{Live, Moment, Run};
 use danso_vocab::codec::json;
 use danso_vocab::event::note;
 use danso_vocab::history::{Counts, Status};
-use danso_vocab::{Plan, Value};
+use danso_vocab::{FaultId, NodeId, Note, Plan, Time, Value};
 
 use super::root::RelativePath;
 
@@ -22,7 +25,9 @@ const MAX_READ_BYTES: u64 = 32 << 20;
 const MAX_SECONDS: usize = 100_000;
 /// The number of events that are shown.
 const MAX_EVENTS: usize = 14;
-/// The number of names of operations, nodes and faults that are kept.
+/// The number of notes that are kept.
+const MAX_NOTES: usize = 100_000;
+/// The number of operations, nodes and faults that are named.
 const MAX_NAMES: usize = 256;
 
 /// The runs that browsers currently show.
@@ -53,13 +58,12 @@ impl Followers {
 pub(super) struct Follower {
     /// Bytes read, up to the end of a line.
     read: u64,
-    phase: String,
+
     now: Duration,
     counts: BTreeMap<String, Counts>,
     seconds: Vec<Counts>,
-    active: BTreeMap<i64, String>,
-    nodes: BTreeMap<String, String>,
-    moments: VecDeque<Moment>,
+    /// The latest notes, each with its time.
+    latest: VecDeque<(Time, Note)>,
 }
 
 impl Follower {
@@ -108,76 +112,97 @@ impl Follower {
     }
 
     fn note(&mut self, event: &Value, f: &str) {
-        let value = event.get("value").cloned().unwrap_or_default();
-        let nodes = event.get("nodes").and_then(Value::list).unwrap_or_default();
-        let nodes: Vec<&str> = nodes.iter().filter_map(Value::str).collect();
-        let on = if nodes.is_empty() { String::new() } else { format!(" on {}", nodes.join(", ")) };
-        let fault = event.get("fault").and_then(Value::int);
-        let state = match f {
-            note::NODE_UP | note::NODE_RESUMED => Some("up"),
-            note::NODE_DOWN | danso_engine::cluster::NODE_EXITED => Some("down"),
-            note::NODE_CRASHED => Some("crashed"),
-            note::NODE_PAUSED => Some("paused"),
-            _ => None,
-        };
-        if let Some(state) = state {
-            for node in nodes.iter().take(MAX_NAMES) {
-                self.nodes.insert((*node).to_owned(), state.to_owned());
-            }
+        // Clocks are read every second on every node: that is for the report.
+        if f == note::HISTORY || f == note::CLOCK_OFFSET {
+            return;
         }
-        let what = match (f, fault) {
-            // Recorded every second for every node: that is for the report.
-            (note::HISTORY | note::CLOCK_OFFSET, _) => return,
-            (note::PHASE, _) => {
-                self.phase = value.str().unwrap_or_default().to_owned();
-                format!("phase {}", self.phase)
-            }
-            (note::HEAL, Some(id)) => {
-                let kind = self.active.remove(&id).unwrap_or_default();
-                let effect =
-                    value.get("effect").and_then(Value::str).unwrap_or_default().to_owned();
-                format!("healed: {kind}: {effect}")
-            }
-            (note::FAULT_FAILED, Some(id)) => {
-                self.active.remove(&id);
-                format!("fault {id} could not be injected: {value}")
-            }
-            (_, Some(id)) if state.is_none() => {
-                if self.active.len() < MAX_NAMES {
-                    self.active.insert(id, format!("{f}{on}"));
-                }
-                format!("{f}{on}")
-            }
-            _ if value.is_nil() => format!("{f}{on}"),
-            _ => format!("{f}{on}: {value}"),
+        let nodes = event.get("nodes").and_then(Value::list).unwrap_or_default();
+        let note = Note {
+            f: f.to_owned().into(),
+            fault: event.get("fault").and_then(|id| id.int()?.try_into().ok()).map(FaultId),
+            nodes: nodes
+                .iter()
+                .take(MAX_NAMES)
+                .filter_map(|node| node.str()?.parse().ok())
+                .collect(),
+            value: event.get("value").cloned().unwrap_or_default(),
         };
-        self.moments.push_front(Moment { at: self.now, what: what.chars().take(400).collect() });
-        self.moments.truncate(MAX_EVENTS);
+        if self.latest.len() == MAX_NOTES {
+            self.latest.pop_front();
+        }
+        self.latest.push_back((self.now.into(), note));
+    }
+
+    fn timeline(&self) -> Timeline<'_> {
+        Timeline::from_notes(
+            (0..).zip(&self.latest).map(|(index, (time, note))| (index, *time, note)),
+        )
     }
 
     /// The page; `len` is the current length of the history.
     pub(super) fn page(&self, run: &Run, plan: &Plan, len: u64) -> String {
         let run = Run { counts: self.counts.clone(), ..run.clone() };
-        let moments: Vec<Moment> = self.moments.iter().cloned().collect();
+        let timeline = self.timeline();
+        let states = timeline.named_nodes().into_iter().take(MAX_NAMES).filter_map(|node| {
+            Some((node.to_string(), timeline.nodes.state(node, self.now.into())?.word().to_owned()))
+        });
         let behind = (len > self.read + MAX_READ_BYTES / 32).then(|| self.read as f64 / len as f64);
         danso_reports::browse::live(&Live {
             run: &run,
-            phase: &self.phase,
+            phase: timeline.phases.last().map_or("", |(_, phase)| phase.word()),
             now: self.now,
             planned: plan.load.time,
             seconds: &self.seconds,
-            active: self.active.values().cloned().collect(),
-            nodes: self.nodes.clone().into_iter().collect(),
-            moments: &moments,
+            active: active(&timeline),
+            nodes: states.collect(),
+            moments: &moments(&timeline),
             behind,
         })
     }
 }
 
+/// `kill on n1, n2`.
+fn on(name: &str, nodes: &[NodeId]) -> String {
+    if nodes.is_empty() {
+        name.to_owned()
+    } else {
+        format!("{name} on {}", NodeNames::default().join(nodes, ", "))
+    }
+}
+
+/// The faults that have not healed.
+fn active(timeline: &Timeline<'_>) -> Vec<String> {
+    let active = timeline.faults.injected.iter().filter(|fault| fault.healing.is_none());
+    active.take(MAX_NAMES).map(|fault| on(fault.what.kind, fault.nodes)).collect()
+}
+
+/// The last events, the latest first.
+fn moments(timeline: &Timeline<'_>) -> Vec<Moment> {
+    let moment = |event: &ListedEvent<'_>| {
+        let what = match (&event.what, event.fault) {
+            (Some(RunNote::Phase(phase)), _) => format!("phase {}", phase.word()),
+            (Some(RunNote::Healed(healed)), Some(id)) => {
+                let fault = timeline.faults.get(id).map(|fault| on(fault.what.kind, fault.nodes));
+                format!("healed: {}: {}", fault.unwrap_or_default(), healed.effect)
+            }
+            (Some(RunNote::FaultFailed(why)), Some(id)) => format!("fault {id} failed: {why}"),
+            (_, None) if !event.details.is_nil() => {
+                format!("{}: {}", on(event.name, event.nodes), event.details)
+            }
+            _ => on(event.name, event.nodes),
+        };
+        Moment { at: event.time.since_start(), what: what.chars().take(400).collect() }
+    };
+    timeline.listing.iter().rev().take(MAX_EVENTS).map(moment).collect()
+}
+
 #[cfg(test)]
 mod tests {
-    use super::*;
     use std::io::Write;
+
+    use danso_record::notes::Phase;
+
+    use super::*;
 
     #[test]
     fn a_history_is_read_as_it_grows() {
@@ -194,15 +219,16 @@ mod tests {
         let text = lines.join("\n") + "\n{\"index\":6,\"time\":17";
         file.write_all(text.as_bytes()).unwrap();
         follower.read(file.reopen().unwrap()).unwrap();
-        assert_eq!((follower.phase.as_str(), follower.counts["read"].ok), ("load", 1));
-        assert_eq!(follower.active[&7], "kill on n1");
+        assert_eq!(follower.timeline().phases, [(Time(2), Phase::Load)]);
+        assert_eq!(follower.counts["read"].ok, 1);
+        assert_eq!(active(&follower.timeline()), ["kill on n1"]);
         assert_eq!(follower.seconds.len(), 2);
         let rest = "00000000,\"process\":\"nemesis\",\"type\":\"info\",\"f\":\"heal\",\"fault\":7,\
                     \"value\":{\"bit\":true,\"effect\":\"gone\"}}\n";
         file.write_all(rest.as_bytes()).unwrap();
         follower.read(file.reopen().unwrap()).unwrap();
-        assert!(follower.active.is_empty());
-        assert_eq!(follower.moments[0].what, "healed: kill on n1: gone");
+        assert!(active(&follower.timeline()).is_empty());
+        assert_eq!(moments(&follower.timeline())[0].what, "healed: kill on n1: gone");
         assert_eq!(follower.counts["read"].total(), 1, "nothing is read twice");
     }
 }

@@ -3,13 +3,13 @@
 use std::path::Path as FilePath;
 use std::sync::Arc;
 
+use danso_record::Judgement;
 use danso_reports::browse::{
     self, Choice, Comparison, File, Folder, List, Measured, Overview, Run, Side, State as RunState,
     Tail,
 };
 use danso_runner::check::{load, record};
 use danso_sandbox::task;
-use danso_vocab::Results;
 use hyper::header::{self, HeaderMap, HeaderValue};
 use hyper::http::request::Parts;
 use hyper::{Response, StatusCode};
@@ -219,24 +219,24 @@ fn live(app: &App, place: &RelativePath, run: &Run) -> PageResult {
 }
 
 fn overview(app: &App, place: &RelativePath, run: &Run) -> PageResult {
-    let results = app.runs.results(place).ok();
+    let judgement = app.runs.judgement(place).ok();
     let files = listed(app, place)?;
     let all = app.runs.all().map_err(|e| unreadable(&e))?;
     let others = all.runs.iter().filter(|other| other.name == run.name && other.path != run.path);
     let has = |name: &str| runs::exists(&app.root, &place.join(name));
     Ok(html(browse::run(&Overview {
         run,
-        anomalies: results.as_ref().map(explanations).unwrap_or_default(),
-        reproduce: results.as_ref().map_or("", |results| &results.reproduce),
+        anomalies: judgement.as_ref().map(explanations).unwrap_or_default(),
+        reproduce: judgement.as_ref().map_or("", |judgement| &judgement.reproduce),
         files: &files,
         logs: &logs(app, place),
         others: others.take(MAX_OTHER_RUNS).map(|run| &**run).collect(),
-        has_report: has("report.html") || results.is_some() && has("history.jsonl"),
+        has_report: has("report.html") || judgement.is_some() && has("history.jsonl"),
     })))
 }
 
-fn explanations(results: &Results) -> Vec<(String, String)> {
-    let anomalies = results.findings.iter().flat_map(|finding| &finding.anomalies);
+fn explanations(judgement: &Judgement) -> Vec<(String, String)> {
+    let anomalies = judgement.anomalies();
     anomalies.map(|anomaly| (anomaly.name.to_string(), anomaly.because.clone())).collect()
 }
 
@@ -285,10 +285,10 @@ async fn compare(app: Arc<App>, query: Option<&str>) -> PageResult {
 }
 
 fn side<'a>(app: &App, (place, run): &'a (RelativePath, Arc<Run>)) -> Side<'a> {
-    let results = app.runs.results(place).unwrap_or_default();
+    let judgement = app.runs.judgement(place).unwrap_or_default();
     let loaded = whole(app, place);
-    let measured = loaded.map(|run| Measured::new(&record::record(&run, &results, &[])));
-    Side::new(run, app.runs.plan(place), results, measured)
+    let measured = loaded.map(|run| Measured::new(&record::record(&run, &judgement)));
+    Side::new(run, app.runs.plan(place), judgement, measured)
 }
 
 /// A run with its history.
@@ -332,8 +332,9 @@ async fn file(app: Arc<App>, path: String, asked: HeaderMap) -> PageResult {
         // The report is not stored: it may have been deleted on purpose, and the server only reads.
         return slowly(app, move |app| {
             let loaded = whole(app, &above).map_err(|why| unreadable(&why))?;
-            let results = loaded.results.clone().ok_or_else(missing)?;
-            let page = record::html(&loaded, &results).map_err(|e| unreadable(&e))?;
+            let mut judgement = loaded.judgement.clone().ok_or_else(missing)?;
+            record::explain(&loaded, &mut judgement);
+            let page = record::html(&loaded, &judgement);
             Ok(files::page(files::text(page)))
         })
         .await;

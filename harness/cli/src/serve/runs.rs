@@ -6,10 +6,11 @@ use std::io::{self, Read, Seek, SeekFrom};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, SystemTime};
 
+use danso_record::{Judgement, released};
 use danso_reports::browse::{Listed, Run, State};
 use danso_runner::run::run_lock;
 use danso_vocab::codec::{self, json};
-use danso_vocab::{Plan, Results, Timestamp};
+use danso_vocab::{Plan, Timestamp};
 
 use super::root::{Entry, Found, RelativePath, Root, entries};
 
@@ -37,7 +38,7 @@ struct Known {
 #[derive(Clone, Copy, PartialEq, Eq)]
 struct Stamp {
     plan: (Option<SystemTime>, u64),
-    results: Option<(Option<SystemTime>, u64)>,
+    judgement: Option<(Option<SystemTime>, u64)>,
 }
 
 /// The run folders that were found.
@@ -133,20 +134,20 @@ impl Runs {
         let plan = self.root.file(&place.join("plan.json"))?.1;
         // Checked before the results are searched: the run can at most end in between.
         let lives = run_lock::is_held(&folder)?;
-        let results = self.root.file(&place.join("results.json")).ok().map(|(_, about)| about);
-        let stamp = Stamp { plan: written(&plan), results: results.as_ref().map(written) };
+        let judgement = self.root.file(&place.join("results.json")).ok().map(|(_, about)| about);
+        let stamp = Stamp { plan: written(&plan), judgement: judgement.as_ref().map(written) };
         let mut known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
         let old = known.get(place).filter(|known| known.stamp == stamp);
         let run = match old {
             Some(old) => old.run.clone(),
             None => {
-                let run = Arc::new(self.fresh(place, &plan, results.is_some()));
+                let run = Arc::new(self.fresh(place, &plan, judgement.is_some()));
                 known.insert(place.clone(), Known { stamp, run: run.clone() });
                 run
             }
         };
         drop(known);
-        if results.is_some() || run.state == State::Damaged {
+        if judgement.is_some() || run.state == State::Damaged {
             return Ok(run);
         }
         Ok(Arc::new((*run).clone().unfinished(lives, self.lasted(place))))
@@ -154,10 +155,10 @@ impl Runs {
 
     fn fresh(&self, place: &RelativePath, about: &Metadata, is_over: bool) -> Run {
         let leaf = place.split().map_or("", |(_, leaf)| leaf);
-        let results = is_over.then(|| self.results(place));
+        let judgement = is_over.then(|| self.judgement(place));
         let began = began(leaf, about);
-        let run = Run::new(place.to_string(), began, &self.plan(place), results.as_ref());
-        Run { lasted: results.and_then(|_| self.lasted(place)), ..run }
+        let run = Run::new(place.to_string(), began, &self.plan(place), judgement.as_ref());
+        Run { lasted: judgement.and_then(|_| self.lasted(place)), ..run }
     }
 
     /// A run's plan.
@@ -175,11 +176,10 @@ impl Runs {
     ///
     /// # Errors
     /// If they cannot be read: the reason.
-    pub(super) fn results(&self, place: &RelativePath) -> Result<Results, String> {
+    pub(super) fn judgement(&self, place: &RelativePath) -> Result<Judgement, String> {
         let bytes = self.root.read(&place.join("results.json"), MAX_FILE_BYTES);
         let bytes = bytes.map_err(|e| format!("results.json cannot be read: {e}"))?;
-        codec::results::read(&bytes)
-            .map_err(|e| format!("results.json:{}:{}: {}", e.line, e.column, e.message))
+        released::read(&bytes).map_err(|error| error.in_file(&"results.json"))
     }
 
     /// The time of the last event.

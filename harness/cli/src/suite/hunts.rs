@@ -6,6 +6,7 @@ use std::time::Instant;
 
 use anyhow::Context;
 use danso_engine::record::progress::Interrupt;
+use danso_record::{Anomaly, Finding, Judgement, Symptom};
 use danso_reports::hunt::{self, HuntResult};
 use danso_reports::suite::{Outcome, Try};
 use danso_runner::plan::options::TestOptions;
@@ -13,7 +14,7 @@ use danso_runner::plan::planner;
 use danso_runner::plan::spec::Spec;
 use danso_runner::run::child::{self, ChildSpec};
 use danso_runner::run::outcome::{anomalies, judged};
-use danso_vocab::{Anomaly, Finding, Plan, Results, Verdict};
+use danso_vocab::{Plan, Verdict};
 
 /// Runs a hunt; `root` is the folder of the suite.
 ///
@@ -44,12 +45,12 @@ pub(super) fn run(
     let known =
         stored.iter().flat_map(|it| &it.known).map(|it| format!("; {}: {}", it.status(), it.test));
     let files: String = tests.chain(known).collect();
-    let results = stored.filter(|_| matches!(status.code(), Some(0..=2))).and_then(results);
-    let (outcome, reason) = match &results {
-        Some(results) => {
+    let judgement = stored.filter(|_| matches!(status.code(), Some(0..=2))).and_then(judgement);
+    let (outcome, reason) = match &judgement {
+        Some(judgement) => {
             let plan: Plan =
                 planner::draw(&Spec::from_options(args)?, args.seed.unwrap_or_default())?;
-            judged(&plan, results, cut)
+            judged(&plan, judgement, cut)
         }
         None => {
             let output = std::fs::read_to_string(&printed).unwrap_or_default();
@@ -62,8 +63,8 @@ pub(super) fn run(
     Ok(Try {
         outcome,
         reason: reason + &files,
-        verdict: results.as_ref().map(|results| results.verdict),
-        anomalies: results.as_ref().map(anomalies).unwrap_or_default(),
+        verdict: judgement.as_ref().map(|judgement| judgement.verdict),
+        anomalies: judgement.as_ref().map(anomalies).unwrap_or_default(),
         explanation,
         took: since.elapsed(),
         folder,
@@ -71,24 +72,22 @@ pub(super) fn run(
 }
 
 /// The results of a hunt as those of a run.
-fn results(stored: HuntResult) -> Option<Results> {
+fn judgement(stored: HuntResult) -> Option<Judgement> {
     let verdict = Verdict::from_word(&stored.verdict)?;
     let names = stored.found.into_iter().flat_map(|found| found.anomalies);
     let anomaly = |name: String| Anomaly {
         name: name.into(),
-        key: None,
-        ops: Vec::new(),
         because: stored.reason.clone(),
-        explain: Vec::new(),
-        figure: None,
+        ..Anomaly::default()
     };
     // `expect.anomaly` has no names of checks.
     let names = names.flat_map(|full| {
-        let name = full.split_once(':').map(|(name, _)| name.to_owned());
+        let symptom = Symptom::from(full.as_str());
+        let name = symptom.detail.is_some().then_some(symptom.name);
         [full].into_iter().chain(name)
     });
     let found: Vec<Anomaly> = names.map(anomaly).collect();
     let findings =
         if found.is_empty() { Vec::new() } else { vec![Finding::invalid("hunt", found)] };
-    Some(Results { verdict, reason: stored.reason, findings, ..Results::default() })
+    Some(Judgement { verdict, reason: stored.reason, findings, ..Judgement::default() })
 }

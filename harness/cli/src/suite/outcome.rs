@@ -3,7 +3,6 @@
 use std::path::Path;
 
 use danso_reports::suite::{Outcome, Try};
-use danso_runner::check::record;
 use danso_runner::common::error::ERROR_LABEL;
 use danso_runner::run::child::ChildResult;
 use danso_runner::run::outcome::{anomalies, judged};
@@ -15,21 +14,21 @@ pub(super) fn tried(ended: &ChildResult, root: &Path) -> Try {
         .folder
         .as_ref()
         .and_then(|folder| codec::plan::read(&std::fs::read(folder.join("plan.json")).ok()?).ok());
-    let (outcome, reason) = match (&plan, &ended.results) {
-        (Some(plan), Some(results)) if ended.code == Some(code(results.verdict)) => {
-            judged(plan, results, ended.cut)
+    let (outcome, reason) = match (&plan, &ended.judgement) {
+        (Some(plan), Some(judgement)) if ended.code == Some(code(judgement.verdict)) => {
+            judged(plan, judgement, ended.cut)
         }
         _ => (Outcome::Error, without_results(ended)),
     };
-    let results = ended.results.as_ref();
-    let anomalies = results.map(anomalies).unwrap_or_default();
+    let judgement = ended.judgement.as_ref();
+    let anomalies = judgement.map(anomalies).unwrap_or_default();
     let folder = ended
         .folder
         .as_ref()
         .map(|folder| folder.strip_prefix(root).unwrap_or(folder).to_string_lossy().into_owned());
-    let verdict = results.map(|r| r.verdict);
-    let explanations = ended.folder.as_deref().map(record::stored_explanations).unwrap_or_default();
-    let explanation = explanations.into_iter().next().map(Box::new);
+    let verdict = judgement.map(|r| r.verdict);
+    let explanation =
+        judgement.and_then(|judgement| judgement.explanations.first()).cloned().map(Box::new);
     Try { explanation, outcome, reason, verdict, anomalies, took: ended.took, folder }
 }
 
@@ -66,7 +65,7 @@ mod tests {
             code,
             cut,
             folder: None,
-            results: None,
+            judgement: None,
             output: output.to_owned(),
             took: Duration::from_secs(1),
         }

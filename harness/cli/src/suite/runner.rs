@@ -5,9 +5,9 @@ use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
 use danso_engine::record::progress::Interrupt;
+use danso_record::Judgement;
 use danso_reports::suite::{Outcome, State, Suite, Try};
 use danso_runner::run::child;
-use danso_vocab::stored::RunFacts;
 
 use super::cases::TestCase;
 use super::queue::TestQueue;
@@ -187,7 +187,7 @@ fn tries(
             Some(_) => hunts::run(&spec, &case.args, store.root(), interrupt)?,
             None => {
                 let ended = child::run(&spec, interrupt)?;
-                let facts = ended.results.as_ref().map(RunFacts::from_results);
+                let facts = ended.judgement.as_ref().map(Judgement::facts);
                 if let Some(warnings) = facts.and_then(|facts| facts.warnings) {
                     // The receiver outlives all threads.
                     let _ = sender.send(WorkerEvent::Warned(i, warnings));

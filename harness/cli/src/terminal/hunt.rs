@@ -5,6 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use danso_hunt::HuntObserver;
+use danso_record::Symptom;
 use danso_reports::hunt::{CrashPoints, Found, Hunt};
 use danso_reports::{Summary, inert_line};
 use danso_vocab::words::counted;
@@ -37,7 +38,7 @@ impl HuntObserver for HuntScreen {
     }
 
     fn found(&self, found: &Found) {
-        let (names, after) = (found.anomalies.join(", "), found.after.as_secs_f64());
+        let (names, after) = (Symptom::join(&found.anomalies), found.after.as_secs_f64());
         let (names, reason) =
             (inert_line(&names, MAX_REASON_CHARS), inert_line(&found.reason, MAX_REASON_CHARS));
         let pair = found
@@ -136,7 +137,7 @@ fn add_briefly(hunt: &Hunt, summary: &mut Summary) {
     let runs = counted(hunt.lifetimes.total(), "run");
     summary.add_pairs(hunt.found.iter().filter_map(|it| it.explanation.as_ref()));
     for (at, found) in hunt.found.iter().enumerate().filter(|(_, it)| it.pair().is_none()) {
-        let names = inert_line(&found.anomalies.join(", "), MAX_REASON_CHARS);
+        let names = inert_line(&Symptom::join(&found.anomalies), MAX_REASON_CHARS);
         let new = if hunt.known_bugs.is_empty() { "" } else { "new: " };
         let cause = found
             .cause
@@ -176,7 +177,7 @@ fn details(hunt: &Hunt, root: &Path) {
     point_table(&hunt.crash_points);
     call_table(&hunt.calls);
     for found in &hunt.found {
-        let names = inert_line(&found.anomalies.join(", "), MAX_REASON_CHARS);
+        let names = inert_line(&Symptom::join(&found.anomalies), MAX_REASON_CHARS);
         say!(
             "anomaly     {names}, in {} of {}",
             found.times,
@@ -203,7 +204,7 @@ fn details(hunt: &Hunt, root: &Path) {
         }
         say!("            reproduce  {}", inert_line(&found.reproduce, 2000));
         for related in &found.related {
-            let line = format!("{} ({})", related.anomalies.join(", "), related.reproduce);
+            let line = format!("{} ({})", Symptom::join(&related.anomalies), related.reproduce);
             say!("            same cause {}", inert_line(&line, 2000));
         }
     }

@@ -36,7 +36,7 @@ pub(crate) fn print(table: &PointTable) {
 
 /// Prints the values of `first-start` that name the serving processes of a run.
 pub(crate) fn print_serving_processes(history: &danso_vocab::History) {
-    let mut starts = danso_engine::cluster::FirstStart::all(history);
+    let mut starts = danso_record::notes::FirstStart::all(history);
     starts.dedup_by_key(|start| start.node);
     for start in starts {
         say!("first start {} is served by `{}`", start.node, start.process);

@@ -1,34 +1,29 @@
 //! The summary of a run or of a checked history.
 
+use danso_record::Judgement;
 use danso_reports::Summary;
 use danso_reports::explanation::text::Tone;
 use danso_runner::check::load::Loaded;
 use danso_runner::check::record;
-use danso_vocab::Results;
-use danso_vocab::stored::Explanation;
 
 use crate::terminal::{escape, is_verbose};
 
 /// Prints the explanation and the verdict, followed by these named lines.
-pub(crate) fn print(
-    loaded: &Loaded,
-    results: &Results,
-    explanations: &[Explanation],
-    more: &[(&'static str, String)],
-) {
-    let record = record::record(loaded, results, &[]);
+pub(crate) fn print(loaded: &Loaded, judgement: &Judgement, more: &[(&'static str, String)]) {
+    let record = record::record(loaded, judgement);
     if is_verbose() {
         super::print(&escape::lines(&danso_reports::details(&record)));
     }
-    let mut summary = Summary::from_record(&record, explanations, is_verbose());
+    let mut summary = Summary::from_record(&record, is_verbose());
     if let Some(words) = loaded
         .plan
         .as_ref()
-        .and_then(|plan| danso_judge::expectation::outcome_of_run(&loaded.history, plan, results))
+        .and_then(|plan| danso_judge::expectation::outcome_of_run(plan, judgement))
     {
         summary.add("expected", &words.to_string());
     }
-    summary.add("note", danso_judge::advice(results).filter(|_| is_verbose()).unwrap_or_default());
+    summary
+        .add("note", danso_judge::advice(judgement).filter(|_| is_verbose()).unwrap_or_default());
     more.iter().for_each(|(name, text)| summary.add(name, text));
     show(&summary);
 }

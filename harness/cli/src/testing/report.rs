@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use danso_record::released;
 use danso_runner::run::launch::FinishedRun;
 use danso_vocab::{Results, Verdict};
 
@@ -31,8 +32,14 @@ impl Report {
         Report {
             name,
             seed,
-            results: ended.results,
-            explanation: ended.explanations.into_iter().take(1).flat_map(|it| it.lines).collect(),
+            results: released::to_results(&ended.judgement),
+            explanation: ended
+                .judgement
+                .explanations
+                .into_iter()
+                .take(1)
+                .flat_map(|it| it.lines)
+                .collect(),
             folder: ended.run_dir.root().to_owned(),
             page: ended.run_dir.report(),
             network,

@@ -7,7 +7,7 @@ use danso::checkers::{CHECKERS, linearizable, saga};
 use danso::vocab::codec::json;
 use danso::vocab::{Call, Event, History, Limits, Outcome, Params, Process, Time};
 use danso::workloads::WORKLOADS;
-use danso_reports::catalog::{Entry, entries, meanings};
+use danso_record::catalog::{Entry, entries, meanings};
 use serde_json::{Value, json};
 
 use crate::harness::{Ran, danso, latest, results, shell, turn};

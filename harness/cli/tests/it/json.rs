@@ -10,7 +10,10 @@ use danso::vocab::{
     Anomaly, FaultId, Finding, IsolationLevel, IsolationLevels, LevelStatus, NodeId, OpId, Results,
     Time, Verdict, codec,
 };
-use danso_vocab::stored::Explanation;
+use danso_record::anomaly::NodeFailure;
+use danso_record::explanation::Explanation;
+use danso_record::judgement::Doubt;
+use danso_record::{Judgement, released};
 use danso_vocab::stored::FieldRow;
 use serde_json::Value;
 
@@ -179,8 +182,18 @@ fn the_page_has_exactly_the_fields_of_results() {
         fields: vec![FieldRow { field: text(), values: [text(), text(), text()] }],
         ..Explanation::default()
     };
-    let document =
-        serde_json::from_slice(&codec::results::write_explained(&results, &[explanation])).unwrap();
+    let mut judgement = Judgement {
+        explanations: vec![explanation],
+        doubts: vec![Doubt::undecided("why")],
+        is_partial: false,
+        ..released::from_results(results)
+    };
+    for anomaly in judgement.anomalies_mut() {
+        anomaly.subject = Some(text());
+        anomaly.pair = Some([text(), text()]);
+        anomaly.failure = Some(NodeFailure { node: NodeId(1), time: Time(1), point: Some(text()) });
+    }
+    let document = serde_json::from_slice(&released::write(&judgement)).unwrap();
     assert_eq!(documented(&document, &results_table()), NO_FIELDS);
 }
 

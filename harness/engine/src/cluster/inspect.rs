@@ -18,7 +18,7 @@ pub(crate) mod check;
 pub(crate) mod command;
 pub(crate) mod log_files;
 pub(crate) mod logs;
-pub mod notes;
+mod notes;
 mod pattern;
 
 pub use self::assertions::remote_sdk_output;

@@ -3,6 +3,7 @@
 use std::io;
 use std::sync::Arc;
 
+use danso_record::notes::FirstStart;
 use danso_sandbox::disk::{DiskKind, PageCache};
 use danso_sandbox::network::{Ability, Party};
 use danso_sandbox::points::{Equipment, Peers, Points, Requests};
@@ -10,7 +11,7 @@ use danso_vocab::stored::trigger::Trigger;
 use danso_vocab::stored::{RunOptions, RunRule};
 use danso_vocab::{Event, NodeId, Note, Plan, point, warning};
 
-use super::{Cluster, FirstStart};
+use super::Cluster;
 use crate::record::recorder::Recorder;
 use crate::target::capabilities::{Capabilities, Need};
 
@@ -90,7 +91,18 @@ impl Cluster {
     pub(crate) fn points_note(&self) -> Option<Note> {
         self.points.are_recorded().then(|| {
             let mut table = self.points.seen().to_value();
-            FirstStart::store(&self.points.serving_processes(), &mut table);
+            let mut starts = Vec::new();
+            for process in self.points.serving_processes() {
+                for (point, count) in process.points {
+                    starts.push(FirstStart {
+                        node: process.node,
+                        process: process.name.clone(),
+                        point,
+                        count,
+                    });
+                }
+            }
+            FirstStart::store(&starts, &mut table);
             self.points.requests().into_iter().for_each(|it| it.effects().store(&mut table));
             Note::new(point::POINTS, table)
         })

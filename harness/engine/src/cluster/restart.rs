@@ -15,12 +15,6 @@ use tokio::time::sleep;
 
 use super::{Cluster, Hold, READY_POLL_INTERVAL};
 
-/// The note of a node that exited on its own and is started again; its value has `status` and
-/// `stderr`.
-pub const NODE_EXITED: &str = "node-exited";
-/// The note of a node that does not serve after healing; its value is the reason.
-pub const NOT_RECOVERED: &str = "not-recovered";
-
 /// The delay doubles up to this one.
 const MAX_BACKOFF: Duration = Duration::from_secs(1);
 /// After healing, a node must stay up twice as long as before its last exit, within these bounds.

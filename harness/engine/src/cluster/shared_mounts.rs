@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use danso_record::notes::RunNote;
 use danso_sandbox::container::Container;
 use danso_sandbox::container::shared::{ContainerFiles, SharedMount};
 use danso_sandbox::task::lock;
@@ -9,9 +10,6 @@ use danso_vocab::Note;
 use danso_vocab::stored::RunRule;
 
 use super::Cluster;
-
-/// The note of such a write. Its value says who wrote what.
-pub const SHARED_WRITE: &str = "shared-write";
 
 impl Cluster {
     /// The notes of all such writes. The nodes must have ended.
@@ -23,7 +21,7 @@ impl Cluster {
                 self.find_shared_writes(role, &container, &folder, &data);
             }
         }
-        lock(&self.writes).shared.iter().map(|it| Note::new(SHARED_WRITE, it.as_str())).collect()
+        lock(&self.writes).shared.iter().map(|words| RunNote::SharedWrite(words).note()).collect()
     }
 
     /// Gives a job a volume for each shared one, so that its writes can be found.

@@ -4,14 +4,11 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use danso_vocab::{NodeId, Note, Value};
+use danso_record::notes::{NodeNote, Stuck};
+use danso_vocab::{NodeId, Note};
 
 use super::Cluster;
 use super::not_ready::NotReady;
-
-/// The note of a restarted node that runs, is idle and does not serve; its value has `waited`,
-/// `answer` and `output`.
-pub const NODE_STUCK: &str = "node-stuck";
 
 /// A node is idle if its threads ran or waited for a processor for less than this part of the time.
 const IDLE_DIVISOR: u32 = 4;
@@ -47,12 +44,9 @@ impl Cluster {
         }
         let output =
             self.member(node).map(|member| member.printed.last_lines()).unwrap_or_default();
-        let value = Value::from_entries([
-            ("waited", format!("{:.0?}", timeout + since.elapsed()).into()),
-            ("answer", answer.into()),
-            ("output", output.join("\n").into()),
-        ]);
-        Err(Some(Note::new(NODE_STUCK, value).nodes([node])))
+        let waited = format!("{:.0?}", timeout + since.elapsed());
+        let stuck = Stuck { waited: &waited, answer: &answer, output: &output.join("\n") };
+        Err(Some(NodeNote::Stuck(stuck).note().nodes([node])))
     }
 
     /// For each thread of `node`, how long it has run or waited for a processor, ns. Empty if the

@@ -4,14 +4,13 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use danso_record::notes::NodeNote;
 use danso_sandbox::disk::DiskKind;
-use danso_vocab::{Note, Value};
+use danso_vocab::Note;
 
 use super::Cluster;
 use crate::target::Member;
 
-/// The note of such a node. Its value names what contains such a call, or is nil.
-pub const SYNCS_UNSEEN: &str = "syncs-unseen";
 /// The size of the largest script that is searched.
 const MAX_SCRIPT_BYTES: u64 = 1 << 20;
 
@@ -23,8 +22,7 @@ impl Cluster {
                 && self.disks.get(member.id).is_some_and(|disk| disk.way() == DiskKind::Fuse)
         };
         let note = |member: &Member| {
-            let caller = self.caller_of_sync(member).map_or(Value::Nil, Value::from);
-            Note::new(SYNCS_UNSEEN, caller).nodes([member.id])
+            NodeNote::SyncsUnseen(self.caller_of_sync(member).as_deref()).note().nodes([member.id])
         };
         self.members.iter().filter(is_unseen).map(note).collect()
     }

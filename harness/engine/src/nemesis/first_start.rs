@@ -2,14 +2,13 @@
 
 use std::collections::BTreeMap;
 
+pub use danso_record::notes::FIRST_START;
 use danso_vocab::point::{CallKind, Point};
 use danso_vocab::{Fault, Nodes, Value};
 
 use super::select::ONE_PRIMARY;
 use super::trigger::{AFTER, POINT, REACHED_BY, Relative, UNTIL};
 
-/// The name of the argument.
-pub const FIRST_START: &str = "first-start";
 /// The faults that take it.
 const KINDS: [&str; 2] = ["kill", "power-failure"];
 /// The arguments that need a load, or another fault.

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use danso_record::notes::CrashState;
 use danso_sandbox::disk::{
     Aftermath, Crash, CrashModel, DiskFault, DiskKind, Keep, Op, Rule, Subset,
 };
@@ -12,11 +13,12 @@ use danso_vocab::{NodeId, Rng, Schedule, Value};
 use super::active::{Active, Effect, inject, on_data};
 use super::args::Args;
 use super::choices::Choices;
-use super::crash_state::{CrashState, UNSYNCED};
+use super::crash_state::crash_state;
 use super::lifecycle::{all_down, not_kept_down};
 use super::outage::{Outage, describe_loss, describe_rule_stats, run_blocking};
+use super::select::NODES;
 use super::storage::{FILES, SEED, SHARE, add_rules, lift};
-use super::{Arg, ArgKind, Nemesis, select::NODES};
+use super::{Arg, ArgKind, Nemesis};
 use crate::cluster::Cluster;
 use crate::target::need::Need;
 
@@ -223,7 +225,7 @@ async fn fail(
     let mut detail: BTreeMap<_, _> = [("lost".to_owned(), words.as_str().into())].into();
     if nodes.iter().filter_map(|node| cluster.disks.get(*node)).all(|it| it.way() == DiskKind::Fuse)
     {
-        detail.insert(UNSYNCED.to_owned(), CrashState::new(&losses).into_value());
+        detail.insert(CrashState::ARG.to_owned(), crash_state(&losses).into_value());
     }
     if let Some(reason) = &outage.not_cut_off {
         // Other machines notice at once that the connections are gone.

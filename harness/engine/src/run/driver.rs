@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use danso_record::notes::Phase;
 use danso_sandbox::network::Party;
 use danso_sandbox::points::{Arm, HeldRequest, RequestFilter};
 use danso_sandbox::task;
@@ -35,7 +36,7 @@ impl Controller {
                 "pairs need two clients: raise load.processes".to_owned(),
             ));
         }
-        self.phase("load");
+        self.phase(Phase::Load);
         self.setup.monitor.enter("pairs");
         let (stop, stopped) = watch::channel(false);
         let mut driver = WorkerDriver {

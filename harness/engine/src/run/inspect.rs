@@ -5,11 +5,11 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use danso_record::notes::{Recorded, RunNote};
 use danso_sandbox::process::LOG_CAP;
 use danso_sandbox::remote::Remote;
 use danso_sandbox::task;
-use danso_vocab::event::note;
-use danso_vocab::{NodeId, Note};
+use danso_vocab::NodeId;
 
 use super::Controller;
 use crate::cluster::Cluster;
@@ -17,7 +17,6 @@ use crate::cluster::inspect::assertions::{Assertions, REMOTE_FILES};
 use crate::cluster::inspect::command::Shell;
 use crate::cluster::inspect::log_files::{self, EarlierContent};
 use crate::cluster::inspect::logs::LogSearch;
-use crate::cluster::inspect::notes::Recorded;
 use crate::run::collect::{local_pattern, may_read};
 
 /// How long the output of nodes that have ended may take to be read.
@@ -73,7 +72,7 @@ impl Controller {
             self.note(result.note().nodes(Vec::from_iter(node)));
         }
         let reason = interrupt.raised()?;
-        self.note(Note::new(note::INTERRUPTED, reason.as_str()));
+        self.note(RunNote::Interrupted(reason.as_str()).note());
         Some(reason)
     }
 

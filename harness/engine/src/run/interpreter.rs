@@ -23,18 +23,17 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 pub(super) use self::rehearsal::MAX_FAILING;
 pub(crate) use self::slots::Rate;
+use danso_record::notes::recovery::ErrorClass;
+
 use self::slots::Slots;
 use crate::cluster::Cluster;
 use crate::record::progress::Monitor;
 use crate::record::recorder::Recorder;
-use crate::record::recovery::ErrorClass;
 use crate::run::resilience::RetryPolicy;
 use crate::target::answer::{self, Answer};
-use crate::target::deadline;
-use crate::target::refusal;
 use crate::target::startup::{ExpectedCall, Startup, expiry};
 use crate::target::worker::WorkerHandle;
-use crate::target::{Client, Connect, Destination};
+use crate::target::{Client, Connect, Destination, deadline, refusal};
 
 /// After this many quick failures in a row, a worker slows down: a terminated node must not flood
 /// the history with refusals.

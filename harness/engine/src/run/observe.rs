@@ -4,19 +4,17 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use danso_record::notes::{Exit, NodeNote, RunNote};
 use danso_sandbox::process::{Death, Listener, LogLine, NodeEvent, NodeEventKind};
 use danso_sandbox::task;
-use danso_vocab::event::note;
-use danso_vocab::point::VERSION;
-use danso_vocab::{Event, NodeId, Note, Value};
+use danso_vocab::{Event, NodeId};
 use tokio::runtime::Handle;
 use tokio::task::JoinSet;
 use tokio::time::{Interval, MissedTickBehavior, interval};
 
-use crate::cluster::{Cluster, NODE_EXITED};
+use crate::cluster::Cluster;
 use crate::record::recorder::Recorder;
 use crate::target::platform::{NodeChange, NodeObserver};
-use crate::target::remote;
 
 /// How often the leader is queried.
 const LEADER_POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -34,30 +32,28 @@ pub(crate) fn nodes(cluster: &Arc<Cluster>, recorder: Arc<Recorder>) -> Listener
             NodeEventKind::Up => {
                 cluster.has_started(node);
                 if let Some(version) = cluster.changed_version(node) {
-                    recorder.record(&Event::Note(Note::new(VERSION, version).nodes([node])));
+                    recorder.record(&Event::Note(NodeNote::Version(&version).note().nodes([node])));
                 }
-                Note::new(note::NODE_UP, ())
+                NodeNote::Up.note()
             }
-            NodeEventKind::Down(how) => Note::new(note::NODE_DOWN, how),
-            NodeEventKind::Paused => Note::new(note::NODE_PAUSED, ()),
-            NodeEventKind::Resumed => Note::new(note::NODE_RESUMED, ()),
+            NodeEventKind::Down(how) => NodeNote::Down(&how).note(),
+            NodeEventKind::Paused => NodeNote::Paused.note(),
+            NodeEventKind::Resumed => NodeNote::Resumed.note(),
             NodeEventKind::Died { status, stderr } => {
                 let is_lost = elsewhere && status.code() == Some(danso_sandbox::remote::LOST);
                 let status = status.to_string();
                 tracing::warn!(%node, status, "a node terminated without a fault");
-                let f = if is_lost {
-                    remote::NODE_LOST
+                let end = if is_lost {
+                    NodeNote::Lost
                 } else if cluster.restart_later(node, &status, &stderr, &runtime) {
-                    NODE_EXITED
+                    NodeNote::Exited
                 } else {
-                    note::NODE_CRASHED
+                    NodeNote::Crashed
                 };
                 let mut stdout =
                     cluster.member(node).map(|it| it.printed.last_lines()).unwrap_or_default();
                 stdout.retain(|line| line.starts_with("stdout"));
-                let stdout = ("stdout", stdout.join("\n").into());
-                let value = [("status", status.into()), ("stderr", stderr.into()), stdout];
-                Note::new(f, Value::from_entries(value))
+                end(Exit { status: &status, stdout: &stdout.join("\n"), stderr: &stderr }).note()
             }
         };
         recorder.record(&Event::Note(note.nodes([node])));
@@ -105,7 +101,7 @@ async fn leaders(cluster: Arc<Cluster>, recorder: Arc<Recorder>) {
         // A missing answer does not mean that there is no leader.
         let Some(leads) = cluster.leaders().await else { continue };
         if leads != last {
-            recorder.record(&Event::Note(Note::new(note::LEADER, ()).nodes(leads.clone())));
+            recorder.record(&Event::Note(RunNote::Leaders.note().nodes(leads.clone())));
             last = leads;
         }
     }
@@ -120,7 +116,7 @@ async fn clocks(cluster: Arc<Cluster>, recorder: Arc<Recorder>) {
         // This reads the state of every process of the machine.
         let read = task::spawn_blocking(move || offsets(&cluster)).await;
         for (node, ahead) in read.unwrap_or_default() {
-            recorder.record(&Event::Note(Note::new(note::CLOCK_OFFSET, ahead).nodes([node])));
+            recorder.record(&Event::Note(RunNote::ClockOffset(ahead).note().nodes([node])));
         }
     }
 }

@@ -3,15 +3,13 @@
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use danso_sandbox::redact;
-use danso_sandbox::task;
-use danso_vocab::event::note;
-use danso_vocab::{NodeId, Note, Rng, Step, Value, WorkerInfo, warning};
+use danso_record::notes::{NodeNote, Phase, RunNote};
+use danso_sandbox::{redact, task};
+use danso_vocab::{NodeId, Note, Rng, Step, WorkerInfo, warning};
 use futures_util::future::join_all;
 
 use super::stages::NotStarted;
 use super::{Controller, RunError, RunStats};
-use crate::cluster::NOT_RECOVERED;
 use crate::run::collect::collect;
 use crate::run::observe;
 use crate::target::Fut;
@@ -109,7 +107,7 @@ impl Controller {
                 return Err(RunError::Start(error));
             }
             Err(_) => {
-                self.phase("end");
+                self.phase(Phase::End);
                 return Ok(self.stats(Duration::ZERO, Duration::ZERO, interrupt.raised()));
             }
         };
@@ -131,15 +129,15 @@ impl Controller {
         drop(samples);
         let interrupted = interrupt.raised().or(stop_load);
         if let Some(reason) = &interrupted {
-            self.note(Note::new(note::INTERRUPTED, reason.as_str()));
+            self.note(RunNote::Interrupted(reason.as_str()).note());
         }
-        self.phase("end");
+        self.phase(Phase::End);
         let mut interrupted = interrupted.or(self.run_checks().await);
         if interrupted.is_none() {
             self.test_recovery(workers).await?;
             interrupted = interrupt.raised();
             if let Some(reason) = &interrupted {
-                self.note(Note::new(note::INTERRUPTED, reason.as_str()));
+                self.note(RunNote::Interrupted(reason.as_str()).note());
             }
         }
         Ok(self.stats(ready, cpu, interrupted))
@@ -195,14 +193,14 @@ impl Controller {
         });
         let found = self.setup.target.clients.opening(probe.as_ref()).await?;
         if !found.is_empty() {
-            self.note(Note::new(note::OPENING, Value::Map(found)));
+            self.note(RunNote::Opening(&found).note());
         }
         Ok(())
     }
 
     /// Starts the nodes that are down and waits until all are ready. Faults are healed by now.
     async fn heal(&self) {
-        self.phase("heal");
+        self.phase(Phase::Heal);
         let nodes = self.cluster.nodes();
         let recovering =
             join_all(nodes.iter().map(|n| self.cluster.recover(*n, self.recovery(*n))));
@@ -231,7 +229,7 @@ impl Controller {
             }
         }
         for (node, reason) in &failed {
-            self.note(Note::new(NOT_RECOVERED, reason.as_str()).nodes([*node]));
+            self.note(NodeNote::NotRecovered(reason.as_str()).note().nodes([*node]));
         }
         failed.is_empty()
     }

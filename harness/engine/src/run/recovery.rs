@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use danso_record::notes::recovery::{Attempts, Kind, Recovery};
 use danso_sandbox::task::lock;
 use danso_vocab::stored::{Rules, RunRule};
 use danso_vocab::{NodeId, Time};
@@ -14,7 +15,6 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 use super::workers::DRAIN_TIMEOUT;
 use super::{Controller, RunError};
 use crate::nemesis;
-use crate::record::recovery::{Attempts, Kind, Recovery};
 use crate::run::interpreter::{Attempt, Pace, Tally, Worker};
 
 /// A kind that generators do not call is given up after as many calls as contained this number of

@@ -1,8 +1,11 @@
-//! Repeats the final reads, and the checks that ask for it, as [`crate::run::late`] describes.
+//! Repeats the final reads, and the checks that ask for it, as [`danso_record::notes::late`] describes.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use danso_record::notes::Recorded;
+use danso_record::notes::inspection::CheckResult;
+use danso_record::notes::late::{AGREEING_ROUNDS, Backlog, Ending, Wait};
 use danso_sandbox::task;
 use danso_vocab::stored::RunRule;
 use danso_vocab::{NodeId, warning};
@@ -11,9 +14,7 @@ use tokio::time::Instant;
 use super::{Controller, LateEffects, RunError};
 use crate::cluster::inspect::Check;
 use crate::cluster::inspect::command::Shell;
-use crate::cluster::inspect::notes::{CheckResult, Recorded};
 use crate::run::interpreter::Worker;
-use crate::run::late::{AGREEING_ROUNDS, Backlog, Ending, Wait};
 
 /// The shortest pause between two executions of a check.
 const CHECK_PAUSE: Duration = Duration::from_millis(500);

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use danso_record::notes::NodeNote;
 use danso_sandbox::task::lock;
-use danso_vocab::event::note;
-use danso_vocab::{NodeId, Note};
+use danso_vocab::NodeId;
 use futures_util::future::join_all;
 use tokio::sync::watch;
 use tokio::time::sleep;
@@ -58,7 +58,7 @@ impl Controller {
             }
             // For nodes without processes started by danso, no other component records this.
             for node in elsewhere {
-                self.note(Note::new(note::NODE_UP, ()).nodes([node]));
+                self.note(NodeNote::Up.note().nodes([node]));
             }
         }
         drop(faults);

@@ -5,16 +5,17 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
+use danso_record::notes::{Phase, RunNote};
 use danso_sandbox::network::Party;
 use danso_sandbox::task;
 use danso_vocab::stored::RunRule;
-use danso_vocab::{Note, Rng, WorkerInfo};
+use danso_vocab::{Rng, WorkerInfo};
 use futures_util::future::{select_all, try_join_all};
 use tokio::sync::watch;
 use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::Instant;
 
-use super::{CLOSING_STOPPED, CLOSING_TIMEOUT, Controller, Generators, RunError};
+use super::{CLOSING_TIMEOUT, Controller, Generators, RunError};
 use crate::run::interpreter::{Calls, Pace, Rate, Worker, WorkerContext};
 use crate::schedule::{self, InjectionContext, Sequences, Timetable};
 use crate::target::Startup;
@@ -85,7 +86,7 @@ impl Controller {
                     () = self.setup.interrupt.wait() => {}
                 }
             }
-            self.phase("load");
+            self.phase(Phase::Load);
             let sequences = Arc::new(Sequences::new(&self.plan.schedule));
             let faults = self.inject_faults(sequences.clone(), over);
             tokio::select! {
@@ -238,7 +239,7 @@ impl Controller {
 
     /// Runs the closing operations, at full speed.
     pub(super) async fn closing(&self, workers: Vec<Worker>) -> Result<Vec<Worker>, RunError> {
-        self.phase("closing");
+        self.phase(Phase::Closing);
         self.healed.get_or_init(Instant::now);
         match &self.setup.late {
             Some(late) => self.await_effects(workers, late).await,
@@ -289,7 +290,7 @@ impl Controller {
         let finished = workers.iter().all(Worker::has_closed);
         if !finished {
             let limit = if is_in_time { deadline } else { timeout };
-            self.note(Note::new(CLOSING_STOPPED, limit.as_millis() as i64));
+            self.note(RunNote::ClosingStopped(limit).note());
         }
         Ok((workers, finished))
     }

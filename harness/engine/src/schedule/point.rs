@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
+use danso_record::notes::{PointHit, PointMiss, RunNote};
 use danso_sandbox::points::{Arm, Armed, Hit, RequestFilter, can_fail};
-use danso_vocab::point::{PEER, POINT_MISSED, Point};
-use danso_vocab::{Event, Fault, Injection, NodeId, Nodes, Note, Value};
+use danso_vocab::point::{PEER, Point};
+use danso_vocab::{Event, Fault, Injection, NodeId, Nodes, Value};
 use tokio::time::{Instant, sleep};
 
 use super::resolve::{peers, resolve_nodes};
@@ -103,12 +104,8 @@ impl InjectionContext {
         count: u64,
         watched: Vec<NodeId>,
     ) {
-        let value = Value::from_entries([
-            ("point", at.point.as_str().into()),
-            ("nth", at.nth.cast_signed().into()),
-            ("count", count.cast_signed().into()),
-        ]);
-        let note = Note::new(POINT_MISSED, value).nodes(watched).fault(injection.id);
+        let miss = PointMiss { point: &at.point, nth: at.nth, count };
+        let note = RunNote::PointMissed(miss).note().nodes(watched).fault(injection.id);
         tracing::info!("{} did not reach `{}`", injection.id, at.point);
         self.recorder.record(&Event::Note(note));
     }
@@ -157,20 +154,19 @@ impl InjectionContext {
     /// What the note of a fault says about the point at which it began.
     pub(super) fn describe(&self, hit: &Hit) -> Vec<(&'static str, Value)> {
         let leader = self.cluster.last_leader(&peers(hit.node, &self.cluster));
-        let mut entries = vec![
-            ("point", hit.point.to_string().into()),
-            ("nth", hit.nth.cast_signed().into()),
-            ("after", hit.preceding.last().map_or(Value::Nil, |point| point.to_string().into())),
-            ("source", hit.node.to_string().into()),
-            ("led", (leader == Some(hit.node)).into()),
-        ];
-        if let Some(held) = hit.request() {
-            entries.extend([
-                ("call", held.number.cast_signed().into()),
-                ("message", held.message.word().into()),
-                ("callee", held.callee.to_string().into()),
-            ]);
-        }
+        let after = hit.preceding.last().map(ToString::to_string);
+        let held = hit.request();
+        let noted = PointHit {
+            point: &hit.point.to_string(),
+            nth: hit.nth,
+            after: after.as_deref(),
+            source: Some(hit.node),
+            call: held.map(|held| held.number),
+            message: held.map(|held| held.message),
+            callee: held.map(|held| held.callee),
+        };
+        let mut entries = noted.args();
+        entries.push(("led", (leader == Some(hit.node)).into()));
         entries
     }
 }

@@ -3,16 +3,15 @@
 use std::sync::Mutex;
 use std::time::Duration;
 
+use danso_record::notes::NodeNote;
 use danso_sandbox::task::lock;
-use danso_vocab::{Event, NodeId, Note};
+use danso_vocab::{Event, NodeId};
 use futures_util::future::join_all;
 use tokio::time::{Instant, sleep};
 
 use crate::cluster::{Cluster, Hold};
 use crate::record::recorder::Recorder;
 
-/// The note of a restarted node whose `ready` probe has succeeded.
-pub const NODE_READY: &str = "node-ready";
 /// How often the state of nodes is read.
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// The pause before a node that did not become ready is probed again.
@@ -53,7 +52,7 @@ impl Readiness<'_> {
                 biased;
                 () = self.next_start(node, number) => {}
                 () = self.probe(node, number) => {
-                    recorder.record(&Event::Note(Note::new(NODE_READY, ()).nodes([node])));
+                    recorder.record(&Event::Note(NodeNote::Ready.note().nodes([node])));
                 }
             }
         }

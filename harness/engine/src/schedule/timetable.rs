@@ -6,7 +6,8 @@
 
 use std::time::Duration;
 
-use danso_vocab::{Event, Injection, Note, Schedule, Start, Value};
+use danso_record::notes::RunNote;
+use danso_vocab::{Event, Injection, Schedule, Start};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
 
@@ -14,9 +15,6 @@ use super::readiness::{POLL_INTERVAL, Readiness};
 use super::sequence::{MAX_EXTENSION, has_crashed};
 use super::{InjectionContext, until};
 use crate::nemesis::{self, RequiredEffect, Trigger, When};
-
-/// The note of postponed faults for which the load had no time left; its value lists their numbers.
-pub const FAULTS_SKIPPED: &str = "faults-skipped";
 
 /// Whether any fault of this schedule waits for restarted nodes. Only then are these probed.
 pub fn awaits_nodes(schedule: &Schedule) -> bool {
@@ -77,8 +75,8 @@ impl Timetable {
         }
         let skipped = &self.movable[*self.released.borrow()..];
         if !skipped.is_empty() && Instant::now() >= limit {
-            let ids = skipped.iter().map(|(_, it)| Value::Int(it.id.0.into())).collect();
-            context.recorder.record(&Event::Note(Note::new(FAULTS_SKIPPED, Value::List(ids))));
+            let ids = skipped.iter().map(|(_, injection)| injection.id).collect();
+            context.recorder.record(&Event::Note(RunNote::FaultsSkipped(ids).note()));
         }
     }
 

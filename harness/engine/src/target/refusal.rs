@@ -3,10 +3,9 @@
 
 use std::cell::Cell;
 
+use danso_record::notes::recovery::ErrorClass;
 use danso_vocab::Outcome;
 use danso_vocab::stored::{ErrorCode, InspectionRequest};
-
-use crate::record::recovery::ErrorClass;
 
 /// The codes of errors that are refusals in every client. Details may follow a colon.
 const REFUSALS: [ErrorCode; 3] =

@@ -8,10 +8,6 @@ use danso_sandbox::network::{Network, NetworkError, Spec};
 
 use crate::target::need::Need;
 
-/// The note for a node that is lost because the connection to its machine is lost: its state is
-/// unknown. Its value contains `stderr`.
-pub const NODE_LOST: &str = "node-lost";
-
 /// The machines a target's nodes are to run on.
 pub trait Hosts: fmt::Debug + Send + Sync {
     /// Whether all of them allow what a fault needs. Tested on the machines when a run is planned.

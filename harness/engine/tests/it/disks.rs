@@ -4,13 +4,13 @@
 use std::ops::ControlFlow;
 use std::time::Duration;
 
-use danso_engine::cluster::UnsupportedCall;
-use danso_engine::nemesis::{CrashState, DrawContext, Request, draw};
+use danso_engine::nemesis::{DrawContext, Request, draw};
 use danso_engine::record::progress::Interrupt;
 use danso_engine::record::run_dir::RunDir;
 use danso_engine::target::capabilities::Capabilities;
 use danso_engine::target::{Client, Fut, Member, NodeCommand, Target};
 use danso_engine::{Setup, run};
+use danso_record::notes::{CrashState, Injected, UnsupportedCall};
 use danso_sandbox::disk;
 use danso_sandbox::network::Backend;
 use danso_testing::skip;
@@ -285,7 +285,7 @@ fn run_after(
         bit: healed.value.get("bit").and_then(Value::bool).unwrap(),
         effect,
         detail: injected.value.clone(),
-        state: CrashState::from_note(injected),
+        state: Injected { kind: &injected.f, args: &injected.value }.crash_state(),
         said: said.collect(),
         run_dir,
         _dir: dir,

@@ -6,19 +6,19 @@ mod cause;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use danso_engine::cluster::{FirstStart, NOT_RECOVERED};
-use danso_engine::nemesis::{CrashState, Trigger};
-use danso_judge::names::CRASHED;
+use danso_engine::nemesis::Trigger;
+use danso_record::notes::{CrashState, FirstStart, NodeNote, Phase};
+use danso_record::timeline::{Faults, InjectedFault, Period};
+use danso_record::{Judgement, Timeline};
 use danso_reports::hunt::UnsyncedWrites;
 use danso_runner::plan::spec::Exclusion;
-use danso_vocab::event::note;
-use danso_vocab::point::{CallKind, Effects, POINT_MISSED, Point, PointRow, PointTable, Sample};
-use danso_vocab::{Fault, History, NodeId, Note, Plan, Results, Time};
+use danso_vocab::point::{CallKind, Effects, Point, PointRow, PointTable, Sample};
+use danso_vocab::{Fault, FaultId, History, NodeId, Plan, Time};
 
 use self::cause::Dating;
 use super::super::{chain, conditions};
 use super::sequence::{AGAIN, POINT, Sequencer};
-use crate::site::{Experiment, PointAction, Reach, Role, Site, Situation};
+use crate::site::{Experiment, Reach, Role, Site, Situation};
 
 /// A point is frequent if the load alone reaches it this often per second.
 const FREQUENT_PER_SECOND: f64 = 2.0;
@@ -75,78 +75,28 @@ impl Observation {
     pub(crate) fn new(
         history: &History,
         plan: &Plan,
-        results: &Results,
+        judgement: &Judgement,
         services: Vec<String>,
     ) -> Observation {
-        let phase = |name: &str| {
-            let mut phases = history.notes().filter(|(_, _, noted)| noted.f == note::PHASE);
-            phases.find(|(_, _, noted)| noted.value.str() == Some(name)).map(|(_, time, _)| time)
-        };
-        let [load, heal] = ["load", "heal"].map(|name| phase(name).unwrap_or(history.end()));
+        let timeline = Timeline::new(history);
+        let [load, heal] =
+            [Phase::Load, Phase::Heal].map(|phase| timeline.phase(phase).unwrap_or(history.end()));
         let mut table = PointTable::from_history(history).unwrap_or_default();
         let requests = table.rows.extract_if(.., |row| row.point.is_request()).collect();
-        let (effects, load_period) = (Effects::from_history(history), (load, heal));
+        let starts = timeline.nodes.events.iter().filter(|event| event.what == NodeNote::Up);
         let mut seen = Observation {
             table,
             requests,
-            effects,
+            effects: Effects::from_history(history),
             services,
-            load: load_period,
+            load: (load, heal),
+            leaders: timeline.leaders.iter().map(|(time, nodes)| (*time, nodes.to_vec())).collect(),
+            starts: starts.filter_map(|event| Some((event.time, *event.nodes.first()?))).collect(),
+            first_starts: FirstStart::all(history),
             ..Default::default()
         };
-        seen.first_starts = FirstStart::all(history);
-        // The nodes that may exit, because a call of their process has failed.
-        let mut may_exit: Vec<NodeId> = Vec::new();
-        for (_, time, noted) in history.notes() {
-            match &*noted.f {
-                note::LEADER => seen.leaders.push((time, noted.nodes.clone())),
-                note::NODE_UP => seen.starts.extend(noted.nodes.iter().map(|node| (time, *node))),
-                note::NODE_DOWN | note::NODE_CRASHED if noted.nodes == may_exit => may_exit.clear(),
-                note::NODE_CRASHED | NOT_RECOVERED => {
-                    let name = if noted.f == NOT_RECOVERED { NOT_RECOVERED } else { CRASHED };
-                    let crash = Dating::Crash(time, noted.nodes.clone());
-                    seen.anomalies.entry(name.to_owned()).or_insert(crash);
-                }
-                _ => {}
-            }
-            let injection = noted.fault.and_then(|id| plan.schedule.injections.get(id.0 as usize));
-            let Some(fault) = injection.map(|injection| &injection.fault) else { continue };
-            let is_injection = noted.f == fault.kind;
-            if is_injection {
-                seen.add_injection(time, fault, noted);
-                if fault.kind == PointAction::FailCall.kind() {
-                    // The exit may have been noted first.
-                    seen.anomalies.remove(CRASHED);
-                    may_exit.clone_from(&noted.nodes);
-                }
-            }
-            let is_missed = noted.f == POINT_MISSED || noted.f == note::FAULT_FAILED;
-            let is_cut_off = is_missed && time + END_OF_LOAD >= heal;
-            let Some(name) = chain::sequence_of(fault).filter(|_| !is_cut_off) else { continue };
-            let subject = noted.nodes.first().copied();
-            let new = SequenceRun {
-                period: (time, time),
-                subject,
-                is_injected: None,
-                injection: None,
-                second_point: None,
-            };
-            let sequence = seen.sequences.entry(name).or_insert(new);
-            sequence.period.1 = time;
-            let trigger = Trigger::from_fault(fault);
-            let is_part =
-                |part| is_injection && trigger.label.as_ref().is_some_and(|it| it.ends_with(part));
-            if let Some(at) = trigger.point.as_ref().filter(|_| is_part(AGAIN)) {
-                sequence.second_point = at.point.parse().ok();
-            }
-            if is_missed && trigger.point.is_some() {
-                sequence.is_injected.get_or_insert(false);
-            } else if is_part(POINT) {
-                sequence.is_injected = Some(true);
-                sequence.injection = subject.map(|node| (time, node));
-            }
-        }
-        for anomaly in results.findings.iter().flat_map(|finding| &finding.anomalies) {
+        seen.add_faults(&timeline.faults, plan);
+        for anomaly in judgement.anomalies() {
             if let Some(dating) = Dating::new(anomaly, history, heal) {
                 seen.anomalies.entry(anomaly.name.to_string()).or_insert(dating);
             }
@@ -157,13 +107,67 @@ impl Observation {
         seen
     }
 
-    fn add_injection(&mut self, time: Time, fault: &Fault, noted: &Note) {
-        self.conditions.extend(conditions::of_injection(fault, noted).map(|it| (time, it)));
-        if let Some(CrashState { survived, lost, .. }) = CrashState::from_note(noted)
-            && !lost.is_empty()
-        {
+    fn add_faults(&mut self, faults: &Faults<'_>, plan: &Plan) {
+        let planned = |id: FaultId| Some(&plan.schedule.injections.get(id.0 as usize)?.fault);
+        for injected in &faults.injected {
+            if let Some(fault) = planned(injected.id) {
+                self.add_injection(fault, injected);
+            }
+        }
+        let missed = faults.missed.iter().map(|(id, fault)| (*id, fault.time, fault.nodes));
+        let failed = faults.failed.iter().map(|(id, (time, _))| (*id, *time, &[][..]));
+        for (id, time, nodes) in missed.chain(failed) {
+            let is_cut_off = time + END_OF_LOAD >= self.load.1;
+            if !is_cut_off
+                && let Some(fault) = planned(id)
+                && let Some(sequence) = self.extend_sequence(fault, (time, time), nodes)
+                && Trigger::from_fault(fault).point.is_some()
+            {
+                sequence.is_injected.get_or_insert(false);
+            }
+        }
+    }
+
+    fn add_injection(&mut self, fault: &Fault, injected: &InjectedFault<'_>) {
+        let InjectedFault { time, nodes, what, .. } = *injected;
+        if let Some(condition) = conditions::of_injection(fault, what) {
+            self.conditions.push((time, condition));
+        }
+        if let Some(CrashState { survived, lost, .. }) = what.loss() {
             self.crash_states.push((time, UnsyncedWrites { survived, lost }));
         }
+        let period = (time, injected.healed().unwrap_or(time));
+        let Some(sequence) = self.extend_sequence(fault, period, nodes) else { return };
+        let trigger = Trigger::from_fault(fault);
+        let is_part = |part| trigger.label.as_ref().is_some_and(|label| label.ends_with(part));
+        if is_part(AGAIN)
+            && let Some(at) = &trigger.point
+        {
+            sequence.second_point = at.point.parse().ok();
+        }
+        if is_part(POINT) {
+            sequence.is_injected = Some(true);
+            sequence.injection = nodes.first().map(|node| (time, *node));
+        }
+    }
+
+    /// Adds the period of a fault at these nodes to its sequence, if it belongs to one.
+    fn extend_sequence(
+        &mut self,
+        fault: &Fault,
+        period: Period,
+        nodes: &[NodeId],
+    ) -> Option<&mut SequenceRun> {
+        let subject = nodes.first().copied();
+        let new =
+            SequenceRun { period, subject, is_injected: None, injection: None, second_point: None };
+        let sequence = self.sequences.entry(chain::sequence_of(fault)?).or_insert(new);
+        if period.0 < sequence.period.0 {
+            sequence.period.0 = period.0;
+            sequence.subject = subject;
+        }
+        sequence.period.1 = sequence.period.1.max(period.1);
+        Some(sequence)
     }
 
     /// Whether any node was seen to lead.

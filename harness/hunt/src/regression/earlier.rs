@@ -4,7 +4,7 @@ use danso_runner::shrink::regression::Shown;
 use danso_runner::shrink::schedule::Recurrence;
 
 use super::{Effort, Regression, read};
-use crate::finding::{Reproducer, without_message};
+use crate::finding::Reproducer;
 use crate::recorded::{BugCause, RecordedBug};
 
 impl Regression {
@@ -37,7 +37,7 @@ impl Regression {
             return Ok(None);
         };
         let mut symptoms = Shown::read(run)?.symptoms;
-        symptoms.retain(|it| self.symptoms.contains(without_message(it)));
+        symptoms.retain(|symptom| self.symptoms.contains(&symptom.without_message()));
         let is_vague = |it: &BugCause| matches!(it, BugCause::Faults(_) | BugCause::Undetermined);
         let is_same = |bug: &&RecordedBug| {
             // The test of a known bug that failed to explain the anomaly is that of another finding.

@@ -3,20 +3,19 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use danso_judge::names::{CRASHED, NO_RECOVERY};
 use danso_judge::plan::pairs;
+use danso_record::anomaly::{CRASHED, NO_RECOVERY};
+use danso_record::explanation::Explanation;
+use danso_record::{Anomaly, Judgement, Symptom};
 use danso_reports::hunt::{Found, NEW_TESTS};
-use danso_runner::check::record;
 use danso_runner::common::files::folder_name;
 use danso_runner::common::shell;
 use danso_runner::plan::settings;
-use danso_vocab::codec::call_row::CallRow;
-use danso_vocab::stored::Explanation;
-use danso_vocab::{Plan, Results};
+use danso_vocab::Plan;
 
 use super::HuntState;
 use crate::experiment::{Observation, Purpose};
-use crate::finding::{self, Reproducer, free_file, name_of, without_message};
+use crate::finding::{self, Reproducer, free_file};
 use crate::findings::Origin;
 use crate::regression::{self, Regression};
 use crate::{conditions, tests_folder};
@@ -28,7 +27,7 @@ pub(super) struct InvalidRun<'a> {
     pub(super) plan: &'a Plan,
     /// Whether its test had shown no anomaly before, so that its runs may end at the first one.
     pub(super) live: bool,
-    pub(super) results: &'a Results,
+    pub(super) judgement: &'a Judgement,
     pub(super) folder: &'a Path,
     pub(super) purpose: &'a Purpose,
     pub(super) observed: &'a Observation,
@@ -42,23 +41,21 @@ impl HuntState<'_> {
     pub(super) fn found(
         &mut self,
         run: InvalidRun<'_>,
-        mut identities: BTreeSet<String>,
+        mut identities: BTreeSet<Symptom>,
     ) -> anyhow::Result<bool> {
         if run.purpose.has_pairs() {
-            let (explanations, before) =
-                (record::stored_explanations(run.folder), self.found.len());
-            explanations.iter().for_each(|it| self.add_pair(run, it, &identities));
-            if !explanations.is_empty() {
-                identities.retain(|own| {
-                    explanations.iter().any(|it| it.pair.is_none() && it.name == name_of(own))
-                });
+            let before = self.found.len();
+            for explanation in &run.judgement.explanations {
+                self.add_pair(run, explanation, &identities);
             }
+            let unpaired = run.judgement.anomalies().filter(|anomaly| anomaly.pair.is_none());
+            identities.retain(|own| unpaired.clone().any(|anomaly| anomaly.name == own.name));
             return Ok(self.add(run, identities)? || self.found.len() > before);
         }
-        let (crashes, others): (BTreeSet<String>, _) =
-            identities.iter().cloned().partition(|it| name_of(it) == CRASHED);
+        let (crashes, others): (BTreeSet<Symptom>, _) =
+            identities.iter().cloned().partition(|identity| identity.name == CRASHED);
         let likely =
-            |all: &BTreeSet<String>| run.observed.suspects(&names_of(all)).first().copied();
+            |all: &BTreeSet<Symptom>| run.observed.suspects(&names_of(all)).first().copied();
         // A crash ends its chain, in which an earlier fault may have shown another bug.
         match likely(&crashes).zip(likely(&others)) {
             Some((one, other)) if one != other => {
@@ -73,22 +70,26 @@ impl HuntState<'_> {
         &mut self,
         run: InvalidRun<'_>,
         explanation: &Explanation,
-        identities: &BTreeSet<String>,
+        identities: &BTreeSet<Symptom>,
     ) {
-        let (InvalidRun { plan, folder, results, .. }, name) = (run, &explanation.name);
-        let Some(pair) =
-            explanation.pair.as_ref().filter(|it| self.search.pairs.add_anomaly(plan, it, name))
+        let InvalidRun { plan, folder, judgement, .. } = run;
+        let Some(anomaly @ Anomaly { pair: Some(pair), .. }) =
+            judgement.anomalies().nth(explanation.anomaly)
         else {
             return;
         };
+        let name = &anomaly.name.to_string();
+        if !self.search.pairs.add_anomaly(plan, pair, name) {
+            return;
+        }
         let anomalies: Vec<_> =
-            identities.iter().filter(|it| name_of(it) == name).cloned().collect();
+            identities.iter().filter(|identity| identity.name == *name).cloned().collect();
         let origin = Origin { pair: Some(pair.clone()), ..Origin::default() };
         let i = self.findings.add(&anomalies, plan, self.free_test(&pair.join("-")), origin);
         if self.options.until_found || self.options.until.contains(name) {
             self.reach_goal(i);
         }
-        let anomaly = results.findings.iter().flat_map(|it| &it.anomalies).nth(explanation.anomaly);
+
         let found = self.located(
             run,
             Found {
@@ -96,7 +97,7 @@ impl HuntState<'_> {
                 reason: explanation.because.clone(),
                 cause: Some(danso_vocab::scenario::pair_name(pair)),
                 explanation: Some(explanation.clone()),
-                diagram: anomaly.map(CallRow::from_anomaly).unwrap_or_default(),
+                diagram: anomaly.call_rows(),
                 ..Found::default()
             },
         );
@@ -157,9 +158,9 @@ impl HuntState<'_> {
     pub(super) fn add(
         &mut self,
         run: InvalidRun<'_>,
-        identities: BTreeSet<String>,
+        identities: BTreeSet<Symptom>,
     ) -> anyhow::Result<bool> {
-        let InvalidRun { plan, live, results, folder, purpose, observed, .. } = run;
+        let InvalidRun { plan, live, judgement, folder, purpose, observed, .. } = run;
         let suspects = |names: &BTreeSet<String>| purpose.suspects(observed, names);
         let conditions = observed.conditions(&names_of(&identities));
         let evidence = purpose.evidence(observed, &names_of(&identities));
@@ -169,16 +170,16 @@ impl HuntState<'_> {
         );
         let (known, mut new) = self.findings.recognize(identities, plan, &conditions, &points);
         let base = self.base(plan);
-        let is_named =
-            |identity: &String| self.options.until.iter().any(|n| n == name_of(identity));
-        let is_assumed = self.doubts.assumed.is_some() && new.iter().all(|it| it == NO_RECOVERY);
+        let is_named = |identity: &Symptom| self.options.until.contains(&identity.name);
+        let is_assumed = self.doubts.assumed.is_some()
+            && new.iter().all(|identity| identity.name == NO_RECOVERY);
         let is_goal = self.options.until_found && !is_assumed || new.iter().any(is_named);
         // The test is to show the anomaly that the user has named.
         let is_alone = is_goal && !self.options.until_found;
 
         new.retain(|identity| !is_alone || is_named(identity));
         // Nor is it to show one that is known from a cluster of another size, if there are others.
-        let is_known = |name: &String| self.found.iter().any(|f| f.anomalies.contains(name));
+        let is_known = |name: &Symptom| self.found.iter().any(|f| f.anomalies.contains(name));
         if !new.iter().all(is_known) {
             new.retain(|identity| !is_known(identity));
         }
@@ -186,7 +187,7 @@ impl HuntState<'_> {
             run: run.map(Path::to_owned),
             plan: plan.clone(),
             // A violation could end a run before its node has crashed.
-            live: live && found.anomalies.iter().all(|name| !name.contains(':')),
+            live: live && found.anomalies.iter().all(|symptom| symptom.detail.is_none()),
             suspects: suspects(&names_of(&found.anomalies)),
             at_calls: Vec::new(),
             names: names_of(&found.anomalies),
@@ -210,13 +211,13 @@ impl HuntState<'_> {
             }
         }
         let Some(first) = new.first() else { return Ok(false) };
-        let file = self.free_test(name_of(first));
+        let file = self.free_test(&first.name);
         let names = names_of(&new);
         let likely = suspects(&names).into_iter().next();
         let cause = likely.clone().filter(|it| it.has_evidence).and_then(|it| it.experiment);
         let guess = likely.filter(|_| cause.is_none() && observed.is_dated(&names));
         let accompanies = known.into_iter().find(|i| {
-            finding::are_connected(results, &names, &names_of(&self.found[*i].anomalies))
+            finding::are_connected(judgement, &names, &names_of(&self.found[*i].anomalies))
         });
         let origin = Origin {
             conditions: observed.conditions(&names),
@@ -343,10 +344,10 @@ impl HuntState<'_> {
     }
 }
 
-fn symptoms_of(identities: &[String]) -> BTreeSet<String> {
-    identities.iter().map(|identity| without_message(identity).to_owned()).collect()
+fn symptoms_of(identities: &[Symptom]) -> BTreeSet<Symptom> {
+    identities.iter().map(Symptom::without_message).collect()
 }
 
-fn names_of<'a>(identities: impl IntoIterator<Item = &'a String>) -> BTreeSet<String> {
-    identities.into_iter().map(|identity| name_of(identity).to_owned()).collect()
+fn names_of<'a>(identities: impl IntoIterator<Item = &'a Symptom>) -> BTreeSet<String> {
+    identities.into_iter().map(|identity| identity.name.clone()).collect()
 }

@@ -4,23 +4,23 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use danso_engine::record::progress::Interrupt;
 use danso_engine::record::run_dir::RunDir;
-use danso_judge::FinalVerdict;
 use danso_judge::expectation::reached_points;
 use danso_judge::plan::pairs;
-use danso_runner::check::{calls, load, record};
+use danso_record::Symptom;
+use danso_runner::check::{calls, load};
 use danso_runner::shrink::regression::Shown;
 use danso_vocab::Verdict;
-use danso_vocab::scenario::Pair;
 
 use super::anomalies::InvalidRun;
 use super::{HuntState, remove};
 use crate::attribution::Exposure;
 use crate::experiment::Purpose;
-use crate::finding::{self, name_of, without_message};
+use crate::finding;
 use crate::recorded::BugCause;
 use crate::scheduler::Strategy;
 use crate::search::Proposal;
 use crate::trial::{self, Trial};
+use crate::verdict::RunVerdict;
 
 /// A bug is no longer reproduced after this many runs of its test without an anomaly.
 const TRIES: u32 = 2;
@@ -65,7 +65,7 @@ impl HuntState<'_> {
         // A rehearsal would end the run at the first anomaly.
         proposal.plan.expect.verdict = Verdict::Invalid;
         let Trial { plan, purpose, ended, seen } = trial::run(proposal, &out, interrupt)?;
-        let (Some(seen), Some(results), Some(folder)) = (seen, &ended.results, &ended.folder)
+        let (Some(seen), Some(judgement), Some(folder)) = (seen, &ended.judgement, &ended.folder)
         else {
             self.hunt.known_bugs[i].reason = format!(
                 "its test failed to run: {}",
@@ -73,18 +73,18 @@ impl HuntState<'_> {
             );
             return Ok(Verdict::Unknown);
         };
-        let has_cause =
-            !matches!(bug.cause, BugCause::Point(_)) || !reached_points(&plan, results).is_empty();
-        let symptoms = Shown::read(folder)?.symptoms;
+        let has_cause = !matches!(bug.cause, BugCause::Point(_))
+            || !reached_points(&plan, judgement).is_empty();
+        let symptoms = Shown::new(&plan, judgement).symptoms;
         let (own, mut others): (BTreeSet<_>, BTreeSet<_>) =
             symptoms.into_iter().partition(|it| has_cause && bug.symptoms.contains(it));
-        self.hunt.known_bugs[i].reason = match (own.first(), results.verdict) {
+        self.hunt.known_bugs[i].reason = match (own.first(), judgement.verdict) {
             (Some(identity), _) => {
-                self.count_known(i, name_of(identity));
+                self.count_known(i, &identity.name);
                 String::new()
             }
             (None, Verdict::Valid) => "if it is fixed, set expect.verdict = \"valid\"".to_owned(),
-            (None, verdict) => format!("its test is {verdict}: {}", results.reason),
+            (None, verdict) => format!("its test is {verdict}: {}", judgement.reason),
         };
         // Another known bug may show in this run too.
         others.retain(|symptom| {
@@ -98,18 +98,18 @@ impl HuntState<'_> {
             number: 0,
             plan: &plan,
             live: false,
-            results,
+            judgement,
             folder,
             purpose: &purpose,
             observed: &seen.points,
         };
         self.hunt.lifetimes.invalid += u32::from(!others.is_empty());
-        let mut identities = finding::identities(results, &seen.subjects);
+        let mut identities = finding::identities(judgement);
         keep(&mut identities, &others);
         if others.is_empty() || !self.add(run, identities)? {
             remove(&out)?;
         }
-        Ok(results.verdict)
+        Ok(judgement.verdict)
     }
 
     /// Counts a run that has shown a known bug as the anomaly `name`. Later runs avoid its cause.
@@ -128,7 +128,7 @@ impl HuntState<'_> {
 
     /// The known bugs that can explain a symptom. Faults without a point are in many runs, so
     /// their test must have shown that they suffice.
-    fn candidates(&self, symptom: &str) -> Vec<usize> {
+    fn candidates(&self, symptom: &Symptom) -> Vec<usize> {
         let fits = |i: &usize| {
             self.known[*i].symptoms.contains(symptom)
                 && (self.hunt.known_bugs[*i].times > 0
@@ -144,45 +144,41 @@ impl HuntState<'_> {
     pub(super) fn tolerate(
         &mut self,
         run: InvalidRun<'_>,
-        identities: &mut BTreeSet<String>,
-    ) -> anyhow::Result<FinalVerdict> {
+        identities: &mut BTreeSet<Symptom>,
+    ) -> anyhow::Result<RunVerdict> {
         if self.known.is_empty() {
-            return Ok(FinalVerdict::Invalid);
+            return Ok(RunVerdict::Invalid);
         }
-        let InvalidRun { plan, results, folder, purpose, observed, .. } = run;
+        let InvalidRun { plan, judgement, folder, purpose, observed, .. } = run;
         let history = &load::load_run(folder)?.history;
         let log = calls::read(&RunDir::open(folder))?.unwrap_or_default();
-        let exposure = Exposure::new(history, (plan, results), &log, purpose.injected(observed));
-        let explanations = record::stored_explanations(folder);
-        let (mut shown, mut new) = (BTreeMap::new(), BTreeSet::new());
-        for (position, (symptom, anomaly)) in
-            danso_judge::symptoms(history, plan, results).into_iter().enumerate()
-        {
+        let exposure = Exposure::new(history, plan, judgement, &log, purpose.injected(observed));
+        let mut shown = BTreeMap::new();
+        let mut new = BTreeSet::new();
+        for anomaly in judgement.anomalies() {
+            let symptom = Symptom::new(anomaly);
             let candidates = self.candidates(&symptom);
             let causes: Vec<_> = candidates.iter().map(|i| &self.known[*i].cause).collect();
-            let pair: Option<Pair> = explanations
-                .iter()
-                .find(|it| it.anomaly == position)
-                .and_then(|it| it.pair.clone());
             let evidence = purpose.evidence(observed, &[anomaly.name.to_string()].into());
-            let attributed = match pair.map(BugCause::Pair) {
-                Some(pair) => causes.iter().position(|it| **it == pair).into_iter().collect(),
-                None => exposure.attribute(anomaly, evidence.as_ref(), &causes),
-            };
-            new.extend(attributed.is_empty().then_some(symptom));
+            let attributed = exposure.attribute(anomaly, evidence.as_ref(), &causes);
+            if attributed.is_empty() {
+                new.insert(symptom);
+            }
             shown.extend(attributed.into_iter().map(|i| (candidates[i], &anomaly.name)));
         }
         shown.into_iter().for_each(|(i, name)| self.count_known(i, name));
         keep(identities, &new);
         Ok(if new.is_empty() {
-            danso_judge::without_anomalies(history, plan, results)
+            RunVerdict::without_anomalies(judgement)
         } else {
-            FinalVerdict::Invalid
+            RunVerdict::Invalid
         })
     }
 }
 
 /// Keeps the identities that have these symptoms.
-fn keep(identities: &mut BTreeSet<String>, symptoms: &BTreeSet<String>) {
-    identities.retain(|own| symptoms.iter().any(|it| without_message(it) == without_message(own)));
+fn keep(identities: &mut BTreeSet<Symptom>, symptoms: &BTreeSet<Symptom>) {
+    identities.retain(|own| {
+        symptoms.iter().any(|symptom| symptom.without_message() == own.without_message())
+    });
 }

@@ -1,6 +1,8 @@
-use danso_vocab::{Call, Event, Outcome, Process, Start, Verdict};
+use danso_record::Finding;
+use danso_vocab::event::note;
+use danso_vocab::{Call, Event, History, Note, Outcome, Process, Start, Value, Verdict};
 
-use super::super::{faults, tests::plan};
+use super::super::tests::plan;
 use super::*;
 
 /// Judges the nodes of a run in which a fault of this kind hits n1 at a point at 2 s, and n1 is
@@ -46,13 +48,16 @@ fn judged(kind: &'static str, later: &[(u64, &'static str)]) -> Option<Finding> 
         }
     }
     let history = History::from_events(events).unwrap();
-    judge(&history, Some(&plan), &faults::reports(&history, &plan)).map(|judged| judged.finding)
+    let findings = crate::judge(&history, Some(&plan), &[], Vec::new(), None).findings;
+    findings.into_iter().find(|finding| finding.checker == NAME)
 }
 
 fn verdict(kind: &'static str, later: &[(u64, &'static str)]) -> Option<Verdict> {
     judged(kind, later).map(|finding| finding.verdict)
 }
 
+const NODE_STUCK: &str = "node-stuck";
+const NODE_EXITED: &str = "node-exited";
 const UP: &str = note::NODE_UP;
 const CRASH: &str = note::NODE_CRASHED;
 
@@ -65,7 +70,7 @@ fn a_failed_start_is_reported_once_with_the_point_and_the_output() {
     assert!(
         anomaly.because.ends_with("n1 killed before `rename snapshot.new`, after `unlink log`")
     );
-    assert_eq!(anomaly.explain, ["stdout: loading", "no snapshot"]);
+    assert_eq!(anomaly.output(), ["stdout: loading", "no snapshot"]);
     let served = judged("kill", &[(4, "answer"), (9, CRASH)]).unwrap();
     assert!(served.reason.contains("n1 terminated unexpectedly"), "{}", served.reason);
 }
@@ -75,7 +80,7 @@ fn a_node_that_does_not_serve_is_an_anomaly_only_without_another_cause() {
     let stuck = [(30, NODE_STUCK), (30, NOT_RECOVERED)];
     let finding = judged("kill", &stuck).unwrap();
     assert_eq!(finding.anomalies[0].name, NOT_RECOVERED);
-    assert_eq!(finding.anomalies[0].explain, ["waiting for a lock"]);
+    assert_eq!(finding.anomalies[0].output(), ["waiting for a lock"]);
     let unknown = Some(Verdict::Unknown);
     assert_eq!(verdict("kill", &stuck[1..]), unknown, "it may be slow");
     assert_eq!(verdict("kill", &[stuck[0], stuck[1], (30, "n2 not-recovered")]), unknown);

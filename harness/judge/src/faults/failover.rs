@@ -1,8 +1,8 @@
 //! A fault with `failover = true` has an effect only if another node becomes the leader.
 
 use danso_engine::nemesis::{expects_failover, is_action};
-use danso_vocab::event::note;
-use danso_vocab::{History, NodeId, Nodes, Plan, Time};
+use danso_record::Timeline;
+use danso_vocab::{NodeId, Nodes, Plan, Time};
 
 use crate::status::JudgedFault;
 
@@ -11,10 +11,9 @@ type Leaders<'a> = (Time, &'a [NodeId]);
 
 /// Adds the change of leader to the evidence of these faults, or that there was none. An election
 /// may end after the fault has healed, so it counts until the next fault begins.
-pub(super) fn require(history: &History, plan: &Plan, reports: &mut [JudgedFault]) {
+pub(super) fn require(timeline: &Timeline<'_>, plan: &Plan, reports: &mut [JudgedFault]) {
     let injections = || plan.schedule.injections.iter();
-    let notes = history.notes().filter(|(_, _, it)| it.f == note::LEADER && !it.nodes.is_empty());
-    let leaders: Vec<Leaders<'_>> = notes.map(|(_, time, it)| (time, &it.nodes[..])).collect();
+    let leaders = timeline.known_leaders();
     let starts: Vec<_> = injections()
         .zip(&*reports)
         .filter(|(it, _)| !is_action(&it.fault) || expects_failover(&it.fault))
@@ -60,6 +59,7 @@ fn successor(
 #[cfg(test)]
 mod tests {
     use danso_engine::nemesis::RequiredEffect;
+    use danso_vocab::event::note;
     use danso_vocab::{Event, FaultId, Note, Start, Value, Verdict};
 
     use super::*;

@@ -1,22 +1,22 @@
 //! The finding on the assertions of the Antithesis SDK.
 
-use danso_engine::cluster::inspect::notes::{
-    AssertionViolated, AssertionsRead, DamagedNote, Recorded,
-};
+use danso_record::anomaly::ASSERTION_VIOLATED;
+use danso_record::notes::inspection::{AssertionViolated, AssertionsRead};
+use danso_record::notes::{DamagedNote, Recorded};
+use danso_record::{Anomaly, Evidence};
+use danso_vocab::History;
 use danso_vocab::words::counted;
-use danso_vocab::{Anomaly, History};
 
-use super::{anomaly, finding, listed};
-use crate::names::ASSERTION_VIOLATED;
-use crate::subject::{Judged, Subject};
+use super::listed;
+use crate::examined::Examined;
 
 pub(super) const NAME: &str = "assertions";
 
-pub(super) fn judge(history: &History) -> Result<Judged, DamagedNote> {
+pub(super) fn judge(history: &History) -> Result<Examined, DamagedNote> {
     let anomalies = anomalies(history)?;
     let Some((.., read)) = AssertionsRead::all(history)?.pop() else {
         let gap = "the run ended before its assertions were read to their end".to_owned();
-        return Ok(finding(NAME, anomalies, vec![gap], Vec::new()));
+        return Ok(Examined::new(NAME, anomalies, vec![gap], &[]));
     };
     let AssertionsRead { known, evaluated, held, never_held, never_reached, mut gaps, remarks } =
         read;
@@ -38,7 +38,7 @@ pub(super) fn judge(history: &History) -> Result<Judged, DamagedNote> {
     let lists = lists.into_iter().filter(|(_, messages)| !messages.is_empty());
     facts.extend(lists.map(|(words, messages)| format!("{words}: {}", listed(messages))));
     facts.extend(remarks);
-    Ok(finding(NAME, anomalies, gaps, facts)
+    Ok(Examined::new(NAME, anomalies, gaps, &facts)
         .stat("assertions", known)
         .stat("evaluated", evaluated)
         .stat("sometimes held", held.len() as u64)
@@ -46,25 +46,27 @@ pub(super) fn judge(history: &History) -> Result<Judged, DamagedNote> {
 }
 
 /// One anomaly for each violated assertion, with a line for each node.
-fn anomalies(history: &History) -> Result<Vec<(Subject, Anomaly)>, DamagedNote> {
-    let mut anomalies: Vec<(String, Anomaly)> = Vec::new();
+fn anomalies(history: &History) -> Result<Vec<Anomaly>, DamagedNote> {
+    let mut anomalies: Vec<Anomaly> = Vec::new();
     for (time, node, violated) in AssertionViolated::all(history)? {
         let AssertionViolated { message, kind, location, details, live } = violated;
         let node = node.map_or("a node".to_owned(), |node| node.to_string());
         let place = if live { format!("{node} at {time}") } else { node };
-        let known = anomalies.iter().position(|(known, _)| *known == message);
+        let known = anomalies.iter().position(|known| known.subject.as_ref() == Some(&message));
         let index = known.unwrap_or_else(|| {
             let what = if kind == "unreachable" { "was reached" } else { "was false" };
             let because = format!("the assertion `{message}` ({kind}) {what} on {place}");
-            let explain = location.map(|location| format!("source: {location}"));
-            anomalies
-                .push((message, anomaly(ASSERTION_VIOLATED, because, Vec::from_iter(explain))));
+            let source = location.map(|location| Evidence::Text(format!("source: {location}")));
+            let anomaly = Anomaly::new(ASSERTION_VIOLATED, because, Vec::from_iter(source));
+            anomalies.push(Anomaly { subject: Some(message), ..anomaly });
             anomalies.len() - 1
         });
-        match details {
-            Some(details) => anomalies[index].1.explain.push(format!("{place}: {details}")),
-            None => anomalies[index].1.explain.extend(known.map(|_| format!("also on {place}"))),
-        }
+        let line = match details {
+            Some(details) => format!("{place}: {details}"),
+            None if known.is_some() => format!("also on {place}"),
+            None => continue,
+        };
+        anomalies[index].evidence.push(Evidence::Text(line));
     }
-    Ok(anomalies.into_iter().map(|(message, anomaly)| (Some(message), anomaly)).collect())
+    Ok(anomalies)
 }

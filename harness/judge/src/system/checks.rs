@@ -2,14 +2,17 @@
 
 use std::time::Duration;
 
-use danso_engine::cluster::inspect::notes::{CheckResult, DamagedNote, Recorded};
-use danso_engine::run::late::{AGREEING_ROUNDS, Ending, Wait};
-use danso_vocab::{Anomaly, History, Value};
+use danso_record::anomaly::CHECK_VIOLATED;
+use danso_record::evidence::Source;
+use danso_record::notes::inspection::CheckResult;
+use danso_record::notes::late::{AGREEING_ROUNDS, Ending, Wait};
+use danso_record::notes::{DamagedNote, Recorded};
+use danso_record::{Anomaly, Evidence};
+use danso_vocab::{History, Value};
 
-use super::{anomaly, finding, listed};
+use super::listed;
+use crate::examined::Examined;
 use crate::late;
-use crate::names::CHECK_VIOLATED;
-use crate::subject::Judged;
 
 pub(super) const NAME: &str = "checks";
 
@@ -17,7 +20,7 @@ pub(super) fn judge(
     history: &History,
     tables: &[Value],
     deadline: Duration,
-) -> Result<Judged, DamagedNote> {
+) -> Result<Examined, DamagedNote> {
     let results = CheckResult::all(history)?;
     let (mut anomalies, mut gaps, mut held) = (Vec::new(), Vec::new(), Vec::new());
     let mut facts = Vec::new();
@@ -54,11 +57,11 @@ pub(super) fn judge(
                     let words: Vec<_> = table.get(key)?.str()?.split_whitespace().collect();
                     Some(format!("{key}: {}", words.join(" ")))
                 });
-                let (ops, key) = danso_reports::calls::named_operations(history, output);
-                let label = if node.is_some() { "row" } else { "stdout" };
-                let output = output.iter().map(|line| format!("{label}: {line}"));
-                let errors = errors.iter().map(|line| format!("stderr: {line}"));
-                let explain = source.into_iter().chain(output).chain(errors).collect();
+                let (ops, key) = crate::calls::named_operations(history, output);
+                let stream = if node.is_some() { Source::Row } else { Source::Stdout };
+                let mut evidence = Vec::from_iter(source.map(Evidence::Text));
+                evidence.extend(stream.lines(output));
+                evidence.extend(Source::Stderr.lines(errors));
                 let mut because = format!("the check `{name}` is violated{on}: {why}");
                 because.extend(waited.map(|_| {
                     format!(
@@ -66,8 +69,13 @@ pub(super) fn judge(
                          that if the system needs longer)"
                     )
                 }));
-                let found = Anomaly { ops, key, ..anomaly(CHECK_VIOLATED, because, explain) };
-                anomalies.push((Some(name), found));
+                anomalies.push(Anomaly {
+                    ops,
+                    key,
+                    subject: Some(name),
+                    is_output_cut: result.lacks_output(),
+                    ..Anomaly::new(CHECK_VIOLATED, because, evidence)
+                });
             }
         }
     }
@@ -76,6 +84,6 @@ pub(super) fn judge(
         _ => format!("the checks {} hold", listed(&held)),
     };
     facts.insert(0, fact);
-    let finding = finding(NAME, anomalies, gaps, facts);
+    let finding = Examined::new(NAME, anomalies, gaps, &facts);
     Ok(finding.stat("checks", tables.len() as u64).stat("held", held.len() as u64))
 }

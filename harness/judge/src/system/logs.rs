@@ -1,16 +1,18 @@
 //! The finding on `expect.logs-lack`.
 
-use danso_engine::cluster::inspect::notes::{DamagedNote, LogExcerpt, LogsSearched, Recorded};
+use danso_record::anomaly::LOG_MATCHED;
+use danso_record::notes::inspection::{LogExcerpt, LogsSearched};
+use danso_record::notes::{DamagedNote, Recorded};
+use danso_record::{Anomaly, Evidence};
 use danso_vocab::words::counted;
 use danso_vocab::{History, Time};
 
-use super::{anomaly, finding, listed};
-use crate::names::LOG_MATCHED;
-use crate::subject::Judged;
+use super::listed;
+use crate::examined::Examined;
 
 pub(super) const NAME: &str = "logs";
 
-pub(super) fn judge(history: &History, patterns: &[String]) -> Result<Judged, DamagedNote> {
+pub(super) fn judge(history: &History, patterns: &[String]) -> Result<Examined, DamagedNote> {
     let searched = LogsSearched::all(history)?.pop().map(|(.., searched)| searched);
     let mut excerpts = LogExcerpt::all(history)?;
     excerpts.sort_by_key(|(.., excerpt)| excerpt.at.unwrap_or(u64::MAX));
@@ -28,14 +30,17 @@ pub(super) fn judge(history: &History, patterns: &[String]) -> Result<Judged, Da
             more.unwrap_or_default()
         );
         let context = |line: &String| format!("| {line}");
-        let explain = before.iter().map(context).chain([format!("> {line}")]);
-        let explain = explain.chain(after.iter().map(context)).collect();
-        Some((Some(pattern.to_owned()), anomaly(LOG_MATCHED, because, explain)))
+        let excerpt = before.iter().map(context).chain([format!("> {line}")]);
+        let evidence = excerpt.chain(after.iter().map(context)).map(Evidence::Text).collect();
+        Some(Anomaly {
+            subject: Some(pattern.to_owned()),
+            ..Anomaly::new(LOG_MATCHED, because, evidence)
+        })
     };
     let anomalies: Vec<_> = excerpts.iter().filter_map(anomaly).collect();
     let Some(LogsSearched { lines, files, matches, gaps, remarks }) = searched else {
         let gap = "the run ended before its logs were searched to their end".to_owned();
-        return Ok(finding(NAME, anomalies, vec![gap], Vec::new()));
+        return Ok(Examined::new(NAME, anomalies, vec![gap], &[]));
     };
     let mut gaps: Vec<_> =
         gaps.iter().map(|gap| format!("a log was not searched: {gap}")).collect();
@@ -50,6 +55,6 @@ pub(super) fn judge(history: &History, patterns: &[String]) -> Result<Judged, Da
     };
     let lines_of = counted(lines as usize, "line");
     let fact = format!("nothing in {lines_of} of {sources} matches {}", listed(patterns));
-    let facts = [fact].into_iter().chain(remarks).collect();
-    Ok(finding(NAME, anomalies, gaps, facts).stat("lines", lines).stat("files", files))
+    let facts: Vec<_> = [fact].into_iter().chain(remarks).collect();
+    Ok(Examined::new(NAME, anomalies, gaps, &facts).stat("lines", lines).stat("files", files))
 }

@@ -6,8 +6,9 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use danso_checkers::find;
+use danso_record::{Judgement, released};
 use danso_vocab::certificate::{Certifier, Fingerprint, TxnCertificate};
-use danso_vocab::{Certificate, Checker, Finding, History, Limits, Results, Value, Verdict, codec};
+use danso_vocab::{Certificate, Checker, Finding, History, Limits, Value, Verdict, codec};
 
 use crate::check::budget::Budget;
 use crate::check::checkers::within;
@@ -83,7 +84,7 @@ pub fn write(
     file: &Path,
     loaded: &Loaded,
     selected: &SelectedChecker,
-    results: &Results,
+    judgement: &Judgement,
     budget: &Budget,
 ) -> anyhow::Result<Result<Verdict, ProofError>> {
     let checker = selected.checker()?;
@@ -93,7 +94,7 @@ pub fn write(
     if loaded.history.unrecorded().next().is_some() {
         return Ok(Err(ProofError::UnknownValues));
     }
-    let found = results.findings.iter().find(|finding| finding.checker == checker.name());
+    let found = judgement.findings.iter().find(|finding| finding.checker == checker.name());
     if let Some(finding) = found.filter(|finding| finding.verdict == Verdict::Unknown) {
         return Ok(Err(ProofError::Undecided(finding.reason.clone())));
     }
@@ -101,7 +102,7 @@ pub fn write(
     let (selected, finding) = (selected.clone(), found.cloned());
     let prove = move |limits: &Limits| {
         let checker = selected.checker().map_err(|error| error.to_string())?;
-        prove(&*checker, &selected, &history, finding.as_ref(), limits)
+        prove(&*checker, &selected, &history, finding.map(released::to_finding).as_ref(), limits)
     };
     let (verdict, bytes) = match within(budget, |limits| limits::enforce(limits, prove)) {
         Ok(proved) => proved,

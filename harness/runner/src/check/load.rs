@@ -7,14 +7,15 @@ mod log_time;
 mod logs;
 mod merge;
 
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use danso_engine::record::run_dir::RunDir;
+use danso_record::judgement::Doubt;
+use danso_record::{Finding, Judgement, released};
 use danso_vocab::codec::history::{self, Disorder, Format, Options, ReadOptions, Tail};
 use danso_vocab::codec::{self, ReadError};
 use danso_vocab::stored::is_failed_comparison;
-use danso_vocab::{Finding, History, Plan, Results, Stop, Verdict};
+use danso_vocab::{History, Plan, Stop, Verdict};
 use limits::Input;
 
 use crate::check::budget::Budget;
@@ -46,7 +47,7 @@ pub struct Loaded {
     /// The plan of its run.
     pub plan: Option<Plan>,
     /// What its run has stored as `results.json`.
-    pub results: Option<Results>,
+    pub judgement: Option<Judgement>,
     /// The folder of its run.
     pub run_dir: Option<RunDir>,
     /// Notices from reading it.
@@ -59,19 +60,15 @@ pub struct Loaded {
 
 impl Loaded {
     /// The verdict `unknown`, if a limit ended reading.
-    pub fn results_if_unread(&self) -> Option<Results> {
+    pub fn judgement_if_unread(&self) -> Option<Judgement> {
         let reason = self.unread.clone()?;
-        Some(Results {
+        Some(Judgement {
             verdict: Verdict::Unknown,
             findings: vec![Finding::unknown("reading", reason.clone())],
+            doubts: vec![Doubt::undecided(&reason)],
             reason,
             seed: self.plan.as_ref().map(|plan| plan.seed),
-            reproduce: String::new(),
-            levels: BTreeMap::new(),
-            faults: Vec::new(),
-            counts: BTreeMap::new(),
-            environment: BTreeMap::new(),
-            interrupted: None,
+            ..Judgement::default()
         })
     }
 }
@@ -157,7 +154,7 @@ pub fn from_history(name: String, history: History) -> Loaded {
         history,
         format: Format::Jsonl,
         plan: None,
-        results: None,
+        judgement: None,
         run_dir: None,
         notices: Vec::new(),
         disorder: None,
@@ -174,7 +171,7 @@ pub fn load_run(path: &Path) -> anyhow::Result<Loaded> {
 }
 
 fn read_run(path: &Path, stop: &Stop) -> anyhow::Result<Loaded> {
-    let run = without_history(path)?;
+    let mut run = without_history(path)?;
     let file = run_dir(path).history();
     // A killed recorder leaves at most one truncated line, in danso's own format.
     let mut options = ReadOptions::from(Options {
@@ -193,6 +190,9 @@ fn read_run(path: &Path, stop: &Stop) -> anyhow::Result<Loaded> {
             loaded.torn_bytes
         ));
     }
+    if let (Some(plan), Some(judgement)) = (&run.plan, &mut run.judgement) {
+        danso_judge::complete(&loaded.history, plan, judgement);
+    }
     // There is no disorder: only the recorder writes and timestamps events.
     Ok(Loaded { history: loaded.history, notices, ..run })
 }
@@ -208,14 +208,15 @@ fn without_history(path: &Path) -> anyhow::Result<Loaded> {
     }
     let run_dir = run_dir(path);
     let plan = read_plan(&run_dir)?;
-    let results = match std::fs::read(run_dir.results()) {
-        Ok(bytes) => {
-            Some(codec::results::read(&bytes).map_err(|e| usage(place(&run_dir.results(), &e)))?)
-        }
+    let judgement = match std::fs::read(run_dir.results()) {
+        Ok(bytes) => Some(
+            released::read(&bytes)
+                .map_err(|error| usage(error.in_file(&run_dir.results().display())))?,
+        ),
         Err(_) => None,
     };
     let empty = from_history(path.display().to_string(), History::default());
-    Ok(Loaded { plan: Some(plan), results, run_dir: Some(run_dir), ..empty })
+    Ok(Loaded { plan: Some(plan), judgement, run_dir: Some(run_dir), ..empty })
 }
 
 fn read_plan(run_dir: &RunDir) -> anyhow::Result<Plan> {

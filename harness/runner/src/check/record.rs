@@ -1,45 +1,38 @@
 //! The content of a report: a run or a history, its results, the machine.
 
 use std::collections::BTreeMap;
-use std::path::Path;
 
-use danso_reports::{NodeLog, Record};
-use danso_vocab::stored::Explanation;
-use danso_vocab::{Results, Verdict, codec};
+use danso_record::{Judgement, Record};
+use danso_reports::explanation::text::with_lines;
+use danso_vocab::Verdict;
 
-use crate::check::load;
-use crate::check::load::Loaded;
+use crate::check::load::{self, Loaded};
 
-/// The page.
-pub fn html(loaded: &Loaded, results: &Results) -> anyhow::Result<String> {
-    Ok(danso_reports::html(&record(loaded, results, &logs(loaded, results))))
+/// The page of a judgement that has been [explained](explain).
+pub fn html(loaded: &Loaded, judgement: &Judgement) -> String {
+    danso_reports::html(&with_logs(loaded, judgement))
 }
 
-/// The explanation of each kind of anomaly.
-pub fn explain(loaded: &Loaded, results: &Results) -> Vec<Explanation> {
-    if results.verdict == Verdict::Valid {
-        return Vec::new();
-    }
-    danso_reports::explanation::explain(&record(loaded, results, &logs(loaded, results)))
-}
-
-/// The explanations that a run has stored; none if it has no results.
-pub fn stored_explanations(run: &Path) -> Vec<Explanation> {
-    let bytes = std::fs::read(run.join("results.json")).ok();
-    bytes.and_then(|bytes| codec::results::read_explanations(&bytes).ok()).unwrap_or_default()
-}
-
-fn logs(loaded: &Loaded, results: &Results) -> Vec<NodeLog> {
-    match (&loaded.run_dir, &loaded.plan) {
-        (Some(run_dir), Some(plan)) => load::logs(run_dir, plan, &loaded.history, results),
-        _ => Vec::new(),
+/// Gives a judgement the explanation of each kind of anomaly, in place of any that it has.
+pub fn explain(loaded: &Loaded, judgement: &mut Judgement) {
+    if judgement.verdict != Verdict::Valid {
+        let explanations = danso_judge::explanation::explain(&with_logs(loaded, judgement));
+        judgement.explanations = explanations.into_iter().map(with_lines).collect();
     }
 }
 
-/// The content of a report.
-pub fn record<'a>(loaded: &'a Loaded, results: &'a Results, logs: &'a [NodeLog]) -> Record<'a> {
-    let title = loaded.plan.as_ref().map_or(loaded.name.as_str(), |p| p.name.as_str());
-    Record { title, plan: loaded.plan.as_ref(), history: &loaded.history, results, logs }
+fn with_logs<'a>(loaded: &'a Loaded, judgement: &'a Judgement) -> Record<'a> {
+    let mut record = record(loaded, judgement);
+    if let (Some(run_dir), Some(plan)) = (&loaded.run_dir, &loaded.plan) {
+        record.logs = load::logs(run_dir, plan, &record);
+    }
+    record
+}
+
+/// The content of a report, without the output of nodes.
+pub fn record<'a>(loaded: &'a Loaded, judgement: &'a Judgement) -> Record<'a> {
+    let title = loaded.plan.as_ref().map_or(&loaded.name, |plan| &plan.name);
+    Record::new(title, loaded.plan.as_ref(), &loaded.history, judgement)
 }
 
 /// The machine as text.

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use danso_engine::run::late::max_wait;
 use danso_engine::run::{CLOSING_TIMEOUT, max_overtime};
 use danso_judge::plan::closing::{can_watch, extra_round_time, wait};
 use danso_judge::plan::saga;
+use danso_record::notes::late::max_wait;
 use danso_vocab::Value;
 use danso_vocab::stored::{Promise, RunPlan, RunRule};
 use danso_workloads::late;

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use danso_adapters::ConfigError;
 use danso_engine::cluster::inspect::{Inspection, LogPattern};
-use danso_engine::run::late::max_wait;
 use danso_engine::target::parts::TargetParts;
-use danso_judge::names::{ASSERTION_VIOLATED, CHECK_VIOLATED, LOG_MATCHED};
+use danso_record::anomaly::{ASSERTION_VIOLATED, CHECK_VIOLATED, LOG_MATCHED};
+use danso_record::notes::late::max_wait;
 use danso_vocab::Value;
 use danso_vocab::stored::RunPlan;
 

@@ -11,7 +11,8 @@ use std::time::{Duration, Instant};
 
 use anyhow::Context;
 use danso_engine::record::progress::Interrupt;
-use danso_vocab::{Plan, Results, codec};
+use danso_record::{Judgement, released};
+use danso_vocab::{Plan, codec};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
@@ -45,7 +46,7 @@ pub struct ChildResult {
     /// Its run folder, if it created one.
     pub folder: Option<PathBuf>,
     /// Its results, if it has any.
-    pub results: Option<Results>,
+    pub judgement: Option<Judgement>,
     /// Its last line of output: the reason, if it has no results.
     pub output: String,
     /// How long it took.
@@ -135,13 +136,13 @@ fn ended(
     took: Duration,
 ) -> ChildResult {
     let folder = out.join("latest").canonicalize().ok();
-    let results = folder.as_ref().and_then(|folder| {
+    let judgement = folder.as_ref().and_then(|folder| {
         let bytes = std::fs::read(folder.join("results.json")).ok()?;
-        codec::results::read(&bytes).ok()
+        released::read(&bytes).ok()
     });
     let output = std::fs::read(printed).unwrap_or_default();
     let output = String::from_utf8_lossy(&output).trim_end().to_owned();
-    ChildResult { code: status.code(), cut, folder, results, output, took }
+    ChildResult { code: status.code(), cut, folder, judgement, output, took }
 }
 
 /// Writes a plan for `danso run` to take.

@@ -3,21 +3,16 @@
 use std::collections::BTreeSet;
 
 use danso_judge::expectation::wanted;
+use danso_record::Judgement;
 use danso_reports::suite::{State, Suite, Test, Try};
-use danso_vocab::stored::Explanation;
-use danso_vocab::{Plan, Results};
+use danso_vocab::Plan;
 
 use super::outcome::{anomalies, judged};
 use crate::check::load::Loaded;
 
 /// A finished run.
-pub fn from_run(
-    plan: &Plan,
-    loaded: &Loaded,
-    results: &Results,
-    explanations: &[Explanation],
-) -> Suite {
-    let (outcome, reason) = judged(plan, results, None);
+pub fn from_run(plan: &Plan, loaded: &Loaded, judgement: &Judgement) -> Suite {
+    let (outcome, reason) = judged(plan, judgement, None);
     let took = std::time::Duration::from_nanos(loaded.history.end().0);
     let injections = plan.schedule.injections.iter();
     let kinds: BTreeSet<_> = injections.map(|i| &*i.fault.kind).collect();
@@ -28,17 +23,17 @@ pub fn from_run(
         faults: kinds.into_iter().collect::<Vec<_>>().join("+"),
         seed: plan.seed,
         file: None,
-        reproduce: results.reproduce.clone(),
+        reproduce: judgement.reproduce.clone(),
         expected: wanted(plan),
         chosen: None,
         outcome,
         reason: reason.clone(),
         tries: vec![Try {
-            explanation: explanations.first().cloned().map(Box::new),
+            explanation: judgement.explanations.first().cloned().map(Box::new),
             outcome,
             reason,
-            verdict: Some(results.verdict),
-            anomalies: anomalies(results),
+            verdict: Some(judgement.verdict),
+            anomalies: anomalies(judgement),
             took,
             folder: Some(".".to_owned()),
         }],
@@ -47,10 +42,10 @@ pub fn from_run(
         name: plan.name.clone(),
         file: None,
         seed: plan.seed,
-        reproduce: results.reproduce.clone(),
+        reproduce: judgement.reproduce.clone(),
         started: String::new(),
         took,
-        state: match &results.interrupted {
+        state: match &judgement.interrupted {
             None => State::Ended,
             Some(why) => State::CutShort(why.clone()),
         },

@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use danso_checkers::late::{MISSING, PERMANENT, STATES, stat};
 use danso_engine::record::run_dir::RunDir;
-use danso_engine::run::late::Backlog;
 use danso_engine::run::{Generators, LateEffects};
+use danso_record::notes::late::Backlog;
 use danso_vocab::{Finding, Verdict};
 
 use crate::check::budget::Budget;
@@ -33,7 +33,7 @@ pub(super) fn effects(
         let budget = budget.started();
         let loaded = load::load_within(&folder, &LoadOptions::default(), &budget);
         let loaded = loaded.map_err(|error| format!("{error:#}"))?;
-        if let Some(results) = loaded.results_if_unread() {
+        if let Some(results) = loaded.judgement_if_unread() {
             return Err(results.reason);
         }
         let (findings, _) = checkers::check(&loaded.history, &all, &budget);

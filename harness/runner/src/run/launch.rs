@@ -12,12 +12,12 @@ use danso_engine::record::run_dir::RunDir;
 use danso_engine::run::{PairLoad, Rehearsal};
 use danso_engine::target::capabilities::{Capabilities, Need};
 use danso_engine::{RunError, RunStats, Setup};
+use danso_record::{Judgement, Timeline, released};
 use danso_sandbox::network::{
     Ability, Backend, Ip, Network, Prepared, Shortfall, Spec as NetworkSpec,
 };
-use danso_vocab::event::note;
-use danso_vocab::stored::{Explanation, RunFacts, RunPlan, RunRule};
-use danso_vocab::{History, NodeId, Plan, Results, Value, codec, warning};
+use danso_vocab::stored::{RunFacts, RunPlan, RunRule};
+use danso_vocab::{History, NodeId, Plan, Value, codec, warning};
 use danso_workloads::custom;
 
 use crate::check::budget::Budget;
@@ -71,9 +71,8 @@ pub struct FinishedRun {
     /// Its history and its plan, as read from that folder.
     pub loaded: Loaded,
     /// Its verdict and findings.
-    pub results: Results,
-    /// The explanation of each kind of anomaly.
-    pub explanations: Vec<Explanation>,
+    pub judgement: Judgement,
+
     /// Why the history is incomplete, if it is.
     torn: Option<String>,
     stored: anyhow::Result<()>,
@@ -144,35 +143,31 @@ impl Launch<'_> {
         self.observer.detail("checking…");
         // The cause of the interruption may have prevented its record in the history.
         let interrupted = self.interrupt.raised();
-        let (loaded, mut results) = conclude(&run_dir, self.parts, self.budget, interrupted)?;
+        let (loaded, mut judgement) = conclude(&run_dir, self.parts, self.budget, interrupted)?;
         loaded.notices.iter().for_each(|notice| self.observer.message(&format!("note: {notice}")));
-        results.environment =
+        judgement.environment =
             environment(&about, (!elsewhere).then_some(&*network_handle), facts.as_ref());
         if let Some(found) = opening(&loaded.history) {
             self.observer.message(&format!("system: {found}"));
-            results.environment.insert("system before the load".to_owned(), found);
+            judgement.environment.insert("system before the load".to_owned(), found);
         }
         drop(network_handle);
         if let Some(text) = live_result {
-            results.environment.insert("live check".to_owned(), text);
+            judgement.environment.insert("live check".to_owned(), text);
         }
         warnings.extend(warning::all(&loaded.history));
         let recorded = RunFacts {
             test_file: self.test_file.take(),
             time_zero: facts.as_ref().map(|facts| format!("{:.6}", now() - facts.base.elapsed())),
             warnings: (!warnings.is_empty()).then(|| warnings.join("; ")),
-            expectation: danso_judge::expectation::outcome_of_run(
-                &loaded.history,
-                self.plan,
-                &results,
-            ),
+            expectation: danso_judge::expectation::outcome_of_run(self.plan, &judgement),
         };
-        recorded.store(&mut results);
-        results.reproduce.clone_from(&self.reproduce);
-        let explanations = record::explain(&loaded, &results);
-        let stored = store(&run_dir, &loaded, &results, &explanations);
-        let torn = facts.is_none().then(|| results.interrupted.clone().unwrap_or_default());
-        Ok(FinishedRun { run_dir, loaded, results, explanations, torn, stored })
+        recorded.store(&mut judgement.environment);
+        judgement.reproduce.clone_from(&self.reproduce);
+        record::explain(&loaded, &mut judgement);
+        let stored = store(&run_dir, &loaded, &judgement);
+        let torn = facts.is_none().then(|| judgement.interrupted.clone().unwrap_or_default());
+        Ok(FinishedRun { run_dir, loaded, judgement, torn, stored })
     }
 
     /// Runs the plan and records the history.
@@ -295,37 +290,30 @@ pub fn conclude(
     parts: &Parts,
     budget: &Budget,
     interrupted: Option<String>,
-) -> anyhow::Result<(Loaded, Results)> {
+) -> anyhow::Result<(Loaded, Judgement)> {
     let budget = &budget.started();
     let loaded = load::load_within(run_dir.root(), &LoadOptions::default(), budget)?;
-    if let Some(results) = loaded.results_if_unread() {
-        return Ok((loaded, results));
+    if let Some(judgement) = loaded.judgement_if_unread() {
+        return Ok((loaded, judgement));
     }
-    let results =
+    let judgement =
         check_run(&loaded, &parts.workload, &parts.params, budget, Trust::Granted, interrupted);
-    Ok((loaded, results))
+    Ok((loaded, judgement))
 }
 
 /// Stores results, report and junit.xml; each completely or not at all.
-fn store(
-    run_dir: &RunDir,
-    loaded: &Loaded,
-    results: &Results,
-    explanations: &[Explanation],
-) -> anyhow::Result<()> {
-    let stored =
-        write_whole(&run_dir.results(), &codec::results::write_explained(results, explanations));
-    let html = record::html(loaded, results);
-    let stored = stored.and(html.and_then(|html| write_whole(&run_dir.report(), html.as_bytes())));
+fn store(run_dir: &RunDir, loaded: &Loaded, judgement: &Judgement) -> anyhow::Result<()> {
+    let stored = write_whole(&run_dir.results(), &released::write(judgement));
+    let html = record::html(loaded, judgement);
+    let stored = stored.and(write_whole(&run_dir.report(), html.as_bytes()));
     let Some(plan) = &loaded.plan else { return stored };
-    let junit = danso_reports::junit(&junit::from_run(plan, loaded, results, explanations));
+    let junit = danso_reports::junit(&junit::from_run(plan, loaded, judgement));
     stored.and(write_whole(&run_dir.root().join("junit.xml"), junit.as_bytes()))
 }
 
 /// The recorded state of a system that was not started for the run.
 fn opening(history: &History) -> Option<String> {
-    let (_, _, note) = history.notes().find(|(_, _, note)| note.f == note::OPENING)?;
-    let words = note.value.map()?.iter().map(|(name, value)| match value {
+    let words = Timeline::new(history).opening?.iter().map(|(name, value)| match value {
         Value::Str(text) => format!("{name} {text}"),
         value => format!("{name} {value}"),
     });

@@ -1,13 +1,14 @@
 //! Whether a run passes as a test.
 
 use danso_judge::expectation::expectation;
+use danso_record::Judgement;
 use danso_reports::suite::Outcome;
-use danso_vocab::{Plan, Results, Verdict};
+use danso_vocab::{Plan, Verdict};
 
 /// The anomalies found, each name once.
-pub fn anomalies(results: &Results) -> Vec<String> {
+pub fn anomalies(judgement: &Judgement) -> Vec<String> {
     let mut names = Vec::new();
-    for anomaly in results.findings.iter().flat_map(|f| &f.anomalies) {
+    for anomaly in judgement.anomalies() {
         let name = anomaly.name.to_string();
         if !names.contains(&name) {
             names.push(name);
@@ -17,9 +18,9 @@ pub fn anomalies(results: &Results) -> Vec<String> {
 }
 
 /// The outcome of a run, given its plan; `cut` is the reason if it was interrupted.
-pub fn judged(plan: &Plan, results: &Results, cut: Option<&str>) -> (Outcome, String) {
-    let reason = &danso_reports::reason_with_count(results);
-    match (expectation(plan, results), results.verdict, cut) {
+pub fn judged(plan: &Plan, judgement: &Judgement, cut: Option<&str>) -> (Outcome, String) {
+    let reason = &danso_record::reason_with_count(judgement);
+    match (expectation(plan, judgement), judgement.verdict, cut) {
         // An interrupted run has no verdict of its own.
         (_, Verdict::Unknown, Some(cut)) => (Outcome::Unknown, format!("{cut}: {reason}")),
         (Ok(()), ..) => (Outcome::Passed, reason.clone()),

@@ -8,8 +8,9 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use danso_engine::record::progress::Interrupt;
+use danso_record::Judgement;
+use danso_vocab::Plan;
 use danso_vocab::stored::RunPlan;
-use danso_vocab::{Plan, Results};
 
 use crate::common::observer::{Activity, Observer};
 use crate::plan::closing;
@@ -29,13 +30,13 @@ pub struct Attempt {
 impl Attempt {
     /// The names of the anomalies that were found.
     pub fn anomalies(&self) -> BTreeSet<String> {
-        self.ended.results.as_ref().map(anomalies).unwrap_or_default()
+        self.ended.judgement.as_ref().map(anomalies).unwrap_or_default()
     }
 }
 
 /// The names of all anomalies.
-pub fn anomalies(results: &Results) -> BTreeSet<String> {
-    let found = results.findings.iter().flat_map(|finding| &finding.anomalies);
+pub fn anomalies(judgement: &Judgement) -> BTreeSet<String> {
+    let found = judgement.anomalies();
     found.map(|anomaly| anomaly.name.to_string()).collect()
 }
 

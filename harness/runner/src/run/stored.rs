@@ -2,14 +2,17 @@
 
 use std::path::{Path, PathBuf};
 
-use danso_vocab::{Plan, Results, codec};
+use danso_engine::record::run_dir::RunDir;
+use danso_record::{Judgement, released};
+use danso_vocab::{Plan, codec};
 
+use crate::check::load;
 use crate::common::clock::now;
 use crate::common::error::usage;
 use crate::plan::parts::Parts;
 
 /// The plan of a run folder, or a plan.json, and its results, if they are known.
-pub fn read(run: &Path) -> anyhow::Result<(Plan, Option<Results>)> {
+pub fn read(run: &Path) -> anyhow::Result<(Plan, Option<Judgement>)> {
     let read = |file: &Path, fix: &str| {
         std::fs::read(file).map_err(|e| usage(format!("{}: {e}; {fix}", file.display())))
     };
@@ -21,16 +24,28 @@ pub fn read(run: &Path) -> anyhow::Result<(Plan, Option<Results>)> {
     let bytes = read(&file, FIX)?;
     let place = |e: codec::ReadError| usage(format!("{}: {e}; {FIX}", file.display()));
     let plan = codec::plan::read(&bytes).map_err(place)?;
-    let results = run.join("results.json");
-    let results = match results.is_file() {
-        true => {
-            let bytes = read(&results, "make it readable, or remove it")?;
-            let place = |e: codec::ReadError| usage(format!("{}: {e}", results.display()));
-            Some(codec::results::read(&bytes).map_err(place)?)
-        }
-        false => None,
-    };
-    Ok((plan, results))
+    let file = run.join("results.json");
+    if !file.is_file() {
+        return Ok((plan, None));
+    }
+    let bytes = read(&file, "make it readable, or remove it")?;
+    let judgement =
+        released::read(&bytes).map_err(|e| usage(format!("{}: {e}", file.display())))?;
+    Ok((plan, Some(judgement)))
+}
+
+/// The plan and the judgement of a run that has ended. Only that of an earlier release needs its history.
+///
+/// # Errors
+/// If one of them cannot be read.
+pub fn judged(run: &Path) -> anyhow::Result<(Plan, Judgement)> {
+    let (plan, mut judgement) = read(run)?;
+    if judgement.as_ref().is_some_and(|judgement| judgement.is_partial)
+        && RunDir::open(run).history().is_file()
+    {
+        judgement = load::load_run(run)?.judgement;
+    }
+    Ok((plan, judgement.unwrap_or_default()))
 }
 
 /// Fails if this danso cannot run a plan.

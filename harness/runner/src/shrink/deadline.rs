@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use danso_engine::run::late::{AGREEING_ROUNDS, Ending, Round, Wait};
+use danso_record::notes::late::{AGREEING_ROUNDS, Ending, Round, Wait};
 use danso_vocab::History;
 use danso_vocab::stored::{Rules, RunPlan};
 

@@ -80,7 +80,7 @@ impl ShrunkHistory {
     }
 
     /// Its operations, one per line, with their start and duration, where these are known.
-    pub fn lines(&self, names: &danso_reports::NodeNames) -> Vec<String> {
+    pub fn lines(&self, names: &danso_record::NodeNames) -> Vec<String> {
         let line = |op: Op<'_>| {
             let node =
                 op.node().map_or_else(String::new, |node| format!(" at {}", names.name(node)));

@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use danso_judge::names::NO_RECOVERY;
+use danso_record::anomaly::NO_RECOVERY;
+use danso_record::{Judgement, Symptom};
 use danso_vocab::stored::{Promise, RunOptions};
-use danso_vocab::{History, Plan, Results, Value, Verdict};
+use danso_vocab::{Plan, Value, Verdict};
 
 use super::{sequence, test_file};
-use crate::check::load;
 use crate::common::files::write_whole;
 use crate::common::observer::Observer;
 use crate::common::shell;
@@ -18,27 +18,25 @@ use crate::run::{child, stored};
 #[derive(Clone, Debug, Default)]
 pub struct Shown {
     /// Those of any run.
-    pub symptoms: BTreeSet<String>,
+    pub symptoms: BTreeSet<Symptom>,
     /// The points that all have reached.
     reached: BTreeSet<String>,
 }
 
 impl Shown {
     /// That of one run.
-    pub fn new(history: &History, plan: &Plan, results: &Results) -> Shown {
-        let symptoms =
-            danso_judge::symptoms(history, plan, results).into_iter().map(|it| it.0).collect();
-        Shown { symptoms, reached: danso_judge::expectation::reached_points(plan, results) }
+    pub fn new(plan: &Plan, judgement: &Judgement) -> Shown {
+        let symptoms = judgement.anomalies().map(Symptom::new).collect();
+        Shown { symptoms, reached: danso_judge::expectation::reached_points(plan, judgement) }
     }
 
-    /// That of a run folder. Without a history, the names of checks are missing.
+    /// That of a run folder.
     ///
     /// # Errors
     /// If its plan or its results cannot be read.
     pub fn read(run: &Path) -> anyhow::Result<Shown> {
-        let (plan, results) = stored::read(run)?;
-        let history = load::load_run(run).map(|loaded| loaded.history).unwrap_or_default();
-        Ok(Shown::new(&history, &plan, &results.unwrap_or_default()))
+        let (plan, judgement) = stored::judged(run)?;
+        Ok(Shown::new(&plan, &judgement))
     }
 
     /// Adds another run.
@@ -109,14 +107,15 @@ impl RegressionTest<'_> {
 
 /// The expected verdict of the test: for a planted bug that it is found, otherwise that it is
 /// fixed.
-fn expect(plan: &mut Plan, wanted: &BTreeSet<String>, symptoms: &BTreeSet<String>) {
+fn expect(plan: &mut Plan, wanted: &BTreeSet<String>, symptoms: &BTreeSet<Symptom>) {
     let planted = plan.target.options.get("bug").is_some_and(|bug| *bug != Value::Nil);
     plan.expect.verdict = if planted { Verdict::Invalid } else { Verdict::Valid };
     plan.expect.anomalies = if planted { wanted.iter().cloned().collect() } else { Vec::new() };
     // The test promises what a hunt has assumed only if its anomaly needs that.
     let promise = if wanted.contains(NO_RECOVERY) { Promise::Test } else { Promise::None };
     RunOptions::edit(&mut plan.target.options, |options| {
-        options.inspection.finding = symptoms.iter().filter(|_| !planted).cloned().collect();
+        options.inspection.finding =
+            if planted { Vec::new() } else { symptoms.iter().map(Symptom::to_string).collect() };
         if let Some(rules) = options.rules.as_mut().filter(|it| it.promise == Promise::Hunt) {
             rules.promise = promise;
         }
@@ -143,7 +142,7 @@ mod tests {
         let plan = planner::draw(&Spec::from_file(&file).unwrap(), 1).unwrap();
         let wanted = &["lost-write".to_owned()].into();
         let run = |points: &[&str]| Shown {
-            symptoms: BTreeSet::clone(wanted),
+            symptoms: ["lost-write".into()].into(),
             reached: points.iter().map(ToString::to_string).collect(),
         };
         let mut shown = run(&["write rare", "write log"]);

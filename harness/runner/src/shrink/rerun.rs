@@ -8,15 +8,16 @@ use std::time::{Duration, Instant};
 use danso_engine::nemesis::Trigger;
 use danso_engine::record::progress::Interrupt;
 use danso_judge::plan::pairs;
-use danso_vocab::stored::{Rules, RunFacts, RunOptions, RunPlan};
-use danso_vocab::{Anomaly, History, Plan, Results, Verdict};
+use danso_record::{Anomaly, Judgement};
+use danso_vocab::stored::{Rules, RunOptions, RunPlan};
+use danso_vocab::{History, Plan, Verdict};
 
 use super::regression::{RegressionTest, Shown};
 use super::schedule::{Recurrence, Steps, described, in_milliseconds, minimize};
 use super::settings::{Relevance, to_defaults};
 use super::summary::ShrinkSummary;
 use super::{deadline, sequence};
-use crate::check::{load, record};
+use crate::check::load;
 use crate::common::clock::now;
 use crate::common::error::usage;
 use crate::common::observer::Observer;
@@ -63,14 +64,14 @@ pub fn shrink(
     if options.test.extension().is_none_or(|extension| extension != "toml") {
         return Err(usage(format!("--test {}: test files end in .toml", options.test.display())));
     }
-    let (original, results) = stored::read(run)?;
-    let results = results.ok_or_else(|| {
+    let (original, judgement) = stored::read(run)?;
+    let judgement = judgement.ok_or_else(|| {
         let run = run.display();
         usage(format!("{run}: its result is unknown; `danso report {run}` checks it again"))
     })?;
-    let mut wanted = anomalies(&results);
+    let mut wanted = anomalies(&judgement);
     if wanted.is_empty() {
-        let (run, verdict) = (run.display(), results.verdict);
+        let (run, verdict) = (run.display(), judgement.verdict);
         return Err(usage(format!("{run}: its verdict is {verdict}: there is no anomaly to keep")));
     }
     if let Some(name) = options.anomalies.iter().find(|name| !wanted.contains(*name)) {
@@ -80,8 +81,7 @@ pub fn shrink(
     wanted.retain(|name| options.anomalies.is_empty() || options.anomalies.contains(name));
     stored::ensure_runnable(&original, run)?;
     observer.message(&headline(&original));
-    let base =
-        options.base.clone().or(RunFacts::from_results(&results).test_file.map(PathBuf::from));
+    let base = options.base.clone().or(judgement.facts().test_file.map(PathBuf::from));
     let base = base.as_deref();
     if pairs::list(&original).is_some() {
         write_pairs(run, &original, &wanted, base, &options.test, observer)?;
@@ -158,7 +158,10 @@ pub fn shrink(
         small.schedule.injections.truncate(last + 1);
     }
     relevance.disregard(&runner.too_rare);
-    let explanations = folder.as_deref().map(record::stored_explanations).unwrap_or_default();
+    let explanations = match &folder {
+        Some(folder) => stored::judged(folder)?.1.explanations,
+        None => Vec::new(),
+    };
     let explanation = explanations.iter().find(|it| wanted.contains(&it.name));
     explanation.iter().flat_map(|it| &it.lines).for_each(|line| observer.message(line));
     let witness = folder.or(runner.recurred.map(|(folder, _)| folder)).unwrap_or(run.to_owned());
@@ -299,7 +302,7 @@ impl Runner<'_> {
         let recurring: Vec<&str> = names.intersection(self.wanted).map(String::as_str).collect();
         // A plan that cannot be run does not show the anomaly either; but if none can be run, the
         // user must be notified.
-        let lost = attempts.iter().find(|attempt| attempt.ended.results.is_none());
+        let lost = attempts.iter().find(|attempt| attempt.ended.judgement.is_none());
         let why = lost.and_then(|attempt| attempt.ended.output.lines().last());
         let why = why.map_or_else(String::new, |why| format!("; {why}"));
         let often = hit.len() as u32;
@@ -382,7 +385,7 @@ impl Runner<'_> {
                 .message(&format!("  confirming, run {} of {times}: {word}", attempt.number));
         };
         let attempts = repeat.run(shown, |_| self.is_late())?;
-        let counted = attempts.iter().filter(|attempt| attempt.ended.results.is_some());
+        let counted = attempts.iter().filter(|attempt| attempt.ended.judgement.is_some());
         let hits = || attempts.iter().filter(|attempt| found(&attempt.anomalies()));
         let rate = Frequency { found: hits().count() as u32, of: counted.count() as u32 };
         Ok(Some((rate, hits().find_map(|attempt| attempt.ended.folder.clone()))))
@@ -404,8 +407,8 @@ const MAX_REVERTED_STEPS: usize = 5;
 /// When the first of the anomalies was complete, according to the history of a run.
 fn first_anomaly_time(folder: &Path, wanted: &BTreeSet<String>) -> Option<Duration> {
     let loaded = load::load_run(folder).ok()?;
-    let results = loaded.results.as_ref()?;
-    let all = results.findings.iter().flat_map(|finding| &finding.anomalies);
+    let judgement = loaded.judgement.as_ref()?;
+    let all = judgement.anomalies();
     let named = all.filter(|anomaly| wanted.contains(&*anomaly.name));
     named.filter_map(|anomaly| ended(anomaly, &loaded.history)).min()
 }
@@ -418,11 +421,11 @@ fn ended(anomaly: &Anomaly, history: &History) -> Option<Duration> {
 
 /// The description of the anomaly in this run.
 fn shown(folder: &Path, wanted: &BTreeSet<String>) -> Option<String> {
-    let results: Results = stored::read(folder).ok()?.1?;
-    if anomalies(&results).is_subset(wanted) {
-        return Some(results.reason);
+    let judgement: Judgement = stored::read(folder).ok()?.1?;
+    if anomalies(&judgement).is_subset(wanted) {
+        return Some(judgement.reason);
     }
-    let mut all = results.findings.into_iter().flat_map(|finding| finding.anomalies);
+    let mut all = judgement.findings.into_iter().flat_map(|finding| finding.anomalies);
     Some(all.find(|it| wanted.contains(&*it.name))?.because)
 }
 
@@ -466,11 +469,12 @@ fn write_pairs(
     test: &Path,
     observer: &dyn Observer,
 ) -> anyhow::Result<()> {
-    let explanations = crate::check::record::stored_explanations(run);
-    let all: Vec<_> = explanations
+    let (_, judgement) = stored::judged(run)?;
+    let all: Vec<_> = judgement
+        .explanations
         .iter()
         .filter(|it| wanted.contains(&it.name))
-        .filter_map(|it| Some((it, it.pair.clone()?)))
+        .filter_map(|it| Some((it, judgement.anomalies().nth(it.anomaly)?.pair.clone()?)))
         .collect();
     if all.is_empty() {
         return Err(usage(format!(
@@ -478,7 +482,7 @@ fn write_pairs(
             run.display()
         )));
     }
-    let of_run = Shown::read(run)?;
+    let of_run = Shown::new(plan, &judgement);
     for (explanation, pair) in &all {
         let suffix = if all.len() == 1 { String::new() } else { format!("-{}", pair.join("-")) };
         let plan = pairs::only(plan, std::slice::from_ref(pair), pairs::REGRESSION_TIMES);
@@ -490,7 +494,7 @@ fn write_pairs(
             explanation.headline.clone(),
         ];
         let mut shown = of_run.clone();
-        shown.symptoms.retain(|it| it.split(':').next() == Some(&explanation.name));
+        shown.symptoms.retain(|symptom| symptom.name == explanation.name);
         RegressionTest { wanted, shown: &shown, base, heading: &heading }.write(
             plan,
             Path::new(&file),

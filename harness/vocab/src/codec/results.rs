@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::figure::{self, StoredFigure};
@@ -9,7 +10,7 @@ use super::json::{AsJson, FromJson};
 use super::{FORMAT, ReadError, check_format};
 use crate::history::Counts;
 use crate::results::FaultReport;
-use crate::stored::Explanation;
+
 use crate::{
     Anomaly, FaultId, Finding, IsolationLevel, IsolationLevels, LevelStatus, Name, NodeId, OpId,
     Results, Time, Verdict,
@@ -91,34 +92,29 @@ struct StoredCounts {
 
 /// The bytes of `results.json`.
 pub fn write(results: &Results) -> Vec<u8> {
-    write_explained(results, &[])
+    write_extended(results, &())
 }
 
 #[derive(Serialize)]
-struct Explained<'a, V> {
+struct Extended<'a, V, E> {
     #[serde(flatten)]
     stored: Stored<V>,
-    #[serde(skip_serializing_if = "<[_]>::is_empty")]
-    explanations: &'a [Explanation],
+    #[serde(flatten)]
+    extension: &'a E,
 }
 
-/// The explanations of a `results.json`; none if an earlier release wrote it.
+/// Reads `results.json`, and the fields that [`write_extended`] has added.
 ///
 /// # Errors
-/// If it is malformed.
+/// If it is not in this format.
 #[doc(hidden)]
-pub fn read_explanations(bytes: &[u8]) -> serde_json::Result<Vec<Explanation>> {
-    #[derive(Deserialize)]
-    struct Part {
-        #[serde(default)]
-        explanations: Vec<Explanation>,
-    }
-    serde_json::from_slice(bytes).map(|part: Part| part.explanations)
+pub fn read_extended<E: DeserializeOwned>(bytes: &[u8]) -> Result<(Results, E), ReadError> {
+    Ok((read(bytes)?, serde_json::from_slice(bytes).map_err(|e| ReadError::json(&e))?))
 }
 
-/// The bytes of `results.json`, with the field `explanations`.
+/// The bytes of `results.json`, with the further fields of `extension`.
 #[doc(hidden)]
-pub fn write_explained(results: &Results, explanations: &[Explanation]) -> Vec<u8> {
+pub fn write_extended(results: &Results, extension: &impl Serialize) -> Vec<u8> {
     let stored = Stored {
         format: FORMAT,
         verdict: results.verdict.word().to_owned(),
@@ -139,8 +135,7 @@ pub fn write_explained(results: &Results, explanations: &[Explanation]) -> Vec<u
             .collect(),
         environment: results.environment.clone(),
     };
-    let mut bytes =
-        serde_json::to_vec_pretty(&Explained { stored, explanations }).unwrap_or_default();
+    let mut bytes = serde_json::to_vec_pretty(&Extended { stored, extension }).unwrap_or_default();
     bytes.push(b'\n');
     bytes
 }

@@ -1,8 +1,7 @@
-//! [`RunFacts`]: the entries of [`Results::environment`] that danso reads back.
+//! [`RunFacts`]: the entries of [`Results::environment`](crate::Results::environment) that danso reads back.
 
+use std::collections::BTreeMap;
 use std::fmt;
-
-use crate::Results;
 
 const TIME_ZERO: &str = "time 0";
 const WARNINGS: &str = "warnings";
@@ -42,9 +41,9 @@ impl fmt::Display for Expectation {
 }
 
 impl RunFacts {
-    /// Those of stored results.
-    pub fn from_results(results: &Results) -> RunFacts {
-        let get = |name: &str| results.environment.get(name).cloned();
+    /// Those in the environment of results.
+    pub fn from_environment(environment: &BTreeMap<String, String>) -> RunFacts {
+        let get = |name: &str| environment.get(name).cloned();
         let expectation = get(EXPECTED).map(|text| match text.strip_prefix(NOT_MET) {
             Some(why) => Expectation::NotMet(why.to_owned()),
             None => Expectation::Met(text),
@@ -57,8 +56,8 @@ impl RunFacts {
         }
     }
 
-    /// Adds those that are known to `results`.
-    pub fn store(self, results: &mut Results) {
+    /// Adds those that are known to an environment.
+    pub fn store(self, environment: &mut BTreeMap<String, String>) {
         let expected = self.expectation.map(|expectation| expectation.to_string());
         let entries = [
             (TIME_ZERO, self.time_zero),
@@ -67,7 +66,7 @@ impl RunFacts {
             (TEST_FILE, self.test_file),
         ];
         let known = entries.into_iter().filter_map(|(name, text)| Some((name.to_owned(), text?)));
-        results.environment.extend(known);
+        environment.extend(known);
     }
 }
 
@@ -79,10 +78,9 @@ mod tests {
     fn facts_keep_their_stored_form() {
         let entries =
             [("time 0", "2026-03-02T09:00:01Z"), ("warnings", "a; b"), ("expected", "not met: c")];
-        let environment = entries.map(|(name, text)| (name.to_owned(), text.to_owned())).into();
-        let (stored, mut again) =
-            (Results { environment, ..Results::default() }, Results::default());
-        let facts = RunFacts::from_results(&stored);
+        let stored = entries.map(|(name, text)| (name.to_owned(), text.to_owned())).into();
+        let mut again = BTreeMap::new();
+        let facts = RunFacts::from_environment(&stored);
         assert_eq!(facts.expectation, Some(Expectation::NotMet("c".to_owned())));
         facts.store(&mut again);
         assert_eq!(again, stored);

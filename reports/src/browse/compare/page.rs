@@ -1,12 +1,12 @@
 //! The page of two runs.
 
+use danso_record::inert;
 use danso_vocab::Time;
 use maud::{Markup, html};
 
 use super::rows::{self, ComparisonRow};
 use super::{Comparison, Side, settings};
 use crate::browse::{address, page as whole};
-use crate::inert;
 
 /// The maximum number of entries of a long list that are shown.
 const MAX_ROWS: usize = 200;

@@ -4,11 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use danso_vocab::history::Counts;
+use danso_vocab::words::number;
 
 use super::{Comparison, Measured, QUANTILES, Side};
 use crate::availability::{AccessStats, Availability, ClientGroup, duration};
 use crate::fault_count::FaultCount;
-use crate::label::{number, percent};
+use crate::label::percent;
 
 /// A value of both runs; `None` if a run has none.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -2,9 +2,10 @@
 
 use std::fmt::Write as _;
 
+use danso_record::inert;
+
 use super::rows::{self, ComparisonRow};
 use super::{Comparison, settings};
-use crate::inert;
 
 /// The maximum number of characters of a name, and of a value.
 const NAME_WIDTH: usize = 36;

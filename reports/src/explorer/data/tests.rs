@@ -1,7 +1,6 @@
+use danso_record::{Anomaly, Finding, Judgement};
 use danso_vocab::codec::json;
-use danso_vocab::{
-    Anomaly, Finding, History, HistoryBuilder, NodeId, OpId, Outcome, Process, Results, Value,
-};
+use danso_vocab::{History, HistoryBuilder, NodeId, OpId, Outcome, Process, Value};
 use proptest::prelude::*;
 
 use super::*;
@@ -89,8 +88,8 @@ fn wanted(op: Op<'_>) -> Seen {
     }
 }
 
-fn record<'a>(history: &'a History, results: &'a Results) -> Record<'a> {
-    Record { title: "", plan: None, history, results, logs: &[] }
+fn record<'a>(history: &'a History, judgement: &'a Judgement) -> Record<'a> {
+    Record::new("", None, history, judgement)
 }
 
 /// Operations one after the other, with these values and reasons.
@@ -143,8 +142,8 @@ proptest! {
         )
     ) {
         let history = history(&ops);
-        let data = escape(&json(&record(&history, &Results::default()), 1000));
-        let bad = |c: char| matches!(c, '<' | '>' | '&') || crate::inert::is_hidden(c);
+        let data = escape(&json(&record(&history, &Judgement::default()), 1000));
+        let bad = |c: char| matches!(c, '<' | '>' | '&') || danso_record::inert::is_hidden(c);
         prop_assert!(!data.contains(bad), "{}", data);
         let seen = read(&data);
         let wanted: Vec<Seen> = history.ops().map(wanted).collect();
@@ -157,7 +156,7 @@ fn long_values_are_cut_and_say_how_long_they_were() {
     let long: String = "é<".repeat(400_000);
     let ops = [(5, Value::from(long.clone()), Err(long.clone()))];
     let history = history(&ops);
-    let data = json(&record(&history, &Results::default()), 1000);
+    let data = json(&record(&history, &Judgement::default()), 1000);
     assert!(data.len() < 80_000, "{} bytes", data.len());
     let seen = read(&data);
     assert!(seen[0].arg.as_ref().unwrap().ends_with("…1200002"), "{:?}", seen[0].arg);
@@ -176,15 +175,12 @@ fn of_too_many_those_that_matter_stay() {
     let id = history.row(9_999).id();
     let anomaly = Anomaly {
         name: "stale-read".into(),
-        key: None,
         ops: vec![id, OpId(u32::MAX - 1)],
-        because: String::new(),
-        explain: Vec::new(),
-        figure: None,
+        ..Anomaly::default()
     };
-    let results =
-        Results { findings: vec![Finding::invalid("x", vec![anomaly])], ..Results::default() };
-    let data = json(&record(&history, &results), 1000);
+    let judgement =
+        Judgement { findings: vec![Finding::invalid("x", vec![anomaly])], ..Judgement::default() };
+    let data = json(&record(&history, &judgement), 1000);
     let seen = read(&data);
     assert!((900..=1000).contains(&seen.len()), "{} operations", seen.len());
     assert_eq!(seen.iter().filter(|op| op.status > 0).count(), 200, "all that did not end well");
@@ -208,7 +204,7 @@ fn a_page_of_many_large_values_has_fewer_operations_rather_than_more_bytes() {
         })
         .collect();
     let history = history(&ops);
-    let data = json(&record(&history, &Results::default()), 60_000);
+    let data = json(&record(&history, &Judgement::default()), 60_000);
     assert!(data.len() <= MAX_BYTES, "{} bytes", data.len());
     assert!(!read(&data).is_empty());
 }

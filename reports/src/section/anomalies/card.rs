@@ -1,16 +1,17 @@
 //! One anomaly: its description, its figure, its operations, and the reasoning.
 
-use danso_vocab::codec::call_row::CallRow;
+use danso_record::evidence::MAX_SAGA_REMARKS;
+use danso_record::{Anomaly, Evidence, Record, inert, serving_node};
 use danso_vocab::time::human;
-use danso_vocab::{Anomaly, Figure, Op};
+use danso_vocab::{Figure, Op};
 use maud::{Markup, html};
 
 use super::{NumberedAnomaly, logs, on};
 use crate::explanation::fields;
-use crate::label::Roles;
+use crate::label::{self, Roles};
 use crate::layout::scroller;
-use crate::saga::{self, SagaView};
-use crate::{Record, calls, catalog, figure, inert, label, link, timeline};
+use crate::saga::SagaView;
+use crate::{calls, figure, link, timeline};
 
 /// The maximum number of rows in one card.
 const MAX_OPS: usize = 40;
@@ -22,7 +23,8 @@ pub(super) fn render(record: &Record<'_>, found: &NumberedAnomaly<'_>) -> Markup
     let ops: Vec<Op<'_>> = anomaly.ops.iter().filter_map(|id| record.history.op(*id)).collect();
     let missing = anomaly.ops.len() - ops.len();
     let roles = Roles::new(checker);
-    let (saga, lines) = (SagaView::new(record, anomaly), saga::other_lines(anomaly));
+    let saga = SagaView::new(record, anomaly);
+    let lines: Vec<_> = anomaly.prose().collect();
     html! {
         article .card id={ "anomaly-" (number) } aria-labelledby={ "anomaly-" (number) "-title" } {
             h3 id={ "anomaly-" (number) "-title" } {
@@ -30,11 +32,11 @@ pub(super) fn render(record: &Record<'_>, found: &NumberedAnomaly<'_>) -> Markup
                 (on(anomaly))
                 small { "checker: " (inert::clip(checker, 60)) }
             }
-            (catalog::definition(&anomaly.name, Some(checker)))
+            (crate::definition::definition(&anomaly.name, Some(checker)))
             p .because { (link::prose(record, &inert::clip(&anomaly.because, 1200))) }
             @if let Some(span) = in_timeline(&ops) { (span) }
-            (fields::table(&fields::of_anomaly(anomaly), &format!("The fields of anomaly {number}")))
-            (calls::figure(&CallRow::from_anomaly(anomaly), &format!("calls-{number}")))
+            (fields::table(&anomaly.field_rows(), &format!("The fields of anomaly {number}")))
+            (calls::figure(&anomaly.call_rows(), &format!("calls-{number}")))
             @if let Some(saga) = &saga { (saga.render(record, number)) }
             // A graph explains more than the overlaps in the timeline; orders are easier to read
             // after it.
@@ -57,7 +59,7 @@ pub(super) fn render(record: &Record<'_>, found: &NumberedAnomaly<'_>) -> Markup
             }
             @if let Some(drawn) = drawn.as_ref().filter(|_| !first) { (drawn) }
             @if !lines.is_empty() {
-                (explanation(record, &lines, anomaly.figure.is_some() && (saga.is_none() || lines.len() > saga::MAX_REMARKS)))
+                (explanation(record, &lines, anomaly.figure.is_some() && (saga.is_none() || lines.len() > MAX_SAGA_REMARKS)))
             }
             @if let Some(lines) = logs::render(record, anomaly) { (lines) }
         }
@@ -111,7 +113,7 @@ fn row(record: &Record<'_>, op: Op<'_>, first: bool, keyed: bool, anomaly: &Anom
         tr .anomaly[first] {
             th .num scope="row" title=(raw(op)) { (link::op(record, op.id(), op.id().to_string())) }
             td { (op.process()) }
-            td { (crate::serving_node(op).map_or_else(never, |node| record.names().name(node))) }
+            td { (serving_node(op).map_or_else(never, |node| record.names().name(node))) }
             td .value { (inert::clip(op.f(), 60)) }
             @if keyed { td .value { @if let Some(key) = op.key() { (label::value(&key)) } } }
             td .value { @if !op.arg().is_nil() { (label::relevant(&op.arg(), anomaly)) } }
@@ -132,7 +134,7 @@ fn raw(op: Op<'_>) -> String {
     }
 }
 
-fn explanation(record: &Record<'_>, lines: &[&String], drawn: bool) -> Markup {
+fn explanation(record: &Record<'_>, lines: &[&Evidence], drawn: bool) -> Markup {
     html! {
         details open[lines.len() <= 12 && !drawn] {
             summary { "Explanation" }

@@ -1,11 +1,10 @@
 //! What the nodes printed around the operations of one anomaly.
 
-use danso_vocab::Anomaly;
+use danso_record::{Anomaly, Record, Stamped};
 use maud::{Markup, html};
 
 use crate::log_lines::{Times, periods};
 use crate::section::nodes::logs::stamped;
-use crate::{Record, Stamped};
 
 /// The maximum number of lines of all nodes together.
 const MAX_LINES: usize = 60;
@@ -16,7 +15,7 @@ pub(super) fn render(record: &Record<'_>, anomaly: &Anomaly) -> Option<Markup> {
     let mut lines: Vec<(_, &Stamped)> = lines.collect();
     lines.sort_by_key(|(_, line)| line.time);
     let times = Times::new(lines.iter().map(|(_, line)| line.time));
-    let near = times.nearest(&periods(record.history, record.results, anomaly), MAX_LINES);
+    let near = times.nearest(&periods(record, anomaly), MAX_LINES);
     let names = record.names();
     (!near.is_empty()).then(|| {
         html! {

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use danso_record::inert;
+use danso_vocab::words::number;
 use maud::{Markup, html};
 
-use crate::inert;
-use crate::label::number;
 use crate::layout::scroller;
 
 /// Sizes, in pixels.

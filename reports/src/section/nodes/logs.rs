@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
+use danso_record::{NodeLog, Record, Stamped, inert};
 use danso_vocab::Time;
 use maud::{Markup, html};
 
-use crate::{NodeLog, Record, Stamped, inert, link};
+use crate::link;
 
 /// The maximum size of a log tail in the page, in bytes.
 const MAX_TAIL_BYTES: usize = 64 << 10;
@@ -20,7 +21,7 @@ pub(super) fn render(record: &Record<'_>) -> Markup {
     }
     html! {
         h3 { "Node logs" }
-        @for log in record.logs { (render_log(record, log)) }
+        @for log in &record.logs { (render_log(record, log)) }
         @if is_unaligned(record) {
             p .none { "For logs without timestamps that match the run, only the last lines are shown." }
         }
@@ -41,8 +42,8 @@ fn render_log(record: &Record<'_>, log: &NodeLog) -> Markup {
 
 /// Whether there are periods to search for in logs, and logs without usable times.
 fn is_unaligned(record: &Record<'_>) -> bool {
-    let anomalies = record.results.findings.iter().any(|f| !f.anomalies.is_empty());
-    let has_periods = anomalies || !record.results.faults.is_empty();
+    let anomalies = record.judgement.findings.iter().any(|f| !f.anomalies.is_empty());
+    let has_periods = anomalies || !record.judgement.faults.is_empty();
     has_periods && record.logs.iter().any(|log| log.around.is_none() && !log.tail.trim().is_empty())
 }
 

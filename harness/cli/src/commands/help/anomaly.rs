@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 
 use danso_checkers::isolation;
-use danso_reports::catalog::{Entry, entries};
+use danso_record::catalog::{Entry, entries};
 use danso_vocab::suggest;
 
 /// The anomalies that `--anomalies G1` stands for.

@@ -15,13 +15,15 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use danso_record::notes::Recorded;
+use danso_record::notes::inspection::{AssertionViolated, AssertionsRead};
 use danso_sandbox::task::lock;
 use danso_vocab::stored::RunOptions;
 use danso_vocab::{Event, NodeId};
 
 use self::file::SdkFile;
 use self::record::{AssertionKind, AssertionRecord, Parsed};
-use super::notes::{AssertionViolated, AssertionsRead, Recorded, clipped};
+use super::notes::clipped;
 use crate::record::recorder::Recorder;
 use crate::target::Member;
 

@@ -14,16 +14,16 @@ use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::path::PathBuf;
 use std::time::Duration;
 
+use danso_record::notes::inspection::CheckResult;
 use danso_vocab::{NodeId, Value};
 
 use super::command::{Finished, INTERRUPTED, SIGNALED, Shell, timed_out};
-use super::notes::{CheckResult, clipped};
+use super::notes::{MAX_LINE_BYTES, clipped};
 use crate::target::parts::TargetParts;
 use crate::target::script::CommandTemplate;
 use crate::target::{Fut, Member};
 
-/// The maximum numbers of lines that are recorded of the output, and of standard error.
-const MAX_OUTPUT_LINES: usize = 40;
+/// The maximum number of lines that are recorded of standard error.
 const MAX_ERROR_LINES: usize = 15;
 
 /// The exit status for pending work: `EX_TEMPFAIL` of sysexits.h.
@@ -160,6 +160,8 @@ fn of_command(command: &str, want: Option<&str>, finished: &Finished) -> CheckRe
         }
         (Ok(status), _) => (None, format!("it failed with exit status {status}{}", last_error())),
     };
+    let is_whole =
+        !is_cut && fits(&output, CheckResult::MAX_OUTPUT_LINES) && fits(&errors, MAX_ERROR_LINES);
     let errors = &errors[errors.len().saturating_sub(MAX_ERROR_LINES)..];
     let errors = errors.iter().map(|line| clipped(line)).collect();
     let distance = match output[..] {
@@ -176,6 +178,7 @@ fn of_command(command: &str, want: Option<&str>, finished: &Finished) -> CheckRe
         why,
         distance,
         output: first_lines(&output, *is_cut),
+        is_cut: !is_whole,
         errors,
         ..Default::default()
     }
@@ -202,6 +205,7 @@ fn of_query(want: Option<&str>, rows: &[String]) -> CheckResult {
         why,
         distance,
         output: first_lines(&rows, false),
+        is_cut: !fits(&rows, CheckResult::MAX_OUTPUT_LINES),
         ..Default::default()
     }
 }
@@ -292,9 +296,15 @@ fn quoted(lines: &[&str], is_cut: bool) -> String {
     }
 }
 
+/// Whether these lines are recorded whole, if at most `limit` are.
+fn fits(lines: &[&str], limit: usize) -> bool {
+    lines.len() <= limit && lines.iter().all(|line| line.len() <= MAX_LINE_BYTES)
+}
+
 /// The part of an output that is recorded.
 fn first_lines(lines: &[&str], is_cut: bool) -> Vec<String> {
-    let mut first: Vec<_> = lines.iter().take(MAX_OUTPUT_LINES).map(|line| clipped(line)).collect();
+    let mut first: Vec<_> =
+        lines.iter().take(CheckResult::MAX_OUTPUT_LINES).map(|line| clipped(line)).collect();
     let least = if is_cut { "at least " } else { "" };
     match lines.len() - first.len() {
         0 => {}
@@ -310,6 +320,19 @@ mod tests {
     fn ended(command: &str, want: Option<&str>, status: i32, out: &str, err: &str) -> CheckResult {
         let (stdout, stderr) = (out.to_owned(), err.to_owned());
         of_command(command, want, &Finished { status: Ok(status), stdout, is_cut: false, stderr })
+    }
+
+    #[test]
+    fn output_that_is_not_recorded_whole_is_marked() {
+        let is_cut = |out: &str, err: &str| ended("check", None, 1, out, err).is_cut;
+        assert!(!is_cut(&"a\n".repeat(40), &"b\n".repeat(15)));
+        assert!(is_cut(&"a\n".repeat(41), ""));
+        assert!(is_cut("", &"b\n".repeat(16)));
+        assert!(is_cut(&"a".repeat(MAX_LINE_BYTES + 1), ""));
+        assert_eq!(
+            [40, 41].map(|rows| of_query(None, &vec!["a".to_owned(); rows]).is_cut),
+            [false, true]
+        );
     }
 
     #[test]

@@ -130,7 +130,10 @@ pub(crate) fn search(
 mod tests {
     use std::io::Write;
 
-    use super::super::notes::{LogExcerpt, LogsSearched, Recorded, recorded};
+    use danso_record::notes::Recorded;
+    use danso_record::notes::inspection::{LogExcerpt, LogsSearched};
+
+    use super::super::notes::recorded;
     use super::super::pattern::LogPattern;
     use super::*;
 

@@ -8,10 +8,12 @@ use std::io::{self, BufRead, Read};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 
+use danso_record::notes::Recorded;
+use danso_record::notes::inspection::{LogExcerpt, LogsSearched};
 use danso_sandbox::task::lock;
 use danso_vocab::{Event, NodeId, warning};
 
-use super::notes::{LogExcerpt, LogsSearched, Recorded, clipped};
+use super::notes::clipped;
 use super::pattern::{self, LogPattern};
 use crate::record::recorder::Recorder;
 

@@ -3,12 +3,12 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use danso_record::notes::recovery::ErrorClass;
 use danso_vocab::stored::ErrorCode;
 use danso_vocab::{Call, NodeId, Outcome};
 use tokio::time::Instant;
 
 use super::{Calls, Pace, RECOVERY_BACKOFF, Worker, sleep_until_due};
-use crate::record::recovery::ErrorClass;
 
 /// After the deadline, a worker gives up when this many calls in a row have met an outage.
 const MAX_LATE_OUTAGES: u32 = 3;

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use danso_vocab::stored::{Exchange, FailedRehearsal};
+use danso_record::notes::{Exchange, FailedRehearsal};
 use danso_vocab::{Name, Outcome};
 use tokio::time::{Instant, sleep, timeout};
 

@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use danso_judge::names::{CHECK_VIOLATED, NO_RECOVERY};
+use danso_record::anomaly::{CHECK_VIOLATED, NO_RECOVERY};
+use danso_record::{Anomaly, suspects};
 use danso_reports::hunt::UnsyncedWrites;
-use danso_vocab::codec::call_row::CallRow;
-use danso_vocab::{Anomaly, History, NodeId, Plan, Time};
+use danso_vocab::{History, NodeId, Plan, Time};
 
 use super::{Observation, SequenceRun};
 use crate::chain;
@@ -18,7 +18,7 @@ const RECOVERY: Duration = Duration::from_secs(10);
 /// When an anomaly happened. A violated check has such a time only if it names operations.
 #[derive(Clone, Debug)]
 pub(crate) enum Dating {
-    Crash(Time, Vec<NodeId>),
+    Crash(Time, NodeId),
     /// From the first invocation of its operations until the last of them can have taken effect.
     /// `times` are those that say most about its cause.
     Operations {
@@ -28,8 +28,11 @@ pub(crate) enum Dating {
 }
 
 impl Dating {
-    /// That of an anomaly of operations, in a run whose load ended at `heal`.
+    /// That of an anomaly in a run whose load ended at `heal`.
     pub(crate) fn new(anomaly: &Anomaly, history: &History, heal: Time) -> Option<Dating> {
+        if let Some(failure) = &anomaly.failure {
+            return Some(Dating::Crash(failure.time, failure.node));
+        }
         let ops = || anomaly.ops.iter().filter_map(|id| history.op(*id));
         let first = ops().map(|op| op.inv_time()).min()?;
         let ends = ops().map(|op| op.res_time().filter(|_| op.is_ok()).unwrap_or(history.end()));
@@ -58,17 +61,9 @@ impl Dating {
     }
 }
 
-/// The sequence of the fault at a call that the diagram of an anomaly shows. That is evidence if it
-/// has certainly affected the only operation of the anomaly, or the first one that a check names.
+/// The sequence of the fault at a call that the diagram of an anomaly shows, and whether that is evidence.
 pub(crate) fn in_diagram(anomaly: &Anomaly, plan: &Plan) -> Option<(String, bool)> {
-    let rows = CallRow::from_anomaly(anomaly);
-    let faults =
-        || rows.iter().filter(|row| row.op.is_some()).filter_map(|row| Some((row, row.fault?)));
-    let (row, fault) = faults().next()?;
-    let is_certain = !row.is_guess
-        && row.op == anomaly.ops.first().copied()
-        && (anomaly.ops.len() == 1 || anomaly.name == CHECK_VIOLATED)
-        && faults().all(|(_, other)| other == fault);
+    let suspects::AtCall { fault, is_certain } = suspects::at_call(anomaly)?;
     Some((chain::sequence_of(&plan.schedule.injections.get(fault.0 as usize)?.fault)?, is_certain))
 }
 
@@ -97,8 +92,8 @@ impl Observation {
             let (name, run) = earlier.pop()?;
             let (dating, (injected, node)) = (self.anomalies.get(anomaly)?, run.injection?);
             let is_connected = match dating {
-                Dating::Crash(time, nodes) => {
-                    nodes.contains(&node) && *time <= run.period.1 + RECOVERY
+                Dating::Crash(time, crashed) => {
+                    *crashed == node && *time <= run.period.1 + RECOVERY
                 }
                 Dating::Operations { period: (first, _), .. } => {
                     *first <= run.period.1 && earlier.iter().all(|(_, it)| it.period.1 < *first)

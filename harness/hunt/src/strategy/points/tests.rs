@@ -1,11 +1,11 @@
 use danso_engine::nemesis::Trigger;
+use danso_record::{Anomaly, Finding, Judgement};
 use danso_runner::plan::options::TestOptions;
 use danso_runner::shrink::test_file;
 use danso_vocab::event::note;
 use danso_vocab::point::{POINTS, PointRow, PointTable, Sample};
 use danso_vocab::{
-    Anomaly, Call, Event, FaultId, Finding, History, Injection, NodeId, Note, Outcome, Process,
-    Results, Time, Value,
+    Call, Event, FaultId, History, Injection, NodeId, Note, Outcome, Process, Time, Value,
 };
 
 use super::chains::choose;
@@ -215,16 +215,13 @@ fn a_sequence_is_no_suspect_of_an_anomaly_that_was_complete_before_it() {
     let history = History::from_events(events.map(|(event, at)| (Time(at), event))).unwrap();
     let anomaly = |name: &'static str, ops: usize| Anomaly {
         name: name.into(),
-        key: None,
         ops: history.ops().take(ops).map(|op| op.id()).collect(),
-        because: String::new(),
-        explain: Vec::new(),
-        figure: None,
+        ..Anomaly::default()
     };
     let findings =
         vec![Finding::invalid("register", vec![anomaly("early", 1), anomaly("late", 2)])];
-    let results = Results { findings, ..Results::default() };
-    let observed = Observation::new(&history, &plan, &results, vec![String::new(); 3]);
+    let judgement = Judgement { findings, ..Judgement::default() };
+    let observed = Observation::new(&history, &plan, &judgement, vec![String::new(); 3]);
     let suspects = |name: &str| observed.suspects(&[name.to_owned()].into());
     assert_eq!((suspects("early"), suspects("late")), (vec![], vec!["1"]));
 }
@@ -259,7 +256,7 @@ fn a_survey_assigns_points_to_situations_and_roles() {
     ];
     let history =
         History::from_events(notes.map(|(ms, note)| (at(ms), Event::Note(note)))).unwrap();
-    let observed = Observation::new(&history, &plan, &Results::default(), vec![String::new(); 3]);
+    let observed = Observation::new(&history, &plan, &Judgement::default(), vec![String::new(); 3]);
     let sites = observed.sites(&[Situation::Restart], &setup.sequencer);
     let write = site("write log.#", Situation::Load, Role::Leader);
     let expected = BTreeSet::from([
@@ -302,7 +299,7 @@ fn with_many_points(nodes: u16) -> Setup {
     let table = PointTable { rows: setup.sites.keys().map(row).collect(), omitted: 0 };
     let notes = [(1, Note::new(note::PHASE, "load")), (3, Note::new(POINTS, table.to_value()))];
     let history = History::from_events(notes.map(|(at, it)| (Time(at), Event::Note(it)))).unwrap();
-    setup.add_run(&Observation::new(&history, &setup.plan, &Results::default(), Vec::new()));
+    setup.add_run(&Observation::new(&history, &setup.plan, &Judgement::default(), Vec::new()));
     setup
 }
 
@@ -379,11 +376,10 @@ fn a_fault_is_the_cause_only_if_no_other_one_can_be() {
     let history = History::from_events((1..).map(Time).zip(events)).unwrap();
     let cause = |ops: &[usize]| {
         let ops = ops.iter().map(|row| history.row(*row).id()).collect();
-        let (because, explain) = Default::default();
-        let anomaly = Anomaly { name: "a".into(), key: None, ops, because, explain, figure: None };
+        let anomaly = Anomaly { ops, ..Anomaly::new("a", String::new(), Vec::new()) };
         let findings = vec![Finding::invalid("register", vec![anomaly])];
-        let results = Results { findings, ..Results::default() };
-        let observed = Observation::new(&history, &plan, &results, vec![String::new(); 3]);
+        let judgement = Judgement { findings, ..Judgement::default() };
+        let observed = Observation::new(&history, &plan, &judgement, vec![String::new(); 3]);
         observed.cause(&["a".to_owned()].into()).map(str::to_owned)
     };
     assert_eq!([cause(&[0, 1]), cause(&[1, 2])], ["1", "2"].map(|name| Some(name.to_owned())));

@@ -6,10 +6,10 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
 use danso_engine::record::run_dir::RunDir;
-use danso_reports::{NodeLog, log_lines};
+use danso_record::{NodeLog, Record};
+use danso_reports::log_lines;
 use danso_sandbox::process::{LOG_CAP, line_times};
-use danso_vocab::stored::RunFacts;
-use danso_vocab::{History, NodeId, Plan, Results, Time, Timestamp};
+use danso_vocab::{NodeId, Plan, Time, Timestamp};
 use nix::fcntl::OFlag;
 
 use super::log_time;
@@ -20,8 +20,8 @@ const TAIL_BYTES: usize = 16 << 10;
 const MAX_READ_BYTES: u64 = 2 * LOG_CAP;
 
 /// The parts of the nodes' output that a report contains.
-pub fn logs(run_dir: &RunDir, plan: &Plan, history: &History, results: &Results) -> Vec<NodeLog> {
-    let zero = RunFacts::from_results(results).time_zero.and_then(|text| text.parse().ok());
+pub fn logs(run_dir: &RunDir, plan: &Plan, record: &Record<'_>) -> Vec<NodeLog> {
+    let zero = record.judgement.facts().time_zero.and_then(|text| text.parse().ok());
     let mut logs = Vec::new();
     for node in NodeId::all(plan.target.nodes()) {
         for name in ["stderr", "stdout"] {
@@ -31,8 +31,8 @@ pub fn logs(run_dir: &RunDir, plan: &Plan, history: &History, results: &Results)
             let times = read_log(&line_times::path(&path)).unwrap_or_default();
             let read = line_times::parse(&times).map(|times| times.zip(text.lines()).collect());
             let own_clock = read.is_none();
-            let lines = read.or_else(|| by_own_clock(&text, zero?, history.end()));
-            let around = lines.map(|lines| log_lines::select(&lines, history, results));
+            let lines = read.or_else(|| by_own_clock(&text, zero?, record.history.end()));
+            let around = lines.map(|lines| log_lines::select(&lines, record));
             let tail =
                 text[text.ceil_char_boundary(text.len().saturating_sub(TAIL_BYTES))..].to_owned();
             logs.push(NodeLog { node, name: name.to_owned(), tail, around, own_clock });

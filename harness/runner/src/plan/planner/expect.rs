@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use danso_checkers::linearizable::{ANOMALIES, OTHER_ANOMALIES};
 use danso_checkers::{CHECKERS, isolation};
-use danso_judge::names::{CRASHED, NO_RECOVERY, UNAVAILABLE};
+use danso_record::anomaly::{CRASHED, NO_RECOVERY, NOT_RECOVERED, UNAVAILABLE};
 use danso_vocab::plan::Expect;
 use danso_vocab::{Checker, Params, Verdict, Workload};
 
@@ -26,7 +26,7 @@ pub(super) fn resolve(
     params: &Params,
 ) -> Result<Expect, (usize, String)> {
     let checkers = (workload.checkers)(params);
-    let of_runs = [CRASHED, danso_engine::cluster::NOT_RECOVERED, NO_RECOVERY, UNAVAILABLE];
+    let of_runs = [CRASHED, NOT_RECOVERED, NO_RECOVERY, UNAVAILABLE];
     let usual = checkers.iter().flat_map(|checker| checker.anomalies()).copied();
     let usual =
         usual.chain(danso_workloads::custom::program_level(params).map(|_| WRONG_FINAL_STATE));

@@ -4,14 +4,14 @@ use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use danso_vocab::{Note, Value};
+use danso_record::notes::{Recorded, UnexpectedResponse};
+use danso_vocab::Note;
 use reqwest::header::{HeaderMap, LOCATION};
 use reqwest::{Request, Response};
 
 use super::credentials::Credentials;
 use crate::connect;
 
-const NOTE: &str = "unexpected-response";
 const MAX_RESPONSES: usize = 40;
 /// The characters of a text that are kept.
 const MAX_CHARS: usize = 2000;
@@ -89,17 +89,17 @@ impl Answered {
     /// The note for the operation `f`. Queries are left out, since they may hold secrets.
     pub(super) fn note(&self, f: &str, body: &[u8], mut secrets: Credentials) -> Note {
         let body = text(body, &mut secrets);
-        let clean = |text: &str| Value::Str(clean(text, &secrets));
+        let clean = |text: &str| clean(text, &secrets);
         let location = self.headers.get(LOCATION).filter(|_| (300..400).contains(&self.status));
         let location = location.and_then(|it| it.to_str().ok()?.split(['?', '#', ';']).next());
         let request = format!("{} {}", self.request.method(), self.request.url().path());
-        let fields = [
-            ("operation", f.into()),
-            ("request", clean(&request)),
-            ("status", Value::Int(self.status.into())),
-            ("location", location.map_or(Value::Nil, clean)),
-            ("body", clean(&body)),
-        ];
-        Note::new(NOTE, Value::from_entries(fields))
+        let response = UnexpectedResponse {
+            operation: f.to_owned(),
+            request: clean(&request),
+            status: self.status,
+            location: location.map(clean),
+            body: clean(&body),
+        };
+        response.note()
     }
 }

@@ -3,8 +3,8 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
-use danso_engine::cluster::inspect::notes::Recorded;
-use danso_engine::run::late::Round;
+use danso_record::notes::Recorded;
+use danso_record::notes::late::Round;
 use danso_vocab::event::note;
 use danso_vocab::{Call, Event, History, Name, Op, OpId, Outcome, Process, Status, Time, Value};
 

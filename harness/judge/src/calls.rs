@@ -1,0 +1,33 @@
+//! The calls between services behind an anomaly, as a sequence diagram.
+//!
+//! [`named_operations`] leads from the output of a check to operations, and [`diagram`] from those to
+//! rows that are stored with the anomaly.
+
+mod index;
+mod named;
+mod rows;
+mod select;
+mod trial;
+
+use danso_record::{Anomaly, Record};
+use danso_vocab::codec::call_row::CallRow;
+use danso_vocab::point::LoggedCall;
+use danso_vocab::scenario::Scenario;
+
+pub use named::named_operations;
+
+/// The rows that explain an anomaly, in the order of time; none if no call is connected to it.
+///
+/// If a fault at a call is the likely cause, only its rows have [`CallRow::fault`]; other faults
+/// appear in remarks. An event with a receiver is a message that is held on its way.
+pub fn diagram(record: &Record<'_>, log: &[LoggedCall], anomaly: &Anomaly) -> Vec<CallRow> {
+    // The judge reports damaged notes.
+    let scenarios = Scenario::from_history(record.history).unwrap_or_default();
+    if let Some(scenario) = anomaly.trial(&scenarios, record.history)
+        && let Some((ops, own)) = scenario.concurrent(record.history).zip(scenario.trial.as_ref())
+    {
+        return trial::rows(record, log, ops, own.held.as_ref().map(|it| it.number));
+    }
+    let index = index::Index::new(record, log);
+    rows::build(record, &index, &select::select(&index, anomaly))
+}

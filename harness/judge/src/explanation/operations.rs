@@ -1,0 +1,130 @@
+//! Operations in a few words, with the parts of their values that an anomaly is about.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use danso_record::{Anomaly, inert};
+use danso_vocab::{History, Op, OpId, Status, Value};
+
+/// The characters of a value, and the last elements of a longer list.
+const MAX_VALUE: usize = 60;
+const MAX_ELEMENTS: usize = 3;
+
+/// An acknowledged append that a later transaction does not read, nor any after it.
+pub(super) struct LostAppend {
+    pub(super) append: OpId,
+    pub(super) read: OpId,
+    pub(super) key: Value,
+    pub(super) value: Value,
+    /// Whether another read lacks it too. A single one may only be stale.
+    pub(super) is_confirmed: bool,
+}
+
+/// The name, key and value of each micro-operation of a transaction.
+fn micro_ops(op: Op<'_>) -> Vec<(String, Value, Value)> {
+    let all = op.ret().filter(|it| it.list().is_some()).unwrap_or_else(|| op.arg());
+    let part = |part: &Value| match part.list()? {
+        [name, key, value, ..] => Some((name.str()?.to_owned(), key.clone(), value.clone())),
+        _ => None,
+    };
+    all.list().filter(|_| op.f() == "txn").unwrap_or_default().iter().filter_map(part).collect()
+}
+
+/// The lost append among the transactions of an anomaly, if there is one.
+pub(super) fn lost_append(history: &History, anomaly: &Anomaly) -> Option<LostAppend> {
+    // The number of later transactions that are searched. In a longer history nothing is claimed.
+    const MAX_LATER: usize = 20_000;
+    let ops =
+        || anomaly.ops.iter().take(8).filter_map(|id| history.op(*id)).filter(|op| op.is_ok());
+    let shows = |op: Op<'_>, key: &Value, value: &Value| {
+        let read = micro_ops(op).into_iter().find(|(name, own, _)| name == "r" && own == key)?;
+        Some(read.2.list().unwrap_or_default().contains(value))
+    };
+    let appends = ops().flat_map(|op| micro_ops(op).into_iter().map(move |it| (op, it)));
+    let mut missed = appends
+        .filter(|(_, (name, key, _))| {
+            name == "append" && anomaly.key.as_ref().is_none_or(|it| it == key)
+        })
+        .filter_map(|(append, (_, key, value))| {
+            let read = ops().find(|it| {
+                append.res_rank() < it.inv_rank() && shows(*it, &key, &value) == Some(false)
+            })?;
+            Some((
+                read,
+                LostAppend {
+                    append: append.id(),
+                    read: read.id(),
+                    key,
+                    value,
+                    is_confirmed: false,
+                },
+            ))
+        });
+    let (read, lost) = missed.next()?;
+    let later = || history.ops().filter(|op| op.is_ok() && op.res_rank() > read.inv_rank());
+    let mut reads = later()
+        .filter(|op| op.id() != read.id())
+        .filter_map(|op| shows(op, &lost.key, &lost.value));
+    let next = reads.next();
+    let is_lost = later().nth(MAX_LATER).is_none() && next != Some(true) && !reads.any(|has| has);
+    is_lost.then_some(LostAppend { is_confirmed: next.is_some(), ..lost })
+}
+
+/// The keys that several of these transactions use.
+pub(super) fn shared_keys(ops: &[Op<'_>]) -> BTreeSet<Value> {
+    let mut users = BTreeMap::<Value, BTreeSet<OpId>>::new();
+    for op in ops {
+        micro_ops(*op)
+            .into_iter()
+            .for_each(|(_, key, _)| _ = users.entry(key).or_default().insert(op.id()));
+    }
+    users.into_iter().filter(|(_, ops)| ops.len() > 1).map(|(key, _)| key).collect()
+}
+
+fn value(value: &Value) -> String {
+    match value.list() {
+        Some(all) if all.len() > 2 * MAX_ELEMENTS => {
+            let last: Vec<_> =
+                all[all.len() - MAX_ELEMENTS..].iter().map(ToString::to_string).collect();
+            format!("[… {}]", inert::brief(last.join(" "), MAX_VALUE))
+        }
+        _ => inert::brief(value, MAX_VALUE),
+    }
+}
+
+/// `write k3 1807 → ok`. Of a transaction, only what concerns these keys, if anything does.
+pub(super) fn words(op: Op<'_>, keys: &BTreeSet<Value>) -> String {
+    let reason = op.reason().map_or("no answer".to_owned(), |it| inert::brief(it, 160));
+    let mut parts = micro_ops(op);
+    let outcome = match (op.status(), op.ret()) {
+        (Status::Ok, Some(result))
+            if parts.is_empty() && (!result.is_nil() || op.arg().is_nil()) =>
+        {
+            value(&result)
+        }
+        (Status::Ok, _) => "ok".to_owned(),
+        (Status::Fail, _) => format!("failed ({reason})"),
+        (Status::Info, _) => format!("outcome unknown ({reason})"),
+    };
+    if parts.is_empty() {
+        let given = op.key().into_iter().chain(Some(op.arg()).filter(|it| !it.is_nil()));
+        let given: String = given.map(|it| format!(" {}", value(&it))).collect();
+        return format!("{}{given} → {outcome}", inert::brief(op.f(), 40));
+    }
+    if parts.iter().any(|(_, key, _)| keys.contains(key)) {
+        parts.retain(|(_, key, _)| keys.contains(key));
+    }
+    parts.dedup();
+    let part =
+        |(name, key, own): &(String, Value, Value)| match (name.as_str(), value(key), value(own)) {
+            ("r", key, _) if !op.is_ok() => format!("read key {key}"),
+            ("r", key, own) => format!("read key {key} as {own}"),
+            ("w", key, own) => format!("write {own} to key {key}"),
+            ("append", key, own) => format!("append {own} to key {key}"),
+            (name, key, own) => format!("{} {key} {own}", inert::brief(name, 20)),
+        };
+    format!(
+        "T{}: {} → {outcome}",
+        op.id().0,
+        inert::brief(parts.iter().map(part).collect::<Vec<_>>().join(", "), 200)
+    )
+}

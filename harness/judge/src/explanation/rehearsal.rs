@@ -1,0 +1,73 @@
+//! What an explanation adds if one client alone ended the run: the facts that reveal a mistake in the test.
+
+use std::time::Duration;
+
+use danso_record::explanation::{ExplanationStep, StepKind};
+use danso_record::notes::FailedRehearsal;
+use danso_record::{Anomaly, Record, inert, serving_node};
+use danso_vocab::{OpId, Value};
+
+use super::proof::Proof;
+
+const MAX_PRINTED: usize = 2;
+/// How long after an operation its lines may be read.
+const LOG_DELAY: Duration = Duration::from_millis(500);
+
+/// The beginning of the headline and the proof, if an operation never succeeded.
+pub(super) fn failing(record: &Record<'_>, rehearsal: &FailedRehearsal) -> Option<(String, Proof)> {
+    let f = rehearsal.failing.as_deref()?;
+    let last = record.history.ops().filter(|op| op.f() == f).last()?;
+
+    let mut proof = Proof::default();
+    proof.add_operations(record, &Anomaly::default(), &[last], None);
+    add(record, rehearsal, &mut proof);
+    Some((format!("the operation {} never succeeded", inert::brief(f, 40)), proof))
+}
+
+/// Adds the request and the response of the wrong operation, the output of its node, and its place.
+pub(super) fn add(record: &Record<'_>, rehearsal: &FailedRehearsal, proof: &mut Proof) {
+    let Some(at) = proof.steps.iter().position(|step| step.wrong) else { return };
+    let wrong = proof.steps[at].clone();
+    let Some(op) = wrong.op.and_then(|id| record.history.op(OpId(id))) else { return };
+    let exchanges = rehearsal.exchanges.iter().filter(|it| it.invoked == op.inv_time());
+    let texts = exchanges.flat_map(|it| [("request", &it.request), ("response", &it.response)]);
+    let calls = texts.map(|(name, text)| {
+        let text = if text.is_empty() {
+            "none".to_owned()
+        } else {
+            text.split_whitespace().collect::<Vec<_>>().join(" ")
+        };
+        ExplanationStep {
+            kind: StepKind::Call,
+            text: format!("{name}: {}", inert::brief(text, 200)),
+            wrong: false,
+            ..wrong.clone()
+        }
+    });
+    proof.steps.splice(at + 1..at + 1, calls);
+    // The last lines of the node replace those of this period.
+    proof.occurrence.wrong = None;
+    let mut notes = vec![match rehearsal.failing {
+        Some(_) => "One client ran alone, so the test itself may be wrong: its request, or the responses that it accepts.".to_owned(),
+        None => "One client ran alone, so the test itself may be wrong: its request, how it reads the response, its model, or data that an earlier run left.".to_owned(),
+    }];
+    let client = record.plan.and_then(|plan| plan.target.options.get("client"));
+    let ok = client.and_then(|it| it.get("ops")?.get(op.f())?.get("ok")).map(Value::to_string);
+    let place = rehearsal.places.iter().find(|(f, _)| f == op.f());
+    let ok = ok.map(|ok| format!(", with ok = {ok}")).unwrap_or_default();
+    notes.extend(place.map(|(f, place)| inert::brief(format!("{place} defines {f}{ok}"), 200)));
+    let logs = record.logs.iter().filter(|log| Some(log.node) == serving_node(op));
+    let mut lines: Vec<_> =
+        logs.flat_map(|log| log.around.iter().flatten().map(|it| (log.node, it))).collect();
+    let end = op.res_time().unwrap_or(op.inv_time()) + LOG_DELAY;
+    lines.retain(|(_, it)| it.time <= end && it.line.contains(char::is_alphabetic));
+    lines.sort_by_key(|(_, it)| it.time);
+    for (node, it) in &lines[lines.len().saturating_sub(MAX_PRINTED)..] {
+        notes.push(format!(
+            "{} printed: {}",
+            record.names().name(*node),
+            inert::brief(it.line.trim(), 130)
+        ));
+    }
+    proof.notes = notes;
+}

@@ -1,0 +1,117 @@
+//! What clients saw and no checker did: results that the history lacks, failed assertions, and
+//! operations that the run abandoned.
+
+use std::time::Duration;
+
+use danso_record::notes::Phase;
+use danso_record::notes::recovery::Recovery;
+use danso_vocab::stored::{ErrorCode, RunPlan, RunRule};
+use danso_vocab::{Op, Time};
+
+use super::case::Case;
+use super::errors::{quoted, quoted_counts};
+
+/// The faults that can close a client's connection within a response, or change its bytes.
+const CUTTING_FAULTS: [&str; 5] = ["reset", "http", "corrupt", "byzantine", "custom"];
+/// The faults after which a node may return data that danso has changed.
+const FORGING_FAULTS: [&str; 3] = ["bit-flip", "truncate", "disk-corruption"];
+/// A client may notice a fault or the end of a node this long before it is recorded.
+const RECORDING_DELAY: Duration = Duration::from_millis(250);
+
+fn with_error<'a>(case: Case<'a>, plan: &RunPlan, is: impl Fn(&str) -> bool) -> Vec<Op<'a>> {
+    match plan.rules_with(RunRule::RequireCheckedResults) {
+        Some(_) => case.history.ops().filter(|op| op.reason().is_some_and(&is)).collect(),
+        None => Vec::new(),
+    }
+}
+
+fn overlaps(op: &Op<'_>, (from, to): (Time, Time)) -> bool {
+    op.inv_time() <= to && op.res_time().is_none_or(|end| end + RECORDING_DELAY >= from)
+}
+
+/// The operations with a dropped result: those that a fault may explain, and the others.
+fn dropped<'a>(case: Case<'a>, plan: &RunPlan) -> (Vec<Op<'a>>, Vec<Op<'a>>) {
+    let of_faults =
+        case.begun().into_iter().filter_map(|fault| match &*fault.injection.fault.kind {
+            kind if FORGING_FAULTS.contains(&kind) => Some((fault.period.0, case.history.end())),
+            "kill" => Some((fault.period.0, fault.period.0)),
+            kind => CUTTING_FAULTS.contains(&kind).then_some(fault.period),
+        });
+    let end = case.timeline.phase(Phase::End);
+    let events = case.timeline.nodes.events.iter();
+    let ends = events.filter(|event| event.what.is_end() && end.is_none_or(|end| event.time < end));
+    let of_nodes = ends.map(|event| (event.time, event.time));
+    let periods: Vec<_> = of_faults.chain(of_nodes).collect();
+    with_error(case, plan, ErrorCode::is_dropped_result).into_iter().partition(|op| {
+        op.reason().is_some_and(|error| ErrorCode::BadResponse.is_code_of(error))
+            && periods.iter().any(|period| overlaps(op, *period))
+    })
+}
+
+/// `3 operations, first the read at 1.200 s,`; `None` if there are none.
+fn subject(ops: &[Op<'_>]) -> Option<String> {
+    let first = format!("the {} at {}", ops.first()?.f(), ops[0].inv_time());
+    Some(if ops.len() == 1 { first } else { format!("{} operations, first {first},", ops.len()) })
+}
+
+/// Answers of the system that could not be converted or recorded.
+pub(crate) fn dropped_results(case: Case<'_>, plan: &RunPlan) -> Vec<String> {
+    let (_, ops) = dropped(case, plan);
+    let mut found = subject(&ops).map(|subject| (subject, quoted(ops.into_iter())));
+    if let Some(recovery) =
+        plan.rules_with(RunRule::RequireCheckedResults).and(Recovery::from_history(case.history))
+    {
+        let errors = recovery.overall().flat_map(|(_, attempts)| &attempts.errors);
+        let errors = errors.filter(|(error, _)| ErrorCode::is_dropped_result(error));
+        let errors = quoted_counts(errors.map(|(error, count)| (error.as_str(), *count)));
+        found = found
+            .or((!errors.is_empty())
+                .then(|| ("operations after the final reads".to_owned(), errors)));
+    }
+    Vec::from_iter(found.map(|(subject, errors)| {
+        format!(
+            "{subject} got a result that could not be recorded, so it was not checked{errors}: either \
+             the system answered wrongly, or the client must convert that answer"
+        )
+    }))
+}
+
+/// Assertions of the client that failed before any fault. The others are warnings.
+pub(crate) fn failed_assertions(case: Case<'_>, plan: &RunPlan) -> Vec<String> {
+    let faulty = case.begun().first().map(|fault| (fault.period.0, case.history.end()));
+    let mut ops = with_error(case, plan, |error| ErrorCode::AssertionFailed.is_code_of(error));
+    ops.retain(|op| faulty.is_none_or(|period| !overlaps(op, period)));
+    Vec::from_iter(subject(&ops).map(|subject| {
+        format!(
+            "{subject} failed an assertion of the client before any fault{}: return the result \
+             instead, so that it is checked",
+            quoted(ops.into_iter())
+        )
+    }))
+}
+
+/// The operations that were still pending at the end: those that met a fault, and the others.
+fn pending<'a>(case: Case<'a>, plan: &RunPlan) -> (Vec<Op<'a>>, Vec<Op<'a>>) {
+    let faults = case.begun();
+    let ops = with_error(case, plan, |error| ErrorCode::LoadEnded.is_code_of(error));
+    ops.into_iter().partition(|op| faults.iter().any(|fault| overlaps(op, fault.period)))
+}
+
+/// Operations that no fault has touched, and whose effects the checks may have missed.
+pub(crate) fn abandoned(case: Case<'_>, plan: &RunPlan) -> Vec<String> {
+    let deadline = plan.rules().unwrap_or_default().deadline;
+    Vec::from_iter(subject(&pending(case, plan).1).map(|subject| {
+        format!(
+            "{subject} had not ended within expect.deadline = {deadline:?} after the load: raise it"
+        )
+    }))
+}
+
+/// What a valid run has ignored because of its faults.
+pub(crate) fn remarks(case: Case<'_>, plan: &RunPlan) -> Vec<String> {
+    let cut = subject(&dropped(case, plan).0)
+        .map(|subject| format!("{subject} got an unreadable response, which a fault may explain"));
+    let pending = subject(&pending(case, plan).0)
+        .map(|subject| format!("{subject} met a fault and never ended"));
+    cut.into_iter().chain(pending).collect()
+}

@@ -1,0 +1,44 @@
+//! The account of a run, as types. The engine writes its notes, the judge adds the judgement, and
+//! hunts and reports read both. Each question about a run is answered in one place:
+//!
+//! | question | answer |
+//! | --- | --- |
+//! | What does a note of the history say? | [`notes`] |
+//! | When was a fault in force, a node up or a phase running? Which node led? | [`Timeline`] |
+//! | How did the wait for late effects end? | [`notes::late`] |
+//! | What is the verdict, and which doubts remain? | [`Judgement`] |
+//! | What shows an anomaly? | [`Anomaly`], [`Evidence`] |
+//! | Are two anomalies the same? | [`Symptom`] |
+//! | Which faults may belong to an anomaly? | [`suspects`] |
+//!
+//! `danso_vocab` has released types of the same names, which cannot change. Only [`released`] converts
+//! to and from them. The crate performs no I/O and reads no clock.
+
+pub mod anomaly;
+mod anomaly_count;
+pub mod catalog;
+pub mod evidence;
+pub mod explanation;
+pub mod inert;
+pub mod judgement;
+mod node_names;
+pub mod notes;
+mod record;
+pub mod released;
+pub mod stat;
+pub mod suspects;
+mod symptom;
+pub mod template;
+pub mod timeline;
+pub mod trigger;
+mod window;
+
+pub use anomaly::Anomaly;
+pub use anomaly_count::{AnomalyCount, reason_with_count};
+pub use evidence::Evidence;
+pub use judgement::{Finding, Judgement};
+pub use node_names::NodeNames;
+pub use record::{NodeLog, Record, Stamped, serving_node};
+pub use symptom::Symptom;
+pub use timeline::Timeline;
+pub use window::Window;

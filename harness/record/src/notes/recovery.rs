@@ -1,0 +1,164 @@
+//! [`Recovery`]: whether each kind of operation works again after the last fault.
+//!
+//! The operations that test this follow the final reads and the checks, which must not see their
+//! effects. So the history has only one note with their counts, and no checker judges their results.
+
+use std::collections::BTreeMap;
+
+use danso_vocab::stored::ErrorCode;
+use danso_vocab::{FaultId, History, Name, NodeId, Note, Outcome, Time, Value};
+
+/// The name of the note.
+const NOTE: &str = "recovery";
+/// After this many refusals, a kind counts as working without a success.
+const ENOUGH_REFUSALS: u64 = 10;
+/// This many errors after the deadline show that a kind still fails then.
+const ENOUGH_LATE_ERRORS: u64 = 3;
+/// The number of different errors of one kind that are kept.
+const MAX_ERRORS: usize = 20;
+
+/// What an operation that did not succeed says about the system.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ErrorClass {
+    /// It works.
+    Refusal,
+    /// It did not answer, or reported a failure of its own.
+    Outage,
+    /// It may be either.
+    Unclear,
+}
+
+/// A kind of operation, at one node or at any.
+pub type Kind = (String, Option<NodeId>);
+
+/// The operations of the recovery phase.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Recovery {
+    /// The fault that ended last.
+    pub after: Option<FaultId>,
+    /// The kinds that succeeded during the load, but not between that fault and this phase.
+    pub kinds: BTreeMap<Kind, Attempts>,
+}
+
+/// The outcomes of one kind of operation.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Attempts {
+    /// The number that succeeded.
+    pub ok: u64,
+    /// The number of refusals.
+    pub refused: u64,
+    /// The number of the others, by their error.
+    pub errors: BTreeMap<String, u64>,
+    /// How many of these may be refusals that the test does not declare.
+    pub unclear: u64,
+    /// How many of them began after the deadline.
+    pub late: u64,
+    /// When the first one succeeded.
+    pub first_ok: Option<Time>,
+}
+
+impl Attempts {
+    /// Whether all attempts, and at least one, ended in errors.
+    pub fn has_only_errors(&self) -> bool {
+        self.ok == 0 && self.refused == 0 && !self.errors.is_empty()
+    }
+
+    /// Whether further attempts would add nothing.
+    pub fn is_decided(&self) -> bool {
+        self.ok > 0 || self.refused >= ENOUGH_REFUSALS
+    }
+
+    /// Whether it had only errors, also after the deadline.
+    pub fn fails_at_deadline(&self) -> bool {
+        self.has_only_errors() && self.late >= ENOUGH_LATE_ERRORS
+    }
+
+    /// Counts an operation that has ended `now`. It `is_late` if it began after the deadline.
+    pub fn add(&mut self, outcome: &Outcome, class: Option<ErrorClass>, is_late: bool, now: Time) {
+        match outcome {
+            Outcome::Ok(_) => {
+                self.ok += 1;
+                self.first_ok.get_or_insert(now);
+            }
+            _ if class == Some(ErrorClass::Refusal) => self.refused += 1,
+            Outcome::Fail(error) | Outcome::Info(error) => {
+                self.add_error(error);
+                // An abandoned operation might have succeeded.
+                if !ErrorCode::LoadEnded.is_code_of(error) {
+                    self.unclear += u64::from(class == Some(ErrorClass::Unclear));
+                    self.late += u64::from(is_late);
+                }
+            }
+        }
+    }
+
+    fn add_error(&mut self, error: &Name) {
+        let is_kept = self.errors.len() < MAX_ERRORS || self.errors.contains_key(&**error);
+        *self
+            .errors
+            .entry(if is_kept { &**error } else { "other errors" }.to_owned())
+            .or_default() += 1;
+    }
+
+    fn to_value(&self, (f, node): &Kind) -> Value {
+        let count = |count: u64| Value::Int(count.cast_signed());
+        let errors = self.errors.iter();
+        let errors = errors.map(|(error, n)| Value::List(vec![error.as_str().into(), count(*n)]));
+        Value::from_entries([
+            ("f", f.as_str().into()),
+            ("node", node.map_or(Value::Nil, |node| count(node.0.into()))),
+            ("ok", count(self.ok)),
+            ("refused", count(self.refused)),
+            ("errors", Value::List(errors.collect())),
+            ("unclear", count(self.unclear)),
+            ("late", count(self.late)),
+            ("first-ok", self.first_ok.map_or(Value::Nil, |time| count(time.0))),
+        ])
+    }
+
+    fn from_value(value: &Value) -> Option<(Kind, Attempts)> {
+        let count = |value: &Value| u64::try_from(value.int()?).ok();
+        let error = |value: &Value| {
+            let (error, n) = value.pair()?;
+            Some((error.str()?.to_owned(), count(n)?))
+        };
+        // Version 2 of the rules did not record these.
+        let optional = |name: &str| value.get(name).and_then(count);
+        let node = optional("node").and_then(|node| node.try_into().ok()).map(NodeId);
+        let attempts = Attempts {
+            unclear: optional("unclear").unwrap_or(0),
+            late: optional("late").unwrap_or(0),
+            first_ok: optional("first-ok").map(Time),
+            ok: count(value.get("ok")?)?,
+            refused: count(value.get("refused")?)?,
+            errors: value.get("errors")?.list()?.iter().map(error).collect::<Option<_>>()?,
+        };
+        Some(((value.get("f")?.str()?.to_owned(), node), attempts))
+    }
+}
+
+impl Recovery {
+    /// The kinds at any node.
+    pub fn overall(&self) -> impl Iterator<Item = (&str, &Attempts)> {
+        let overall = self.kinds.iter().filter(|((_, node), _)| node.is_none());
+        overall.map(|((f, _), attempts)| (f.as_str(), attempts))
+    }
+
+    /// Its note.
+    pub fn note(&self) -> Note {
+        let kinds = self.kinds.iter().map(|(kind, attempts)| attempts.to_value(kind)).collect();
+        let after = self.after.map_or(Value::Nil, |id| Value::Int(id.0.into()));
+        Note::new(NOTE, Value::from_entries([("after", after), ("kinds", Value::List(kinds))]))
+    }
+
+    /// That of a run; `None` if its note is missing or damaged.
+    pub fn from_history(history: &History) -> Option<Recovery> {
+        let (_, _, note) = history.notes().find(|(_, _, note)| note.f == NOTE)?;
+        let after = note.value.get("after").and_then(Value::int);
+        let kinds = note.value.get("kinds")?.list()?.iter().map(Attempts::from_value);
+        Some(Recovery {
+            after: after.and_then(|id| id.try_into().ok()).map(FaultId),
+            kinds: kinds.collect::<Option<_>>()?,
+        })
+    }
+}

@@ -1,0 +1,129 @@
+//! [`Record`]: everything about one run or checked history, for those who explain or draw it.
+
+use danso_vocab::codec::saga_row::{RowResult, SagaRow};
+use danso_vocab::results::FaultReport;
+use danso_vocab::{History, NodeId, Op, Plan, Time, Timestamp};
+
+use crate::judgement::Judgement;
+use crate::node_names::NodeNames;
+use crate::timeline::Timeline;
+use crate::window::Window;
+
+/// The data of a run or a check.
+#[derive(Clone, Debug)]
+pub struct Record<'a> {
+    /// The name of the run, or the file of a history.
+    pub title: &'a str,
+    /// The plan of the run; `None` for a history from another source.
+    pub plan: Option<&'a Plan>,
+    /// The recorded history.
+    pub history: &'a History,
+    /// What its notes say.
+    pub timeline: Timeline<'a>,
+    /// Its verdict and findings.
+    pub judgement: &'a Judgement,
+    /// The faults that began, in that order.
+    pub windows: Vec<Window>,
+    /// The output of the nodes, in the order to show it.
+    pub logs: Vec<NodeLog>,
+}
+
+impl<'a> Record<'a> {
+    /// One without logs.
+    pub fn new(
+        title: &'a str,
+        plan: Option<&'a Plan>,
+        history: &'a History,
+        judgement: &'a Judgement,
+    ) -> Record<'a> {
+        let timeline = Timeline::new(history);
+        let names = NodeNames::new(plan);
+        let end = history.end();
+        let mut windows: Vec<_> = if judgement.faults.is_empty() {
+            timeline
+                .faults
+                .injected
+                .iter()
+                .map(|fault| Window::from_timeline(fault, &names, end))
+                .collect()
+        } else {
+            judgement
+                .faults
+                .iter()
+                .filter_map(|fault| Window::from_report(fault, &names, end))
+                .collect()
+        };
+        windows.sort_by_key(|window| (window.start, window.id));
+        Record { title, plan, history, timeline, judgement, windows, logs: Vec::new() }
+    }
+
+    /// The names of its nodes.
+    pub fn names(&self) -> NodeNames {
+        NodeNames::new(self.plan)
+    }
+
+    /// Whether a fault was injected although nothing could observe its effect.
+    pub fn is_unchecked(&self, fault: &FaultReport) -> bool {
+        let planned = self.plan.and_then(|plan| plan.schedule.injections.get(fault.id.0 as usize));
+        fault.took_effect() && planned.is_some_and(|injection| injection.fault.is_unchecked())
+    }
+
+    /// The time of a row of a saga on the clock of the run, if it is within the run.
+    pub fn time_of(&self, row: &SagaRow) -> Option<Time> {
+        if let Some(op) = row.op.and_then(|op| self.history.op(op)) {
+            return if row.result == RowResult::Requested {
+                Some(op.inv_time())
+            } else {
+                op.res_time()
+            };
+        }
+        let since_1970 = |text: &str| Some(text.parse::<Timestamp>().ok()?.since_1970());
+        let zero = since_1970(&self.judgement.facts().time_zero?)?;
+        let time = Time::from(since_1970(&row.time)?.checked_sub(zero)?);
+        (time <= self.history.end()).then_some(time)
+    }
+}
+
+/// The node that answered an operation, or else the one that it was sent to.
+pub fn serving_node(op: Op<'_>) -> Option<NodeId> {
+    op.answered_by().or(op.node())
+}
+
+/// The output of one stream of a node.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct NodeLog {
+    /// The node.
+    pub node: NodeId,
+    /// The stream: `stderr` or `stdout`.
+    pub name: String,
+    /// Its last lines.
+    pub tail: String,
+    /// Its lines around anomalies, faults and crashes; `None` if their times are unknown.
+    pub around: Option<Vec<Stamped>>,
+    /// Whether these times are those written in the lines, not those at which danso read them.
+    pub own_clock: bool,
+}
+
+/// A line of a log whose time is known.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Stamped {
+    /// When it was printed.
+    pub time: Time,
+    /// Its text.
+    pub line: String,
+}
+
+impl Stamped {
+    /// Its text without the timestamp at its beginning.
+    pub fn without_time(&self) -> &str {
+        let is_time = |word: &str| {
+            word.contains(['.', ':', '-'])
+                && word.chars().all(|c| c.is_ascii_digit() || "-+:.,/TZ[]".contains(c))
+        };
+        let mut rest = self.line.trim();
+        while let Some((_, after)) = rest.split_once(' ').filter(|(word, _)| is_time(word)) {
+            rest = after.trim_start();
+        }
+        rest
+    }
+}
