@@ -15,7 +15,7 @@ use danso_vocab::Verdict;
 use danso_vocab::codec::call_row::CallRow;
 
 pub use page::html;
-pub use points::{CrashPoint, CrashPoints, PointTrials};
+pub use points::{CrashPoint, CrashPoints, PointExperiments};
 pub use stored::{FoundResult, HuntResult, read, write};
 
 /// The folder in which a hunt, or a merged report, keeps copies of the new tests.

@@ -4,6 +4,7 @@
 //! at every point that the nodes reach.
 
 mod attribution;
+mod bugs;
 mod chain;
 mod chain_kind;
 mod combinations;
@@ -14,8 +15,6 @@ mod custom;
 mod doubts;
 mod experiment;
 mod faults;
-mod finding;
-mod findings;
 mod focus;
 mod jobs;
 mod leader_outage;
@@ -23,6 +22,8 @@ mod mode;
 mod outcome;
 mod recorded;
 mod regression;
+mod reproducer;
+mod run;
 mod runner;
 mod scheduler;
 mod search;
@@ -32,11 +33,11 @@ mod site;
 mod sometimes;
 mod store;
 mod strategy;
+mod symptoms;
 mod system;
 mod tally;
 #[cfg(test)]
 mod tests;
-mod trial;
 mod verdict;
 
 use std::path::{Path, PathBuf};

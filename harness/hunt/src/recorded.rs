@@ -1,4 +1,4 @@
-//! [`RecordedBug`]: a regression test, read as the record of a finding.
+//! [`RecordedBug`]: a regression test, read as the record of a bug.
 
 use std::collections::BTreeSet;
 use std::fmt;

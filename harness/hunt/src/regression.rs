@@ -24,16 +24,17 @@ use danso_runner::plan::planner;
 use danso_runner::plan::spec::Spec;
 use danso_runner::run::repeat::Frequency;
 use danso_runner::shrink::regression::{RegressionTest, Shown};
-use danso_runner::shrink::schedule::{Recurrence, Steps, in_milliseconds, minimize};
+use danso_runner::shrink::schedule::{Recurrence, Reductions, in_milliseconds, minimize};
 use danso_runner::shrink::settings::{Relevance, to_defaults};
 use danso_vocab::stored::RunOptions;
 use danso_vocab::{Plan, codec};
 
 use super::experiment::{Observation, Purpose, Suspect};
-use super::finding::{self, CONFIRMATIONS, Reproducer};
 use super::recorded::RecordedBug;
+use super::reproducer::{self, CONFIRMATIONS, Reproducer};
 use super::site::PointAction;
-use super::{chain, conditions, trial};
+use super::{chain, conditions, run};
+use crate::symptoms;
 
 /// How often a test has its faults: at first, and if that is not enough.
 const ROUNDS: [u32; 2] = [3, 8];
@@ -114,7 +115,7 @@ impl Regression {
             && danso_judge::plan::pairs::list(&self.plan).is_none()
         {
             test.history =
-                finding::shrink_history(run, &effort.out, effort.deadline, effort.interrupt)?;
+                reproducer::shrink_history(run, &effort.out, effort.deadline, effort.interrupt)?;
         }
         remove_except(
             &effort.out.canonicalize()?,
@@ -147,7 +148,7 @@ impl Regression {
             }
             (Some(_), None) => self.reinforce(&self.plan, Reproducer::default(), effort)?,
             (None, None) => {
-                let test = finding::shrink(
+                let test = reproducer::shrink(
                     run,
                     &self.names,
                     (&self.test, self.base.as_deref()),
@@ -201,7 +202,7 @@ impl Regression {
             false => Ok(Recurrence::Over),
         };
         let (usual, relevance) = to_defaults(&round, &mut recurs)?;
-        let smaller = minimize(&usual, None, Steps::All, recurs)?;
+        let smaller = minimize(&usual, None, Reductions::All, recurs)?;
         if smaller != round {
             let once = Frequency { found: 1, of: 1 };
             let again = self.confirm(&smaller, rounds, once, CHAIN_CONFIRMATIONS + 1, effort)?;
@@ -295,7 +296,7 @@ impl Regression {
     ) -> anyhow::Result<(BTreeSet<String>, Observation)> {
         let witnesses = &mut *effort.witnesses.borrow_mut();
         let out = effort.out.join(witnesses.len().to_string());
-        let ended = trial::run_plan(&unrecorded(plan), live, &out, effort.interrupt)?;
+        let ended = run::run_plan(&unrecorded(plan), live, &out, effort.interrupt)?;
         let (mut names, mut observed) = (BTreeSet::new(), Observation::default());
         if let (Some(judgement), Some(folder)) = (&ended.judgement, ended.folder) {
             let history = load::load_run(&folder)?.history;
@@ -307,7 +308,7 @@ impl Regression {
                     .filter(|symptom| self.symptoms.contains(&symptom.without_message()))
                     .map(|symptom| symptom.name.clone()),
             );
-            observed = trial::observation(&history, plan, judgement)?;
+            observed = run::observation(&history, plan, judgement)?;
             match witnesses.iter_mut().find(|it| it.plan == *plan) {
                 _ if names.is_empty() => {}
                 Some(witness) => witness.shown.add(shown),
@@ -342,7 +343,7 @@ impl Regression {
         shown.symptoms.extend(of_checkers.cloned());
         let names = Vec::from_iter(self.names.iter().map(String::as_str)).join(", ");
         let mut heading = vec![
-            format!("{names}: {}.", finding::explained(&run, &self.symptoms)?.reason),
+            format!("{names}: {}.", symptoms::explained(&run, &self.symptoms)?.reason),
             match rate {
                 Some(rate) => format!("Made by danso hunt. The anomaly then recurred in {rate}."),
                 None => "Made by danso hunt, which had no time left to confirm it.".to_owned(),

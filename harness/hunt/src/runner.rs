@@ -20,19 +20,20 @@ use danso_vocab::stored::{Promise, RunOptions};
 use danso_vocab::{Value, Verdict};
 
 use self::anomalies::InvalidRun;
+use super::bugs::FoundBugs;
 use super::doubts::Doubts;
 use super::experiment::Observation;
-use super::finding::{self, Reproducer};
-use super::findings::Findings;
 use super::jobs::JobLimiter;
 use super::outcome::{self, ActionTallies, ModeTallies};
 use super::recorded::RecordedBug;
 use super::regression::Effort;
+use super::reproducer::Reproducer;
+use super::run::{self, HuntRun, RunOutcome};
 use super::search::{PlanSearch, Proposal};
 use super::sometimes::Sometimes;
 use super::store::CorpusStore;
-use super::trial::{self, Trial, TrialResult};
 use super::{HuntObserver, HuntOptions, PreparedHunt, combinations, tests_folder};
+use crate::symptoms;
 use crate::verdict::RunVerdict;
 
 /// How often the screen is refreshed.
@@ -48,7 +49,7 @@ const MAX_WARNINGS: usize = 10;
 /// The messages of the threads.
 enum WorkerEvent {
     /// A run is over; its number.
-    Ended(u32, Box<Trial>),
+    Ended(u32, Box<HuntRun>),
     /// The search for a smaller test is over; the number of the anomaly.
     Shrunk(usize, Box<Reproducer>),
     /// danso cannot go on: the reason.
@@ -91,7 +92,7 @@ pub(crate) fn run(
         modes,
         sometimes: Sometimes::default(),
         actions: ActionTallies::default(),
-        findings: Findings::default(),
+        bugs: FoundBugs::default(),
         found: Vec::new(),
         has_leader: false,
         goal: None,
@@ -120,7 +121,7 @@ pub(crate) fn run(
                 && shrinking < for_tests
                 && broken.is_none()
                 && interrupt.raised().is_none()
-                && let Some((i, regression)) = state.findings.next(state.goal)
+                && let Some((i, regression)) = state.bugs.next(state.goal)
             {
                 let (sender, effort) = (sender.clone(), state.effort(i, limit, interrupt));
                 scope.spawn(move || {
@@ -143,8 +144,8 @@ pub(crate) fn run(
                 };
                 let (sender, stop_runs) = (sender.clone(), &stop_runs);
                 scope.spawn(move || {
-                    let event = match trial::run(proposal, &out, stop_runs) {
-                        Ok(trial) => WorkerEvent::Ended(number, Box::new(trial)),
+                    let event = match run::run(proposal, &out, stop_runs) {
+                        Ok(run) => WorkerEvent::Ended(number, Box::new(run)),
                         Err(error) => WorkerEvent::Broken(error),
                     };
                     let _ = sender.send(event);
@@ -155,9 +156,9 @@ pub(crate) fn run(
                 break;
             }
             let done = match receiver.recv_timeout(REFRESH_INTERVAL) {
-                Ok(WorkerEvent::Ended(number, trial)) => {
+                Ok(WorkerEvent::Ended(number, run)) => {
                     running -= 1;
-                    state.ended(number, *trial)
+                    state.ended(number, *run)
                 }
                 Ok(WorkerEvent::Shrunk(i, smallest)) => {
                     (running, shrinking) = (running - 1, shrinking - 1);
@@ -209,7 +210,7 @@ struct HuntState<'a> {
     doubts: Doubts,
     sometimes: Sometimes,
     actions: ActionTallies,
-    findings: Findings,
+    bugs: FoundBugs,
     /// The anomalies before they are grouped.
     found: Vec<Found>,
     has_leader: bool,
@@ -289,7 +290,7 @@ impl HuntState<'_> {
     /// The limits of the work on a test, if `clusters` run at once. Most of the time is left for
     /// other anomalies, unless the hunt has what it was to find.
     fn effort<'i>(&mut self, i: usize, clusters: usize, interrupt: &'i Interrupt) -> Effort<'i> {
-        let (left, waiting) = (self.left(), self.findings.waiting() as u32);
+        let (left, waiting) = (self.left(), self.bugs.waiting() as u32);
         let time = match self.goal {
             Some(goal) if goal == i => left,
             Some(_) => Duration::ZERO,
@@ -311,7 +312,7 @@ impl HuntState<'_> {
         }
     }
 
-    /// The number of the next trial, and a folder for it. The name is short: the folders of
+    /// The number of the next run, and a folder for it. The name is short: the folders of
     /// nodes are deep below it, and the path of a Unix socket has at most 107 bytes.
     fn next(&mut self) -> (u32, PathBuf) {
         self.has_late_run |= self.begun > 0 && self.left() <= LEAST_TIME;
@@ -319,15 +320,15 @@ impl HuntState<'_> {
         (self.begun, self.run_dir.root().join(self.begun.to_string()))
     }
 
-    fn ended(&mut self, number: u32, trial: Trial) -> anyhow::Result<()> {
+    fn ended(&mut self, number: u32, run: HuntRun) -> anyhow::Result<()> {
         self.hunt.took = self.since.elapsed();
         let out = self.run_dir.root().join(number.to_string());
-        let invalid = trial.seen.as_ref().is_some_and(|seen| seen.verdict == RunVerdict::Invalid);
+        let invalid = run.seen.as_ref().is_some_and(|seen| seen.verdict == RunVerdict::Invalid);
         if self.stop_runs.raised().is_some() && !invalid {
             // It was cut short, and says nothing.
             return remove(&out);
         }
-        let Trial { plan, purpose, ended, seen } = trial;
+        let HuntRun { plan, purpose, ended, seen } = run;
         let names = ended.judgement.as_ref().map(anomalies).unwrap_or_default();
         let nothing = Observation::default();
         let points = seen.as_ref().map_or(&nothing, |seen| &seen.points);
@@ -346,11 +347,11 @@ impl HuntState<'_> {
                     .and_then(|it| Some(it.findings.first()?.reason.clone()));
             }
         }
-        let Some(TrialResult { verdict, reason, observed, points, sometimes, .. }) = seen else {
+        let Some(RunOutcome { verdict, reason, observed, points, sometimes, .. }) = seen else {
             return self.failed(&plan.name, &ended.output, ended.code, &out);
         };
         let judgement = ended.judgement.as_ref().filter(|_| invalid);
-        let mut identities = judgement.map(finding::identities).unwrap_or_default();
+        let mut identities = judgement.map(symptoms::identities).unwrap_or_default();
         let run = judgement.zip(ended.folder.as_deref()).map(|(judgement, folder)| InvalidRun {
             number,
             plan: &plan,
@@ -495,7 +496,7 @@ impl HuntState<'_> {
 
     /// Writes report.html and hunt.json: they are complete at any time.
     fn write(&mut self) -> anyhow::Result<()> {
-        self.hunt.found = self.findings.grouped(&self.found, self.goal);
+        self.hunt.found = self.bugs.grouped(&self.found, self.goal);
         if !self.hunt.found.iter().all(|found| self.doubts.is_only_assumed(found)) {
             self.hunt.verdict = Verdict::Invalid;
         }

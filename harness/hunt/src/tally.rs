@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use danso_reports::hunt::{CrashPoint, PointTrials};
+use danso_reports::hunt::{CrashPoint, PointExperiments};
 use danso_vocab::Plan;
 use danso_vocab::point::Point;
 use serde::{Deserialize, Serialize};
@@ -305,7 +305,7 @@ pub(crate) fn reported((service, point, row): (&str, &str, &Row)) -> CrashPoint 
         point: point.to_owned(),
         runs: row.runs,
         during_load: row.during_load,
-        trials: trials(service, point, &row.cells),
+        trials: experiments(service, point, &row.cells),
         ..CrashPoint::default()
     }
 }
@@ -322,11 +322,11 @@ pub(crate) fn identity_at(site: &Site, action: PointAction) -> u64 {
 }
 
 /// The sums of these cells over all tests and sizes of clusters.
-fn trials(service: &str, point: &str, cells: &[Cell]) -> Vec<PointTrials> {
+fn experiments(service: &str, point: &str, cells: &[Cell]) -> Vec<PointExperiments> {
     let mut sums = BTreeMap::new();
     for cell in cells.iter().filter(|cell| cell.injected + cell.missed > 0) {
         let key = (cell.action, &cell.situation, cell.role);
-        let sum = sums.entry(key).or_insert_with(|| PointTrials {
+        let sum = sums.entry(key).or_insert_with(|| PointExperiments {
             id: format!(
                 "{:016x}",
                 identity(&[service, point, &cell.situation, cell.role.word(), cell.action.word()])
@@ -334,7 +334,7 @@ fn trials(service: &str, point: &str, cells: &[Cell]) -> Vec<PointTrials> {
             action: cell.action.word().to_owned(),
             role: cell.role.word().to_owned(),
             situation: cell.situation.clone(),
-            ..PointTrials::default()
+            ..PointExperiments::default()
         });
         sum.injected += cell.injected;
         sum.missed += cell.missed;

@@ -8,7 +8,7 @@ use danso_vocab::{Plan, Verdict};
 
 use crate::plan::point_of;
 
-/// Whether `results` match the expectations of `plan`: its verdict and, if that is `invalid` and it
+/// Whether a judgement matches the expectations of `plan`: its verdict and, if that is `invalid` and it
 /// names anomalies, one of these.
 ///
 /// # Errors

@@ -87,7 +87,7 @@ pub(super) fn section(table: &CrashPoints) -> Markup {
 
 #[cfg(test)]
 mod tests {
-    use super::super::PointTrials;
+    use super::super::PointExperiments;
     use super::*;
 
     #[test]
@@ -96,10 +96,10 @@ mod tests {
             point: point.to_owned(),
             during_load: true,
             possible: vec!["a".to_owned(), "b".to_owned()],
-            trials: vec![PointTrials {
+            trials: vec![PointExperiments {
                 action: "a".to_owned(),
                 injected,
-                ..PointTrials::default()
+                ..PointExperiments::default()
             }],
             ..CrashPoint::default()
         };

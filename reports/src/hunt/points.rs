@@ -35,15 +35,15 @@ pub struct CrashPoint {
     /// Whether a fault can begin at it in the first start of a node.
     pub first_start: bool,
     /// What was tried at it.
-    pub trials: Vec<PointTrials>,
+    pub trials: Vec<PointExperiments>,
     /// For a call between services, the actions that apply to it.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub possible: Vec<String>,
 }
 
-/// The trials of one action at a point.
+/// The experiments with one action at a point.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
-pub struct PointTrials {
+pub struct PointExperiments {
     /// Identifies this action, role and situation at the point in every hunt.
     pub id: String,
     /// One of [`CrashPoints::actions`].
@@ -270,12 +270,12 @@ mod tests {
         let point = |name: &str, during_load, injected, missed, anomalies: &[&str]| CrashPoint {
             point: name.to_owned(),
             during_load,
-            trials: vec![PointTrials {
+            trials: vec![PointExperiments {
                 action: "kill".to_owned(),
                 injected,
                 missed,
                 anomalies: anomalies.iter().map(ToString::to_string).collect(),
-                ..PointTrials::default()
+                ..PointExperiments::default()
             }],
             ..CrashPoint::default()
         };

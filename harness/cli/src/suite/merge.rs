@@ -1,7 +1,7 @@
-//! [`Shards`]: the folders of suites and hunts, merged into one suite. Each finding of a hunt becomes a
+//! [`Shards`]: the folders of suites and hunts, merged into one suite. Each bug of a hunt becomes a
 //! test, and so does each reason why the shards are not a whole.
 
-mod findings;
+mod bugs;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -15,7 +15,7 @@ use danso_runner::common::error::usage;
 use danso_runner::common::files::{children, relative};
 use danso_vocab::Verdict;
 
-use self::findings::Findings;
+use self::bugs::MergedBugs;
 use super::store;
 
 const SUITE: &str = "suite.json";
@@ -98,8 +98,8 @@ impl Shards {
             .prepare(out)
             .map_err(|e| usage(format!("--out {}: {e}; name a new folder", out.display())))?;
         let mut all = Suite { reproduce, state: State::Ended, ..Suite::default() };
-        let (mut wholes, mut findings) =
-            (BTreeMap::<(String, bool), Vec<Shard>>::new(), Findings::default());
+        let (mut wholes, mut bugs) =
+            (BTreeMap::<(String, bool), Vec<Shard>>::new(), MergedBugs::default());
         all.tests.extend(self.empty.iter().map(|it| {
             doubt(
                 &it.to_string_lossy(),
@@ -118,7 +118,7 @@ impl Shards {
                     let key = same
                         .map_or((part.name.clone(), part.file.is_some()), |(key, _)| key.clone());
                     wholes.entry(key).or_default().extend(part.shard);
-                    add(&mut all, part, (folder, &root), &mut findings);
+                    add(&mut all, part, (folder, &root), &mut bugs);
                 }
                 Err(why) => all.tests.push(doubt(&folder.to_string_lossy(), why)),
             }
@@ -128,7 +128,7 @@ impl Shards {
                 .extend(mismatch(shards).map(|why| doubt(&format!("the shards of {name}"), why)));
         }
         all.name = Vec::from_iter(wholes.into_keys().map(|(name, _)| name)).join(", ");
-        let new_tests = findings.conclude(&mut all.tests, out)?;
+        let new_tests = bugs.conclude(&mut all.tests, out)?;
         store::write(&all, out, junit)?;
         Ok(Merged { suite: all, new_tests })
     }
@@ -208,7 +208,7 @@ fn read(folder: &Path) -> Result<Suite, String> {
 }
 
 /// Adds the suite in `folder` to the report in `root`.
-fn add(all: &mut Suite, part: Suite, (folder, root): (&Path, &Path), findings: &mut Findings) {
+fn add(all: &mut Suite, part: Suite, (folder, root): (&Path, &Path), bugs: &mut MergedBugs) {
     if all.started.is_empty() || part.started < all.started {
         (all.started, all.seed) = (part.started, part.seed);
     }
@@ -238,7 +238,7 @@ fn add(all: &mut Suite, part: Suite, (folder, root): (&Path, &Path), findings: &
             test.outcome = Outcome::Skipped;
         }
         if let Some(own) = own.filter(|it| it.join(HUNT).is_file()) {
-            match parse(&own.join(HUNT), hunt::read).map(|hunt| findings.add(&test, hunt, &own)) {
+            match parse(&own.join(HUNT), hunt::read).map(|hunt| bugs.add(&test, hunt, &own)) {
                 Ok(true) => continue,
                 Ok(false) => test.name += &shard,
                 Err(why) => all.tests.push(doubt(&test.name, why)),

@@ -5,7 +5,7 @@
 mod calls;
 mod fault;
 mod replicas;
-mod step;
+mod request;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -19,7 +19,7 @@ use danso_sandbox::network::{self, Choice};
 use danso_vocab::point::{CallKind, Point};
 use danso_vocab::{Injection, NodeId, Plan, Rng, Value};
 
-use self::step::Step;
+use self::request::FaultRequest;
 use super::actions;
 use crate::site::{Experiment, PointAction, Reach, Role, Site, Situation};
 
@@ -247,7 +247,7 @@ impl Sequencer {
         nodes: &[NodeId],
         chain: &ChainContext,
         rng: &mut Rng,
-    ) -> Vec<Step> {
+    ) -> Vec<FaultRequest> {
         let Experiment { site, reach, action, is_brief, .. } = experiment;
         let name = |point: &Point| point.distinct_from(&chain.points).to_string();
         let mut fault = self.fault(experiment, rng).with("point", name(&site.point));
@@ -270,7 +270,7 @@ impl Sequencer {
         };
         let mut opened = None;
         if let Some(opened_by) = &site.opened_by {
-            let open = Step::new("stall", OPEN, Duration::from_millis(1));
+            let open = FaultRequest::new("stall", OPEN, Duration::from_millis(1));
             let open = open.with("point", name(opened_by));
             let later = std::mem::replace(&mut fault, open).after(OPEN, "injected");
             opened = Some(later.with("reached-by", "source").time("armed-for", ARMED.0));
@@ -309,12 +309,12 @@ impl Sequencer {
         nodes
     }
 
-    fn outage(&self, label: &str, lasts: Duration) -> Step {
+    fn outage(&self, label: &str, lasts: Duration) -> FaultRequest {
         self.step(self.outage.unwrap_or("kill"), label, lasts)
     }
 
-    fn step(&self, kind: &str, label: &str, lasts: Duration) -> Step {
-        let step = Step::new(kind, label, lasts);
+    fn step(&self, kind: &str, label: &str, lasts: Duration) -> FaultRequest {
+        let step = FaultRequest::new(kind, label, lasts);
         // The clients of a single node would only wait for their timeouts.
         let is_noticed = self.nodes.len() == 1 && kind == PointAction::PowerFailure.kind();
         if is_noticed { step.with("silent", false) } else { step }
@@ -326,7 +326,7 @@ impl Sequencer {
         situation: &Situation,
         nodes: &[NodeId],
         changes_quorum: bool,
-    ) -> Vec<Step> {
+    ) -> Vec<FaultRequest> {
         let subject = names(&nodes[..nodes.len().min(1)]);
         let first = |lasts| self.outage(FIRST, lasts).with("nodes", subject.clone());
         let lag = self.capabilities.failure_timeout.map_or(LAG, |known| known.min(LAG));
@@ -340,7 +340,7 @@ impl Sequencer {
             Situation::Action(name) => {
                 let action = self.capabilities.actions.iter().find(|action| action.name == *name);
                 let lasts = action.map_or(SERVICE, |action| action.lasts.min(LAG));
-                vec![Step::new("action", FIRST, lasts).with("name", name.as_str())]
+                vec![FaultRequest::new("action", FIRST, lasts).with("name", name.as_str())]
             }
             Situation::Failover => {
                 let leader = self.outage(FIRST, self.failover() * 2).with("nodes", "primaries");
@@ -377,7 +377,7 @@ impl Sequencer {
         nodes: &[NodeId],
         chain: &ChainContext,
         ops: i64,
-    ) -> Vec<Step> {
+    ) -> Vec<FaultRequest> {
         let Experiment { site, action, is_brief, .. } = experiment;
         let is_needless = match nodes.len() {
             // The next experiment restarts the node.
@@ -436,7 +436,7 @@ impl Sequencer {
     /// Draws the steps, which affect only `nodes` unless they are actions.
     fn draw(
         &self,
-        steps: Vec<Step>,
+        steps: Vec<FaultRequest>,
         nodes: &[NodeId],
         rng: &mut Rng,
     ) -> Result<Vec<Injection>, String> {
@@ -444,7 +444,7 @@ impl Sequencer {
         let context = DrawContext { nodes: all, capabilities, load: ANY_LOAD };
         let outside: Vec<NodeId> = all.iter().copied().filter(|n| !nodes.contains(n)).collect();
         let mut sequence = Vec::new();
-        for Step(request) in steps {
+        for FaultRequest(request) in steps {
             let spared = if request.kind == "action" { &self.spared } else { &outside };
             let drawn = nemesis::draw(&request.sparing(spared), &context, rng);
             sequence.extend(drawn.map_err(|error| error.to_string())?);

@@ -1,11 +1,11 @@
-//! Keeps the test that an earlier hunt has written of the same finding, if it still shows it.
+//! Keeps the test that an earlier hunt has written of the same bug, if it still shows it.
 
 use danso_runner::shrink::regression::Shown;
 use danso_runner::shrink::schedule::Recurrence;
 
 use super::{Effort, Regression, read};
-use crate::finding::Reproducer;
 use crate::recorded::{BugCause, RecordedBug};
+use crate::reproducer::Reproducer;
 
 impl Regression {
     pub(super) fn earlier_or_new(&self, effort: &Effort<'_>) -> anyhow::Result<Reproducer> {
@@ -40,7 +40,7 @@ impl Regression {
         symptoms.retain(|symptom| self.symptoms.contains(&symptom.without_message()));
         let is_vague = |it: &BugCause| matches!(it, BugCause::Faults(_) | BugCause::Undetermined);
         let is_same = |bug: &&RecordedBug| {
-            // The test of a known bug that failed to explain the anomaly is that of another finding.
+            // The test of a known bug that failed to explain the anomaly is that of another bug.
             let is_alike = is_vague(cause)
                 && is_vague(&bug.cause)
                 && bug.plan.expect.verdict == danso_vocab::Verdict::Valid;

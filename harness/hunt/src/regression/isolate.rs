@@ -10,7 +10,7 @@ use danso_vocab::{Plan, Schedule};
 
 use super::{CHAIN_CONFIRMATIONS, Effort, ROUNDS, Regression, is_reliable, round_time};
 use crate::experiment::{AGAIN, Suspect};
-use crate::finding::Reproducer;
+use crate::reproducer::Reproducer;
 use crate::site::{Experiment, PointAction, Reach, Role, Site, Situation};
 use crate::{chain, conditions};
 

@@ -6,7 +6,7 @@ use danso_runner::shrink::schedule::Recurrence;
 use danso_vocab::scenario::Pair;
 
 use super::{CHAIN_CONFIRMATIONS, Effort, Regression};
-use crate::finding::Reproducer;
+use crate::reproducer::Reproducer;
 
 impl Regression {
     /// Writes the test of one of these pairs. There are several if the anomaly names no object.

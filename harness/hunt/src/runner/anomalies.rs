@@ -14,11 +14,11 @@ use danso_runner::plan::settings;
 use danso_vocab::Plan;
 
 use super::HuntState;
+use crate::bugs::Origin;
 use crate::experiment::{Observation, Purpose};
-use crate::finding::{self, Reproducer, free_file};
-use crate::findings::Origin;
 use crate::regression::{self, Regression};
-use crate::{conditions, tests_folder};
+use crate::reproducer::{Reproducer, free_file};
+use crate::{conditions, symptoms, tests_folder};
 
 /// A run with anomalies.
 #[derive(Clone, Copy)]
@@ -65,7 +65,7 @@ impl HuntState<'_> {
         }
     }
 
-    /// Adds the finding of a pair, if this explains a new one.
+    /// Adds the bug of a pair, if this explains a new one.
     fn add_pair(
         &mut self,
         run: InvalidRun<'_>,
@@ -85,7 +85,7 @@ impl HuntState<'_> {
         let anomalies: Vec<_> =
             identities.iter().filter(|identity| identity.name == *name).cloned().collect();
         let origin = Origin { pair: Some(pair.clone()), ..Origin::default() };
-        let i = self.findings.add(&anomalies, plan, self.free_test(&pair.join("-")), origin);
+        let i = self.bugs.add(&anomalies, plan, self.free_test(&pair.join("-")), origin);
         if self.options.until_found || self.options.until.contains(name) {
             self.reach_goal(i);
         }
@@ -104,7 +104,7 @@ impl HuntState<'_> {
         self.observer.found(&found);
         if !self.options.shrink.is_zero() {
             let base = self.base(plan);
-            self.findings.request(i, |test| Regression {
+            self.bugs.request(i, |test| Regression {
                 run: Some(folder.to_owned()),
                 plan: pairs::only(plan, std::slice::from_ref(pair), 1),
                 live: false,
@@ -125,7 +125,7 @@ impl HuntState<'_> {
         free_file(
             &tests_folder(self.options, self.run_dir),
             &stem,
-            &self.findings.files(),
+            &self.bugs.files(),
             self.options.shard,
         )
     }
@@ -141,7 +141,7 @@ impl HuntState<'_> {
         self.stop_runs.raise("the hunt has found its anomaly");
     }
 
-    /// A new finding with the facts of its run.
+    /// A new bug with the facts of its run.
     fn located(&self, run: InvalidRun<'_>, found: Found) -> Found {
         Found {
             settings: settings::described(run.plan),
@@ -168,7 +168,7 @@ impl HuntState<'_> {
             || purpose.injected(observed),
             |it| [it.site.point].into_iter().chain(it.followed_by).collect(),
         );
-        let (known, mut new) = self.findings.recognize(identities, plan, &conditions, &points);
+        let (known, mut new) = self.bugs.recognize(identities, plan, &conditions, &points);
         let base = self.base(plan);
         let is_named = |identity: &Symptom| self.options.until.contains(&identity.name);
         let is_assumed = self.doubts.assumed.is_some()
@@ -199,15 +199,15 @@ impl HuntState<'_> {
         for &i in &known {
             let found = &mut self.found[i];
             found.times += 1;
-            self.findings.origin(i).strategies.insert(purpose.strategy);
-            if let Some(point) = self.findings.origin(i).point().filter(|it| points.contains(it)) {
+            self.bugs.origin(i).strategies.insert(purpose.strategy);
+            if let Some(point) = self.bugs.origin(i).point().filter(|it| points.contains(it)) {
                 self.search.separate(purpose.strategy, point);
             }
             if makes_tests
-                && self.findings.origin(i).pair.is_none()
+                && self.bugs.origin(i).pair.is_none()
                 && !suspects(&names_of(&found.anomalies)).is_empty()
             {
-                self.findings.request(i, |test| regression(found, None, test));
+                self.bugs.request(i, |test| regression(found, None, test));
             }
         }
         let Some(first) = new.first() else { return Ok(false) };
@@ -217,7 +217,7 @@ impl HuntState<'_> {
         let cause = likely.clone().filter(|it| it.has_evidence).and_then(|it| it.experiment);
         let guess = likely.filter(|_| cause.is_none() && observed.is_dated(&names));
         let accompanies = known.into_iter().find(|i| {
-            finding::are_connected(judgement, &names, &names_of(&self.found[*i].anomalies))
+            symptoms::are_connected(judgement, &names, &names_of(&self.found[*i].anomalies))
         });
         let origin = Origin {
             conditions: observed.conditions(&names),
@@ -226,8 +226,8 @@ impl HuntState<'_> {
             pair: None,
             strategies: [purpose.strategy].into(),
         };
-        let explained = finding::explained(folder, &symptoms_of(&new))?;
-        let i = self.findings.add(&new, plan, file, origin.clone());
+        let explained = symptoms::explained(folder, &symptoms_of(&new))?;
+        let i = self.bugs.add(&new, plan, file, origin.clone());
         if is_goal {
             self.reach_goal(i);
         }
@@ -247,7 +247,7 @@ impl HuntState<'_> {
         if makes_tests {
             let (system, tally) = (&self.search.system, &self.search.corpus.crash_points);
             let at_calls = self.search.calls.narrow(system, tally, plan, &found.diagram)?;
-            self.findings.request(i, |test| Regression {
+            self.bugs.request(i, |test| Regression {
                 at_calls,
                 ..regression(&found, Some(folder), test)
             });
@@ -259,7 +259,7 @@ impl HuntState<'_> {
 
     pub(super) fn shrunk(&mut self, i: usize, smallest: Reproducer) -> anyhow::Result<()> {
         self.hunt.took = self.since.elapsed();
-        self.findings.ended(
+        self.bugs.ended(
             i,
             smallest.is_old || regression::is_reliable(smallest.rate),
             &smallest.unshown,
@@ -272,7 +272,7 @@ impl HuntState<'_> {
         }
         if let Some(run) = &smallest.run {
             let Found { reason, diagram, explanation, .. } =
-                finding::explained(run, &symptoms_of(&found.anomalies))?;
+                symptoms::explained(run, &symptoms_of(&found.anomalies))?;
             *found = Found { reason, diagram, explanation, folder, history: None, ..found.clone() };
         }
         found.recurs = smallest.words;
@@ -284,7 +284,7 @@ impl HuntState<'_> {
                 cause
             });
             (found.trigger, found.suspect) = (cause.as_ref().map(ToString::to_string), None);
-            let origin = self.findings.origin(i);
+            let origin = self.bugs.origin(i);
             origin.cause = cause;
             if let Some(point) = origin.point() {
                 origin.strategies.iter().for_each(|it| self.search.separate(*it, point));
@@ -296,7 +296,7 @@ impl HuntState<'_> {
         }
         if let Some((conditions, writes)) = smallest.state {
             (found.needs, found.writes) = (conditions::described(&conditions), writes);
-            self.findings.origin(i).conditions = conditions;
+            self.bugs.origin(i).conditions = conditions;
         }
         let inside = |file: &PathBuf| Some(file.strip_prefix(self.run_dir.root()).ok()?.to_owned());
         let history = smallest.history.as_ref().and_then(inside);
@@ -309,7 +309,7 @@ impl HuntState<'_> {
         self.write()
     }
 
-    /// Makes a file the test of a finding, unless that has turned out to be one that has a test.
+    /// Makes a file the test of a bug, unless that has turned out to be one that has a test.
     fn adopt_test(&mut self, i: usize, file: &Path, mut is_old: bool) -> anyhow::Result<()> {
         let (own, mut test) = (&self.found[i], file.to_string_lossy().into_owned());
         let is_same = |it: &&Found| {
@@ -324,7 +324,7 @@ impl HuntState<'_> {
         {
             std::fs::remove_file(file)?;
             (test, is_old) = (other, true);
-            self.findings.ended(i, true, &BTreeSet::new());
+            self.bugs.ended(i, true, &BTreeSet::new());
         }
         if !is_old {
             let copies = self.run_dir.root().join(NEW_TESTS);

@@ -15,11 +15,11 @@ use super::anomalies::InvalidRun;
 use super::{HuntState, remove};
 use crate::attribution::Exposure;
 use crate::experiment::Purpose;
-use crate::finding;
 use crate::recorded::BugCause;
+use crate::run::{self, HuntRun};
 use crate::scheduler::Strategy;
 use crate::search::Proposal;
-use crate::trial::{self, Trial};
+use crate::symptoms;
 use crate::verdict::RunVerdict;
 
 /// A bug is no longer reproduced after this many runs of its test without an anomaly.
@@ -64,7 +64,7 @@ impl HuntState<'_> {
         };
         // A rehearsal would end the run at the first anomaly.
         proposal.plan.expect.verdict = Verdict::Invalid;
-        let Trial { plan, purpose, ended, seen } = trial::run(proposal, &out, interrupt)?;
+        let HuntRun { plan, purpose, ended, seen } = run::run(proposal, &out, interrupt)?;
         let (Some(seen), Some(judgement), Some(folder)) = (seen, &ended.judgement, &ended.folder)
         else {
             self.hunt.known_bugs[i].reason = format!(
@@ -104,7 +104,7 @@ impl HuntState<'_> {
             observed: &seen.points,
         };
         self.hunt.lifetimes.invalid += u32::from(!others.is_empty());
-        let mut identities = finding::identities(judgement);
+        let mut identities = symptoms::identities(judgement);
         keep(&mut identities, &others);
         if others.is_empty() || !self.add(run, identities)? {
             remove(&out)?;

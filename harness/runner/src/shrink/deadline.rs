@@ -1,4 +1,4 @@
-//! A shorter `expect.deadline` for the trials of a search. Each trial that loses data would
+//! A shorter `expect.deadline` for the reruns of a search. Each rerun that loses data would
 //! otherwise wait for all of it. The confirmation has the deadline of the test.
 
 use std::time::Duration;
@@ -7,11 +7,11 @@ use danso_record::notes::late::{AGREEING_ROUNDS, Ending, Round, Wait};
 use danso_vocab::History;
 use danso_vocab::stored::{Rules, RunPlan};
 
-/// The shortest deadline of a trial.
+/// The shortest deadline of a rerun.
 const MIN_DEADLINE: Duration = Duration::from_secs(3);
 
-/// The rules for trials, if this run waited in vain: twice the time in which effects arrived.
-pub(super) fn for_trials(plan: &RunPlan, history: &History) -> anyhow::Result<Option<Rules>> {
+/// The rules for reruns, if this run waited in vain: twice the time in which effects arrived.
+pub(super) fn for_reruns(plan: &RunPlan, history: &History) -> anyhow::Result<Option<Rules>> {
     let Some(rules) = plan.rules() else { return Ok(None) };
     let checks = 0..plan.inspection().checks.len();
     let waits = checks.map(|check| Wait::new(Some(check), rules.deadline, AGREEING_ROUNDS));

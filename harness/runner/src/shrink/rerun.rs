@@ -13,7 +13,7 @@ use danso_vocab::stored::{Rules, RunOptions, RunPlan};
 use danso_vocab::{History, Plan, Verdict};
 
 use super::regression::{RegressionTest, Shown};
-use super::schedule::{Recurrence, Steps, described, in_milliseconds, minimize};
+use super::schedule::{Recurrence, Reductions, described, in_milliseconds, minimize};
 use super::settings::{Relevance, to_defaults};
 use super::summary::ShrinkSummary;
 use super::{deadline, sequence};
@@ -95,13 +95,13 @@ pub fn shrink(
     let out = stored::repeats_folder(&options.runs, "shrink", &original);
     // The plan and the results suffice to shrink a run.
     let history = load::load_run(run).map(|loaded| loaded.history).unwrap_or_default();
-    let trial_rules = deadline::for_trials(&RunPlan::new(&original), &history)?;
+    let rerun_rules = deadline::for_reruns(&RunPlan::new(&original), &history)?;
     drop(history);
-    if let Some(rules) = trial_rules {
+    if let Some(rules) = rerun_rules {
         observer.message(&format!("deadline    {:?} until the confirmation", rules.deadline));
     }
     let mut runner = Runner {
-        trial_rules,
+        rerun_rules,
         wanted: &wanted,
         tries: options.tries,
         min_hits: options.tries,
@@ -141,8 +141,8 @@ pub fn shrink(
         run: None,
         is_whole: confirmed.plan == plan,
     };
-    // What the trials lacked may only have been late.
-    if trial_rules.is_some() && confirmed.folder.is_none() {
+    // What the reruns lacked may only have been late.
+    if rerun_rules.is_some() && confirmed.folder.is_none() {
         observer.message("no run with the whole deadline confirmed it: keeping the original plan");
         relevance = Relevance::new(&plan);
         confirmed = Confirmed { plan, rate: None, folder: Some(run.to_owned()) };
@@ -182,7 +182,7 @@ pub fn shrink(
 /// Runs plans and looks for the anomaly.
 struct Runner<'a> {
     /// The rules of the search, if they are not those of the plan.
-    trial_rules: Option<Rules>,
+    rerun_rules: Option<Rules>,
     wanted: &'a BTreeSet<String>,
     tries: u32,
     /// The number of runs in which the anomaly must recur.
@@ -232,10 +232,10 @@ impl Runner<'_> {
     fn search(&mut self, plan: &Plan, at: Option<Duration>) -> anyhow::Result<(Plan, Relevance)> {
         let (until, relevance) = (self.until, Relevance::new(plan));
         if relevance.is_empty() {
-            return Ok((minimize(plan, at, Steps::All, |plan| self.answer(plan))?, relevance));
+            return Ok((minimize(plan, at, Reductions::All, |plan| self.answer(plan))?, relevance));
         }
         self.until -= until.saturating_duration_since(Instant::now()) / 2;
-        let smaller = minimize(plan, at, Steps::ShorterRuns, |plan| self.answer(plan))?;
+        let smaller = minimize(plan, at, Reductions::ShorterRuns, |plan| self.answer(plan))?;
         // There are no further steps for injections that wait for events.
         let is_unfinished =
             self.over().is_some() || !sequence::has_events(&smaller.schedule.injections);
@@ -246,7 +246,7 @@ impl Runner<'_> {
         let (mut smallest, relevance) = to_defaults(&smaller, &mut |plan| self.answer(plan))?;
         self.min_hits = usual_min_hits;
         if is_unfinished {
-            smallest = minimize(&smallest, None, Steps::All, |plan| self.answer(plan))?;
+            smallest = minimize(&smallest, None, Reductions::All, |plan| self.answer(plan))?;
         }
         Ok((smallest, relevance))
     }
@@ -269,12 +269,12 @@ impl Runner<'_> {
         self.count += 1;
         let out = self.out.join(format!("plan-{}", self.count));
         let (tries, interrupt) = (self.tries, self.interrupt);
-        let mut trial = plan.clone();
-        if let Some(rules) = self.trial_rules {
-            RunOptions::edit(&mut trial.target.options, |options| options.rules = Some(rules));
+        let mut rerun = plan.clone();
+        if let Some(rules) = self.rerun_rules {
+            RunOptions::edit(&mut rerun.target.options, |options| options.rules = Some(rules));
         }
         let repeat = Repeat {
-            plan: &trial,
+            plan: &rerun,
             times: tries,
             jobs: 1,
             out: &out,

@@ -3,7 +3,7 @@
 //!
 //! Injections are removed as in delta debugging (Zeller and Hildebrandt, 2002), in chunks of halving
 //! size; the other steps are greedy. The best plan so far has always shown the anomaly. A round takes
-//! a number of trials that is about linear in the number of injections.
+//! a number of reruns that is about linear in the number of injections.
 
 use std::time::Duration;
 
@@ -31,9 +31,9 @@ pub enum Recurrence {
     Over,
 }
 
-/// Which steps a search takes.
+/// Which reductions a search tries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Steps {
+pub enum Reductions {
     /// One round of those that make runs shorter. It leaves out shorter injections and fewer
     /// clients, which tend to end with a plan that shows the anomaly only just often enough.
     ShorterRuns,
@@ -68,7 +68,7 @@ pub fn described(plan: &Plan) -> String {
 pub fn minimize(
     plan: &Plan,
     at: Option<Duration>,
-    steps: Steps,
+    steps: Reductions,
     recurs: impl FnMut(&Plan) -> anyhow::Result<Recurrence>,
 ) -> anyhow::Result<Plan> {
     let mut search = Search { best: plan.clone(), recurs, over: false };
@@ -87,7 +87,7 @@ pub fn minimize(
         search.drop_injections()?;
         search.close_up()?;
         search.shorten_load()?;
-        if steps == Steps::ShorterRuns {
+        if steps == Reductions::ShorterRuns {
             return Ok(search.best);
         }
         search.shorten()?;
@@ -338,7 +338,7 @@ mod tests {
         let all = (0..12).map(|i| injection(kinds[i % 6], 5_000 * i as u64 + 123, 3_000));
         let whole = plan(all.collect());
         let mut runs = 0;
-        let small = minimize(&whole, Some(Duration::from_secs(40)), Steps::All, |plan| {
+        let small = minimize(&whole, Some(Duration::from_secs(40)), Reductions::All, |plan| {
             runs += 1;
             let all = &plan.schedule.injections;
             assert!(all.iter().all(|i| end(i) <= plan.load.time), "{plan:#?}");
@@ -362,7 +362,7 @@ mod tests {
     #[test]
     fn shorter_runs_keep_the_clients_and_the_length_of_injections() {
         let whole = plan((0..4).map(|i| injection("kill", 5_000 * i + 4_000, 1_000)).collect());
-        let short = minimize(&whole, None, Steps::ShorterRuns, |plan| {
+        let short = minimize(&whole, None, Reductions::ShorterRuns, |plan| {
             let is_healthy = plan.schedule.injections.is_empty();
             Ok(if is_healthy { Recurrence::Gone } else { Recurrence::Recurs })
         });
@@ -373,14 +373,14 @@ mod tests {
     fn without_time_the_best_so_far_stays() {
         let whole = plan((0..4).map(|i| injection("kill", 2_000 * i + 1_000, 1_000)).collect());
         let mut left = 1;
-        let small = minimize(&whole, None, Steps::All, |_| {
+        let small = minimize(&whole, None, Reductions::All, |_| {
             left -= 1;
             Ok(if left < 0 { Recurrence::Over } else { Recurrence::Recurs })
         })
         .unwrap();
         assert_eq!(small.schedule.injections.len(), 0, "the first candidate was accepted");
         assert_eq!(left, -1, "and after the end nothing is tried");
-        let same = minimize(&whole, None, Steps::All, |_| Ok(Recurrence::Gone)).unwrap();
+        let same = minimize(&whole, None, Reductions::All, |_| Ok(Recurrence::Gone)).unwrap();
         assert_eq!(same, whole);
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! Adaptive group testing: all settings are tried at once, then each half of a group that fails. The
 //! best plan so far has always shown the anomaly. If k of n settings matter, it takes O(k log n)
-//! trials.
+//! reruns.
 
 use std::collections::BTreeMap;
 
@@ -16,7 +16,7 @@ use crate::plan::planner::node_seeds;
 use crate::plan::settings::fill::{Choice, NODES};
 use crate::plan::settings::{self, listed};
 
-/// What the trials have shown about the settings of a plan.
+/// What the reruns have shown about the settings of a plan.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Relevance {
     /// Those that differed from their defaults at first.
@@ -37,7 +37,7 @@ impl Relevance {
         self.changed.is_empty()
     }
 
-    /// Disregards the trials in plans that rarely show the anomaly anyway.
+    /// Disregards the reruns in plans that rarely show the anomaly anyway.
     pub(crate) fn disregard(&mut self, too_rare: &[Plan]) {
         self.needed.retain(|_, plan| !too_rare.contains(plan));
     }

@@ -64,7 +64,7 @@ pub fn write(
 }
 
 fn smallest(plan: &Plan, base: Option<&base::Base>, path: &Path) -> anyhow::Result<TestFile> {
-    let trial = Trial { plan, path: path.with_extension("try.toml") };
+    let round_trip = RoundTrip { plan, path: path.with_extension("try.toml") };
     let mut file = settings::with_settings(plan);
     base.iter().for_each(|base| base.extend(&mut file, plan));
     if let (Some(model), Some(_)) = (file.params.get_mut("model"), file.workload_table) {
@@ -81,7 +81,7 @@ fn smallest(plan: &Plan, base: Option<&base::Base>, path: &Path) -> anyhow::Resu
         let fits = |args: &BTreeMap<String, Value>| {
             let mut more = file.clone();
             more.faults.push((kind.clone(), args.clone()));
-            let drawn = trial.drawn(&more).ok().map(|drawn| drawn.schedule.injections);
+            let drawn = round_trip.drawn(&more).ok().map(|drawn| drawn.schedule.injections);
             drawn.is_some_and(|all| {
                 all.len() == so_far + 1 && all.last().is_some_and(|last| same(last, injection))
             })
@@ -90,27 +90,27 @@ fn smallest(plan: &Plan, base: Option<&base::Base>, path: &Path) -> anyhow::Resu
         let args = args.cloned().unwrap_or_default();
         file.faults.push((kind, args));
     }
-    trial.draws(&file)?;
+    round_trip.draws(&file)?;
     if base.is_some() {
-        trial.leave_out_inherited(&mut file);
+        round_trip.leave_out_inherited(&mut file);
     }
-    trial.leave_out(&mut file, |file| &mut file.params);
-    trial.leave_out(&mut file, |file| &mut file.load);
+    round_trip.leave_out(&mut file, |file| &mut file.params);
+    round_trip.leave_out(&mut file, |file| &mut file.load);
     for i in 0..if file.faults.len() <= MAX_TRIMMED_FAULTS { file.faults.len() } else { 0 } {
-        trial.leave_out(&mut file, |file| &mut file.faults[i].1);
+        round_trip.leave_out(&mut file, |file| &mut file.faults[i].1);
     }
-    trial.leave_out_entry(&mut file, &|file| &mut file.target, &["options".to_owned()], 1);
+    round_trip.leave_out_entry(&mut file, &|file| &mut file.target, &["options".to_owned()], 1);
     Ok(file)
 }
 
 /// Draws plans from the text to write.
-struct Trial<'a> {
+struct RoundTrip<'a> {
     plan: &'a Plan,
     /// Next to the future file: paths in it are relative to its folder.
     path: PathBuf,
 }
 
-impl Trial<'_> {
+impl RoundTrip<'_> {
     fn drawn(&self, file: &TestFile) -> anyhow::Result<Plan> {
         let shown = || self.path.display().to_string();
         std::fs::write(&self.path, text(file)).with_context(shown)?;

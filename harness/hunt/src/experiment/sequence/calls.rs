@@ -5,7 +5,7 @@ use std::time::Duration;
 use danso_vocab::point::PEER;
 use danso_vocab::{Injection, NodeId, Plan, Rng};
 
-use super::step::Step;
+use super::request::FaultRequest;
 use super::{FEW_OPS, FIRST, NO_OUTAGE, POINT, Sequencer, names};
 use crate::site::{Experiment, PointAction, Situation};
 
@@ -55,7 +55,7 @@ impl Sequencer {
         };
         let kills_caller = action.is_crash() && !action.kills_callee();
         let step = |label| {
-            Step::new(action.kind(), label, lasts)
+            FaultRequest::new(action.kind(), label, lasts)
                 .with("point", site.point.to_string())
                 .with("reached-by", names(if kills_caller { &mortal } else { &callers }))
         };

@@ -5,7 +5,7 @@ use std::time::Duration;
 use danso_vocab::Rng;
 use danso_vocab::point::CallKind;
 
-use super::step::Step;
+use super::request::FaultRequest;
 use super::{AGAIN, LAG, NO_OUTAGE, POINT, SHORT_OUTAGE, Sequencer};
 use crate::conditions::{MODEL, POSIX};
 use crate::site::{Experiment, PointAction};
@@ -24,7 +24,7 @@ const POSIX_SUBSETS: [&str; 6] = ["none", "metadata", "one-lost", "random", "suf
 impl Sequencer {
     /// The second restart after a crash of the first start. Only in such a run can a power failure
     /// lose the files of a new database.
-    pub(super) fn after_first_start(&self) -> Step {
+    pub(super) fn after_first_start(&self) -> FaultRequest {
         let allows = |action| !self.has_setup && self.actions.contains(&action);
         let power_failure = self.step(PointAction::PowerFailure.kind(), AGAIN, NO_OUTAGE);
         match () {
@@ -35,7 +35,7 @@ impl Sequencer {
     }
 
     /// The fault of an experiment, without its point.
-    pub(super) fn fault(&self, experiment: &Experiment, rng: &mut Rng) -> Step {
+    pub(super) fn fault(&self, experiment: &Experiment, rng: &mut Rng) -> FaultRequest {
         let Experiment { site, action, nth, turn, is_brief, .. } = experiment;
         let is_alone = self.nodes_of(&site.service).len() == 1;
         let lasts = match action {
@@ -59,7 +59,7 @@ impl Sequencer {
         if let Some(ms) = rng.pick(&HOLDS_MS).filter(|_| holds) {
             step = step.time("hold", Duration::from_millis(*ms));
         }
-        let with_subset = |step: Step, all: &[&str]| match all[turn % all.len()] {
+        let with_subset = |step: FaultRequest, all: &[&str]| match all[turn % all.len()] {
             "random" => step.with("subset", "random").with("keep", "50%").with("torn", true),
             subset => step.with("subset", subset),
         };

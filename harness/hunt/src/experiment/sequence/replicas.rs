@@ -11,7 +11,7 @@ use danso_engine::target::capabilities::Need;
 use danso_sandbox::network::Ability;
 use danso_vocab::{Injection, NodeId, Rng, Value};
 
-use super::step::Step;
+use super::request::FaultRequest;
 use super::{FEW_OPS, FIRST, NO_OUTAGE, OTHERS, SHORT_OUTAGE, Sequencer, minority, names};
 use crate::chain;
 
@@ -110,7 +110,8 @@ impl Sequencer {
             let slow = slow
                 .with("nodes", "primaries")
                 .with("without-leader", nodes[round % nodes.len()].to_string());
-            let action = Step::new("action", OTHERS, SHORT_OUTAGE).with("name", &*action.name);
+            let action =
+                FaultRequest::new("action", OTHERS, SHORT_OUTAGE).with("name", &*action.name);
             let steps = vec![
                 slow.after_ops(FEW_OPS).until(OTHERS, "healed"),
                 action.after(FIRST, "injected"),
@@ -121,8 +122,8 @@ impl Sequencer {
     }
 }
 
-fn delay(label: &str, lasts: Duration, by: Duration) -> Step {
-    Step::new("delay", label, lasts).time("by", by).time("jitter", NO_OUTAGE)
+fn delay(label: &str, lasts: Duration, by: Duration) -> FaultRequest {
+    FaultRequest::new("delay", label, lasts).time("by", by).time("jitter", NO_OUTAGE)
 }
 
 /// The fault that separates some nodes from the others; with `varies`, perhaps in one direction only.
@@ -132,8 +133,8 @@ fn absence(
     (away, others): (&[NodeId], &[NodeId]),
     varies: bool,
     rng: &mut Rng,
-) -> Step {
-    let step = Step::new(kind, label, NO_OUTAGE);
+) -> FaultRequest {
+    let step = FaultRequest::new(kind, label, NO_OUTAGE);
     match kind {
         "partition" if varies && rng.chance(1, 3) => {
             step.with("shape", "one-way").with("nodes", names(away)).with("with", names(others))

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use danso_vocab::{Plan, Value};
 
-use super::{TestFile, Trial};
+use super::{RoundTrip, TestFile};
 use crate::common::files::relative;
 use crate::plan::embedded;
 use crate::plan::spec::Spec;
@@ -57,7 +57,7 @@ impl Base {
     }
 }
 
-impl Trial<'_> {
+impl RoundTrip<'_> {
     /// Removes what the file inherits anyway.
     pub(super) fn leave_out_inherited(&self, file: &mut TestFile) {
         let keys: Vec<_> =

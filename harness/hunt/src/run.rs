@@ -1,4 +1,4 @@
-//! [`Trial`]: a short run of a cluster in its own process, and what it showed.
+//! [`HuntRun`]: a short run of a cluster in its own process, and what it showed.
 
 use std::path::Path;
 use std::time::Duration;
@@ -25,16 +25,16 @@ use crate::verdict::RunVerdict;
 const MAX_OVERHEAD: Duration = Duration::from_secs(240);
 
 /// One run of a hunt.
-pub(crate) struct Trial {
+pub(crate) struct HuntRun {
     pub(crate) plan: Plan,
     pub(crate) purpose: Purpose,
     pub(crate) ended: child::ChildResult,
     /// `None` if there is no history.
-    pub(crate) seen: Option<TrialResult>,
+    pub(crate) seen: Option<RunOutcome>,
 }
 
 /// What a run showed.
-pub(crate) struct TrialResult {
+pub(crate) struct RunOutcome {
     pub(crate) verdict: RunVerdict,
     /// One sentence: the reason.
     pub(crate) reason: String,
@@ -49,7 +49,11 @@ pub(crate) struct TrialResult {
 ///
 /// # Errors
 /// If it cannot be started, or its results cannot be read.
-pub(crate) fn run(proposal: Proposal, out: &Path, interrupt: &Interrupt) -> anyhow::Result<Trial> {
+pub(crate) fn run(
+    proposal: Proposal,
+    out: &Path,
+    interrupt: &Interrupt,
+) -> anyhow::Result<HuntRun> {
     let Proposal { plan, live, purpose } = proposal;
     let ended = run_plan(&plan, live, out, interrupt)?;
     let mut seen = match (&ended.judgement, &ended.folder) {
@@ -58,14 +62,14 @@ pub(crate) fn run(proposal: Proposal, out: &Path, interrupt: &Interrupt) -> anyh
         }
         _ => None,
     };
-    if let Some(TrialResult { observed, points, .. }) = &mut seen {
+    if let Some(RunOutcome { observed, points, .. }) = &mut seen {
         if !purpose.is_random() {
             // No schedule can be derived from it, so its events are left for one that can.
             (observed.points, observed.recovery) = Default::default();
         }
         observed.points.extend(points.coverage());
     }
-    Ok(Trial { plan, purpose, ended, seen })
+    Ok(HuntRun { plan, purpose, ended, seen })
 }
 
 /// Runs a plan in its own process; with `live`, only until its first violation.
@@ -94,7 +98,7 @@ fn seen(
     plan: &Plan,
     judgement: &Judgement,
     with_logs: bool,
-) -> anyhow::Result<TrialResult> {
+) -> anyhow::Result<RunOutcome> {
     let loaded = load::load_run(folder)?;
     let nodes = plan.target.nodes();
     let run_dir = RunDir::open(folder);
@@ -111,7 +115,7 @@ fn seen(
     let sometimes = Sometimes::from_history(&loaded.history)?;
     let points = observation(&loaded.history, plan, judgement)?;
 
-    Ok(TrialResult { verdict, reason, observed, points, sometimes, pairs })
+    Ok(RunOutcome { verdict, reason, observed, points, sometimes, pairs })
 }
 
 /// What the history of a run says about its points and anomalies.
@@ -138,7 +142,7 @@ mod tests {
     use super::*;
 
     /// What a hunt learns from a stored run, and the identities of its anomalies.
-    fn learned(name: &str) -> (TrialResult, BTreeSet<String>) {
+    fn learned(name: &str) -> (RunOutcome, BTreeSet<String>) {
         let folder = danso_testing::root().join("harness/cli/tests/it/stored").join(name);
         let read = |file| std::fs::read(folder.join(file)).unwrap();
         let plan = danso_vocab::codec::plan::read(&read("plan.json")).unwrap();

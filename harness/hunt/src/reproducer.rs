@@ -1,4 +1,4 @@
-//! Anomalies that a hunt has found: which of them are distinct, and the smallest test of each.
+//! [`Reproducer`]: the smallest test of a bug that a hunt has found.
 
 use std::collections::BTreeSet;
 use std::ffi::OsStr;
@@ -6,11 +6,10 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use danso_engine::record::progress::Interrupt;
-use danso_record::{Anomaly, Judgement, Symptom};
-use danso_reports::hunt::{Found, UnsyncedWrites};
+use danso_reports::hunt::UnsyncedWrites;
 use danso_reports::shard::Shard;
+use danso_runner::run::child;
 use danso_runner::run::repeat::Frequency;
-use danso_runner::run::{child, stored};
 use danso_runner::shrink::summary::ShrinkSummary;
 use danso_vocab::Plan;
 
@@ -29,52 +28,6 @@ const MAX_HISTORY_TIME: Duration = Duration::from_secs(60);
 const MIN_HISTORY_TIME: Duration = Duration::from_secs(2);
 /// How long the run may take that is in progress when the budget is spent, if it hangs.
 const LAST_RUN_TIMEOUT: Duration = Duration::from_secs(300);
-
-/// The [exact](Symptom::exact) symptoms of a run, which identify its anomalies within a hunt.
-pub(crate) fn identities(judgement: &Judgement) -> BTreeSet<Symptom> {
-    judgement.anomalies().map(Symptom::exact).collect()
-}
-
-/// The explanation of an anomaly with one of these symptoms in the folder of a run, with its sentence and
-/// its sequence diagram. The reason of the run may be about another one.
-///
-/// # Errors
-/// If the folder cannot be read.
-pub(crate) fn explained(run: &Path, symptoms: &BTreeSet<Symptom>) -> anyhow::Result<Found> {
-    let (_, judgement) = stored::judged(run)?;
-    let all: Vec<_> = judgement.anomalies().collect();
-    let is_wanted = |position: &usize| {
-        all.get(*position)
-            .is_some_and(|anomaly| symptoms.contains(&Symptom::new(anomaly).without_message()))
-    };
-    let explanation =
-        judgement.explanations.iter().find(|explanation| is_wanted(&explanation.anomaly)).cloned();
-    let position =
-        explanation.as_ref().map(|it| it.anomaly).or_else(|| (0..all.len()).find(is_wanted));
-    let anomaly = position.map(|position| all[position]);
-    let is_reason = position == Some(0) && (0..all.len()).all(|it| is_wanted(&it));
-    Ok(Found {
-        reason: anomaly.filter(|_| !is_reason).map_or(&judgement.reason, |it| &it.because).clone(),
-        diagram: anomaly.map(Anomaly::call_rows).unwrap_or_default(),
-        explanation,
-        ..Found::default()
-    })
-}
-
-/// Whether an anomaly with one of these names shares an operation or a key with one of the `others`.
-pub(crate) fn are_connected(
-    judgement: &Judgement,
-    names: &BTreeSet<String>,
-    others: &BTreeSet<String>,
-) -> bool {
-    let all = || judgement.anomalies();
-    all().filter(|one| names.contains(&*one.name)).any(|one| {
-        all().filter(|other| others.contains(&*other.name)).any(|other| {
-            one.key.is_some() && one.key == other.key
-                || one.ops.iter().any(|op| other.ops.contains(op))
-        })
-    })
-}
 
 /// The smallest test of an anomaly.
 #[derive(Clone, Debug, Default)]

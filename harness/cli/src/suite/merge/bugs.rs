@@ -1,4 +1,4 @@
-//! [`Findings`]: the new and the known bugs of all shards, each once.
+//! [`MergedBugs`]: the new and the known bugs of all shards, each once.
 
 use std::collections::BTreeMap;
 use std::path::{Component, Path, PathBuf};
@@ -11,22 +11,22 @@ use danso_vocab::Verdict;
 
 /// See the [module](self).
 #[derive(Default)]
-pub(super) struct Findings {
-    new: Vec<Finding>,
+pub(super) struct MergedBugs {
+    new: Vec<NewBug>,
     /// By the names of its hunt and its file.
     known: BTreeMap<(String, String), (KnownBug, Test)>,
 }
 
-/// A finding, with its hunt and the folder of that.
-struct Finding {
+/// A bug, with its hunt and the folder of that.
+struct NewBug {
     found: FoundResult,
     hunt: Test,
     folder: PathBuf,
 }
 
-impl Finding {
-    /// As within a hunt, an anomaly without a cause counts for any finding that has it.
-    fn includes(&self, other: &Finding) -> bool {
+impl NewBug {
+    /// As within a hunt, an anomaly without a cause counts for any bug that has it.
+    fn includes(&self, other: &NewBug) -> bool {
         let mut are_known =
             other.found.anomalies.iter().map(|it| self.found.anomalies.contains(it));
         self.hunt.name == other.hunt.name
@@ -81,8 +81,8 @@ impl Finding {
     }
 }
 
-impl Findings {
-    /// Adds the hunt of a test. Returns whether its findings take the place of that test.
+impl MergedBugs {
+    /// Adds the hunt of a test. Returns whether its bugs take the place of that test.
     pub(super) fn add(&mut self, test: &Test, hunt: HuntResult, folder: &Path) -> bool {
         // The shards may have drawn different seeds.
         let test = Test {
@@ -97,7 +97,7 @@ impl Findings {
             known.times = known.times.max(bug.times);
         }
         let has_new = test.outcome == Outcome::Failed && !hunt.found.is_empty();
-        self.new.extend(hunt.found.into_iter().filter(|_| has_new).map(|found| Finding {
+        self.new.extend(hunt.found.into_iter().filter(|_| has_new).map(|found| NewBug {
             found,
             hunt: test.clone(),
             folder: folder.to_owned(),
@@ -114,26 +114,24 @@ impl Findings {
         tests: &mut Vec<Test>,
         out: &Path,
     ) -> anyhow::Result<Vec<PathBuf>> {
-        self.new.sort_by_key(|Finding { found, .. }| {
+        self.new.sort_by_key(|NewBug { found, .. }| {
             (found.cause.is_none(), found.test.is_none(), found.recurs.is_empty())
         });
-        let (mut distinct, mut copies) = (Vec::<Finding>::new(), Vec::new());
-        for finding in self.new {
-            match distinct.iter_mut().find(|it| it.includes(&finding)) {
+        let (mut distinct, mut copies) = (Vec::<NewBug>::new(), Vec::new());
+        for bug in self.new {
+            match distinct.iter_mut().find(|it| it.includes(&bug)) {
                 Some(same) => {
-                    let mut names = finding.found.anomalies;
+                    let mut names = bug.found.anomalies;
                     names.retain(|it| !same.found.anomalies.contains(it));
                     same.found.anomalies.extend(names);
                 }
                 None => {
-                    finding
-                        .copy_tests(out, &mut copies)
-                        .with_context(|| out.display().to_string())?;
-                    distinct.push(finding);
+                    bug.copy_tests(out, &mut copies).with_context(|| out.display().to_string())?;
+                    distinct.push(bug);
                 }
             }
         }
-        tests.extend(distinct.into_iter().map(Finding::into_test));
+        tests.extend(distinct.into_iter().map(NewBug::into_test));
         tests.extend(self.known.into_values().map(|(bug, hunt)| Test {
             name: format!("{}: {}: {}", hunt.name, bug.status(), bug.test),
             reproduce: shell::quote(["danso", "run", &bug.test]),

@@ -1,4 +1,4 @@
-//! [`Findings`]: the distinct anomalies of a hunt, and the queue of those that need a test.
+//! [`FoundBugs`]: the distinct anomalies of a hunt, and the queue of those that need a test.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::path::{Path, PathBuf};
@@ -16,12 +16,12 @@ use super::site::Experiment;
 /// How many runs are made into a test of one anomaly, if the tests are not reliable.
 const MAX_ATTEMPTS: u32 = 3;
 
-/// The most findings with one anomaly. A bug that needs no particular point would have one for each.
+/// The most bugs with one anomaly. A bug that needs no particular point would have one for each.
 const MAX_CAUSES: usize = 6;
 
 /// The state of each distinct anomaly.
 #[derive(Default)]
-pub(crate) struct Findings {
+pub(crate) struct FoundBugs {
     /// The indices of each anomaly, by its identity and by whether the cluster has a single node: such
     /// a node runs other code. It has several if it was seen under different conditions.
     known: BTreeMap<(Symptom, bool), Vec<usize>>,
@@ -57,7 +57,7 @@ impl Origin {
     }
 }
 
-impl Findings {
+impl FoundBugs {
     /// The indices of the known anomalies of a run, and the identities of its new ones. One that
     /// was seen only under other conditions is new, or excluding those would hide it. So is one
     /// that was seen only at other points than the `suspects`, if there are any.
@@ -196,23 +196,23 @@ mod tests {
 
     /// The numbers of the runs in each group, after runs with these anomalies.
     fn groups(runs: &[(&str, Origin)]) -> Vec<Vec<u32>> {
-        let (mut findings, mut all) = (Findings::default(), Vec::new());
+        let (mut bugs, mut all) = (FoundBugs::default(), Vec::new());
         for (lifetime, (name, origin)) in (1..).zip(runs) {
-            let (_, new) = findings.recognize(
+            let (_, new) = bugs.recognize(
                 [name.to_string().into()].into(),
                 &plan("a"),
                 &origin.conditions,
                 &origin.point().cloned().into_iter().collect(),
             );
             if !new.is_empty() {
-                findings.add(&new, &plan("a"), PathBuf::new(), origin.clone());
+                bugs.add(&new, &plan("a"), PathBuf::new(), origin.clone());
                 all.push(Found { lifetime, ..Found::default() });
             }
         }
         let numbers = |group: &Found| {
             [group].into_iter().chain(&group.related).map(|it| it.lifetime).collect()
         };
-        findings.grouped(&all, None).iter().map(numbers).collect()
+        bugs.grouped(&all, None).iter().map(numbers).collect()
     }
 
     #[test]

@@ -1,0 +1,54 @@
+//! The anomalies of one run, by their symptoms.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use danso_record::{Anomaly, Judgement, Symptom};
+use danso_reports::hunt::Found;
+use danso_runner::run::stored;
+
+/// The [exact](Symptom::exact) symptoms of a run, which identify its anomalies within a hunt.
+pub(crate) fn identities(judgement: &Judgement) -> BTreeSet<Symptom> {
+    judgement.anomalies().map(Symptom::exact).collect()
+}
+
+/// The explanation of an anomaly with one of these symptoms in the folder of a run, with its sentence and
+/// its sequence diagram. The reason of the run may be about another one.
+///
+/// # Errors
+/// If the folder cannot be read.
+pub(crate) fn explained(run: &Path, symptoms: &BTreeSet<Symptom>) -> anyhow::Result<Found> {
+    let (_, judgement) = stored::judged(run)?;
+    let all: Vec<_> = judgement.anomalies().collect();
+    let is_wanted = |position: &usize| {
+        all.get(*position)
+            .is_some_and(|anomaly| symptoms.contains(&Symptom::new(anomaly).without_message()))
+    };
+    let explanation =
+        judgement.explanations.iter().find(|explanation| is_wanted(&explanation.anomaly)).cloned();
+    let position =
+        explanation.as_ref().map(|it| it.anomaly).or_else(|| (0..all.len()).find(is_wanted));
+    let anomaly = position.map(|position| all[position]);
+    let is_reason = position == Some(0) && (0..all.len()).all(|it| is_wanted(&it));
+    Ok(Found {
+        reason: anomaly.filter(|_| !is_reason).map_or(&judgement.reason, |it| &it.because).clone(),
+        diagram: anomaly.map(Anomaly::call_rows).unwrap_or_default(),
+        explanation,
+        ..Found::default()
+    })
+}
+
+/// Whether an anomaly with one of these names shares an operation or a key with one of the `others`.
+pub(crate) fn are_connected(
+    judgement: &Judgement,
+    names: &BTreeSet<String>,
+    others: &BTreeSet<String>,
+) -> bool {
+    let all = || judgement.anomalies();
+    all().filter(|one| names.contains(&*one.name)).any(|one| {
+        all().filter(|other| others.contains(&*other.name)).any(|other| {
+            one.key.is_some() && one.key == other.key
+                || one.ops.iter().any(|op| other.ops.contains(op))
+        })
+    })
+}
