@@ -14,6 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use danso_record::notes::{Injected, Phase};
 use danso_record::timeline::InjectedFault;
 use danso_record::{Record, Window, serving_node};
+use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::{History, NodeId, Op};
 
 use crate::staleness;
@@ -108,11 +109,11 @@ pub(crate) fn measure(record: &Record<'_>) -> Option<Availability> {
         return None;
     }
     let members = members(record);
-    let contacted: BTreeSet<NodeId> = record.history.ops().filter_map(|op| op.node()).collect();
+    let contacted: BTreeSet<NodeId> = record.history.ops().filter_map(|op| op.node()).collect_set();
     let spans = faults.iter().map(|fault| fault.span).chain(fault_free(record, &faults));
     let mut spans: Vec<(usize, Span)> = spans.enumerate().collect();
     // The operations in progress are found in one pass.
-    spans.sort_by_key(|(_, span)| span.start);
+    spans.compact_sort_by_key(|(_, span)| span.start);
     let mut history = Sent::new(record);
     let (mut quiet, mut has_quiet) = (RequestsByAccess::default(), false);
     let mut kinds = BTreeMap::<String, (u64, [RequestsByAccess; 2])>::new();
@@ -146,7 +147,8 @@ pub(crate) fn measure(record: &Record<'_>) -> Option<Availability> {
         for ((sum, side), group) in sums.iter_mut().zip(sides).zip(&groups) {
             sum.add(side, group);
         }
-        let nodes = nodes.into_iter().map(|(node, mut sent)| (node, sent.finish(span))).collect();
+        let nodes =
+            nodes.into_iter().map(|(node, mut sent)| (node, sent.finish(span))).collect_map();
         measured.insert(i, FaultAvailability { window: fault.window.clone(), sentence, nodes });
     }
     let kind = |(kind, (faults, [affected, others])): (String, (u64, [RequestsByAccess; 2]))| {
@@ -154,7 +156,7 @@ pub(crate) fn measure(record: &Record<'_>) -> Option<Availability> {
     };
     Some(Availability {
         fault_free: has_quiet.then(|| quiet.sum()),
-        kinds: kinds.into_iter().map(kind).collect(),
+        kinds: kinds.into_iter().map(kind).collect_map(),
         faults: measured.into_values().collect(),
     })
 }
@@ -202,7 +204,7 @@ fn fault_free(record: &Record<'_>, faults: &[ActiveFault<'_>]) -> Vec<Span> {
     let mut from = phase(Phase::Load).unwrap_or(first);
     let end = phase(Phase::Heal).unwrap_or(record.history.end().0);
     let mut around: Vec<Span> = faults.iter().map(|fault| fault.around).collect();
-    around.sort_by_key(|span| span.start);
+    around.compact_sort_by_key(|span| span.start);
     around.push(Span { start: end, stop: end });
     let mut quiet = Vec::new();
     for span in around {
@@ -217,8 +219,8 @@ fn fault_free(record: &Record<'_>, faults: &[ActiveFault<'_>]) -> Vec<Span> {
 /// All nodes of the cluster, as far as they are known.
 fn members(record: &Record<'_>) -> BTreeSet<NodeId> {
     match record.plan {
-        Some(plan) => NodeId::all(plan.target.nodes()).into_iter().collect(),
-        None => record.history.ops().filter_map(Op::node).collect(),
+        Some(plan) => NodeId::all(plan.target.nodes()).into_iter().collect_set(),
+        None => record.history.ops().filter_map(Op::node).collect_set(),
     }
 }
 

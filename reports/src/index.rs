@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use danso_record::inert;
+use danso_vocab::compact::CompactSort;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
 use crate::suite::{Outcome, State, Suite, Test};
@@ -210,7 +211,8 @@ fn cell(test: &Test) -> Markup {
 
 fn list(suite: &Suite) -> Markup {
     let mut tests: Vec<_> = suite.tests.iter().collect();
-    tests.sort_by_key(|t| std::cmp::Reverse((suite.is_bad(t.outcome), t.outcome.is_over())));
+    tests
+        .compact_sort_by_key(|t| std::cmp::Reverse((suite.is_bad(t.outcome), t.outcome.is_over())));
     let chosen = suite.tests.iter().any(|t| t.chosen.is_some());
     html! {
         div .scroller tabindex="0" role="group" aria-labelledby="tests-title" {

@@ -8,6 +8,7 @@ use danso_record::notes::FailedRehearsal;
 use danso_record::timeline::Period;
 use danso_record::{Anomaly, Record, Stamped};
 use danso_vocab::Time;
+use danso_vocab::compact::{CompactCollect, CompactSort};
 
 /// The time before and after each event.
 const CONTEXT_TIME: Duration = Duration::from_millis(500);
@@ -30,7 +31,7 @@ pub fn select(lines: &[(Time, &str)], record: &Record<'_>) -> Vec<Stamped> {
     let (firsts, others): (Vec<_>, Vec<_>) = anomalies.partition(|a| names.insert(&a.name));
     let anomalies = firsts.into_iter().chain(others).take(MAX_ANOMALIES);
     let mut kept: BTreeSet<usize> =
-        anomalies.flat_map(|a| times.nearest(&periods(record, a), ANOMALY_LINES)).collect();
+        anomalies.flat_map(|a| times.nearest(&periods(record, a), ANOMALY_LINES)).collect_set();
 
     if FailedRehearsal::from_history(history).is_some() {
         kept.extend(lines.len().saturating_sub(ANOMALY_LINES)..lines.len());
@@ -53,7 +54,7 @@ pub fn select(lines: &[(Time, &str)], record: &Record<'_>) -> Vec<Stamped> {
 pub(crate) fn periods(record: &Record<'_>, anomaly: &Anomaly) -> Vec<Period> {
     let Record { history, judgement, .. } = *record;
     let mut rows = anomaly.saga_rows();
-    rows.sort_by_key(|row| !row.problem.is_empty());
+    rows.compact_sort_by_key(|row| !row.problem.is_empty());
     let times = rows.iter().filter(|row| row.op.is_none()).filter_map(|row| record.time_of(row));
     let periods: Vec<Period> = times.rev().take(MAX_OPS).map(|time| (time, time)).collect();
     if !periods.is_empty() {

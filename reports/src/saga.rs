@@ -6,6 +6,7 @@ mod table;
 use danso_record::{Anomaly, Record, Window, inert, suspects};
 use danso_vocab::Time;
 use danso_vocab::codec::saga_row::{RowResult, SagaRow};
+use danso_vocab::compact::CompactSort;
 use maud::{Markup, html};
 
 /// The maximum numbers of faults and of rows.
@@ -74,7 +75,7 @@ impl SagaView {
                 fault.healed.then_some(Entry { time: Some(fault.stop), event: Event::Heals(at) }),
             );
         }
-        inserted.sort_by_key(|entry| entry.time);
+        inserted.compact_sort_by_key(|entry| entry.time);
         let is_start =
             |entry: &&Entry| entry.row().is_some_and(|row| row.result == RowResult::Requested);
         // No row precedes the start, even if it has no time.

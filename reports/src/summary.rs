@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 
 use danso_record::explanation::Explanation;
 use danso_record::{Record, inert};
+use danso_vocab::compact::CompactCollect;
 use danso_vocab::scenario::{PairReport, pair_name};
 use danso_vocab::words::counted;
 use danso_vocab::{Verdict, warning};
@@ -50,7 +51,7 @@ fn undecided_pairs(record: &Record<'_>) -> Vec<String> {
     let incomplete = reports.iter().filter(|it| it.problem.is_some()).map(|it| pair_name(&it.pair));
     let stats = record.judgement.findings.iter().flat_map(|it| it.stats.keys());
     let open = stats.filter_map(|name| name.strip_prefix("undecided ")).map(str::to_owned);
-    Vec::from_iter(incomplete.chain(open).collect::<BTreeSet<_>>())
+    Vec::from_iter(incomplete.chain(open).collect_set())
 }
 
 impl Summary {
@@ -147,7 +148,7 @@ impl Summary {
         self.add("not reached", &missed.join(", "));
         if record.plan.is_some() {
             let faults = || record.judgement.faults.iter().filter(|fault| fault.took_effect());
-            let kinds: BTreeSet<_> = faults().map(|fault| &*fault.kind).collect();
+            let kinds = faults().map(|fault| &*fault.kind).collect_set();
             let kinds = match kinds.len() {
                 0 => String::new(),
                 1..=3 => format!(" ({})", Vec::from_iter(kinds).join(", ")),

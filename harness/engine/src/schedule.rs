@@ -14,6 +14,7 @@ use std::sync::{Arc, Mutex};
 use danso_record::notes::{Healed, Injected, RunNote};
 use danso_sandbox::points::Hit;
 use danso_sandbox::task::lock;
+use danso_vocab::compact::CompactCollect;
 use danso_vocab::event::note;
 use danso_vocab::{Event, Fault, FaultId, Injection, NodeId, Nodes, Schedule, Start, Time, Value};
 use tokio::sync::watch;
@@ -221,7 +222,7 @@ impl InjectionContext {
         let named: Vec<Value> = nodes.iter().map(|n| n.to_string().into()).collect();
         let mut intent = nemesis::undo_entries(fault, &self.cluster);
         intent.extend([("nodes".into(), Value::List(named)), ("args".into(), fault.args.clone())]);
-        let intent = Value::Map(intent.into_iter().collect());
+        let intent = Value::Map(intent.into_iter().collect_map());
         if let Err(error) = self.undo.intend(id, &fault.kind, &intent) {
             return Err(format!("the undo log cannot be written: {error}"));
         }

@@ -7,6 +7,7 @@ use danso_judge::calls::named_operations;
 use danso_judge::plan::point_of;
 use danso_record::anomaly::CHECK_VIOLATED;
 use danso_record::{Anomaly, Judgement, Timeline, suspects};
+use danso_vocab::compact::{CompactCollect, btree_set};
 use danso_vocab::point::{LoggedCall, Point};
 use danso_vocab::{History, OpId, Plan, Time};
 
@@ -65,7 +66,7 @@ impl<'a> Exposure<'a> {
             .collect();
         let injected = Timeline::new(history).faults.injected;
         let aimed: BTreeSet<u64> =
-            injected.iter().filter_map(|fault| fault.what.hit()?.call).collect();
+            injected.iter().filter_map(|fault| fault.what.hit()?.call).collect_set();
         let ends: BTreeMap<Time, Time> =
             history.ops().filter_map(|op| Some((op.inv_time(), op.res_time()?))).collect();
         let affected = |call: &'a LoggedCall| {
@@ -81,7 +82,7 @@ impl<'a> Exposure<'a> {
         };
         Exposure {
             history,
-            kinds: faults().map(|(it, _)| it.fault.kind.to_string()).collect(),
+            kinds: faults().map(|(it, _)| it.fault.kind.to_string()).collect_set(),
             points,
             calls: log.iter().filter_map(affected).collect(),
         }
@@ -97,7 +98,7 @@ impl<'a> Exposure<'a> {
         };
         let calls = |ops: &Vec<OpId>| {
             let times: BTreeSet<Time> =
-                ops.iter().filter_map(|id| Some(self.history.op(*id)?.inv_time())).collect();
+                ops.iter().filter_map(|id| Some(self.history.op(*id)?.inv_time())).collect_set();
             let mut calls = AffectedCalls::default();
             for (call, is_aimed) in
                 self.calls.iter().filter(|(call, _)| call.ops.iter().any(|op| times.contains(op)))
@@ -123,7 +124,7 @@ impl<'a> Exposure<'a> {
             Some(pair) => {
                 let is_own =
                     |cause: &&BugCause| matches!(cause, BugCause::Pair(known) if known == pair);
-                causes.iter().position(is_own).map(|position| [position].into())
+                causes.iter().position(is_own).map(|position| btree_set([position]))
             }
             None => self.of_cases(&self.cases(anomaly), evidence, causes),
         };
@@ -142,7 +143,7 @@ impl<'a> Exposure<'a> {
             _ => false,
         };
         if let Some(position) = causes.iter().position(needs_no_point) {
-            return Some([position].into());
+            return Some(btree_set([position]));
         }
         if self.points.is_empty() {
             return None;
@@ -162,12 +163,12 @@ impl<'a> Exposure<'a> {
         let known = |point: &Point| position_of(point, causes);
         match evidence.map(|experiment| &experiment.site.point) {
             Some(point) if known(point).is_none() => None,
-            Some(point) if !point.is_request() => Some([known(point)?].into()),
+            Some(point) if !point.is_request() => Some(btree_set([known(point)?])),
             _ if !cases.is_empty() => {
                 cases.iter().map(|it| it.suspects().iter().find_map(known)).collect()
             }
             _ if self.points.is_empty() => {
-                Some(self.calls.iter().filter_map(|(call, _)| known(&call.point)).collect())
+                Some(self.calls.iter().filter_map(|(call, _)| known(&call.point)).collect_set())
             }
             _ => None,
         }

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use danso_record::Symptom;
 use danso_reports::hunt::Found;
 use danso_vocab::Plan;
+use danso_vocab::compact::CompactSort;
 use danso_vocab::point::Point;
 
 use super::conditions::Conditions;
@@ -109,7 +110,7 @@ impl FoundBugs {
     /// The anomalies, of which those with the same cause are one entry. `goal` keeps its own.
     pub(crate) fn grouped(&self, all: &[Found], goal: Option<usize>) -> Vec<Found> {
         let mut order: Vec<usize> = (0..all.len()).collect();
-        order.sort_by_key(|i| (Some(*i) != goal, self.tests[*i].origin.conditions.len()));
+        order.compact_sort_by_key(|i| (Some(*i) != goal, self.tests[*i].origin.conditions.len()));
         let mut groups = BTreeMap::<usize, Found>::new();
         for i in order {
             match groups.iter_mut().find(|(first, _)| self.has_cause_of(i, **first)) {

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use danso_engine::nemesis::Trigger;
+use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::{Injection, Plan, Rng};
 
 use super::coverage::Coverage;
@@ -74,7 +75,7 @@ impl Corpus {
         merge_counts(&mut self.combinations, other.combinations);
         self.crash_points.merge(other.crash_points);
         self.runs = self.runs.max(other.runs);
-        let known: BTreeSet<u64> = self.kept.iter().map(|it| it.hash).collect();
+        let known: BTreeSet<u64> = self.kept.iter().map(|it| it.hash).collect_set();
         other.kept.retain(|it| !known.contains(&it.hash));
         self.kept.extend(other.kept);
     }
@@ -89,7 +90,7 @@ impl Corpus {
         }
         if self.points.len() > MAX_COVERAGE {
             let mut points = Vec::from_iter(std::mem::take(&mut self.points));
-            points.sort_by_key(|(_, runs)| Reverse(*runs));
+            points.compact_sort_by_key(|(_, runs)| Reverse(*runs));
             self.points.extend(points.into_iter().take(MAX_COVERAGE));
             self.kept
                 .iter_mut()

@@ -54,6 +54,7 @@ use danso_runner::common::shell;
 use danso_runner::plan::options::TestOptions;
 use danso_runner::plan::planner;
 use danso_runner::plan::spec::{definition, is_test_file};
+use danso_vocab::compact::CompactCollect;
 
 use self::corpus::Corpus;
 use self::faults::FaultRole;
@@ -139,7 +140,7 @@ impl PreparedHunt {
                 usage(format!("--out {out}: {e}; name a folder that can be written"))
             })?;
         let excluded = (0..system.modes()).flat_map(|mode| system.spec(mode).exclusions());
-        let excluded = conditions::described(&excluded.copied().collect());
+        let excluded = conditions::described(&excluded.copied().collect_set());
         let reported = |bug: &RecordedBug| KnownBug {
             test: bug.file.to_string_lossy().into_owned(),
             anomalies: bug.symptoms.iter().cloned().collect(),

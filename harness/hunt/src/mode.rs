@@ -17,6 +17,7 @@ use danso_runner::plan::settings::listed;
 use danso_runner::plan::spec::{Faults, Spec};
 use danso_runner::run::live_check::LiveCheck;
 use danso_sandbox::network::{self, Choice as Network};
+use danso_vocab::compact::{CompactCollect, btree_map};
 use danso_vocab::stored::RunOptions;
 use danso_vocab::{NodeId, Plan, Rng, Value};
 
@@ -67,7 +68,7 @@ impl Mode {
     pub(crate) fn add_settings(&mut self, test: &HuntedTest) -> anyhow::Result<()> {
         for (name, setting) in &test.spec.settings {
             for value in setting.values.iter().skip(1) {
-                let choice = [(name.clone(), value.clone())].into();
+                let choice = btree_map([(name.clone(), value.clone())]);
                 let tried = self.try_settings(&choice, test);
                 tried.map_err(|why| usage(format!("{why} (with {})", listed(&choice))))?;
             }
@@ -165,7 +166,7 @@ impl Mode {
     pub(crate) fn draw_settings(&self, rng: &Rng) -> Choice {
         let draw = |name: &String, values: &[Value]| rng.split(name).pick(values).cloned();
         let all = self.spec.settings.iter();
-        all.filter_map(|(name, it)| Some((name.clone(), draw(name, &it.values)?))).collect()
+        all.filter_map(|(name, it)| Some((name.clone(), draw(name, &it.values)?))).collect_map()
     }
 
     /// The settings of a plan, as far as this mode still lists their values.

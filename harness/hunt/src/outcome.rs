@@ -7,6 +7,7 @@ use danso_judge::no_recovery;
 use danso_record::Judgement;
 use danso_record::template::template;
 use danso_reports::hunt::{Hunt, Undecided};
+use danso_vocab::compact::CompactCollect;
 use danso_vocab::results::FaultReport;
 use danso_vocab::{Plan, Value, Verdict};
 
@@ -52,7 +53,7 @@ struct Tally {
 impl ModeTallies {
     /// The tallies of a hunt that is to test these modes.
     pub(crate) fn new(names: Vec<String>) -> ModeTallies {
-        ModeTallies(names.into_iter().map(|name| (name, Tally::default())).collect())
+        ModeTallies(names.into_iter().map(|name| (name, Tally::default())).collect_map())
     }
 
     pub(crate) fn count(&mut self, mode: &str, verdict: Verdict, reason: &str) {
@@ -108,7 +109,7 @@ impl ActionTallies {
 
     /// Those that never succeeded, each with its last error.
     pub(crate) fn never_succeeded(&self) -> BTreeMap<String, String> {
-        self.0.iter().filter_map(|(name, error)| Some((name.clone(), error.clone()?))).collect()
+        self.0.iter().filter_map(|(name, error)| Some((name.clone(), error.clone()?))).collect_map()
     }
 }
 

@@ -12,6 +12,7 @@ use danso_runner::common::files::children;
 use danso_runner::plan::folder::FolderContents;
 use danso_runner::plan::planner;
 use danso_runner::plan::spec::{Spec, is_test_file};
+use danso_vocab::compact::CompactCollect;
 use danso_vocab::point::Point;
 use danso_vocab::scenario::{Pair, pair_name};
 use danso_vocab::{Injection, Plan, Verdict};
@@ -46,14 +47,14 @@ impl BugCause {
                 .label
                 .is_some_and(|label| label.split(['-', '.']).nth(1) == Some(POINT))
         };
-        let mut points: BTreeSet<String> = all().filter(is_main).filter_map(point_of).collect();
+        let mut points: BTreeSet<String> = all().filter(is_main).filter_map(point_of).collect_set();
         if points.is_empty() {
             points.extend(all().filter_map(point_of));
         }
         let has_only_actions = all().all(|it| is_action(&it.fault));
         let faults = all().filter(|it| has_only_actions || !is_action(&it.fault));
         match points.pop_first().map(|name| name.parse()) {
-            None => BugCause::Faults(faults.map(|it| it.fault.kind.to_string()).collect()),
+            None => BugCause::Faults(faults.map(|it| it.fault.kind.to_string()).collect_set()),
             Some(Ok(point)) if points.is_empty() => BugCause::Point(point),
             Some(_) => BugCause::Undetermined,
         }
@@ -107,7 +108,7 @@ impl RecordedBug {
         let file = file.strip_prefix(".").unwrap_or(file).to_owned();
         Ok(RecordedBug {
             file,
-            symptoms: spec.finding().iter().cloned().map(Symptom::from).collect(),
+            symptoms: spec.finding().iter().cloned().map(Symptom::from).collect_set(),
             cause: BugCause::of(&plan),
             plan,
         })

@@ -1,6 +1,8 @@
 //! [`Scheduler`]: divides the time of a hunt among its strategies, by weighted fair queueing. It knows
 //! only the table of shares, and what this hunt has spent and gained.
 
+use danso_vocab::compact::{CompactCollect, CompactSort};
+
 use super::chain_kind::ChainKind;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -125,7 +127,7 @@ impl Scheduler {
             Some(((time + USUAL_RUN * (running + 1)).as_secs_f64() / share, strategy))
         };
         let mut all: Vec<_> = TABLE.into_iter().filter_map(due).collect();
-        all.sort_by(|a, b| a.0.total_cmp(&b.0));
+        all.compact_sort_by(|a, b| a.0.total_cmp(&b.0));
         all.into_iter().map(|(_, strategy)| strategy).collect()
     }
 
@@ -163,7 +165,7 @@ impl Scheduler {
     /// The time of each strategy that has ended a run, by its name.
     pub(crate) fn times(&self) -> BTreeMap<String, Duration> {
         let all = TABLE.into_iter().map(|(it, name, _)| (name.to_owned(), self.account(it).time));
-        all.filter(|(_, time)| !time.is_zero()).collect()
+        all.filter(|(_, time)| !time.is_zero()).collect_map()
     }
 }
 

@@ -13,6 +13,7 @@ use anyhow::Context;
 use danso_runner::common::error::usage;
 use danso_runner::common::files::{children, write_whole};
 use danso_vocab::codec::{self, FORMAT};
+use danso_vocab::compact::CompactCollect;
 use serde::{Deserialize, Serialize};
 
 use super::corpus::{Corpus, CorpusEntry, hash};
@@ -109,8 +110,8 @@ impl CorpusStore {
         corpus.prune();
         store.write_locked(&corpus)?;
         // A hunt that is still running writes its files again.
-        let needed: BTreeSet<_> =
-            corpus.kept.iter().map(|it| store.plan(it.hash)).chain(store.own.clone()).collect();
+        let needed =
+            corpus.kept.iter().map(|it| store.plan(it.hash)).chain(store.own.clone()).collect_set();
         let schedules = others
             .iter()
             .filter(|it| is_named(it, SCHEDULE, (16, 16)) || is_named(it, "", (6, 10)));
@@ -168,7 +169,7 @@ impl CorpusStore {
         let combinations = faults.map(|f| anyhow::Ok(((f.kind, role(&f.role)?), f.runs)));
         Ok(Corpus {
             points: stored.points,
-            combinations: combinations.collect::<Result<_, _>>()?,
+            combinations: combinations.try_collect_map()?,
             crash_points: stored.crash_points,
             kept,
             runs: stored.runs,

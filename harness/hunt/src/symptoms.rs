@@ -6,10 +6,11 @@ use std::path::Path;
 use danso_record::{Anomaly, Judgement, Symptom};
 use danso_reports::hunt::Found;
 use danso_runner::run::stored;
+use danso_vocab::compact::CompactCollect;
 
 /// The [exact](Symptom::exact) symptoms of a run, which identify its anomalies within a hunt.
 pub(crate) fn identities(judgement: &Judgement) -> BTreeSet<Symptom> {
-    judgement.anomalies().map(Symptom::exact).collect()
+    judgement.anomalies().map(Symptom::exact).collect_set()
 }
 
 /// The explanation of an anomaly with one of these symptoms in the folder of a run, with its sentence and

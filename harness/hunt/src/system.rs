@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use danso_engine::nemesis::{self, DrawContext, NEMESES, Style};
 use danso_engine::target::capabilities::Capabilities;
+use danso_vocab::compact::{CompactSort, btree_set};
 use danso_vocab::{Injection, NodeId, Plan, Rng, Schedule};
 
 pub(crate) use self::limits::Clients;
@@ -306,7 +307,7 @@ impl HuntedSystem {
         let mut style = Style::parse(&spec.schedule, &known).map_err(usage)?;
         style.at_once = style.at_once.or(Some(DERIVED_AT_ONCE));
         // Each change needs the nodes that were there before.
-        style.exclusive.push(["membership".to_owned()].into());
+        style.exclusive.push(btree_set(["membership".to_owned()]));
         let nodes = NodeId::all(plan.target.nodes());
         let context = DrawContext { nodes: &nodes, capabilities, load: plan.load.time };
         // They may come from the corpus of an earlier hunt, which spared other nodes.
@@ -330,7 +331,7 @@ fn few(kinds: &[String], more_faults: &[String], rng: &mut Rng) -> Vec<String> {
     if few.is_empty() || more > 1 {
         few.extend(rng.pick(kinds));
     }
-    few.sort();
+    few.compact_sort();
     few.dedup();
     few.into_iter().cloned().collect()
 }

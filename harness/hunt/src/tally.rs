@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use danso_reports::hunt::{CrashPoint, PointExperiments};
 use danso_vocab::Plan;
+use danso_vocab::compact::CompactSort;
 use danso_vocab::point::Point;
 use serde::{Deserialize, Serialize};
 
@@ -339,7 +340,7 @@ fn experiments(service: &str, point: &str, cells: &[Cell]) -> Vec<PointExperimen
         sum.injected += cell.injected;
         sum.missed += cell.missed;
         sum.anomalies.extend(cell.anomalies.iter().cloned());
-        sum.anomalies.sort();
+        sum.anomalies.compact_sort();
         sum.anomalies.dedup();
         sum.suspected.extend(cell.suspected.iter().cloned());
     }

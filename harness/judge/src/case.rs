@@ -1,6 +1,7 @@
 //! [`Case`]: what the judge knows besides the findings of the checkers.
 
 use danso_record::Timeline;
+use danso_vocab::compact::CompactSort;
 use danso_vocab::stored::RunPlan;
 use danso_vocab::{History, Injection, Time};
 
@@ -39,7 +40,7 @@ impl<'a> Case<'a> {
             })
         });
         let mut begun: Vec<_> = begun.collect();
-        begun.sort_by_key(|fault| fault.period);
+        begun.compact_sort_by_key(|fault| fault.period);
         begun
     }
 }

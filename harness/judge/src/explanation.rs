@@ -12,6 +12,7 @@ use danso_record::explanation::{Explanation, ExplanationStep};
 use danso_record::notes::FailedRehearsal;
 use danso_record::{Anomaly, AnomalyCount, Judgement, Record, catalog, inert, suspects};
 use danso_vocab::Verdict;
+use danso_vocab::compact::CompactSort;
 use danso_vocab::scenario::Scenario;
 
 use self::operations::LostAppend;
@@ -31,7 +32,7 @@ pub fn explain(record: &Record<'_>) -> Vec<Explanation> {
     let rehearsal = FailedRehearsal::from_history(record.history);
     let mut examples: Vec<_> =
         kinds(record.judgement).iter().map(|kind| Example::new(record, kind)).collect();
-    examples.sort_by_key(|example| example.lost.is_none());
+    examples.compact_sort_by_key(|example| example.lost.is_none());
     let mut explanations: Vec<_> = examples
         .iter()
         .map(|example| example.explained(record, &scenarios, rehearsal.as_ref()))
@@ -157,7 +158,7 @@ fn assemble(record: &Record<'_>, anomaly: &Anomaly, what: &str, proof: Proof) ->
     let (timing, faults) = faults::timing(record, anomaly, &proof.occurrence, &near);
     let mut others = faults::steps(record, anomaly, &proof, &near);
     others.extend(logs::steps(record, &proof));
-    others.sort_by_key(|step| step.time_ns);
+    others.compact_sort_by_key(|step| step.time_ns);
     let place = if proof.occurrence.places.is_empty() {
         String::new()
     } else {

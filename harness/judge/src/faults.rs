@@ -8,6 +8,7 @@ use danso_engine::nemesis::{self, Trigger};
 use danso_record::Timeline;
 use danso_record::notes::NodeNote;
 use danso_record::timeline::InjectedFault;
+use danso_vocab::compact::CompactCollect;
 use danso_vocab::point::PointTable;
 use danso_vocab::results::FaultReport;
 use danso_vocab::stored::FaultStatus;
@@ -23,7 +24,7 @@ pub(crate) fn reports(history: &History, timeline: &Timeline<'_>, plan: &Plan) -
         history,
         timeline,
         points: PointTable::from_history(history),
-        labels: labels.collect(),
+        labels: labels.collect_set(),
     };
     let mut reports: Vec<_> =
         plan.schedule.injections.iter().map(|injection| run.report(injection)).collect();

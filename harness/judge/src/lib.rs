@@ -40,6 +40,7 @@ mod unsupported;
 
 use danso_record::notes::Phase;
 use danso_record::{Finding, Judgement, Timeline};
+use danso_vocab::compact::CompactCollect;
 use danso_vocab::scenario::Scenario;
 use danso_vocab::stored::RunPlan;
 use danso_vocab::{History, Plan, Verdict};
@@ -84,7 +85,11 @@ pub fn judge(
         doubts,
         is_valid_as_performed,
         faults,
-        counts: history.counts().into_iter().map(|(f, counts)| (f.to_owned(), counts)).collect(),
+        counts: history
+            .counts()
+            .into_iter()
+            .map(|(f, counts)| (f.to_owned(), counts))
+            .collect_map(),
         interrupted,
         seed: plan.map(|plan| plan.seed),
         ..Judgement::default()

@@ -6,6 +6,7 @@ pub mod saga;
 
 use std::collections::BTreeSet;
 
+use danso_vocab::compact::CompactCollect;
 use danso_vocab::{Name, Plan};
 use danso_workloads::custom;
 
@@ -31,7 +32,7 @@ impl Operation {
 /// The operations in the plan's mix; `None` if it has no mix.
 pub fn asked_for(plan: &Plan) -> Option<BTreeSet<&str>> {
     let mix = plan.workload.params.get("mix")?.map()?;
-    Some(mix.iter().filter(|(_, w)| w.int() != Some(0)).map(|(f, _)| f.as_str()).collect())
+    Some(mix.iter().filter(|(_, w)| w.int() != Some(0)).map(|(f, _)| f.as_str()).collect_set())
 }
 
 /// The point that an injection waits for, as its test names it.

@@ -1,9 +1,8 @@
 //! Generated faults that waited for nodes to start until the load had no time left for them.
 
-use std::collections::BTreeSet;
-
 use danso_engine::nemesis::{RequiredEffect, is_action};
 use danso_record::Timeline;
+use danso_vocab::compact::CompactCollect;
 use danso_vocab::stored::RunPlan;
 
 use super::status::JudgedFault;
@@ -26,7 +25,7 @@ pub(crate) fn missing(Case { timeline, faults, .. }: Case<'_>, plan: &RunPlan) -
                 RequiredEffect::Optional => false,
             }
         });
-    let kinds: BTreeSet<_> = required.map(|(_, fault)| &fault.kind).collect();
+    let kinds = required.map(|(_, fault)| &fault.kind).collect_set();
     let words = |kind| format!("{kind} was skipped because nodes were restarting ({ADVICE})");
     kinds.into_iter().map(words).collect()
 }

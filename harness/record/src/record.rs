@@ -1,6 +1,7 @@
 //! [`Record`]: everything about one run or checked history, for those who explain or draw it.
 
 use danso_vocab::codec::saga_row::{RowResult, SagaRow};
+use danso_vocab::compact::CompactSort;
 use danso_vocab::results::FaultReport;
 use danso_vocab::{History, NodeId, Op, Plan, Time, Timestamp};
 
@@ -53,7 +54,7 @@ impl<'a> Record<'a> {
                 .filter_map(|fault| Window::from_report(fault, &names, end))
                 .collect()
         };
-        windows.sort_by_key(|window| (window.start, window.id));
+        windows.compact_sort_by_key(|window| (window.start, window.id));
         Record { title, plan, history, timeline, judgement, windows, logs: Vec::new() }
     }
 

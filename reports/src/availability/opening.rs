@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use danso_record::notes::Injected;
 use danso_record::{NodeNames, Window, inert};
+use danso_vocab::compact::CompactCollect;
 use danso_vocab::{NodeId, Value};
 
 /// More nodes than this are counted, not listed.
@@ -84,7 +85,7 @@ pub(super) fn list(nodes: &[NodeId], names: &NodeNames) -> String {
 fn cut_off(window: &Window, cut: &Value, members: &BTreeSet<NodeId>) -> Cut {
     let pairs = cut.list().unwrap_or_default().iter().filter_map(Value::pair);
     let links: BTreeSet<(&str, &str)> =
-        pairs.filter_map(|(from, to)| from.str().zip(to.str())).collect();
+        pairs.filter_map(|(from, to)| from.str().zip(to.str())).collect_set();
     let to_client = |(from, to): &(&str, &str)| *from == "clients" || *to == "clients";
     if !links.is_empty() && links.iter().all(to_client) {
         return Cut::Clients;

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use danso_record::explanation::{Explanation, ExplanationStep, StepKind};
 use danso_record::{Record, Stamped, inert};
+use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::time::human;
 use danso_vocab::{NodeId, OpId, Time};
 use maud::{Markup, html};
@@ -26,11 +27,11 @@ pub(crate) fn render(record: Option<&Record<'_>>, explanation: &Explanation, nam
     });
     let steps: Vec<_> = shown
         .map(|(_, at)| at)
-        .collect::<BTreeSet<_>>()
+        .collect_set()
         .into_iter()
         .map(|at| &explanation.steps[at])
         .collect();
-    let lanes: BTreeSet<&str> = steps.iter().filter_map(|step| step.node.as_deref()).collect();
+    let lanes: BTreeSet<&str> = steps.iter().filter_map(|step| step.node.as_deref()).collect_set();
     let lanes = Vec::from_iter(lanes.into_iter().take(MAX_LANES));
     let lane =
         |step: &ExplanationStep| lanes.iter().position(|it| Some(*it) == step.node.as_deref());
@@ -38,7 +39,7 @@ pub(crate) fn render(record: Option<&Record<'_>>, explanation: &Explanation, nam
     let logs = record.iter().flat_map(|record| &record.logs);
     let mut lines: Vec<_> =
         logs.flat_map(|log| log.around.iter().flatten().map(|line| (log.node, line))).collect();
-    lines.sort_by_key(|(_, line)| line.time);
+    lines.compact_sort_by_key(|(_, line)| line.time);
     let times = Times::new(lines.iter().map(|(_, line)| line.time));
     let near = |step: &ExplanationStep| -> Vec<(NodeId, &Stamped)> {
         let moment = Vec::from_iter(step.time_ns.map(|ns| (Time(ns), Time(ns))));

@@ -2,6 +2,7 @@
 
 use danso_record::explanation::{Explanation, ExplanationStep, StepKind};
 use danso_vocab::Time;
+use danso_vocab::compact::CompactSort;
 
 /// The width of a terminal.
 pub const COLUMNS: usize = 80;
@@ -74,7 +75,7 @@ pub(super) fn by_importance(explanation: &Explanation) -> Vec<usize> {
     let central: Vec<usize> = (0..steps.len()).filter(|at| is_central(&steps[*at])).collect();
     let wrong = steps.iter().rfind(|step| step.wrong).and_then(|step| step.op);
     let mut order: Vec<usize> = (0..steps.len()).collect();
-    order.sort_by_key(|at| {
+    order.compact_sort_by_key(|at| {
         let step = &steps[*at];
         let kind = match step.kind {
             StepKind::Call if step.op.is_some() && step.op == wrong => StepKind::Effect,
@@ -161,7 +162,7 @@ pub fn lines(explanation: &Explanation, rows: usize) -> Vec<Line> {
     room = room.saturating_sub(usize::from(needed > room));
     let mut shown = by_importance(explanation);
     shown.retain(|at| room.checked_sub(steps[*at].len()).inspect(|left| room = *left).is_some());
-    shown.sort_unstable();
+    shown.compact_sort();
     let blank = || Line { tone: Tone::Plain, text: String::new() };
     all.extend((room > 1).then(blank));
     all.extend(shown.iter().flat_map(|at| steps[*at].clone()));

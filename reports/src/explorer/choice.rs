@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use danso_record::{Record, Window};
+use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::words::number;
 use danso_vocab::{Op, Status};
 
@@ -47,7 +48,7 @@ pub(super) fn choose(record: &Record<'_>, max: usize) -> OpSelection {
     if total <= max {
         return OpSelection { rows: (0..total as u32).collect(), rule: None };
     }
-    let named: BTreeSet<usize> = named(record).map(|op| op.row()).take(max).collect();
+    let named: BTreeSet<usize> = named(record).map(|op| op.row()).take(max).collect_set();
     let mut kept = vec![false; total];
     named.iter().for_each(|row| kept[*row] = true);
 
@@ -125,7 +126,7 @@ fn distances(record: &Record<'_>, timed: bool) -> Vec<u64> {
         let edges = |w: Window| [w.start.0, w.stop.0];
         marks.extend(record.windows.clone().into_iter().flat_map(edges));
     }
-    marks.sort();
+    marks.compact_sort();
     marks.dedup();
     let distance = |op: Op<'_>| {
         let at = begin(op);

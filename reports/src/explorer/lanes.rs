@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use danso_record::Record;
 use danso_record::notes::NodeState;
 use danso_record::timeline::NodeEvent;
+use danso_vocab::compact::CompactSort;
 use danso_vocab::{NodeId, Time};
 
 /// Kinds of faults whose windows show that nodes were down, if the history does not record that.
@@ -78,7 +79,7 @@ fn changes(record: &Record<'_>) -> BTreeMap<NodeId, Vec<(Time, NodeState)>> {
             }
         }
     }
-    changes.values_mut().for_each(|changes| changes.sort_by_key(|(time, _)| *time));
+    changes.values_mut().for_each(|changes| changes.compact_sort_by_key(|(time, _)| *time));
     changes
 }
 

@@ -1,6 +1,7 @@
 //! The arrows of a graph: their styles by kind, their labels, and a list of them as text.
 
 use danso_record::{Record, inert};
+use danso_vocab::compact::CompactSort;
 use danso_vocab::figure::Edge;
 use maud::{Markup, html};
 
@@ -91,7 +92,7 @@ impl Label {
 pub(super) fn labels(edges: &[DrawnEdge<'_>], curves: &[Curve], boxes: &[Rect]) -> Vec<Label> {
     let mut labels: Vec<Label> = Vec::new();
     let mut order: Vec<usize> = (0..edges.len()).collect();
-    order.sort_by_key(|i| !edges[*i].edge.guilty);
+    order.compact_sort_by_key(|i| !edges[*i].edge.guilty);
     for i in order {
         let edge = edges[i].edge;
         if !edge.guilty && edges.len() > MAX_LABELLED_EDGES {
@@ -166,7 +167,7 @@ fn sample(class: &str, guilty: bool) -> Markup {
 /// see the drawing.
 pub(super) fn list(record: &Record<'_>, subgraph: &Subgraph<'_>) -> Markup {
     let mut edges: Vec<&DrawnEdge<'_>> = subgraph.edges.iter().collect();
-    edges.sort_by_key(|e| !e.edge.guilty);
+    edges.compact_sort_by_key(|e| !e.edge.guilty);
     if edges.is_empty() {
         return html! {};
     }

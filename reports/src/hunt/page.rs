@@ -1,10 +1,10 @@
 //! The page about a hunt: anomalies first, then what was tried.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use danso_record::{Symptom, inert};
 use danso_vocab::Verdict;
+use danso_vocab::compact::CompactCollect;
 use maud::{Markup, html};
 
 use super::{Found, Hunt, calls, points};
@@ -160,7 +160,7 @@ fn anomaly(found: &Found) -> Markup {
             // A cause may follow the name.
             details open[found.anomalies.len() == 1] {
                 summary { "Definitions" }
-                @for name in found.anomalies.iter().map(|symptom| &symptom.name).collect::<BTreeSet<_>>() {
+                @for name in found.anomalies.iter().map(|symptom| &symptom.name).collect_set() {
                     (crate::definition::definition(name, None))
                 }
             }

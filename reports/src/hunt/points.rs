@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use danso_record::inert;
+use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::point::{CallKind, Point};
 use maud::{Markup, html};
 use serde::Serialize;
@@ -97,13 +98,13 @@ impl CrashPoint {
     /// What happened, in a few words. `actions` are the allowed ones.
     pub fn result(&self, actions: &[String]) -> String {
         let suspected: BTreeSet<&str> =
-            self.trials.iter().flat_map(|t| &t.suspected).map(String::as_str).collect();
+            self.trials.iter().flat_map(|t| &t.suspected).map(String::as_str).collect_set();
         let lacks_power_failure = actions.iter().any(|action| POWER_FAILURES.contains(&&**action))
             && !self.point.parse::<Point>().is_ok_and(|point| point.call() == CallKind::Send)
             && POWER_FAILURES.iter().all(|action| self.injected(action) == 0);
         let failed = self.trials.iter().filter(|trials| !trials.anomalies.is_empty());
         let failed: BTreeSet<String> =
-            failed.map(|t| format!("{} after {}", t.anomalies.join(", "), t.action)).collect();
+            failed.map(|t| format!("{} after {}", t.anomalies.join(", "), t.action)).collect_set();
         match () {
             () if !failed.is_empty() => Vec::from_iter(failed).join("; "),
             () if !suspected.is_empty() => {
@@ -127,7 +128,7 @@ impl CrashPoint {
                 "any" => trials.situation.clone(),
                 role => format!("{} ({role})", trials.situation),
             })
-            .collect();
+            .collect_set();
         Vec::from_iter(each).join("; ")
     }
 }
@@ -170,12 +171,14 @@ impl CrashPoints {
         let mut ranked = Vec::new();
         for points in self.by_service() {
             let mut own: Vec<_> = (ranked.len()..).zip(points).collect();
-            own.sort_by_key(|(_, it)| (!it.has_anomaly(), !it.is_tried(), !it.is_reachable()));
+            own.compact_sort_by_key(|(_, it)| {
+                (!it.has_anomaly(), !it.is_tried(), !it.is_reachable())
+            });
             ranked.extend(own.into_iter().enumerate());
         }
-        ranked.sort_by_key(|(rank, _)| *rank);
+        ranked.compact_sort_by_key(|(rank, _)| *rank);
         ranked.truncate(count);
-        ranked.sort_by_key(|(_, (position, _))| *position);
+        ranked.compact_sort_by_key(|(_, (position, _))| *position);
         ranked.into_iter().map(|(_, (_, point))| point).collect()
     }
 
@@ -222,7 +225,7 @@ pub(super) fn section(table: &CrashPoints) -> Markup {
 /// The table, which the element with the id `title` names.
 pub(super) fn rows(table: &CrashPoints, title: &str) -> Markup {
     let mut points: Vec<&CrashPoint> = table.points.iter().collect();
-    points.sort_by_key(|point| (!point.has_anomaly(), !point.is_reachable()));
+    points.compact_sort_by_key(|point| (!point.has_anomaly(), !point.is_reachable()));
     html! {
         div .scroller tabindex="0" role="group" aria-labelledby=(title) {
             table {

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use danso_record::Symptom;
 use danso_record::explanation::Explanation;
 use danso_vocab::codec::FORMAT;
+use danso_vocab::compact::CompactCollect;
 use serde::{Deserialize, Serialize};
 
 use super::{Condition, CrashPoints, Found, Hunt, Undecided, UnsyncedWrites};
@@ -152,7 +153,7 @@ pub fn write(hunt: &Hunt) -> Vec<u8> {
             .strategies
             .iter()
             .map(|(name, time)| (&**name, time.as_millis()))
-            .collect(),
+            .collect_map(),
         undecided: &hunt.undecided,
         known: &hunt.known_bugs,
         shard: hunt.shard,

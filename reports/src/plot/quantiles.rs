@@ -2,6 +2,7 @@
 
 use danso_record::inert;
 use danso_vocab::Status;
+use danso_vocab::compact::CompactSort;
 use danso_vocab::time::human;
 use danso_vocab::words::number;
 use maud::{Markup, html};
@@ -91,7 +92,7 @@ fn lines(tally: &Tally<'_>, latencies: &Latencies<'_>, per_mille: usize) -> Vec<
 
 fn table(latencies: &[Latencies<'_>]) -> Markup {
     let mut rows: Vec<&Latencies<'_>> = latencies.iter().collect();
-    rows.sort_by_key(|w| (w.f, w.status));
+    rows.compact_sort_by_key(|w| (w.f, w.status));
     let cell =
         |latencies: &Latencies<'_>, per_mille| quantile(&latencies.all, per_mille).map(human);
     let table = html! {

@@ -6,6 +6,7 @@ mod logs;
 use std::collections::BTreeSet;
 
 use danso_record::{Anomaly, AnomalyCount, Record, inert};
+use danso_vocab::compact::CompactCollect;
 use danso_vocab::{Name, Value, Verdict};
 use maud::{Markup, html};
 
@@ -146,7 +147,7 @@ fn to_card(
 
 /// Whether keys distinguish the anomalies.
 fn keys_differ(found: &[NumberedAnomaly<'_>]) -> bool {
-    let keys: BTreeSet<&Value> = found.iter().filter_map(|f| f.anomaly.key.as_ref()).collect();
+    let keys: BTreeSet<&Value> = found.iter().filter_map(|f| f.anomaly.key.as_ref()).collect_set();
     keys.len() == found.len()
 }
 

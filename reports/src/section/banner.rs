@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use danso_record::explanation::Explanation;
 use danso_record::notes::FailedRehearsal;
 use danso_record::{AnomalyCount, Judgement, Record, inert};
+use danso_vocab::compact::CompactCollect;
 use danso_vocab::results::FaultReport;
 use danso_vocab::stored::Expectation;
 use danso_vocab::words::number;
@@ -262,7 +263,7 @@ fn facts(record: &Record<'_>) -> Vec<(&'static str, String, String)> {
 
 /// The kinds of faults, each once.
 fn kinds(faults: &[FaultReport]) -> String {
-    let kinds: BTreeSet<&str> = faults.iter().map(|fault| &*fault.kind).collect();
+    let kinds: BTreeSet<&str> = faults.iter().map(|fault| &*fault.kind).collect_set();
     let mut words: Vec<String> = kinds.iter().take(6).map(|kind| inert::brief(kind, 24)).collect();
     if kinds.len() > 6 {
         words.push(format!("{} more", kinds.len() - 6));

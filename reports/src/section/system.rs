@@ -4,6 +4,7 @@
 use danso_record::notes::Recorded;
 use danso_record::notes::inspection::{AssertionsRead, CheckResult, LogExcerpt};
 use danso_record::{Record, inert};
+use danso_vocab::compact::CompactSort;
 use danso_vocab::{History, NodeId, Time, Verdict};
 use maud::{Markup, html};
 
@@ -62,7 +63,7 @@ fn checks(history: &History) -> Option<Markup> {
 fn reports(record: &Record<'_>) -> Option<Markup> {
     let mut all = LogExcerpt::intact(record.history);
     all.retain(|(.., excerpt)| excerpt.report.is_some());
-    all.sort_by_key(|(.., excerpt)| excerpt.at.unwrap_or(u64::MAX));
+    all.compact_sort_by_key(|(.., excerpt)| excerpt.at.unwrap_or(u64::MAX));
     let heading = |node: Option<NodeId>, excerpt: &LogExcerpt| {
         let node = record.names().join(node.as_slice(), ", ");
         let what = excerpt.report.as_deref().unwrap_or_default();

@@ -4,6 +4,7 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use danso_record::Anomaly;
+use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::{History, Op, Process, Status, Value};
 
 /// The maximum number of operations in one timeline.
@@ -74,7 +75,7 @@ pub(super) fn around<'h>(
         .iter()
         .filter_map(|op| near.binary_search_by_key(&op.row(), |near| near.row()).ok())
         .collect();
-    at.sort();
+    at.compact_sort();
     at.dedup();
 
     let shown = choose(&near, &at, others)?;
@@ -127,7 +128,7 @@ fn choose(near: &[Op<'_>], own: &[usize], others: usize) -> Option<Vec<usize>> {
     };
     let mut rest: Vec<usize> = (from..to).filter(|p| own.binary_search(p).is_err()).collect();
     rest.sort_by_key(|p| (distance(*p), *p));
-    let mut lanes: BTreeSet<Process> = shown.iter().map(|p| near[*p].process()).collect();
+    let mut lanes: BTreeSet<Process> = shown.iter().map(|p| near[*p].process()).collect_set();
     for p in rest {
         let process = near[p].process();
         if shown.len() < max && (lanes.len() < MAX_LANES || lanes.contains(&process)) {
@@ -135,7 +136,7 @@ fn choose(near: &[Op<'_>], own: &[usize], others: usize) -> Option<Vec<usize>> {
             shown.push(p);
         }
     }
-    shown.sort();
+    shown.compact_sort();
     shown.dedup();
     Some(shown)
 }

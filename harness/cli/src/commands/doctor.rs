@@ -14,6 +14,7 @@ use danso_runner::check::record::machine;
 use danso_runner::common::error::usage;
 use danso_sandbox::Unavailable;
 use danso_sandbox::network::{self, Ability, Backend, Choice};
+use danso_vocab::compact::CompactCollect;
 use serde::Serialize;
 
 use self::images::ImageCache;
@@ -136,7 +137,7 @@ fn diagnose(show: impl Fn(&str)) -> anyhow::Result<Diagnosis> {
     let backend = network::choose(Choice::Auto).map_err(usage)?;
     let (network, faults) = (backend.word(), faults(backend));
     show(&section(&format!("faults, over the network {network}"), &faults));
-    let links = links.collect();
+    let links = links.collect_map();
     Ok(Diagnosis {
         machine,
         networks,

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use danso_record::released;
 use danso_runner::run::launch::FinishedRun;
+use danso_vocab::compact::CompactSort;
 use danso_vocab::{Results, Verdict};
 
 /// The result of a test. The complete data, with the history and a page to read, is in
@@ -61,7 +62,7 @@ impl Report {
     pub fn anomalies(&self) -> Vec<&str> {
         let found = self.results.findings.iter().flat_map(|finding| &finding.anomalies);
         let mut names: Vec<&str> = found.map(|anomaly| &*anomaly.name).collect();
-        names.sort();
+        names.compact_sort();
         names.dedup();
         names
     }

@@ -7,6 +7,7 @@ use std::time::Duration;
 use danso_sandbox::task::Fut;
 use danso_sandbox::task::lock;
 use danso_vocab::NodeId;
+use danso_vocab::compact::{CompactCollect, CompactSort};
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use tokio::time::{Instant, timeout_at};
@@ -54,7 +55,7 @@ impl Leaders {
     /// node that may lead has not answered.
     pub(crate) async fn find(&self, probes: Vec<Probe<'_>>) -> Option<Vec<NodeId>> {
         let begun = Instant::now();
-        let mut pending: BTreeSet<_> = probes.iter().map(|(node, _)| *node).collect();
+        let mut pending = probes.iter().map(|(node, _)| *node).collect_set();
         for node in &pending {
             lock(&self.0).answers.entry(*node).or_default();
         }
@@ -82,7 +83,7 @@ impl Leaders {
             }
         }
         lock(&self.0).silent.extend(&pending);
-        leaders.sort();
+        leaders.compact_sort();
         self.remember(&leaders);
         (pending.is_empty() || !leaders.is_empty()).then_some(leaders)
     }

@@ -7,6 +7,7 @@ use danso_record::notes::FirstStart;
 use danso_sandbox::disk::{DiskKind, PageCache};
 use danso_sandbox::network::{Ability, Party};
 use danso_sandbox::points::{Equipment, Peers, Points, Requests};
+use danso_vocab::compact::CompactCollect;
 use danso_vocab::stored::trigger::Trigger;
 use danso_vocab::stored::{RunOptions, RunRule};
 use danso_vocab::{Event, NodeId, Note, Plan, point, warning};
@@ -36,7 +37,7 @@ impl Cluster {
         let is_visible = self.network.backend().can(Ability::Calls) && self.members.len() > 1;
         if (records_all || has_pairs) && is_visible || !at_requests.is_empty() {
             let role = |node| Some((node, self.roles.of(node)?.to_owned()));
-            let roles = self.nodes().into_iter().filter_map(role).collect();
+            let roles = self.nodes().into_iter().filter_map(role).collect_map();
             let requests =
                 Requests::record(&*self.network, roles, recorder.base(), &self.run_dir.calls());
             let requests =

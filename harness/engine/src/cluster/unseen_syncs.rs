@@ -1,12 +1,12 @@
 //! Looks for signs of `sync` and `syncfs` in nodes whose calls cannot be intercepted. Their FUSE
 //! disks do not notice these calls, and may lose data that a real disk would keep.
 
-use std::collections::BTreeSet;
 use std::path::Path;
 
 use danso_record::notes::NodeNote;
 use danso_sandbox::disk::DiskKind;
 use danso_vocab::Note;
+use danso_vocab::compact::CompactCollect;
 
 use super::Cluster;
 use crate::target::Member;
@@ -41,8 +41,7 @@ impl Cluster {
             return Some("its command or configuration".to_owned());
         }
         let words = texts.iter().flat_map(|text| text.split([' ', '\n', '\'', '"', ';']));
-        let paths: BTreeSet<_> =
-            words.chain(texts.iter().map(String::as_str)).map(Path::new).collect();
+        let paths = words.chain(texts.iter().map(String::as_str)).map(Path::new).collect_set();
         let script = paths.into_iter().filter(|path| path.is_absolute()).find(|path| {
             path.metadata()
                 .is_ok_and(|it| it.is_file() && (1..=MAX_SCRIPT_BYTES).contains(&it.len()))

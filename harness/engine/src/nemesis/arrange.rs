@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use danso_vocab::compact::CompactSort;
 use danso_vocab::{Fault, Injection, NodeId, Nodes, Schedule, Start, Time};
 
 use super::style::Style;
@@ -28,7 +29,7 @@ pub fn arrange(
     style: &Style,
     context: &DrawContext<'_>,
 ) -> (Schedule, Vec<String>) {
-    injections.sort_by_key(|i| i.start.earliest());
+    injections.compact_sort_by_key(|i| i.start.earliest());
     let mut placed: Vec<Injection> = Vec::new();
     let mut left_out = Vec::new();
     for mut injection in injections {

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use danso_sandbox::clock::{Layer, Skew, inside::ClockReadings};
 use danso_sandbox::task;
+use danso_vocab::compact::CompactCollect;
 use danso_vocab::{NodeId, Rng, Value};
 use futures_util::future::join_all;
 
@@ -156,7 +157,7 @@ async fn change(
         .iter()
         .zip(&first)
         .map(|(n, observation)| (n.to_string(), observation.words().into()));
-    let detail = Value::from_entries([("seen", Value::Map(seen.collect()))]);
+    let detail = Value::from_entries([("seen", Value::Map(seen.collect_map()))]);
     Ok(Active::new(nodes.clone(), detail, async move {
         let last = observe_all(&cluster, &nodes, skew).await;
         for (node, layer) in &layers {

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use danso_sandbox::network::shaping::ShapeGuard;
 use danso_sandbox::network::{Backend, Block, Http, HttpFault, Link, LinkStats, Party, Policy};
+use danso_vocab::compact::CompactSort;
 use danso_vocab::{NodeId, Value};
 
 use super::active::{Active, Effect, Inject, inject};
@@ -108,7 +109,7 @@ impl LinkSelector {
                 }
             }
         }
-        links.sort();
+        links.compact_sort();
         links.dedup();
         links
     }

@@ -9,6 +9,7 @@ use danso_sandbox::network::Policy;
 use danso_sandbox::network::shaping::ShapeGuard;
 use danso_sandbox::task;
 use danso_vocab::NodeId;
+use danso_vocab::compact::CompactSort;
 
 use super::active::none_failed;
 use super::lifecycle::{Termination, all_down, bring_up, take_down};
@@ -36,7 +37,7 @@ impl Outage {
             for node in &nodes {
                 links.extend(LinkSelector::everything().links(&[*node], &cluster.nodes()));
             }
-            links.sort();
+            links.compact_sort();
             links.dedup();
             match cluster.shaper.shape(links.into_iter().map(|l| (l, Policy::CUT)).collect()) {
                 Ok(made) => shape = Some(made),

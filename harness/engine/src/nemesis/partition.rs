@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use danso_sandbox::network::{Ability, Block, Link, Party, Policy};
+use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::{NodeId, Nodes, Value};
 
 use super::active::{Active, Inject, inject};
@@ -210,7 +211,7 @@ fn draw_shape(shape: &str, args: &mut Choices<'_>) -> Result<(Nodes, Cut), Strin
         "random-halves" => {
             rng.shuffle(&mut order);
             order.truncate(half);
-            order.sort();
+            order.compact_sort();
             around(Nodes::These(order))
         }
         "majority" => around(pool.select(None, "minority", rng)?),
@@ -249,7 +250,7 @@ fn draw_shape(shape: &str, args: &mut Choices<'_>) -> Result<(Nodes, Cut), Strin
                 return Err("links needs at least one link [\"n1\", \"n2\"]".to_owned());
             }
             let ends = links.iter().flat_map(|l| [l.from, l.to]);
-            let touched: BTreeSet<_> = ends.filter_map(node_of).collect();
+            let touched = ends.filter_map(node_of).collect_set();
             (Nodes::These(touched.into_iter().collect()), Cut::Links(links))
         }
         other => {

@@ -1,7 +1,8 @@
 //! Sequences: injections that refer to each other by their labels.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
+use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::suggest::no_such;
 use danso_vocab::{Injection, Start};
 
@@ -59,7 +60,7 @@ pub fn link(mut requests: Vec<Vec<Injection>>) -> Result<Vec<Injection>, (usize,
         }
         order.push((lineage(i).count(), i));
     }
-    order.sort_unstable();
+    order.compact_sort();
     for (_, i) in order {
         let Some(earlier) = follows[i] else { continue };
         let own = requests[i][0].clone();
@@ -112,7 +113,7 @@ pub fn drop_orphans(injections: &mut Vec<Injection>) {
         let before = injections.clone();
         let labelled =
             |i: &Injection| Some((Trigger::from_fault(&i.fault).label?, i.start.earliest()));
-        let starts: BTreeMap<_, _> = injections.iter().filter_map(labelled).collect();
+        let starts = injections.iter().filter_map(labelled).collect_map();
         injections.retain_mut(|injection| {
             let mut trigger = Trigger::from_fault(&injection.fault);
             if trigger.is_timed() {
@@ -141,7 +142,7 @@ pub fn drop_orphans(injections: &mut Vec<Injection>) {
 pub fn drop_unused_labels(injections: &mut [Injection]) {
     let triggers: Vec<_> = injections.iter().map(|i| Trigger::from_fault(&i.fault)).collect();
     let stages = triggers.iter().flat_map(|trigger| [&trigger.after, &trigger.until]).flatten();
-    let used: BTreeSet<_> = stages.map(|(label, _)| label).collect();
+    let used = stages.map(|(label, _)| label).collect_set();
     for (injection, trigger) in injections.iter_mut().zip(&triggers) {
         if trigger.label.as_ref().is_some_and(|label| !used.contains(label)) {
             Trigger { label: None, ..trigger.clone() }.store(&mut injection.fault);

@@ -3,6 +3,7 @@
 //! Each planned fault lists them in its argument `spare`, so that selectors that are resolved at
 //! injection, and schedules that are derived from the plan, spare them too.
 
+use danso_vocab::compact::CompactSort;
 use danso_vocab::{Fault, Injection, NodeId, Nodes, Value};
 
 use super::select::{PRIMARY, Pool, SPARE, list, stored};
@@ -48,7 +49,7 @@ pub fn spare(injections: &mut Vec<Injection>, nodes: &[NodeId]) {
     injections.retain_mut(|Injection { fault, .. }| {
         let mut all = spared(fault);
         all.extend(nodes);
-        all.sort();
+        all.compact_sort();
         all.dedup();
         if let (false, Value::Map(args)) = (nodes.is_empty(), &mut fault.args) {
             args.insert(SPARE.to_owned(), list(&all));

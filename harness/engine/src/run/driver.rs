@@ -7,6 +7,7 @@ use danso_record::notes::Phase;
 use danso_sandbox::network::Party;
 use danso_sandbox::points::{Arm, HeldRequest, RequestFilter};
 use danso_sandbox::task;
+use danso_vocab::compact::CompactSort;
 use danso_vocab::driver::{Driver, Performed, SecondStart, Write};
 use danso_vocab::scenario::HeldCall;
 use danso_vocab::{Call, Event, Note, Rng, Time};
@@ -127,7 +128,7 @@ impl Driver for WorkerDriver {
             (one, second)
         });
         self.workers = vec![one.0, other.0];
-        self.workers.sort_by_key(Worker::index);
+        self.workers.compact_sort_by_key(Worker::index);
         ([one.1, other.1], held)
     }
 

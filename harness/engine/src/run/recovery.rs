@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use danso_record::notes::recovery::{Attempts, Kind, Recovery};
 use danso_sandbox::task::lock;
+use danso_vocab::compact::{CompactCollect, btree_set};
 use danso_vocab::stored::{Rules, RunRule};
 use danso_vocab::{NodeId, Time};
 use tokio::sync::watch;
@@ -39,7 +40,10 @@ impl Progress {
         let is_awaited =
             |it: &Attempts| it.has_only_errors() || !it.is_decided() && self.calls_left > 0;
         let kinds = self.recovery.kinds.iter();
-        kinds.filter(|(_, attempts)| is_awaited(attempts)).map(|((f, _), _)| f.as_str()).collect()
+        kinds
+            .filter(|(_, attempts)| is_awaited(attempts))
+            .map(|((f, _), _)| f.as_str())
+            .collect_set()
     }
 
     /// Whether further attempts after the deadline would not change the verdict.
@@ -51,7 +55,7 @@ impl Progress {
 
     fn add(&mut self, attempt: &Attempt<'_>, deadline: Instant, now: Time) {
         self.calls_left = self.calls_left.saturating_sub(1);
-        for node in BTreeSet::from([None, attempt.node]) {
+        for node in btree_set([None, attempt.node]) {
             if let Some(attempts) = self.recovery.kinds.get_mut(&(attempt.call.f.to_string(), node))
             {
                 attempts.add(attempt.outcome, attempt.class, attempt.began >= deadline, now);
@@ -157,7 +161,7 @@ impl Controller {
         let overall = tallies.iter().filter(|((_, node), _)| node.is_none());
         let total: u64 = overall.map(|(_, tally)| tally.in_load).sum();
         let rarest = open().map(|(_, tally)| tally.in_load).min().unwrap_or(1);
-        let kinds = open().map(|(kind, _)| (kind.clone(), Attempts::default())).collect();
+        let kinds = open().map(|(kind, _)| (kind.clone(), Attempts::default())).collect_map();
         let least = MIN_CALLS * u64::from(self.plan.load.workers());
         Progress {
             recovery: Recovery { after: None, kinds },
@@ -190,7 +194,7 @@ pub fn max_overtime(timeout: Duration) -> Duration {
 fn merged(workers: &[Worker]) -> BTreeMap<Kind, Tally> {
     let mut all = BTreeMap::<Kind, Tally>::new();
     for ((f, node), own) in workers.iter().flat_map(Worker::tallies) {
-        for node in BTreeSet::from([None, *node]) {
+        for node in btree_set([None, *node]) {
             all.entry((f.to_string(), node)).or_default().merge(own);
         }
     }

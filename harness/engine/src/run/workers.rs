@@ -8,6 +8,7 @@ use std::time::Duration;
 use danso_record::notes::{Phase, RunNote};
 use danso_sandbox::network::Party;
 use danso_sandbox::task;
+use danso_vocab::compact::CompactSort;
 use danso_vocab::stored::RunRule;
 use danso_vocab::{Rng, WorkerInfo};
 use futures_util::future::{select_all, try_join_all};
@@ -233,7 +234,7 @@ impl Controller {
         while let Some(worker) = working.join_next().await {
             done.push(worker.map_err(|e| RunError::Internal(format!("a worker panicked: {e}")))?);
         }
-        done.sort_by_key(Worker::index);
+        done.compact_sort_by_key(Worker::index);
         Ok(done)
     }
 

@@ -4,6 +4,7 @@ use std::sync::OnceLock;
 use std::time::Duration;
 
 use danso_sandbox::points::Hit;
+use danso_vocab::compact::CompactSort;
 use danso_vocab::{Fault, NodeId, Nodes};
 use tokio::time::{Instant, sleep, timeout_at};
 
@@ -42,7 +43,7 @@ impl Source {
             let mut others = peers(self.node, cluster);
             others.retain(|node| *node != self.node);
             let leader = cluster.last_leader(&others);
-            others.sort_by_key(|node| (Some(*node) == leader, *node < self.node));
+            others.compact_sort_by_key(|node| (Some(*node) == leader, *node < self.node));
             others
         });
         let (quorum, outside) = others.split_at(others.len().div_ceil(2));
@@ -51,7 +52,7 @@ impl Source {
             Relative::OutsideQuorum => outside.to_vec(),
             Relative::Source | Relative::Callee | Relative::Others => others.clone(),
         };
-        nodes.sort();
+        nodes.compact_sort();
         nodes
     }
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use danso_vocab::compact::CompactCollect;
 use danso_vocab::point::Point;
 
 use super::observe::Observation;
@@ -68,7 +69,7 @@ impl Purpose {
             .iter()
             .filter(|(name, _)| is_injected(name))
             .map(|(_, it)| it.site.point.clone())
-            .collect()
+            .collect_set()
     }
 
     /// The experiment with which the history connects the anomalies with these names.

@@ -12,6 +12,7 @@ use danso_runner::common::files::folder_name;
 use danso_runner::common::shell;
 use danso_runner::plan::settings;
 use danso_vocab::Plan;
+use danso_vocab::compact::{CompactCollect, btree_set};
 
 use super::HuntState;
 use crate::bugs::Origin;
@@ -110,7 +111,7 @@ impl HuntState<'_> {
                 live: false,
                 suspects: Vec::new(),
                 at_calls: Vec::new(),
-                names: [name.clone()].into(),
+                names: btree_set([name.clone()]),
                 symptoms: symptoms_of(&found.anomalies),
                 base,
                 test,
@@ -166,7 +167,7 @@ impl HuntState<'_> {
         let evidence = purpose.evidence(observed, &names_of(&identities));
         let points = evidence.map_or_else(
             || purpose.injected(observed),
-            |it| [it.site.point].into_iter().chain(it.followed_by).collect(),
+            |it| [it.site.point].into_iter().chain(it.followed_by).collect_set(),
         );
         let (known, mut new) = self.bugs.recognize(identities, plan, &conditions, &points);
         let base = self.base(plan);
@@ -224,7 +225,7 @@ impl HuntState<'_> {
             cause,
             accompanies,
             pair: None,
-            strategies: [purpose.strategy].into(),
+            strategies: btree_set([purpose.strategy]),
         };
         let explained = symptoms::explained(folder, &symptoms_of(&new))?;
         let i = self.bugs.add(&new, plan, file, origin.clone());
@@ -345,9 +346,9 @@ impl HuntState<'_> {
 }
 
 fn symptoms_of(identities: &[Symptom]) -> BTreeSet<Symptom> {
-    identities.iter().map(Symptom::without_message).collect()
+    identities.iter().map(Symptom::without_message).collect_set()
 }
 
 fn names_of<'a>(identities: impl IntoIterator<Item = &'a Symptom>) -> BTreeSet<String> {
-    identities.into_iter().map(|identity| identity.name.clone()).collect()
+    identities.into_iter().map(|identity| identity.name.clone()).collect_set()
 }

@@ -10,6 +10,7 @@ use danso_record::Symptom;
 use danso_runner::check::{calls, load};
 use danso_runner::shrink::regression::Shown;
 use danso_vocab::Verdict;
+use danso_vocab::compact::btree_set;
 
 use super::anomalies::InvalidRun;
 use super::{HuntState, remove};
@@ -159,7 +160,7 @@ impl HuntState<'_> {
             let symptom = Symptom::new(anomaly);
             let candidates = self.candidates(&symptom);
             let causes: Vec<_> = candidates.iter().map(|i| &self.known[*i].cause).collect();
-            let evidence = purpose.evidence(observed, &[anomaly.name.to_string()].into());
+            let evidence = purpose.evidence(observed, &btree_set([anomaly.name.to_string()]));
             let attributed = exposure.attribute(anomaly, evidence.as_ref(), &causes);
             if attributed.is_empty() {
                 new.insert(symptom);

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use danso_reports::hunt::PairRuns;
 use danso_reports::shard::Shard;
+use danso_vocab::compact::CompactSort;
 use danso_vocab::scenario::{Pair, PairReport};
 use danso_vocab::{Plan, Rng};
 use danso_workloads::custom::PairList;
@@ -67,7 +68,7 @@ impl PairSearch {
     /// The pairs without an anomaly, in the order in which they are due.
     fn open(&self) -> Vec<&Entry> {
         let mut open: Vec<_> = self.entries.iter().filter(|it| it.runs.anomaly.is_none()).collect();
-        open.sort_by_key(|it| (it.attempts, !it.is_own));
+        open.compact_sort_by_key(|it| (it.attempts, !it.is_own));
         open
     }
 

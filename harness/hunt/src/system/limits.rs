@@ -10,6 +10,7 @@ use danso_runner::plan::planner;
 use danso_runner::plan::settings::fill::NODES;
 use danso_runner::plan::spec::{Faults, Spec};
 use danso_sandbox::network::Ability;
+use danso_vocab::compact::CompactCollect;
 use danso_vocab::{NodeId, Plan, Rng, Schedule, Value};
 
 use super::{DEFAULT_RATE, HuntedSystem};
@@ -138,7 +139,7 @@ impl HuntedSystem {
         all.flat_map(|(name, it)| {
             it.values.iter().skip(1).map(|value| (name.clone(), value.clone()))
         })
-        .collect()
+        .collect_set()
     }
 
     /// Draws a plan without faults, and with random settings. A `size` selects the number of

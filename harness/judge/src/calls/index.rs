@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use danso_record::notes::Injected;
 use danso_record::timeline::InjectedFault;
 use danso_record::{Record, Timeline};
+use danso_vocab::compact::CompactCollect;
 use danso_vocab::point::{LoggedCall, Message};
 use danso_vocab::{FaultId, History, NodeId, Op, OpId, Time};
 
@@ -108,7 +109,7 @@ fn attribute<'a>(history: &History, log: &'a [LoggedCall]) -> Vec<Call<'a>> {
 }
 
 fn faults<'a>(timeline: &Timeline<'a>, log: &[LoggedCall]) -> Vec<CallFault<'a>> {
-    let by_number: BTreeMap<u64, usize> = log.iter().map(|call| call.number).zip(0..).collect();
+    let by_number: BTreeMap<u64, usize> = log.iter().map(|call| call.number).zip(0..).collect_map();
     let at_call = |fault: &InjectedFault<'a>| {
         let call = *by_number.get(&fault.what.hit()?.call?)?;
         let InjectedFault { id, time, nodes, what, .. } = *fault;

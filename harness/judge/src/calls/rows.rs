@@ -6,6 +6,7 @@ use std::time::Duration;
 use danso_record::evidence::{CLIENTS, STATUS};
 use danso_record::{Record, inert, serving_node, suspects};
 use danso_vocab::codec::call_row::{CallRow, RowKind};
+use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::point::LoggedCall;
 use danso_vocab::{NodeId, Op, Status, Time};
 
@@ -47,7 +48,7 @@ impl Parties {
 
 pub(super) fn build(record: &Record<'_>, index: &Index<'_>, shown: &Selection<'_>) -> Vec<CallRow> {
     let calls: BTreeSet<usize> =
-        shown.ops.iter().flat_map(|op| index.positions(*op)).copied().collect();
+        shown.ops.iter().flat_map(|op| index.positions(*op)).copied().collect_set();
     if calls.is_empty() {
         return Vec::new();
     }
@@ -92,7 +93,7 @@ pub(super) fn build(record: &Record<'_>, index: &Index<'_>, shown: &Selection<'_
         let events = other_faults(record, &rows, &parties);
         rows.extend(events.into_iter().map(|row| (Rank::Fault, row)));
     }
-    rows.sort_by_key(|(_, row)| row.time);
+    rows.compact_sort_by_key(|(_, row)| row.time);
     shorten(rows)
 }
 
@@ -103,7 +104,7 @@ pub(super) fn parties<'a>(
 ) -> Parties {
     let names = record.names();
     let mut roles: BTreeMap<NodeId, String> =
-        nodes.filter_map(|node| Some((*node, names.role(*node)?.to_owned()))).collect();
+        nodes.filter_map(|node| Some((*node, names.role(*node)?.to_owned()))).collect_map();
     for call in calls {
         if let Some((caller, callee, _)) = call.point.as_request() {
             roles.extend([(call.caller, caller.to_owned()), (call.callee, callee.to_owned())]);
@@ -306,9 +307,9 @@ pub(super) fn shorten(rows: Vec<(Rank, CallRow)>) -> Vec<CallRow> {
     let suspects: Vec<usize> = (0..rows.len()).filter(|at| rows[*at].0 == Rank::Suspect).collect();
     let distance = |at: usize| suspects.iter().map(|it| it.abs_diff(at)).min().unwrap_or(at);
     let mut kept: Vec<usize> = (0..rows.len()).collect();
-    kept.sort_by_key(|at| (rows[*at].0, distance(*at)));
+    kept.compact_sort_by_key(|at| (rows[*at].0, distance(*at)));
     kept.truncate(MAX_ROWS - 1);
-    kept.sort_unstable();
+    kept.compact_sort();
     let text = format!("… {} more rows of these operations are left out", rows.len() - kept.len());
     let mut kept: Vec<CallRow> = kept.iter().map(|at| rows[*at].1.clone()).collect();
     kept.push(CallRow::new(RowKind::Event, kept.last().map_or(Time::ZERO, |it| it.time), &text));

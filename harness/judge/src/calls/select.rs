@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 
 use danso_record::Anomaly;
 use danso_record::anomaly::CHECK_VIOLATED;
+use danso_vocab::compact::CompactSort;
 use danso_vocab::{Op, OpId, Time, Value};
 
 use super::index::{CallFault, Index};
@@ -38,7 +39,7 @@ pub(super) fn select<'i>(index: &'i Index<'i>, anomaly: &Anomaly) -> Selection<'
         let key = index.history.op(op).and_then(Op::key);
         let others = key.map(|key| ops_of_key(index, &key)).unwrap_or_default();
         let mut rivals = rivals(index, fault, op, &others);
-        rivals.sort_by_key(|rival| (!anomaly.ops.contains(&rival.op), !rival.has_changed));
+        rivals.compact_sort_by_key(|rival| (!anomaly.ops.contains(&rival.op), !rival.has_changed));
         ops.push(op);
         ops.extend(rivals.iter().take(MAX_RIVALS).map(|rival| rival.op));
     } else if seeds.is_empty() {

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use danso_record::Record;
 use danso_vocab::codec::call_row::{CallRow, RowKind};
+use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::point::LoggedCall;
 use danso_vocab::{Op, Time};
 
@@ -91,7 +92,7 @@ pub(super) fn rows(
         held.is_none_or(|it| (it.connection, it.transaction) == (call.connection, call.transaction))
     };
     let written: BTreeSet<&str> =
-        calls.iter().filter(is_central).flat_map(|call| writes(call)).collect();
+        calls.iter().filter(is_central).flat_map(|call| writes(call)).collect_set();
     let mut all = Vec::new();
     for (op, node) in ops.into_iter().zip(nodes) {
         let own = [rows::invocation(op, node, &parties)]
@@ -132,6 +133,6 @@ pub(super) fn rows(
             (call.delivered.unwrap_or(call.sent), "resumed".to_owned());
         all.extend([(Rank::Suspect, row), (Rank::Suspect, rows::answered(resumed, call))]);
     }
-    all.sort_by_key(|(_, row)| row.time);
+    all.compact_sort_by_key(|(_, row)| row.time);
     rows::shorten(all)
 }

@@ -1,11 +1,10 @@
 //! How a proof lies in time among the faults. Times show no cause, so the words are "during" and "after".
 
-use std::collections::BTreeSet;
-
 use danso_record::explanation::{ExplanationStep, StepKind};
 use danso_record::suspects::{self, Occurrence};
 use danso_record::timeline::Period;
 use danso_record::{Anomaly, Record, Window, inert};
+use danso_vocab::compact::CompactCollect;
 use danso_vocab::words::counted;
 use danso_vocab::{Time, Value};
 
@@ -61,8 +60,7 @@ pub(super) fn timing(
         _ if all.is_empty() && record.plan.is_some() => "without any fault".to_owned(),
         _ if all.is_empty() => String::new(),
         None => {
-            let kinds: BTreeSet<_> =
-                all.iter().map(|fault| inert::brief(&fault.kind, 24)).collect();
+            let kinds = all.iter().map(|fault| inert::brief(&fault.kind, 24)).collect_set();
             format!(
                 "in a run with {} ({})",
                 counted(all.len(), "fault"),
@@ -186,7 +184,7 @@ fn loss(record: &Record<'_>, fault: &Window) -> Option<String> {
     let state = record.timeline.faults.get(fault.id)?.what.loss()?;
     let writes = |lines: &[String]| {
         let names = lines.iter().filter_map(|line| line.split(',').next());
-        let names: BTreeSet<_> = names.map(|name| inert::brief(name, 60)).collect();
+        let names = names.map(|name| inert::brief(name, 60)).collect_set();
         listed(&Vec::from_iter(names))
     };
     let mut text = format!("not synced, and lost: {}", writes(&state.lost));

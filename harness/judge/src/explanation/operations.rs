@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use danso_record::{Anomaly, inert};
+use danso_vocab::compact::CompactCollect;
 use danso_vocab::{History, Op, OpId, Status, Value};
 
 /// The characters of a value, and the last elements of a longer list.
@@ -77,7 +78,7 @@ pub(super) fn shared_keys(ops: &[Op<'_>]) -> BTreeSet<Value> {
             .into_iter()
             .for_each(|(_, key, _)| _ = users.entry(key).or_default().insert(op.id()));
     }
-    users.into_iter().filter(|(_, ops)| ops.len() > 1).map(|(key, _)| key).collect()
+    users.into_iter().filter(|(_, ops)| ops.len() > 1).map(|(key, _)| key).collect_set()
 }
 
 fn value(value: &Value) -> String {

@@ -10,6 +10,7 @@ use danso_record::{Anomaly, Evidence, NodeNames, Record, inert, serving_node};
 use danso_vocab::codec::call_row::{CallRow, RowKind};
 use danso_vocab::codec::history::words;
 use danso_vocab::codec::saga_row::{RowResult, SagaRow};
+use danso_vocab::compact::{CompactCollect, CompactSort, btree_set};
 use danso_vocab::{Op, Time};
 
 use super::operations::{self, LostAppend};
@@ -40,7 +41,7 @@ impl Proof {
         let mut ids = lost.map_or(anomaly.ops.clone(), |it| vec![it.read, it.append]);
         if is_check {
             // Each operation that a check names is an example of its own.
-            let drawn: BTreeSet<_> = calls.iter().filter_map(|row| row.op).collect();
+            let drawn = calls.iter().filter_map(|row| row.op).collect_set();
             ids.retain(|id| drawn.is_empty() || drawn.contains(id));
             ids.truncate(MAX_EXAMPLES);
         }
@@ -104,11 +105,11 @@ impl Proof {
         let wrong = if is_later { last } else { first };
         let names = record.names();
         let keys = match lost.map(|it| &it.key).or(anomaly.key.as_ref()) {
-            Some(key) => BTreeSet::from([key.clone()]),
+            Some(key) => btree_set([key.clone()]),
             None => operations::shared_keys(ops),
         };
         let mut sorted = ops.to_vec();
-        sorted.sort_by_key(|op| op.inv_rank());
+        sorted.compact_sort_by_key(|op| op.inv_rank());
         sorted.dedup_by_key(|op| op.id());
         let mut concurrent = Vec::new();
         let mut nodes = BTreeSet::new();
@@ -156,7 +157,7 @@ impl Proof {
                 ..ExplanationStep::default()
             });
         }
-        self.steps.sort_by_key(|step| step.time_ns);
+        self.steps.compact_sort_by_key(|step| step.time_ns);
         // A result that is wrong on its own, such as a sum, may have become so at any time.
         if ops.len() == 1 {
             self.occurrence.previous = Some(Time::ZERO);
@@ -243,7 +244,7 @@ impl Proof {
         });
         let mut ranked: Vec<_> = ranked.collect();
         ranked.reverse();
-        ranked.sort_by_key(|(time, _)| *time);
+        ranked.compact_sort_by_key(|(time, _)| *time);
         self.steps = ranked.into_iter().map(|(_, step)| step).collect();
         let marked = || rows.iter().filter(|row| !row.problem.is_empty());
         // That an effect is missing shows only when the effects are read.

@@ -5,6 +5,7 @@ use std::time::Duration;
 use danso_record::explanation::{ExplanationStep, StepKind};
 use danso_record::notes::FailedRehearsal;
 use danso_record::{Anomaly, Record, inert, serving_node};
+use danso_vocab::compact::CompactSort;
 use danso_vocab::{OpId, Value};
 
 use super::proof::Proof;
@@ -61,7 +62,7 @@ pub(super) fn add(record: &Record<'_>, rehearsal: &FailedRehearsal, proof: &mut 
         logs.flat_map(|log| log.around.iter().flatten().map(|it| (log.node, it))).collect();
     let end = op.res_time().unwrap_or(op.inv_time()) + LOG_DELAY;
     lines.retain(|(_, it)| it.time <= end && it.line.contains(char::is_alphabetic));
-    lines.sort_by_key(|(_, it)| it.time);
+    lines.compact_sort_by_key(|(_, it)| it.time);
     for (node, it) in &lines[lines.len().saturating_sub(MAX_PRINTED)..] {
         notes.push(format!(
             "{} printed: {}",

@@ -3,6 +3,7 @@
 use danso_record::explanation::{Explanation, ExplanationStep, StepKind};
 use danso_record::{Anomaly, Record, inert};
 use danso_vocab::codec::call_row::RowKind;
+use danso_vocab::compact::CompactSort;
 use danso_vocab::scenario::Scenario;
 use danso_vocab::{Op, Time, Value};
 
@@ -72,7 +73,7 @@ pub(super) fn rewrite(
             inert::brief(start + &row.text, 240),
         ))
     }));
-    explanation.steps.sort_by_key(|it| it.time_ns.unwrap_or(u64::MAX));
+    explanation.steps.compact_sort_by_key(|it| it.time_ns.unwrap_or(u64::MAX));
     let [a, b] = ops.map(call);
     explanation.timing = match &trial.held {
         Some(held) => {

@@ -1,5 +1,6 @@
 //! [`FailedRehearsal`]: the note of a run that ended while one client performed operations alone.
 
+use danso_vocab::compact::CompactCollect;
 use danso_vocab::{History, Note, Time, Value};
 
 const NOTE: &str = "rehearsal-failed";
@@ -40,7 +41,7 @@ impl FailedRehearsal {
         let fields = [
             ("failing", self.failing.as_deref().map_or(Value::Nil, Value::from)),
             ("exchanges", Value::List(self.exchanges.iter().map(exchange).collect())),
-            ("places", Value::Map(places.collect())),
+            ("places", Value::Map(places.collect_map())),
         ];
         Note::new(NOTE, Value::from_entries(fields))
     }

@@ -31,6 +31,7 @@ use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 use danso_checkers::linearizable::{self, Algorithm, Linearizability, RemovalRules};
+use danso_vocab::compact::CompactCollect;
 use danso_vocab::{
     Anomaly, Checker, Finding, History, Limits, Model, Name, OpId, Params, Ret, Rng, Status, Step,
     Stop, Value, Verdict, WorkerInfo,
@@ -191,8 +192,11 @@ impl ProgramChecker {
         limits: &Limits,
     ) -> Result<Finding, Failure> {
         let lacking = |session: &Session| {
-            let used: BTreeSet<&str> =
-                history.ops().filter(|op| op.status() != Status::Fail).map(|op| op.f()).collect();
+            let used: BTreeSet<&str> = history
+                .ops()
+                .filter(|op| op.status() != Status::Fail)
+                .map(|op| op.f())
+                .collect_set();
             let lacks = used.into_iter().find_map(|f| session.lacks(f));
             lacks.map_or(Ok(()), |why| Err(Failure::Broken(why)))
         };

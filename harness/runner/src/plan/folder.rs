@@ -4,6 +4,7 @@ use crate::common::files::children;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use danso_vocab::compact::CompactSort;
 use serde::Serialize;
 
 use crate::common::error::usage;
@@ -47,7 +48,7 @@ impl FolderContents {
                 found.tests.push(test);
             }
         }
-        found.skipped.sort_by(|a, b| a.path.cmp(&b.path));
+        found.skipped.compact_sort_by(|a, b| a.path.cmp(&b.path));
         if found.tests.is_empty() {
             let skipped = found.skipped.iter().take(5);
             let skipped = skipped.map(|it| format!("; skipped {}: {}", it.path, it.reason));

@@ -16,6 +16,7 @@ use danso_record::{Judgement, Timeline, released};
 use danso_sandbox::network::{
     Ability, Backend, Ip, Network, Prepared, Shortfall, Spec as NetworkSpec,
 };
+use danso_vocab::compact::CompactCollect;
 use danso_vocab::stored::{RunFacts, RunPlan, RunRule};
 use danso_vocab::{History, NodeId, Plan, Value, codec, warning};
 use danso_workloads::custom;
@@ -196,7 +197,7 @@ impl Launch<'_> {
             closing_timeout: danso_judge::plan::closing::timeout(&RunPlan::new(self.plan)),
             late: late::effects(self.parts, again, run_dir, self.budget),
             inspection: self.parts.inspection.clone(),
-            reads: workload.reads().cloned().collect(),
+            reads: workload.reads().cloned().collect_set(),
             interrupt: self.interrupt.clone(),
             observer: None,
             stop_load: self.live_check.as_ref().map(LiveCheck::stop_load).unwrap_or_default(),

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use danso_record::anomaly::NO_RECOVERY;
 use danso_record::{Judgement, Symptom};
+use danso_vocab::compact::CompactCollect;
 use danso_vocab::stored::{Promise, RunOptions};
 use danso_vocab::{Plan, Value, Verdict};
 
@@ -26,7 +27,7 @@ pub struct Shown {
 impl Shown {
     /// That of one run.
     pub fn new(plan: &Plan, judgement: &Judgement) -> Shown {
-        let symptoms = judgement.anomalies().map(Symptom::new).collect();
+        let symptoms = judgement.anomalies().map(Symptom::new).collect_set();
         Shown { symptoms, reached: danso_judge::expectation::reached_points(plan, judgement) }
     }
 

@@ -9,6 +9,7 @@ use danso_engine::nemesis::Trigger;
 use danso_engine::record::progress::Interrupt;
 use danso_judge::plan::pairs;
 use danso_record::{Anomaly, Judgement};
+use danso_vocab::compact::CompactCollect;
 use danso_vocab::stored::{Rules, RunOptions, RunPlan};
 use danso_vocab::{History, Plan, Verdict};
 
@@ -298,7 +299,7 @@ impl Runner<'_> {
         let (mut what, runs) = (described(plan), attempts.len());
         what.extend(settings::described(plan).map(|settings| format!(", {settings}")));
         let took = since.elapsed().as_secs_f64();
-        let names: BTreeSet<String> = hit.iter().flat_map(|hit| hit.anomalies()).collect();
+        let names: BTreeSet<String> = hit.iter().flat_map(|hit| hit.anomalies()).collect_set();
         let recurring: Vec<&str> = names.intersection(self.wanted).map(String::as_str).collect();
         // A plan that cannot be run does not show the anomaly either; but if none can be run, the
         // user must be notified.

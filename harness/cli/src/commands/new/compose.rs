@@ -7,6 +7,7 @@ use danso_adapters::{Settings, client};
 use danso_runner::common::error::usage;
 use danso_runner::common::toml::as_toml;
 use danso_vocab::Value;
+use danso_vocab::compact::CompactCollect;
 
 use super::{NewFile, write_all};
 use crate::terminal::{say, say_on_stderr};
@@ -86,7 +87,7 @@ fn settings(files: &[String], services: &[ServiceOutline]) -> Settings {
     });
     Settings::from([
         ("file".to_owned(), file_value(files)),
-        ("services".to_owned(), Value::Map(guesses.collect())),
+        ("services".to_owned(), Value::Map(guesses.collect_map())),
         ("client".to_owned(), Value::from_entries([("kind", client::RUST.into())])),
     ])
 }

@@ -8,6 +8,7 @@ use danso_reports::hunt::{FoundResult, HuntResult, KnownBug, NEW_TESTS};
 use danso_reports::suite::{Outcome, Test, Try};
 use danso_runner::common::shell;
 use danso_vocab::Verdict;
+use danso_vocab::compact::CompactSort;
 
 /// See the [module](self).
 #[derive(Default)]
@@ -114,7 +115,7 @@ impl MergedBugs {
         tests: &mut Vec<Test>,
         out: &Path,
     ) -> anyhow::Result<Vec<PathBuf>> {
-        self.new.sort_by_key(|NewBug { found, .. }| {
+        self.new.compact_sort_by_key(|NewBug { found, .. }| {
             (found.cause.is_none(), found.test.is_none(), found.recurs.is_empty())
         });
         let (mut distinct, mut copies) = (Vec::<NewBug>::new(), Vec::new());

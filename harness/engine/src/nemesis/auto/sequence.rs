@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use danso_vocab::compact::btree_map;
 use danso_vocab::{Fault, Injection, NodeId, Rng, Value};
 
 use super::super::args::Args;
@@ -146,7 +147,7 @@ impl Planner<'_> {
 
     fn slow_links(&self, delay: &Nemesis, rng: &mut Rng) -> Result<Fault, String> {
         let by = format!("{}ms", rng.between(20, 60)).into();
-        let args = [("nodes".to_owned(), "all".into()), ("by".to_owned(), by)].into();
+        let args = btree_map([("nodes".to_owned(), "all".into()), ("by".to_owned(), by)]);
         self.draw(delay, &args, rng)
     }
 
@@ -247,9 +248,9 @@ impl Planner<'_> {
             false => list(&self.shuffled(rng)[..1]),
         };
         let of = |name: &str, value: Value| (name.to_owned(), value);
-        let divide = [of("shape", "bridge".into()), of("nodes", bridge.clone())].into();
+        let divide = btree_map([of("shape", "bridge".into()), of("nodes", bridge.clone())]);
         let period = format!("{}ms", between(rng, self.times.up).as_millis()).into();
-        let restart = [of("nodes", bridge), of("period", period)].into();
+        let restart = btree_map([of("nodes", bridge), of("period", period)]);
         let lasts = between(rng, self.times.long) + between(rng, self.times.long);
         // Both faults affect the same leader.
         let soon = Duration::from_millis(50).min(lasts / 4);
@@ -271,7 +272,8 @@ impl Planner<'_> {
             )]);
         };
         let nodes = if rng.chance(3, 4) { "followers" } else { "one" };
-        let args = [("nodes".to_owned(), nodes.into()), ("mode".to_owned(), "leave".into())].into();
+        let args =
+            btree_map([("nodes".to_owned(), nodes.into()), ("mode".to_owned(), "leave".into())]);
         let leave = self.fault_with(membership, &args, rng)?;
         // A change takes time, and is requested before the others replace the leader.
         let lasts = (lasts * 2).min(self.context.load / 4);

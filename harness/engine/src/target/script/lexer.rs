@@ -27,6 +27,7 @@ pub(super) enum Token {
 }
 
 use Token::Char;
+use danso_vocab::compact::CompactSort;
 
 pub(super) type Word = Vec<Token>;
 
@@ -108,7 +109,7 @@ fn copied(word: &[Token]) -> Word {
 fn copies(word: &[Token]) -> Word {
     let mut copies = copied(word);
     copies.retain(|token| matches!(token, Token::Copy(_)));
-    copies.sort();
+    copies.compact_sort();
     copies.dedup();
     copies
 }

@@ -6,6 +6,7 @@ use std::time::Duration;
 use danso_record::anomaly::{CHECK_VIOLATED, NO_RECOVERY};
 use danso_record::{Anomaly, suspects};
 use danso_reports::hunt::UnsyncedWrites;
+use danso_vocab::compact::{CompactCollect, CompactSort, btree_set};
 use danso_vocab::{History, NodeId, Plan, Time};
 
 use super::{Observation, SequenceRun};
@@ -77,7 +78,7 @@ impl Observation {
     fn earlier(&self, names: &BTreeSet<String>) -> Vec<(&str, &SequenceRun)> {
         let mut all: Vec<_> = self.sequences.iter().map(|(name, run)| (&**name, run)).collect();
         all.retain(|(_, run)| self.may_cause(run.period.0, names));
-        all.sort_by_key(|(_, run)| run.period.0);
+        all.compact_sort_by_key(|(_, run)| run.period.0);
         all
     }
 
@@ -88,7 +89,7 @@ impl Observation {
             if let Some((name, is_certain)) = self.drawn.get(anomaly) {
                 return is_certain.then_some(name.as_str());
             }
-            let mut earlier = self.earlier(&[anomaly.clone()].into());
+            let mut earlier = self.earlier(&btree_set([anomaly.clone()]));
             let (name, run) = earlier.pop()?;
             let (dating, (injected, node)) = (self.anomalies.get(anomaly)?, run.injection?);
             let is_connected = match dating {
@@ -143,7 +144,7 @@ impl Observation {
             }
         }
         let time = datings().flat_map(Dating::times).next().copied().unwrap_or(self.load.1);
-        begun.sort_by_key(|(_, run)| (run.is_injected != Some(true), distance(run, time)));
+        begun.compact_sort_by_key(|(_, run)| (run.is_injected != Some(true), distance(run, time)));
         suspects.extend(begun.iter().map(|(name, _)| *name));
         let mut known = BTreeSet::new();
         suspects.retain(|name| known.insert(*name));
@@ -153,7 +154,7 @@ impl Observation {
     /// The conditions that preceded these anomalies.
     pub(crate) fn conditions(&self, names: &BTreeSet<String>) -> Conditions {
         let earlier = self.conditions.iter().filter(|(time, _)| self.may_cause(*time, names));
-        earlier.map(|(_, condition)| *condition).collect()
+        earlier.map(|(_, condition)| *condition).collect_set()
     }
 
     /// What became of the unsynced writes in the power failure that is closest to these anomalies.

@@ -7,6 +7,7 @@
 use std::time::Duration;
 
 use danso_vocab::Rng;
+use danso_vocab::compact::CompactSort;
 use danso_vocab::point::Point;
 
 use crate::experiment::sequence::Sequencer;
@@ -146,7 +147,7 @@ pub(super) fn calls(
         actions.retain(|it| {
             faults == if is_rare && it.is_crash() { CallFaults::RareKills } else { group(*it) }
         });
-        actions.sort_by_key(|action| !row.has_failed_before(*action));
+        actions.compact_sort_by_key(|action| !row.has_failed_before(*action));
         let actions = actions.into_iter().map(|action| (action, row.attempts(action))).collect();
         let (situation, role) = match row.during_load {
             true => (Situation::Load, Role::Any),
@@ -197,7 +198,7 @@ pub(super) fn choose(
 
 fn chains(mut all: Vec<Call>, faults: CallFaults, scale: usize, rng: &mut Rng) -> Vec<Chain> {
     rng.shuffle(&mut all);
-    all.sort_by_key(|call| !call.has_effect);
+    all.compact_sort_by_key(|call| !call.has_effect);
     let (starts, in_load): (Vec<_>, Vec<_>) =
         all.into_iter().partition(|it| it.site.role == Role::Starting);
     let (mut frequent, mut rare): (Vec<_>, Vec<_>) =
@@ -206,8 +207,8 @@ fn chains(mut all: Vec<Call>, faults: CallFaults, scale: usize, rng: &mut Rng) -
         let [a, b] = [a, b].map(|call| call.next().map_or(f64::MAX, |(behind, _)| behind));
         a.total_cmp(&b)
     };
-    rare.sort_by_key(|call| (!call.has_effect, call.per_minute));
-    rare.sort_by(by_turn);
+    rare.compact_sort_by_key(|call| (!call.has_effect, call.per_minute));
+    rare.compact_sort_by(by_turn);
     let own_chain = |mut call: Call| {
         let repetitions = match faults {
             CallFaults::HalfOpen => 0,

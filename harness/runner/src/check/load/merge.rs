@@ -5,6 +5,7 @@ use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
 use danso_vocab::codec::history::{self, MergeError, ReadOptions, read_merged};
+use danso_vocab::compact::CompactSort;
 
 use super::place;
 use crate::common::error::usage;
@@ -87,7 +88,7 @@ fn folder(root: &Path) -> anyhow::Result<Found> {
             root.display()
         )
     });
-    files.sort();
+    files.compact_sort();
     if files.is_empty() {
         let endings = HISTORIES.join(", .");
         return Err(usage(format!(

@@ -11,6 +11,7 @@ use std::sync::{Arc, Mutex};
 use danso_checkers::linearizable;
 use danso_checkers::linearizable::{Algorithm, Details, Linearizability};
 use danso_checkers::shrink::{Restricted, restrict};
+use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::{Anomaly, Finding, History, Limits, Op, Status, UnknownCause, Value, Verdict};
 
 use super::session::Failure;
@@ -64,7 +65,7 @@ impl Decision<'_> {
     /// `None` if the check must begin again.
     fn without_guesses(&self, history: &History) -> Result<Option<Finding>, Failure> {
         let unknown = history.counts().into_iter().filter(|(_, counts)| counts.info > 0);
-        let guesses = Guesses::Unprepared(unknown.map(|(f, _)| f.to_owned()).collect());
+        let guesses = Guesses::Unprepared(unknown.map(|(f, _)| f.to_owned()).collect_set());
         let passed = self.both_ways(history, &guesses)?;
         Ok(Some(passed.finding).filter(|_| !passed.notes.must_restart))
     }
@@ -104,7 +105,7 @@ impl Decision<'_> {
             }
         }
         // The cost grows exponentially with the unknown outcomes.
-        hard.sort_by_key(|(part, _)| {
+        hard.compact_sort_by_key(|(part, _)| {
             part.history.ops().filter(|op| needs_guess(*op, chosen)).count()
         });
         for (part, compared) in hard {
@@ -337,7 +338,7 @@ fn split(history: &History, chosen: &BTreeSet<String>) -> (Vec<u32>, Vec<Vec<u32
     let is_keyed = history.ops().all(|op| op.key_id().is_some());
     let key = |op: Op<'_>| op.key_id().filter(|_| is_keyed);
     let unknown = history.ops().filter(|op| needs_guess(*op, chosen));
-    let mut guessed: BTreeMap<_, Vec<u32>> = unknown.map(|op| (key(op), Vec::new())).collect();
+    let mut guessed: BTreeMap<_, Vec<u32>> = unknown.map(|op| (key(op), Vec::new())).collect_map();
     for op in history.ops() {
         guessed.get_mut(&key(op)).unwrap_or(&mut plain).push(op.row() as u32);
     }

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use danso_vocab::compact::{CompactCollect, btree_map};
 use danso_vocab::{Value, codec};
 
 /// The key of the map that stands for a number that is not a 64-bit integer. A [`Value`] has such
@@ -108,7 +109,7 @@ impl Expected {
     fn new(value: Value) -> Expected {
         let all = |items: Vec<Value>| items.into_iter().map(Expected::new).collect();
         let fields = |entries: BTreeMap<String, Value>| {
-            entries.into_iter().map(|(k, v)| (k, Expected::new(v))).collect()
+            entries.into_iter().map(|(k, v)| (k, Expected::new(v))).collect_map()
         };
         let map = |entries| Expected::Map(fields(entries));
         match value {
@@ -122,7 +123,7 @@ impl Expected {
                 (key, Value::List(items)) if key == "$unordered" => Expected::Unordered(all(items)),
                 (key, Value::Map(entries)) if key == "$literal" => map(entries),
                 (key, Value::Map(entries)) if key == PARTIAL => Expected::Partial(fields(entries)),
-                entry => map([entry].into()),
+                entry => map(btree_map([entry])),
             },
             scalar => Expected::Exactly(scalar),
         }
@@ -173,7 +174,7 @@ impl Expected {
                 let others = any.str().filter(|_| matches!(self, Expected::Partial(_)));
                 let others = others.map(|name| (name.to_owned(), any.clone()));
                 let named = entries.iter().map(|(k, v)| (k.clone(), v.example(any)));
-                Value::Map(others.into_iter().chain(named).collect())
+                Value::Map(others.into_iter().chain(named).collect_map())
             }
         }
     }
@@ -364,7 +365,7 @@ pub(super) fn argument(value: &Value, integers: &BTreeSet<String>) -> String {
             }
             Value::List(items) => Value::List(items.iter().map(inner).collect()),
             Value::Map(entries) => {
-                Value::Map(entries.iter().map(|(k, v)| (k.clone(), inner(v))).collect())
+                Value::Map(entries.iter().map(|(k, v)| (k.clone(), inner(v))).collect_map())
             }
             other => other.clone(),
         }

@@ -8,6 +8,7 @@ use danso_engine::nemesis::{
 use danso_engine::target::capabilities::{Capabilities, Need};
 use danso_engine::target::parts::TargetParts;
 use danso_sandbox::network::{self, Ability, Choice, NetworkError};
+use danso_vocab::compact::CompactCollect;
 use danso_vocab::{NodeId, Rng, Schedule};
 
 use crate::common::error::usage;
@@ -103,7 +104,7 @@ pub(super) fn draw(
 /// What the target's platform leaves out of the scheduled faults, and why.
 pub(super) fn left_out_by_platform(schedule: &Schedule, target: &TargetParts) -> Vec<String> {
     let Some(platform) = target.platform() else { return Vec::new() };
-    let kinds: BTreeSet<&str> = schedule.injections.iter().map(|i| &*i.fault.kind).collect();
+    let kinds: BTreeSet<&str> = schedule.injections.iter().map(|i| &*i.fault.kind).collect_set();
     kinds.into_iter().filter_map(|kind| platform.left_out(kind)).collect()
 }
 

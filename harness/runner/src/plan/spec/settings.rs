@@ -6,6 +6,7 @@ use std::path::Path;
 use danso_adapters::placeholder;
 use danso_config::ConfigError;
 use danso_vocab::Value;
+use danso_vocab::compact::{CompactCollect, btree_map};
 use danso_vocab::stored::{ChosenSettings, OptionKind, RunOptions};
 use danso_vocab::suggest::similar;
 use serde_json::Value as Json;
@@ -111,7 +112,7 @@ impl Spec {
             choice.insert(NODES.to_owned(), Value::Int(nodes.into()));
         }
         match (self.nodes, choice.remove_entry(NODES)) {
-            (Some(_), Some(nodes)) => self.pin(&[nodes].into()),
+            (Some(_), Some(nodes)) => self.pin(&btree_map([nodes])),
             (None, Some((_, nodes))) => self.nodes = node_count(&nodes),
             (_, None) => {}
         }
@@ -124,7 +125,7 @@ impl Spec {
                 let name = setting_of(&placeholder);
                 let Setting { values, of_hunts, .. } = &self.settings[name];
                 for value in values.iter().chain(of_hunts.iter().flatten()) {
-                    let one = [(name.to_owned(), value.clone())].into();
+                    let one = btree_map([(name.to_owned(), value.clone())]);
                     fill::text_of(&placeholder, &one).map_err(|why| blame(&why))?;
                 }
             }
@@ -134,7 +135,7 @@ impl Spec {
 
     /// The value of each setting in a single run.
     fn choice(&self) -> Choice {
-        self.settings.iter().map(|(name, it)| (name.clone(), it.values[0].clone())).collect()
+        self.settings.iter().map(|(name, it)| (name.clone(), it.values[0].clone())).collect_map()
     }
 
     /// Makes these the only values of their settings.
@@ -156,7 +157,11 @@ impl Spec {
         }
         let choice = self.choice();
         let chosen = ChosenSettings {
-            defaults: self.settings.iter().map(|(n, it)| (n.clone(), it.default.clone())).collect(),
+            defaults: self
+                .settings
+                .iter()
+                .map(|(n, it)| (n.clone(), it.default.clone()))
+                .collect_map(),
             templates: fill::templates(&self.root(), &choice),
             fixed: self.used_in(&self.fault_args()),
             choice,
