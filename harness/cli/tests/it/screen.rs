@@ -144,3 +144,19 @@ fn a_write_is_lost_if_the_old_value_remains() {
             .says(&format!("anomaly     {name}"));
     }
 }
+
+#[test]
+fn no_value_removes_the_advice_on_the_initial_value() {
+    let dir = tempfile::tempdir().unwrap();
+    for value in ["red", "#f00", "#0", "a->b", "a → b"] {
+        let invoke = serde_json::json!({"process": 0, "type": "invoke", "f": "read"});
+        let ok = serde_json::json!({"process": 0, "type": "ok", "f": "read", "value": value});
+        std::fs::write(dir.path().join("h.jsonl"), format!("{invoke}\n{ok}\n")).unwrap();
+        let check = "$DANSO check h.jsonl --model register";
+        briefly(dir.path(), check)
+            .exits(1)
+            .says("was there before the first operation")
+            .says("--initial");
+        briefly(dir.path(), &format!("{check} --initial '\"{value}\"'")).exits(0);
+    }
+}
