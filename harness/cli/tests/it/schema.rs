@@ -83,6 +83,7 @@ fn what_danso_rejects_for_a_key_or_a_type_is_invalid() {
         format!("load.client.retry = 1{target}"),
         format!("workload = 'register'\nparams.kesy = 1{target}"),
         format!("workload = 'register'\nparams.keys = 'many'{target}"),
+        format!("workload.pairs.times = 3{target}"),
         format!("schedule.at-one = 1{target}"),
         format!("expect.verdict = 'good'{target}"),
         format!("fault = [{{ kind = 'kil' }}]{target}"),

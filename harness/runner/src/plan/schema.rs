@@ -52,16 +52,19 @@ pub fn test_file() -> Schema {
     schema
 }
 
-/// A file with `extends` may state only some keys of its target and client, or none.
+/// A file with `extends` may state only some keys of its target, client and workload, or none.
 fn allow_partial_tables(file: &mut Json) {
     let has_kind = json!({ "required": ["kind"] });
     for key in ["target", "client"] {
         let kinds = file["properties"][key]["oneOf"].as_array_mut().expect("it has several kinds");
         kinds.push(json!({ "not": has_kind }));
     }
+    let has_ops = json!({ "required": ["ops"] });
+    let forms = file["properties"]["workload"]["anyOf"].as_array_mut().expect("it has two forms");
+    forms.push(json!({ "not": has_ops }));
+    let whole = json!({ "target": has_kind, "client": has_kind, "workload": has_ops });
     file["if"] = json!({ "required": ["extends"] });
-    file["else"] =
-        json!({ "required": ["target"], "properties": { "target": has_kind, "client": has_kind } });
+    file["else"] = json!({ "required": ["target"], "properties": whole });
 }
 
 /// Allows the placeholder of a setting, such as `"{size}"`, for every integer and boolean.
