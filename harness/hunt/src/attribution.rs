@@ -120,7 +120,8 @@ impl<'a> Exposure<'a> {
     ) -> BTreeSet<usize> {
         let attributed = match &anomaly.pair {
             // Its pair, its cases and its time all come from its lines, and the missing ones may have others.
-            _ if anomaly.is_output_cut => self.of_whole_run(evidence, causes),
+            Some(_) if anomaly.is_output_cut => None,
+            None if anomaly.is_output_cut => self.of_whole_run(evidence, causes),
             Some(pair) => {
                 let is_own =
                     |cause: &&BugCause| matches!(cause, BugCause::Pair(known) if known == pair);

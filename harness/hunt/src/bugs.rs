@@ -8,6 +8,7 @@ use danso_reports::hunt::Found;
 use danso_vocab::Plan;
 use danso_vocab::compact::CompactSort;
 use danso_vocab::point::Point;
+use danso_vocab::scenario::Pair;
 
 use super::conditions::Conditions;
 use super::regression::Regression;
@@ -47,7 +48,7 @@ pub(crate) struct Origin {
     /// A known anomaly with which it shares an operation or a key: one loss can have many names.
     pub(crate) accompanies: Option<usize>,
     /// The pair of operations whose trial showed it.
-    pub(crate) pair: Option<danso_vocab::scenario::Pair>,
+    pub(crate) pair: Option<Pair>,
     /// Those of the runs that have shown it.
     pub(crate) strategies: BTreeSet<Strategy>,
 }
@@ -101,6 +102,11 @@ impl FoundBugs {
         }
         self.tests.push(TestState { file, origin, attempts: 0, is_settled: false });
         i
+    }
+
+    /// Whether a trial of this pair has shown one.
+    pub(crate) fn has_pair(&self, pair: &Pair) -> bool {
+        self.tests.iter().any(|test| test.origin.pair.as_ref() == Some(pair))
     }
 
     pub(crate) fn origin(&mut self, i: usize) -> &mut Origin {

@@ -49,8 +49,13 @@ impl HuntState<'_> {
             for explanation in &run.judgement.explanations {
                 self.add_pair(run, explanation, &identities);
             }
-            let unpaired = run.judgement.anomalies().filter(|anomaly| anomaly.pair.is_none());
-            identities.retain(|own| unpaired.clone().any(|anomaly| anomaly.name == own.name));
+            // An anomaly is counted if its pair has a new bug. That of a known bug does not cover it.
+            let is_counted = |own: &Symptom| {
+                let named = run.judgement.anomalies().filter(|anomaly| anomaly.name == own.name);
+                let pairs: Option<Vec<_>> = named.map(|anomaly| anomaly.pair.as_ref()).collect();
+                pairs.into_iter().flatten().any(|pair| self.bugs.has_pair(pair))
+            };
+            identities.retain(|own| !is_counted(own));
             return Ok(self.add(run, identities)? || self.found.len() > before);
         }
         let (crashes, others): (BTreeSet<Symptom>, _) =

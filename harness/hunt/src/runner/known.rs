@@ -7,6 +7,7 @@ use danso_engine::record::run_dir::RunDir;
 use danso_judge::expectation::reached_points;
 use danso_judge::plan::pairs;
 use danso_record::Symptom;
+use danso_record::notes::inspection::CheckResult;
 use danso_runner::check::{calls, load};
 use danso_runner::shrink::regression::Shown;
 use danso_vocab::Verdict;
@@ -138,6 +139,18 @@ impl HuntState<'_> {
         (0..self.known.len()).filter(fits).collect()
     }
 
+    /// Says once why an anomaly that looks like a known bug counts as new.
+    fn warn_of_cut_output(&mut self, symptom: &Symptom) {
+        let warning = format!(
+            "warning     `{symptom}` counts as new, because its check printed more than danso \
+             records: print at most {} short lines (see `danso help known-bugs`)",
+            CheckResult::MAX_OUTPUT_LINES
+        );
+        if self.warnings.insert(warning.clone()) {
+            self.observer.message(&warning);
+        }
+    }
+
     /// Removes the anomalies of known bugs from those of a run. Returns its verdict without them.
     ///
     /// # Errors
@@ -162,6 +175,9 @@ impl HuntState<'_> {
             let causes: Vec<_> = candidates.iter().map(|i| &self.known[*i].cause).collect();
             let evidence = purpose.evidence(observed, &btree_set([anomaly.name.to_string()]));
             let attributed = exposure.attribute(anomaly, evidence.as_ref(), &causes);
+            if attributed.is_empty() && anomaly.is_output_cut && !candidates.is_empty() {
+                self.warn_of_cut_output(&symptom);
+            }
             if attributed.is_empty() {
                 new.insert(symptom);
             }

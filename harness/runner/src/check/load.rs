@@ -10,7 +10,7 @@ mod merge;
 use std::path::{Path, PathBuf};
 
 use danso_engine::record::run_dir::RunDir;
-use danso_record::judgement::Doubt;
+use danso_record::judgement::{Cause, Doubt};
 use danso_record::{Finding, Judgement, released};
 use danso_vocab::codec::history::{self, Disorder, Format, Options, ReadOptions, Tail};
 use danso_vocab::codec::{self, ReadError};
@@ -65,7 +65,8 @@ impl Loaded {
         Some(Judgement {
             verdict: Verdict::Unknown,
             findings: vec![Finding::unknown("reading", reason.clone())],
-            doubts: vec![Doubt::undecided(&reason)],
+            // No rule has seen the history, so it may have doubts of any cause.
+            doubts: vec![Doubt { cause: Cause::Evidence, ..Doubt::undecided(&reason) }],
             reason,
             seed: self.plan.as_ref().map(|plan| plan.seed),
             ..Judgement::default()
