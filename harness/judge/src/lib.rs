@@ -38,8 +38,9 @@ mod tested;
 mod unchecked;
 mod unsupported;
 
+use danso_record::evidence::Source;
 use danso_record::notes::Phase;
-use danso_record::{Finding, Judgement, Timeline};
+use danso_record::{Anomaly, Evidence, Finding, Judgement, Timeline};
 use danso_vocab::compact::CompactCollect;
 use danso_vocab::scenario::Scenario;
 use danso_vocab::stored::RunPlan;
@@ -116,13 +117,25 @@ pub fn complete(history: &History, plan: &Plan, judgement: &mut Judgement) {
             stored.flat_map(|stored| &mut stored.anomalies).zip(finding.anomalies)
         {
             if stored.name == again.name {
-                stored.subject = again.subject;
-                stored.failure = again.failure;
-                stored.is_output_cut = again.is_output_cut;
+                adopt(stored, again);
             }
         }
     }
     add_pairs(history, judgement);
+}
+
+/// Gives a stored anomaly the data of the same one that was found `again`.
+fn adopt(stored: &mut Anomaly, again: Anomaly) {
+    // The lines of a crash were all read as output, but danso has added some.
+    for evidence in &mut stored.evidence {
+        if let Evidence::Output(Source::Node, line) = evidence {
+            let same = again.evidence.iter().find(|other| other.to_string() == *line);
+            *evidence = same.cloned().unwrap_or_else(|| Evidence::Text(line.clone()));
+        }
+    }
+    stored.subject = again.subject;
+    stored.failure = again.failure;
+    stored.is_output_cut = again.is_output_cut;
 }
 
 fn add_pairs(history: &History, judgement: &mut Judgement) {

@@ -25,21 +25,20 @@ pub enum ResultsError {
     /// It does not have the format.
     #[error(transparent)]
     Malformed(#[from] ReadError),
-    /// Its anomalies were changed after it was written.
-    #[error(
-        "`judgement` does not match the anomalies of `checkers`: restore the file, or remove that field"
-    )]
+    /// Its verdict or its anomalies were changed after it was written.
+    #[error("its fields `verdict`, `checkers` and `judgement` contradict each other")]
     Inconsistent,
 }
 
 impl ResultsError {
-    /// The message for a file with this name.
+    /// The message for a file with this name, with the remedy.
     pub fn in_file(&self, file: &dyn std::fmt::Display) -> String {
+        const FIX: &str = "restore the file, or remove it so that the history is checked again";
         match self {
             ResultsError::Malformed(ReadError { line, column, message }) => {
-                format!("{file}:{line}:{column}: {message}")
+                format!("{file}:{line}:{column}: {message}; {FIX}")
             }
-            ResultsError::Inconsistent => format!("{file}: {self}"),
+            ResultsError::Inconsistent => format!("{file}: {self}; {FIX}"),
         }
     }
 }
@@ -54,6 +53,7 @@ struct Extension {
 }
 
 #[derive(Serialize, Deserialize)]
+#[serde(expecting = "an object")]
 struct StoredJudgement {
     doubts: Vec<Doubt>,
     valid_as_performed: bool,
@@ -61,6 +61,7 @@ struct StoredJudgement {
 }
 
 #[derive(Serialize, Deserialize)]
+#[serde(expecting = "an object")]
 struct StoredAnomaly {
     #[serde(skip_serializing_if = "Option::is_none")]
     subject: Option<String>,
@@ -73,6 +74,7 @@ struct StoredAnomaly {
 }
 
 #[derive(Serialize, Deserialize)]
+#[serde(expecting = "an object")]
 struct StoredFailure {
     node: String,
     time_ns: u64,
@@ -102,7 +104,9 @@ pub fn read(bytes: &[u8]) -> Result<Judgement, ResultsError> {
     let mut judgement = from_results(results.clone());
     judgement.explanations = extension.explanations;
     let Some(stored) = extension.judgement else { return Ok(judgement) };
-    if stored.anomalies.len() != judgement.anomalies().count() {
+    let hides_finding =
+        judgement.findings.iter().any(|finding| finding.verdict > judgement.verdict);
+    if hides_finding || stored.anomalies.len() != judgement.anomalies().count() {
         return Err(ResultsError::Inconsistent);
     }
     let released = results.findings.iter().flat_map(|finding| &finding.anomalies);

@@ -42,6 +42,7 @@ fn judgement(text: &str) -> Judgement {
         ..Anomaly::new(CRASHED, text(), evidence)
     };
     Judgement {
+        verdict: Verdict::Invalid,
         findings: vec![Finding::invalid("nodes", vec![anomaly])],
         doubts: vec![Doubt { rule: "healing".into(), cause: Cause::System, reason: text() }],
         is_valid_as_performed: true,
@@ -79,6 +80,12 @@ fn a_judgement_of_other_anomalies_is_rejected() {
         changed.pointer_mut(list).unwrap().as_array_mut().unwrap().pop();
         assert!(matches!(read(changed.to_string().as_bytes()), Err(ResultsError::Inconsistent)));
     }
+}
+
+#[test]
+fn a_verdict_that_is_better_than_its_findings_is_rejected() {
+    let edited = Judgement { verdict: Verdict::Valid, ..judgement("a") };
+    assert!(matches!(read(&write(&edited)), Err(ResultsError::Inconsistent)));
 }
 
 #[test]

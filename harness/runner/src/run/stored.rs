@@ -2,7 +2,6 @@
 
 use std::path::{Path, PathBuf};
 
-use danso_engine::record::run_dir::RunDir;
 use danso_record::{Judgement, released};
 use danso_vocab::{Plan, codec};
 
@@ -30,22 +29,28 @@ pub fn read(run: &Path) -> anyhow::Result<(Plan, Option<Judgement>)> {
     }
     let bytes = read(&file, "make it readable, or remove it")?;
     let judgement =
-        released::read(&bytes).map_err(|e| usage(format!("{}: {e}", file.display())))?;
+        released::read(&bytes).map_err(|error| usage(error.in_file(&file.display())))?;
     Ok((plan, Some(judgement)))
 }
 
-/// The plan and the judgement of a run that has ended. Only that of an earlier release needs its history.
+/// The plan and the judgement of a run that has ended. Only that of an earlier release needs its history;
+/// without a readable one, it stays partial.
 ///
 /// # Errors
 /// If one of them cannot be read.
 pub fn judged(run: &Path) -> anyhow::Result<(Plan, Judgement)> {
-    let (plan, mut judgement) = read(run)?;
-    if judgement.as_ref().is_some_and(|judgement| judgement.is_partial)
-        && RunDir::open(run).history().is_file()
+    let (plan, Some(mut judgement)) = read(run)? else {
+        return Err(usage(format!(
+            "{}: it has no results.json; name a run that has ended",
+            run.display()
+        )));
+    };
+    if judgement.is_partial
+        && let Ok(loaded) = load::load_run(run)
     {
-        judgement = load::load_run(run)?.judgement;
+        danso_judge::complete(&loaded.history, &plan, &mut judgement);
     }
-    Ok((plan, judgement.unwrap_or_default()))
+    Ok((plan, judgement))
 }
 
 /// Fails if this danso cannot run a plan.
