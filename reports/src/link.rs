@@ -61,14 +61,21 @@ enum Token<'t> {
 fn tokens(text: &str) -> Vec<Token<'_>> {
     let mut tokens = Vec::new();
     let mut from = 0;
-    for (at, prefix) in text.match_indices(['#', 'T']) {
+    let mut is_quoted = false;
+    for (at, prefix) in text.match_indices(['#', 'T', '"']) {
+        // Text in quotes is a value.
+        if prefix == "\"" {
+            let backslashes = text[..at].bytes().rev().take_while(|byte| *byte == b'\\').count();
+            is_quoted ^= backslashes % 2 == 0;
+            continue;
+        }
         let digits = text[at + 1..].bytes().take_while(u8::is_ascii_digit).count();
         let to = at + 1 + digits;
         // `a#1` and `#1x` are not ids of operations.
         let alone = !text[..at].ends_with(char::is_alphanumeric)
             && !text[to..].starts_with(char::is_alphanumeric);
         let Ok(id) = text[at + 1..to].parse() else { continue };
-        if alone {
+        if alone && !is_quoted {
             tokens.push(Token::Text(&text[from..at]));
             let token = if prefix == "T" { Token::Transaction } else { Token::Op };
             tokens.push(token(&text[at..to], OpId(id)));
@@ -98,6 +105,7 @@ mod tests {
         );
         assert_eq!(tokens("#7"), [Token::Op("#7", OpId(7))]);
         assert_eq!(tokens(""), []);
+        assert_eq!(tokens(r##""#1 \" T2" #3"##)[1..], [Token::Op("#3", OpId(3))]);
         assert_eq!(
             tokens("T5 precedes TXN1 and T11"),
             [

@@ -1,6 +1,7 @@
 //! How a proof lies in time among the faults. Times show no cause, so the words are "during" and "after".
 
 use danso_record::explanation::{ExplanationStep, StepKind};
+use danso_record::notes::CrashState;
 use danso_record::suspects::{self, Occurrence};
 use danso_record::timeline::Period;
 use danso_record::{Anomaly, Record, Window, inert};
@@ -183,9 +184,11 @@ fn description(record: &Record<'_>, fault: &Window) -> String {
 fn loss(record: &Record<'_>, fault: &Window) -> Option<String> {
     let state = record.timeline.faults.get(fault.id)?.what.loss()?;
     let writes = |lines: &[String]| {
+        let (lines, omitted) = CrashState::split_count(lines);
         let names = lines.iter().filter_map(|line| line.split(',').next());
-        let names = names.map(|name| inert::brief(name, 60)).collect_set();
-        listed(&Vec::from_iter(names))
+        let mut names = Vec::from_iter(names.map(|name| inert::brief(name, 60)).collect_set());
+        names.extend(omitted.map(str::to_owned));
+        listed(&names)
     };
     let mut text = format!("not synced, and lost: {}", writes(&state.lost));
     if !state.survived.is_empty() {

@@ -121,6 +121,17 @@ impl CrashState {
     /// Its name in [`Injected::args`].
     pub const ARG: &str = "unsynced";
 
+    /// The changes in one of its lists, and the count of the others, as in `3 earlier changes`. A change
+    /// begins with the name of its node.
+    pub fn split_count(lines: &[String]) -> (&[String], Option<&str>) {
+        match lines.split_last() {
+            Some((last, changes)) if let Some(count) = last.strip_prefix("and ") => {
+                (changes, Some(count))
+            }
+            _ => (lines, None),
+        }
+    }
+
     /// Its value there.
     pub fn into_value(self) -> Value {
         Value::from_entries([
