@@ -19,7 +19,7 @@
 //!
 //! All data from a target (values, keys, reasons, log lines) is treated as hostile. The page's
 //! template language escapes it, and characters that could affect a terminal or change the text
-//! direction are made visible (`inert`). The page contains one script, allowed by its hash, and
+//! direction are made visible ([`danso_record::inert`]). The page contains one script, allowed by its hash, and
 //! forbids any other.
 
 mod availability;

@@ -36,7 +36,7 @@ const OPTIONAL: [&str; 2] = ["next", "tested"];
 pub struct Summary {
     verdict: Verdict,
     explanation: Option<Explanation>,
-    /// With `--verbose`, what takes its place: the first anomalies with all their evidence.
+    /// With `--verbose`, what takes its place: the first anomalies with further evidence.
     in_full: Vec<Line>,
     /// The lines before the explanation, and those after it.
     before: Vec<(&'static str, String)>,

@@ -15,7 +15,6 @@ use crate::tested::{self, never_held};
 use crate::windows::nodes;
 
 /// The maximum numbers of lines of each kind; the page has more.
-const MAX_ANOMALIES: usize = 5;
 const MAX_FAULTS: usize = 40;
 const MAX_ASSERTIONS: usize = 20;
 const MAX_RESPONSES: usize = 5;
@@ -77,12 +76,11 @@ impl Lines {
     }
 }
 
-/// The commands that define the anomalies shown.
+/// The commands that define the anomalies.
 fn definitions(record: &Record<'_>, out: &mut Lines) {
     let findings = record.judgement.findings.iter();
     let names = findings
         .flat_map(|f| f.anomalies.iter().map(|anomaly| (&anomaly.name, &f.checker)))
-        .take(MAX_ANOMALIES)
         .flat_map(|(name, checker)| catalog::meanings(name, Some(checker)))
         .map(|entry| entry.name)
         .collect_set();

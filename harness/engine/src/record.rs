@@ -4,7 +4,6 @@
 //! | --- | --- |
 //! | [`run_dir`] | the run folder |
 //! | [`recorder`], `redact` | the history file, without secrets |
-//! | [`recovery`] | the note on whether operations work again after the last fault |
 //! | [`undo`] | the changes to revert if the controller is killed |
 //! | [`progress`] | the state to display, and the request to end early |
 

@@ -8,7 +8,7 @@
 //! | `driver` | pairs of operations, in place of the load |
 //! | `interpreter`, `resilience` | workers that drive clients from generators, and their retries |
 //! | `observe`, `collect` | what a run keeps on its own: states of nodes, leaders, clocks, log files |
-//! | `rounds`, [`late`] | repeating the final reads and the checks while effects are missing |
+//! | `rounds` | repeating the final reads and the checks while effects are missing |
 //! | `inspect` | the user's checks, and the logs and assertions of nodes |
 //! | `commands` | reviews the placeholders of the user's commands before anything starts |
 //! | `recovery` | tests that operations work again after the last fault |

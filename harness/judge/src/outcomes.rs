@@ -38,10 +38,11 @@ pub(crate) fn suspect_refusals(case: super::case::Case<'_>, findings: &mut [Find
         anomaly.evidence.extend(ops.find_map(|op| {
             let result = refusal(op).filter(|it| !occurs_alone(case.history, op.f(), it))?;
             Some(Evidence::Advice(format!(
-"{} returned {result} only under contention. If that is a refusal without an effect, declare it as `fail` (`fails` in a client class).",
+                "{} returned {result} only under contention. If that is a refusal without an \
+                 effect, declare it as `fail` (`fails` in a client class).",
                 op.f()
-)))
-}));
+            )))
+        }));
     }
 }
 

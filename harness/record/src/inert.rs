@@ -1,6 +1,6 @@
 //! Makes text from untrusted sources safe to display.
 //!
-//! The template escapes markup. This module handles the rest: control characters affect terminals,
+//! Reports escape markup. This module handles the rest: control characters affect terminals,
 //! invisible characters and those that change the text direction alter how a line reads. They are
 //! replaced by visible characters, so a reader sees that they were there.
 

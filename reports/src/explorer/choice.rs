@@ -83,7 +83,7 @@ pub(super) fn choose(record: &Record<'_>, max: usize) -> OpSelection {
     if !named.is_empty() {
         parts.push("the operations of all anomalies".to_owned());
     }
-    let around = match (named.is_empty(), timed && !record.windows.clone().is_empty()) {
+    let around = match (named.is_empty(), timed && !record.windows.is_empty()) {
         (false, false) => Some("an anomaly"),
         (true, true) => Some("the start or end of a fault"),
         (false, true) => Some("an anomaly or the start or end of a fault"),
@@ -123,8 +123,8 @@ fn distances(record: &Record<'_>, timed: bool) -> Vec<u64> {
     let mut marks: Vec<u64> =
         named(record).flat_map(|op| [Some(begin(op)), end(op)]).flatten().collect();
     if timed {
-        let edges = |w: Window| [w.start.0, w.stop.0];
-        marks.extend(record.windows.clone().into_iter().flat_map(edges));
+        let edges = |w: &Window| [w.start.0, w.stop.0];
+        marks.extend(record.windows.iter().flat_map(edges));
     }
     marks.compact_sort();
     marks.dedup();

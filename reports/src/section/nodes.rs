@@ -240,7 +240,7 @@ fn line(record: &Record<'_>, event: &ListedEvent<'_>, ever_up: &mut bool) -> Mar
             time { (link::span(record, from, time + around, time.to_string())) } " "
             @if let Some(id) = event.fault { b { (id) } " " }
             (words)
-            @if  !stderr.is_empty() {
+            @if !stderr.is_empty() {
                 pre .tail tabindex="0" { (inert::block(stderr, 4 << 10)) }
             }
         }

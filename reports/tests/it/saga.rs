@@ -24,15 +24,13 @@ fn repeated(step: &str, seconds: [&str; 2]) -> Sample {
 fn a_fault_is_shown_between_the_rows() {
     let sample = repeated("book", ["04.994", "09.600"]);
     let (text, page) = (sample.text(), markup::read(&sample.html()).text);
-    let lines: Vec<&str> =
-        text.lines().map(str::trim).skip_while(|it| !it.starts_with("book")).collect();
-    let expected = [
-        "book at 4.994 s  <- repeated",
-        "-- F0 partition n1 began at 5.000 s",
-        "-- F0 partition n1 healed at 9.500 s",
-        "book at 9.600 s  <- repeated",
-    ];
-    assert_eq!(lines[..4], expected);
+    let steps = text.lines().skip_while(|line| !line.contains("4.994 s")).take(3);
+    let steps: Vec<_> =
+        steps.map(|line| Vec::from_iter(line.split_whitespace()).join(" ")).collect();
+    assert_eq!(steps[0], "✗ 4.994 s hotel book: repeated");
+    assert!(steps[1].starts_with("5.000 s ── partition of n1"), "{text}");
+    assert!(steps[1].ends_with("until 9.500 s F0"), "{text}");
+    assert_eq!(steps[2], "✗ 9.600 s hotel book: repeated");
     assert!(text.contains("after a partition of n1."), "{text}");
     let mut rest = &*page;
     for part in [
@@ -53,14 +51,12 @@ fn only_faults_near_known_times_are_named() {
     assert!(repeated("book", ["06", "07"]).text().contains("during a partition of n1"));
     let just_before = repeated("book", ["04.8", "04.9"]).text();
     assert!(
-        just_before.contains("before any fault") && !just_before.contains("-- F0"),
+        just_before.contains("before any fault") && !just_before.contains("partition of"),
         "{just_before}"
     );
-    let after_the_run = repeated("book", ["58", "59"]).text();
-    assert!(
-        after_the_run.contains("book at 2026-03-02T09:00:58Z")
-            && !after_the_run.contains("a partition of")
-    );
+    let after_the_run = repeated("book", ["58", "59"]);
+    assert!(markup::read(&after_the_run.html()).text.contains("2026-03-02T09:00:58Z"));
+    assert!(!after_the_run.text().contains("a partition of"));
 }
 
 #[test]
@@ -69,5 +65,5 @@ fn a_row_stays_text() {
     let page = markup::read(&sample.html());
     assert_eq!(page.tag("blink").count(), 0);
     assert!(!page.text.contains('\u{1b}') && !sample.text().contains('\u{1b}'));
-    assert!(sample.text().contains("| result: missing at 6.000 s"));
+    assert!(sample.text().contains("| result: missing: repeated"));
 }

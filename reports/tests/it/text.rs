@@ -14,7 +14,12 @@ fn a_failing_run_in_a_few_lines() {
     assert!(lines.contains(&"run         register on raft-kv, 3 nodes"));
     assert!(lines.contains(&"anomaly     stale-read on key k3"));
     let read = sample.history.op(anomaly.ops[0]).unwrap();
-    assert!(text.contains(&format!("  {read}\n")));
+    let steps: Vec<_> =
+        lines.iter().filter(|line| line.ends_with(&read.id().to_string())).collect();
+    assert!(
+        matches!(steps[..], [step] if step.starts_with('✗') && step.contains("read k3")),
+        "{text}"
+    );
     for line in &anomaly.explain {
         assert!(text.contains(line));
     }

@@ -82,7 +82,7 @@ pub(crate) fn check(args: &CheckArgs) -> anyhow::Result<Exit> {
     // With --merge all files are one history.
     let (histories, more) =
         args.histories.split_at(if args.read.merge { 1 } else { args.histories.len() });
-    args.elle.notes().for_each(|note| say_on_stderr!("note: {note}"));
+    args.elle.notices().for_each(|note| say_on_stderr!("note: {note}"));
     let budget = args.limits.budget()?;
     let selected = args.select.options().selected()?;
     if args.certificate.is_some() && selected.as_ref().is_some_and(SelectedChecker::is_program) {

@@ -13,6 +13,8 @@ use danso_reports::browse::{Live, Moment, Run};
 use danso_vocab::codec::json;
 use danso_vocab::event::note;
 use danso_vocab::history::{Counts, Status};
+use danso_vocab::point::POINTS;
+use danso_vocab::scenario::Scenario;
 use danso_vocab::{FaultId, NodeId, Note, Plan, Time, Value};
 
 use super::root::RelativePath;
@@ -62,7 +64,7 @@ pub(super) struct Follower {
     now: Duration,
     counts: BTreeMap<String, Counts>,
     seconds: Vec<Counts>,
-    /// The latest notes, each with its time.
+    /// The phases and the latest other notes, each with its time.
     latest: VecDeque<(Time, Note)>,
 }
 
@@ -112,8 +114,8 @@ impl Follower {
     }
 
     fn note(&mut self, event: &Value, f: &str) {
-        // Clocks are read every second on every node: that is for the report.
-        if f == note::HISTORY || f == note::CLOCK_OFFSET {
+        // Clock readings, points and scenarios are many or large: they are for the report.
+        if [note::HISTORY, note::CLOCK_OFFSET, POINTS, Scenario::NOTE].contains(&f) {
             return;
         }
         let nodes = event.get("nodes").and_then(Value::list).unwrap_or_default();
@@ -128,7 +130,8 @@ impl Follower {
             value: event.get("value").cloned().unwrap_or_default(),
         };
         if self.latest.len() == MAX_NOTES {
-            self.latest.pop_front();
+            let oldest = self.latest.iter().position(|(_, kept)| kept.f != note::PHASE);
+            self.latest.remove(oldest.unwrap_or(0));
         }
         self.latest.push_back((self.now.into(), note));
     }

@@ -39,7 +39,7 @@ struct Known {
 #[derive(Clone, Copy, PartialEq, Eq)]
 struct Stamp {
     plan: (Option<SystemTime>, u64),
-    judgement: Option<(Option<SystemTime>, u64)>,
+    results: Option<(Option<SystemTime>, u64)>,
 }
 
 /// The run folders that were found.
@@ -135,20 +135,20 @@ impl Runs {
         let plan = self.root.file(&place.join("plan.json"))?.1;
         // Checked before the results are searched: the run can at most end in between.
         let lives = run_lock::is_held(&folder)?;
-        let judgement = self.root.file(&place.join("results.json")).ok().map(|(_, about)| about);
-        let stamp = Stamp { plan: written(&plan), judgement: judgement.as_ref().map(written) };
+        let results = self.root.file(&place.join("results.json")).ok().map(|(_, about)| about);
+        let stamp = Stamp { plan: written(&plan), results: results.as_ref().map(written) };
         let mut known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
         let old = known.get(place).filter(|known| known.stamp == stamp);
         let run = match old {
             Some(old) => old.run.clone(),
             None => {
-                let run = Arc::new(self.fresh(place, &plan, judgement.is_some()));
+                let run = Arc::new(self.fresh(place, &plan, results.is_some()));
                 known.insert(place.clone(), Known { stamp, run: run.clone() });
                 run
             }
         };
         drop(known);
-        if judgement.is_some() || run.state == State::Damaged {
+        if results.is_some() || run.state == State::Damaged {
             return Ok(run);
         }
         Ok(Arc::new((*run).clone().unfinished(lives, self.lasted(place))))

@@ -10,7 +10,7 @@
 //! | `pattern` | the lines to look for: the user's patterns, panics, reports of sanitizers |
 //! | `logs`, `log_files` | the search in the output of nodes, and in the files that they write |
 //! | `assertions` | reads what the Antithesis SDK writes |
-//! | [`notes`] | the results, as the history stores them |
+//! | `notes` | shortens the lines that the history stores |
 //! | `request` | what a plan asks for |
 
 pub(crate) mod assertions;

@@ -19,7 +19,7 @@ pub(super) struct ElleArgs {
 
 impl ElleArgs {
     /// A note for each option that was given.
-    pub(super) fn notes(&self) -> impl Iterator<Item = String> {
+    pub(super) fn notices(&self) -> impl Iterator<Item = String> {
         let given = |option: &Option<String>| option.is_some();
         let all = [
             (

@@ -28,7 +28,7 @@ pub(super) fn write(args: &MaelstromArgs) -> Result<TestFile, String> {
     if !bin.is_file() {
         return Err(format!("--bin {}: there is no such file", args.bin.display()));
     }
-    let mut notes = args.ignored.notes();
+    let mut notes = args.ignored.notices();
     let words = [bin.to_string_lossy().into_owned()].into_iter().chain(args.args.iter().cloned());
     let (count, naming) = nodes(args)?;
     let time = Value::from(format!("{}s", args.time_limit));

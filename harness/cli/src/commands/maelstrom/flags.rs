@@ -131,7 +131,7 @@ pub(crate) struct IgnoredArgs {
 
 impl IgnoredArgs {
     /// A note for each flag that was given.
-    pub(super) fn notes(&self) -> Vec<String> {
+    pub(super) fn notices(&self) -> Vec<String> {
         let here = "nodes run on this machine";
         let flags = [
             (
