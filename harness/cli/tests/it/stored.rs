@@ -2,7 +2,7 @@
 //!
 //! `stored/stale-read` is a run of the canary `raft-kv/stale-read` with `--time 5s --rate 25
 //! --processes 6 --param keys=1 --seed 1`, and `stored/healthy` the same with `--bug none`. The tests of
-//! `src/hunt/` read them too.
+//! `harness/hunt` read them too.
 
 use std::path::Path;
 

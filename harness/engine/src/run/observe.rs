@@ -32,7 +32,7 @@ pub(crate) fn nodes(cluster: &Arc<Cluster>, recorder: Arc<Recorder>) -> Listener
             NodeEventKind::Up => {
                 cluster.has_started(node);
                 if let Some(version) = cluster.changed_version(node) {
-                    recorder.record(&Event::Note(NodeNote::Version(&version).note().nodes([node])));
+                    recorder.record(&Event::Note(NodeNote::Version(version).note().nodes([node])));
                 }
                 NodeNote::Up.note()
             }

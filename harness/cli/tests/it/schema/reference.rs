@@ -185,7 +185,9 @@ pub(super) fn type_name(schema: &Json, key: &Json) -> String {
     } else if key["type"] == "array" {
         container("list", &name(&key["items"]))
     } else if let Some(choices) = choices {
-        let mut names: Vec<_> = choices.iter().map(name).collect();
+        // A choice with `not` is a part of another one, which a file with `extends` may have.
+        let whole = choices.iter().filter(|choice| choice.get("not").is_none());
+        let mut names: Vec<_> = whole.map(name).collect();
         names.dedup();
         names.join(" or ")
     } else if key["pattern"] == r"^\{.+\}$" {
