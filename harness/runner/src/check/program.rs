@@ -1,4 +1,4 @@
-//! [`ProgramChecker`]: linearizability against a model in another process, a Python class or a command.
+//! `ProgramChecker`: linearizability against a model in another process, a Python class or a command.
 //!
 //! | module | content |
 //! | --- | --- |

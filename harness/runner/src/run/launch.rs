@@ -1,4 +1,4 @@
-//! [`Launch`]: one run, from its plan to its report. `danso run` and [`crate::Test`] share it.
+//! [`Launch`]: one run, from its plan to its report. `danso run` and `danso::Test` share it.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -174,7 +174,7 @@ impl Launch<'_> {
     /// Runs the plan and records the history.
     ///
     /// # Errors
-    /// As [`danso_engine::run`].
+    /// As [`danso_engine::run()`].
     pub fn execute(
         &self,
         run_dir: &RunDir,

@@ -1,4 +1,4 @@
-//! [`RunLock`]: the lock that a controller holds on its run folder until everything is stored.
+//! `RunLock`: the lock that a controller holds on its run folder until everything is stored.
 
 use std::fs::File;
 use std::io;
