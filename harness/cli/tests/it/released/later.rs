@@ -87,7 +87,9 @@ fn phases(run: &Path) -> Vec<(Value, Vec<Value>)> {
         } else if event["type"] == "invoke" {
             let (phase, calls) = phases.last_mut().unwrap();
             if *phase != "load" || event["process"] == 0 {
-                calls.push(json!([event["f"], event["key"], event["value"]]));
+                // A cas expects what its worker has read, which may have raced with a write.
+                let drawn = if event["f"] == "cas" { &event["value"][1] } else { &event["value"] };
+                calls.push(json!([event["f"], event["key"], drawn]));
             }
         }
     }
