@@ -4,13 +4,12 @@ use std::sync::LazyLock;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use danso_record::explanation::Explanation;
 use danso_record::{Record, inert};
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use sha2::{Digest as _, Sha256};
 
-use crate::section::{SECTIONS, TABS, banner, tab};
-use crate::{explanation, explorer};
+use crate::explorer;
+use crate::section::{SECTIONS, TABS, anomalies, banner, tab};
 
 const STYLE: &str = concat!(include_str!("page/style.css"), include_str!("page/explorer.css"));
 
@@ -48,9 +47,6 @@ static SCRIPT: LazyLock<String> = LazyLock::new(|| {
         .collect()
 });
 
-/// The most kinds of anomalies that are explained on the page.
-const MAX_EXPLAINED: usize = 8;
-
 /// The page loads nothing and runs no script but its own, whatever a target sent.
 static POLICY: LazyLock<String> = LazyLock::new(|| {
     let hash = STANDARD.encode(Sha256::digest(&*SCRIPT));
@@ -59,28 +55,6 @@ static POLICY: LazyLock<String> = LazyLock::new(|| {
          img-src data:; base-uri 'none'; form-action 'none'"
     )
 });
-
-/// The section with the explanations. The banner has the headline of the first.
-fn explained(record: &Record<'_>, explanations: &[Explanation]) -> Markup {
-    html! {
-        section #explanation data-tab=(tab("explanation")) aria-label="What happened" {
-            @for (at, it) in explanations.iter().take(MAX_EXPLAINED).enumerate() {
-                @let content = html! {
-                    @if !it.name.is_empty() {
-                        p .definition {
-                            b { (it.name) }
-                            @if let Some(key) = &it.key { " on key " (key) }
-                            @if it.count > 1 { " (" (it.count) " in all)" }
-                            ". " (it.definition)
-                        }
-                    }
-                    (explanation::html::render(Some(record), it, &format!("step-{at}")))
-                };
-                @if at == 0 { (content) } @else { details { summary { "Also: " (it.headline) } (content) } }
-            }
-        }
-    }
-}
 
 /// The report as one self-contained page. It needs no network, and is readable without its script.
 pub fn html(record: &Record<'_>) -> String {
@@ -122,7 +96,11 @@ pub fn html(record: &Record<'_>) -> String {
                     a #all href="#all" data-tab="All" { "All" }
                 }
                 main #main {
-                    @if !explanations.is_empty() { (explained(record, explanations)) }
+                    @if !explanations.is_empty() {
+                        section #explanation data-tab=(tab("explanation")) aria-label="What happened" {
+                            (anomalies::explained(record))
+                        }
+                    }
                     @for (section, content) in &sections {
                         section id=(section.id) data-tab=(tab(section.id)) aria-labelledby={ (section.id) "-title" } {
                             h2 id={ (section.id) "-title" } { (section.title) }

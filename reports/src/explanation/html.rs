@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use danso_record::explanation::{Explanation, ExplanationStep, StepKind};
 use danso_record::{Record, Stamped, inert};
 use danso_vocab::compact::{CompactCollect, CompactSort};
+use danso_vocab::stored::FieldRow;
 use danso_vocab::time::human;
 use danso_vocab::{NodeId, OpId, Time};
 use maud::{Markup, html};
@@ -18,6 +19,11 @@ const SCREEN_STEPS: usize = 13;
 const MAX_FIELDS: usize = 6;
 const MAX_LANES: usize = 6;
 const MAX_LOG_LINES: usize = 10;
+
+/// The fields that fit on a screen with the steps.
+pub(crate) fn shown_fields(explanation: &Explanation) -> &[FieldRow] {
+    &explanation.fields[..explanation.fields.len().min(MAX_FIELDS)]
+}
 
 /// The steps and notes. With its record, selecting a step shows its moment. `name` is unique on the page.
 pub(crate) fn render(record: Option<&Record<'_>>, explanation: &Explanation, name: &str) -> Markup {
@@ -46,7 +52,7 @@ pub(crate) fn render(record: Option<&Record<'_>>, explanation: &Explanation, nam
         times.nearest(&moment, MAX_LOG_LINES).into_iter().map(|at| lines[at]).collect()
     };
     html! {
-        (super::fields::table(&explanation.fields[..explanation.fields.len().min(MAX_FIELDS)], &explanation.headline))
+        (super::fields::table(shown_fields(explanation), &explanation.headline))
         div .proof.selectable[record.is_some()] style={ "--lanes:" (lanes.len().max(1)) } {
             ol {
                 @for (at, step) in steps.iter().enumerate() {

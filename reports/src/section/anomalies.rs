@@ -1,17 +1,20 @@
-//! The anomalies: each violation with the operations that prove it.
+//! The anomalies, each on at most one card. Those with an explanation begin the page.
 
 mod card;
 mod logs;
 
 use std::collections::BTreeSet;
 
+use danso_record::explanation::Explanation;
 use danso_record::{Anomaly, AnomalyCount, Record, inert};
-use danso_vocab::compact::CompactCollect;
+use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::{Name, Value, Verdict};
 use maud::{Markup, html};
 
-use crate::link;
+use crate::{explanation, link};
 
+/// The most kinds of anomalies that are explained on the page.
+const MAX_EXPLAINED: usize = 8;
 /// The maximum number of cards: readers would ignore more.
 const MAX_CARDS: usize = 20;
 /// The number of open cards per name; the others of that name are folded.
@@ -24,11 +27,13 @@ struct NumberedAnomaly<'r> {
     number: usize,
     checker: &'r Name,
     anomaly: &'r Anomaly,
+    explanation: Option<&'r Explanation>,
 }
 
 /// All anomalies of one name.
 struct AnomalyGroup<'r> {
     name: &'r Name,
+    /// Those with an explanation come first.
     found: Vec<NumberedAnomaly<'r>>,
     /// Their number, and the number that the checkers counted.
     count: AnomalyCount,
@@ -36,12 +41,42 @@ struct AnomalyGroup<'r> {
     cards: usize,
 }
 
+fn numbered<'r>(record: &Record<'r>) -> impl Iterator<Item = NumberedAnomaly<'r>> {
+    let judgement = record.judgement;
+    let all = judgement
+        .findings
+        .iter()
+        .flat_map(|finding| finding.anomalies.iter().map(|anomaly| (&finding.checker, anomaly)));
+    all.enumerate().map(|(position, (checker, anomaly))| {
+        let explanation = (judgement.explanations.iter().take(MAX_EXPLAINED))
+            .find(|explanation| !explanation.name.is_empty() && explanation.anomaly == position);
+        NumberedAnomaly { number: position + 1, checker, anomaly, explanation }
+    })
+}
+
+/// The cards with an explanation, the clearest first. The banner has the headline of that one.
+pub(crate) fn explained(record: &Record<'_>) -> Markup {
+    html! {
+        @for (rank, explanation) in record.judgement.explanations.iter().take(MAX_EXPLAINED).enumerate() {
+            @if rank > 0 { h2 { "Also: " (explanation.headline) } }
+            @match numbered(record).find(|found| found.explanation == Some(explanation)) {
+                Some(found) => (card::render(record, &found)),
+                None => (explanation::html::render(Some(record), explanation, "step")),
+            }
+        }
+    }
+}
+
+/// The index of all anomalies, and the cards without an explanation.
 pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
     let groups = groups(record);
     if groups.is_empty() {
         return Some(html! { p .none { (empty_message(record)) } });
     }
     let alone = groups.len() == 1 && groups[0].found.len() == 1;
+    if alone && groups[0].found[0].explanation.is_some() {
+        return None;
+    }
     Some(html! {
         @if !alone { (index(record, &groups)) }
         @for group in &groups { (cards(record, group)) }
@@ -69,10 +104,8 @@ fn empty_message(record: &Record<'_>) -> &'static str {
 fn groups<'r>(record: &Record<'r>) -> Vec<AnomalyGroup<'r>> {
     let mut groups: Vec<AnomalyGroup<'r>> = Vec::new();
     let counts = AnomalyCount::by_name(record.judgement);
-    let all =
-        record.judgement.findings.iter().flat_map(|f| f.anomalies.iter().map(|a| (&f.checker, a)));
-    for (i, (checker, anomaly)) in all.enumerate() {
-        let found = NumberedAnomaly { number: i + 1, checker, anomaly };
+    for found in numbered(record) {
+        let anomaly = found.anomaly;
         match groups.iter_mut().find(|group| *group.name == anomaly.name) {
             Some(group) => group.found.push(found),
             None => {
@@ -87,17 +120,15 @@ fn groups<'r>(record: &Record<'r>) -> Vec<AnomalyGroup<'r>> {
         }
     }
     let mut left = MAX_CARDS;
-    for round in 0.. {
-        let before = left;
-        for group in groups.iter_mut().filter(|g| g.cards == round && g.found.len() > round) {
-            if left > 0 {
-                group.cards += 1;
-                left -= 1;
-            }
-        }
-        if left == before {
-            break;
-        }
+    for group in &mut groups {
+        group.found.compact_sort_by_key(|found| found.explanation.is_none());
+        group.cards = group.found.iter().filter(|found| found.explanation.is_some()).count();
+        left -= group.cards;
+    }
+    for _ in 0..left {
+        let incomplete = groups.iter_mut().filter(|group| group.cards < group.found.len());
+        let Some(group) = incomplete.min_by_key(|group| group.cards) else { break };
+        group.cards += 1;
     }
     groups
 }
@@ -167,8 +198,10 @@ fn on(anomaly: &Anomaly) -> Markup {
 }
 
 fn cards(record: &Record<'_>, group: &AnomalyGroup<'_>) -> Markup {
-    let shown = &group.found[..group.cards];
-    let (open, folded) = shown.split_at(group.cards.min(EXPANDED_CARDS));
+    let explained = group.found.partition_point(|found| found.explanation.is_some());
+    let expanded = EXPANDED_CARDS.clamp(explained, group.cards);
+    let open = &group.found[explained..expanded];
+    let folded = &group.found[expanded..group.cards];
     html! {
         @for found in open { (card::render(record, found)) }
         @if !folded.is_empty() {

@@ -83,7 +83,7 @@ fn from_an_anomaly_into_the_timeline_and_on_by_keys() {
     assert_eq!(state["visible"], total);
     assert_eq!(it.selected(), None);
 
-    it.page.click(&format!("#anomaly-1 a[data-op='{}']", read.0));
+    it.page.click(&format!("#anomaly-1 > p a[data-op='{}']", read.0));
     it.wait(&format!("s => s.selected === {}", read.0));
     let state = it.state();
     let op = sample.history.op(read).unwrap();

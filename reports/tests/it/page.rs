@@ -27,7 +27,6 @@ fn a_failing_run_is_described_from_verdict_to_environment() {
         headings(&page),
         [
             "explanation",
-            "anomalies",
             "tested",
             "reproduce",
             "timeline",
@@ -60,6 +59,13 @@ fn a_failing_run_is_described_from_verdict_to_environment() {
     says(&page, "Linux 6.8.0");
     let read = sample.history.op(anomaly.ops[0]).unwrap();
     says(&page, &format!("r → {}", read.ret().unwrap()));
+}
+
+#[test]
+fn an_explained_anomaly_is_shown_once() {
+    let page = page(&sample::invalid());
+    assert_eq!(page.text.matches("stale-read on key k3").count(), 1);
+    assert_eq!(page.tag("article").filter(|tag| tag.attributes[0].1 == "card").count(), 1);
 }
 
 #[test]

@@ -196,7 +196,7 @@ fn an_anomaly_shows_what_all_nodes_printed_around_it() {
     sample.logs[0].around =
         Some(vec![line(Time(time.0 + 9), "second"), line(Time(1 << 50), "far")]);
     sample.logs[1].around = Some(vec![line(time, "first")]);
-    let anomalies = section(&sample, "anomalies");
+    let anomalies = section(&sample, "explanation");
     has(&anomalies, &format!("{time} | n2 | first | {time} | n1 | second"));
     assert!(!anomalies.iter().any(|words| words == "far"));
 }
@@ -276,7 +276,7 @@ fn who_judged_and_what_was_found() {
     ] {
         says(&section(&sample, "anomalies"), wanted);
     }
-    let card = section(&sample::invalid(), "anomalies");
+    let card = section(&sample::invalid(), "explanation");
     has(
         &card,
         "#2944 | p8 | n3 | read | k3 | 853 | 8.278 s | 8.283 s | 5.0 ms | anomaly | \

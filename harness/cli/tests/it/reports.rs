@@ -109,8 +109,8 @@ fn reports_of_real_runs_open_and_lead_into_the_timeline() {
             "{name}"
         );
         if word == "invalid" {
-            let op = page.eval("document.querySelector('#anomaly-1 a[data-op]').dataset.op");
-            page.click("#anomaly-1 a[data-op]");
+            let op = page.eval("document.querySelector('#anomaly-1 > p a[data-op]').dataset.op");
+            page.click("#anomaly-1 > p a[data-op]");
             page.wait_for(&format!("danso.timeline.state().selected === {}", op.as_str().unwrap()));
             picture(&mut page, &format!("{name}-clicked"));
         }

@@ -1,4 +1,4 @@
-//! One anomaly: its description, its figure, its operations, and the reasoning.
+//! One anomaly: its explanation if it has one, its figures, and the rest of its evidence.
 
 use danso_record::evidence::MAX_SAGA_REMARKS;
 use danso_record::{Anomaly, Evidence, Record, inert, serving_node};
@@ -7,7 +7,7 @@ use danso_vocab::{Figure, Op};
 use maud::{Markup, html};
 
 use super::{NumberedAnomaly, logs, on};
-use crate::explanation::fields;
+use crate::explanation::{self, fields};
 use crate::label::{self, Roles};
 use crate::layout::scroller;
 use crate::saga::SagaView;
@@ -15,27 +15,36 @@ use crate::{calls, figure, link, timeline};
 
 /// The maximum number of rows in one card.
 const MAX_OPS: usize = 40;
-/// The maximum number of lines of explanation.
+/// The maximum number of lines of reasoning.
 const MAX_LINES: usize = 60;
 
 pub(super) fn render(record: &Record<'_>, found: &NumberedAnomaly<'_>) -> Markup {
-    let NumberedAnomaly { number, checker, anomaly } = *found;
+    let NumberedAnomaly { number, checker, anomaly, explanation } = *found;
     let ops: Vec<Op<'_>> = anomaly.ops.iter().filter_map(|id| record.history.op(*id)).collect();
     let missing = anomaly.ops.len() - ops.len();
     let roles = Roles::new(checker);
     let saga = SagaView::new(record, anomaly);
-    let lines: Vec<_> = anomaly.prose().collect();
+    let mut lines: Vec<_> = anomaly.prose().collect();
+    let mut field_rows = anomaly.field_rows();
+    if let Some(explanation) = explanation {
+        lines.retain(|line| !explanation.notes.iter().any(|note| note == line.to_string().trim()));
+        field_rows.retain(|row| !explanation::html::shown_fields(explanation).contains(row));
+    }
     html! {
         article .card id={ "anomaly-" (number) } aria-labelledby={ "anomaly-" (number) "-title" } {
             h3 id={ "anomaly-" (number) "-title" } {
                 span .name { (inert::clip(&anomaly.name, 60)) }
                 (on(anomaly))
+                @if let Some(explanation) = explanation && explanation.count > 1 { " (" (explanation.count) " in all)" }
                 small { "checker: " (inert::clip(checker, 60)) }
             }
             (crate::definition::definition(&anomaly.name, Some(checker)))
+            @if let Some(explanation) = explanation {
+                (explanation::html::render(Some(record), explanation, &format!("step-{number}")))
+            }
             p .because { (link::prose(record, &inert::clip(&anomaly.because, 1200))) }
             @if let Some(span) = in_timeline(&ops) { (span) }
-            (fields::table(&anomaly.field_rows(), &format!("The fields of anomaly {number}")))
+            (fields::table(&field_rows, &format!("The fields of anomaly {number}")))
             (calls::figure(&anomaly.call_rows(), &format!("calls-{number}")))
             @if let Some(saga) = &saga { (saga.render(record, number)) }
             // A graph explains more than the overlaps in the timeline; orders are easier to read
@@ -43,13 +52,14 @@ pub(super) fn render(record: &Record<'_>, found: &NumberedAnomaly<'_>) -> Markup
             @let drawn = figure::render(record, anomaly, number);
             @let first = matches!(anomaly.figure, Some(Figure::Graph(_)));
             @if let Some(drawn) = drawn.as_ref().filter(|_| first) { (drawn) }
-            @if saga.is_none() {
-                @if let Some(picture) = timeline::render(record, anomaly, number, roles) {
-                    details { summary { "Other operations at that time" } (picture) }
+            @if saga.is_none() && let Some(picture) = timeline::render(record, anomaly, number, roles) {
+                details { summary { "Other operations at that time" } (picture) }
+            }
+            @if !ops.is_empty() {
+                details open[saga.is_none() && explanation.is_none()] {
+                    summary { @if saga.is_some() { "The operations that show these rows" } @else { "The operations in full" } }
+                    (table(record, &ops, number, anomaly))
                 }
-                @if !ops.is_empty() { (table(record, &ops, number, anomaly)) }
-            } @else if !ops.is_empty() {
-                details { summary { "The operations that show these rows" } (table(record, &ops, number, anomaly)) }
             }
             @if ops.len() > MAX_OPS {
                 p .none { (ops.len() - MAX_OPS) " more operations of this anomaly are listed in results.json." }
@@ -59,7 +69,7 @@ pub(super) fn render(record: &Record<'_>, found: &NumberedAnomaly<'_>) -> Markup
             }
             @if let Some(drawn) = drawn.as_ref().filter(|_| !first) { (drawn) }
             @if !lines.is_empty() {
-                (explanation(record, &lines, anomaly.figure.is_some() && (saga.is_none() || lines.len() > MAX_SAGA_REMARKS)))
+                (reasoning(record, &lines, anomaly.figure.is_some() && (saga.is_none() || lines.len() > MAX_SAGA_REMARKS)))
             }
             @if let Some(lines) = logs::render(record, anomaly) { (lines) }
         }
@@ -134,10 +144,10 @@ fn raw(op: Op<'_>) -> String {
     }
 }
 
-fn explanation(record: &Record<'_>, lines: &[&Evidence], drawn: bool) -> Markup {
+fn reasoning(record: &Record<'_>, lines: &[&Evidence], drawn: bool) -> Markup {
     html! {
         details open[lines.len() <= 12 && !drawn] {
-            summary { "Explanation" }
+            summary { "Reasoning" }
             ol .explain {
                 @for line in lines.iter().take(MAX_LINES) {
                     li { (link::prose(record, &inert::clip(line, 600))) }

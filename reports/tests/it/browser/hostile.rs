@@ -95,7 +95,7 @@ fn nothing_a_target_sent_runs_or_breaks_the_page() {
         fits_and_is_quiet(&mut page, &name);
         // Also where the script shows values of the target: details, tooltip, filters, tables.
         let op = sample.results.findings[0].anomalies[0].ops[0].0;
-        page.click(&format!("#anomaly-1 a[data-op='{op}']"));
+        page.click(&format!("#anomaly-1 > p a[data-op='{op}']"));
         page.wait_for(&format!("danso.timeline.state().selected === {op}"));
         page.hover("#timeline canvas[tabindex]");
         page.click("#timeline .filter input[name=text]");
