@@ -1,0 +1,182 @@
+"""The bugs of the oracle's system, the features of danso, and cases in which every two of them meet.
+
+To add a feature, add a row to FEATURES, and to CONFLICTS whatever it cannot be combined with.
+"""
+
+import itertools
+import random
+import sys
+from typing import Any, NamedTuple
+
+Table = dict[str, Any]
+# The name of a row for each feature.
+Case = dict[str, str]
+Choice = tuple[str, str]
+
+
+class Trigger(NamedTuple):
+    """What shows a bug: the kinds of generated faults, and a listed fault."""
+
+    kinds: str
+    listed: Table
+
+
+def outage(kind: str, lasts: str) -> Trigger:
+    return Trigger(kind, {"kind": kind, "args": {"nodes": "store", "at": "700ms", "for": lasts}})
+
+
+LOST_REPLY = {"kind": "lose-reply", "args": {"at": "300ms", "point": "api -> store POST /add"}}
+KILL = outage("kill", "200ms")
+TRIGGERS = {
+    "none": KILL._replace(kinds="kill,pause"),
+    "first-use-race": outage("pause", "100ms"),
+    "lost-write": KILL,
+    "stale-read": outage("partition", "900ms"),
+    "split-brain": outage("partition", "2200ms"),
+    "double-effect": Trigger("reset", LOST_REPLY),
+    "resend": outage("pause", "500ms"),
+    "locked-key": KILL,
+    "broken-pool": KILL,
+    "hang": KILL,
+    "garbage": KILL._replace(kinds="kill,pause"),
+    "crash": KILL,
+}
+
+PYTHON = [sys.executable, "-S", "-B"]
+OPS = {"ops": {"add": {"value": {"unique": True}}, "read": {"reads": True}}}
+# `{key}` and `WithKeys` are replaced in a test without keys.
+PATHS = {"add": "add/{key}/{value}", "read": "read/{key}"}
+
+
+def client(kind: str, field: str, before: str | list[str], **others: object) -> Table:
+    requests = {op: before + path if isinstance(before, str) else [*before, path] for op, path in PATHS.items()}
+    return {"client": {"kind": kind, "ops": {op: {field: text, **others} for op, text in requests.items()}}}
+
+
+# Each row has what it adds to the test file. `project.py` and `commands.py` carry out the others. The
+# first rows are those of the plain test.
+FEATURES: dict[str, dict[str, Table]] = {
+    "bug": {name: {} for name in TRIGGERS},
+    "client": {
+        "http": client("http", "send", "POST /", ok={"200": "json"}, fail=[503]),
+        "tcp-line": client("tcp-line", "send", "", ok={"200 ": "json"}),
+        "shell": client("shell", "run", ["bash", "{dir}/client.sh", "{addr}"], ok="json"),
+        "class": {"client": {"kind": "python", "file": "client.py:WithKeys"}},
+        "command": {"client": {"kind": "command", "command": [*PYTHON, "{dir}/client.py"]}},
+    },
+    "model": {
+        "built-in": {"workload": {"model": "lin-set", **OPS}},
+        "python": {"workload": {"model": "client.py:Model", **OPS}},
+        "eventual": {"workload": {"model": "client.py:Model", "params": {"consistency": "eventual"}, **OPS}},
+        "bundled": {"workload": "set", "params": {"judge": "linearizable", "mix": {"add": 1, "read": 1}}},
+    },
+    "keys": {
+        "none": {},
+        "listed": {"workload": {"keys": ["a"]}},
+        "two": {"workload": {"keys": 2}},
+        "replaced": {"workload": {"keys": 2, "ops-per-key": 30}},
+    },
+    "network": {name: {"network": name} for name in ("switch", "proxy", "nft")},
+    "faults": {"listed": {}, "generated": {}, "rolling": {}},
+    "schedule": {
+        "none": {},
+        "keep-quorum": {"schedule": {"keep-quorum": True}},
+        "at-once": {"schedule": {"at-once": 1}},
+        "lasts": {"schedule": {"lasts": "700ms"}},
+        "storm": {"schedule": {"calm": "400ms", "storm": "2500ms"}},
+        "failover": {"schedule": {"failover": "1500ms"}},
+    },
+    "deadline": {"set": {"expect": {"deadline": "3s"}}, "default": {}},
+    "files": {"one": {}, "extends": {}},
+    "command": {"run": {}, "suite": {}, "hunt": {}, "random-hunt": {}, "long-hunt": {}, "suite-hunt": {}},
+    "corpus": {"none": {}, "reused": {}, "damaged": {}},
+    "known": {"none": {}, "unrelated": {}, "same-check": {}, "fixed": {}, "elsewhere": {}},
+    "shards": {"none": {}, "two": {}},
+}
+
+# No case has a row of the left side together with one of the right side.
+CONFLICTS = [
+    ("model=bundled", "keys=listed,two,replaced"),
+    ("command=run,suite", "corpus=reused,damaged known=unrelated,same-check,fixed,elsewhere"),
+    ("command=run", "shards=two"),
+    ("command=hunt,random-hunt,long-hunt,suite-hunt", "faults=listed,rolling"),
+    # Only the switch sees calls.
+    ("network=proxy,nft", "bug=double-effect known=same-check,fixed,elsewhere"),
+    # The bug would be the tolerated one, or its fault or its effect would be missing.
+    ("bug=double-effect", "known=same-check,fixed"),
+    ("faults=rolling", "bug=stale-read,split-brain,double-effect,resend,crash"),
+    ("model=eventual", "bug=stale-read,split-brain"),
+    ("bug=split-brain", "schedule=none,keep-quorum,at-once,lasts,storm"),
+]
+
+# Combinations that have once hidden a bug.
+REGRESSIONS = [
+    "bug=first-use-race faults=generated",
+    "bug=first-use-race faults=generated keys=two",
+    "bug=double-effect command=hunt known=elsewhere",
+    "bug=resend command=hunt known=fixed schedule=lasts",
+    "bug=resend command=random-hunt known=same-check schedule=lasts",
+    "bug=garbage command=long-hunt known=unrelated",
+    "bug=lost-write command=suite-hunt",
+    "bug=locked-key keys=two",
+    "bug=broken-pool",
+    "bug=lost-write faults=rolling schedule=keep-quorum",
+    "bug=split-brain faults=generated schedule=failover",
+]
+
+
+def choices(text: str) -> list[Choice]:
+    entries = (word.split("=") for word in text.split())
+    return [(feature, row) for feature, rows in entries for row in rows.split(",")]
+
+
+FORBIDDEN = {frozenset(pair) for left, right in CONFLICTS for pair in itertools.product(choices(left), choices(right))}
+
+
+def pairs(case: Case) -> set[frozenset[Choice]]:
+    return {frozenset(pair) for pair in itertools.combinations(case.items(), 2)}
+
+
+def complete(case: Case) -> Case | None:
+    """The case with the first possible row of each other feature."""
+    if pairs(case) & FORBIDDEN:
+        return None
+    possible = {
+        feature: [row for row in rows if not any({(feature, row), other} in FORBIDDEN for other in case.items())]
+        for feature, rows in FEATURES.items()
+        if feature not in case
+    }
+    if not possible:
+        return {feature: case[feature] for feature in FEATURES}
+    feature = min(possible, key=lambda name: bool(possible[name]))
+    return next(filter(None, (complete(case | {feature: row}) for row in possible[feature])), None)
+
+
+def parse(text: str) -> Case:
+    given = dict(choices(text))
+    case = complete(given) if all(row in FEATURES.get(name, {}) for name, row in given.items()) else None
+    if case is None:
+        raise ValueError(f"no case has {text}")
+    return case
+
+
+def describe(case: Case) -> str:
+    return " ".join(f"{name}={row}" for name, row in case.items() if name == "bug" or row != [*FEATURES[name]][0])
+
+
+def covering(bugs: list[str], rng: random.Random) -> list[Case]:
+    """A covering array of strength two, by the greedy algorithm of AETG (Cohen et al., 1997)."""
+    rows = {feature: list(own) for feature, own in FEATURES.items()} | {"bug": bugs}
+    every = [(feature, row) for feature, own in rows.items() for row in own]
+    candidates = (dict(pair) for pair in itertools.combinations(every, 2))
+    left = {frozenset(two.items()) for two in candidates if len(two) == 2 and complete(two)}
+    cases = []
+    while left:
+        case = dict(rng.choice(sorted(map(sorted, left))))
+        for feature in rng.sample(list(rows), len(rows)):
+            if feature not in case:
+                longer = [case | {feature: row} for row in rng.sample(rows[feature], len(rows[feature]))]
+                case = max(filter(complete, longer), key=lambda it: len(pairs(it) & left))
+        left -= pairs(case)
+        cases.append({feature: case[feature] for feature in FEATURES})
+    return cases
