@@ -65,8 +65,9 @@ pub use self::after_ready::{after_ready, set_after_ready};
 pub use self::aim::aim;
 pub use self::arg::{Arg, ArgDefault, ArgKind};
 use self::args::Args;
-pub use self::arrange::{arrange, without_leader};
+pub use self::arrange::{LeftOut, arrange, without_leader};
 pub use self::auto::auto;
+pub use self::auto::required::{is_outage, load_for_failover};
 use self::choices::Choices;
 pub(crate) use self::custom::{custom_commands, undo_entries};
 pub use self::custom::{fill_commands, heal_leftover};
@@ -311,6 +312,8 @@ pub enum Impairs {
     Nothing,
     /// The nodes it affects.
     Nodes,
+    /// Those nodes, but only one at a time.
+    OneAtATime,
     /// The links it lists as `cut`.
     Links,
 }

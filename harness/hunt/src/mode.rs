@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use danso_engine::nemesis::{self, DrawContext, DrawError, NEMESES, Nemesis, Style};
+use danso_engine::nemesis::{self, DrawContext, DrawError, NEMESES, Nemesis};
 use danso_engine::target::capabilities::Capabilities;
 use danso_runner::check::budget::Budget;
 use danso_runner::common::error::usage;
@@ -76,6 +76,32 @@ impl Mode {
         Ok(())
     }
 
+    /// Lengthens its load for an outage that outlasts `schedule.failover`. If it must not, and none
+    /// fits, returns why.
+    ///
+    /// # Errors
+    /// If `[schedule]` has a mistake.
+    pub(crate) fn fit_failover(&mut self, may_lengthen: bool) -> anyhow::Result<Option<String>> {
+        let style = self.spec.style()?;
+        let kinds = self.sizes.iter().flat_map(|size| &size.kinds).map(String::as_str);
+        let Some((failover, needed)) =
+            style.failover.zip(nemesis::load_for_failover(&style, kinds))
+        else {
+            return Ok(None);
+        };
+        if may_lengthen {
+            self.spec.time = self.spec.time.max(needed);
+        }
+        let plan = planner::draw(&self.spec_with(&Choice::new()), 0)?;
+        let outages =
+            plan.schedule.injections.iter().filter(|it| nemesis::is_outage(&it.fault.kind));
+        let is_short = outages.map(|it| it.lasts).max().is_some_and(|longest| longest <= failover);
+        Ok(is_short.then(|| format!(
+        "no outage can outlast schedule.failover = {failover:?}: that needs a load, and any \
+         storm, of {needed:?}"
+    )))
+    }
+
     /// Plans a run with these settings, and records what its number of nodes allows.
     fn try_settings(&mut self, choice: &Choice, test: &HuntedTest) -> anyhow::Result<Parts> {
         let are_optional = test.has_optional_faults;
@@ -123,9 +149,8 @@ impl Mode {
         let declared = nemesis::declared_kinds(&capabilities).into_iter().filter(is_added);
         let declared: Vec<String> = declared.map(str::to_owned).collect();
         kinds.extend(declared.clone());
-        let known: Vec<_> = NEMESES.iter().map(|nemesis| nemesis.kind()).collect();
         // The planner reports a mistake in `[schedule]` at its place.
-        let style = Style::parse(&spec.schedule, &known).ok();
+        let style = spec.style().ok();
         let spared =
             style.and_then(|it| nemesis::spared_by(&it, &context).ok()).unwrap_or_default();
         self.sizes.push(ClusterSize { nodes: count, capabilities, spared, kinds, declared });

@@ -477,7 +477,7 @@ impl HuntState<'_> {
         (self.hunt.verdict, self.hunt.reason) =
             outcome::verdict(&self.hunt, &self.modes, &self.doubts, interrupted.as_deref());
         if self.hunt.verdict == Verdict::Valid
-            && let Some(why) = self.sometimes.never_held()
+            && let Some(why) = self.sometimes.never_held().or(self.search.system.unmet.clone())
         {
             (self.hunt.verdict, self.hunt.reason) = (Verdict::Unknown, why);
         }

@@ -6,7 +6,7 @@ mod power;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use danso_engine::nemesis::{self, DrawContext, NEMESES, Style};
+use danso_engine::nemesis::{self, DrawContext};
 use danso_engine::target::capabilities::Capabilities;
 use danso_vocab::compact::{CompactSort, btree_set};
 use danso_vocab::{Injection, NodeId, Plan, Rng, Schedule};
@@ -49,6 +49,8 @@ pub(crate) struct HuntedSystem {
     pub(crate) kinds: BTreeSet<String>,
     /// Modes that cannot be tested here, and why.
     pub(crate) left_out: Vec<String>,
+    /// Why no run can have the outage that its test asks for.
+    pub(crate) unmet: Option<String>,
     modes: Vec<Mode>,
     /// The names of the modes that this machine cannot run.
     unavailable: Vec<String>,
@@ -82,6 +84,7 @@ impl HuntedSystem {
             name,
             kinds: BTreeSet::new(),
             left_out,
+            unmet: None,
             modes: Vec::new(),
             unavailable: Vec::new(),
             free_rate: options.rate.is_none(),
@@ -93,6 +96,8 @@ impl HuntedSystem {
             start: None,
         };
         for mut test in tests {
+            test.spec.is_hunted = true;
+            test.spec.has_default_time = false;
             if options.time.is_none() {
                 let time = &mut test.spec.time;
                 *time = if from_file { MAX_LOAD.min(*time) } else { DEFAULT_LOAD };
@@ -107,6 +112,10 @@ impl HuntedSystem {
                 mode => mode?,
             };
             mode.add_settings(&test)?;
+            if let Some(why) = mode.fit_failover(options.time.is_none())? {
+                system.left_out.push(why.clone());
+                system.unmet = Some(why);
+            }
             for why in &mode.left_out {
                 if !system.left_out.contains(why) {
                     system.left_out.push(why.clone());
@@ -163,8 +172,7 @@ impl HuntedSystem {
         self.recovery = time;
         let unknown = |mode: &&mut Mode| mode.sizes[0].capabilities.failure_timeout.is_none();
         for mode in self.modes.iter_mut().filter(unknown) {
-            let failover = format!("{}ms", time.as_millis()).into();
-            mode.spec.schedule.insert("failover".to_owned(), failover);
+            mode.spec.measured_failover = Some(time);
         }
     }
 
@@ -283,8 +291,7 @@ impl HuntedSystem {
             }
             if rng.chance(1, 2) {
                 // Membership, leases and timeouts of operations take their time.
-                let failover = SLOW_FAILOVER.max(self.recovery).as_millis();
-                spec.schedule.insert("failover".to_owned(), format!("{failover}ms").into());
+                spec.measured_failover = Some(SLOW_FAILOVER.max(self.recovery));
             }
         }
         spec
@@ -303,8 +310,7 @@ impl HuntedSystem {
     ) -> anyhow::Result<Plan> {
         let spec = &self.modes[mode].spec;
         let capabilities = self.capabilities(mode, plan.target.nodes());
-        let known: Vec<_> = NEMESES.iter().map(|n| n.kind()).collect();
-        let mut style = Style::parse(&spec.schedule, &known).map_err(usage)?;
+        let mut style = spec.style()?;
         style.at_once = style.at_once.or(Some(DERIVED_AT_ONCE));
         // Each change needs the nodes that were there before.
         style.exclusive.push(btree_set(["membership".to_owned()]));
@@ -313,6 +319,7 @@ impl HuntedSystem {
         // They may come from the corpus of an earlier hunt, which spared other nodes.
         nemesis::spare(&mut faults, &nemesis::spared_by(&style, &context).map_err(usage)?);
         let (schedule, left_out) = nemesis::arrange(faults, &style, &context);
+        let left_out = left_out.iter().map(ToString::to_string).collect();
         Ok(Plan { schedule: Schedule::new(schedule.injections), left_out, ..plan })
     }
 }

@@ -58,6 +58,9 @@ pub(crate) fn finding(case: Case<'_>, mut missing: Vec<String>) -> Finding {
     let mut reasons = vec![match plan {
         None => "the history has operations that succeeded".to_owned(),
         Some(plan) if let Some(summary) = super::pairs::summary(history, plan) => summary,
+        Some(plan) if faults.is_empty() && !plan.left_out.is_empty() => {
+            "every kind of operation succeeded; all faults were left out".to_owned()
+        }
         Some(_) if faults.is_empty() => {
             "every kind of operation succeeded; no faults were requested".to_owned()
         }

@@ -26,6 +26,7 @@ pub mod plan;
 mod points;
 mod postponed;
 mod recovery;
+mod requested;
 mod restarts;
 mod roles;
 mod rules;

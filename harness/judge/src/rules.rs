@@ -12,7 +12,7 @@ use crate::case::Case;
 use crate::examined::Examined;
 use crate::{
     availability, closing, coverage, crashes, effects, late, no_recovery, outcomes, pairs, points,
-    postponed, recovery, restarts, shared_mounts, syncs, system, tested, unchecked,
+    postponed, recovery, requested, restarts, shared_mounts, syncs, system, tested, unchecked,
 };
 
 /// How a rule works, and to what it applies.
@@ -53,6 +53,7 @@ const RULES: &[(&str, Cause, Method)] = &[
     ("operations after healing", System, FinalGaps(recovery::missing)),
     ("operations during faults", System, FinalGaps(coverage::during_faults)),
     ("healing", System, RunGaps(|case, _| effects::never_healed(case.faults))),
+    ("requested faults", Missed, FinalGaps(requested::missing)),
     ("named points", Missed, FinalGaps(points::never_reached)),
     ("effects of faults", Missed, RunGaps(missing_effects)),
     ("postponed faults", Missed, RunGaps(postponed::missing)),

@@ -1,6 +1,7 @@
 //! Places injections where a [`Style`] allows them: later if another fault conflicts, left out if
 //! there is no room.
 
+use std::fmt;
 use std::time::Duration;
 
 use danso_vocab::compact::CompactSort;
@@ -22,13 +23,28 @@ pub(super) const MIN_DRAWN_GAP: Duration = Duration::from_millis(300);
 /// The argument with the node to affect if no node leads.
 pub(super) const WITHOUT_LEADER: &str = "without-leader";
 
+/// An injection for which a schedule has no place.
+#[derive(Clone, Debug, PartialEq)]
+pub struct LeftOut {
+    /// The injection, with its requested start.
+    pub injection: Injection,
+    why: &'static str,
+}
+
+impl fmt::Display for LeftOut {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Injection { fault, start, .. } = &self.injection;
+        write!(out, "{} of {} at {}: {}", fault.kind, fault.nodes, start.earliest(), self.why)
+    }
+}
+
 /// Moves injections to where `style` allows them. Those that wait for an event are not moved,
 /// because their time is unknown. Returns what had to be left out, and why.
 pub fn arrange(
     mut injections: Vec<Injection>,
     style: &Style,
     context: &DrawContext<'_>,
-) -> (Schedule, Vec<String>) {
+) -> (Schedule, Vec<LeftOut>) {
     injections.compact_sort_by_key(|i| i.start.earliest());
     let mut placed: Vec<Injection> = Vec::new();
     let mut left_out = Vec::new();
@@ -55,10 +71,10 @@ pub fn arrange(
         };
         match outcome {
             Ok(()) => placed.push(injection),
-            Err(why) => left_out.push(format!(
-                "{} of {} at {asked}: {why}",
-                injection.fault.kind, injection.fault.nodes
-            )),
+            Err(why) => {
+                injection.start = Start::At(asked);
+                left_out.push(LeftOut { injection, why });
+            }
         }
     }
     (Schedule::new(placed), left_out)
@@ -160,7 +176,7 @@ fn interfere(one: &Fault, other: &Fault, members: usize) -> bool {
         find(&f.kind).map(|n| n.needs(&args)).unwrap_or_default()
     };
     let of_links = |f: &Fault| needs(f).iter().any(|n| matches!(n, Need::Link(_)));
-    let takes = |f: &Fault| impairs(f) == Impairs::Nodes;
+    let takes = |f: &Fault| matches!(impairs(f), Impairs::Nodes | Impairs::OneAtATime);
     // A wrong clock is observed whether or not the node is busy.
     let of_clocks = |f: &Fault| needs(f).contains(&Need::Clock);
     let wants_busy = |f: &Fault| impairs(f) == Impairs::Nothing && !of_links(f) && !of_clocks(f);

@@ -13,6 +13,7 @@
 //! next fault waits that long.
 
 mod declared;
+pub(super) mod required;
 mod sequence;
 mod times;
 
@@ -57,11 +58,25 @@ pub fn auto(
     rng: &mut Rng,
 ) -> Result<Schedule, DrawError> {
     let spared = spared_by(style, context)?;
-    draw_schedule(kinds, style, &spared, context, rng).map_err(DrawError::Schedule)
+    let mut first = Vec::new();
+    loop {
+        let drawn = draw_schedule(kinds, &first, style, &spared, context, rng);
+        let schedule = drawn.map_err(DrawError::Schedule)?;
+        let mut lacking = style.required.clone();
+        lacking.retain(|kind| {
+            !first.contains(kind) && schedule.injections.iter().all(|it| it.fault.kind != *kind)
+        });
+        if lacking.is_empty() {
+            return Ok(schedule);
+        }
+        first.extend(lacking);
+    }
 }
 
+/// A fault of each of the `first` kinds is placed before the others.
 fn draw_schedule(
     kinds: &[&'static Nemesis],
+    first: &[&str],
     style: &Style,
     spared: &[NodeId],
     context: &DrawContext<'_>,
@@ -70,6 +85,7 @@ fn draw_schedule(
     if context.load < MIN_LOAD {
         return Ok(Schedule::new(Vec::new()));
     }
+    let failover = style.failover_to_outlast();
     let (style, mut kinds) = style.swarm(kinds, rng);
     kinds.retain(|k| style.weights.get(k.kind()) != Some(&0));
     let [actions, upgrades] = [&ACTION, &UPGRADE].map(|own| {
@@ -89,8 +105,16 @@ fn draw_schedule(
         (from, from + between(&mut rng, times.quiet))
     });
     let nodes = context.nodes.iter().copied().filter(|node| !spared.contains(node)).collect();
-    let drawing = Planner { kinds: &kinds, style: &style, times, quiet, nodes, spared, context };
+    let mut drawing =
+        Planner { kinds: &kinds, style: &style, times, quiet: None, nodes, spared, context };
     let mut placed = Vec::new();
+    if let Some(failover) = failover {
+        drawing.outlast(failover, !first.is_empty(), &mut rng.split("failover"), &mut placed)?;
+    }
+    for kind in kinds.iter().filter(|kind| first.contains(&kind.kind())) {
+        drawing.include(kind, &mut rng.split(kind.kind()), &mut placed)?;
+    }
+    drawing.quiet = quiet;
     if upgrades {
         drawing.upgrades(&mut rng.split("upgrades"), &mut placed)?;
     }

@@ -30,6 +30,7 @@ pub(super) fn left<'a>(
     for (fault, impairs) in faults {
         match (impairs, &fault.nodes) {
             (Impairs::Nothing, _) => {}
+            (Impairs::OneAtATime, _) => unknown += 1,
             (Impairs::Links, Nodes::These(_)) => {
                 let cut = fault.args.get("cut").and_then(Value::list).unwrap_or_default();
                 links.extend(cut.iter().filter_map(ends));
@@ -126,6 +127,9 @@ mod tests {
     fn a_minority_may_be_down_and_no_more() {
         let down = |nodes: &[u16]| (fault(these(nodes), &[]), Impairs::Nodes);
         assert!(holds(3, &[]));
+        let rolling = || (fault(these(&[1, 2, 3]), &[]), Impairs::OneAtATime);
+        assert!(holds(3, &[rolling()]));
+        assert!(!holds(3, &[rolling(), down(&[1])]));
         assert!(holds(3, &[down(&[1])]));
         assert!(!holds(3, &[down(&[1]), down(&[2])]));
         assert!(holds(3, &[down(&[1]), down(&[1])]));

@@ -12,7 +12,7 @@ use super::active::{Active, Effect, inject, none_failed};
 use super::args::{duration, time};
 use super::choices::Choices;
 use super::lifecycle::{HealSignal, Termination, bring_up, end, start, take_down, task};
-use super::{Arg, ArgDefault, ArgKind, Nemesis, select::NODES};
+use super::{Arg, ArgDefault, ArgKind, Impairs, Nemesis, select::NODES};
 use crate::cluster::{Cluster, Hold};
 
 /// How long a restarted node may take to become ready before the next is restarted anyway.
@@ -23,6 +23,7 @@ const MODES: &[&str] = &["stop", "kill"];
 /// Restarts nodes one after the other.
 pub(super) static ROLLING: Nemesis = Nemesis {
     nodes: Some("all"),
+    impairs: |_| Impairs::OneAtATime,
     ..Nemesis::new(
         "restart-rolling",
         "restarts nodes one after the other, each when the last one serves",

@@ -33,6 +33,10 @@ pub struct Style {
     /// How long the system takes to replace a lost node, or to serve again after a restart. It
     /// replaces the failure timeout that the target reports.
     pub failover: Option<Duration>,
+    /// The same as a hunt has measured or assumes it. No outage has to outlast that.
+    pub measured_failover: Option<Duration>,
+    /// The kinds that the user has named. Each gets a fault if there is any place for one.
+    pub required: Vec<&'static str>,
     /// The only nodes or roles that faults select, as written.
     pub(super) nodes: Option<Value>,
     /// The nodes or roles that faults never select, as written.
@@ -105,7 +109,7 @@ pub const SETTINGS: &[Arg] = &[
     Arg::new(
         "failover",
         ArgKind::Duration,
-        "how long the system takes to replace a lost node; drawn faults last longer",
+        "how long the system takes to replace a lost node; a drawn outage lasts longer",
     )
     .computed("as the target reports, or 500ms")
     .example(r#""5s""#),
@@ -153,6 +157,8 @@ impl Style {
             failover: args.duration("failover")?,
             nodes: args.get("nodes").cloned(),
             spare: args.get("spare").cloned(),
+            measured_failover: None,
+            required: Vec::new(),
             apart: false,
             swarm: args.flag("swarm")?,
         };
@@ -160,6 +166,11 @@ impl Style {
             return Err("lasts must be longer than 0".to_owned());
         }
         Ok(style)
+    }
+
+    /// The time that one generated outage must outlast.
+    pub fn failover_to_outlast(&self) -> Option<Duration> {
+        if self.lasts.is_some() { None } else { self.failover }
     }
 
     /// Draws what a swarm leaves to chance: which of the kinds take part, how many at once, how

@@ -430,7 +430,7 @@ fn what_is_in_the_way_moves_or_is_left_out() {
     let starts: Vec<_> = schedule.injections.iter().map(|i| i.start.earliest().secs()).collect();
     assert_eq!(starts, [1.0, 5.1]);
     assert_eq!(left_out.len(), 1);
-    assert!(left_out[0].contains("no free window"), "{left_out:?}");
+    assert!(left_out[0].to_string().contains("no free window"), "{left_out:?}");
     let (schedule, left_out) = arrange(injections, &Style::default(), &context);
     assert_eq!((schedule.injections.len(), left_out.len()), (3, 0));
 }

@@ -12,7 +12,8 @@ use tokio::sync::oneshot;
 use super::active::{Effect, Inject, inject};
 use super::choices::Choices;
 use super::lifecycle::{HealSignal, Termination, all_down, bring_up, take_down, working};
-use super::{Arg, ArgDefault, ArgKind, Nemesis, select::NODES};
+use super::select::NODES;
+use super::{Arg, ArgDefault, ArgKind, Impairs, Nemesis};
 use crate::cluster::{Cluster, Hold};
 use crate::target::Version;
 use crate::target::need::Need;
@@ -25,6 +26,10 @@ const MODES: &[&str] = &["rolling", ALL_AT_ONCE];
 /// See the [module](self).
 pub(super) static UPGRADE: Nemesis = Nemesis {
     needs: |_| vec![Need::Processes, Need::Versions],
+    impairs: |args| match args.get("mode").and_then(Value::str) {
+        Some(ALL_AT_ONCE) => Impairs::Nodes,
+        _ => Impairs::OneAtATime,
+    },
     chosen_by_auto: false,
     nodes: Some("all"),
     ..Nemesis::new(

@@ -10,7 +10,7 @@ mod request;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use danso_engine::nemesis::{self, DrawContext, NEMESES, Style};
+use danso_engine::nemesis::{self, DrawContext};
 use danso_engine::target::capabilities::Capabilities;
 use danso_runner::common::error::usage;
 use danso_runner::plan::parts::Parts;
@@ -93,8 +93,10 @@ pub(crate) struct Sequencer {
     pub(crate) stateless: BTreeSet<String>,
     /// Whether the test allows any faults at the same time.
     pub(crate) overlaps: bool,
-    /// The time to replace a leader, if the user states it or it has been measured.
+    /// The time to replace a leader, if it has been measured.
     pub(crate) failover: Option<Duration>,
+    /// `schedule.failover`, which has precedence and no upper bound.
+    stated_failover: Option<Duration>,
     /// The timeout of operations.
     timeout: Duration,
 }
@@ -108,8 +110,7 @@ impl Sequencer {
         let choice: Choice = plan.network.parse().map_err(usage)?;
         let backend = network::choose(choice).map_err(usage)?;
         let capabilities = Capabilities::for_target(backend, &Parts::new(plan)?.target);
-        let known: Vec<_> = NEMESES.iter().map(|nemesis| nemesis.kind()).collect();
-        let style = Style::parse(&spec.schedule, &known).map_err(usage)?;
+        let style = spec.style()?;
         let nodes = NodeId::all(plan.target.nodes());
         let context = DrawContext { nodes: &nodes, capabilities: &capabilities, load: ANY_LOAD };
         let spared = nemesis::spared_by(&style, &context).map_err(usage)?;
@@ -131,7 +132,8 @@ impl Sequencer {
             overlaps: !style.keep_quorum
                 && style.at_once.is_none_or(|most| most >= 3)
                 && style.exclusive.is_empty(),
-            failover: style.failover,
+            failover: style.measured_failover,
+            stated_failover: style.failover,
             timeout: plan.load.timeout,
             capabilities,
             nodes,
@@ -191,7 +193,8 @@ impl Sequencer {
 
     fn failover(&self) -> Duration {
         let least = self.capabilities.failure_timeout.unwrap_or(FAILOVER.0);
-        self.failover.unwrap_or_default().min(FAILOVER.1).max(least)
+        let measured = self.failover.unwrap_or_default().min(FAILOVER.1);
+        self.stated_failover.unwrap_or(measured).max(least)
     }
 
     /// The sequence that provokes a situation, without a fault at a point.

@@ -182,8 +182,8 @@ fn draw_filled(spec: &Spec, own: &Overrides, seed: u64) -> anyhow::Result<Plan> 
     };
     let nodes = NodeId::all(count);
     let network = if spec.network == "auto" { network } else { spec.network.as_str() };
-    let (mut schedule, mut left_out) = faults::draw(spec, network, &nodes, &target, &rng)?;
-    left_out.extend(faults::left_out_by_platform(&schedule, &target));
+    let faults::PlannedFaults { mut schedule, left_out, requested, load } =
+        faults::draw(spec, network, &nodes, &target, &rng)?;
     // Only a target that the file describes knows its folder.
     if let Some(dir) = spec.dir().filter(|_| !spec.declared) {
         let value = |name: &str| (name == "dir").then(|| dir.clone());
@@ -200,7 +200,8 @@ fn draw_filled(spec: &Spec, own: &Overrides, seed: u64) -> anyhow::Result<Plan> 
         schedule.injections.iter().any(|it| danso_judge::plan::point_of(it).is_some());
     let (rules, inspection) =
         (Some(Rules { requires_points, ..spec.rules }), spec.inspection_request());
-    let options = RunOptions { target: options, rules, inspection, ..RunOptions::default() };
+    let options =
+        RunOptions { target: options, rules, requested, inspection, ..RunOptions::default() };
     let plan = Plan {
         name: spec.name.clone(),
         seed,
@@ -208,7 +209,7 @@ fn draw_filled(spec: &Spec, own: &Overrides, seed: u64) -> anyhow::Result<Plan> 
         workload: WorkloadPlan { name: workload.name.to_owned(), params: stored },
         load: LoadPlan {
             rate: spec.rate,
-            time: spec.time,
+            time: load,
             timeout: spec.timeout,
             resilience: spec.resilience.clone(),
             streams: (0..clients).map(|w| rng.split(&format!("worker-{w}")).seed()).collect(),

@@ -24,7 +24,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use danso_config::ConfigError;
-use danso_engine::nemesis::Request;
+use danso_engine::nemesis::{NEMESES, Request, Style};
 use danso_vocab::plan::Resilience;
 use danso_vocab::stored::{InspectionRequest, Rules};
 use danso_vocab::time::parse_duration;
@@ -64,6 +64,8 @@ pub struct Spec {
     pub rate: Option<u32>,
     /// How long the load lasts.
     pub time: Duration,
+    /// Whether that is the default, which the planner may lengthen.
+    pub has_default_time: bool,
     /// The timeout of one operation.
     pub timeout: Duration,
     /// How clients react to errors.
@@ -80,6 +82,10 @@ pub struct Spec {
     pub more_faults: Vec<String>,
     /// Settings of `nemesis::Style`.
     pub schedule: BTreeMap<String, Value>,
+    /// Whether it is that of one run of a hunt, which may leave faults to other runs.
+    pub is_hunted: bool,
+    /// The failover that a hunt has measured or assumes.
+    pub measured_failover: Option<Duration>,
     /// `expect.verdict`.
     pub verdict: Verdict,
     /// `expect.anomaly`.
@@ -94,6 +100,8 @@ pub struct Spec {
     pub(crate) fault_ok_rate: Option<f64>,
     /// The table `[settings]`.
     pub settings: BTreeMap<String, Setting>,
+    /// The names of those that its own file lists.
+    pub own_settings: Vec<String>,
     hunt: HuntTable,
     /// The file at whose folder paths begin.
     target_file: Option<String>,
@@ -182,6 +190,18 @@ impl Spec {
         })
     }
 
+    /// The style of its schedules.
+    ///
+    /// # Errors
+    /// If `[schedule]` has a mistake.
+    pub fn style(&self) -> anyhow::Result<Style> {
+        let known: Vec<_> = NEMESES.iter().map(|nemesis| nemesis.kind()).collect();
+        let mut style = Style::parse(&self.schedule, &known)
+            .map_err(|error| self.blame(Some(ErrorSubject::Schedule), &error.to_string()))?;
+        style.measured_failover = self.measured_failover;
+        Ok(style)
+    }
+
     /// The canonical paths of its file, and then of those that it extends.
     pub fn files(&self) -> Vec<PathBuf> {
         self.origins
@@ -199,6 +219,7 @@ impl Spec {
         }
         if let Some(time) = &options.time {
             self.time = duration("--time", time).map_err(usage)?;
+            self.has_default_time = false;
         }
         if let Some(bug) = &options.bug {
             if self.declared {

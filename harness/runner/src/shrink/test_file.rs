@@ -129,6 +129,7 @@ impl RoundTrip<'_> {
         for options in targets.iter_mut().map(|target| &mut target.options) {
             RunOptions::edit(options, |options| {
                 options.settings = ChosenSettings::default();
+                options.requested = Default::default();
                 // A test file always gets the current rules.
                 let Rules { deadline, promise, .. } = options.rules.unwrap_or_default();
                 // A test that sets the deadline also promises it.

@@ -5,7 +5,7 @@ use std::time::Duration;
 use crate::Value;
 
 /// The version that new plans record. Plans without one have version 1.
-const VERSION: i64 = 3;
+const VERSION: i64 = 4;
 
 /// A change to how plans run or are judged. Older plans do not follow it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,6 +42,20 @@ pub enum RunRule {
     PageCache,
     /// A node is restarted if it exits soon after a fault that allows that.
     RestartAfterLateExit,
+    /// The first operations of the load take the place of the rehearsal.
+    WatchFirstOperations,
+    /// Recovery needs several answers in a row, also for each key that has met an outage.
+    RecoverFully,
+    /// A start that failed while a dependency was down is repeated.
+    RepeatStart,
+    /// The time in which danso checks the final reads does not count toward the deadline.
+    ExcludeCheckingTime,
+    /// Eventual consistency compares replicas first, allows refused writes, and needs a read of a change.
+    CompareReplicas,
+    /// A queue whose deliveries cannot be acknowledged consumes on delivery.
+    ConsumeWithoutAck,
+    /// Steps of a saga that name one field must have an item in common.
+    RequireCommonItems,
 }
 
 impl RunRule {
@@ -64,6 +78,13 @@ impl RunRule {
             | RunRule::Rehearsal
             | RunRule::PageCache
             | RunRule::RestartAfterLateExit => 3,
+            RunRule::WatchFirstOperations
+            | RunRule::RecoverFully
+            | RunRule::RepeatStart
+            | RunRule::ExcludeCheckingTime
+            | RunRule::CompareReplicas
+            | RunRule::ConsumeWithoutAck
+            | RunRule::RequireCommonItems => 4,
         }
     }
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Deref;
 
 use super::inspection::InspectionRequest;
+use super::requested::RequestedFaults;
 use super::rules::{Rules, RunRule};
 use super::settings::ChosenSettings;
 use crate::point::OPTION as RECORD_POINTS;
@@ -47,6 +48,11 @@ impl RunPlan {
         &self.options.inspection
     }
 
+    /// What its test asks of the faults.
+    pub fn requested(&self) -> &RequestedFaults {
+        &self.options.requested
+    }
+
     /// The options that belong to the target.
     pub fn target_options(&self) -> &BTreeMap<String, Value> {
         &self.options.target
@@ -68,6 +74,8 @@ pub struct RunOptions {
     pub target: BTreeMap<String, Value>,
     /// The rules of the run; `None` for version 1.
     pub rules: Option<Rules>,
+    /// What its test asks of the faults.
+    pub requested: RequestedFaults,
     /// Its checks, log patterns and assertions.
     pub inspection: InspectionRequest,
     /// The values of `[settings]`.
@@ -94,6 +102,7 @@ impl RunOptions {
             ChosenSettings::from_stored(&options.remove(SETTINGS).unwrap_or_default(), &source)
         });
         RunOptions {
+            requested: options.get(RULES).map(RequestedFaults::from_stored).unwrap_or_default(),
             rules: options.remove(RULES).as_ref().map(Rules::from_stored),
             inspection: InspectionRequest::from_stored(
                 &options.remove(INSPECTION).unwrap_or_default(),
@@ -113,10 +122,11 @@ impl RunOptions {
 
     /// The options as a plan stores them.
     pub fn into_stored(self) -> BTreeMap<String, Value> {
-        let RunOptions { mut target, rules, inspection, settings, records_points } = self;
+        let RunOptions { mut target, rules, requested, inspection, settings, records_points } =
+            self;
         let (choice, source) = settings.to_stored().unzip();
         let reserved = [
-            (RULES, rules.map(Rules::to_stored)),
+            (RULES, rules.map(|rules| requested.add_to(rules.to_stored()))),
             (INSPECTION, inspection.to_stored()),
             (SETTINGS, choice),
             (SETTINGS_SOURCE, source),

@@ -10,6 +10,9 @@ use super::super::style::Style;
 /// The failure timeout of targets that report none, unless the user does.
 const FAILURE_TIMEOUT: Duration = Duration::from_millis(500);
 
+/// The longest one that danso assumes without the user's word.
+const MAX_ESTIMATE: Duration = Duration::from_secs(10);
+
 /// The least and the greatest of some durations.
 pub(super) type Range = (Duration, Duration);
 
@@ -21,7 +24,7 @@ pub(super) fn between(rng: &mut Rng, (low, high): Range) -> Duration {
 pub(super) struct Times {
     /// Until the first fault.
     pub(super) first: Range,
-    /// Of a fault after which others take over.
+    /// Of a fault after which others take over. The one that outlasts `schedule.failover` may be longer.
     pub(super) long: Range,
     /// Of a fault that only slows nodes down or confuses them.
     pub(super) mild: Range,
@@ -38,17 +41,24 @@ pub(super) struct Times {
 impl Times {
     pub(super) fn new(style: &Style, context: &DrawContext<'_>) -> Times {
         let ms = Duration::from_millis;
-        let (given, known) = (style.failover, context.capabilities.failure_timeout);
-        let timeout = given.or(known).unwrap_or(FAILURE_TIMEOUT).clamp(ms(100), ms(10_000));
+        let given = style.failover.or(style.measured_failover);
+        let known = context.capabilities.failure_timeout;
+        let estimate = given.or(known).unwrap_or(FAILURE_TIMEOUT).min(MAX_ESTIMATE);
+        let timeout = style.failover.unwrap_or(estimate).max(ms(100));
         let at_most = |share: u32, (low, high): Range| {
             let most = context.load / share;
             (low.min(most * 3 / 4), high.min(most))
         };
         // Slow systems have fewer faults rather than faults that end too early.
         let share = if given.is_some() { 5 } else { 8 };
+        let mut long = at_most(share, (timeout * 3 / 2, timeout * 4));
+        // Where the load has room for several, every outage outlasts a stated failover.
+        if style.failover.is_some() && timeout * 3 <= context.load {
+            long = (timeout * 3 / 2, long.1.max(timeout * 3 / 2));
+        }
         Times {
             first: at_most(12, (ms(800), ms(1_500))),
-            long: style.lasts.unwrap_or_else(|| at_most(share, (timeout * 3 / 2, timeout * 4))),
+            long: style.lasts.unwrap_or(long),
             mild: style.lasts.unwrap_or_else(|| at_most(12, (ms(500), ms(1_500)))),
             short: style.lasts.unwrap_or_else(|| at_most(50, (ms(50), ms(300)))),
             up: at_most(20, (timeout / 3, timeout)),

@@ -43,7 +43,8 @@ impl Sequencer {
             PointAction::Stall if self.nodes.len() == 1 => STALL.0,
             PointAction::Stall => {
                 let timeout = self.capabilities.failure_timeout.unwrap_or(self.timeout);
-                (self.failover().max(timeout) * 4).clamp(STALL.0, STALL.1)
+                (self.failover().max(timeout) * 4)
+                    .clamp(STALL.0, STALL.1.max(self.failover() * 3 / 2))
             }
             // A node that exits in this time starts again with its page cache.
             _ if action.is_failed_call() => LAG / if is_alone { 15 } else { 3 },

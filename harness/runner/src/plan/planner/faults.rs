@@ -1,27 +1,38 @@
 //! Draws the schedule of faults.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use danso_engine::nemesis::{
-    self, DrawContext, DrawError, NEMESES, Nemesis, RequiredEffect, Style,
+    self, DrawContext, DrawError, LeftOut, NEMESES, Nemesis, Request, RequiredEffect, Style,
 };
 use danso_engine::target::capabilities::{Capabilities, Need};
 use danso_engine::target::parts::TargetParts;
 use danso_sandbox::network::{self, Ability, Choice, NetworkError};
 use danso_vocab::compact::CompactCollect;
-use danso_vocab::{NodeId, Rng, Schedule};
+use danso_vocab::stored::RequestedFaults;
+use danso_vocab::{Injection, NodeId, Rng, Schedule};
 
 use crate::common::error::usage;
 use crate::plan::spec::{ErrorSubject, Faults, Spec, no_such};
 
-/// The schedule, and the reasons why kinds of faults were left out of it.
+/// The faults of a plan.
+pub(super) struct PlannedFaults {
+    pub(super) schedule: Schedule,
+    /// What the schedule lacks, and why.
+    pub(super) left_out: Vec<String>,
+    pub(super) requested: RequestedFaults,
+    /// How long the load lasts.
+    pub(super) load: Duration,
+}
+
 pub(super) fn draw(
     spec: &Spec,
     network: &str,
     nodes: &[NodeId],
     target: &TargetParts,
     rng: &Rng,
-) -> anyhow::Result<(Schedule, Vec<String>)> {
+) -> anyhow::Result<PlannedFaults> {
     let choice: Choice =
         network.parse().map_err(|e: NetworkError| spec.blame(None, &e.to_string()))?;
     let backend = network::choose(choice).map_err(usage)?;
@@ -43,66 +54,154 @@ pub(super) fn draw(
         let path = [danso_adapters::ACTIONS, &name, "nodes"].map(str::to_owned);
         spec.blame(Some(ErrorSubject::Setting(path.into())), &why)
     })?;
-    let known: Vec<_> = NEMESES.iter().map(|n| n.kind()).collect();
-    let style = Style::parse(&spec.schedule, &known)
-        .map_err(|e| spec.blame(Some(ErrorSubject::Schedule), &e.to_string()))?;
+    let style = spec.style()?;
     let spared = nemesis::spared_by(&style, &context)
         .map_err(|e| spec.blame(Some(ErrorSubject::Schedule), &e.to_string()))?;
-    let fits = |n: &Nemesis| nemesis::available(n, &Default::default(), &context);
-    let mut rng = rng.split("faults");
-    match &spec.faults {
-        Faults::Auto => {
-            let mut left_out = Vec::new();
-            let mut kinds = Vec::new();
-            for nemesis in NEMESES.iter().filter(|n| n.chosen_by_auto()) {
-                match fits(nemesis) {
-                    Ok(()) => kinds.push(*nemesis),
-                    Err(reason) => left_out.push(reason.to_string()),
-                }
-            }
-            for nemesis in named(spec, &spec.more_faults, &fits)? {
-                if kinds.iter().all(|kind| kind.kind() != nemesis.kind()) {
-                    kinds.push(nemesis);
-                }
-            }
-            let drawn = nemesis::auto(&kinds, &style, &context, &mut rng);
-            let drawn = drawn.map_err(|e| spec.blame(None, &e.to_string()))?;
-            Ok((mark_drawn(drawn, &spec.more_faults), left_out))
-        }
-        Faults::Kinds(names) => {
-            let kinds = named(spec, names, &fits)?;
-            let drawn = nemesis::auto(&kinds, &style, &context, &mut rng).map_err(usage)?;
-            if !kinds.is_empty() && drawn.injections.is_empty() {
-                return Err(usage(format!(
-                    "a load of {:?} is too short for any fault: lengthen --time or say --faults none",
-                    spec.time
-                )));
-            }
-            Ok((mark_drawn(drawn, names), Vec::new()))
-        }
+    let rng = rng.split("faults");
+    let mut planned = match &spec.faults {
+        Faults::Auto => generated(spec, &spec.more_faults, style, context, rng),
+        Faults::Kinds(names) => generated(spec, names, style, context, rng),
         Faults::Requests(requests) => {
-            let mut injections = Vec::new();
-            for (i, request) in requests.iter().enumerate() {
-                let blame = |e: String| spec.blame(Some(ErrorSubject::Fault(i)), &e);
-                if nemesis::find(&request.kind).is_none() {
-                    return Err(blame(no_such("fault", &request.kind, &known)));
-                }
-                let mut rng = rng.split(&i.to_string());
-                let request = request.clone().sparing(&spared);
-                injections.push(
-                    nemesis::draw(&request, &context, &mut rng)
-                        .map_err(|e| blame(e.to_string()))?,
-                );
-            }
-            let injections = nemesis::link(injections)
-                .map_err(|(i, why)| spec.blame(Some(ErrorSubject::Fault(i)), &why))?;
-            Ok(nemesis::arrange(injections, &style, &context))
+            let requests = requests.iter().map(|request| request.clone().sparing(&spared));
+            listed(spec, requests.collect(), &style, &context, &rng)
+        }
+    }?;
+    planned.left_out.extend(left_out_by_platform(&planned.schedule, target));
+    if spec.is_hunted {
+        planned.requested = RequestedFaults::default();
+    }
+    Ok(planned)
+}
+
+/// Faults whose times danso chooses: of the kinds with these names, and those of `auto`.
+fn generated(
+    spec: &Spec,
+    names: &[String],
+    mut style: Style,
+    mut context: DrawContext<'_>,
+    mut rng: Rng,
+) -> anyhow::Result<PlannedFaults> {
+    let is_auto = spec.faults == Faults::Auto;
+    let fits = |nemesis: &Nemesis| nemesis::available(nemesis, &Default::default(), &context);
+    let mut left_out = Vec::new();
+    let mut kinds = Vec::new();
+    for nemesis in NEMESES.iter().filter(|nemesis| is_auto && nemesis.chosen_by_auto()) {
+        match fits(nemesis) {
+            Ok(()) => kinds.push(*nemesis),
+            Err(reason) => left_out.push(reason.to_string()),
         }
     }
+    for nemesis in named(spec, names, &fits)? {
+        if !spec.is_hunted && !style.swarm && style.weights.get(nemesis.kind()) != Some(&0) {
+            style.required.push(nemesis.kind());
+        }
+        if !is_auto || kinds.iter().all(|kind| kind.kind() != nemesis.kind()) {
+            kinds.push(nemesis);
+        }
+    }
+    if spec.has_default_time {
+        let needed = nemesis::load_for_failover(&style, kinds.iter().map(|kind| kind.kind()));
+        context.load = context.load.max(needed.unwrap_or_default());
+    }
+    let drawn = nemesis::auto(&kinds, &style, &context, &mut rng);
+    let schedule = mark_drawn(drawn.map_err(|e| spec.blame(None, &e.to_string()))?, names);
+    let load = context.load;
+    if !kinds.is_empty() && schedule.injections.is_empty() {
+        if is_auto {
+            left_out.push(format!("all faults: none fits into a load of {load:?}"));
+        } else if !style.keep_quorum || style.required.is_empty() {
+            return Err(usage(format!(
+                "a load of {load:?} is too short for any fault: lengthen --time or say --faults none"
+            )));
+        }
+    }
+    let requested = compare(&schedule, &style, load);
+    left_out.extend(requested.unmet.clone());
+    Ok(PlannedFaults { schedule, left_out, requested, load })
+}
+
+/// Compares a generated schedule with what its style requires.
+fn compare(schedule: &Schedule, style: &Style, load: Duration) -> RequestedFaults {
+    let kinds = || schedule.injections.iter().map(|injection| &*injection.fault.kind);
+    let mut requested = RequestedFaults::default();
+    for kind in style.required.iter().filter(|kind| kinds().all(|drawn| drawn != **kind)) {
+        let remedy = if style.keep_quorum {
+            " and leaves a majority of all nodes: add nodes, or remove schedule.keep-quorum"
+        } else {
+            ": raise load.time"
+        };
+        requested.unmet.push(format!("no {kind} fits into a load of {load:?}{remedy}"));
+    }
+    if let Some((failover, needed)) = style.failover.zip(nemesis::load_for_failover(style, kinds()))
+    {
+        let outlasts = |it: &Injection| nemesis::is_outage(&it.fault.kind) && it.lasts > failover;
+        if schedule.injections.iter().any(outlasts) {
+            requested.failover = Some(failover);
+        } else {
+            let storm = if style.phases.is_some() { " and schedule.storm" } else { "" };
+            requested.unmet.push(format!(
+                "no outage that outlasts schedule.failover = {failover:?} fits into a load of \
+                 {load:?}: set load.time{storm} to {needed:?}"
+            ));
+        }
+    }
+    requested
+}
+
+/// The faults that the test lists.
+fn listed(
+    spec: &Spec,
+    requests: Vec<Request>,
+    style: &Style,
+    context: &DrawContext<'_>,
+    rng: &Rng,
+) -> anyhow::Result<PlannedFaults> {
+    let blame = |i: usize, why: String| spec.blame(Some(ErrorSubject::Fault(i)), &why);
+    let mut drawn = Vec::new();
+    for (i, request) in requests.iter().enumerate() {
+        if nemesis::find(&request.kind).is_none() {
+            let known: Vec<_> = NEMESES.iter().map(|n| n.kind()).collect();
+            return Err(blame(i, no_such("fault", &request.kind, &known)));
+        }
+        let injections = nemesis::draw(request, context, &mut rng.split(&i.to_string()));
+        drawn.push(injections.map_err(|error| blame(i, error.to_string()))?);
+    }
+    let injections = nemesis::link(drawn.clone()).map_err(|(i, why)| blame(i, why))?;
+    let (schedule, left_out) = nemesis::arrange(injections, style, context);
+    let unmet = drawn.iter().filter_map(|of_request| unmet(of_request, &left_out)).collect();
+    Ok(PlannedFaults {
+        schedule,
+        left_out: left_out.iter().map(LeftOut::to_string).collect(),
+        requested: RequestedFaults { unmet, failover: None },
+        load: context.load,
+    })
+}
+
+/// Why none of the injections of a request can happen, unless one can or they are optional.
+fn unmet(injections: &[Injection], left_out: &[LeftOut]) -> Option<String> {
+    // Linking may have changed their arguments.
+    let find = |own: &Injection| {
+        left_out.iter().find(|LeftOut { injection: other, .. }| {
+            own.start == other.start
+                && own.lasts == other.lasts
+                && own.fault.kind == other.fault.kind
+                && own.fault.nodes == other.fault.nodes
+        })
+    };
+    let first = injections.first()?;
+    if RequiredEffect::from_fault(&first.fault) == RequiredEffect::Optional
+        || injections.iter().any(|injection| find(injection).is_none())
+    {
+        return None;
+    }
+    Some(format!(
+        "{}; change the fault or [schedule], or give it effect = \"optional\"",
+        find(first)?
+    ))
 }
 
 /// What the target's platform leaves out of the scheduled faults, and why.
-pub(super) fn left_out_by_platform(schedule: &Schedule, target: &TargetParts) -> Vec<String> {
+fn left_out_by_platform(schedule: &Schedule, target: &TargetParts) -> Vec<String> {
     let Some(platform) = target.platform() else { return Vec::new() };
     let kinds: BTreeSet<&str> = schedule.injections.iter().map(|i| &*i.fault.kind).collect_set();
     kinds.into_iter().filter_map(|kind| platform.left_out(kind)).collect()
