@@ -2,6 +2,7 @@
 
 mod acknowledged;
 mod containers;
+mod dependencies;
 mod foreign;
 pub mod inspect;
 mod jobs;
@@ -107,6 +108,7 @@ pub struct Cluster {
     holds: Mutex<BTreeMap<(NodeId, Hold), u32>>,
     starts: Mutex<BTreeMap<NodeId, Arc<RwLock<()>>>>,
     restarts: Mutex<Restarts>,
+    services: Mutex<dependencies::Services>,
     writes: Mutex<Writes>,
     /// The last field: it must wait for the end of processes and disks.
     cleaner: Option<Cleaner>,
@@ -167,6 +169,7 @@ impl Cluster {
             holds: Mutex::default(),
             starts: Mutex::default(),
             restarts: Mutex::default(),
+            services: Mutex::default(),
             membership: Arc::default(),
             writes: Mutex::default(),
             cleaner: None,
@@ -292,7 +295,9 @@ impl Cluster {
         let name = self.roles.label(node);
         let since = Instant::now();
         let mut last = None;
+        let mut extra = Duration::ZERO;
         loop {
+            let sent = Instant::now();
             let asked =
                 self.for_nodes(std::slice::from_ref(&node), self.program(node).ready(member));
             let answer = tokio::time::timeout(READY_PROBE_TIMEOUT, asked).await;
@@ -300,19 +305,22 @@ impl Cluster {
             match answer {
                 Ok(Ok(())) => {
                     self.points.ready(node);
+                    self.has_served(node, sent);
                     return Ok(since.elapsed());
                 }
                 Ok(Err(reason)) => last = Some(reason),
                 Err(_) => {}
             }
             let ours = self.target.program.command(member).map_err(NotReady::Invalid)?.is_some();
-            let restarts = self.target.nodes.restart_delay(node).is_some();
+            let waits = self.time_for_dependency(node);
+            extra = waits.unwrap_or(extra);
+            let restarts = waits.is_some() || self.target.nodes.restart_delay(node).is_some();
             if ours && !restarts && self.processes.pid(node).is_none() {
                 let stderr = self.processes.stderr(node);
                 let words = stderr.lines().last().unwrap_or("no error message");
                 return Err(NotReady::Ended { name, last_line: words.to_owned() });
             }
-            if since.elapsed() > ready_timeout {
+            if since.elapsed() > ready_timeout + extra {
                 let silence = silent.then(|| format!("no answer within {READY_PROBE_TIMEOUT:?}"));
                 let why: Vec<_> = last.into_iter().chain(silence).collect();
                 let mut why = why.join("; then ");

@@ -17,9 +17,11 @@
 mod collect;
 mod commands;
 mod driver;
+mod first_operations;
 mod inspect;
 mod interpreter;
 mod observe;
+mod outages;
 mod phases;
 mod recovery;
 mod rehearsal;
@@ -32,21 +34,24 @@ mod workers;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::atomic::AtomicBool;
-use std::sync::{Arc, OnceLock, mpsc};
+use std::sync::{Arc, Mutex, OnceLock, mpsc};
 use std::time::{Duration, Instant};
 
-use danso_record::notes::{Phase, RunNote};
-
-pub use self::recovery::max_overtime;
-use self::resilience::RetryPolicy;
-pub use self::resilience::is_transient;
 use danso_record::notes::late::Backlog;
+use danso_record::notes::{Phase, RunNote};
 use danso_sandbox::network::{Network, Party};
 use danso_sandbox::shell::Session;
 use danso_sandbox::task;
 use danso_vocab::stored::RunPlan;
-use danso_vocab::{Event, Generator, Name, NodeId, Note, Plan, WorkerInfo, warning};
+use danso_vocab::{
+    Call, Event, Generator, Name, NodeId, Note, Plan, Rng, Value, WorkerInfo, warning,
+};
 
+use self::first_operations::FirstOperations;
+use self::outages::FailedKeys;
+pub use self::recovery::max_overtime;
+use self::resilience::RetryPolicy;
+pub use self::resilience::is_transient;
 use crate::cluster::Cluster;
 use crate::cluster::inspect::Inspection;
 use crate::cluster::inspect::assertions::Assertions;
@@ -81,14 +86,20 @@ pub struct LateEffects {
     pub watches: bool,
 }
 
-/// What a run needs to let one client perform some operations alone, before the load.
+/// What a run needs to find a mistake of its test in its first operations.
 #[derive(Clone)]
 pub struct Rehearsal {
+    /// The operations of the load.
+    pub kinds: Vec<Name>,
     /// Whether the history on the disk has a violation that no later operation can explain.
     pub is_violated: Arc<dyn Fn() -> bool + Send + Sync>,
     /// The name of each operation, and the place in the test file that defines its request.
     pub places: Vec<(String, String)>,
 }
+
+/// Makes a call of the same kind as a given one for another key, with new values of a worker; `None` if
+/// that key allows none.
+pub type WithKey = Arc<dyn Fn(&Call, &Value, u32, &mut Rng) -> Option<Call> + Send + Sync>;
 
 /// What a run needs in addition to its plan.
 pub struct Setup {
@@ -110,6 +121,8 @@ pub struct Setup {
     pub load: Generators,
     /// It takes the place of `load` and of the schedule.
     pub pairs: Option<PairLoad>,
+    /// Without it, a key is retried after healing only if the load chooses it again.
+    pub with_key: Option<WithKey>,
     /// What workers do after all faults are healed.
     pub closing: Generators,
     /// How long the closing operations may take beyond their own timeouts.
@@ -236,6 +249,9 @@ pub fn run(plan: &RunPlan, mut setup: Setup) -> Result<RunStats, RunError> {
         set_up,
         last_fault,
         healed: OnceLock::new(),
+        checking: Mutex::default(),
+        first_operations: Arc::default(),
+        failed_keys: Arc::default(),
     };
     // The controller's sockets belong to the control party, so it runs on that party's runtime.
     let (notify, notifications) = mpsc::channel();
@@ -281,6 +297,11 @@ struct Controller {
     set_up: AtomicBool,
     last_fault: LastFault,
     healed: OnceLock<tokio::time::Instant>,
+    /// How long danso has checked final reads since then.
+    checking: Mutex<Duration>,
+    /// The first operations of the load, while they are watched.
+    first_operations: Arc<Mutex<Option<FirstOperations>>>,
+    failed_keys: Arc<Mutex<FailedKeys>>,
 }
 
 impl Controller {

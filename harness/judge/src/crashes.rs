@@ -7,7 +7,7 @@ use danso_record::anomaly::{CRASHED, NOT_RECOVERED, NodeFailure};
 use danso_record::evidence::Source;
 use danso_record::notes::{Exit, NodeNote, Phase, Stuck};
 use danso_record::timeline::{NodeEvent, Nodes};
-use danso_record::{Anomaly, Evidence, suspects};
+use danso_record::{Anomaly, Evidence, inert, suspects};
 use danso_vocab::compact::CompactSort;
 use danso_vocab::results::FaultReport;
 use danso_vocab::{FaultId, Injection, NodeId, Op, Time};
@@ -68,6 +68,7 @@ pub(crate) fn examine(case: Case<'_>) -> Option<Examined> {
                 Some(Assessment::Gap(gap))
             }
             NodeNote::Crashed(exit) => run.assess_crash(event, exit),
+            NodeNote::StartedTooEarly(exit) => run.assess_early_start(event, exit),
             NodeNote::NotRecovered(why) => run.assess_recovery(event, why),
             _ => None,
         };
@@ -135,6 +136,29 @@ impl<'a> Run<'a> {
         Some(Assessment::Anomaly(self.crashed(node, crash.time, exit).into()))
     }
 
+    /// A node may have served a client before its probe noticed that it was ready.
+    fn assess_early_start(&self, event: &NodeEvent<'_>, exit: Exit<'_>) -> Option<Assessment> {
+        let node = *event.nodes.first()?;
+        let start = self.nodes.starts(node, event.time).pop()?;
+        if self.answers(node).any(|op| op.inv_time() >= start && op.res_time() <= Some(event.time))
+        {
+            return self.assess_crash(event, exit);
+        }
+        // The verdict mentions each node once.
+        let is_later = |end: NodeEvent<'_>| {
+            matches!(end.what, NodeNote::StartedTooEarly(_)) && end.time > event.time
+        };
+        if self.nodes.ends(node, self.case.history.end()).any(is_later) {
+            return None;
+        }
+        let printed = output(exit, true);
+        let line = printed.lines().rfind(|line| !line.trim().is_empty()).unwrap_or(exit.status);
+        Some(Assessment::Excused(format!(
+            "{node} failed to start while a dependency was down, so its start was repeated ({})",
+            inert::brief(line, 80)
+        )))
+    }
+
     fn assess_recovery(&self, event: &NodeEvent<'_>, why: &str) -> Option<Assessment> {
         let node = *event.nodes.first()?;
         if !self.must_recover(node, event.time) || self.answers_again(node) {
@@ -152,10 +176,9 @@ impl<'a> Run<'a> {
 
     /// Whether `node` had exited on its own between its last crash and `time`.
     fn has_exited(&self, node: NodeId, time: Time) -> bool {
-        self.nodes
-            .ends(node, time)
-            .next_back()
-            .is_some_and(|end| !matches!(end.what, NodeNote::Down(_)))
+        self.nodes.ends(node, time).next_back().is_some_and(|end| {
+            !matches!(end.what, NodeNote::Down(_) | NodeNote::StartedTooEarly(_))
+        })
     }
 
     fn answers(&self, node: NodeId) -> impl Iterator<Item = Op<'a>> {

@@ -11,10 +11,11 @@ use danso_record::evidence::Source;
 use danso_record::notes::Recorded;
 use danso_record::notes::inspection::CheckResult;
 use danso_record::notes::late::{AGREEING_ROUNDS, Ending, Wait};
-use danso_record::notes::recovery::{Attempts, Kind, Recovery};
+use danso_record::notes::recovery::{Attempts, Kind, OutageRate, Recovery, Reliability};
 use danso_record::{Anomaly, Evidence, Finding};
+use danso_vocab::compact::CompactSort;
 use danso_vocab::stored::{Promise, Rules, RunPlan, RunRule};
-use danso_vocab::{Op, Verdict};
+use danso_vocab::{Op, Value, Verdict};
 
 use super::case::{Begun, Case};
 use super::{crashes, recovery};
@@ -23,6 +24,9 @@ use super::{crashes, recovery};
 pub(crate) const NAME: &str = "recovery";
 /// A kind had stopped working without a fault if this many operations in a row had failed before any.
 const MAX_EARLIER_ERRORS: usize = 3;
+
+/// The most keys that are reported.
+const MAX_KEYS: usize = 3;
 
 /// Something that does not work at the deadline.
 struct Failure {
@@ -36,11 +40,14 @@ pub(crate) fn judge(case: Case<'_>, others: &[Finding]) -> Option<Finding> {
     let plan = case.plan?;
     let rules = plan.rules_with(RunRule::JudgeRecovery).filter(|_| case.interrupted.is_none())?;
     let faults = case.begun();
-    let mut kinds = Recovery::from_history(case.history).unwrap_or_default().kinds;
-    kinds.retain(|_, attempts| attempts.has_only_errors());
-    let is_implied = |(f, node): &Kind| node.is_some() && kinds.contains_key(&(f.clone(), None));
-    let kinds = kinds.iter().filter(|(kind, _)| !is_implied(kind));
-    let kinds = kinds.map(|(kind, attempts)| of_operation(case, &faults, rules, kind, attempts));
+    let recovery = Recovery::from_history(case.history).unwrap_or_default();
+    let kinds = failing(case, &recovery).into_iter().map(|(kind, key, attempts)| {
+        if attempts.is_partial() {
+            partial(rules, kind, key, attempts)
+        } else {
+            of_operation(case, &faults, rules, kind, key, attempts)
+        }
+    });
     let mut failures: Vec<_> = kinds.chain(backlogs(case, plan, rules)).collect();
     if failures.is_empty() {
         return None;
@@ -62,6 +69,62 @@ pub(crate) fn judge(case: Case<'_>, others: &[Finding]) -> Option<Finding> {
     let also = doubtful.into_iter().map(|failure| format!("also, {}", failure.anomaly.because));
     failures[0].anomaly.evidence.extend(also.map(Evidence::Text));
     Some(Finding::invalid(NAME, failures.into_iter().map(|failure| failure.anomaly).collect()))
+}
+
+/// What has not recovered, without the nodes and keys whose failure follows from that of a whole kind.
+fn failing<'r>(
+    case: Case<'_>,
+    recovery: &'r Recovery,
+) -> Vec<(&'r Kind, Option<&'r Value>, &'r Attempts)> {
+    let mut failing: Vec<(&Kind, Option<&Value>, &Attempts)> = Vec::new();
+    for (kind @ (f, node), key, attempts) in recovery.all() {
+        let is_implied = failing.iter().any(|((other, at), on, wider)| {
+            let includes =
+                other == f && (at.is_none() || at == node) && (on.is_none() || *on == key);
+            // If most operations fail, a few attempts on one key or node may all fail by chance.
+            let is_likely = wider.reliability.is_some_and(|it| is_chance(it.after, attempts));
+            includes && (wider.has_only_errors() || attempts.is_partial() || is_likely)
+        });
+        if (attempts.has_only_errors() || attempts.is_partial())
+            && !is_implied
+            && !key.is_some_and(|key| recovery::failed_as_often_before(case, f, key, attempts))
+        {
+            failing.push((kind, key, attempts));
+        }
+    }
+    let kinds = failing.partition_point(|(_, key, _)| key.is_none());
+    failing[kinds..].compact_sort_by_key(|(.., it)| (it.is_partial(), !it.fails_at_deadline()));
+    failing.truncate(kinds + MAX_KEYS);
+    failing
+}
+
+/// Whether so many errors in a row have a probability above 0.01 % at this rate.
+fn is_chance(rate: OutageRate, attempts: &Attempts) -> bool {
+    rate.share().powf(attempts.count() as f64) > 1e-4
+}
+
+/// An operation with its key and its node, in words.
+fn subject((f, node): &Kind, key: Option<&Value>) -> String {
+    let on = key.map(|key| format!(" on key {key}")).unwrap_or_default();
+    let at = node.map(|node| format!(" at {node}")).unwrap_or_default();
+    format!("{f}{on}{at}")
+}
+
+fn partial(rules: Rules, kind: &Kind, key: Option<&Value>, attempts: &Attempts) -> Failure {
+    let Reliability { before, after, .. } = attempts.reliability.unwrap_or_default();
+    let because = format!(
+        "{} has recovered only in part within expect.deadline = {:?}: {} of {} attempts after healing \
+         failed, but {} of {} before any fault{}",
+        subject(kind, key),
+        rules.deadline,
+        after.outages,
+        after.all,
+        before.outages,
+        before.all,
+        recovery::errors(attempts)
+    );
+    let doubt = Some("look for a pool with broken connections, or a replica that no longer serves");
+    Failure { anomaly: Anomaly::new(NO_RECOVERY, because, Vec::new()), doubt }
 }
 
 /// How a test without a deadline of its own gets a verdict.
@@ -102,13 +165,17 @@ fn of_operation(
     case: Case<'_>,
     faults: &[Begun<'_>],
     rules: Rules,
-    (f, node): &Kind,
+    kind @ (f, node): &Kind,
+    key: Option<&Value>,
     attempts: &Attempts,
 ) -> Failure {
-    let ops =
+    let of_kind =
         || case.history.ops().filter(|op| op.f() == f && (node.is_none() || op.node() == *node));
+    let ops = || of_kind().filter(|op| key.is_none() || op.key().as_deref() == key);
     let last_ok = ops().filter(|op| op.is_ok()).last();
     let since = last_ok.map(Op::inv_time);
+    // A key may have been used first during a fault.
+    let worked_until = since.or_else(|| ops().next().map(Op::inv_time));
     let failed = || ops().filter(|op| Some(op.inv_time()) > since);
     let precedes = |op: &Op<'_>, fault: Option<&Begun<'_>>| {
         op.res_time().zip(fault).is_some_and(|(end, fault)| end < fault.period.0)
@@ -119,30 +186,38 @@ fn of_operation(
         )
     } else if !attempts.fails_at_deadline() {
         Some("too few operations ended after the deadline to tell")
-    } else if !ops().any(|op| op.is_ok() && precedes(&op, faults.last()))
+    } else if !of_kind().any(|op| op.is_ok() && precedes(&op, faults.last()))
         || failed().filter(|op| precedes(op, faults.first())).count() >= MAX_EARLIER_ERRORS
     {
         Some("it did not work before the faults either")
+    } else if key.is_some() && attempts.reliability.is_some_and(|it| it.before.outages > 0) {
+        Some(
+            "it failed at times before the faults too: if that error is a refusal, list it in expect.refusals",
+        )
     } else {
         None
     };
     let name = |fault: &Begun<'_>| format!("{} ({})", fault.report.id, fault.report.kind);
-    let when = match (faults.iter().find(|fault| Some(fault.period.1) > since), faults.last()) {
-        (Some(next), _) => name(next),
-        (None, Some(last)) => format!("{}, after {}", since.unwrap_or_default(), name(last)),
-        (None, None) => since.unwrap_or_default().to_string(),
-    };
-    let at = node.map(|node| format!(" at {node}")).unwrap_or_default();
+    let when =
+        match (faults.iter().find(|fault| Some(fault.period.1) > worked_until), faults.last()) {
+            (Some(next), _) => name(next),
+            (None, Some(last)) => {
+                format!("{}, after {}", worked_until.unwrap_or_default(), name(last))
+            }
+            (None, None) => worked_until.unwrap_or_default().to_string(),
+        };
+    let subject = subject(kind, key);
     let because = format!(
-        "no {f}{at} has succeeded since {when}, nor within expect.deadline = {:?} after healing{}",
+        "no {subject} has succeeded since {when}, nor within expect.deadline = {:?} after healing{}",
         rules.deadline,
         recovery::errors(attempts)
     );
     let ops = failed().take(1).chain(last_ok).map(Op::id).collect();
-    let legend = "these are its first failure and its last success; the counted errors are those after the closing operations";
+    let legend = "the counted errors are those of the attempts after the closing operations";
     Failure {
         anomaly: Anomaly {
             ops,
+            key: key.cloned(),
             ..Anomaly::new(NO_RECOVERY, because, vec![Evidence::Text(legend.to_owned())])
         },
         doubt,

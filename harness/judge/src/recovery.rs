@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use danso_engine::target::refusal;
-use danso_record::notes::recovery::{Attempts, Recovery};
+use danso_record::notes::recovery::{Attempts, Recovery, Reliability};
 use danso_vocab::stored::{Rules, RunPlan, RunRule};
-use danso_vocab::{FaultId, Op};
+use danso_vocab::{FaultId, Op, Value};
 
 use super::case::Case;
 use super::errors::quoted_counts;
@@ -53,8 +53,8 @@ pub(crate) fn duration(case: Case<'_>) -> Option<Duration> {
         }
     }
     let mut kinds: Vec<_> = kinds.into_values().collect();
-    for attempts in Recovery::from_history(case.history).unwrap_or_default().kinds.values() {
-        if attempts.has_only_errors() {
+    for (.., attempts) in Recovery::from_history(case.history).unwrap_or_default().all() {
+        if attempts.has_only_errors() || attempts.is_partial() {
             return None;
         }
         kinds.push((!attempts.errors.is_empty(), attempts.first_ok));
@@ -89,7 +89,54 @@ pub(crate) fn remarks(case: Case<'_>) -> Vec<String> {
             errors(attempts)
         ),
     });
-    words.chain(slow).collect()
+    words.chain(unconfirmed(&recovery)).chain(slow).collect()
+}
+
+/// What a valid run has not seen to work reliably.
+fn unconfirmed(recovery: &Recovery) -> Vec<String> {
+    let mut remarks = Vec::new();
+    for (f, attempts) in recovery.overall() {
+        if let Some(reliability @ Reliability { before, after, .. }) = attempts.reliability
+            && after.outages > 0
+            && (!reliability.is_steady() || reliability.relapses > 0)
+        {
+            remarks.push(format!(
+                "{} of {} {f} operations failed after healing, and {} of {} before any fault",
+                after.outages, after.all, before.outages, before.all
+            ));
+        }
+    }
+    let mut keys = recovery
+        .all()
+        .filter(|(.., it)| it.ok == 0 && it.refused == 0)
+        .filter_map(|((f, _), key, attempts)| Some((f, key?, attempts)));
+    if let Some((f, key, attempts)) = keys.next() {
+        let others = if keys.next().is_some() { " and others" } else { "" };
+        let fate = if attempts.count() == 0 {
+            "was not tried again after its last outage"
+        } else {
+            "still fails, as it did before any fault"
+        };
+        remarks.push(format!("{f} on key {key}{others} {fate}"));
+    }
+    remarks
+}
+
+/// Whether the errors of an operation on a key are no news: its kind failed as often before any fault,
+/// or it failed on that key then, and has never worked there.
+pub(crate) fn failed_as_often_before(
+    case: Case<'_>,
+    f: &str,
+    key: &Value,
+    attempts: &Attempts,
+) -> bool {
+    let Some(reliability) = attempts.reliability.filter(|it| it.before.outages > 0) else {
+        return false;
+    };
+    let first_fault = case.begun().first().map_or(case.history.end(), |fault| fault.period.0);
+    let ops = || case.history.ops().filter(|op| op.f() == f && op.key().as_deref() == Some(key));
+    reliability.is_as_before()
+        || !ops().any(Op::is_ok) && ops().filter_map(Op::res_time).any(|end| end < first_fault)
 }
 
 fn since(fault: Option<FaultId>) -> String {

@@ -216,7 +216,9 @@ fn line(record: &Record<'_>, event: &ListedEvent<'_>, ever_up: &mut bool) -> Mar
         Some(NodeNote::Resumed) => "resumed".to_owned(),
         Some(NodeNote::Crashed(Exit { status: "", .. })) => "crashed".to_owned(),
         Some(NodeNote::Crashed(exit)) => format!("crashed: {}", inert::clip(exit.status, 200)),
-        Some(NodeNote::Exited(exit)) => format!("exited: {}", inert::clip(exit.status, 200)),
+        Some(NodeNote::Exited(exit) | NodeNote::StartedTooEarly(exit)) => {
+            format!("exited: {}", inert::clip(exit.status, 200))
+        }
         Some(NodeNote::Version(version)) => format!("version {}", inert::clip(version, 60)),
         _ if matches!(event.what, Some(RunNote::Healed(_))) => "healed".to_owned(),
         _ => {
@@ -230,7 +232,9 @@ fn line(record: &Record<'_>, event: &ListedEvent<'_>, ever_up: &mut bool) -> Mar
     *ever_up |= of_node == Some(NodeNote::Up);
     let crashed = matches!(of_node, Some(NodeNote::Crashed(_)));
     let stderr = match of_node {
-        Some(NodeNote::Crashed(exit) | NodeNote::Exited(exit)) => exit.stderr,
+        Some(
+            NodeNote::Crashed(exit) | NodeNote::Exited(exit) | NodeNote::StartedTooEarly(exit),
+        ) => exit.stderr,
         _ => "",
     };
     let around = Duration::from_millis(500);

@@ -48,7 +48,8 @@ pub struct Operation {
     pub name: String,
     /// Whether it has no effect.
     pub reads: bool,
-    pub(super) weight: u64,
+    /// How often the load calls it, relative to the others.
+    pub weight: u64,
     pub(crate) closing: bool,
     pub(super) value: ValueSpec,
     /// If it creates objects: the path of the key in its result.

@@ -76,6 +76,16 @@ impl Run {
         Box::new(Closing::new(settle, |_| Vec::new()).then(load))
     }
 
+    /// A call of `f` on this key by a worker of the load, with new values; `None` if it needs an earlier
+    /// call that the key lacks.
+    pub fn call_on(&self, f: &str, key: &Value, worker: u32, rng: &mut Rng) -> Option<Call> {
+        let op = self.definition.ops.iter().find(|op| op.name == f)?;
+        let State { objects, unique, .. } = &mut *self.state();
+        let key = Some(key.clone());
+        let arg = op.value.draw(rng, unique.get_mut(&worker)?, objects.get(&key)?, None)?;
+        Some(Call { f: op.name.clone().into(), key, arg })
+    }
+
     /// The same run with only those closing operations that later rounds repeat.
     #[must_use]
     pub fn for_later_rounds(&self) -> Run {

@@ -149,7 +149,9 @@ fn next(args: &RunArgs, ended: &FinishedRun) -> String {
         (_, Some(Explanation { next: Some(next), .. })) => {
             format!("{next} {run}  # which faults it needs")
         }
-        _ if FailedRehearsal::from_history(&ended.loaded.history).is_some() => {
+        _ if FailedRehearsal::from_history(&ended.loaded.history)
+            .is_some_and(|it| it.failing.is_some()) =>
+        {
             "danso help clients".to_owned()
         }
         (Verdict::Invalid, Some(first)) => shell::quote(["danso", "help", &first.name]),

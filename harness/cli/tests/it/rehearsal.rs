@@ -1,4 +1,4 @@
-//! A mistake in the test of the tutorial ends its run before the load, with the fact that reveals it.
+//! A mistake in the test of the tutorial ends its run before any fault, with the fact that reveals it.
 
 use tempfile::TempDir;
 
@@ -21,7 +21,7 @@ fn run(edits: &[(&str, &str)], args: &str) -> (Ran, TempDir) {
 }
 
 const WRONG_FIELD: (&str, &str) = ("at /balance", "at /total");
-/// On a busy machine, the rehearsal may have time for only one operation.
+/// On a busy machine, there may be time for only one operation.
 const ONLY_READS: &str = "--set workload.ops.deposit.weight=0";
 
 #[test]
@@ -39,10 +39,7 @@ fn a_wrong_result_is_shown_with_its_response_and_its_line() {
 fn an_operation_that_only_fails_is_shown_with_the_output_of_its_node() {
     let (ran, _dir) =
         run(&[(r#" body = "{value|json}","#, "")], "--set workload.ops.balance.weight=0");
-    ran.exits(2)
-        .says("deposit never succeeded at n1")
-        .says("(no body)")
-        .says("n1 printed: TypeError");
+    ran.exits(2).says("deposit never succeeded at n").says("(no body)").says(" printed: TypeError");
 }
 
 #[test]
@@ -58,7 +55,7 @@ fn secrets_in_a_response_are_not_shown() {
 }
 
 #[test]
-fn tests_that_expect_an_anomaly_or_time_their_faults_have_no_rehearsal() {
+fn tests_that_expect_an_anomaly_or_time_their_faults_do_not_end_early() {
     let timed = (
         r#"faults = "kill""#,
         r#"fault = [{ kind = "pause", args = { at = ["500ms"], for = "100ms" } }]"#,

@@ -149,7 +149,7 @@ impl Cluster {
         true
     }
 
-    fn start_after(self: &Arc<Self>, node: NodeId, delay: Duration, runtime: &Handle) {
+    pub(super) fn start_after(self: &Arc<Self>, node: NodeId, delay: Duration, runtime: &Handle) {
         let cluster = Arc::downgrade(self);
         runtime.spawn(task::boxed(async move {
             sleep(delay).await;
@@ -171,6 +171,7 @@ impl Cluster {
     /// Whether `node` has exited and would be restarted if no fault kept it down.
     pub(crate) fn awaits_restart(&self, node: NodeId) -> bool {
         self.exits(node, |exits| exits.pending)
+            || self.processes.pid(node).is_none() && self.missing_dependency(node).is_some()
     }
 
     /// Notes that a fault has affected `node` after which it may crash.
@@ -182,7 +183,8 @@ impl Cluster {
     pub(crate) fn has_crashed(&self, node: NodeId) -> bool {
         self.processes.pid(node).is_none()
             && !self.is_held(node, Hold::Down)
-            && self.exits(node, |exits| exits.starts > 0 && !exits.pending)
+            && self.start_count(node) > 0
+            && !self.awaits_restart(node)
             && self
                 .member(node)
                 .is_ok_and(|it| matches!(self.target.program.command(it), Ok(Some(_))))

@@ -32,7 +32,7 @@ impl Monitor {
         }
     }
 
-    /// The current phase: `starting`, `rehearsal`, `load`, `pairs`, `heal`, `closing`, `end`, `checks`, `recovery` or
+    /// The current phase: `starting`, `first operations`, `rehearsal`, `load`, `pairs`, `heal`, `closing`, `end`, `checks`, `recovery` or
     /// `stopping`.
     pub fn phase(&self) -> String {
         lock(&self.phase).clone()

@@ -5,6 +5,7 @@
 
 mod closing;
 mod rehearsal;
+mod resume;
 mod slots;
 mod values;
 
@@ -21,7 +22,7 @@ use danso_vocab::{
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
-pub(super) use self::rehearsal::MAX_FAILING;
+pub(super) use self::resume::{Attempt, Retries};
 pub(crate) use self::slots::Rate;
 use danso_record::notes::recovery::ErrorClass;
 
@@ -29,6 +30,8 @@ use self::slots::Slots;
 use crate::cluster::Cluster;
 use crate::record::progress::Monitor;
 use crate::record::recorder::Recorder;
+use crate::run::first_operations::FirstOperations;
+use crate::run::outages::{FailedKeys, Tally};
 use crate::run::resilience::RetryPolicy;
 use crate::target::answer::{self, Answer};
 use crate::target::startup::{ExpectedCall, Startup, expiry};
@@ -68,6 +71,9 @@ pub(crate) struct WorkerContext {
     pub(crate) inspection: Arc<InspectionRequest>,
     /// The places of the assertions of clients that have failed.
     pub(crate) assertions: Arc<Mutex<BTreeSet<String>>>,
+    /// The first operations of the load, while they are watched.
+    pub(super) first_operations: Arc<Mutex<Option<FirstOperations>>>,
+    pub(super) failed_keys: Arc<Mutex<FailedKeys>>,
 }
 
 impl WorkerContext {
@@ -139,38 +145,6 @@ impl Calls {
         let (retries, keys) = (rng.split("retries"), rng.split("keys"));
         Calls { generator, retries, keys, rng, next: None, key_seed: None }
     }
-}
-
-/// What became of the recorded operations of one kind.
-#[derive(Clone, Copy, Default)]
-pub(crate) struct Tally {
-    /// The number that succeeded during the load.
-    pub(crate) in_load: u64,
-    /// When the first success ended.
-    pub(crate) first_ok: Option<Time>,
-    /// When the last success of any phase was invoked.
-    pub(crate) last_ok: Time,
-    /// When the last one was invoked that met an outage.
-    pub(crate) last_outage: Time,
-}
-
-impl Tally {
-    pub(crate) fn merge(&mut self, other: &Tally) {
-        self.in_load += other.in_load;
-        self.first_ok = self.first_ok.into_iter().chain(other.first_ok).min();
-        self.last_ok = self.last_ok.max(other.last_ok);
-        self.last_outage = self.last_outage.max(other.last_outage);
-    }
-}
-
-/// An operation that is not recorded.
-pub(crate) struct Attempt<'a> {
-    pub(crate) call: &'a Call,
-    /// Its node, unless the client chooses one.
-    pub(crate) node: Option<NodeId>,
-    pub(crate) began: Instant,
-    pub(crate) outcome: &'a Outcome,
-    pub(crate) class: Option<ErrorClass>,
 }
 
 /// One worker: a slot of the engine that outlives its processes.
@@ -269,32 +243,6 @@ impl Worker {
             calls.generator.observe(&call, &outcome);
         }
         self.load.get_or_insert(calls);
-        self
-    }
-
-    /// Continues the calls of its load without recording them. `report` receives each.
-    pub(crate) async fn resume_load(
-        mut self,
-        mut pace: Pace,
-        report: impl Fn(&Attempt<'_>),
-    ) -> Worker {
-        let Some(mut calls) = self.load.take() else { return self };
-        let mut errors = 0;
-        while let Some(call) = self.next_call(&mut calls, &mut None, &mut pace).await {
-            let (node, began) = (self.fixed_node(&call), Instant::now());
-            let (outcome, class) = self.perform(&call, &mut calls.retries, &pace).await;
-            report(&Attempt { call: &call, node, began, outcome: &outcome, class });
-            let outcome = self.conclude(&call, outcome);
-            calls.generator.observe(&call, &outcome);
-            if class.is_some_and(|class| class != ErrorClass::Refusal) {
-                errors += 1;
-                if errors > MAX_UNPAUSED_ERRORS {
-                    sleep_until_due(&mut pace.over, Instant::now() + RECOVERY_BACKOFF).await;
-                }
-            }
-            // A client may answer without waiting for anything.
-            tokio::task::yield_now().await;
-        }
         self
     }
 
@@ -398,26 +346,36 @@ impl Worker {
         let requests = self.context.cluster.points.requests().cloned();
         requests.iter().for_each(|it| it.begin(values::operation(call, node, start, key_seed)));
         let kind = (call.f.clone(), self.fixed_node(call));
-        let ((outcome, class), answer) =
-            answer::scope(self.rehearsed.is_some(), self.perform(call, retries, pace)).await;
+        let is_watched = lock(&self.context.first_operations).is_some();
+        let ((outcome, class), answer) = answer::scope(
+            is_watched || self.rehearsed.is_some(),
+            self.perform(call, retries, pace),
+        )
+        .await;
         requests.iter().for_each(|it| it.end(start));
         let answered_by =
             self.client().answered_by(call).or(answer.node).filter(|it| Some(*it) != node);
-        if let Some(last) = &mut self.rehearsed {
-            *last = (start, answer);
-        }
+
         let outcome = self.conclude(call, outcome);
         let complete = Event::Complete { process, outcome: outcome.clone() };
         let end = self.context.recorder.record_answered(&complete, answered_by);
         self.context.monitor.count(&outcome);
+        if let Some(last) = &mut self.rehearsed {
+            *last = (start, answer);
+        } else if is_watched && let Some(first) = &mut *lock(&self.context.first_operations) {
+            first.add(&call.f, start, &outcome, class, answer);
+        }
+        lock(&self.context.failed_keys).add(call, kind.1, class);
         let tally = self.tallies.entry(kind).or_default();
         if class.is_none() {
             self.context.cluster.acknowledged.add(self.context.reads.contains(&*call.f));
             tally.in_load += u64::from(self.load.is_none());
-            tally.first_ok.get_or_insert(end);
-            tally.last_ok = start;
+            tally.add_success(start, end);
         } else if class == Some(ErrorClass::Outage) {
-            tally.last_outage = start;
+            tally.add_outage(start);
+        }
+        if tally.first_ok.is_some() && self.context.cluster.first_fault.get().is_none() {
+            tally.before_faults.add(class);
         }
         self.slow_down(&outcome, end - start).await;
         (Performed { invoked: start, outcome }, class)

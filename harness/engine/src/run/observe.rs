@@ -31,20 +31,34 @@ pub(crate) fn nodes(cluster: &Arc<Cluster>, recorder: Arc<Recorder>) -> Listener
         let note = match what {
             NodeEventKind::Up => {
                 cluster.has_started(node);
+                cluster.watch_start(node, &runtime);
                 if let Some(version) = cluster.changed_version(node) {
                     recorder.record(&Event::Note(NodeNote::Version(version).note().nodes([node])));
                 }
                 NodeNote::Up.note()
             }
-            NodeEventKind::Down(how) => NodeNote::Down(&how).note(),
+            NodeEventKind::Down(how) => {
+                cluster.has_ended(node);
+                NodeNote::Down(&how).note()
+            }
             NodeEventKind::Paused => NodeNote::Paused.note(),
-            NodeEventKind::Resumed => NodeNote::Resumed.note(),
+            NodeEventKind::Resumed => {
+                cluster.has_resumed(node);
+                NodeNote::Resumed.note()
+            }
             NodeEventKind::Died { status, stderr } => {
                 let is_lost = elsewhere && status.code() == Some(danso_sandbox::remote::LOST);
                 let status = status.to_string();
                 tracing::warn!(%node, status, "a node terminated without a fault");
+                let lacks_dependency = !is_lost && cluster.missing_dependency(node).is_some();
+                if !lacks_dependency {
+                    cluster.has_ended(node);
+                }
                 let end = if is_lost {
                     NodeNote::Lost
+                } else if lacks_dependency {
+                    cluster.repeat_start(node, &runtime);
+                    NodeNote::StartedTooEarly
                 } else if cluster.restart_later(node, &status, &stderr, &runtime) {
                     NodeNote::Exited
                 } else {

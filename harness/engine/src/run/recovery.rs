@@ -1,22 +1,28 @@
-//! The recovery phase: workers continue their load until each kind of operation has worked since the
-//! last fault. All calls of a generator are made, since one kind may need the results of another.
+//! The recovery phase: workers continue their load until each kind of operation works again, also at
+//! each node and on each key whose last outcome was an outage. All calls of a generator are made, since
+//! one kind may need the results of another.
 
-use std::collections::{BTreeMap, BTreeSet};
+mod progress;
+
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use danso_record::notes::recovery::{Attempts, Kind, Recovery};
+use danso_record::notes::recovery::{Attempts, IN_A_ROW, Kind};
 use danso_sandbox::task::lock;
 use danso_vocab::compact::{CompactCollect, btree_set};
-use danso_vocab::stored::{Rules, RunRule};
-use danso_vocab::{NodeId, Time};
+use danso_vocab::stored::{Rules, RunPlan, RunRule};
+use danso_vocab::{NodeId, Time, Value};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
+use self::progress::{Progress, attempts};
+use super::outages::{KeyOutages, Tally};
 use super::workers::DRAIN_TIMEOUT;
 use super::{Controller, RunError};
 use crate::nemesis;
-use crate::run::interpreter::{Attempt, Pace, Tally, Worker};
+use crate::record::recorder::Recorder;
+use crate::run::interpreter::{Attempt, Pace, Retries, Worker};
 
 /// A kind that generators do not call is given up after as many calls as contained this number of
 /// its successes in the load. It may need a state that does not come back, such as a free seat.
@@ -27,40 +33,23 @@ const MIN_CALLS: u64 = 20;
 /// some calls to discard its broken connections.
 const MIN_TIME: Duration = Duration::from_secs(2);
 
-/// The attempts so far.
-struct Progress {
-    recovery: Recovery,
-    /// How many more calls are made for kinds without errors.
-    calls_left: u64,
+/// The progress as workers share it.
+struct SharedProgress {
+    progress: Arc<watch::Sender<Progress>>,
+    recorder: Arc<Recorder>,
+    deadline: Instant,
 }
 
-impl Progress {
-    /// The kinds for which the phase continues.
-    fn awaited(&self) -> BTreeSet<&str> {
-        let is_awaited =
-            |it: &Attempts| it.has_only_errors() || !it.is_decided() && self.calls_left > 0;
-        let kinds = self.recovery.kinds.iter();
-        kinds
-            .filter(|(_, attempts)| is_awaited(attempts))
-            .map(|((f, _), _)| f.as_str())
-            .collect_set()
+impl Retries for SharedProgress {
+    fn report(&self, attempt: &Attempt<'_>) {
+        let is_late = attempt.began >= self.deadline;
+        self.progress.send_modify(|progress| progress.add(attempt, is_late, self.recorder.now()));
     }
 
-    /// Whether further attempts after the deadline would not change the verdict.
-    fn is_conclusive(&self) -> bool {
-        let failing = || self.recovery.kinds.values().filter(|it| it.has_only_errors());
-        failing().all(Attempts::fails_at_deadline)
-            || failing().any(|it| it.fails_at_deadline() && it.unclear == 0)
-    }
-
-    fn add(&mut self, attempt: &Attempt<'_>, deadline: Instant, now: Time) {
-        self.calls_left = self.calls_left.saturating_sub(1);
-        for node in btree_set([None, attempt.node]) {
-            if let Some(attempts) = self.recovery.kinds.get_mut(&(attempt.call.f.to_string(), node))
-            {
-                attempts.add(attempt.outcome, attempt.class, attempt.began >= deadline, now);
-            }
-        }
+    fn next_key(&self, f: &str, node: Option<NodeId>) -> Option<Value> {
+        let mut key = None;
+        self.progress.send_modify(|progress| key = progress.next_key(f, node));
+        key
     }
 }
 
@@ -78,22 +67,24 @@ impl Controller {
         let since = fault.map(|(_, healed)| healed).max(restart);
         let tallies = merged(&workers);
         let mut progress = self.unconfirmed(&tallies, since.unwrap_or(Time::ZERO));
-        if since.is_none() && progress.awaited().is_empty() {
+        if since.is_none() && progress.is_done() {
             return Ok(());
         }
         progress.recovery.after = fault.map(|(id, _)| id);
         let progress = Arc::new(watch::Sender::new(progress));
-        if !progress.borrow().awaited().is_empty() && !self.cluster.is_broken() {
+        if !progress.borrow().is_done() && !self.cluster.is_broken() {
             self.setup.monitor.enter("recovery");
             let deadline = Instant::now() + self.time_left(rules, &tallies);
             let ((end, over), (abandon, abandoned)) =
                 (watch::channel(false), watch::channel(false));
             let pace = Pace::new(None, over, Some(abandoned));
             let working = self.join_workers(workers.into_iter().map(|worker| {
-                let (progress, recorder) = (progress.clone(), self.recorder.clone());
-                worker.resume_load(pace.clone(), move |attempt| {
-                    progress.send_modify(|it| it.add(attempt, deadline, recorder.now()));
-                })
+                let shared = SharedProgress {
+                    progress: progress.clone(),
+                    recorder: self.recorder.clone(),
+                    deadline,
+                };
+                worker.resume_load(pace.clone(), shared, self.setup.with_key.clone())
             }));
             let timer = async {
                 tokio::select! {
@@ -111,7 +102,12 @@ impl Controller {
                 () = timer => {}
             }
         }
-        self.note(progress.borrow().recovery.note());
+        let mut recovery = progress.borrow().recovery.clone();
+        // The history shows a success of these, and the generators have not called them again.
+        recovery.kinds.retain(|kind, attempts| {
+            attempts.count() > 0 || lacks_success(&tallies[kind], since.unwrap_or(Time::ZERO))
+        });
+        self.note(recovery.note());
         Ok(())
     }
 
@@ -130,7 +126,7 @@ impl Controller {
     /// Waits until no kind is awaited, and displays those that are.
     async fn await_kinds(&self, mut progress: watch::Receiver<Progress>) {
         let done = progress.wait_for(|progress| {
-            let awaited = Vec::from_iter(progress.awaited());
+            let awaited = Vec::from_iter(progress.awaited_names());
             let detail = format!("waiting for {} to succeed (expect.deadline)", awaited.join(", "));
             self.setup.monitor.set_detail((!awaited.is_empty()).then_some(detail));
             awaited.is_empty()
@@ -144,28 +140,69 @@ impl Controller {
         sleep_until(deadline).await;
         if self.plan.follows(RunRule::JudgeRecovery) {
             // The judge reports it if the time does not suffice.
-            let limit = max_overtime(self.plan.load.timeout);
+            let limit = max_overtime(&self.plan);
             drop(timeout(limit, progress.wait_for(Progress::is_conclusive)).await);
         }
     }
 
-    /// The kinds that succeeded in the load, but not later than `since` or than their last outage.
+    /// What succeeded in the load, but not often enough after `since` and after its last outage.
     fn unconfirmed(&self, tallies: &BTreeMap<Kind, Tally>, since: Time) -> Progress {
         let is_judged = self.plan.follows(RunRule::JudgeRecovery);
+        let is_full = self.plan.follows(RunRule::RecoverFully);
+        let is_doubtful = |tally: &Tally| {
+            if is_full && tally.last_outage > Time::ZERO {
+                tally.recent_ok.count_after(since.max(tally.last_outage)) < IN_A_ROW
+                    || tally.relapses.count_after(since) > 1
+            } else if is_judged {
+                lacks_success(tally, since)
+            } else {
+                tally.recent_ok.count_after(since) == 0
+            }
+        };
         let is_open = |((f, node), tally): &(&Kind, &Tally)| {
             tally.in_load > 0
-                && (tally.last_ok < since || is_judged && tally.last_ok < tally.last_outage)
+                && is_doubtful(tally)
                 && node.is_none_or(|node| is_judged && self.must_serve(f, node, tallies))
         };
         let open = || tallies.iter().filter(is_open);
         let overall = tallies.iter().filter(|((_, node), _)| node.is_none());
         let total: u64 = overall.map(|(_, tally)| tally.in_load).sum();
-        let rarest = open().map(|(_, tally)| tally.in_load).min().unwrap_or(1);
-        let kinds = open().map(|(kind, _)| (kind.clone(), Attempts::default())).collect_map();
+        let mut progress = Progress::default();
+        for (kind, tally) in open() {
+            let relapses = tally.relapses.count_after(since);
+            let none =
+                if is_full { attempts(tally.before_faults, relapses) } else { Attempts::default() };
+            progress.recovery.kinds.insert(kind.clone(), none);
+        }
+        if is_full {
+            self.add_failed_keys(tallies, &mut progress);
+        }
+        let rarest = progress.recovery.all().map(|(kind, ..)| tallies[kind].in_load).min();
         let least = MIN_CALLS * u64::from(self.plan.load.workers());
-        Progress {
-            recovery: Recovery { after: None, kinds },
-            calls_left: (EXPECTED_CALLS * total / rarest).max(least),
+        progress.max_idle_calls = (EXPECTED_CALLS * total / rarest.unwrap_or(1)).max(least);
+        progress
+    }
+
+    /// Adds the keys whose last outcome was an outage.
+    fn add_failed_keys(&self, tallies: &BTreeMap<Kind, Tally>, progress: &mut Progress) {
+        let can_choose = self.setup.with_key.is_some();
+        let failed = lock(&self.failed_keys);
+        for (kind @ (f, node), tally) in tallies.iter().filter(|(_, tally)| tally.in_load > 0) {
+            if node.is_some_and(|node| !can_choose || !self.must_serve(f, node, tallies)) {
+                continue;
+            }
+            // Generators need not come back to a key that they have used only once.
+            let has_failed = |outages: &KeyOutages| match node {
+                Some(_) => outages.nodes.contains(node),
+                None => outages.in_a_row > u32::from(!can_choose),
+            };
+            let keys =
+                failed.0.iter().filter(|(_, of_key)| of_key.get(&**f).is_some_and(has_failed));
+            let keys = keys.map(|(key, _)| (key.clone(), attempts(tally.before_faults, 0)));
+            progress.recovery.keys.insert(kind.clone(), keys.collect_map());
+            if can_choose && node.is_none() && tally.before_faults.outages == 0 {
+                progress.retried.insert(f.clone(), tally.before_faults);
+            }
         }
     }
 
@@ -184,10 +221,15 @@ impl Controller {
     }
 }
 
-/// How long the phase may continue after its deadline, if operations have this timeout: a single
-/// worker needs it for its pending operation and for three more.
-pub fn max_overtime(timeout: Duration) -> Duration {
-    timeout.saturating_mul(4).saturating_add(DRAIN_TIMEOUT)
+/// How long the phase may continue after its deadline. If all operations time out, a single worker
+/// needs that time for its pending operation, and until it has drawn one kind three times.
+pub fn max_overtime(plan: &RunPlan) -> Duration {
+    let operations = if plan.follows(RunRule::RecoverFully) { 24 } else { 4 };
+    plan.load.timeout.saturating_mul(operations).saturating_add(DRAIN_TIMEOUT)
+}
+
+fn lacks_success(tally: &Tally, since: Time) -> bool {
+    tally.recent_ok.count_after(since.max(tally.last_outage)) == 0
 }
 
 /// The tallies of all workers, for each node and for all nodes together.

@@ -1,14 +1,45 @@
-//! The phase before the load in which one client works alone, so that a mistake in the test shows at
-//! once and is not blamed on a fault.
+//! Ends a run whose first operations fail or violate the model, with what reveals a mistake in its test.
+//! Under version 3 of the rules, one client performs these alone.
 
+use std::time::Duration;
+
+use danso_record::notes::FailedRehearsal;
 use danso_sandbox::network::Party;
-use danso_sandbox::task;
+use danso_sandbox::task::{self, lock};
 use tokio::sync::watch;
+use tokio::task::JoinError;
 
-use super::interpreter::{Calls, MAX_FAILING, Pace, Worker};
+use super::first_operations::{FirstOperations, MAX_FAILING, Progress};
+use super::interpreter::{Calls, Pace, Worker};
 use super::{Controller, Rehearsal, RunError};
 
+/// How often the first operations are looked at.
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
+
 impl Controller {
+    /// Waits for the first operations of the load, which the workers report.
+    pub(super) async fn watch_first_operations(
+        &self,
+        rehearsal: &Rehearsal,
+    ) -> Result<(), RunError> {
+        self.setup.monitor.enter("first operations");
+        let failing = loop {
+            let progress = lock(&self.first_operations).as_ref().map(FirstOperations::progress);
+            match progress {
+                Some(Progress::Waiting(detail)) if self.setup.interrupt.raised().is_none() => {
+                    self.setup.monitor.set_detail(detail)
+                }
+                Some(Progress::Failing(f, time)) => break Some((f.to_string(), time)),
+                _ => break None,
+            }
+            tokio::time::sleep(POLL_INTERVAL).await;
+        };
+        let is_violated = self.is_violated(rehearsal).await?;
+        let report = lock(&self.first_operations).take().map(FirstOperations::into_report);
+        self.end_early(rehearsal, report.unwrap_or_default(), is_violated, failing);
+        Ok(())
+    }
+
     /// Lets a worker begin its calls. Interrupts the run if they fail, or violate the model.
     pub(super) async fn rehearse(
         &self,
@@ -30,21 +61,40 @@ impl Controller {
                 working.await
             }
         };
-        let panicked = |error| RunError::Internal(format!("the rehearsal panicked: {error}"));
         let (worker, calls, mut report) = done.map_err(panicked)?;
+        let failing = report.failing.take().map(|f| (f, MAX_FAILING));
+        self.end_early(rehearsal, report, self.is_violated(rehearsal).await?, failing);
+        Ok((worker, calls))
+    }
+
+    async fn is_violated(&self, rehearsal: &Rehearsal) -> Result<bool, RunError> {
         self.recorder.flush();
         let is_violated = rehearsal.is_violated.clone();
-        let reason = if task::spawn_blocking(move || is_violated()).await.map_err(panicked)? {
-            report.failing = None;
-            "a violation by one client alone ended the run before its load".to_owned()
-        } else if let Some(f) = &report.failing {
-            format!("{f} got only errors for {} s, before any fault", MAX_FAILING.as_secs())
-        } else {
-            return Ok((worker, calls));
+        task::spawn_blocking(move || is_violated()).await.map_err(panicked)
+    }
+
+    /// Interrupts the run after a violation, or if an operation has been `failing` for some time.
+    fn end_early(
+        &self,
+        rehearsal: &Rehearsal,
+        mut report: FailedRehearsal,
+        is_violated: bool,
+        failing: Option<(String, Duration)>,
+    ) {
+        let reason = match failing {
+            _ if is_violated => "a violation in its first operations ended the run".to_owned(),
+            Some((f, time)) => {
+                report.failing = Some(f.clone());
+                format!("{f} got only errors for {} s, before any fault", time.as_secs())
+            }
+            None => return,
         };
         report.places.clone_from(&rehearsal.places);
         self.note(report.to_note());
         self.setup.interrupt.raise(&reason);
-        Ok((worker, calls))
     }
+}
+
+fn panicked(error: JoinError) -> RunError {
+    RunError::Internal(format!("the first operations panicked: {error}"))
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use danso_record::notes::Recorded;
 use danso_record::notes::inspection::CheckResult;
 use danso_record::notes::late::{AGREEING_ROUNDS, Backlog, Ending, Wait};
-use danso_sandbox::task;
+use danso_sandbox::task::{self, lock};
 use danso_vocab::stored::RunRule;
 use danso_vocab::{NodeId, warning};
 use tokio::time::Instant;
@@ -27,7 +27,8 @@ impl Controller {
         late: &LateEffects,
     ) -> Result<Vec<Worker>, RunError> {
         let deadline = self.cluster.rules.unwrap_or_default().deadline;
-        let (mut wait, since) = (Wait::new(None, deadline, late.agreeing), Instant::now());
+        let mut wait = Wait::new(None, deadline, late.agreeing);
+        let mut since = Instant::now();
         loop {
             let generators = if wait.rounds.is_empty() { &self.setup.closing } else { &late.again };
             let began = if wait.rounds.is_empty() { Duration::ZERO } else { since.elapsed() };
@@ -35,6 +36,14 @@ impl Controller {
             (workers, finished) = self.closing_round(workers, generators).await?;
             let ended = since.elapsed();
             let backlog = self.measure(late).await;
+            let mut pause = late.pause;
+            if self.plan.follows(RunRule::ExcludeCheckingTime) {
+                let checking = since.elapsed().saturating_sub(ended);
+                since += checking;
+                *lock(&self.checking) += checking;
+                // Slow checks get fewer rounds, since they lengthen the run.
+                pause = pause.max(checking);
+            }
             let whole = finished && backlog.is_some();
             let round = wait.push(began, whole, backlog.unwrap_or_default());
             self.note(round.note());
@@ -42,7 +51,7 @@ impl Controller {
             let is_futile = !finished
                 && round.backlog.missing == 0
                 && (self.cluster.is_broken() || ended + self.setup.closing_timeout > deadline);
-            let next = wait.next(ended, late.pause).filter(|_| !is_futile);
+            let next = wait.next(ended, pause).filter(|_| !is_futile);
             let watches = late.watches && began < deadline && wait.ending() == Ending::Complete;
             let next = next.or(watches.then_some(deadline));
             if !self.await_round("final reads", &wait, since, next).await {

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use danso_record::notes::{Phase, RunNote};
 use danso_sandbox::network::Party;
-use danso_sandbox::task;
+use danso_sandbox::task::{self, lock};
 use danso_vocab::compact::CompactSort;
 use danso_vocab::stored::RunRule;
 use danso_vocab::{Rng, WorkerInfo};
@@ -16,7 +16,8 @@ use tokio::sync::watch;
 use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::Instant;
 
-use super::{CLOSING_TIMEOUT, Controller, Generators, RunError};
+use super::first_operations::FirstOperations;
+use super::{CLOSING_TIMEOUT, Controller, Generators, Rehearsal, RunError};
 use crate::run::interpreter::{Calls, Pace, Rate, Worker, WorkerContext};
 use crate::schedule::{self, InjectionContext, Sequences, Timetable};
 use crate::target::Startup;
@@ -44,6 +45,8 @@ impl Controller {
             reads: Arc::new(self.setup.reads.clone()),
             inspection: Arc::new(self.plan.inspection().clone()),
             assertions: Arc::default(),
+            first_operations: self.first_operations.clone(),
+            failed_keys: self.failed_keys.clone(),
         };
         (0..context.workers).map(|index| Worker::new(index, context.clone())).collect()
     }
@@ -59,9 +62,12 @@ impl Controller {
             (worker, calls)
         };
         let mut workers: Vec<_> = workers.into_iter().map(with_calls).collect();
-        if let Some(rehearsal) = &self.setup.rehearsal
-            && self.plan.schedule.injections.iter().all(schedule::is_generated)
-        {
+        let may_wait = self.plan.schedule.injections.iter().all(schedule::is_generated);
+        let mut rehearsal = if may_wait { self.setup.rehearsal.as_ref() } else { None };
+        if self.plan.follows(RunRule::WatchFirstOperations) {
+            *lock(&self.first_operations) =
+                rehearsal.map(|it| FirstOperations::new(&it.kinds, self.plan.load.time));
+        } else if let Some(rehearsal) = rehearsal.take() {
             let (worker, calls) = workers.remove(0);
             workers.insert(0, self.rehearse(rehearsal, worker, calls).await?);
             if self.setup.interrupt.raised().is_some() {
@@ -78,14 +84,10 @@ impl Controller {
         let pace = Pace::new(rate, over.clone(), Some(abandoned));
         let drain = self.abandon_later(over.clone(), abandon);
         let timer = async {
-            // A client that does not announce that it is ready shows it by its first answer, so
-            // workers run already. The time of the load and of its faults begins after that.
-            if !startups.is_empty() {
-                let first = select_all(startups.into_iter().map(|startup| startup.finished));
-                tokio::select! {
-                    _ = tokio::time::timeout(self.setup.target.timeouts.ready_timeout(), first) => {}
-                    () = self.setup.interrupt.wait() => {}
-                }
+            let may_begin = self.await_first_answers(startups, rehearsal).await;
+            if !matches!(may_begin, Ok(true)) {
+                end.send_replace(true);
+                return may_begin.map(drop);
             }
             self.phase(Phase::Load);
             let sequences = Arc::new(Sequences::new(&self.plan.schedule));
@@ -96,7 +98,9 @@ impl Controller {
                 () = self.setup.stop_load.wait() => {}
             }
             end.send_replace(true);
-            faults.await
+            faults
+                .await
+                .map_err(|error| RunError::Internal(format!("the schedule panicked: {error}")))
         };
         let working = async {
             let work = workers.into_iter().map(|(worker, calls)| worker.work(calls, pace.clone()));
@@ -106,8 +110,27 @@ impl Controller {
             }
         };
         let (faults, workers) = tokio::join!(biased; timer, working);
-        faults.map_err(|error| RunError::Internal(format!("the schedule panicked: {error}")))?;
-        workers
+        faults.and(workers)
+    }
+
+    /// Workers run already, but the time of the load and of its faults begins only after this. Returns
+    /// whether it begins at all.
+    async fn await_first_answers(
+        &self,
+        startups: Vec<Startup>,
+        rehearsal: Option<&Rehearsal>,
+    ) -> Result<bool, RunError> {
+        // A client that does not announce that it is ready shows it by its first answer.
+        if !startups.is_empty() {
+            let first = select_all(startups.into_iter().map(|startup| startup.finished));
+            tokio::select! {
+                _ = tokio::time::timeout(self.setup.target.timeouts.ready_timeout(), first) => {}
+                () = self.setup.interrupt.wait() => {}
+            }
+        }
+        let Some(rehearsal) = rehearsal else { return Ok(true) };
+        self.watch_first_operations(rehearsal).await?;
+        Ok(self.setup.interrupt.raised().is_none())
     }
 
     /// Abandons the operations that are still pending long after the load is `over`: after the time of
@@ -296,8 +319,8 @@ impl Controller {
         Ok((workers, finished))
     }
 
-    /// When the closing operations began. The deadline counts from then.
+    /// From when the deadline counts: the start of the closing operations, without danso's own checking.
     pub(super) fn healed(&self) -> Instant {
-        *self.healed.get_or_init(Instant::now)
+        *self.healed.get_or_init(Instant::now) + *lock(&self.checking)
     }
 }

@@ -1,4 +1,4 @@
-//! What an explanation adds if one client alone ended the run: the facts that reveal a mistake in the test.
+//! What an explanation adds if its first operations ended the run: the facts that reveal a mistake in the test.
 
 use std::time::Duration;
 
@@ -6,7 +6,7 @@ use danso_record::explanation::{ExplanationStep, StepKind};
 use danso_record::notes::FailedRehearsal;
 use danso_record::{Anomaly, Record, inert, serving_node};
 use danso_vocab::compact::CompactSort;
-use danso_vocab::{OpId, Value};
+use danso_vocab::{Op, OpId, Value};
 
 use super::proof::Proof;
 
@@ -17,7 +17,9 @@ const LOG_DELAY: Duration = Duration::from_millis(500);
 /// The beginning of the headline and the proof, if an operation never succeeded.
 pub(super) fn failing(record: &Record<'_>, rehearsal: &FailedRehearsal) -> Option<(String, Proof)> {
     let f = rehearsal.failing.as_deref()?;
-    let last = record.history.ops().filter(|op| op.f() == f).last()?;
+    let has_exchange =
+        |op: &Op<'_>| rehearsal.exchanges.iter().any(|it| it.invoked == op.inv_time());
+    let last = record.history.ops().filter(|op| op.f() == f).max_by_key(has_exchange)?;
 
     let mut proof = Proof::default();
     proof.add_operations(record, &Anomaly::default(), &[last], None);
@@ -48,10 +50,7 @@ pub(super) fn add(record: &Record<'_>, rehearsal: &FailedRehearsal, proof: &mut 
     proof.steps.splice(at + 1..at + 1, calls);
     // The last lines of the node replace those of this period.
     proof.occurrence.wrong = None;
-    let mut notes = vec![match rehearsal.failing {
-        Some(_) => "One client ran alone, so the test itself may be wrong: its request, or the responses that it accepts.".to_owned(),
-        None => "One client ran alone, so the test itself may be wrong: its request, how it reads the response, its model, or data that an earlier run left.".to_owned(),
-    }];
+    let mut notes = vec![suspicion(record, rehearsal, op).to_owned()];
     let client = record.plan.and_then(|plan| plan.target.options.get("client"));
     let ok = client.and_then(|it| it.get("ops")?.get(op.f())?.get("ok")).map(Value::to_string);
     let place = rehearsal.places.iter().find(|(f, _)| f == op.f());
@@ -71,4 +70,18 @@ pub(super) fn add(record: &Record<'_>, rehearsal: &FailedRehearsal, proof: &mut 
         ));
     }
     proof.notes = notes;
+}
+
+/// What may be wrong with the test.
+fn suspicion(record: &Record<'_>, rehearsal: &FailedRehearsal, wrong: Op<'_>) -> &'static str {
+    if rehearsal.failing.is_some() {
+        return "It failed from the start, so the test itself may be wrong: its request, or the responses that it accepts.";
+    }
+    let earlier = record.history.ops().take_while(|op| op.inv_rank() < wrong.res_rank());
+    let earlier: Vec<_> = earlier.filter(|op| op.key_id() == wrong.key_id()).collect();
+    if earlier.windows(2).any(|two| two[1].inv_rank() < two[0].res_rank()) {
+        "Unless these first operations show a race, the test itself may be wrong: its request, conversion or model, or data that an earlier run left."
+    } else {
+        "These were the first operations, so the test itself may be wrong: its request, conversion or model, or data that an earlier run left."
+    }
 }

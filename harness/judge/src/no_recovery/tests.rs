@@ -32,7 +32,9 @@ fn only_all_conditions_together_make_it_an_anomaly() {
             ..Attempts::default()
         };
         let kinds = [(("write".to_owned(), None), attempts)].into();
-        events.push(Event::Note(Recovery { after: Some(FaultId(0)), kinds }.note()));
+        events.push(Event::Note(
+            Recovery { after: Some(FaultId(0)), kinds, ..Recovery::default() }.note(),
+        ));
 
         let expected = match bits {
             255 => Verdict::Invalid,

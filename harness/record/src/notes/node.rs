@@ -8,6 +8,7 @@ use super::text;
 
 const READY: &str = "node-ready";
 const EXITED: &str = "node-exited";
+const STARTED_TOO_EARLY: &str = "node-started-too-early";
 const LOST: &str = "node-lost";
 const STUCK: &str = "node-stuck";
 const NOT_RECOVERED: &str = "not-recovered";
@@ -26,6 +27,8 @@ pub enum NodeNote<'a> {
     Crashed(Exit<'a>),
     /// It terminated on its own and is restarted, as its test asks.
     Exited(Exit<'a>),
+    /// It terminated during a start while a dependency was down, and is started again after that.
+    StartedTooEarly(Exit<'a>),
     /// The connection to its host was lost, so its state is unknown.
     Lost(Exit<'a>),
     /// Its processes were paused.
@@ -89,7 +92,9 @@ impl<'a> NodeNote<'a> {
     pub fn state(self) -> Option<NodeState> {
         match self {
             NodeNote::Up | NodeNote::Resumed => Some(NodeState::Up),
-            NodeNote::Down(_) | NodeNote::Exited(_) => Some(NodeState::Down),
+            NodeNote::Down(_) | NodeNote::Exited(_) | NodeNote::StartedTooEarly(_) => {
+                Some(NodeState::Down)
+            }
             NodeNote::Crashed(_) => Some(NodeState::Crashed),
             NodeNote::Paused => Some(NodeState::Paused),
             _ => None,
@@ -112,6 +117,7 @@ impl<'a> NodeNote<'a> {
             note::NODE_DOWN => NodeNote::Down(words),
             note::NODE_CRASHED => NodeNote::Crashed(exit()),
             EXITED => NodeNote::Exited(exit()),
+            STARTED_TOO_EARLY => NodeNote::StartedTooEarly(exit()),
             LOST => NodeNote::Lost(exit()),
             note::NODE_PAUSED => NodeNote::Paused,
             note::NODE_RESUMED => NodeNote::Resumed,
@@ -141,6 +147,7 @@ impl<'a> NodeNote<'a> {
             NodeNote::Down(how) => (note::NODE_DOWN, how.into()),
             NodeNote::Crashed(exit) => (note::NODE_CRASHED, of_exit(exit)),
             NodeNote::Exited(exit) => (EXITED, of_exit(exit)),
+            NodeNote::StartedTooEarly(exit) => (STARTED_TOO_EARLY, of_exit(exit)),
             NodeNote::Lost(exit) => (LOST, of_exit(exit)),
             NodeNote::Paused => (note::NODE_PAUSED, Value::Nil),
             NodeNote::Resumed => (note::NODE_RESUMED, Value::Nil),

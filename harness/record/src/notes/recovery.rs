@@ -3,10 +3,16 @@
 //! The operations that test this follow the final reads and the checks, which must not see their
 //! effects. So the history has only one note with their counts, and no checker judges their results.
 
+mod reliability;
+
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use danso_vocab::compact::CompactSort;
 use danso_vocab::stored::ErrorCode;
 use danso_vocab::{FaultId, History, Name, NodeId, Note, Outcome, Time, Value};
+
+pub use self::reliability::{IN_A_ROW, OutageRate, Reliability};
 
 /// The name of the note.
 const NOTE: &str = "recovery";
@@ -16,6 +22,8 @@ const ENOUGH_REFUSALS: u64 = 10;
 const ENOUGH_LATE_ERRORS: u64 = 3;
 /// The number of different errors of one kind that are kept.
 const MAX_ERRORS: usize = 20;
+/// The most keys in the note.
+const MAX_NOTED_KEYS: usize = 100;
 
 /// What an operation that did not succeed says about the system.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -36,8 +44,10 @@ pub type Kind = (String, Option<NodeId>);
 pub struct Recovery {
     /// The fault that ended last.
     pub after: Option<FaultId>,
-    /// The kinds that succeeded during the load, but not between that fault and this phase.
+    /// The kinds that succeeded during the load, but too rarely between that fault and this phase.
     pub kinds: BTreeMap<Kind, Attempts>,
+    /// The keys whose last outcome was an outage, and that have not been seen to recover.
+    pub keys: BTreeMap<Kind, BTreeMap<Value, Attempts>>,
 }
 
 /// The outcomes of one kind of operation.
@@ -55,9 +65,30 @@ pub struct Attempts {
     pub late: u64,
     /// When the first one succeeded.
     pub first_ok: Option<Time>,
+    /// `None` under rules by which one success suffices.
+    pub reliability: Option<Reliability>,
 }
 
 impl Attempts {
+    /// The number of all.
+    pub fn count(&self) -> u64 {
+        self.ok + self.refused + self.errors.values().sum::<u64>()
+    }
+
+    /// Whether it has had errors, and has not recovered from them.
+    pub fn is_failing(&self) -> bool {
+        self.has_only_errors()
+            || self.reliability.is_some_and(|it| it.after.outages > 0 && !it.is_restored())
+    }
+
+    /// Whether it works at times, but still met outages after the deadline, and more than before any fault.
+    pub fn is_partial(&self) -> bool {
+        !self.has_only_errors()
+            && self.is_failing()
+            && self.late > 0
+            && !self.reliability.is_some_and(|it| it.is_as_before())
+    }
+
     /// Whether all attempts, and at least one, ended in errors.
     pub fn has_only_errors(&self) -> bool {
         self.ok == 0 && self.refused == 0 && !self.errors.is_empty()
@@ -65,12 +96,13 @@ impl Attempts {
 
     /// Whether further attempts would add nothing.
     pub fn is_decided(&self) -> bool {
-        self.ok > 0 || self.refused >= ENOUGH_REFUSALS
+        (self.ok > 0 || self.refused >= ENOUGH_REFUSALS)
+            && self.reliability.is_none_or(|it| it.is_restored())
     }
 
-    /// Whether it had only errors, also after the deadline.
+    /// Whether it is failing, also after the deadline.
     pub fn fails_at_deadline(&self) -> bool {
-        self.has_only_errors() && self.late >= ENOUGH_LATE_ERRORS
+        self.is_failing() && self.late >= ENOUGH_LATE_ERRORS
     }
 
     /// Counts an operation that has ended `now`. It `is_late` if it began after the deadline.
@@ -100,13 +132,15 @@ impl Attempts {
             .or_default() += 1;
     }
 
-    fn to_value(&self, (f, node): &Kind) -> Value {
+    fn to_value(&self, (f, node): &Kind, key: Option<&Value>) -> Value {
         let count = |count: u64| Value::Int(count.cast_signed());
         let errors = self.errors.iter();
         let errors = errors.map(|(error, n)| Value::List(vec![error.as_str().into(), count(*n)]));
         Value::from_entries([
             ("f", f.as_str().into()),
             ("node", node.map_or(Value::Nil, |node| count(node.0.into()))),
+            ("key", key.cloned().unwrap_or_default()),
+            ("reliability", self.reliability.map_or(Value::Nil, Reliability::to_value)),
             ("ok", count(self.ok)),
             ("refused", count(self.refused)),
             ("errors", Value::List(errors.collect())),
@@ -126,6 +160,7 @@ impl Attempts {
         let optional = |name: &str| value.get(name).and_then(count);
         let node = optional("node").and_then(|node| node.try_into().ok()).map(NodeId);
         let attempts = Attempts {
+            reliability: value.get("reliability").and_then(Reliability::from_value),
             unclear: optional("unclear").unwrap_or(0),
             late: optional("late").unwrap_or(0),
             first_ok: optional("first-ok").map(Time),
@@ -138,6 +173,14 @@ impl Attempts {
 }
 
 impl Recovery {
+    /// The kinds, and then their keys.
+    pub fn all(&self) -> impl Iterator<Item = (&Kind, Option<&Value>, &Attempts)> {
+        let keys = self.keys.iter().flat_map(|(kind, keys)| {
+            keys.iter().map(move |(key, attempts)| (kind, Some(key), attempts))
+        });
+        self.kinds.iter().map(|(kind, attempts)| (kind, None, attempts)).chain(keys)
+    }
+
     /// The kinds at any node.
     pub fn overall(&self) -> impl Iterator<Item = (&str, &Attempts)> {
         let overall = self.kinds.iter().filter(|((_, node), _)| node.is_none());
@@ -146,7 +189,12 @@ impl Recovery {
 
     /// Its note.
     pub fn note(&self) -> Note {
-        let kinds = self.kinds.iter().map(|(kind, attempts)| attempts.to_value(kind)).collect();
+        let mut all: Vec<_> = self.all().collect();
+        // The keys with the strongest evidence are kept.
+        all[self.kinds.len()..].compact_sort_by_key(|(.., it)| Reverse((it.late, it.count())));
+        all.truncate(self.kinds.len() + MAX_NOTED_KEYS);
+        let kinds =
+            all.into_iter().map(|(kind, key, attempts)| attempts.to_value(kind, key)).collect();
         let after = self.after.map_or(Value::Nil, |id| Value::Int(id.0.into()));
         Note::new(NOTE, Value::from_entries([("after", after), ("kinds", Value::List(kinds))]))
     }
@@ -155,10 +203,15 @@ impl Recovery {
     pub fn from_history(history: &History) -> Option<Recovery> {
         let (_, _, note) = history.notes().find(|(_, _, note)| note.f == NOTE)?;
         let after = note.value.get("after").and_then(Value::int);
-        let kinds = note.value.get("kinds")?.list()?.iter().map(Attempts::from_value);
-        Some(Recovery {
-            after: after.and_then(|id| id.try_into().ok()).map(FaultId),
-            kinds: kinds.collect::<Option<_>>()?,
-        })
+        let after = after.and_then(|id| id.try_into().ok()).map(FaultId);
+        let mut recovery = Recovery { after, ..Recovery::default() };
+        for stored in note.value.get("kinds")?.list()? {
+            let (kind, attempts) = Attempts::from_value(stored)?;
+            match stored.get("key").filter(|key| !key.is_nil()) {
+                Some(key) => recovery.keys.entry(kind).or_default().insert(key.clone(), attempts),
+                None => recovery.kinds.insert(kind, attempts),
+            };
+        }
+        Some(recovery)
     }
 }

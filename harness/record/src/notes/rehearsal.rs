@@ -1,16 +1,16 @@
-//! [`FailedRehearsal`]: the note of a run that ended while one client performed operations alone.
+//! [`FailedRehearsal`]: the note of a run that its first operations have ended.
 
 use danso_vocab::compact::CompactCollect;
 use danso_vocab::{History, Note, Time, Value};
 
 const NOTE: &str = "rehearsal-failed";
 
-/// What the history lacks about the operations of a rehearsal that ended its run.
+/// What the history lacks about these operations.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct FailedRehearsal {
     /// The operation that never succeeded; `None` after a violation.
     pub failing: Option<String>,
-    /// The requests of the last operations.
+    /// The requests of these operations.
     pub exchanges: Vec<Exchange>,
     /// The name of each operation, and the place in the test file that defines its request.
     pub places: Vec<(String, String)>,

@@ -55,7 +55,7 @@ pub fn extra_time(plan: &RunPlan) -> Duration {
     // Pending operations, closing operations that fail, and operations that begin after the deadline.
     let overtime = plan.rules_with(RunRule::AwaitPending).map(|rules| {
         let pending = plan.load.timeout.min(rules.deadline);
-        (pending + rules.deadline).saturating_add(max_overtime(plan.load.timeout))
+        (pending + rules.deadline).saturating_add(max_overtime(plan))
     });
     parts
         .chain(rounds)

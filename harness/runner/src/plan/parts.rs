@@ -1,14 +1,16 @@
 //! [`Parts`]: the code of a run: target, workload and clients by name, or supplied by a program
 //! that uses danso as a library.
 
-use std::sync::Arc;
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use danso_engine::cluster::inspect::Inspection;
 use danso_engine::record::progress::Monitor;
-use danso_engine::run::Generators;
+use danso_engine::run::{Generators, WithKey};
 use danso_engine::target::Connect;
 use danso_engine::target::parts::TargetParts;
+use danso_sandbox::task::lock;
 use danso_vocab::plan::WorkloadPlan;
 use danso_vocab::stored::{RunPlan, RunRule};
 use danso_vocab::workload::MakeGenerator;
@@ -81,6 +83,7 @@ pub(crate) struct RunGenerators {
     pub again: Option<Generators>,
     /// The state of these generators, if pairs take the place of the load.
     pub pairs: Option<custom::Run>,
+    pub with_key: Option<WithKey>,
 }
 
 impl Parts {
@@ -147,19 +150,42 @@ impl Parts {
             closing,
             again,
             pairs: all.pairs,
+            with_key: all.with_key,
         }
+    }
+
+    /// Bundled workloads that replace their keys have calls that fit any key. A write is made only once on
+    /// each, since its value must stay unique there.
+    fn with_key(&self) -> Option<WithKey> {
+        if !matches!(self.workload.source, WorkloadSource::Bundled)
+            || self.params.get("ops-per-key").is_nil()
+        {
+            return None;
+        }
+        let reads: Vec<_> = self.workload.reads().cloned().collect();
+        let last_writes = Mutex::new(BTreeMap::new());
+        Some(Arc::new(move |call, key, worker, _| {
+            let moved = call.clone().on(key.clone());
+            let is_repeated = moved == *call
+                || lock(&last_writes).insert(worker, moved.clone()).as_ref() == Some(&moved);
+            (reads.contains(&call.f) || !is_repeated).then_some(moved)
+        }))
     }
 
     fn of_workload(&self, monitor: &Arc<Monitor>) -> RunGenerators {
         if let WorkloadSource::Saga = self.workload.source {
             let (load, closing) = saga::generators(&self.params, monitor.clone(), self.watch_time);
-            return RunGenerators { load, closing, again: None, pairs: None };
+            return RunGenerators { load, closing, again: None, pairs: None, with_key: None };
         }
         if let WorkloadSource::Table(definition) = &self.workload.source {
             let run = custom::Run::new(Definition::clone(definition));
             let closing =
                 |run: custom::Run| -> Generators { Box::new(move |info| run.closing(info)) };
+            let retried = run.clone();
             return RunGenerators {
+                with_key: Some(Arc::new(move |call, key, worker, rng| {
+                    retried.call_on(&call.f, key, worker, rng)
+                })),
                 closing: closing(run.clone()),
                 again: self.repetition.map(|_| closing(run.for_later_rounds())),
                 pairs: definition.pairs().map(|_| run.clone()),
@@ -169,6 +195,7 @@ impl Parts {
         let of_round = |round: Round| self.repetition.map(|_| round.params(&self.params));
         let first = of_round(Round::First).unwrap_or_else(|| self.params.clone());
         RunGenerators {
+            with_key: self.with_key(),
             pairs: None,
             load: independent(self.workload.spec.generator, self.params.clone()),
             closing: independent(self.workload.spec.closing, first),

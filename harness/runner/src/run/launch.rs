@@ -182,9 +182,11 @@ impl Launch<'_> {
     ) -> Result<RunStats, RunError> {
         let monitor = Arc::new(Monitor::default());
         let Parts { target, workload, connect, .. } = self.parts;
-        let RunGenerators { load, closing, again, pairs } = self.parts.generators(&monitor);
+        let RunGenerators { load, closing, again, pairs, with_key } =
+            self.parts.generators(&monitor);
         let setup = Setup {
             rehearsal: self.rehearsal(run_dir),
+            with_key,
             target: target.clone(),
             network,
             run_dir: run_dir.clone(),
@@ -217,20 +219,29 @@ impl Launch<'_> {
         Arc::new(move |driver| custom::perform_pairs(&run, driver, &rng, workers, salt))
     }
 
-    /// Only the operations of a test file are rehearsed, and only if they are expected to be correct.
+    /// Only the first operations of a test file are watched, and only if they are expected to be correct.
     fn rehearsal(&self, run_dir: &RunDir) -> Option<Rehearsal> {
-        let is_wanted = matches!(self.parts.workload.source, WorkloadSource::Table(_))
-            && self.plan.expect.verdict == danso_vocab::Verdict::Valid
-            && RunPlan::new(self.plan).follows(RunRule::Rehearsal);
-        is_wanted.then(|| {
-            // Without a model whose violations are final, only errors end the rehearsal.
-            let (check, run) =
-                (LiveCheck::from_parts(self.parts, self.budget).ok(), run_dir.root().to_owned());
-            let check = std::sync::Mutex::new(check);
-            let is_violated = move || {
-                danso_sandbox::task::lock(&check).take().is_some_and(|check| check.once(&run))
-            };
-            Rehearsal { is_violated: Arc::new(is_violated), places: self.places.clone() }
+        let WorkloadSource::Table(definition) = &self.parts.workload.source else { return None };
+        let plan = RunPlan::new(self.plan);
+        if plan.expect.verdict != danso_vocab::Verdict::Valid || !plan.follows(RunRule::Rehearsal) {
+            return None;
+        }
+        // A run of a hunt must go on after a violation that is known.
+        let may_stop = self.test_file.is_some()
+            || self.live_check.is_some()
+            || !plan.follows(RunRule::WatchFirstOperations);
+        // Without a model whose violations are final, only errors end the run.
+        let check =
+            if may_stop { LiveCheck::from_parts(self.parts, self.budget).ok() } else { None };
+        let check = std::sync::Mutex::new(check);
+        let run = run_dir.root().to_owned();
+        let is_violated =
+            move || danso_sandbox::task::lock(&check).take().is_some_and(|check| check.once(&run));
+        let of_load = definition.operations().iter().filter(|op| op.weight > 0);
+        Some(Rehearsal {
+            kinds: of_load.map(|op| op.name.clone().into()).collect(),
+            is_violated: Arc::new(is_violated),
+            places: self.places.clone(),
         })
     }
 

@@ -1,4 +1,4 @@
-//! The first operations of a worker, which it performs alone.
+//! The first operations of a worker, which it performs alone under version 3 of the rules.
 //!
 //! They are few and on one key, because a race may need an object that nothing has changed yet.
 
@@ -10,6 +10,7 @@ use danso_vocab::{Name, Outcome};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::{Calls, ErrorClass, Pace, Worker};
+use crate::run::first_operations::MAX_FAILING;
 
 /// How often each kind of operation is performed.
 const REPETITIONS: u32 = 2;
@@ -17,8 +18,6 @@ const REPETITIONS: u32 = 2;
 const MAX_SKIPPED: u32 = 16;
 /// It also ends after this time, unless an operation is failing.
 const USUAL_TIME: Duration = Duration::from_secs(2);
-/// How long an operation that has never succeeded may get only undeclared errors.
-pub(in crate::run) const MAX_FAILING: Duration = Duration::from_secs(10);
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 const MAX_EXCHANGES: usize = 40;
 

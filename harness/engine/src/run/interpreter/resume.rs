@@ -1,0 +1,94 @@
+//! The operations of a worker in the recovery phase, which are not recorded.
+
+use danso_record::notes::recovery::{ErrorClass, IN_A_ROW};
+use danso_vocab::{Call, NodeId, Outcome, Value};
+use tokio::time::Instant;
+
+use super::{Calls, MAX_UNPAUSED_ERRORS, Pace, RECOVERY_BACKOFF, Worker, sleep_until_due};
+use crate::run::WithKey;
+
+/// An operation that is not recorded.
+pub(crate) struct Attempt<'a> {
+    pub(crate) worker: u32,
+    pub(crate) call: &'a Call,
+    /// Whether the generator has drawn it. The others only retry their key.
+    pub(crate) is_drawn: bool,
+    /// Its node, unless the client chooses one.
+    pub(crate) node: Option<NodeId>,
+    pub(crate) began: Instant,
+    pub(crate) outcome: &'a Outcome,
+    pub(crate) class: Option<ErrorClass>,
+}
+
+/// What the recovery phase and its workers tell each other.
+pub(crate) trait Retries: Send + Sync {
+    fn report(&self, attempt: &Attempt<'_>);
+
+    /// A key on which this kind of operation is still to be tried at this node.
+    fn next_key(&self, f: &str, node: Option<NodeId>) -> Option<Value>;
+}
+
+impl Worker {
+    /// Continues the calls of its load. After each that is answered, it retries one key.
+    pub(crate) async fn resume_load(
+        mut self,
+        mut pace: Pace,
+        retries: impl Retries,
+        with_key: Option<WithKey>,
+    ) -> Worker {
+        let Some(mut calls) = self.load.take() else { return self };
+        let mut errors = 0;
+        while let Some(call) = self.next_call(&mut calls, &mut None, &mut pace).await {
+            let mut is_answered = self.attempt(&call, true, &mut calls, &pace, &retries).await;
+            if is_answered
+                && let Some(with_key) = &with_key
+                && let Some(key) = retries.next_key(&call.f, self.fixed_node(&call))
+            {
+                for _ in 0..IN_A_ROW {
+                    let Some(call) = with_key(&call, &key, self.index, &mut calls.keys) else {
+                        break;
+                    };
+                    is_answered = self.attempt(&call, false, &mut calls, &pace, &retries).await;
+                    if !is_answered || *pace.over.borrow() {
+                        break;
+                    }
+                }
+            }
+            errors += u32::from(!is_answered);
+            if !is_answered && errors > MAX_UNPAUSED_ERRORS {
+                sleep_until_due(&mut pace.over, Instant::now() + RECOVERY_BACKOFF).await;
+            }
+            // A client may answer without waiting for anything.
+            tokio::task::yield_now().await;
+        }
+        self
+    }
+
+    /// Returns whether the call succeeded or was refused.
+    async fn attempt(
+        &mut self,
+        call: &Call,
+        is_drawn: bool,
+        calls: &mut Calls,
+        pace: &Pace,
+        retries: &impl Retries,
+    ) -> bool {
+        let node = self.fixed_node(call);
+        let began = Instant::now();
+        let (outcome, class) = self.perform(call, &mut calls.retries, pace).await;
+        retries.report(&Attempt {
+            worker: self.index,
+            call,
+            is_drawn,
+            node,
+            began,
+            outcome: &outcome,
+            class,
+        });
+        let outcome = self.conclude(call, outcome);
+        if is_drawn {
+            calls.generator.observe(call, &outcome);
+        }
+        class.is_none_or(|class| class == ErrorClass::Refusal)
+    }
+}

@@ -1,0 +1,135 @@
+//! [`Progress`]: the attempts of the recovery phase so far, and what it still waits for.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use danso_record::notes::recovery::{
+    Attempts, ErrorClass, Kind, OutageRate, Recovery, Reliability,
+};
+use danso_vocab::compact::{CompactCollect, btree_set};
+use danso_vocab::stored::ErrorCode;
+use danso_vocab::{NodeId, Outcome, Time, Value};
+
+use crate::run::interpreter::Attempt;
+use crate::run::outages::MAX_KEYS;
+
+/// See the [module](self).
+#[derive(Default)]
+pub(super) struct Progress {
+    /// Its keys are those that have not recovered yet.
+    pub(super) recovery: Recovery,
+    /// How many calls are made for what the generators do not call, and how many have been made since
+    /// the last attempt that mattered.
+    pub(super) max_idle_calls: u64,
+    pub(super) idle_calls: u64,
+    /// The operations whose keys are retried if they meet their first outage in this phase.
+    pub(super) retried: BTreeMap<String, OutageRate>,
+    /// The answers in a row of each worker. Those of several workers end in no meaningful order:
+    /// errors may be much faster than successes, or much slower.
+    pub(super) in_a_row: BTreeMap<(u32, Kind, Option<Value>), u64>,
+    /// The key that was last handed out for each kind.
+    pub(super) last_keys: BTreeMap<Kind, Value>,
+}
+
+impl Progress {
+    /// The operations for which the phase continues.
+    fn awaited(&self) -> impl Iterator<Item = (&str, &Attempts)> {
+        let is_patient = self.idle_calls < self.max_idle_calls;
+        let all = self.recovery.all().map(|((f, _), _, attempts)| (f.as_str(), attempts));
+        all.filter(move |(_, it)| it.has_only_errors() || !it.is_decided() && is_patient)
+    }
+
+    pub(super) fn is_done(&self) -> bool {
+        self.awaited().next().is_none()
+    }
+
+    /// The names of some of those operations.
+    pub(super) fn awaited_names(&self) -> BTreeSet<&str> {
+        self.awaited().take(self.recovery.kinds.len() + 1).map(|(f, _)| f).collect_set()
+    }
+
+    /// Whether further attempts after the deadline would not change the verdict.
+    pub(super) fn is_conclusive(&self) -> bool {
+        // The first attempt may be waiting for its timeout.
+        let is_pending = |it: &Attempts| it.reliability.is_some() && it.count() == 0;
+        let failing =
+            || self.awaited().map(|(_, it)| it).filter(|it| it.is_failing() || is_pending(it));
+        let is_uncalled =
+            |it: &Attempts| it.reliability.is_some() && self.idle_calls >= self.max_idle_calls;
+        failing().all(|it| it.fails_at_deadline() || is_uncalled(it))
+            || failing().any(|it| it.has_only_errors() && it.fails_at_deadline() && it.unclear == 0)
+    }
+
+    /// The keys take turns. After the deadline, one that has failed again is tried until that is certain.
+    pub(super) fn next_key(&mut self, f: &str, node: Option<NodeId>) -> Option<Value> {
+        for node in [node, None] {
+            let kind = (f.to_owned(), node);
+            let Some(keys) = self.recovery.keys.get(&kind) else { continue };
+            let later = self.last_keys.get(&kind).and_then(|last| {
+                let mut later = keys.range(last..);
+                later.find(|(key, it)| *key != last || it.late > 0 && !it.fails_at_deadline())
+            });
+            if let Some((key, _)) = later.or(keys.first_key_value()) {
+                self.last_keys.insert(kind, key.clone());
+                return Some(key.clone());
+            }
+        }
+        None
+    }
+
+    /// Counts an attempt that has ended `now`. It `is_late` if it began after the deadline.
+    pub(super) fn add(&mut self, attempt: &Attempt<'_>, is_late: bool, now: Time) {
+        if !is_late && !self.is_done() {
+            self.add_failed_key(attempt);
+        }
+        self.idle_calls += u64::from(attempt.is_drawn);
+        for node in btree_set([None, attempt.node]) {
+            let kind = (attempt.call.f.to_string(), node);
+            let mut count = |attempts: &mut Attempts, key: Option<&Value>| {
+                let is_open = !attempts.is_decided() && !is_abandoned(attempt.outcome);
+                attempts.add(attempt.outcome, attempt.class, is_late, now);
+                if is_open && let Some(reliability) = &mut attempts.reliability {
+                    let id = (attempt.worker, kind.clone(), key.cloned());
+                    reliability.add(attempt.class, self.in_a_row.entry(id).or_default());
+                    self.idle_calls = 0;
+                }
+            };
+            if attempt.is_drawn
+                && let Some(attempts) = self.recovery.kinds.get_mut(&kind)
+            {
+                count(attempts, None);
+            }
+            if let Some((keys, key)) =
+                self.recovery.keys.get_mut(&kind).zip(attempt.call.key.as_ref())
+                && let Some(attempts) = keys.get_mut(key)
+            {
+                count(attempts, Some(key));
+                // Any answer shows that a key is available, as long as its kind of operation works.
+                if attempts.reliability.is_some_and(|it| it.is_restored()) {
+                    keys.remove(key);
+                }
+            }
+        }
+    }
+
+    fn add_failed_key(&mut self, Attempt { call, class, is_drawn, .. }: &Attempt<'_>) {
+        if *is_drawn
+            && *class == Some(ErrorClass::Outage)
+            && let Some((key, before)) = call.key.as_ref().zip(self.retried.get(&*call.f))
+        {
+            let keys = self.recovery.keys.entry((call.f.to_string(), None)).or_default();
+            if keys.len() < MAX_KEYS {
+                keys.entry(key.clone()).or_insert_with(|| attempts(*before, 0));
+            }
+        }
+    }
+}
+
+/// No attempts yet of an operation that had this rate before any fault, and these relapses after the last.
+pub(super) fn attempts(before: OutageRate, relapses: u64) -> Attempts {
+    let reliability = Some(Reliability { before, relapses, ..Reliability::default() });
+    Attempts { reliability, ..Attempts::default() }
+}
+
+fn is_abandoned(outcome: &Outcome) -> bool {
+    matches!(outcome, Outcome::Info(error) if ErrorCode::LoadEnded.is_code_of(error))
+}
