@@ -1,35 +1,68 @@
-//! Whether an anomaly is that of a known bug: its run had the cause of that bug, and the history
-//! connects it with no other one.
+//! Whether an anomaly has the cause of a known bug, and which further runs must confirm that.
+
+#[cfg(test)]
+mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use danso_engine::nemesis::is_action;
 use danso_judge::calls::named_operations;
 use danso_judge::plan::point_of;
 use danso_record::anomaly::CHECK_VIOLATED;
 use danso_record::{Anomaly, Judgement, Timeline, suspects};
 use danso_vocab::compact::{CompactCollect, btree_set};
 use danso_vocab::point::{LoggedCall, Point};
-use danso_vocab::{History, OpId, Plan, Time};
+use danso_vocab::results::FaultReport;
+use danso_vocab::{History, Injection, OpId, Plan, Time};
 
-use super::recorded::BugCause;
+use super::recorded::{BugCause, RecordedBug};
 use super::site::{Experiment, PointAction};
 
-/// The calls of some operations that faults have affected.
-#[derive(Default)]
-struct AffectedCalls {
-    /// A fault was injected at these.
-    aimed: BTreeSet<Point>,
-    /// These were cut, or another fault was in force before their operation ended.
-    disturbed: BTreeSet<Point>,
+/// The faults that only delay a call, as any fault of its nodes or links may.
+const DELAYS: [&str; 3] = ["stall", "pause", "deliver-late"];
+
+/// The known bugs that together explain an anomaly, provided that its reruns do not show it.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(crate) struct Attribution {
+    /// Their positions among the candidates.
+    pub(crate) bugs: BTreeSet<usize>,
+    pub(crate) reruns: BTreeSet<Rerun>,
 }
 
-impl AffectedCalls {
-    fn add(&mut self, point: &Point, is_aimed: bool) {
-        if is_aimed { &mut self.aimed } else { &mut self.disturbed }.insert(point.clone());
+/// A run that shows the anomaly only if it has another cause.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Rerun {
+    /// The test of this candidate, with its faults at another call that was affected too.
+    AtCall(usize, Point),
+    /// The same plan without the faults of these kinds.
+    WithoutKinds(BTreeSet<String>),
+    /// The same plan without the faults at these points.
+    WithoutPoints(BTreeSet<Point>),
+}
+
+/// A call that a fault may have affected.
+struct AffectedCall<'a> {
+    call: &'a LoggedCall,
+    /// Whether a fault was injected at it.
+    is_aimed: bool,
+    /// The kinds of the other faults that were in force before its operation ended, each with whether
+    /// it may have kept the reply from the caller.
+    faults: Vec<(&'a str, bool)>,
+}
+
+impl<'a> AffectedCall<'a> {
+    /// The kinds that did to it what the test of this bug does to its call.
+    fn like(&self, bug: &RecordedBug) -> impl Iterator<Item = &'a str> {
+        let at_point = || bug.plan.schedule.injections.iter().filter(|it| point_of(it).is_some());
+        let needs_delay = at_point().any(|it| DELAYS.contains(&&*it.fault.kind));
+        let alike = self.faults.iter().filter(move |(kind, breaks)| {
+            *breaks || needs_delay || at_point().any(|it| it.fault.kind == *kind)
+        });
+        alike.map(|(kind, _)| *kind)
     }
 
-    fn suspects(&self) -> &BTreeSet<Point> {
-        if self.aimed.is_empty() { &self.disturbed } else { &self.aimed }
+    fn is_like(&self, bug: &RecordedBug) -> bool {
+        self.is_aimed || self.call.is_cut || self.like(bug).next().is_some()
     }
 }
 
@@ -40,243 +73,185 @@ pub(crate) struct Exposure<'a> {
     kinds: BTreeSet<String>,
     /// The points of its experiments.
     points: BTreeSet<Point>,
-    /// The affected calls, each with whether a fault was injected at it.
-    calls: Vec<(&'a LoggedCall, bool)>,
+    calls: Vec<AffectedCall<'a>>,
 }
 
 impl<'a> Exposure<'a> {
     pub(crate) fn new(
         history: &'a History,
-        plan: &Plan,
+        plan: &'a Plan,
         judgement: &Judgement,
         log: &'a [LoggedCall],
         points: BTreeSet<Point>,
     ) -> Exposure<'a> {
-        let faults = || {
-            plan.schedule
-                .injections
-                .iter()
-                .zip(&judgement.faults)
-                .filter(|(_, it)| it.took_effect())
-        };
+        let mut faults: Vec<_> = plan.schedule.injections.iter().zip(&judgement.faults).collect();
+        faults.retain(|(_, report)| report.took_effect());
+        let kinds = faults.iter().map(|(it, _)| it.fault.kind.to_string()).collect_set();
         // The other faults at calls affect only their own.
-        let of_nodes: Vec<_> = faults()
-            .filter(|(it, _)| point_of(it).is_none() || it.fault.kind == PointAction::Kill.kind())
-            .map(|(_, it)| it)
-            .collect();
-        let injected = Timeline::new(history).faults.injected;
-        let aimed: BTreeSet<u64> =
-            injected.iter().filter_map(|fault| fault.what.hit()?.call).collect_set();
+        faults.retain(|(it, _)| {
+            !is_action(&it.fault)
+                && (point_of(it).is_none() || it.fault.kind == PointAction::Kill.kind())
+        });
+        let timeline = Timeline::new(history);
+        let aimed: BTreeSet<u64> = timeline
+            .faults
+            .injected
+            .iter()
+            .filter_map(|fault| fault.what.hit()?.call)
+            .collect_set();
         let ends: BTreeMap<Time, Time> =
             history.ops().filter_map(|op| Some((op.inv_time(), op.res_time()?))).collect();
-        let affected = |call: &'a LoggedCall| {
-            let end = call
-                .ops
-                .iter()
-                .filter_map(|op| ends.get(op).copied())
-                .fold(call.replied.unwrap_or(history.end()), Time::max);
-            let is_disturbed = call.is_cut
-                || of_nodes.iter().any(|fault| suspects::may_disturb(fault, (call.sent, end)));
+        let mut calls = Vec::new();
+        for call in log {
+            let of_ops = call.ops.iter().filter_map(|op| ends.get(op).copied());
+            let period = (call.sent, of_ops.fold(call.replied.unwrap_or(history.end()), Time::max));
+            let breaks = |injection: &Injection, report: &FaultReport| {
+                let ends_party = [call.caller, call.callee].into_iter().any(|node| {
+                    report.nodes.contains(&node) && suspects::ends_during(&timeline, node, period)
+                });
+                call.replied.is_none() || injection.fault.kind == "reset" || ends_party
+            };
+            let in_force =
+                faults.iter().filter(|(_, report)| suspects::may_disturb(report, period));
+            let faults: Vec<_> =
+                in_force.map(|&(it, report)| (&*it.fault.kind, breaks(it, report))).collect();
             let is_aimed = aimed.contains(&call.number);
-            (is_aimed || is_disturbed).then_some((call, is_aimed))
-        };
-        Exposure {
-            history,
-            kinds: faults().map(|(it, _)| it.fault.kind.to_string()).collect_set(),
-            points,
-            calls: log.iter().filter_map(affected).collect(),
-        }
-    }
-
-    /// For each case of an anomaly that names operations, their calls. Each line of a check is a case.
-    fn cases(&self, anomaly: &Anomaly) -> Vec<AffectedCalls> {
-        let output = anomaly.output();
-        let cases: Vec<Vec<OpId>> = match anomaly.name == CHECK_VIOLATED && !anomaly.ops.is_empty()
-        {
-            true => output.chunks(1).map(|line| named_operations(self.history, line).0).collect(),
-            false => vec![anomaly.ops.clone()],
-        };
-        let calls = |ops: &Vec<OpId>| {
-            let times: BTreeSet<Time> =
-                ops.iter().filter_map(|id| Some(self.history.op(*id)?.inv_time())).collect_set();
-            let mut calls = AffectedCalls::default();
-            for (call, is_aimed) in
-                self.calls.iter().filter(|(call, _)| call.ops.iter().any(|op| times.contains(op)))
-            {
-                calls.add(&call.point, *is_aimed);
+            if is_aimed || call.is_cut || !faults.is_empty() {
+                calls.push(AffectedCall { call, is_aimed, faults });
             }
-            calls
-        };
-        cases.iter().filter(|ops| !ops.is_empty()).map(calls).collect()
+        }
+        Exposure { history, kinds, points, calls }
     }
 
-    /// The positions of the `causes` that together explain an anomaly; none if they do not. `evidence` is
-    /// the experiment with which the history connects it.
+    /// `None` if these `bugs` do not explain an anomaly. `evidence` is the experiment with which the
+    /// history connects it.
     pub(crate) fn attribute(
         &self,
         anomaly: &Anomaly,
         evidence: Option<&Experiment>,
-        causes: &[&BugCause],
-    ) -> BTreeSet<usize> {
-        let attributed = match &anomaly.pair {
+        bugs: &[&RecordedBug],
+    ) -> Option<Attribution> {
+        match &anomaly.pair {
             // Its pair, its cases and its time all come from its lines, and the missing ones may have others.
             Some(_) if anomaly.is_output_cut => None,
-            None if anomaly.is_output_cut => self.of_whole_run(evidence, causes),
-            Some(pair) => {
-                let is_own =
-                    |cause: &&BugCause| matches!(cause, BugCause::Pair(known) if known == pair);
-                causes.iter().position(is_own).map(|position| btree_set([position]))
+            None if anomaly.is_output_cut => self.of_whole_run(evidence, bugs),
+            Some(pair) => with_cause(&BugCause::Pair(pair.clone()), bugs),
+            None => {
+                self.of_whole_run(evidence, bugs).or_else(|| self.of_cases(anomaly, evidence, bugs))
             }
-            None => self.of_cases(&self.cases(anomaly), evidence, causes),
-        };
-        attributed.unwrap_or_default()
+        }
     }
 
-    /// The causes that explain an anomaly whatever its operations are: one that needs no point, or
-    /// those of all experiments of the run.
+    /// The bugs that explain an anomaly whatever its operations are: those of all experiments of the
+    /// run, or those that need no point.
     fn of_whole_run(
         &self,
         evidence: Option<&Experiment>,
-        causes: &[&BugCause],
-    ) -> Option<BTreeSet<usize>> {
-        let needs_no_point = |cause: &&BugCause| match cause {
-            BugCause::Faults(kinds) => self.had(kinds, evidence),
-            _ => false,
-        };
-        if let Some(position) = causes.iter().position(needs_no_point) {
-            return Some(btree_set([position]));
+        bugs: &[&RecordedBug],
+    ) -> Option<Attribution> {
+        if let Some(without_faults) = with_cause(&BugCause::Faults(BTreeSet::new()), bugs) {
+            return Some(without_faults);
         }
-        if self.points.is_empty() {
-            return None;
+        let mut attribution = Attribution::default();
+        if !self.points.is_empty()
+            && self.points.iter().all(|point| position_of(point, bugs).is_some())
+        {
+            attribution
+                .bugs
+                .extend(self.points.iter().filter_map(|point| position_of(point, bugs)));
+            return Some(attribution);
         }
-        self.points.iter().map(|point| position_of(point, causes)).collect()
+        let mut explained = BTreeSet::new();
+        for (position, bug) in bugs.iter().enumerate() {
+            if let BugCause::Faults(kinds) = &bug.cause
+                && kinds.is_subset(&self.kinds)
+                && evidence.is_none_or(|it| kinds.contains(it.action.kind()))
+            {
+                attribution.bugs.insert(position);
+                explained.extend(kinds.iter().cloned());
+            }
+        }
+        attribution.reruns.extend(self.without(explained));
+        (!attribution.bugs.is_empty()).then_some(attribution)
+    }
+
+    /// The rerun that leaves out these kinds, unless the run had no others.
+    fn without(&self, kinds: BTreeSet<String>) -> Option<Rerun> {
+        (!self.kinds.is_subset(&kinds)).then_some(Rerun::WithoutKinds(kinds))
     }
 
     fn of_cases(
         &self,
-        cases: &[AffectedCalls],
+        anomaly: &Anomaly,
         evidence: Option<&Experiment>,
-        causes: &[&BugCause],
-    ) -> Option<BTreeSet<usize>> {
-        if let Some(all) = self.of_whole_run(evidence, causes) {
-            return Some(all);
-        }
-        let known = |point: &Point| position_of(point, causes);
-        match evidence.map(|experiment| &experiment.site.point) {
-            Some(point) if known(point).is_none() => None,
-            Some(point) if !point.is_request() => Some(btree_set([known(point)?])),
-            _ if !cases.is_empty() => {
-                cases.iter().map(|it| it.suspects().iter().find_map(known)).collect()
+        bugs: &[&RecordedBug],
+    ) -> Option<Attribution> {
+        let mut attribution = Attribution::default();
+        let known_points = self.points.iter().filter(|point| position_of(point, bugs).is_some());
+        let without_points = Rerun::WithoutPoints(known_points.cloned().collect_set());
+        if let Some(point) = evidence.map(|experiment| &experiment.site.point) {
+            let bugs = btree_set([position_of(point, bugs)?]);
+            if !point.is_request() {
+                return Some(Attribution { bugs, reruns: btree_set([without_points]) });
             }
-            _ if self.points.is_empty() => {
-                Some(self.calls.iter().filter_map(|(call, _)| known(&call.point)).collect_set())
-            }
-            _ => None,
         }
+        let mut is_complete = true;
+        for ops in self.cases(anomaly) {
+            let times =
+                ops.iter().filter_map(|id| Some(self.history.op(*id)?.inv_time())).collect_set();
+            // A case without operations may belong to any call.
+            let mut calls: Vec<_> = self
+                .calls
+                .iter()
+                .filter(|it| ops.is_empty() || it.call.ops.iter().any(|op| times.contains(op)))
+                .collect();
+            if calls.iter().any(|it| it.is_aimed) {
+                calls.retain(|it| it.is_aimed);
+            }
+            let (position, known) = calls.iter().find_map(|it| {
+                let position = position_of(&it.call.point, bugs)?;
+                it.is_like(bugs[position]).then_some((position, it))
+            })?;
+            attribution.bugs.insert(position);
+            is_complete &= !ops.is_empty() && !known.call.is_guess;
+            for other in calls.iter().filter(|it| it.is_like(bugs[position])) {
+                if position_of(&other.call.point, bugs).is_none() {
+                    attribution.reruns.insert(Rerun::AtCall(position, other.call.point.clone()));
+                }
+            }
+        }
+        if !is_complete && self.points.is_empty() {
+            let known = self
+                .calls
+                .iter()
+                .filter_map(|it| Some(it.like(bugs[position_of(&it.call.point, bugs)?])));
+            attribution
+                .reruns
+                .extend(self.without(known.flatten().map(str::to_owned).collect_set()));
+        } else if !is_complete {
+            attribution.reruns.insert(without_points);
+        }
+        Some(attribution)
     }
 
-    fn had(&self, kinds: &BTreeSet<String>, evidence: Option<&Experiment>) -> bool {
-        kinds.is_empty()
-            || kinds.is_subset(&self.kinds)
-                && evidence.is_none_or(|it| kinds.contains(it.action.kind()))
+    /// The operations of each case of an anomaly, of which it has at least one. Each line of a check is
+    /// a case.
+    fn cases(&self, anomaly: &Anomaly) -> Vec<Vec<OpId>> {
+        let output = anomaly.output();
+        if anomaly.name == CHECK_VIOLATED && !anomaly.ops.is_empty() && !output.is_empty() {
+            output.chunks(1).map(|line| named_operations(self.history, line).0).collect()
+        } else {
+            vec![anomaly.ops.clone()]
+        }
     }
 }
 
-/// The position of the cause that has this point.
-fn position_of(point: &Point, causes: &[&BugCause]) -> Option<usize> {
-    causes.iter().position(|cause| matches!(cause, BugCause::Point(own) if own.matches(point)))
+fn with_cause(cause: &BugCause, bugs: &[&RecordedBug]) -> Option<Attribution> {
+    let position = bugs.iter().position(|bug| bug.cause == *cause)?;
+    Some(Attribution { bugs: btree_set([position]), reruns: BTreeSet::new() })
 }
 
-#[cfg(test)]
-mod tests {
-    use danso_record::evidence::Source;
-    use danso_vocab::scenario::Pair;
-    use danso_vocab::{Event, NodeId};
-
-    use super::*;
-
-    fn call(route: char) -> Point {
-        format!("shop -> bank POST /{route}").parse().unwrap()
-    }
-
-    /// A run with resets, and with experiments at these routes, has cut a call of `a`. Each case has the
-    /// routes at which its faults were injected, and the disturbed ones.
-    fn is_known(cause: &BugCause, experiments: &str, cases: &[(&str, &str)]) -> bool {
-        let points = |routes: &str| routes.chars().map(call).collect();
-        let cut = LoggedCall::new(call('a'), NodeId(1), NodeId(2), Time(0));
-        let history = &History::default();
-        let run = Exposure {
-            history,
-            kinds: ["reset".to_owned()].into(),
-            points: points(experiments),
-            calls: vec![(&cut, false)],
-        };
-        let cases = cases.iter().map(|(aimed, disturbed)| AffectedCalls {
-            aimed: points(aimed),
-            disturbed: points(disturbed),
-        });
-        run.of_cases(&Vec::from_iter(cases), None, &[cause]).is_some_and(|it| !it.is_empty())
-    }
-
-    #[test]
-    fn every_case_must_have_the_known_point() {
-        let a = &BugCause::Point(call('a'));
-        assert!(is_known(a, "a", &[]));
-        assert!(is_known(a, "", &[]));
-        assert!(is_known(a, "ab", &[("a", ""), ("", "ab")]));
-        assert!(!is_known(a, "ab", &[]));
-        assert!(!is_known(a, "ab", &[("a", ""), ("b", "a")]));
-        assert!(!is_known(a, "", &[("", "a"), ("", "")]));
-        assert!(!is_known(&BugCause::Point(call('b')), "", &[]));
-    }
-
-    #[test]
-    fn a_check_whose_output_was_cut_is_not_attributed_by_its_lines() {
-        let process = danso_vocab::Process(0);
-        let order =
-            Event::Invoke { process, node: None, call: danso_vocab::Call::new("order", "order-1") };
-        let history = &History::from_events([(Time(1), order)]).unwrap();
-        let mut lost = LoggedCall::new(call('a'), NodeId(1), NodeId(2), Time(2));
-        lost.ops = vec![Time(1)];
-        let pair = ["order", "order"].map(str::to_owned);
-        let causes = [&BugCause::Point(call('a')), &BugCause::Pair(pair.clone())];
-        let known_if_whole_and_cut = |experiments: &str, pair: Option<&Pair>| {
-            let run = Exposure {
-                history,
-                kinds: BTreeSet::new(),
-                points: experiments.chars().map(call).collect(),
-                calls: vec![(&lost, true)],
-            };
-            [false, true].map(|is_output_cut| {
-                let anomaly = Anomaly {
-                    ops: vec![history.row(0).id()],
-                    is_output_cut,
-                    pair: pair.cloned(),
-                    ..Anomaly::new(
-                        CHECK_VIOLATED,
-                        String::new(),
-                        Source::Stdout.lines(&["order-1"]),
-                    )
-                };
-                !run.attribute(&anomaly, None, &causes).is_empty()
-            })
-        };
-        assert_eq!(known_if_whole_and_cut("ab", None), [true, false]);
-        assert_eq!(known_if_whole_and_cut("", None), [true, false]);
-        assert_eq!(known_if_whole_and_cut("", Some(&pair)), [true, false]);
-        assert_eq!(
-            known_if_whole_and_cut("a", None),
-            [true, true],
-            "the run had no other experiment"
-        );
-    }
-
-    #[test]
-    fn a_bug_without_a_point_needs_all_its_faults() {
-        let faults =
-            |kinds: &[&str]| BugCause::Faults(kinds.iter().map(ToString::to_string).collect());
-        assert!(is_known(&faults(&[]), "a", &[]) && is_known(&faults(&["reset"]), "", &[]));
-        assert!(!is_known(&faults(&["reset", "kill"]), "", &[]));
-        assert!(!is_known(&BugCause::Undetermined, "a", &[]));
-    }
+/// The position of the bug that has this point.
+fn position_of(point: &Point, bugs: &[&RecordedBug]) -> Option<usize> {
+    bugs.iter().position(|bug| matches!(&bug.cause, BugCause::Point(own) if own.matches(point)))
 }

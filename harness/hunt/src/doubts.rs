@@ -84,7 +84,12 @@ impl Doubts {
             Cause::System if self.lasting.is_some() => return,
             Cause::System => return self.queue.push_back((again(), reason.to_owned())),
         };
-        self.lasting.get_or_insert(lasting);
+        self.object(lasting);
+    }
+
+    /// Rules out `valid`.
+    pub(crate) fn object(&mut self, reason: String) {
+        self.lasting.get_or_insert(reason);
         self.queue.clear();
     }
 

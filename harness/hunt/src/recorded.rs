@@ -11,11 +11,12 @@ use danso_runner::common::error::usage;
 use danso_runner::common::files::children;
 use danso_runner::plan::folder::FolderContents;
 use danso_runner::plan::planner;
-use danso_runner::plan::spec::{Spec, is_test_file};
-use danso_vocab::compact::CompactCollect;
+use danso_runner::plan::spec::{Faults, Spec, is_test_file};
+use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::point::Point;
 use danso_vocab::scenario::{Pair, pair_name};
-use danso_vocab::{Injection, Plan, Verdict};
+use danso_vocab::stored::RunOptions;
+use danso_vocab::{Injection, Plan, Value, Verdict};
 
 use super::experiment::sequence::POINT;
 use super::system::HuntedSystem;
@@ -83,6 +84,7 @@ impl fmt::Display for BugCause {
 #[derive(Clone)]
 pub(crate) struct RecordedBug {
     pub(crate) file: PathBuf,
+    pub(crate) spec: Spec,
     /// It has the name of the hunted test that it belongs to.
     pub(crate) plan: Plan,
     /// Its `expect.finding`.
@@ -102,12 +104,67 @@ fn hunted_test(spec: &Spec, system: &HuntedSystem) -> Option<String> {
     extended.or_else(|| hunted().find(is_alike)).map(|it| it.name.clone())
 }
 
+/// What makes these two plans tests of different systems, if anything does. Their loads may differ.
+pub(crate) fn difference(one: &Plan, other: &Plan) -> Option<String> {
+    let [one, other] = [one, other].map(|plan| {
+        let RunOptions { target, settings, .. } = RunOptions::from_plan(plan);
+        let mut keys = Vec::from_iter(
+            settings.choice.into_iter().map(|(name, value)| (format!("settings.{name}"), value)),
+        );
+        for (name, mut value) in target {
+            if name == "dir"
+                && let Some(Ok(folder)) = value.str().map(std::fs::canonicalize)
+            {
+                value = Value::from(&*folder.to_string_lossy());
+            }
+            keys.push((name, value));
+        }
+        keys.extend([
+            ("kind".to_owned(), plan.target.name.as_str().into()),
+            ("nodes".to_owned(), Value::Int(plan.target.nodes().into())),
+            ("workload".to_owned(), plan.workload.name.as_str().into()),
+            ("load.client".to_owned(), format!("{:?}", plan.load.resilience).into()),
+        ]);
+        keys.retain(|(_, value)| !value.is_nil());
+        keys
+    });
+    let differing = one.iter().chain(&other).find(|key| !one.contains(key) || !other.contains(key));
+    differing.map(|(name, _)| name.clone())
+}
+
 impl RecordedBug {
+    /// Its test for the system of this run. It has other settings than its first only if its own file lists them.
+    ///
+    /// # Errors
+    /// If it cannot be planned with these.
+    pub(crate) fn plan_for(&self, run: &Plan) -> anyhow::Result<Plan> {
+        let mut choice = RunOptions::from_plan(run).settings.choice;
+        choice.retain(|name, value| {
+            self.spec.own_settings.contains(name)
+                && self.spec.settings.get(name).is_some_and(|it| it.values.contains(value))
+        });
+        if choice.is_empty() {
+            return Ok(self.plan.clone());
+        }
+        let mut spec = self.spec.clone();
+        spec.pin(&choice);
+        Ok(Plan { name: self.plan.name.clone(), ..planner::draw(&spec, self.plan.seed)? })
+    }
+
+    /// The key in which its system differs from the hunted one with the same settings.
+    fn differs_from(&self, system: &HuntedSystem) -> anyhow::Result<Option<String>> {
+        let mut hunted = system.spec(system.mode_of(&self.plan).unwrap_or_default()).clone();
+        hunted.pin(&RunOptions::from_plan(&self.plan).settings.choice);
+        hunted.faults = Faults::Kinds(Vec::new());
+        Ok(difference(&self.plan, &planner::draw(&hunted, self.plan.seed)?))
+    }
+
     fn new(file: &Path, spec: &Spec, name: String) -> anyhow::Result<RecordedBug> {
         let plan = Plan { name, ..planner::draw(spec, spec.seed.unwrap_or_default())? };
         let file = file.strip_prefix(".").unwrap_or(file).to_owned();
         Ok(RecordedBug {
             file,
+            spec: spec.clone(),
             symptoms: spec.finding().iter().cloned().map(Symptom::from).collect_set(),
             cause: BugCause::of(&plan),
             plan,
@@ -159,12 +216,20 @@ impl RecordedBug {
                     ),
                     (_, []) => left_out.push(unnamed),
                     (Some(name), _) if seen.insert(spec.files()) => {
-                        bugs.push(RecordedBug::new(&file, &spec, name)?)
+                        let bug = RecordedBug::new(&file, &spec, name)?;
+                        match bug.differs_from(system)? {
+                            Some(key) => left_out.push(format!(
+                                "{shown} is a bug of another configuration: `{key}` differs"
+                            )),
+                            None => bugs.push(bug),
+                        }
                     }
                     _ => {}
                 }
             }
         }
+        // The other tests show a bug that needs no fault too, so it must be reproduced first.
+        bugs.compact_sort_by_key(|bug| !bug.plan.schedule.injections.is_empty());
         Ok((bugs, left_out))
     }
 
@@ -175,7 +240,8 @@ impl RecordedBug {
         let files = entries.into_iter().flat_map(|it| children(&it).unwrap_or_else(|_| vec![it]));
         let read = |file: PathBuf| {
             let spec = Spec::from_file(&file).ok().filter(|it| !it.finding().is_empty())?;
-            RecordedBug::new(&file, &spec, hunted_test(&spec, system)?).ok()
+            let bug = RecordedBug::new(&file, &spec, hunted_test(&spec, system)?).ok()?;
+            bug.differs_from(system).ok()?.is_none().then_some(bug)
         };
         files
             .filter(|it| is_test_file(&it.to_string_lossy()) && it.is_file())

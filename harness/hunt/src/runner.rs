@@ -85,6 +85,8 @@ pub(crate) fn run(
         since: Instant::now(),
         known,
         recorded,
+        interrupt,
+        proofs: known::Proofs::default(),
         efforts: 0,
         begun: 0,
         has_late_run: false,
@@ -101,7 +103,7 @@ pub(crate) fn run(
     };
     state.announce();
     state.write()?;
-    state.reproduce_known(interrupt)?;
+    state.reproduce_known()?;
     state.since = Instant::now();
     let (sender, receiver) = mpsc::channel();
     let is_alone = state.search.system.is_shared() || state.search.pairs.is_only_strategy;
@@ -197,6 +199,8 @@ struct HuntState<'a> {
     /// The bugs to tolerate, and all that had a test before this hunt.
     known: Vec<RecordedBug>,
     recorded: Vec<RecordedBug>,
+    proofs: known::Proofs,
+    interrupt: &'a Interrupt,
     /// How often work on a test has begun.
     efforts: u32,
     since: Instant,
@@ -362,10 +366,11 @@ impl HuntState<'_> {
             observed: &points,
         });
         let verdict = run.map_or(Ok(verdict), |run| self.tolerate(run, &mut identities))?;
-        let reason = if invalid && verdict != RunVerdict::Invalid {
-            "it showed a known bug, and tested too little else".to_owned()
-        } else {
-            reason
+        let reason = match &verdict {
+            RunVerdict::Unknown(doubt) if invalid => {
+                format!("beside a known bug, {}", doubt.reason)
+            }
+            _ => reason,
         };
         let again = || Proposal { plan: plan.clone(), live, purpose: purpose.clone() };
         self.doubts.add(number, verdict.clone(), &reason, again);

@@ -1,8 +1,10 @@
 //! [`RunVerdict`]: how a run counts in a hunt, according to the judgement that it has stored.
 
-use danso_record::Judgement;
+use danso_record::anomaly::{NO_RECOVERY, NOT_RECOVERED};
 use danso_record::judgement::{Cause, Doubt};
-use danso_vocab::Verdict;
+use danso_record::notes::Phase;
+use danso_record::{Judgement, Timeline};
+use danso_vocab::{History, Verdict};
 
 /// The verdict of a run that need not have done all that its plan asks for.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -34,13 +36,23 @@ impl RunVerdict {
         }
     }
 
-    /// That of a run whose anomalies are all tolerated. If they may have kept it from testing anything
-    /// else, it counts neither way.
-    pub(crate) fn without_anomalies(judgement: &Judgement) -> RunVerdict {
-        match judgement.worst_doubt() {
-            Some(doubt) => RunVerdict::Unknown(Doubt { cause: Cause::Missed, ..doubt.clone() }),
-            None => RunVerdict::Valid(Tested(())),
+    /// That of a run whose anomalies are all tolerated. It keeps its doubts. But if the known bug is that
+    /// the system stays down, that explains why nothing could be read, and the run counts neither way.
+    pub(crate) fn without_anomalies(judgement: &Judgement, history: &History) -> RunVerdict {
+        let Some(mut doubt) = judgement.worst_doubt().cloned() else {
+            return RunVerdict::Valid(Tested(()));
+        };
+        let timeline = Timeline::new(history);
+        let end = timeline.phase(Phase::End).unwrap_or(history.end());
+        let stays_down = judgement.anomalies().any(|anomaly| {
+            let node = anomaly.failure.as_ref().map(|failure| failure.node);
+            [NO_RECOVERY, NOT_RECOVERED].contains(&&*anomaly.name)
+                || node.is_some_and(|node| timeline.nodes.down_since(node, end).is_some())
+        });
+        if stays_down && doubt.cause != Cause::Evidence {
+            doubt.cause = Cause::Missed;
         }
+        RunVerdict::Unknown(doubt)
     }
 
     /// The same without its details.

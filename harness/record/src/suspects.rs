@@ -174,3 +174,8 @@ pub fn may_disturb(fault: &FaultReport, (sent, ended): Period) -> bool {
     fault.start.is_some_and(|start| start <= ended + NOTE_DELAY)
         && fault.stop.is_none_or(|stop| sent <= stop)
 }
+
+/// Whether the process of a node ended during that period.
+pub fn ends_during(timeline: &Timeline<'_>, node: NodeId, (sent, ended): Period) -> bool {
+    timeline.nodes.ends(node, ended + NOTE_DELAY).any(|end| sent <= end.time)
+}

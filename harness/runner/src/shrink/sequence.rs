@@ -46,10 +46,13 @@ pub(super) fn without(injections: &[Injection], removed: Range<usize>) -> Vec<In
 }
 
 /// The plan without the faults at these points, and without their follow-ups.
-pub fn without_points(mut plan: Plan, is_removed: impl Fn(String) -> bool) -> Plan {
-    while let Some(i) =
-        plan.schedule.injections.iter().rposition(|it| point_of(it).is_some_and(&is_removed))
-    {
+pub fn without_points(plan: Plan, is_removed: impl Fn(String) -> bool) -> Plan {
+    without_faults(plan, |injection| point_of(injection).is_some_and(&is_removed))
+}
+
+/// The plan without these faults, and without their follow-ups.
+pub fn without_faults(mut plan: Plan, is_removed: impl Fn(&Injection) -> bool) -> Plan {
+    while let Some(i) = plan.schedule.injections.iter().rposition(&is_removed) {
         plan.schedule = Schedule::new(without(&plan.schedule.injections, i..i + 1));
     }
     plan
