@@ -62,6 +62,19 @@ pub fn repetition(workload: &str, params: &BTreeMap<String, Value>) -> Option<Re
     may_be_late.then_some(repetition)
 }
 
+/// Whether a workload with a built-in model requires that its replicas converge.
+pub fn converges(workload: &str, params: &BTreeMap<String, Value>) -> bool {
+    let params = Params::stored(params.clone());
+    match custom::builtin_model(&params) {
+        Some((model, _)) if workload == custom::NAME => {
+            model.name != "total-queue" && has_late_model(&params)
+        }
+        _ => {
+            workload.starts_with("crdt-") || levels::converging(params.get(levels::NAME)).is_some()
+        }
+    }
+}
+
 /// Whether an effect that the system repeats after the load is an anomaly.
 pub fn forbids_duplicates(workload: &str, params: &BTreeMap<String, Value>) -> bool {
     let text = |name: &str| params.get(name).and_then(Value::str);

@@ -82,7 +82,7 @@ pub fn is_optional(workload: &Workload, f: &str) -> bool {
 /// The parameters that a plan stores.
 pub fn stored_params(workload: &Workload, params: &Params) -> BTreeMap<String, Value> {
     let mut stored = params.all().clone();
-    for spec in PARAMS.into_iter().chain([PAIRS]) {
+    for spec in PARAMS.into_iter().chain([PAIRS, crate::queue::DEAD_LETTERS]) {
         let is_ours = workload.params.iter().any(|param| param.about == spec.about);
         if is_ours && *params.get(spec.name) == (spec.default)() {
             stored.remove(spec.name);

@@ -6,7 +6,8 @@
 //! call too. Every value is sent once: worker *w* of *n* sends *w*, *w* + *n*, *w* + 2*n*…
 //!
 //! **Consumers.** A consumer acknowledges `ack` percent of its messages, rejects `nack` percent for
-//! redelivery, and ignores the rest, like a consumer that crashes.
+//! redelivery, and ignores the rest, like a consumer that crashes. Without `ack`, a delivery consumes
+//! its message.
 //!
 //! **Closing.** Every partition is drained until it is empty, and its dead letters are listed. Only
 //! that distinguishes a lost message from one that is still in flight. A drain that leaves messages
@@ -19,7 +20,7 @@
 //! acknowledged. `idempotent` says whether a retried `enqueue` may have added its message twice;
 //! with `exactly-once` it never may.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use danso_checkers::delivery::{Delivery, Guarantee, Order, delivery};
@@ -68,7 +69,7 @@ const PARAMS: &[ParamSpec] = &[
     },
     ParamSpec {
         name: "ack",
-        about: "percentage of deliveries that are acknowledged",
+        about: "percentage of deliveries that are acknowledged; false if a delivery consumes its message",
         default: || 90.into(),
     },
     ParamSpec {
@@ -98,7 +99,32 @@ const PARAMS: &[ParamSpec] = &[
                 drains are repeated until `expect.deadline`",
         default: || 8.into(),
     },
+    DEAD_LETTERS,
 ];
+
+pub(crate) const DEAD_LETTERS: ParamSpec = ParamSpec {
+    name: "dead-letters",
+    about: "whether the queue has dead letters",
+    default: || true.into(),
+};
+
+/// What a run adds to the parameters if deliveries without an id consume their messages.
+pub const INFERS_ACK: &str = "run infers ack";
+
+/// Turns off an operation that the client lacks. Returns whether a queue can do without it.
+pub fn leave_out(f: &str, params: &mut BTreeMap<String, Value>) -> bool {
+    let off = match f {
+        "ack" | "dead-letters" => Value::Bool(false),
+        "nack" => Value::Int(0),
+        _ => return false,
+    };
+    params.insert(f.to_owned(), off);
+    true
+}
+
+fn is_off(params: &Params, name: &str) -> bool {
+    params.get(name).bool() == Some(false)
+}
 
 /// Pause between two drains of a partition.
 const DRAIN_INTERVAL: Duration = Duration::from_millis(250);
@@ -133,7 +159,18 @@ fn checker(params: &Params) -> Result<Delivery, ParamError> {
         Some(false) => checker,
         None => return Err(mix::bad(params, "idempotent", "true or false")),
     };
-    Ok(if guarantee == Guarantee::AtMostOnce { checker } else { checker.acknowledged() })
+    let checker = match params.get(DEAD_LETTERS.name) {
+        Value::Bool(false) => checker.without_dead_letters(),
+        Value::Bool(true) | Value::Nil => checker,
+        _ => return Err(mix::bad(params, DEAD_LETTERS.name, "true or false")),
+    };
+    Ok(if guarantee == Guarantee::AtMostOnce || is_off(params, "ack") {
+        checker
+    } else if params.get(INFERS_ACK).is_nil() {
+        checker.acknowledged()
+    } else {
+        checker.acknowledged_if_possible()
+    })
 }
 
 fn partitions(params: &Params) -> Result<u64, ParamError> {
@@ -169,13 +206,14 @@ impl QueueGenerator {
             1 => [0, 1],
             _ => [both[0], both[1]],
         };
-        let ack = params.int("ack", 0..=100)?;
-        let nack = params.int("nack", 0..=100 - ack)?;
+        let consumes = is_off(params, "ack");
+        let ack = if consumes { 0 } else { params.int("ack", 0..=100)? };
+        let nack = if consumes { 0 } else { params.int("nack", 0..=100 - ack)? };
         Ok(QueueGenerator {
             partitions: partitions(params)?,
             weights,
             shares: [ack as u64, nack as u64],
-            auto: guarantee(params)? == Guarantee::AtMostOnce,
+            auto: consumes || guarantee(params)? == Guarantee::AtMostOnce,
             next: info.worker.into(),
             step: info.workers.max(1).into(),
             held: None,
@@ -229,6 +267,7 @@ struct QueueClosing {
     failures: u32,
     /// The partition is empty; its dead letters are listed next.
     empty: bool,
+    has_dead_letters: bool,
     pause: bool,
 }
 
@@ -244,6 +283,7 @@ impl QueueClosing {
             drained: 0,
             failures: 0,
             empty: false,
+            has_dead_letters: !is_off(params, DEAD_LETTERS.name),
             pause: false,
         })
     }
@@ -280,6 +320,9 @@ impl Generator for QueueClosing {
         self.drained += 1;
         self.empty = !left || self.drained > self.max_drains;
         self.pause = !self.empty;
+        if self.empty && !self.has_dead_letters {
+            self.next_partition();
+        }
     }
 }
 

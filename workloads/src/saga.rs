@@ -34,6 +34,8 @@ pub const ASK_OUTCOME: &str = "ask-outcome";
 pub const SHARED_CLOCK: &str = "shared-clock";
 /// The parameter that says whether the services also have effects that the run did not cause.
 pub const SHARED_DATA: &str = "shared-data";
+/// The parameter by which steps that name one field need have no item in common.
+pub const SEPARATES_ITEMS: &str = "run separates items";
 /// The parameter with `expect.deadline`, which plans of released versions lack.
 pub const DEADLINE: &str = "run deadline";
 

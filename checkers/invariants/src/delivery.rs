@@ -79,6 +79,7 @@ pub const TOTAL_QUEUE: Spec<dyn Checker> = Spec {
             order: params.word("order", &orders)?,
             removal,
             idempotent: params.flag("idempotent")?,
+            ..delivery(Guarantee::AtLeastOnce)
         })
     },
 };
@@ -125,12 +126,22 @@ pub struct Delivery {
     order: Order,
     removal: Removal,
     idempotent: bool,
+    has_dead_letters: bool,
+    /// Whether [`Removal::OnAck`] applies only if deliveries can be acknowledged.
+    infers_removal: bool,
 }
 
 /// A checker of queues with this guarantee. Defaults: any order, messages leave on delivery, and
 /// producers may send a message twice.
 pub fn delivery(guarantee: Guarantee) -> Delivery {
-    Delivery { guarantee, order: Order::Any, removal: Removal::OnDelivery, idempotent: false }
+    Delivery {
+        guarantee,
+        order: Order::Any,
+        removal: Removal::OnDelivery,
+        idempotent: false,
+        has_dead_letters: true,
+        infers_removal: false,
+    }
 }
 
 impl Delivery {
@@ -144,6 +155,18 @@ impl Delivery {
     #[must_use]
     pub fn acknowledged(self) -> Self {
         Delivery { removal: Removal::OnAck, ..self }
+    }
+
+    /// The same, unless the history has no `ack`, and its deliveries have no id for one.
+    #[must_use]
+    pub fn acknowledged_if_possible(self) -> Self {
+        Delivery { infers_removal: true, ..self.acknowledged() }
+    }
+
+    /// The queue never gives up a message, so its dead letters need not be listed.
+    #[must_use]
+    pub fn without_dead_letters(self) -> Self {
+        Delivery { has_dead_letters: false, ..self }
     }
 
     /// Retries of producers never add a message twice.
@@ -197,7 +220,11 @@ impl Checker for Delivery {
     }
 
     fn check(&self, history: &History, limits: &Limits) -> Finding {
-        KNOWN.check(history, parse::fit, || self.judge(history, limits))
+        let mut checker = *self;
+        if self.infers_removal && !parse::can_acknowledge(history) {
+            checker.removal = Removal::OnDelivery;
+        }
+        KNOWN.check(history, parse::fit, || checker.judge(history, limits))
     }
 }
 
@@ -215,7 +242,7 @@ const KNOWN: KnownOps = KnownOps {
 
 impl Delivery {
     fn judge(&self, history: &History, limits: &Limits) -> Finding {
-        let accounts = match Accounts::new(history, self.removal, limits) {
+        let accounts = match Accounts::new(history, self.removal, self.has_dead_letters, limits) {
             Ok(accounts) => accounts,
             Err(error) => return Finding::unknown(self.name(), error),
         };

@@ -80,7 +80,7 @@ pub(crate) trait SuiteObserver {
 pub(crate) struct PlannedSuite {
     pub(crate) name: String,
     pub(crate) seed: u64,
-    /// What the folder contains besides tests.
+    /// What the folder contains besides tests, and the tests that are not hunted.
     pub(crate) skipped: Vec<SkippedPath>,
     cases: Vec<TestCase>,
     shard: Option<Shard>,
@@ -92,7 +92,7 @@ impl PlannedSuite {
     /// # Errors
     /// If the file is invalid, or a test that it names cannot be run.
     pub(crate) fn new(options: &SuiteOptions) -> anyhow::Result<PlannedSuite> {
-        let (read, skipped) = if options.file.is_dir() {
+        let (read, mut skipped) = if options.file.is_dir() {
             let found = FolderContents::search(&options.file, &options.out)?;
             (SuiteFile::from_tests(&options.file, found.tests), found.skipped)
         } else {
@@ -103,6 +103,7 @@ impl PlannedSuite {
         let name = read.file.name.clone().unwrap_or(stem);
         let mut selection = Selection::new(options, options.seed.or(read.file.seed));
         let mut cases = matrix::cases(&read, seed, &mut selection)?;
+        skipped.append(&mut selection.skipped);
         let shard = selection.finish(&mut cases)?;
         Ok(PlannedSuite { name, seed, skipped, cases, shard })
     }

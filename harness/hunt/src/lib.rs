@@ -131,6 +131,7 @@ impl PreparedHunt {
                 .map(|(store, corpus)| (Some(store), corpus))?,
             None => (None, Corpus::default()),
         };
+        system.left_out.extend(store.iter().flat_map(|store| store.left_out.clone()));
         corpus.crash_points.focus.shard = options.shard;
         let stamp = now().compact()
             + &options.shard.map(|it| format!("-s{}", it.index)).unwrap_or_default();

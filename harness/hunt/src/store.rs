@@ -68,6 +68,8 @@ pub(crate) struct CorpusStore {
     folder: PathBuf,
     /// The indexes of this hunt.
     own: Vec<PathBuf>,
+    /// A line about each schedule that was missing or damaged.
+    pub(crate) left_out: Vec<String>,
 }
 
 /// Whether a file has a name that this module gives: a prefix, and this many digits.
@@ -97,7 +99,7 @@ impl CorpusStore {
         let id = getrandom::u64().map_err(|e| anyhow::anyhow!("no name can be drawn: {e}"))?;
         let mut own = vec![folder.join(format!("{INDEX}{id:016x}.json"))];
         own.extend((!is_shard).then(|| folder.join(LATEST)));
-        let store = CorpusStore { folder, own };
+        let mut store = CorpusStore { folder, own, left_out: Vec::new() };
         let _lock = store.lock().map_err(unusable)?;
         let (indexes, others): (Vec<_>, Vec<_>) = children(&store.folder)
             .map_err(unusable)?
@@ -133,7 +135,7 @@ impl CorpusStore {
     }
 
     /// The corpus of an index, without the schedules that have been `read`.
-    fn read(&self, index: &Path, read: &mut BTreeSet<PathBuf>) -> anyhow::Result<Corpus> {
+    fn read(&mut self, index: &Path, read: &mut BTreeSet<PathBuf>) -> anyhow::Result<Corpus> {
         let fix = "correct it, or remove the folder to start anew";
         let wrong = |path: &Path, why: String| usage(format!("{}: {why}; {fix}", path.display()));
         let bytes = std::fs::read(index).map_err(|e| wrong(index, e.to_string()))?;
@@ -156,7 +158,16 @@ impl CorpusStore {
             if !read.insert(path.clone()) {
                 continue;
             }
-            let bytes = std::fs::read(&path).map_err(|e| wrong(&path, e.to_string()))?;
+            let bytes = match std::fs::read(&path) {
+                Err(error) if error.kind() == std::io::ErrorKind::NotFound => Vec::new(),
+                bytes => bytes.map_err(|e| wrong(&path, e.to_string()))?,
+            };
+            // A whole file that cannot be read may be that of a later danso, and is not discarded.
+            if serde_json::from_slice::<serde::de::IgnoredAny>(&bytes).is_err() {
+                self.left_out
+                    .push(format!("{} of the corpus is missing or damaged", path.display()));
+                continue;
+            }
             let plan = codec::plan::read(&bytes).map_err(|e| wrong(&path, e.to_string()))?;
             let StoredSchedule { run: number, first, moments_ms, texts, used, .. } = schedule;
             let moments = moments_ms.into_iter().map(Duration::from_millis).collect();

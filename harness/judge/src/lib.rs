@@ -36,6 +36,7 @@ mod status;
 mod syncs;
 pub mod system;
 mod tested;
+mod unchanged;
 mod unchecked;
 mod unsupported;
 

@@ -12,7 +12,8 @@ use crate::case::Case;
 use crate::examined::Examined;
 use crate::{
     availability, closing, coverage, crashes, effects, late, no_recovery, outcomes, pairs, points,
-    postponed, recovery, requested, restarts, shared_mounts, syncs, system, tested, unchecked,
+    postponed, recovery, requested, restarts, shared_mounts, syncs, system, tested, unchanged,
+    unchecked,
 };
 
 /// How a rule works, and to what it applies.
@@ -37,6 +38,7 @@ const RULES: &[(&str, Cause, Method)] = &[
     ("late effects", System, Changes(late::judge)),
     ("checkers", Test, Changes(|case, all| annotate(case, all))),
     ("nothing compared", Test, Adds(|case, all| system::unchecked(case.plan, all))),
+    ("nothing changed", System, Adds(unchanged::judge)),
     ("checks, logs and assertions", System, Examines(system::examine)),
     ("crashes", System, Examines(|case| Vec::from_iter(crashes::examine(case)))),
     ("unseen syncs", Test, Changes(|case, all| syncs::excuse(case.timeline, all))),

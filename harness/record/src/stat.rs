@@ -20,3 +20,6 @@ pub const AFTER_HEALING: &str = "succeeded-after-healing";
 pub const RECOVERY_MS: &str = "recovery-ms";
 /// The faults that began when the clients had stopped.
 pub const AFTER_LOAD: &str = "faults-after-the-load";
+
+/// Of a checker of eventual consistency: 1 if the initial state of its model explains every read.
+pub const ONLY_INITIAL_STATE: &str = "only-initial-state";

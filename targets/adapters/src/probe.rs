@@ -280,7 +280,7 @@ async fn exchange(address: &str, line: Option<String>) -> std::io::Result<String
             read?;
         }
     }
-    Ok(String::from_utf8_lossy(&response).into_owned())
+    Ok(String::from_utf8_lossy(&response).trim_end_matches(['\r', '\n']).to_owned())
 }
 
 /// Splits a URL into its origin and the path as it is written.

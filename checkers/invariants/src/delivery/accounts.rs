@@ -116,6 +116,7 @@ impl<'h> Accounts<'h> {
     pub(super) fn new(
         history: &'h History,
         removal: Removal,
+        has_dead_letters: bool,
         limits: &Limits,
     ) -> Result<Accounts<'h>, CheckError> {
         if history.len() as u64 * OBSERVATION_BYTES > limits.memory {
@@ -182,7 +183,7 @@ impl<'h> Accounts<'h> {
                 ops().filter(|(_, w)| *w == QueueOp::Ack).map(|(op, _)| (op, partition(op))),
             );
         }
-        accounts.find_drains(ops().map(|(op, kind)| (op, kind, partition(op))));
+        accounts.find_drains(has_dead_letters, ops().map(|(op, kind)| (op, kind, partition(op))));
         Ok(accounts)
     }
 
@@ -265,7 +266,11 @@ impl<'h> Accounts<'h> {
 
     /// Finds the operations that may have taken messages without reporting them, and those that
     /// show that a partition was empty.
-    fn find_drains(&mut self, ops: impl Iterator<Item = (Op<'h>, QueueOp, PartitionIdx)> + Clone) {
+    fn find_drains(
+        &mut self,
+        has_dead_letters: bool,
+        ops: impl Iterator<Item = (Op<'h>, QueueOp, PartitionIdx)> + Clone,
+    ) {
         // The end of the last delivery of each partition, and the beginning of its last listing of
         // dead letters.
         let mut ends: IndexVec<PartitionIdx, _> = index_vec![[0, 0]; self.partitions.len()];
@@ -288,7 +293,9 @@ impl<'h> Accounts<'h> {
                 }
                 (QueueOp::Drain, Removal::OnDelivery) => op.is_ok(),
                 // Dead letters must be accounted for too, so they must be listed after the drain.
-                (QueueOp::Drain, Removal::OnAck) => op.is_ok() && op.res_rank() < listed,
+                (QueueOp::Drain, Removal::OnAck) => {
+                    op.is_ok() && (!has_dead_letters || op.res_rank() < listed)
+                }
                 _ => false,
             };
             let later = |row: Row| self.op(row).inv_rank() < op.inv_rank();

@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use danso_checkers_common::known::Fit;
 use danso_checkers_common::limits::CheckError;
 use danso_linearizable::models::words::nothing;
-use danso_vocab::{Op, Status, Value};
+use danso_vocab::{History, Op, Status, Value};
 
 /// An operation of a queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -159,4 +159,13 @@ pub(super) fn lists<'h>(op: Op<'h>) -> Result<[Vec<Item<'h>>; 2], CheckError> {
         op.id(),
         op.f()
     )))
+}
+
+/// Whether a history has an `ack`, or a delivery with an id for one.
+pub(super) fn can_acknowledge(history: &History) -> bool {
+    history.ops().any(|op| match queue_op(op.f()) {
+        Some(QueueOp::Ack) => true,
+        Some(QueueOp::Dequeue) => taken(op).is_some_and(|item| item.delivery.is_some()),
+        _ => false,
+    })
 }

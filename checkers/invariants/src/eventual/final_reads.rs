@@ -177,7 +177,9 @@ pub(super) fn agreement(
         let says = |(read, members): &(&Read<'_>, Vec<Replica>)| {
             format!("{} ended with {} ({})", joined(members, "and"), formatter.state(read), read.op)
         };
-        let ops = groups.iter().map(|(read, _)| read.op.id()).collect();
+        let mut ops: Vec<_> = groups.iter().map(|(read, _)| read.op.id()).collect();
+        // The first operation is shown as the wrong one.
+        ops.swap(0, (0..groups.len()).min_by_key(|at| groups[*at].1.len()).unwrap_or(0));
         (ops, because, groups.iter().map(says).collect())
     });
 }

@@ -126,6 +126,8 @@ pub struct SagaTable {
     pub(super) shared_clock: bool,
     /// Whether the services also have effects that the run did not cause.
     pub(super) shared_data: bool,
+    /// Whether steps that name one field may each have their own items, as in earlier plans.
+    pub(super) separates_items: bool,
 }
 
 /// An entry of `steps`.

@@ -13,7 +13,7 @@ use danso_reports::shard::Shard;
 use danso_reports::suite::{self, Outcome, State, Suite, Test, Try};
 use danso_runner::common::error::usage;
 use danso_runner::common::files::{children, relative};
-use danso_vocab::Verdict;
+use danso_vocab::{Timestamp, Verdict};
 
 use self::bugs::MergedBugs;
 use super::store;
@@ -26,6 +26,9 @@ const SOURCES: &str = "shards.txt";
 
 /// How far below the named folders shards are found.
 const MAX_DEPTH: usize = 6;
+
+/// Shards that began further apart may have tested different code.
+const MAX_SPREAD: Duration = Duration::from_secs(24 * 3600);
 
 /// See the [module](self).
 pub(crate) struct Shards {
@@ -106,6 +109,7 @@ impl Shards {
                 "it has no suite and no hunt: is a shard missing?".to_owned(),
             )
         }));
+        let mut starts = BTreeMap::<_, BTreeSet<String>>::new();
         for folder in &self.folders {
             match read(folder) {
                 Ok(part) => {
@@ -117,15 +121,18 @@ impl Shards {
                     });
                     let key = same
                         .map_or((part.name.clone(), part.file.is_some()), |(key, _)| key.clone());
+                    if part.shard.is_some() {
+                        starts.entry(key.clone()).or_default().insert(part.started.clone());
+                    }
                     wholes.entry(key).or_default().extend(part.shard);
                     add(&mut all, part, (folder, &root), &mut bugs);
                 }
                 Err(why) => all.tests.push(doubt(&folder.to_string_lossy(), why)),
             }
         }
-        for ((name, _), shards) in &wholes {
-            all.tests
-                .extend(mismatch(shards).map(|why| doubt(&format!("the shards of {name}"), why)));
+        for (key @ (name, _), shards) in &wholes {
+            let why = mismatch(shards).or_else(|| spread(starts.get(key)?));
+            all.tests.extend(why.map(|why| doubt(&format!("the shards of {name}"), why)));
         }
         all.name = Vec::from_iter(wholes.into_keys().map(|(name, _)| name)).join(", ");
         let new_tests = bugs.conclude(&mut all.tests, out)?;
@@ -224,7 +231,13 @@ fn add(all: &mut Suite, part: Suite, (folder, root): (&Path, &Path), bugs: &mut 
     all.tests.extend(unfinished.map(|why| {
         doubt(&format!("the end of {}{shard}", part.name), format!("it did not finish: {why}"))
     }));
-    for mut test in part.tests {
+    for (i, mut test) in part.tests.into_iter().enumerate() {
+        if test.outcome == Outcome::Running && test.tries.is_empty() {
+            match unfinished_hunt(folder, i) {
+                Ok(tries) => test.tries = tries,
+                Err(why) => all.tests.push(doubt(&test.name, why)),
+            }
+        }
         let own = test.decisive().and_then(|it| Some(folder.join(it.folder.as_ref()?)));
         for path in test.tries.iter_mut().filter_map(|it| it.folder.as_mut()) {
             *path = relative(root, folder)
@@ -270,4 +283,24 @@ fn mismatch(shards: &[Shard]) -> Option<String> {
         .collect();
     (!missing.is_empty())
         .then(|| format!("missing: {}; run each, and name its folder too", listed(&missing)))
+}
+
+/// Why shards that began at these times are not those of one night.
+fn spread(starts: &BTreeSet<String>) -> Option<String> {
+    let (first, last) = starts.first().zip(starts.last())?;
+    let time = |text| Some(Timestamp::read(text)?.0.since_1970());
+    (time(last)?.saturating_sub(time(first)?) > MAX_SPREAD)
+        .then(|| format!("they began at {first} and at {last}: name only the folders of one night"))
+}
+
+/// What the hunt of the test with this index had stored when its suite was killed, if it is a hunt.
+fn unfinished_hunt(suite: &Path, index: usize) -> Result<Vec<Try>, String> {
+    let mut found = Vec::new();
+    search(&suite.join(store::run_name(index, 1)), 0, &mut found).map_err(|e| e.to_string())?;
+    let Some(hunt) = found.first() else { return Ok(Vec::new()) };
+    let folder = Some(relative(suite, hunt).to_string_lossy().into_owned());
+    let tries = read(hunt)?.tests.into_iter().flat_map(|test| test.tries);
+    Ok(tries
+        .map(|tried| Try { folder: folder.clone(), outcome: Outcome::Running, ..tried })
+        .collect())
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use danso_reports::shard::Shard;
 use danso_runner::common::error::usage;
+use danso_runner::plan::folder::SkippedPath;
 use danso_runner::plan::options::TestOptions;
 use danso_runner::plan::spec::{Spec, definition};
 use danso_vocab::Verdict;
@@ -24,6 +25,10 @@ pub(super) struct Selection<'a> {
     seed: Option<u64>,
     /// The tests of known bugs.
     known: BTreeSet<String>,
+    /// The path and the options of each test that is hunted, without its seed.
+    hunted: BTreeSet<String>,
+    /// The tests that `--hunt` leaves out.
+    pub(super) skipped: Vec<SkippedPath>,
 }
 
 impl Selection<'_> {
@@ -35,6 +40,8 @@ impl Selection<'_> {
             definitions: Vec::new(),
             seed,
             known: BTreeSet::new(),
+            hunted: BTreeSet::new(),
+            skipped: Vec::new(),
         }
     }
 
@@ -52,17 +59,29 @@ impl Selection<'_> {
         if has_finding && verdict == Verdict::Invalid && !is_hunt {
             self.known.insert(args.test.clone());
         }
-        let (definition, SuiteOptions { filter, hunt, shard, .. }) =
-            (definition(args), self.options);
-        // Neither a regression test nor another seed would add anything to a hunt.
-        let is_needless =
-            || has_finding || verdict != Verdict::Valid || self.definitions.contains(&definition);
-        if filter.as_ref().is_some_and(|text| !name.contains(text))
-            || hunt.is_some() && !is_hunt && is_needless()
-        {
+        let SuiteOptions { filter, hunt, shard, .. } = self.options;
+        if filter.as_ref().is_some_and(|text| !name.contains(text)) {
             return false;
         }
-        self.definitions.push(definition);
+        let is_new =
+            self.hunted.insert(format!("{:?}", TestOptions { seed: None, ..args.clone() }));
+        let needless = if has_finding {
+            Some("a regression test is not hunted")
+        } else if verdict != Verdict::Valid {
+            Some("a test that does not expect `valid` is not hunted")
+        } else if !is_new {
+            Some("it is hunted with another seed")
+        } else {
+            None
+        };
+        if hunt.is_some()
+            && !is_hunt
+            && let Some(reason) = needless
+        {
+            self.skipped.push(SkippedPath { path: name.to_owned(), reason: reason.to_owned() });
+            return false;
+        }
+        self.definitions.push(definition(args));
         if is_hunt || hunt.is_some() {
             return true;
         }

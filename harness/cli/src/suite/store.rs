@@ -46,11 +46,7 @@ impl SuiteStore {
     /// A folder for a run of test number `i`. Its name is short: the folders of nodes are deep
     /// below it, and the path of a Unix socket has at most 107 bytes.
     pub(super) fn run(&self, i: usize, attempt: usize) -> PathBuf {
-        let leaf = match attempt {
-            1 => (i + 1).to_string(),
-            _ => format!("{}-{attempt}", i + 1),
-        };
-        self.root().join(leaf)
+        self.root().join(run_name(i, attempt))
     }
 
     /// Removes the folder of a run.
@@ -69,6 +65,14 @@ impl SuiteStore {
     pub(super) fn write(&self, suite: &mut Suite) -> anyhow::Result<()> {
         suite.took = self.since.elapsed();
         write(suite, self.root(), self.junit.as_deref())
+    }
+}
+
+/// The name of the folder of a run of test number `i`.
+pub(super) fn run_name(i: usize, attempt: usize) -> String {
+    match attempt {
+        1 => (i + 1).to_string(),
+        _ => format!("{}-{attempt}", i + 1),
     }
 }
 

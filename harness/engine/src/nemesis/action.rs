@@ -181,7 +181,11 @@ impl Attempt<'_> {
     async fn perform(mut self, mut over: HealSignal) -> Effect {
         let (action, log, node) = (self.action, &self.cluster.actions, self.node);
         let pid = self.cluster.processes.pid(node);
-        let done = self.steps(&action.run, 1, Instant::now() + action.timeout).await;
+        let mut done = self.steps(&action.run, 1, Instant::now() + action.timeout).await;
+        // A kill closes a connection just as a server does that has nothing to say.
+        if pid.is_some() && done.as_deref() == Ok("") && self.cluster.is_held(node, Hold::Down) {
+            done = Err("its node was ended before any answer".to_owned());
+        }
         let mut words = match &done {
             Ok(result) if result.is_empty() => format!("succeeded on {node}"),
             Ok(result) => format!("succeeded on {node}: {result}"),

@@ -185,11 +185,16 @@ pub(super) static BANDWIDTH: Nemesis = Nemesis {
                 .example(r#""1mbit""#),
         ],
         |args| {
+            let in_kbit = |bits: u64| format!("{}kbit", bits / 1_000);
             let (bits, text) = match args.args.bits("rate")? {
+                // A drawn rate keeps its text if a test repeats it.
+                Some(bits) if args.args.get("rate") == Some(&in_kbit(bits).into()) => {
+                    (bits, in_kbit(bits))
+                }
                 Some(bits) => (bits, format!("{bits}bit")),
                 None => {
-                    let kbit = 64 << args.rng.below(6);
-                    (kbit * 1_000, format!("{kbit}kbit"))
+                    let bits = 64_000 << args.rng.below(6);
+                    (bits, in_kbit(bits))
                 }
             };
             args.keep("rate", text);

@@ -86,6 +86,13 @@ pub(super) static ON_START: Nemesis = Nemesis::new(
         Arg::new("within", ArgKind::Duration, "the longest time from a start to its kill")
             .default(r#""500ms""#)
             .example(r#""100ms""#),
+        Arg::new(
+            "uptimes",
+            ArgKind::Durations,
+            "the time from each start to its kill, in place of count and within",
+        )
+        .computed("random")
+        .example(r#"["20ms", "300ms"]"#),
     ],
     |args| {
         let after = moments(args)?;
@@ -113,9 +120,9 @@ pub(super) static SLOW: Nemesis = Nemesis::new(
 
 /// How long nodes run before each kill.
 fn moments(args: &mut Choices<'_>) -> Result<Vec<Duration>, String> {
-    let after = if let Some(planned) = args.args.get("after") {
-        let planned = planned.list().unwrap_or_default();
-        planned.iter().map(|v| duration("after", v)).collect::<Result<Vec<_>, _>>()?
+    let after = if let Some(planned) = args.args.get("uptimes").or(args.args.get("after")) {
+        let planned = planned.list().unwrap_or(std::slice::from_ref(planned));
+        planned.iter().map(|v| duration("uptimes", v)).collect::<Result<Vec<_>, _>>()?
     } else {
         let drawn = args.rng.between(1, 4);
         let times = args.args.number("count", 1, 100)?.unwrap_or(drawn);

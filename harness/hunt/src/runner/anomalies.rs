@@ -11,6 +11,7 @@ use danso_reports::hunt::{Found, NEW_TESTS};
 use danso_runner::common::files::folder_name;
 use danso_runner::common::shell;
 use danso_runner::plan::settings;
+use danso_runner::plan::spec::is_test_file;
 use danso_vocab::Plan;
 use danso_vocab::compact::{CompactCollect, btree_set};
 
@@ -344,6 +345,10 @@ impl HuntState<'_> {
             recurs => recurs,
         };
         self.observer.message(&format!("test        {test}: {words}"));
+        if !is_test_file(&test) {
+            self.observer.message(&format!("warning     {test} is a plan, because no test file can express it: suites and --known \
+ do not use it, and `danso shrink --schedule` says why"));
+        }
         found.reproduce = shell::quote(["danso", "run", &test]);
         found.test = Some(test);
         Ok(())

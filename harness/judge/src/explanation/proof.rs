@@ -23,6 +23,9 @@ const MAX_OUTPUT: usize = 6;
 const AT_END: [(&str, &str); 2] =
     [(CHECK_VIOLATED, "the check fails"), (NO_RECOVERY, "still no recovery")];
 
+/// The first read of these anomalies is that of the replica that differs, whenever the others were read.
+const OF_REPLICAS: [&str; 2] = ["divergence", "wrong-final-state"];
+
 #[derive(Default)]
 pub(super) struct Proof {
     pub(super) steps: Vec<ExplanationStep>,
@@ -101,6 +104,7 @@ impl Proof {
         let Some(&first) = ops.first() else { return };
         let last = ops.iter().copied().max_by_key(|op| op.inv_rank()).unwrap_or(first);
         let is_later = first.res_rank() < last.inv_rank()
+            && !OF_REPLICAS.contains(&&*anomaly.name)
             && !["future-read", NO_RECOVERY].contains(&&*anomaly.name);
         let wrong = if is_later { last } else { first };
         let names = record.names();
@@ -134,7 +138,7 @@ impl Proof {
                 op.is_ok() && op.inv_rank() < wrong.res_rank() && wrong.inv_rank() < op.res_rank();
             if is_wrong {
                 nodes.extend(node);
-            } else if overlaps {
+            } else if overlaps && !OF_REPLICAS.contains(&&*anomaly.name) {
                 concurrent.push(op.id().to_string());
                 nodes.extend(node);
             } else if op.inv_rank() < wrong.inv_rank() {

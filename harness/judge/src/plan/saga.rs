@@ -7,7 +7,7 @@ use danso_checkers::saga::SagaTable;
 use danso_engine::run::CLOSING_TIMEOUT;
 use danso_vocab::Value;
 use danso_vocab::stored::{RunPlan, RunRule};
-use danso_workloads::saga::{DEADLINE, NAME, SHARED_CLOCK, SHARED_DATA};
+use danso_workloads::saga::{DEADLINE, NAME, SEPARATES_ITEMS, SHARED_CLOCK, SHARED_DATA};
 
 /// The kinds of targets whose nodes all run on this machine.
 const LOCAL_KINDS: [&str; 2] = ["process", "compose"];
@@ -33,6 +33,10 @@ pub fn params(plan: &RunPlan) -> BTreeMap<String, Value> {
         if let Some(rules) = plan.rules_with(RunRule::LateEffects) {
             params.insert(DEADLINE.to_owned(), format!("{}ms", rules.deadline.as_millis()).into());
         }
+        params.insert(
+            SEPARATES_ITEMS.to_owned(),
+            (!plan.follows(RunRule::RequireCommonItems)).into(),
+        );
         params.insert(SHARED_DATA.to_owned(), RUNNING_KINDS.contains(&&*plan.target.name).into());
     }
     params

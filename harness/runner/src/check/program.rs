@@ -32,6 +32,7 @@ use std::time::Duration;
 
 use danso_checkers::linearizable::{self, Algorithm, Linearizability, RemovalRules};
 use danso_vocab::compact::CompactCollect;
+use danso_vocab::stored::RunRule;
 use danso_vocab::{
     Anomaly, Checker, Finding, History, Limits, Model, Name, OpId, Params, Ret, Rng, Status, Step,
     Stop, Value, Verdict, WorkerInfo,
@@ -411,9 +412,12 @@ fn with_program(
         return (workload.spec.checkers)(params);
     };
     let checker: Box<dyn Checker> = match custom::program_level(params) {
-        Some(level) => {
-            Box::new(Convergence { model, has_real_time: level == "last-write", is_measuring })
-        }
+        Some(level) => Box::new(Convergence {
+            model,
+            has_real_time: level == "last-write",
+            is_measuring,
+            replays: workload.rules.is_some_and(|it| it.include(RunRule::CompareReplicas)),
+        }),
         None => Box::new(model),
     };
     match workload.creation() {

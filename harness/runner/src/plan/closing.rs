@@ -9,7 +9,7 @@ use danso_judge::plan::saga;
 use danso_record::notes::late::max_wait;
 use danso_vocab::Value;
 use danso_vocab::stored::{Promise, RunPlan, RunRule};
-use danso_workloads::late;
+use danso_workloads::{late, queue};
 
 use super::inspection;
 
@@ -29,6 +29,9 @@ pub(super) fn omit_default_bound(
 /// The parameters of a plan's workload, with those that it leaves to the run.
 pub fn params(plan: &RunPlan) -> BTreeMap<String, Value> {
     let mut params = saga::params(plan);
+    if plan.workload.name == queue::WORKLOAD.name && plan.follows(RunRule::ConsumeWithoutAck) {
+        params.insert(queue::INFERS_ACK.to_owned(), true.into());
+    }
     let rules = plan.rules_with(RunRule::LateEffects);
     if let Some((bound, value)) = rules.and(late::bound(&plan.workload.name)) {
         params.entry(bound.to_owned()).or_insert(value);

@@ -99,6 +99,8 @@ impl FolderContents {
                     }
                     Content::Other(reason) => self.skip(name, reason),
                 }
+            } else if is_plan(path) {
+                self.skip(name, "a plan, not a test file: run it with `danso run`");
             }
         }
         Ok(())
@@ -125,6 +127,14 @@ fn reason_to_skip(folder: &Path, out: Option<&Path>) -> Option<&'static str> {
     } else {
         None
     }
+}
+
+/// A hunt writes a plan if no test file can express it.
+fn is_plan(file: &Path) -> bool {
+    const MAX_BYTES: u64 = 1 << 20;
+    file.extension().is_some_and(|extension| extension == "json")
+        && file.metadata().is_ok_and(|it| it.is_file() && it.len() <= MAX_BYTES)
+        && std::fs::read(file).is_ok_and(|bytes| danso_vocab::codec::plan::read(&bytes).is_ok())
 }
 
 fn can_be_planned(test: &str) -> bool {

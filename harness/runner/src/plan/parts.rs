@@ -39,7 +39,8 @@ pub fn stored_workload(plan: &Plan) -> anyhow::Result<(RunWorkload, Params)> {
              its history with --model (danso list models)"
         )),
     })?;
-    Ok((workload, Params::stored(closing::params(&RunPlan::new(plan)))))
+    let plan = RunPlan::new(plan);
+    Ok((RunWorkload { rules: plan.rules(), ..workload }, Params::stored(closing::params(&plan))))
 }
 
 /// Tries the parameters, which only generators validate.

@@ -360,8 +360,13 @@ fn written_args(fault: &Fault) -> BTreeMap<String, Value> {
         "disk-slow" if text("share") == Some("100%") => &["seed"],
         // Plans store these, but they are always the same.
         "disk-full" | "read-only" => &["seed", "op", "share"],
+        "reset" => &["correlation"],
         _ => &[],
     };
+    // Plans store these under the name of an argument of all faults.
+    if let Some(uptimes) = args.remove("after") {
+        args.insert("uptimes".to_owned(), uptimes);
+    }
     args.retain(|name, _| !needless.contains(&name.as_str()));
     args.retain(|_, value| !value.is_nil());
     args
@@ -392,7 +397,12 @@ fn same(one: &Injection, other: &Injection) -> bool {
                 links.compact_sort();
                 links
             };
-            sorted(cut) == sorted(same) && one.args.get("mode") == other.args.get("mode")
+            let others = |fault| {
+                let mut args = written_args(fault);
+                args.retain(|name, _| !["cut", "shape", "spare"].contains(&name.as_str()));
+                args
+            };
+            sorted(cut) == sorted(same) && others(one) == others(other)
         }
         _ => one.nodes == other.nodes && written_args(one) == written_args(other),
     }
@@ -453,7 +463,7 @@ fn section(entries: &BTreeMap<String, Value>) -> Table {
 /// A comment in one line: text from a target must not end it.
 fn one_line(text: &str) -> String {
     let plain = |c: char| if c.is_control() || "\u{2028}\u{2029}".contains(c) { ' ' } else { c };
-    text.chars().map(plain).take(400).collect()
+    danso_record::inert::line(&text.chars().map(plain).take(400).collect::<String>()).to_string()
 }
 
 #[cfg(test)]

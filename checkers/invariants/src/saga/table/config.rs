@@ -69,12 +69,15 @@ pub(super) struct Saga {
 pub(super) struct RunConfig {
     pub(super) shared_clock: bool,
     pub(super) shared_data: bool,
+    #[serde(rename = "run separates items")]
+    pub(super) separates_items: bool,
     #[serde(rename = "run deadline")]
     pub(super) deadline: Option<TimeSpan>,
 }
 
 impl RunConfig {
-    pub(super) const KEYS: [&str; 3] = ["shared-clock", "shared-data", "run deadline"];
+    pub(super) const KEYS: [&str; 4] =
+        ["run separates items", "shared-clock", "shared-data", "run deadline"];
 }
 
 /// A step and its compensation.

@@ -70,6 +70,7 @@ impl SagaTable {
             max_skew: saga.max_skew.map(|time| time.0),
             shared_clock: run.shared_clock,
             shared_data: run.shared_data,
+            separates_items: run.separates_items,
         })
     }
 }

@@ -71,7 +71,7 @@ impl NewBug {
             .and_then(|it| Some(format!("{}/{}", it.folder.as_ref()?, folder?)));
         let tried = Try {
             explanation,
-            outcome: Outcome::Failed,
+            outcome: self.hunt.outcome,
             reason: reason.clone(),
             verdict: Some(Verdict::Invalid),
             anomalies,
@@ -86,7 +86,7 @@ impl MergedBugs {
     /// Adds the hunt of a test. Returns whether its bugs take the place of that test.
     pub(super) fn add(&mut self, test: &Test, hunt: HuntResult, folder: &Path) -> bool {
         // The shards may have drawn different seeds.
-        let test = Test {
+        let mut test = Test {
             name: crate::suite::cases::stem(&test.name, test.seed).to_owned(),
             ..test.clone()
         };
@@ -97,7 +97,14 @@ impl MergedBugs {
                 .or_insert((bug.clone(), test.clone()));
             known.times = known.times.max(bug.times);
         }
-        let has_new = test.outcome == Outcome::Failed && !hunt.found.is_empty();
+        // A hunt that did not finish has still found its anomalies.
+        if hunt.verdict == Verdict::Invalid.word() && test.expected == Verdict::Valid.word() {
+            test.tries = Vec::from_iter(
+                test.decisive().cloned().map(|it| Try { outcome: Outcome::Failed, ..it }),
+            );
+            test.outcome = Outcome::Failed;
+        }
+        let has_new = test.outcome != Outcome::Passed && !hunt.found.is_empty();
         self.new.extend(hunt.found.into_iter().filter(|_| has_new).map(|found| NewBug {
             found,
             hunt: test.clone(),
@@ -122,6 +129,9 @@ impl MergedBugs {
         for bug in self.new {
             match distinct.iter_mut().find(|it| it.includes(&bug)) {
                 Some(same) => {
+                    if bug.hunt.outcome == Outcome::Failed {
+                        same.hunt.outcome = Outcome::Failed;
+                    }
                     let mut names = bug.found.anomalies;
                     names.retain(|it| !same.found.anomalies.contains(it));
                     same.found.anomalies.extend(names);

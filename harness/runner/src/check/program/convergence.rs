@@ -6,16 +6,19 @@
 //! given write, explain the reads. The summaries of the solver refute that without trying each subset.
 
 mod object;
+mod replay;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use danso_checkers::late::{MISSING, STATES};
+use danso_record::stat::ONLY_INITIAL_STATE;
 use danso_reports::inert_line;
-use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, Verdict};
+use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Name, Op, Verdict};
 
 use self::object::{Object, Orders};
-use super::session::{Answer, Failure, Given, Question, Session};
+use self::replay::{Replay, ask};
+use super::session::{Answer, Failure};
 use super::steps::lock;
 use super::{MODEL_ERRORS, ProgramChecker, Trust, is_void, message};
 use crate::check::uncompared;
@@ -37,6 +40,8 @@ pub(crate) struct Convergence {
     pub(super) has_real_time: bool,
     /// Whether it only tells a run to read again. It then counts a key as missing that is hard to decide.
     pub(super) is_measuring: bool,
+    /// Whether it looks for replicas that differ and for refused writes before it searches.
+    pub(super) replays: bool,
 }
 
 /// One check.
@@ -66,10 +71,6 @@ impl Search<'_> {
     }
 }
 
-fn initial_question(session: &mut Session, op: Op<'_>) -> Question {
-    Question { state: 0, call: session.call(op.f(), &op.arg()), result: Given::Nothing }
-}
-
 impl Convergence {
     fn orders(&self) -> &'static str {
         if self.has_real_time { "real-time order" } else { "order" }
@@ -87,8 +88,7 @@ impl Convergence {
             session.load()?;
             let (mut asked, mut chosen) = (BTreeSet::new(), session.needing_results());
             for op in objects.iter().flat_map(|it| &it.writes).filter(|op| asked.insert(op.f())) {
-                let question = initial_question(session, *op);
-                if session.chooses(op.f()) || matches!(*session.ask(question)?, Answer::NeedsResult)
+                if session.chooses(op.f()) || matches!(*ask(session, 0, *op)?, Answer::NeedsResult)
                 {
                     chosen.insert(op.f().to_owned());
                 }
@@ -104,14 +104,67 @@ impl Convergence {
             let (session, mut states) = (&mut lock(shared).session, BTreeSet::new());
             for op in answers {
                 let mut seen = op.ret().unwrap_or_default().into_owned();
-                let question = initial_question(session, *op);
-                if let [(expected, _), ..] = session.ask(question)?.outcomes() {
+
+                if let [(expected, _), ..] = ask(session, 0, *op)?.outcomes() {
                     expected.sort(&mut seen);
                 }
                 states.insert((op.node(), op.key_id(), op.f_id(), op.arg_id(), seen));
             }
             Ok(states.len() as u64)
         })
+    }
+
+    /// Marks the refused writes of each object, and its reads that differ.
+    fn replay(&self, objects: &mut [Object<'_>]) -> Result<(), Failure> {
+        for object in objects {
+            (object.refused, object.divergence) = self.model.with_session(|shared| {
+                let session = &mut lock(shared).session;
+                let mut replay = Replay::new(session, object)?;
+                Ok((replay.refused()?, replay.divergence()?))
+            })?;
+        }
+        Ok(())
+    }
+
+    /// Whether the initial state explains every read, also those of the load.
+    fn shows_only_initial_state(&self, history: &History, reads: &[Name]) -> Result<bool, Failure> {
+        self.model.with_session(|shared| {
+            let session = &mut lock(shared).session;
+            for op in history.ops().filter(|op| op.is_ok() && reads.iter().any(|f| f == op.f())) {
+                let result = op.ret().unwrap_or_default();
+                if !ask(session, 0, op)?
+                    .outcomes()
+                    .iter()
+                    .any(|(expected, _)| expected.allows(&result))
+                {
+                    return Ok(false);
+                }
+            }
+            Ok(true)
+        })
+    }
+
+    /// The anomalies of all keys, and the finding of one that is undecided.
+    fn anomalies_of(
+        &self,
+        search: &Search<'_>,
+        objects: &[Object<'_>],
+    ) -> (Vec<Anomaly>, Option<Finding>) {
+        let mut anomalies: Vec<_> =
+            objects.iter().filter_map(|it| it.divergence).map(divergence).collect();
+        let mut undecided = None;
+        if objects.len() < 2
+            || !anomalies.is_empty()
+            || search.decide(objects, Orders::RealTime, None).verdict != Verdict::Valid
+        {
+            for object in objects.iter().filter(|object| object.divergence.is_none()) {
+                match self.anomaly(search, object, anomalies.is_empty()) {
+                    Ok(anomaly) => anomalies.extend(anomaly),
+                    Err(finding) => undecided = undecided.or(Some(*finding)),
+                }
+            }
+        }
+        (anomalies, undecided)
     }
 
     /// The anomaly of one key; an error is the finding that leaves it undecided. Only the first anomaly
@@ -142,7 +195,7 @@ impl Convergence {
         }
     }
 
-    fn explain(&self, Object { writes, reads }: &Object<'_>, lost: Option<Op<'_>>) -> Anomaly {
+    fn explain(&self, Object { writes, reads, .. }: &Object<'_>, lost: Option<Op<'_>>) -> Anomaly {
         let key = reads[0].key().map(std::borrow::Cow::into_owned);
         let of_key = key.as_ref().map(|key| format!(" of key {key}")).unwrap_or_default();
         let line = |op: &Op<'_>| inert_line(&op.to_string(), MAX_CHARS);
@@ -171,6 +224,23 @@ impl Convergence {
     }
 }
 
+fn divergence(reads: [Op<'_>; 2]) -> Anomaly {
+    let key = reads[0].key().map(std::borrow::Cow::into_owned);
+    let of_key = key.as_ref().map(|key| format!(" of key {key}")).unwrap_or_default();
+    let [one, other] = reads.map(|op| match op.node() {
+        Some(node) => format!("{} at {node}", op.id()),
+        None => op.id().to_string(),
+    });
+    Anomaly {
+        name: WRONG_FINAL_STATE.into(),
+        key,
+        ops: reads.map(Op::id).into(),
+        because: format!("the final reads{of_key} differ: {one} and {other}"),
+        explain: reads.map(|op| inert_line(&op.to_string(), MAX_CHARS)).into(),
+        figure: None,
+    }
+}
+
 impl Checker for Convergence {
     fn name(&self) -> &'static str {
         NAME
@@ -196,25 +266,19 @@ impl Checker for Convergence {
         let (mut objects, answers) = object::objects(history, reads);
         let unread = objects.extract_if(.., |object| object.reads.is_empty());
         let unread = unread.filter(|object| object.writes.iter().any(|op| op.is_ok())).count();
-        let inspected = self.inspect(&objects, limits);
-        let ((chosen, is_void), states) = match inspected
-            .and_then(|it| Ok((it, self.states(&answers)?)))
-        {
+        let inspected = self.inspect(&objects, limits).and_then(|inspected| {
+            if self.replays {
+                self.replay(&mut objects)?;
+            }
+            let is_initial = self.replays && self.shows_only_initial_state(history, reads)?;
+            Ok((inspected, self.states(&answers)?, is_initial))
+        });
+        let ((chosen, is_void), states, is_initial) = match inspected {
             Ok(inspected) => inspected,
             Err(failure) => return Finding::unknown(NAME, message(failure)).stat(MODEL_ERRORS, 1),
         };
         let search = Search { model: &self.model, chosen, limits };
-        let (mut anomalies, mut undecided) = (Vec::new(), None);
-        if objects.len() < 2
-            || search.decide(&objects, Orders::RealTime, None).verdict != Verdict::Valid
-        {
-            for object in &objects {
-                match self.anomaly(&search, object, anomalies.is_empty()) {
-                    Ok(anomaly) => anomalies.extend(anomaly),
-                    Err(finding) => undecided = undecided.or(Some(*finding)),
-                }
-            }
-        }
+        let (anomalies, undecided) = self.anomalies_of(&search, &objects);
         // A command may ask for a result only in some states, and has then received none.
         if self.inspect(&objects, limits).is_ok_and(|(chosen, _)| chosen != search.chosen) {
             return Finding::unknown(
@@ -249,6 +313,8 @@ impl Checker for Convergence {
         };
         if is_void {
             uncompared::mark(&mut finding);
+        } else if is_initial {
+            finding = finding.stat(ONLY_INITIAL_STATE, 1);
         }
         finding
     }

@@ -179,6 +179,17 @@ impl Expected {
         }
     }
 
+    /// Whether the results that it allows differ at most in the order of their lists.
+    pub(super) fn is_definite(&self) -> bool {
+        match self {
+            Expected::List(items) | Expected::Unordered(items) => {
+                items.iter().all(Expected::is_definite)
+            }
+            Expected::Map(entries) => entries.values().all(Expected::is_definite),
+            other => other.is_exact(),
+        }
+    }
+
     /// Whether it allows exactly one result.
     fn is_exact(&self) -> bool {
         match self {

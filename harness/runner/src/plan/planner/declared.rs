@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 
 use danso_adapters::{TargetKind, WorkloadAlias};
 use danso_vocab::{Params, Rng, Step, Value, Workload};
+use danso_workloads::queue;
 
 use super::{Overrides, ResolvedTest, choose_workload, custom};
 use crate::plan::lookup;
@@ -69,7 +70,11 @@ pub(super) fn resolve(
                 spec.blame(Some(ErrorSubject::Setting(path.into())), &format!("{name}: {why}"))
             );
         }
-        let missing: Vec<&str> = ops.filter(|op| !supported_ops.iter().any(|s| s == op)).collect();
+        let mut missing: Vec<&str> =
+            ops.filter(|op| !supported_ops.iter().any(|s| s == op)).collect();
+        if own.workload.is_none() && name == queue::WORKLOAD.name {
+            missing.retain(|f| !queue::leave_out(f, &mut params));
+        }
         if let Some(op) = missing.iter().find(|op| asked(op)) {
             let about = ErrorSubject::Setting(["client", "ops"].map(str::to_owned).into());
             return Err(spec.blame(Some(about), &missing_op(workload.spec, &params, op, &missing)));

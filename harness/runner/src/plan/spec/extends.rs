@@ -26,18 +26,19 @@ const NOT_INHERITED: [&str; 7] = [
 ];
 
 /// A key, and the inherited one that it replaces besides its own.
-const ALTERNATIVES: [(&str, &str); 10] = [
+const ALTERNATIVES: [(&str, &str); 8] = [
     ("faults", "fault"),
     ("fault", "faults"),
     ("workload", "saga"),
     ("saga", "workload"),
-    ("saga", "params"),
-    ("saga", "client.ops"),
     ("target.nodes", "settings.nodes"),
     ("settings.nodes", "target.nodes"),
     ("assertions", "expect.assertions"),
     ("expect.assertions", "assertions"),
 ];
+
+/// What regression tests remove. Their base may since have dropped it.
+const MAY_BE_ABSENT: [&str; 2] = ["schedule", "load.rate"];
 
 /// The tables whose entries are replaced as a whole.
 const WHOLE_ENTRIES: [&str; 5] = ["ops", "actions", "settings", "faults", "lists"];
@@ -87,7 +88,7 @@ impl Tree {
         }
         let mut base = Tree::read_below(&base, &chain)?;
         for (i, key) in without.iter().enumerate() {
-            if remove(&mut base.root, key).is_none() {
+            if remove(&mut base.root, key).is_none() && !MAY_BE_ABSENT.contains(&key.as_str()) {
                 let why =
                     format!("{extends} has no `{key}`: correct it, or remove it from `without`");
                 return Err(blame(&["without", &i.to_string()], &why));
@@ -148,8 +149,14 @@ fn inherit(mut base: Json, own: Json) -> Json {
     let differs = |key: &str| get(&own, key).is_some_and(|own| get(&base, key) != Some(own));
     let are_tables = [&own, &base].iter().all(|it| it["workload"].is_object());
     // Operations and parameters belong to their workload, the keys of a table to its kind.
-    if differs("workload") && !are_tables {
-        replaced.extend(["params", "client.ops"]);
+    let becomes_saga = get(&own, "saga").is_some() && get(&base, "saga").is_none();
+    if differs("workload") && !are_tables || becomes_saga {
+        replaced.push("params");
+        // A base may describe only the client, and leave the workload to each test.
+        let has_workload = ["workload", "saga"].iter().any(|key| get(&base, key).is_some());
+        if has_workload || get(&own, "client.ops").is_some() {
+            replaced.push("client.ops");
+        }
     }
     for (kind, table) in [("target.kind", "target"), ("client.kind", "client")] {
         if differs(kind) && get(&base, kind).is_some() {

@@ -37,7 +37,7 @@ fn each_item_occurs_and_is_compensated_once() {
         ("reserve:x reserve:y pack:x charge committed", "lost-step", "(item y)"),
         ("reserve:x reserve:y pack:x charge pack:y committed", "wrong-step-order", "(item y)"),
         ("reserve:x reserve:y pack:x pack:y committed", "lost-step", "(in all 1 lost-step)"),
-        ("reserve:x reserve:y pack:box charge committed", "valid", "no item in common"),
+        ("reserve:x reserve:y pack:box charge committed", "unknown", "no item in common"),
         ("reserve:007 release:7 aborted", "unknown", "may be one item"),
         ("reserve:x release aborted", "unknown", "release (steps.csv:3) has no item in `sku`"),
     ] {

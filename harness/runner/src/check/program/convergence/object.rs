@@ -26,6 +26,10 @@ pub(super) struct Object<'h> {
     pub(super) writes: Vec<Op<'h>>,
     /// The distinct reads of the last round that began after all acknowledged writes.
     pub(super) reads: Vec<Op<'h>>,
+    /// The acknowledged writes whose results say that they may have been refused.
+    pub(super) refused: BTreeSet<OpId>,
+    /// Two of the reads that no single state explains.
+    pub(super) divergence: Option<[Op<'h>; 2]>,
 }
 
 /// The objects of a run, and the successful closing reads of all rounds.
@@ -69,12 +73,12 @@ pub(super) fn history(
         Event::Invoke { process, node: None, call: Call { f: op.f().to_owned().into(), key, arg } }
     };
     let result = |op: &Op<'_>| Outcome::Ok(op.ret().unwrap_or_default().into_owned());
-    for Object { writes, reads } in objects {
+    for object @ Object { writes, reads, .. } in objects {
         let mut ranked = Vec::new();
         for (op, process) in writes.iter().zip(&mut processes) {
             let outcome = match orders {
                 Orders::Including(id) if id != Some(op.id()) => Outcome::Info("optional".into()),
-                _ if !op.is_ok() => Outcome::Info("unknown".into()),
+                _ if !object.is_certain(op) => Outcome::Info("unknown".into()),
                 _ if chosen.contains(op.f()) => result(op),
                 _ => Outcome::Ok(UNCOMPARED.into()),
             };
@@ -87,7 +91,7 @@ pub(super) fn history(
         // A write of unknown outcome may take effect between two reads. With one more pass than there
         // are such writes, some pass sees a single state.
         let must_agree = reads.len() > 1 && !matches!(orders, Orders::Including(_));
-        let passes = 1 + writes.iter().filter(|op| must_agree && !op.is_ok()).count();
+        let passes = 1 + writes.iter().filter(|op| must_agree && !object.is_certain(op)).count();
         for op in std::iter::repeat_n(reads, passes).flatten() {
             let process = Process(0);
             events.extend([invoke(process, op), Event::Complete { process, outcome: result(op) }]);
@@ -98,6 +102,11 @@ pub(super) fn history(
 }
 
 impl<'h> Object<'h> {
+    /// Whether a write has certainly taken effect.
+    fn is_certain(&self, write: &Op<'_>) -> bool {
+        write.is_ok() && !self.refused.contains(&write.id())
+    }
+
     /// The acknowledged writes, the most likely to be lost first: it has a value that no other write
     /// has, and that few reads show.
     pub(super) fn suspects(&self) -> Vec<Op<'h>> {
@@ -115,7 +124,8 @@ impl<'h> Object<'h> {
         for part in values.flat_map(|value| parts(&value)) {
             *counts.entry(part).or_default() += 1;
         }
-        let mut suspects: Vec<_> = self.writes.iter().copied().filter(|op| op.is_ok()).collect();
+        let mut suspects: Vec<_> =
+            self.writes.iter().copied().filter(|op| self.is_certain(op)).collect();
         suspects.sort_by_cached_key(|op| {
             let atoms =
                 parts(&op.arg()).into_iter().filter(|it| it.list().is_none() && it.map().is_none());
