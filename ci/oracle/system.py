@@ -72,7 +72,8 @@ class Store(Service):
             return 200, symptom
         if op == "add" and not self.has_table:
             time.sleep(0.3)
-            self.entries, self.has_table = [], True
+            with self.lock, open("log", "w"):
+                self.entries, self.has_table = [], True
         with self.lock:
             if op == "read":
                 return 200, str(sorted({int(entry[1]) for entry in self.entries if entry[0] == key}))

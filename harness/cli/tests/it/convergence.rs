@@ -18,7 +18,10 @@ class Model:
     def publish(self, doc):
         self.docs.add(doc)
         return "indexed"
-    def retract(self, doc): self.docs.discard(doc)
+    def retract(self, doc):
+        if doc not in self.docs: return "missing"
+        self.docs.remove(doc)
+        return "done"
     def search(self): return self.docs
 class Client:
     def __init__(self): self.log = []
@@ -102,7 +105,9 @@ fn write_history(file: &Path, writes: &[Write], reads: &[BTreeSet<u64>]) {
     );
     for (process, Write { f, doc, outcome, period }) in writes.iter().enumerate() {
         events.push(event(period.0, process.into(), "invoke", f, json!(doc)));
-        events.push(event(period.1, process.into(), outcome, f, json!(99)));
+        let (outcome, result) =
+            if *outcome == "refused" { ("ok", json!("missing")) } else { (*outcome, json!(99)) };
+        events.push(event(period.1, process.into(), outcome, f, result));
     }
     for (at, read) in (1_001..).step_by(2).zip(reads) {
         events.push(event(at, 9.into(), "invoke", "search", Value::Null));
@@ -127,10 +132,12 @@ fn verdicts_are_those_of_trying_every_order() {
         for _ in 0..cases(40) {
             let writes = Vec::from_iter((0..rng.between(1, 6)).map(|at| {
                 let began = 20 * rng.between(1, 20) + at;
+                let outcome =
+                    *rng.pick(&["ok", "ok", "ok", "info", "info", "fail", "refused"]).unwrap();
                 Write {
-                    f: rng.pick(&["publish", "retract"]).unwrap(),
+                    f: if outcome == "refused" || rng.chance(1, 2) { "retract" } else { "publish" },
                     doc: rng.below(2),
-                    outcome: rng.pick(&["ok", "ok", "ok", "info", "info", "fail"]).unwrap(),
+                    outcome,
                     period: (began, began + 10 + 20 * rng.below(4)),
                 }
             }));

@@ -28,6 +28,7 @@ fn only_a_whole_suite_passes() {
     run("grep '<error' danso-report/junit.xml").exits(0);
     run("$DANSO report 1 2 lost").exits(2).says("is a shard missing");
     run("cp -rL 2/latest copy; $DANSO report 1 2 copy").exits(2).says("more than once");
+    run(r#"cp -r copy old; sed -i 's/"started": *"..../"started": "2020/' old/suite.json; $DANSO report 1 old"#).exits(2).says("they began at 2020");
     run(r#"sed -i 's/"ended"/"running"/' copy/suite.json; $DANSO report 1 copy"#)
         .exits(2)
         .says("did not finish");
