@@ -19,7 +19,7 @@ LOGS = ("DANSO_SKIP_LOG", "DANSO_RETRY_LOG", "DANSO_DEFER_LOG")
 
 @dataclass(frozen=True)
 class Result:
-    """A test that is skipped in part counts as skipped. A deferred one has not run."""
+    """A test that is skipped in part counts as skipped. A deferred one has not run; its output is the reason."""
 
     test: Test
     outcome: Outcome
@@ -66,7 +66,7 @@ class Executor:
 
         outcome: Outcome = "passed"
         if deferrals:
-            outcome = "deferred"
+            outcome, output = "deferred", deferrals[0]
         elif status != 0:
             outcome = "failed"
             output += f"\nkilled after {self._timeout:.0f} s" if seconds >= self._timeout else f"\nexit {status}"

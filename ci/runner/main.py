@@ -42,11 +42,13 @@ TOOLS = [
 def run(tests: list[Test], with_clusters: set[str], executor: Executor, summary: Summary) -> None:
     """Runs the tests without clusters first, so that they do not delay the nodes of the others."""
     deferred: list[Test] = []
+    # These come last: between the others, each would leave the machine idle until the longest has ended.
+    alone: list[Test] = []
 
     def attempt(test: Test) -> None:
         result = executor.run(test, clusters=False)
         if result.outcome == "deferred" and test.name in with_clusters:
-            deferred.append(test)
+            (alone if result.output == "runs alone" else deferred).append(test)
         else:
             summary.add(result)
 
@@ -57,7 +59,7 @@ def run(tests: list[Test], with_clusters: set[str], executor: Executor, summary:
         try:
             list(pool.map(attempt, [test for test in tests if test.name != "clippy"]))
             background = pool.map(complete, [test for test in tests if test.name == "clippy"])
-            list(cluster_pool.map(complete, deferred))
+            list(cluster_pool.map(complete, deferred + alone))
             list(background)
         finally:
             executor.stop()

@@ -53,17 +53,17 @@ pub struct Turn {
 
 /// Ends the current test if `ci/test` does not want it to start clusters now. The runner then
 /// starts it again later, or leaves it to `--full`. The test fails, so nothing counts it as passed.
-fn defer_if_asked() {
+fn defer_if_asked(reason: &str) {
     const LOG: &str = "DANSO_DEFER_LOG";
     if std::env::var_os(LOG).is_some() {
-        log::append(LOG, &log::test_name(), "starts clusters");
-        panic!("this test starts clusters, and {LOG} is set");
+        log::append(LOG, &log::test_name(), reason);
+        panic!("this test {reason}, and {LOG} is set");
     }
 }
 
 /// Waits until fewer than three tests run clusters. Every test that starts clusters holds this.
 pub fn turn() -> Turn {
-    defer_if_asked();
+    defer_if_asked("starts clusters");
     // Only the first in the queue tries, so that a test that needs all turns gets them.
     let _first = Lock::acquire("queue");
     loop {
@@ -77,7 +77,7 @@ pub fn turn() -> Turn {
 /// Waits until no other test runs clusters. Every test that measures time or memory, or inspects the
 /// whole machine, holds this.
 pub fn alone() -> Turn {
-    defer_if_asked();
+    defer_if_asked("runs alone");
     let _first = Lock::acquire("queue");
     Turn { _locks: (0..TURNS).map(|at| Lock::acquire(&format!("turn-{at}"))).collect() }
 }
