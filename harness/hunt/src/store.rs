@@ -321,7 +321,7 @@ mod tests {
             assert!(error.contains(file), "{error}");
             error
         };
-        refused(&format!("plan-{:016x}.json", corpus.kept[0].hash), "{");
+        refused(&format!("plan-{:016x}.json", corpus.kept[0].hash), "{}");
         refused("corpus.json", "");
         let index = std::fs::read_to_string(dir.path().join("x/corpus.json")).unwrap();
         let later = index.replace("\"format\": 1", "\"format\": 2");
@@ -331,6 +331,11 @@ mod tests {
         let released = index.replace(",\n  \"crash_points\": {}", "");
         assert_ne!(released, index);
         std::fs::write(dir.path().join("x/corpus.json"), released).unwrap();
-        assert_eq!(CorpusStore::open(dir.path(), "x", false).unwrap().1, corpus);
+        let (store, read) = CorpusStore::open(dir.path(), "x", false).unwrap();
+        assert_eq!(read, corpus);
+        let torn = store.plan(corpus.kept[0].hash);
+        std::fs::write(&torn, "{").unwrap();
+        let (store, read) = CorpusStore::open(dir.path(), "x", false).unwrap();
+        assert!(read.kept.is_empty() && store.left_out[0].contains(torn.to_str().unwrap()));
     }
 }

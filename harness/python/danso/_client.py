@@ -130,6 +130,9 @@ class Server:
         return self.methods[f, has_key]
 
     def invoke(self, request: Request) -> object:
+        # The workload `queue` lists these at its end, and a queue need not have any.
+        if request.f == "dead-letters" and not hasattr(self.instance, "dead_letters"):
+            return []
         try:
             method = self.method(request.f, request.key is not None)
             listed, named = method.arguments(request.key, request.value)

@@ -183,6 +183,9 @@ fn a_queue_needs_neither_acknowledgements_nor_dead_letters() {
     services.with("", run).exits(0);
     services.shell("sed -i '/^dead-letters/d; /^params/d' plain.toml").exits(0);
     services.with("", run).exits(0);
+    let class = "extends = 'plain.toml'\nclient = { kind = 'python', file = 'plain_client.py' }";
+    std::fs::write(services.0.path().join("class.toml"), class).unwrap();
+    services.with("", "run class.toml --faults none").exits(0);
     services.shell("sed -i 's/queue.append(/int(value[0]) % 5 and &/' plain.py").exits(0);
     services.with("", run).exits(1).says("lost-message");
 }

@@ -463,7 +463,7 @@ fn section(entries: &BTreeMap<String, Value>) -> Table {
 /// A comment in one line: text from a target must not end it.
 fn one_line(text: &str) -> String {
     let plain = |c: char| if c.is_control() || "\u{2028}\u{2029}".contains(c) { ' ' } else { c };
-    danso_record::inert::line(&text.chars().map(plain).take(400).collect::<String>()).to_string()
+    danso_record::inert::line(text.chars().map(plain).take(400).collect::<String>())
 }
 
 #[cfg(test)]

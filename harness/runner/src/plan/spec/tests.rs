@@ -229,8 +229,13 @@ fn a_typed_setting_has_the_effect_of_editing_the_file() {
         (["fault = [{ kind = 'a' }]", ""], "fault.0={kind='b'}", ["fault = [{ kind = 'b' }]", ""]),
         (["settings.a = 1", "setup = '{a}'"], "target.setup=b", ["", "setup = 'b'"]),
     ] {
-        let [typed, edited] = [changed(old[0], old[1], &[set]), changed(new[0], new[1], &[])]
-            .map(|spec| Spec { origins: Origins::default(), target_file: None, ..spec.unwrap() });
+        let [typed, edited] =
+            [changed(old[0], old[1], &[set]), changed(new[0], new[1], &[])].map(|spec| Spec {
+                origins: Origins::default(),
+                target_file: None,
+                own_settings: Vec::new(),
+                ..spec.unwrap()
+            });
         assert_eq!(format!("{typed:?}"), format!("{edited:?}"), "{set}");
     }
 }

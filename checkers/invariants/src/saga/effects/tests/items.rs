@@ -144,7 +144,12 @@ fn items_are_judged_like_parallel_steps() {
         });
         let words = words.collect::<String>() + if is_committed { "committed" } else { "aborted" };
         let finding = check_file(table(ORDER), &item_rows(&words), false);
-        let expected = if is_legal { Verdict::Valid } else { Verdict::Invalid };
+        let is_done = |step| events.iter().any(|((own, _), is_undo)| *own == step && !is_undo);
+        let expected = match is_legal {
+            false => Verdict::Invalid,
+            true if is_done(0) && is_done(1) && !is_shared => Verdict::Unknown,
+            true => Verdict::Valid,
+        };
         assert_eq!(finding.verdict, expected, "{words}: {}", finding.reason);
         verdicts[usize::from(is_legal)] += 1;
     }
