@@ -247,7 +247,13 @@ impl Probe {
 
     /// What its steps read in a response.
     fn read(&self, response: &str, fill: Lookup<'_>) -> Result<Value, String> {
-        match self.then.as_ref().map(|then| then.read(response.into(), fill)) {
+        let read = |text: &str| self.then.as_ref().map(|then| then.read(text.into(), fill));
+        let mut result = read(response);
+        // Steps may expect a line with its line break, or without it.
+        if matches!(self.kind, ProbeKind::Tcp) && matches!(result, Some(Err(_))) {
+            result = read(response.trim_end_matches(['\r', '\n']));
+        }
+        match result {
             None => Ok(response.trim().into()),
             Some(Ok(no @ (Value::Nil | Value::Bool(false)))) => {
                 Err(format!("the steps read {} as {no}", short(&response.into())))
@@ -280,7 +286,7 @@ async fn exchange(address: &str, line: Option<String>) -> std::io::Result<String
             read?;
         }
     }
-    Ok(String::from_utf8_lossy(&response).trim_end_matches(['\r', '\n']).to_owned())
+    Ok(String::from_utf8_lossy(&response).into_owned())
 }
 
 /// Splits a URL into its origin and the path as it is written.
