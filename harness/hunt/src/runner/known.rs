@@ -117,8 +117,8 @@ impl HuntState<'_> {
         Ok(shown.is_some())
     }
 
-    /// Runs a plan that is no part of the search. Its other anomalies than the expected ones are new
-    /// bugs. The inner error says why it has no judgement.
+    /// Runs a plan outside the search, and records unexpected anomalies as new bugs. The inner error
+    /// says why the run has no judgement.
     fn run_aside(
         &mut self,
         plan: &Plan,
