@@ -2,24 +2,29 @@
 
 use danso_record::notes::Phase;
 use danso_record::notes::recovery::Recovery;
-use danso_record::{Finding, Timeline, stat};
-use danso_vocab::Verdict;
+use danso_record::{Finding, NodeNames, Timeline, stat};
+use danso_vocab::compact::CompactCollect;
+use danso_vocab::{History, NodeId, Plan, Verdict};
 
 use super::case::Case;
 use super::overlap::Overlap;
 use super::{recovery, serving};
 
-/// Adds the statistics, and a remark if almost no operations overlapped.
+/// Adds the statistics, and remarks on what a valid run has hardly tested.
 pub(crate) fn measure(mut finding: Finding, case: Case<'_>) -> Finding {
     let Case { history, plan, ops, faults, .. } = case;
     let overlap = Overlap::new(history, plan.map(|plan| &**plan), ops);
     let name = if ops.is_empty() { stat::OVERLAPPED } else { stat::OVERLAPPED_WRITE };
     finding = finding.stat(name, overlap.overlapping).stat(stat::SUCCEEDED, overlap.succeeded);
     let Some(plan) = plan else { return finding };
-    if let Some(remark) =
-        overlap.remark(plan, history.len() as u64).filter(|_| finding.verdict == Verdict::Valid)
-    {
-        finding.reason += &format!("; {remark}");
+    if finding.verdict == Verdict::Valid {
+        for remark in
+            [overlap.remark(plan, history.len() as u64), nodes_without_clients(history, plan)]
+                .into_iter()
+                .flatten()
+        {
+            finding.reason += &format!("; {remark}");
+        }
     }
     if let Some(start) = case.timeline.phase(Phase::Load) {
         let end = case
@@ -54,6 +59,23 @@ pub(crate) fn measure(mut finding: Finding, case: Case<'_>) -> Finding {
         finding = finding.stat(stat::RECOVERY_MS, took.as_millis() as u64);
     }
     finding
+}
+
+/// Names the nodes that got no request, because their role has more nodes than there are clients.
+fn nodes_without_clients(history: &History, plan: &Plan) -> Option<String> {
+    let names = NodeNames::new(Some(plan));
+    let asked = history.ops().filter_map(|op| op.node()).collect_set();
+    let is_left_out = |node: &NodeId| {
+        !asked.contains(node) && asked.iter().any(|other| names.role(*other) == names.role(*node))
+    };
+    let left_out: Vec<_> = (1..=plan.target.nodes()).map(NodeId).filter(is_left_out).collect();
+    let needed = asked.len() + left_out.len();
+    (!left_out.is_empty() && plan.load.streams.len() < needed).then(|| {
+        format!(
+            "no client used {}: that needs load.processes = {needed}",
+            names.join(&left_out, ", ")
+        )
+    })
 }
 
 /// How often a node was seen to lead that was not among the previous leaders; `None` without leaders.

@@ -119,6 +119,18 @@ fn closing_operations_that_run_out_of_time_are_reported() {
 }
 
 #[test]
+fn nodes_without_clients_are_named() {
+    let mut events = good();
+    for event in &mut events {
+        if let Event::Invoke { node, .. } = event {
+            *node = Some(NodeId(1));
+        }
+    }
+    let reason = judged(events, &plan(vec![])).reason;
+    assert!(reason.contains("no client used n2, n3: that needs load.processes = 3"), "{reason}");
+}
+
+#[test]
 fn vacuous_runs_are_unknown() {
     unknown(vec![], &plan(vec![]), "no operation");
     unknown(good()[..3].to_vec(), &plan(vec![]), "the controller died");
