@@ -126,6 +126,12 @@ impl Decoder {
         self.protocol.as_ref().is_some_and(|protocol| protocol.is_opaque())
     }
 
+    /// Whether more bytes belong to the reply with this id, which has been reported. Of a burst, it is
+    /// never known that none do.
+    pub fn is_in_reply(&self, id: u64) -> bool {
+        self.protocol.as_ref().is_some_and(|protocol| protocol.is_in_reply(id))
+    }
+
     /// Chooses the protocol and passes it the earlier bytes, or else keeps `bytes`.
     fn detect(&mut self, side: Side, bytes: &[u8]) {
         let (sender, earlier) = self.undecided.take().unwrap_or((side, Vec::new()));

@@ -123,6 +123,10 @@ impl FrameDecoder for Http2 {
         Ok(())
     }
 
+    fn is_in_reply(&self, id: u64) -> bool {
+        self.streams.is_in_body(id)
+    }
+
     fn end(&mut self, side: Side, events: &mut Events) -> Result<(), Stop> {
         let Direction { frame, opening, blocks, error_code } = &mut self.directions[side as usize];
         let number = frame.stream;

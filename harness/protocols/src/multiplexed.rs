@@ -21,6 +21,11 @@ pub(crate) trait FrameDecoder: Debug + Send + Sync {
 
     /// Ends the frame, which completes at most one request, and any number of replies.
     fn end(&mut self, side: Side, events: &mut Events) -> Result<(), Stop>;
+
+    /// As [`Protocol::is_in_reply`].
+    fn is_in_reply(&self, _id: u64) -> bool {
+        false
+    }
 }
 
 /// Collects the events of one frame.
@@ -91,6 +96,10 @@ impl<D: FrameDecoder> Protocol for Multiplexed<D> {
         }
         let event = queue.pop_front();
         Ok((bytes.len() - usize::from(!queue.is_empty()), event))
+    }
+
+    fn is_in_reply(&self, id: u64) -> bool {
+        self.decoder.is_in_reply(id)
     }
 
     fn is_client_in_message(&self) -> bool {

@@ -83,6 +83,10 @@ impl Protocol for Postgres {
             }
         }
     }
+
+    fn is_in_reply(&self, _: u64) -> bool {
+        self.replies.lacks_ready()
+    }
 }
 
 impl Postgres {

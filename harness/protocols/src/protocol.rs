@@ -51,6 +51,11 @@ pub(crate) trait Protocol: Debug + Send + Sync {
         false
     }
 
+    /// Whether more bytes belong to the reply with this id, which has been reported.
+    fn is_in_reply(&self, _id: u64) -> bool {
+        false
+    }
+
     /// Whether its calls are bursts.
     fn is_opaque(&self) -> bool {
         false

@@ -66,6 +66,10 @@ impl Protocol for Tls {
         Ok((used, self.turns.event(side, &[], ids, name)))
     }
 
+    fn is_in_reply(&self, _: u64) -> bool {
+        self.server.left > 0 || self.server.filled > 0
+    }
+
     fn is_opaque(&self) -> bool {
         true
     }

@@ -39,6 +39,8 @@ pub(crate) struct Http {
     current: Option<Request>,
     /// The body of the latest response, if it has events.
     events: Option<EventStream>,
+    /// The id of the reply whose body has not ended. Events are calls of their own.
+    in_body: Option<u64>,
 }
 
 #[derive(Debug)]
@@ -61,6 +63,7 @@ impl Default for Http {
             waiting: VecDeque::new(),
             current: None,
             events: None,
+            in_body: None,
         }
     }
 }
@@ -72,6 +75,10 @@ impl Protocol for Http {
             Side::Client => self.request(bytes, ids),
             Side::Server => self.response(bytes, ids),
         }
+    }
+
+    fn is_in_reply(&self, id: u64) -> bool {
+        self.in_body == Some(id)
     }
 }
 
@@ -99,6 +106,7 @@ impl Http {
             return Ok((span.length, events.take().map(|event| self.push(event, ids))));
         }
         let span = self.responses.next(bytes, &mut self.methods)?;
+        self.in_body.take_if(|_| span.end);
         let Some(head) = span.head else { return Ok((span.length, None)) };
         self.events = None;
         let text = std::mem::take(&mut self.responses.head);
@@ -118,6 +126,8 @@ impl Http {
         let (content_type, encoding) =
             (header(&text, "content-type:"), header(&text, "content-encoding:"));
         self.events = EventStream::open(&name, content_type, encoding);
+        self.in_body =
+            (!span.end && head.body != Body::Foreign && self.events.is_none()).then_some(id);
         let values = body_at_hand(head, &bytes[span.length..]).to_vec();
         Ok((span.length, Some(Event::Reply(Reply { id, status, values, ..Reply::default() }))))
     }

@@ -20,6 +20,8 @@ pub(super) struct Streams {
     calls: BTreeMap<u64, Stream>,
     /// These outlast their calls, and do not count for the limit of those. Further ones are ignored.
     event_streams: BTreeMap<u64, EventStream>,
+    /// The ids of the latest replies whose bodies have not ended.
+    bodies: BTreeMap<u64, u64>,
 }
 
 #[derive(Debug)]
@@ -98,14 +100,29 @@ impl Streams {
             Some(Stream::Grpc(it)) => it.end_frame(side, is_last, events),
             None => false,
         };
-        if is_over {
-            self.calls.remove(&number);
+        if is_over
+            && let Some(Stream::Plain(Exchange { id: Some(id), .. })) = self.calls.remove(&number)
+            && !self.event_streams.contains_key(&number)
+        {
+            self.bodies.insert(number, id);
         }
+        if side == Side::Server && is_last {
+            self.bodies.remove(&number);
+        }
+        if self.bodies.len() > MAX_PENDING {
+            self.bodies.pop_first();
+        }
+    }
+
+    /// Whether the body of this reply has not ended. The events of a stream are calls of their own.
+    pub(super) fn is_in_body(&self, id: u64) -> bool {
+        self.bodies.values().any(|open| *open == id)
     }
 
     /// Ends a stream. A call that the client has canceled has no reply.
     pub(super) fn reset(&mut self, side: Side, number: u64, code: u64, events: &mut Events) {
         self.event_streams.remove(&number);
+        self.bodies.remove(&number);
         let waiting = match self.calls.remove(&number).filter(|_| side == Side::Server) {
             Some(Stream::Plain(it)) => [it.id, None],
             Some(Stream::Grpc(it)) => it.waiting(),

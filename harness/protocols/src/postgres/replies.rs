@@ -43,6 +43,12 @@ impl Replies {
         self.awaited.iter().all(|awaited| *awaited == Awaited::Sync)
     }
 
+    /// Whether the next answer is the `ReadyForQuery` for which a client waits after a result.
+    pub(super) fn lacks_ready(&self) -> bool {
+        self.awaited.front() == Some(&Awaited::Sync)
+            || self.is_skipping && self.awaited.contains(&Awaited::Sync)
+    }
+
     /// Whether further rows would add to the values.
     pub(super) fn needs_rows(&self) -> bool {
         self.reply.values.len() < MAX_VALUES

@@ -196,3 +196,15 @@ fn event_streams_have_calls_and_do_not_lead_to_bursts() {
     talk.client(frame(3, 0, 3, &[0, 0, 0, 8]));
     assert_eq!(talk.server(data(0, 3, b"data\n\n")), NONE);
 }
+
+#[test]
+fn a_reply_ends_with_its_stream() {
+    let mut talk = connected();
+    talk.client([1, 3].map(|stream| headers(END, stream, ":method GET :path /a")).concat());
+    talk.server(
+        [headers(0, 1, ":status 200"), data(0, 1, b"a"), headers(END, 3, ":status 204")].concat(),
+    );
+    assert_eq!([0, 1].map(|id| talk.decoder.is_in_reply(id)), [true, false]);
+    talk.server(data(END, 1, b"b"));
+    assert!(!talk.decoder.is_in_reply(0));
+}

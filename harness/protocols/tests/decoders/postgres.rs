@@ -115,3 +115,13 @@ fn a_notification_is_a_call_of_the_server() {
     assert_eq!(talk.values, "jobs.17 op-3");
     assert_eq!(talk.server(message('Z', "I")), ["0 CALL"]);
 }
+
+#[test]
+fn the_reply_to_an_execute_ends_when_the_server_is_ready() {
+    let mut talk = logged_in();
+    talk.client([parse("", "DELETE FROM a"), execute(""), message('S', "")].concat());
+    assert_eq!(talk.server(done("DELETE 1")), ["0 DELETE 1"]);
+    assert!(talk.decoder.is_in_reply(1));
+    talk.server(message('Z', "I"));
+    assert!(!talk.decoder.is_in_reply(1));
+}
