@@ -13,7 +13,8 @@ fn main() {
     println!("cargo::rerun-if-changed=build.rs");
     let var = |name: &str| env::var(name).unwrap_or_default();
     let library = Path::new(&var("OUT_DIR")).join("clock.so");
-    let known = var("CARGO_CFG_TARGET_ARCH") == "x86_64" && var("CARGO_CFG_TARGET_OS") == "linux";
+    let known = matches!(&*var("CARGO_CFG_TARGET_ARCH"), "x86_64" | "aarch64")
+        && var("CARGO_CFG_TARGET_OS") == "linux";
     if !(known && build(&library)) {
         // Preloading is a fallback: without the library danso says so when it is needed.
         if let Err(error) = std::fs::write(&library, []) {

@@ -1,9 +1,11 @@
 //! [`Cluster`]: a running target.
 
 mod acknowledged;
+mod bypass;
 mod containers;
 mod dependencies;
 mod foreign;
+mod half_open;
 pub mod inspect;
 mod jobs;
 mod leaders;
@@ -16,6 +18,7 @@ mod stuck;
 mod unseen_syncs;
 mod unsupported;
 mod versions;
+mod waits;
 mod writes;
 
 use std::collections::BTreeMap;
@@ -28,12 +31,13 @@ use danso_sandbox::clock::Clocks;
 use danso_sandbox::container::cleaner::Cleaner;
 use danso_sandbox::disk::Disks;
 use danso_sandbox::network::shaping::Shaper;
-use danso_sandbox::network::{Network, Party};
+use danso_sandbox::network::{BypassWatch, Network, Party, Processes};
 use danso_sandbox::points::Points;
 use danso_sandbox::process::cgroup::Groups;
 use danso_sandbox::process::{LaunchSpec, LoweredLimits, ProcessManager, access};
 use danso_sandbox::task::lock;
 use danso_sandbox::tmp::PrivateTmp;
+use danso_vocab::compact::CompactCollect;
 use danso_vocab::stored::{Rules, RunRule};
 use danso_vocab::{FaultId, NodeId};
 use futures_util::future::join_all;
@@ -110,6 +114,13 @@ pub struct Cluster {
     restarts: Mutex<Restarts>,
     services: Mutex<dependencies::Services>,
     writes: Mutex<Writes>,
+    pub(crate) half_open: half_open::HalfOpenWatch,
+    /// Only in runs with faults of the network `proxy`.
+    bypasses: Mutex<Option<io::Result<BypassWatch>>>,
+    /// Whether supervisors report each `connect` for that.
+    reports_connections: bool,
+    /// Whether UDP counts there, as it does for network faults.
+    watches_udp: bool,
     /// The last field: it must wait for the end of processes and disks.
     cleaner: Option<Cleaner>,
 }
@@ -172,6 +183,10 @@ impl Cluster {
             services: Mutex::default(),
             membership: Arc::default(),
             writes: Mutex::default(),
+            half_open: Default::default(),
+            bypasses: Mutex::default(),
+            reports_connections: false,
+            watches_udp: false,
             cleaner: None,
         })
     }
@@ -179,6 +194,11 @@ impl Cluster {
     /// All members' names.
     pub fn nodes(&self) -> Vec<NodeId> {
         self.members.iter().map(|m| m.id).collect()
+    }
+
+    /// The processes of each node.
+    pub(crate) fn all_processes(&self) -> Processes {
+        self.members.iter().map(|it| (it.id, self.processes.processes(it.id))).collect_map()
     }
 
     /// The nodes that clients send their requests to; at least one.
@@ -246,6 +266,7 @@ impl Cluster {
         let mut spec = LaunchSpec::new(command, data);
         spec.name = node.to_string();
         spec.delay = delay;
+        spec.reports_connections = self.reports_connections;
         let mut assertions_file = None;
         if let Some(assertions) =
             self.assertions.as_ref().filter(|_| self.network.remote().is_none())

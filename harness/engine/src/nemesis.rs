@@ -69,10 +69,12 @@ pub use self::arrange::{LeftOut, arrange, without_leader};
 pub use self::auto::auto;
 pub use self::auto::required::{is_outage, load_for_failover};
 use self::choices::Choices;
+pub(crate) use self::clock::changes_monotonic_clocks;
 pub(crate) use self::custom::{custom_commands, undo_entries};
 pub use self::custom::{fill_commands, heal_leftover};
 pub use self::error::DrawError;
 pub use self::first_start::{FIRST_START, first_start, is_at_first_start, set_first_start};
+pub(crate) use self::power::has_silent_outage;
 pub(crate) use self::power::uses_posix;
 pub(crate) use self::request::selecting;
 pub use self::required::{RequiredEffect, expects_failover};
@@ -395,9 +397,14 @@ pub fn label(fault: &Fault) -> String {
 
 /// Whether any fault of `schedule` has this need.
 pub fn needed(schedule: &Schedule, need: Need) -> bool {
+    needs_any(schedule, |it| *it == need)
+}
+
+/// Whether a fault of this schedule has such a need.
+pub(crate) fn needs_any(schedule: &Schedule, is_such: impl Fn(&Need) -> bool) -> bool {
     schedule.injections.iter().any(|injection| {
         let args = injection.fault.args.map().cloned().unwrap_or_default();
-        find(&injection.fault.kind).is_some_and(|n| n.needs(&args).contains(&need))
+        find(&injection.fault.kind).is_some_and(|n| n.needs(&args).iter().any(&is_such))
     })
 }
 

@@ -1,6 +1,7 @@
 //! [`Case`]: what the judge knows besides the findings of the checkers.
 
-use danso_record::Timeline;
+use danso_record::notes::Phase;
+use danso_record::{Anomaly, Timeline};
 use danso_vocab::compact::CompactSort;
 use danso_vocab::stored::RunPlan;
 use danso_vocab::{History, Injection, Time};
@@ -28,6 +29,18 @@ pub(crate) struct Begun<'a> {
 }
 
 impl<'a> Case<'a> {
+    /// When an anomaly showed: with the end of a node, during its last operation, or at the end of the run.
+    pub(crate) fn period_of(self, anomaly: &Anomaly) -> (Time, Time) {
+        let last =
+            anomaly.ops.iter().filter_map(|id| self.history.op(*id)).max_by_key(|op| op.inv_time());
+        let end = self.history.end();
+        match (&anomaly.failure, last) {
+            (Some(failure), _) => (failure.time, failure.time),
+            (None, Some(op)) => (op.inv_time(), op.res_time().unwrap_or(end)),
+            (None, None) => (self.timeline.phase(Phase::End).unwrap_or(end), end),
+        }
+    }
+
     /// The faults that began, in that order.
     pub(crate) fn begun(self) -> Vec<Begun<'a>> {
         let planned = self.plan.into_iter().flat_map(|plan| &plan.schedule.injections);

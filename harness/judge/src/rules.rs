@@ -1,8 +1,8 @@
 //! The rules of the judge, in the order in which they apply. `docs/guarantees/verdicts.md` has the same table.
 
 use danso_record::Finding;
-use danso_record::judgement::Cause::{self, Evidence, Missed, System, Test};
-use danso_record::judgement::Doubt;
+use danso_record::judgement::Cause::{Evidence, Missed, System, Test};
+use danso_record::judgement::{Cause, Doubt};
 use danso_record::notes::FailedRehearsal;
 use danso_vocab::Verdict;
 use danso_vocab::stored::RunPlan;
@@ -11,9 +11,9 @@ use self::Method::{Adds, Changes, Coverage, Examines, FinalGaps, Gaps, RunGaps};
 use crate::case::Case;
 use crate::examined::Examined;
 use crate::{
-    availability, closing, coverage, crashes, effects, late, no_recovery, outcomes, pairs, points,
-    postponed, recovery, requested, restarts, shared_mounts, syncs, system, tested, unchanged,
-    unchecked,
+    availability, closing, connections, coverage, crashes, effects, late, no_recovery, outcomes,
+    pairs, points, postponed, recovery, renames, requested, restarts, shared_mounts, syncs, system,
+    tested, unchanged, unchecked,
 };
 
 /// How a rule works, and to what it applies.
@@ -59,6 +59,7 @@ const RULES: &[(&str, Cause, Method)] = &[
     ("named points", Missed, FinalGaps(points::never_reached)),
     ("effects of faults", Missed, RunGaps(missing_effects)),
     ("postponed faults", Missed, RunGaps(postponed::missing)),
+    ("proxies", Evidence, Gaps(connections::bypassed_proxies)),
     ("hosts", Test, RunGaps(|case, _| coverage::lost(case.timeline))),
     ("load", Test, Coverage),
     ("shared mounts", Test, Changes(|case, all| shared_mounts::judge(case.timeline, all))),
@@ -131,6 +132,8 @@ pub(crate) fn apply(case: Case<'_>, mut findings: Vec<Finding>) -> Ruling {
             doubts.push(Doubt { rule: (*rule).into(), cause: *cause, reason: reasons.join("; ") });
         }
     }
+    connections::mention_half_open(case, &mut findings);
+    renames::mention(case, &mut findings);
     Ruling { findings, doubts }
 }
 

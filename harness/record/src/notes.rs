@@ -4,6 +4,7 @@
 //! has measured has a type of its own, which usually implements [`Recorded`]. Checkers and users need
 //! scenarios, points and warnings, so these are in `danso_vocab`.
 
+mod connections;
 mod fault;
 mod first_start;
 pub mod inspection;
@@ -22,6 +23,7 @@ use danso_vocab::event::note;
 use danso_vocab::point::POINT_MISSED;
 use danso_vocab::{FaultId, Note, Value};
 
+pub use self::connections::{BypassedProxies, HalfOpenConnection};
 pub use self::fault::{CrashState, FIRST_START, Healed, Injected, PointHit, PointMiss};
 pub use self::first_start::FirstStart;
 pub use self::node::{Exit, NodeNote, NodeState, Stuck};

@@ -14,6 +14,7 @@
 //! | `arch` | the injected code, for each processor architecture |
 //! | `elf`, `tracee`, [`mod@patch`] | injecting it |
 //! | [`launch`], [`exec`] | at the first `execve`, and at every later one |
+//! | `waits` | timed waits that follow these clocks |
 //! | [`nodes`] | the clocks of all nodes of a run |
 //! | `remote` | the clock of a node on another machine |
 //! | [`inside`] | the clock readings of a running process |
@@ -35,6 +36,7 @@ mod probe;
 pub mod remote;
 pub mod skew;
 mod tracee;
+mod waits;
 
 #[doc(hidden)]
 pub use elf::fuzz as fuzz_elf;
@@ -44,3 +46,4 @@ pub use nodes::Clocks;
 pub use probe::{ClockMethod, probe, probe_exec, way, witness};
 pub use skew::{Clock, Layer, Skew};
 pub(crate) use tracee::process_of;
+pub use waits::{Untranslated, Waits};

@@ -16,7 +16,7 @@
 //! | [`remote`] | the interface to nodes on other machines |
 //! | [`shell`], [`redact`] | runs the user's commands, and removes secrets from output |
 //! | [`internal`], `helper` | helper processes that danso starts from its own binary |
-//! | `procfs`, `caps` | the descendants, states and capabilities of processes |
+//! | `procfs`, `sockets`, `caps` | the descendants, states, sockets and capabilities of processes |
 //! | [`task`] | starts tasks and threads |
 
 mod caps;
@@ -37,6 +37,7 @@ pub mod redact;
 pub mod remote;
 mod seccomp;
 pub mod shell;
+mod sockets;
 pub mod task;
 pub mod tmp;
 mod unavailable;

@@ -14,10 +14,12 @@
 //! available only to targets whose nodes run on such machines ([`crate::remote`]).
 
 mod ability;
+mod bypass;
 mod calls;
 mod choice;
 mod connection;
 mod draw;
+mod half_open;
 mod loopback;
 mod nft;
 mod policy;
@@ -30,20 +32,24 @@ pub mod shaping;
 mod shortfall;
 mod switch;
 
-use std::fmt;
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::os::fd::RawFd;
+use std::os::fd::{BorrowedFd, RawFd};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Instant;
+use std::{fmt, io};
 
 use danso_vocab::NodeId;
+use nix::unistd::Pid;
 use tokio::runtime::Handle;
 
 pub use self::ability::{Ability, table, table_text};
+pub use self::bypass::{Bypass, BypassWatch};
 pub use self::calls::{CallObserver, Close, Decision, HeldMessage, Route, Sent};
 pub use self::choice::Choice;
 pub use self::connection::{ConnectionFilter, Endpoint, HeldConnection, ReleaseConnection};
+pub use self::half_open::{HalfOpen, still_open};
 pub use self::policy::{Block, Chance, Delay, Distribution, Http, HttpFault, Policy};
 pub use self::prepare::{Prepared, choose, prepare};
 pub use self::probe::{Capability, probe};
@@ -173,6 +179,9 @@ impl Spec {
     }
 }
 
+/// The processes of each node.
+pub type Processes = BTreeMap<NodeId, Vec<Pid>>;
+
 /// A version of the internet protocol.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub enum Ip {
@@ -206,6 +215,11 @@ pub trait Network: Send + Sync {
     /// The network namespace that `node`'s process must enter between fork and exec, if it has one.
     /// Valid as long as the network exists.
     fn namespace(&self, node: NodeId) -> Option<RawFd>;
+
+    /// The network namespace of any party, if it has one.
+    fn namespace_of(&self, _party: Party) -> Option<BorrowedFd<'_>> {
+        None
+    }
 
     /// The group that `node`'s process must run in, if the network identifies nodes by their
     /// groups.
@@ -243,6 +257,31 @@ pub trait Network: Send + Sync {
     fn observe_calls(&self, _observer: Box<dyn CallObserver>) -> Result<(), NetworkError> {
         let (backend, ability) = (self.backend().word(), Ability::Calls);
         Err(NetworkError(format!("the network `{backend}` cannot do `{ability}`")))
+    }
+
+    /// Makes the connections of a node end without a FIN, as in a power failure. The node must be cut
+    /// off, and is killed next. Returns the other ends that it knows by then. It may block.
+    ///
+    /// # Errors
+    /// If that is not possible here.
+    fn lose_connections(&self, _node: NodeId, _processes: &Processes) -> io::Result<Vec<HalfOpen>> {
+        Err(io::Error::other(format!(
+            "the network `{}` cannot prevent that",
+            self.backend().word()
+        )))
+    }
+
+    /// Completes that, when the node has ended and before its links are restored. Returns further ends.
+    ///
+    /// # Errors
+    /// If its sockets cannot be listed.
+    fn discard_sockets(&self, _node: NodeId) -> io::Result<Vec<HalfOpen>> {
+        Ok(Vec::new())
+    }
+
+    /// Whether a relay has ever connected from this port to this address.
+    fn has_relayed(&self, _port: u16, _to: SocketAddr) -> bool {
+        false
     }
 
     /// The traffic counters of the link.

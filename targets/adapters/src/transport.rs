@@ -9,6 +9,7 @@ mod connector;
 
 use std::error::Error;
 use std::sync::Arc;
+use std::time::Duration;
 
 use danso_vocab::Outcome;
 use danso_vocab::stored::ErrorCode;
@@ -52,10 +53,11 @@ impl Transport {
             .redirect(redirect::Policy::none())
             .no_proxy()
             .pool_max_idle_per_host(1)
-            // Only the timeout of the operation ends a request.
-            .tcp_keepalive(None)
-            .tcp_keepalive_interval(None)
-            .tcp_keepalive_retries(None)
+            // A watch only reads, so keepalives must find a connection that a power failure has left
+            // half-open. Their number is the kernel's maximum, so that a partition ends no request.
+            .tcp_keepalive(Duration::from_secs(1))
+            .tcp_keepalive_interval(Duration::from_secs(2))
+            .tcp_keepalive_retries(127)
             .tcp_user_timeout(None)
             .connector_layer(tower_layer::layer_fn(Limited));
         let mut config = match tls {

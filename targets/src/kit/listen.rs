@@ -12,7 +12,8 @@ use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper::{Request, Response, StatusCode};
 use hyper_util::rt::TokioIo;
-use tokio::net::TcpListener;
+use nix::sys::socket::{setsockopt, sockopt};
+use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
 
 /// The maximum size of a body, in bytes.
@@ -38,6 +39,14 @@ pub(crate) async fn serve<F: Future<Output = Reply> + Send + 'static>(
     accept(listener, Arc::new(move |request| Box::pin(handler(request)))).await
 }
 
+/// Ends the connection soon after its client has lost power and returned, but not in a partition.
+fn keep_alive(stream: &TcpStream) -> std::io::Result<()> {
+    setsockopt(stream, sockopt::TcpKeepIdle, &1)?;
+    setsockopt(stream, sockopt::TcpKeepInterval, &1)?;
+    setsockopt(stream, sockopt::TcpKeepCount, &127)?;
+    Ok(setsockopt(stream, sockopt::KeepAlive, &true)?)
+}
+
 async fn accept(listener: TcpListener, handler: Arc<Handler>) -> Infallible {
     let mut connections = JoinSet::new();
     loop {
@@ -49,7 +58,7 @@ async fn accept(listener: TcpListener, handler: Arc<Handler>) -> Infallible {
             continue;
         };
         // It fails only for a connection that is closed already.
-        let _ = stream.set_nodelay(true);
+        let _ = stream.set_nodelay(true).and(keep_alive(&stream));
         let handler = handler.clone();
         let service = service_fn(move |request| answer(handler.clone(), request));
         connections.spawn(task::boxed(async move {

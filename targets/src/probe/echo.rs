@@ -23,12 +23,15 @@ pub(super) async fn start(
     listen: SocketAddr,
     peers: &[(NodeId, SocketAddr)],
     tick: Duration,
+    has_udp: bool,
 ) -> Result<Echoes, String> {
     let wrong = |e: std::io::Error| format!("echoes cannot listen on {listen}: {e}");
     let tcp = TcpListener::bind(listen).await.map_err(wrong)?;
-    let udp = UdpSocket::bind(listen).await.map_err(wrong)?;
+
     task::spawn(answer_tcp(tcp));
-    task::spawn(answer_udp(udp));
+    if has_udp {
+        task::spawn(answer_udp(UdpSocket::bind(listen).await.map_err(wrong)?));
+    }
     let echoes = Echoes::default();
     for (peer, at) in peers.iter().copied() {
         let (tell, name) = (echoes.clone(), format!("tcp {peer}"));
@@ -39,6 +42,9 @@ pub(super) async fn start(
                 tokio::time::sleep(tick).await;
             }
         });
+        if !has_udp {
+            continue;
+        }
         let (tell, name) = (echoes.clone(), format!("udp {peer}"));
         task::spawn(async move {
             for number in 0_u64.. {

@@ -61,6 +61,9 @@ struct Options {
     /// The address to listen on for echo requests, over TCP and UDP
     #[arg(long, value_name = "IP:PORT")]
     echo: SocketAddr,
+    /// Whether to use UDP too, which no proxy carries
+    #[arg(long, default_value_t = true, action = clap::ArgAction::Set)]
+    udp: bool,
     /// The echo addresses of the other nodes; '' for none
     #[arg(long, value_name = "ID=IP:PORT,...", value_parser = args::peers)]
     peers: Peers,
@@ -96,7 +99,7 @@ async fn serve(options: Options) -> Result<(), String> {
         name: options.id.to_string(),
         started: readings::uptime(),
         store: Mutex::new(Store::open(&options.data, options.fsync)?),
-        echoes: echo::start(options.echo, &peers, tick).await?,
+        echoes: echo::start(options.echo, &peers, tick, options.udp).await?,
         left: AtomicBool::new(false),
     });
     let listener = tokio::net::TcpListener::bind(options.listen)

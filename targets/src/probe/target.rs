@@ -13,7 +13,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use danso_engine::target::{Client, Fut, Member, NodeCommand, Target};
-use danso_sandbox::network::Party;
+use danso_sandbox::network::{Backend, Party};
 use danso_vocab::codec::json;
 use danso_vocab::{Call, NodeId, Outcome, Process, Value};
 
@@ -47,6 +47,7 @@ impl Target for Probe {
             ("id", node.id.to_string()),
             ("listen", node.listen(PORT).to_string()),
             ("echo", node.listen(ECHO).to_string()),
+            ("udp", (node.network.backend() != Backend::Proxy).to_string()),
             ("peers", peers.join(",")),
             ("data", node.data.to_string_lossy().into_owned()),
             ("fsync", self.settings.fsync.to_string()),

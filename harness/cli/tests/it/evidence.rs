@@ -61,7 +61,6 @@ fn effect(dir: &Path) -> String {
 
 #[test]
 fn a_clock_fault_must_reach_the_child_of_a_script() {
-    require!(cfg!(target_arch = "x86_64"), "clock faults: run on x86-64");
     let (_turn, dir) = (turn(), folder());
     let fault = "kind = 'clock'\nargs = { mode = 'bump', by = '-60s', at = '800ms', for = '1s' }";
     // `env` tries each folder, so that some calls fail.
@@ -75,7 +74,6 @@ fn a_clock_fault_must_reach_the_child_of_a_script() {
 
 #[test]
 fn doctor_names_what_a_refused_call_prevents() {
-    require!(cfg!(target_arch = "x86_64"), "clock faults: run on x86-64");
     let dir = folder();
     let usual = shell(dir.path(), "$DANSO doctor").out;
     for (refused, feature, fix) in [

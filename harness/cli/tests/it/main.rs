@@ -51,6 +51,7 @@ mod peers;
 mod privileges;
 mod python;
 mod races;
+mod real_hosts;
 mod records;
 mod recovery;
 mod rehearsal;

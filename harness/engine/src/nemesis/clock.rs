@@ -3,16 +3,18 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use danso_sandbox::clock::{Layer, Skew, inside::ClockReadings};
+use danso_sandbox::clock::inside::ClockReadings;
+use danso_sandbox::clock::{Layer, Skew};
 use danso_sandbox::task;
 use danso_vocab::compact::CompactCollect;
-use danso_vocab::{NodeId, Rng, Value};
+use danso_vocab::{NodeId, Rng, Schedule, Value};
 use futures_util::future::join_all;
 
 use super::active::{Active, Effect, inject};
 use super::args::{duration, time};
 use super::choices::Choices;
-use super::{Arg, ArgKind, Impairs, Nemesis, select::NODES};
+use super::select::NODES;
+use super::{Arg, ArgKind, Impairs, Nemesis};
 use crate::cluster::Cluster;
 use crate::target::need::Need;
 
@@ -72,6 +74,14 @@ const MODES: [&str; 7] = ["bump", "jump-back", "strobe", "drift", "freeze", "sle
 const MAX_READ_ATTEMPTS: u32 = 40;
 /// The pause before a process without the clock is read again.
 const EXEC_POLL_INTERVAL: Duration = Duration::from_millis(20);
+
+/// Whether a fault of this schedule has `monotonic = true`.
+pub(crate) fn changes_monotonic_clocks(schedule: &Schedule) -> bool {
+    let of_clocks = schedule.injections.iter().filter(|it| it.fault.kind == CLOCK.kind);
+    of_clocks
+        .filter_map(|it| it.fault.args.get("monotonic"))
+        .any(|flag| *flag != Value::Bool(false))
+}
 
 /// Reads how the clocks are changed; `None` is a reset.
 fn read(args: &mut Choices<'_>) -> Result<Option<Skew>, String> {

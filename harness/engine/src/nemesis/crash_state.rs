@@ -9,6 +9,12 @@ pub(super) fn crash_state(nodes: &[(NodeId, Aftermath)]) -> CrashState {
         survived: lines(nodes.iter().map(|(node, it)| (*node, &it.survived))),
         lost: lines(nodes.iter().map(|(node, it)| (*node, &it.lost))),
         needs_posix: nodes.iter().any(|(_, it)| it.needs_posix),
+        unsynced_renames: nodes
+            .iter()
+            .flat_map(|(node, it)| {
+                it.unsynced_rename.iter().map(move |file| format!("{file} on {node}"))
+            })
+            .collect(),
     }
 }
 

@@ -5,16 +5,18 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use danso_sandbox::network::{Ability, Close, Sent};
+use danso_sandbox::network::{Ability, Close, HalfOpen, Party, Sent};
 use danso_sandbox::points::{HeldRequest, Requests};
-use danso_vocab::Value;
 use danso_vocab::point::Message;
+use danso_vocab::stored::RunRule;
 use danso_vocab::time::human;
+use danso_vocab::{NodeId, Value};
 use tokio::time::{Instant, sleep};
 
 use super::active::{Active, Effect, Inject, inject};
 use super::choices::Choices;
-use super::{Arg, ArgKind, Impairs, Nemesis, select::CALLERS};
+use super::select::CALLERS;
+use super::{Arg, ArgKind, Impairs, Nemesis};
 use crate::cluster::Cluster;
 use crate::target::need::Need;
 
@@ -23,6 +25,9 @@ const LATE_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a message is held for its caller to react, and then for the caller's next call.
 const REACTION_TIMEOUT: Duration = Duration::from_secs(10);
 const AFTER_REACTION: Duration = Duration::from_millis(300);
+/// How long the rest of a reply may take, and the pause that ends one in an opaque protocol.
+const REPLY_TIMEOUT: Duration = Duration::from_secs(10);
+const END_OF_BURST: Duration = Duration::from_secs(1);
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 const CLOSES: [&str; 4] = ["reset", "fin", "none", "half-open"];
@@ -57,9 +62,9 @@ pub(super) static LOSE_REQUEST: Nemesis = nemesis(
     "drops the request of a call between services, and resets both ends",
     &[CALLERS],
     |args| {
-        at_request(args, |_, held| {
+        at_request(args, |_, _, held| {
             held.segments.cut(Close::Reset);
-            |_| async { "the request was dropped, and both ends were reset".to_owned() }
+            |_, _| async { done("the request was dropped, and both ends were reset") }
         })
     },
 );
@@ -76,17 +81,27 @@ pub(super) static LOSE_REPLY: Nemesis = nemesis(
             "half-open" => (Close::HalfOpen, true, "was left with a half-open connection"),
             _ => (Close::Reset, false, "was reset"),
         };
-        at_request(args, move |_, held| {
+        at_request(args, move |cluster, _, held| {
             if !is_silent {
                 held.segments.cut(close);
             } else if close == Close::HalfOpen {
                 held.segments.reset_sender();
             }
-            move |held: HeldRequest| async move {
+            move |caller, held: HeldRequest| async move {
                 if is_silent {
                     held.segments.cut(close);
                 }
-                format!("the reply was dropped, and the caller {how}")
+                if close == Close::HalfOpen {
+                    let [remote, local] = held.segments.ports;
+                    let (local, remote) = (
+                        cluster.network.listen(caller, local),
+                        cluster.network.listen(held.callee, remote),
+                    );
+                    cluster
+                        .half_open
+                        .add(held.callee, [HalfOpen { party: Party::Node(caller), local, remote }]);
+                }
+                done(format!("the reply was dropped, and the caller {how}"))
             }
         })
     },
@@ -98,9 +113,13 @@ pub(super) static CLOSE_AFTER_REPLY: Nemesis = nemesis(
     "delivers the reply to a call between services, and then ends the connection",
     &[CALLERS],
     |args| {
-        at_request(args, |_, held| {
-            held.segments.resume_and_close();
-            |_| async { "the caller got the reply, and then a FIN".to_owned() }
+        at_request(args, |cluster, _, held| {
+            if cluster.follows(RunRule::CloseAfterLastByte) {
+                held.segments.close_after_reply();
+            } else {
+                held.segments.resume_and_close();
+            }
+            |_, held| closed_after_reply(held)
         })
     },
 );
@@ -111,10 +130,10 @@ pub(super) static DELIVER_LATE: Nemesis = nemesis(
     "resets the caller of a call between services, and delivers its request afterwards",
     &[CALLERS],
     |args| {
-        at_request(args, |requests, held| {
+        at_request(args, |_, requests, held| {
             let (contention, since) = (requests.contend(held), Instant::now());
             held.segments.reset_sender();
-            move |held: HeldRequest| async move {
+            move |_, held: HeldRequest| async move {
                 wait_while(LATE_TIMEOUT, || requests.has_open_operation(&held)).await;
                 let long = human(since.elapsed());
                 held.segments.resume();
@@ -122,7 +141,9 @@ pub(super) static DELIVER_LATE: Nemesis = nemesis(
                 let has_ended = wait_while(LATE_TIMEOUT, || requests.is_pending(&held)).await;
                 held.segments.cut(Close::Reset);
                 let rest = if has_ended { "" } else { ", but not answered" };
-                format!("the caller was reset, and the request was delivered {long} later{rest}")
+                done(format!(
+                    "the caller was reset, and the request was delivered {long} later{rest}"
+                ))
             }
         })
     },
@@ -139,21 +160,48 @@ pub(super) fn default_length(kind: &str, args: &BTreeMap<String, Value>) -> Opti
 /// A fault of the held message. `begin` injects it, and returns what heals and describes it.
 fn at_request<H, F>(
     args: &mut Choices<'_>,
-    begin: impl FnOnce(Requests, &HeldRequest) -> H + Send + 'static,
+    begin: impl FnOnce(Arc<Cluster>, Requests, &HeldRequest) -> H + Send + 'static,
 ) -> Result<Inject, String>
 where
-    H: FnOnce(HeldRequest) -> F + Send + 'static,
-    F: Future<Output = String> + Send,
+    H: FnOnce(NodeId, HeldRequest) -> F + Send + 'static,
+    F: Future<Output = Effect> + Send,
 {
     let hit = args.hit.take();
     inject(async move |cluster: Arc<Cluster>, _| {
         let (caller, held) =
             hit.and_then(|hit| Some((hit.node, hit.into_request()?))).ok_or(NO_REQUEST)?;
-        let heal = begin(cluster.points.requests().ok_or(NO_REQUEST)?.clone(), &held);
-        Ok(Active::new(vec![caller], Value::Nil, async move {
-            Ok(Effect { observed: true, words: heal(held).await })
-        }))
+        let heal =
+            begin(cluster.clone(), cluster.points.requests().ok_or(NO_REQUEST)?.clone(), &held);
+        Ok(Active::new(vec![caller], Value::Nil, async move { Ok(heal(caller, held).await) }))
     })
+}
+
+fn done(words: impl Into<String>) -> Effect {
+    Effect { observed: true, words: words.into() }
+}
+
+/// Waits until the connection has ended after the whole reply.
+async fn closed_after_reply(held: HeldRequest) -> Effect {
+    let [callee, caller] = held.segments.sent();
+    let is_open = || !caller.is_cut() && !callee.has_closed();
+    let end = Instant::now() + REPLY_TIMEOUT;
+    while is_open() {
+        if Instant::now() > end {
+            let words = format!(
+                "the reply had not ended after {}, so the connection stayed open",
+                human(REPLY_TIMEOUT)
+            );
+            return Effect { observed: false, words };
+        }
+        let position = callee.position();
+        let has_paused =
+            !wait_while(END_OF_BURST, || is_open() && callee.position() == position).await;
+        if has_paused && held.segments.is_opaque {
+            held.segments.cut(Close::Fin);
+            break;
+        }
+    }
+    done("the caller got the reply, and then a FIN")
 }
 
 /// What the caller has sent on the connection of this call.

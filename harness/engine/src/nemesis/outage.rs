@@ -5,8 +5,8 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use danso_sandbox::disk::{Loss, RuleStats};
-use danso_sandbox::network::Policy;
 use danso_sandbox::network::shaping::ShapeGuard;
+use danso_sandbox::network::{HalfOpen, Policy};
 use danso_sandbox::task;
 use danso_vocab::NodeId;
 use danso_vocab::compact::CompactSort;
@@ -24,6 +24,8 @@ pub(super) struct Outage {
     shape: Option<ShapeGuard>,
     /// Why they are not cut off, if they should be.
     pub(super) not_cut_off: Option<String>,
+    /// The other ends of the connections that each has lost, or why they will be closed after all.
+    pub(super) half_open: Result<Vec<(NodeId, Vec<HalfOpen>)>, String>,
 }
 
 impl Outage {
@@ -44,11 +46,25 @@ impl Outage {
                 Err(error) => not_cut_off = Some(error.to_string()),
             }
         }
+        let half_open = if shape.is_some() && cluster.loses_connections() {
+            lose_connections(cluster, nodes.clone()).await
+        } else {
+            Ok(Vec::new())
+        };
         // A process can end only after its disk has answered.
         skip_delays(cluster, &nodes, true).await;
         let killed = take_down(cluster, &nodes, Termination::Kill).await;
         skip_delays(cluster, &nodes, false).await;
-        Outage { nodes, killed, shape, not_cut_off }
+        let network = cluster.network.clone();
+        let half_open = run_blocking(move || {
+            let mut lost = half_open.map_err(std::io::Error::other)?;
+            for (node, ends) in &mut lost {
+                ends.extend(network.discard_sockets(*node)?);
+            }
+            Ok(lost)
+        })
+        .await;
+        Outage { nodes, killed, shape, not_cut_off, half_open }
     }
 
     /// Restores their links and starts them.
@@ -57,6 +73,9 @@ impl Outage {
             Some(shape) => shape.remove().map_err(|e| e.to_string()),
             None => Ok(()),
         };
+        for (node, ends) in self.half_open.unwrap_or_default() {
+            cluster.half_open.add(node, ends);
+        }
         bring_up(cluster, &self.nodes).await.and(joined)
     }
 
@@ -93,6 +112,21 @@ impl Outage {
         none_failed(&failed)?;
         Ok(done)
     }
+}
+
+async fn lose_connections(
+    cluster: &Arc<Cluster>,
+    nodes: Vec<NodeId>,
+) -> Result<Vec<(NodeId, Vec<HalfOpen>)>, String> {
+    let cluster = cluster.clone();
+    run_blocking(move || {
+        let processes = cluster.all_processes();
+        nodes
+            .into_iter()
+            .map(|node| Ok((node, cluster.network.lose_connections(node, &processes)?)))
+            .collect()
+    })
+    .await
 }
 
 /// Makes disks answer without delay, or ends that.

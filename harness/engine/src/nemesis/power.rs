@@ -9,6 +9,7 @@ use danso_sandbox::disk::{
     Aftermath, Crash, CrashModel, DiskFault, DiskKind, Keep, Op, Rule, Subset,
 };
 use danso_vocab::compact::btree_map;
+use danso_vocab::stored::RunRule;
 use danso_vocab::{NodeId, Rng, Schedule, Value};
 
 use super::active::{Active, Effect, inject, on_data};
@@ -176,7 +177,7 @@ fn read_crash(args: Args<'_>) -> Result<Crash, String> {
     });
     let share = args.share(KEEP.name)?.unwrap_or(default_keep(subset));
     let keep = Keep { chance: (share * 1e6).round() as u64, torn: args.flag(TORN.name)? };
-    Ok(Crash { model, subset, keep })
+    Ok(Crash { model, subset, keep, ..Crash::default() })
 }
 
 fn default_keep(subset: Option<Subset>) -> f64 {
@@ -232,6 +233,9 @@ async fn fail(
         // Other machines notice at once that the connections are gone.
         detail.insert("not-cut-off".to_owned(), reason.as_str().into());
     }
+    if let Err(reason) = &outage.half_open {
+        words += &format!("; peers get a FIN after the restart ({reason})");
+    }
     Ok(Active::new(nodes, Value::Map(detail), async move {
         let hit = outage.killed.len();
         if hit < all {
@@ -250,6 +254,7 @@ async fn crash(
     rng: &Rng,
 ) -> Result<Vec<(NodeId, Aftermath)>, String> {
     all_down(cluster, nodes)?;
+    let how = Crash { reorders_truncations: !cluster.follows(RunRule::JournalTruncations), ..how };
     let mut losses = Vec::new();
     for node in nodes {
         let (disk, seed) = (cluster.disks.for_node(*node)?, rng.split(&node.to_string()).bits());
@@ -264,4 +269,12 @@ fn words(losses: &[(NodeId, Aftermath)]) -> String {
         format!("{node} {}{model}", describe_loss(&aftermath.loss))
     });
     words.collect::<Vec<_>>().join("; ")
+}
+
+/// Whether a fault of this schedule cuts nodes off before their power fails.
+pub(crate) fn has_silent_outage(schedule: &Schedule) -> bool {
+    schedule.injections.iter().map(|it| &it.fault).any(|fault| {
+        (fault.kind == POWER_FAILURE.kind || fault.kind == FSYNC_LIE.kind)
+            && fault.args.get("silent") != Some(&Value::Bool(false))
+    })
 }

@@ -1,5 +1,5 @@
 //! What a run observes and records on its own, in addition to operations and faults: starts and
-//! ends of nodes, leaders, clocks.
+//! ends of nodes, leaders, clocks, connections.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,7 +10,7 @@ use danso_sandbox::task;
 use danso_vocab::{Event, NodeId};
 use tokio::runtime::Handle;
 use tokio::task::JoinSet;
-use tokio::time::{Interval, MissedTickBehavior, interval};
+use tokio::time::{Instant, Interval, MissedTickBehavior, interval, sleep};
 
 use crate::cluster::Cluster;
 use crate::record::recorder::Recorder;
@@ -18,6 +18,9 @@ use crate::target::platform::{NodeChange, NodeObserver};
 
 /// How often the leader is queried.
 const LEADER_POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// The shortest pause between two looks at sockets, and how much longer than a look it is at least.
+const SOCKET_POLL_INTERVAL: Duration = Duration::from_millis(250);
+const SOCKET_POLL_FACTOR: u32 = 50;
 /// How often clocks are read.
 const CLOCK_POLL_INTERVAL: Duration = Duration::from_millis(500);
 
@@ -104,6 +107,42 @@ pub(crate) fn samples(cluster: &Arc<Cluster>, recorder: &Arc<Recorder>) -> JoinS
         samples.spawn(task::boxed(clocks(cluster.clone(), recorder.clone())));
     }
     samples
+}
+
+/// Watches connections that are half-open or bypass the proxies, until dropped.
+pub(crate) fn connections(cluster: Arc<Cluster>) -> JoinSet<()> {
+    let mut samples = JoinSet::new();
+    samples.spawn(task::boxed(async move {
+        loop {
+            let began = Instant::now();
+            sample_sockets(cluster.clone()).await;
+            sleep(SOCKET_POLL_INTERVAL.max(began.elapsed() * SOCKET_POLL_FACTOR)).await;
+        }
+    }));
+    samples
+}
+
+/// Takes a last look at those connections, and records them.
+pub(crate) async fn record_connections(cluster: &Arc<Cluster>, recorder: &Recorder) {
+    sample_sockets(cluster.clone()).await;
+    for note in cluster
+        .half_open
+        .notes(&cluster.roles, recorder.base())
+        .into_iter()
+        .chain(cluster.bypass_note())
+    {
+        recorder.record(&Event::Note(note));
+    }
+}
+
+async fn sample_sockets(cluster: Arc<Cluster>) {
+    let sampled = task::spawn_blocking(move || {
+        cluster.sample_bypasses();
+        cluster.half_open.sample(&*cluster.network)
+    });
+    if let Err(error) = sampled.await.unwrap_or_else(|error| Err(error.into())) {
+        tracing::warn!(%error, "half-open connections cannot be watched");
+    }
 }
 
 /// Records the leaders whenever they change.

@@ -26,12 +26,15 @@ impl Controller {
         let listener = observe::nodes(&self.cluster, self.recorder.clone());
         self.cluster.processes.listen(Some(listener));
         let log_watch = self.watch_logs();
+        let connections = observe::connections(self.cluster.clone());
         let mut result = match self.set_up_remote().await {
             Ok(()) => self.phases().await,
             Err(error) => Err(RunError::Start(error)),
         };
         let since = Instant::now();
         self.setup.monitor.enter("stopping");
+        drop(connections);
+        observe::record_connections(&self.cluster, &self.recorder).await;
         if let Some(points) = self.cluster.points_note() {
             self.note(points);
         }
@@ -39,7 +42,8 @@ impl Controller {
         let of_leaders = self.cluster.leaders.warning().into_iter();
         let texts =
             of_leaders.chain(self.cluster.actions.warnings()).chain(self.cluster.finish_calls());
-        for text in texts.chain(of_platform.unwrap_or_default()) {
+        for text in texts.chain(self.cluster.wait_warnings()).chain(of_platform.unwrap_or_default())
+        {
             self.note(warning::note(&text));
         }
         if self.set_up.load(Ordering::Relaxed)

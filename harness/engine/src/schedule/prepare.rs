@@ -6,14 +6,15 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
-use danso_sandbox::clock::Clocks;
 use danso_sandbox::clock::remote::RemoteClock;
+use danso_sandbox::clock::{Clocks, Waits};
 use danso_sandbox::disk::{self, Disk, DiskKind, Disks};
 use danso_sandbox::process::cgroup::{Controller, Groups};
 use danso_sandbox::remote::{Remote, RemoteHelper};
 use danso_sandbox::task;
 use danso_sandbox::tmp::{self, PrivateTmp};
 use danso_vocab::compact::CompactCollect;
+use danso_vocab::stored::RunRule;
 use danso_vocab::{NodeId, Note, Schedule, warning};
 use futures_util::future::join_all;
 
@@ -38,10 +39,16 @@ impl Cluster {
         }
         self.prepare_containers()?;
         let mut warnings = Vec::from_iter(self.prepare_tmp(schedule));
+        let has_network_faults = nemesis::needs_any(schedule, |need| matches!(need, Need::Link(_)));
+        if has_network_faults || (self.loses_connections() && nemesis::has_silent_outage(schedule))
+        {
+            self.watch_proxies(has_network_faults);
+        }
         if nemesis::needed(schedule, Need::Clock) {
             let way = danso_sandbox::clock::way().map_err(|e| io::Error::other(e.to_string()))?;
             let folders = self.nodes().into_iter().map(|node| (node, self.run_dir.node(node)));
             self.clocks = Clocks::create(self.run_dir.root(), folders, way)?;
+            self.translate_waits(schedule).map_err(io::Error::other)?;
             warnings.extend(danso_sandbox::clock::probe_exec().err().map(|why| why.to_string()));
         }
         if let Some(way) = disk_kind(|need| nemesis::needed(schedule, need))?
@@ -64,6 +71,17 @@ impl Cluster {
             self.groups = Some(Groups::new(&first.exe, &self.nodes(), &controllers)?);
         }
         Ok(warnings.iter().map(|text| warning::note(text)).collect())
+    }
+
+    fn translate_waits(&self, schedule: &Schedule) -> Result<(), String> {
+        if !self.follows(RunRule::TranslateWaits) {
+            return Ok(());
+        }
+        self.clocks.translate(if nemesis::changes_monotonic_clocks(schedule) {
+            Waits::All
+        } else {
+            Waits::Wall
+        })
     }
 
     /// Gives the nodes private temporary folders if the target asks for them. Returns a warning.
@@ -117,6 +135,7 @@ impl Cluster {
                 RemoteClock::open(remote.helper(node, RemoteHelper::Clock), log)
             };
             self.clocks.add(self.on_each(remote, "clock.log", open).await?);
+            self.translate_waits(schedule)?;
         }
         if disks {
             let open = |remote: &dyn Remote, node, log: &Path| {

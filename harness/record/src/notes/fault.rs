@@ -59,7 +59,12 @@ impl<'a> Injected<'a> {
             lines.map(|line| line.str().map(str::to_owned)).collect::<Option<_>>()
         };
         let needs_posix = state.get("needs-posix") == Some(&Value::Bool(true));
-        Some(CrashState { survived: lines("survived")?, lost: lines("lost")?, needs_posix })
+        Some(CrashState {
+            survived: lines("survived")?,
+            lost: lines("lost")?,
+            needs_posix,
+            unsynced_renames: lines("unsynced-renames").unwrap_or_default(),
+        })
     }
 
     /// The same, but only if it lost a write.
@@ -115,6 +120,8 @@ pub struct CrashState {
     pub lost: Vec<String>,
     /// Whether the model `journal` forbids this state.
     pub needs_posix: bool,
+    /// The files that replaced another one by a rename, and lost data from before it.
+    pub unsynced_renames: Vec<String>,
 }
 
 impl CrashState {
@@ -138,6 +145,7 @@ impl CrashState {
             ("survived", self.survived.into()),
             ("lost", self.lost.into()),
             ("needs-posix", self.needs_posix.into()),
+            ("unsynced-renames", self.unsynced_renames.into()),
         ])
     }
 }

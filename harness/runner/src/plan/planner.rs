@@ -21,7 +21,7 @@ use danso_vocab::{NodeId, ParamError, Params, Plan, Rng, Value, Workload};
 use danso_workloads::{WORKLOADS, standard_name};
 
 use crate::plan::lookup::{self, LookupError};
-use crate::plan::spec::{ErrorSubject, Spec, no_such};
+use crate::plan::spec::{ErrorSubject, Exclusion, Spec, no_such};
 use crate::plan::workload::{RunWorkload, WorkloadSource};
 use crate::plan::{closing, inspection};
 
@@ -198,8 +198,11 @@ fn draw_filled(spec: &Spec, own: &Overrides, seed: u64) -> anyhow::Result<Plan> 
     let seeds = node_seeds(&rng, count);
     let requires_points =
         schedule.injections.iter().any(|it| danso_judge::plan::point_of(it).is_some());
-    let (rules, inspection) =
-        (Some(Rules { requires_points, ..spec.rules }), spec.inspection_request());
+    let excludes_half_open = spec.excludes(Exclusion::HalfOpen);
+    let (rules, inspection) = (
+        Some(Rules { requires_points, excludes_half_open, ..spec.rules }),
+        spec.inspection_request(),
+    );
     let options =
         RunOptions { target: options, rules, requested, inspection, ..RunOptions::default() };
     let plan = Plan {

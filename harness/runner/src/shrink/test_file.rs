@@ -67,6 +67,10 @@ pub fn write(
 fn smallest(plan: &Plan, base: Option<&base::Base>, path: &Path) -> anyhow::Result<TestFile> {
     let round_trip = RoundTrip { plan, path: path.with_extension("try.toml") };
     let mut file = settings::with_settings(plan);
+    if RunOptions::from_plan(plan).rules.is_some_and(|rules| rules.excludes_half_open) {
+        let exclude = Value::List(vec!["half-open".into()]);
+        file.top.push(("hunt", Value::Map([("exclude".to_owned(), exclude)].into())));
+    }
     base.iter().for_each(|base| base.extend(&mut file, plan));
     if let (Some(model), Some(_)) = (file.params.get_mut("model"), file.workload_table) {
         let file = std::path::absolute(path)?;
@@ -131,11 +135,13 @@ impl RoundTrip<'_> {
                 options.settings = ChosenSettings::default();
                 options.requested = Default::default();
                 // A test file always gets the current rules.
-                let Rules { deadline, promise, .. } = options.rules.unwrap_or_default();
+                let Rules { deadline, promise, excludes_half_open, .. } =
+                    options.rules.unwrap_or_default();
                 // A test that sets the deadline also promises it.
                 let is_set = promise == Promise::Test || deadline != Rules::default().deadline;
                 let promise = if is_set { Promise::Test } else { Promise::None };
-                options.rules = Some(Rules { deadline, promise, ..Rules::default() });
+                options.rules =
+                    Some(Rules { deadline, promise, excludes_half_open, ..Rules::default() });
             });
         }
         let differs = [

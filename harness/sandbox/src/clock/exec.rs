@@ -5,6 +5,7 @@
 //! The follower seizes the calling thread, lets the call proceed, and patches and releases the new
 //! program when the call ends: the process is traced for a fifth of a millisecond. If the follower
 //! exits, every later `execve` of the tree fails with ENOSYS: it must run as long as the node.
+//! The same filter reports timed waits, which the follower passes to its translator.
 
 use std::collections::VecDeque;
 use std::io;
@@ -20,7 +21,11 @@ use nix::unistd::Pid;
 use super::error::PatchError;
 use super::patch::{Method, detach, patch};
 use super::tracee::{process_of, stop};
+use super::waits::Translator;
 use crate::seccomp::{Listener, Notification, Rule};
+
+/// How long a follower waits for a call before it looks after its other work.
+pub(crate) const POLL_MILLIS: u8 = 20;
 
 /// The calls to report.
 pub(super) const RULES: [Rule; 2] = [
@@ -31,13 +36,6 @@ pub(super) const RULES: [Rule; 2] = [
 /// Whether a stopped call is one that [`ExecFollower::follow`] handles.
 pub(crate) fn is_exec(call: &Notification) -> bool {
     RULES.iter().any(|rule| rule.number == call.number())
-}
-
-/// Whether the kernel can let a stopped call proceed: since Linux 5.5.
-pub(super) fn can_resume_calls() -> bool {
-    let release = std::fs::read_to_string("/proc/sys/kernel/osrelease").unwrap_or_default();
-    let mut numbers = release.split('.').map(|number| number.parse::<u32>().ok());
-    numbers.next().flatten().zip(numbers.next().flatten()) >= Some((5, 5))
 }
 
 /// The result of one `execve`.
@@ -60,6 +58,7 @@ pub struct ExecFollower {
     /// Calls handled while waiting for a particular one, and not yet returned by
     /// [`ExecFollower::handle`].
     met: VecDeque<ExecResult>,
+    translator: Translator,
 }
 
 impl AsFd for ExecFollower {
@@ -74,12 +73,13 @@ impl ExecFollower {
         page: PathBuf,
         best: Method,
         is_interruptible: bool,
+        translator: Translator,
     ) -> ExecFollower {
-        ExecFollower { listener, page, best, is_interruptible, met: VecDeque::new() }
+        ExecFollower { listener, page, best, is_interruptible, met: VecDeque::new(), translator }
     }
 
-    /// Handles one `execve`. To be called when the listener is readable, always on the same thread.
-    /// Returns `None` if no call was pending. Takes about 0.2 ms in addition to the call.
+    /// Handles one call. To be called when the listener is readable, always on the same thread.
+    /// Returns `None` unless it was an `execve`. Takes about 0.2 ms in addition to the call.
     ///
     /// # Errors
     /// `UnexpectedEof` if no process is left in the tree. Otherwise the listener has failed, and
@@ -92,7 +92,27 @@ impl ExecFollower {
     }
 
     fn handle_next(&mut self) -> io::Result<Option<ExecResult>> {
-        self.listener.receive()?.map(|call| self.follow(&call)).transpose()
+        match self.listener.receive()? {
+            Some(call) if is_exec(&call) => self.follow(&call).map(Some),
+            Some(call) if !self.translate(&call)? => self.listener.resume(call.id).map(|()| None),
+            _ => Ok(None),
+        }
+    }
+
+    /// Answers a stopped call if it is a timed wait. Returns whether it is one.
+    pub(crate) fn translate(&mut self, call: &Notification) -> io::Result<bool> {
+        self.translator.handle(&self.listener, call)
+    }
+
+    /// Sets timers again whose clock has changed. Returns whether to call it again within
+    /// [`POLL_MILLIS`].
+    pub(crate) fn adjust_timers(&mut self) -> bool {
+        self.translator.adjust_timers()
+    }
+
+    /// As [`Listener::lower_latency`].
+    pub(super) fn lower_latency(&self) {
+        self.listener.lower_latency();
     }
 
     /// Lets a stopped `execve` proceed, and patches the new program.
@@ -199,7 +219,7 @@ fn either(thread: Pid, process: Pid) -> Result<(Pid, WaitStatus), PatchError> {
 pub(super) fn first(follower: &mut ExecFollower, pid: Pid) -> Result<Method, PatchError> {
     loop {
         let mut ready = [PollFd::new(follower.listener.as_fd(), PollFlags::POLLIN)];
-        match poll(&mut ready, PollTimeout::from(20_u8)) {
+        match poll(&mut ready, PollTimeout::from(POLL_MILLIS)) {
             Ok(0) | Err(Errno::EINTR) => {
                 // The process may have exited before it called `execve`. `WNOWAIT` leaves its exit
                 // status for the parent.

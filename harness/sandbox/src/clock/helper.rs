@@ -16,7 +16,7 @@ use nix::sys::signal::{SigSet, Signal};
 use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
 use nix::unistd::{ForkResult, Pid, execvp, fork};
 
-use super::exec::ExecFollower;
+use super::exec::{ExecFollower, POLL_MILLIS};
 use super::launch::{Launch, Launched};
 use super::patch::Method;
 use crate::helper::tools::{Args, print_error};
@@ -84,6 +84,7 @@ fn run(mut args: impl Iterator<Item = OsString>) -> Result<ExitCode, String> {
     if let Some(error) = unfollowed {
         say(&format!("later programs have true clocks: {error}"));
     }
+    follower.iter().for_each(ExecFollower::lower_latency);
     let mut code = None;
     loop {
         code = code.or_else(|| ended(pid, WaitPidFlag::WNOHANG));
@@ -100,10 +101,11 @@ fn run(mut args: impl Iterator<Item = OsString>) -> Result<ExitCode, String> {
     }
 }
 
-/// Waits briefly for an `execve` and handles it. Returns whether more can follow.
+/// Waits briefly for a call and handles it. Returns whether more can follow.
 fn follow(follower: &mut ExecFollower) -> bool {
+    follower.adjust_timers();
     let mut ready = [PollFd::new(follower.as_fd(), PollFlags::POLLIN)];
-    match poll(&mut ready, PollTimeout::from(20_u8)) {
+    match poll(&mut ready, PollTimeout::from(POLL_MILLIS)) {
         Ok(0) | Err(Errno::EINTR) => return true,
         Ok(_) => {}
         Err(_) => return false,

@@ -90,25 +90,40 @@ impl Reading {
 /// The token of the page and the clock parameters of the process at `dir`, as found in its memory;
 /// `None` if it uses the machine's clocks.
 fn lines(dir: &Path) -> Result<Option<(u64, Lines)>, String> {
-    let memory = File::open(dir.join("mem")).map_err(|e| format!("its memory: {e}"))?;
-    let read = |address: u64, length: usize| {
-        let mut bytes = vec![0; length];
-        let read = memory.read_exact_at(&mut bytes, address);
-        read.map(|()| bytes).map_err(|e| format!("its memory at {address:x}: {e}"))
-    };
+    let Some(start) = shim_in(dir)? else { return Ok(None) };
+    let page = read_memory(dir, start + PAGE as u64, PAGE)?;
+    decode(&page).map(Some).ok_or_else(|| "its clock has no page".to_owned())
+}
+
+/// The address of the shim in a process; `None` if it uses the machine's clocks.
+pub(super) fn shim_of(pid: Pid) -> Result<Option<u64>, String> {
+    shim_in(&super::tracee::proc_dir(pid).map_err(|e| e.to_string())?)
+}
+
+fn shim_in(dir: &Path) -> Result<Option<u64>, String> {
     let (vdso, length) = vdso(dir)?;
-    let image = read(vdso, length)?;
+    let image = read_memory(dir, vdso, length)?;
     let functions = elf::functions(&image)?;
     let entry = functions.iter().find(|f| plain(&f.name) == "clock_gettime");
-    let entry = entry.ok_or("its vDSO has no clock_gettime")?.offset as usize;
-    let Some(target) = image.get(entry..).and_then(arch::jump_from) else { return Ok(None) };
+    let entry = entry.ok_or("its vDSO has no clock_gettime")?.offset;
+    let target = image.get(entry as usize..).and_then(|code| arch::jump_target(vdso + entry, code));
+    // The kernel's own function may begin with a jump too.
+    let Some(target) = target.filter(|it| !(vdso..vdso + length as u64).contains(it)) else {
+        return Ok(None);
+    };
     let shim = arch::shim().map_err(|e| e.to_string())?;
     let start = target.wrapping_sub(shim.clock_gettime);
-    if read(start, shim.code.len())?[HEAD..] != shim.code[HEAD..] {
+    if read_memory(dir, start, shim.code.len())?[HEAD..] != shim.code[HEAD..] {
         return Err("its clock functions are not those of danso".to_owned());
     }
-    let page = read(start + PAGE as u64, PAGE)?;
-    decode(&page).map(Some).ok_or_else(|| "its clock has no page".to_owned())
+    Ok(Some(start))
+}
+
+fn read_memory(dir: &Path, address: u64, length: usize) -> Result<Vec<u8>, String> {
+    let memory = File::open(dir.join("mem")).map_err(|e| format!("its memory: {e}"))?;
+    let mut bytes = vec![0; length];
+    let read = memory.read_exact_at(&mut bytes, address);
+    read.map(|()| bytes).map_err(|e| format!("its memory at {address:x}: {e}"))
 }
 
 /// The address of the vDSO that the kernel passed to the process, and the length of the mapping at

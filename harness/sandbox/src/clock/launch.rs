@@ -20,10 +20,12 @@ use nix::unistd::Pid;
 
 use super::error::PatchError;
 use super::exec::{self, ExecFollower};
+use super::page::Page;
 use super::patch::{Method, detach, patch};
 use super::tracee::stop;
+use super::waits::{Translator, Untranslated};
 use crate::seccomp::handover::{receive, send};
-use crate::seccomp::{Filter, Listener, Rule};
+use crate::seccomp::{Filter, Listener, Rule, can_resume_calls};
 
 /// A process about to be started with a separate clock.
 #[derive(Debug)]
@@ -31,6 +33,7 @@ pub struct Launch {
     page: PathBuf,
     best: Method,
     filter: Option<Filter>,
+    translator: Translator,
     /// Whether the filter may be one whose calls a signal cancels, if no better one is available.
     may_interrupt: bool,
     /// The child's end of the socket pair, and ours.
@@ -54,19 +57,21 @@ impl Launch {
     /// every later `execve` in the process tree is intercepted too.
     ///
     /// # Errors
-    /// If no descriptors are left.
+    /// If the page cannot be opened, or no descriptors are left.
     pub fn new(page: PathBuf, follow: bool) -> io::Result<Launch> {
-        let filter = follow.then(|| Filter::new(&exec::RULES));
-        let (may_interrupt, ends) = (exec::can_resume_calls(), UnixStream::pair()?);
-        Ok(Launch { page, best: Method::Relocate, filter, may_interrupt, ends })
+        let translator = Translator::new(Page::open(&page)?);
+        let (may_interrupt, ends) = (can_resume_calls(), UnixStream::pair()?);
+        let launch =
+            Launch { page, best: Method::Relocate, filter: None, translator, may_interrupt, ends };
+        Ok(if follow { launch.reporting(&[], true) } else { launch })
     }
 
     /// Lets the filter report these calls too. The caller must answer them, and pass the others to
-    /// [`ExecFollower::follow`].
+    /// the [`ExecFollower`]. `may_interrupt` says whether a signal may cancel them.
     #[must_use]
-    pub(crate) fn reporting(self, rules: &[Rule]) -> Launch {
-        let filter = Some(Filter::new(&[rules, &exec::RULES].concat()));
-        Launch { filter, may_interrupt: self.may_interrupt && rules.is_empty(), ..self }
+    pub(crate) fn reporting(self, rules: &[Rule], may_interrupt: bool) -> Launch {
+        let filter = Some(Filter::new(&[rules, &exec::RULES, &self.translator.rules()].concat()));
+        Launch { filter, may_interrupt: self.may_interrupt && may_interrupt, ..self }
     }
 
     /// Limits the patch method: no better method than this one is tried.
@@ -113,7 +118,7 @@ impl Launch {
     /// The reason why the process could not be patched: then it has true clocks, is gone, or was
     /// killed. If `execve` itself failed, the child is [`PatchError::Gone`] or about to be.
     pub fn in_parent(self, pid: Pid) -> Result<Launched, PatchError> {
-        let Launch { page, best, filter, ends: (theirs, ours), .. } = self;
+        let Launch { page, best, filter, mut translator, ends: (theirs, ours), .. } = self;
         // Close our copy of the child's end, so that the stream ends if the child dies before it
         // sends.
         drop(theirs);
@@ -125,10 +130,12 @@ impl Launch {
             Err(error) => return Err(PatchError::Refused { step: "its listener", error }),
         };
         if let Some(listener) = listener {
-            let mut follower = ExecFollower::new(Listener::new(listener), page, best, errno != 0);
+            let mut follower =
+                ExecFollower::new(Listener::new(listener), page, best, errno != 0, translator);
             let method = exec::first(&mut follower, pid)?;
             return Ok(Launched { method, follower: Some(follower), unfollowed: None });
         }
+        translator.report(Untranslated::Unseen);
         // Pass on other signals that arrive in the meantime.
         while let WaitStatus::Stopped(_, signal) = stop(pid)?
             && signal != Signal::SIGTRAP

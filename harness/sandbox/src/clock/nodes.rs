@@ -15,6 +15,7 @@ use super::probe::{ClockMethod, witness};
 use super::remote::RemoteClock;
 use super::skew::{Clock, Layer, Skew, now};
 use super::tracee::proc_dir;
+use super::waits::{Untranslated, Waits};
 
 /// The clocks of all nodes. A run whose schedule has no clock faults has none, and traces no
 /// processes.
@@ -52,6 +53,27 @@ impl Clocks {
     /// Adds the clocks of nodes on other machines, if there are none so far.
     pub fn add(&self, clocks: BTreeMap<NodeId, RemoteClock>) {
         self.remote.get_or_init(|| clocks);
+    }
+
+    /// Translates these waits of all nodes, from their next start on.
+    ///
+    /// # Errors
+    /// If a machine does not answer.
+    pub fn translate(&self, waits: Waits) -> Result<(), String> {
+        self.clocks.values().for_each(|clock| clock.translate(waits));
+        self.remote.get().into_iter().flatten().try_for_each(|(_, clock)| clock.translate(waits))
+    }
+
+    /// The kinds of waits of `node` that did not follow its clock.
+    ///
+    /// # Errors
+    /// As [`Clocks::lift`].
+    pub fn untranslated(&self, node: NodeId) -> Result<Vec<Untranslated>, String> {
+        match self.remote(node) {
+            Some(clock) => clock.untranslated(),
+            None if self.library.is_some() => Ok(vec![Untranslated::Refused]),
+            None => self.for_node(node).map(Clock::untranslated),
+        }
     }
 
     /// Whether this run has no clock faults.

@@ -14,6 +14,7 @@ use std::ptr::NonNull;
 use std::sync::atomic::{AtomicI64, AtomicU32, AtomicU64, Ordering, fence};
 
 use super::line::{CLOCKS, GENERATION, LINE, Line, MAGIC, PAGE, SLOT, SLOTS};
+use super::waits::{Untranslated, Waits};
 
 /// The parameters of all clocks of a node, by clock id.
 pub type Lines = [Line; CLOCKS];
@@ -31,7 +32,11 @@ struct Shared {
     generation: AtomicU64,
     /// Identifies the page in the memory of a process.
     token: AtomicU64,
-    reserved: [AtomicI64; SLOTS / 8 - 3],
+    /// The [`Waits`] that the supervisor translates.
+    waits: AtomicU64,
+    /// One bit for each [`Untranslated`] that the supervisor has met.
+    untranslated: AtomicU64,
+    reserved: [AtomicI64; SLOTS / 8 - 5],
     slots: [[[AtomicI64; WORDS]; CLOCKS]; 2],
 }
 
@@ -44,6 +49,7 @@ pub struct Page {
     path: PathBuf,
     /// `path` refers to this descriptor if the page has no file name.
     _file: File,
+    is_writable: bool,
 }
 
 // SAFETY: only this value owns the mapping, and it is accessed through atomics only.
@@ -77,9 +83,17 @@ impl Page {
         Page::fresh(file, path.into())
     }
 
+    /// Maps the page of a controller, for a supervisor. That of another user is read-only.
+    pub(super) fn open(path: &Path) -> io::Result<Page> {
+        match OpenOptions::new().read(true).write(true).open(path) {
+            Ok(file) => Page::map(file, path.to_owned(), true),
+            Err(_) => Page::map(File::open(path)?, path.to_owned(), false),
+        }
+    }
+
     fn fresh(file: File, path: PathBuf) -> io::Result<Page> {
         file.set_len(PAGE as u64)?;
-        let page = Page::map(file, path)?;
+        let page = Page::map(file, path, true)?;
         let own = u64::from(std::process::id()) << 32;
         let count = PAGES.fetch_add(1, Ordering::Relaxed);
         page.shared().token.store(own | u64::from(count), Ordering::Relaxed);
@@ -87,13 +101,16 @@ impl Page {
         Ok(page)
     }
 
-    fn map(file: File, path: PathBuf) -> io::Result<Page> {
+    fn map(file: File, path: PathBuf, is_writable: bool) -> io::Result<Page> {
+        if file.metadata()?.len() != PAGE as u64 {
+            return Err(io::Error::other(format!("{} is not a clock's page", path.display())));
+        }
         // SAFETY: a new shared mapping at an address the kernel chooses.
         let address = unsafe {
             libc::mmap(
                 std::ptr::null_mut(),
                 PAGE,
-                libc::PROT_READ | libc::PROT_WRITE,
+                libc::PROT_READ | if is_writable { libc::PROT_WRITE } else { 0 },
                 libc::MAP_SHARED,
                 file.as_raw_fd(),
                 0,
@@ -103,7 +120,7 @@ impl Page {
             return Err(io::Error::last_os_error());
         }
         let shared = NonNull::new(address.cast()).ok_or(io::ErrorKind::OutOfMemory)?;
-        Ok(Page { shared, path, _file: file })
+        Ok(Page { shared, path, _file: file, is_writable })
     }
 
     /// The path of the page.
@@ -122,13 +139,46 @@ impl Page {
         unsafe { self.shared.as_ref() }
     }
 
+    pub(super) fn waits(&self) -> Waits {
+        let number = self.shared().waits.load(Ordering::Relaxed);
+        [Waits::Wall, Waits::All].into_iter().find(|it| *it as u64 == number).unwrap_or_default()
+    }
+
+    pub(super) fn set_waits(&mut self, waits: Waits) {
+        self.shared().waits.store(waits as u64, Ordering::Relaxed);
+    }
+
+    /// Tells the controller of a wait that was not translated. Returns whether it may.
+    pub(super) fn report(&self, wait: Untranslated) -> bool {
+        if self.is_writable {
+            self.shared().untranslated.fetch_or(1 << wait as u64, Ordering::Relaxed);
+        }
+        self.is_writable
+    }
+
+    pub(super) fn untranslated(&self) -> Vec<Untranslated> {
+        let bits = self.shared().untranslated.load(Ordering::Relaxed);
+        Untranslated::ALL.into_iter().filter(|it| bits >> *it as u64 & 1 == 1).collect()
+    }
+
     /// The parameters in force.
     pub fn lines(&self) -> Lines {
+        std::array::from_fn(|id| self.line(id))
+    }
+
+    /// Those of one clock.
+    pub(super) fn line(&self, id: usize) -> Line {
         let shared = self.shared();
-        let slot = &shared.slots[(shared.generation.load(Ordering::Acquire) & 1) as usize];
-        std::array::from_fn(|id| {
-            line(std::array::from_fn(|word| slot[id][word].load(Ordering::Relaxed)))
-        })
+        loop {
+            let generation = shared.generation.load(Ordering::Relaxed);
+            fence(Ordering::Acquire);
+            let words = &shared.slots[(generation & 1) as usize][id];
+            let line = line(words.each_ref().map(|word| word.load(Ordering::Relaxed)));
+            fence(Ordering::Acquire);
+            if shared.generation.load(Ordering::Relaxed) == generation {
+                return line;
+            }
+        }
     }
 
     /// Puts `lines` into force, in all processes at once.

@@ -7,8 +7,7 @@
 //! Where the kernel does not allow the move, *in place* overwrites the entries of the clock
 //! functions, and the shim makes real system calls: seven times slower, otherwise the same.
 //!
-//! Not affected: system calls made without the vDSO, and waits for an absolute time of the wall
-//! clock, which the kernel compares with its own clock.
+//! System calls made without the vDSO are not affected.
 
 use std::ffi::CString;
 use std::os::unix::ffi::OsStrExt;
@@ -24,6 +23,7 @@ use super::line::MAGIC;
 use super::skew::now;
 use super::tracee::Tracee;
 
+/// The size of the shim and of the parameters. A page of the machine may be larger.
 const PAGE: u64 = 4096;
 /// The offset in the shim's page that holds the path of the parameter page while it is being
 /// opened.
@@ -139,7 +139,9 @@ fn patch_by(tracee: &mut Tracee, page: &Path, best: Method) -> Result<Patched, P
     let vdso = vdso.ok_or_else(|| PatchError::Unfit("it has no vDSO".to_owned()))?;
     let image = tracee.read(vdso.start, (vdso.end - vdso.start) as usize)?;
     let functions = elf::functions(&image).map_err(PatchError::Unfit)?;
-    let found = image.windows(GADGET.len()).position(|w| w == GADGET);
+    let found = (0..image.len())
+        .step_by(arch::INSTRUCTION_ALIGNMENT)
+        .find(|at| image[*at..].starts_with(GADGET));
     let found =
         found.ok_or_else(|| PatchError::Unfit("its vDSO makes no system call".to_owned()))?;
     // The program's own code is not modified.
@@ -175,16 +177,22 @@ struct Patcher<'a> {
 
 impl Patcher<'_> {
     fn relocate(&self, tracee: &mut Tracee, page: &Path) -> Result<Patched, PatchError> {
-        let low = self.mappings.iter().map(|m| m.start).min().unwrap_or(self.vdso.start);
+        let low = self.low();
         let span = self.vdso.end - low;
-        if let Some(small) = self.functions.iter().find(|f| (f.size as usize) < jump_size()) {
-            let error = std::io::Error::other(format!("its {} is too small", small.name));
-            return Err(PatchError::Refused { step: MOVE_STEP, error });
-        }
         let region = self.region(tracee, span)?;
         let moved = |address: u64| region + (address - low);
         let original = |name| self.function(name).map(|f| moved(self.vdso.start) + f.offset);
-        let shim_at = region + span;
+        let shim_at = region + span + page_size() - PAGE;
+        let image = match self.copy_image(shim_at, moved(self.vdso.start)) {
+            Ok(image) => image,
+            Err(error) => {
+                self.forget(tracee, region, span)?;
+                return Err(PatchError::Refused {
+                    step: MOVE_STEP,
+                    error: std::io::Error::other(error),
+                });
+            }
+        };
         let mapped = self
             .write_shim(tracee, shim_at, original("clock_gettime"), original("gettimeofday"))
             .and_then(|()| self.map_page(tracee, shim_at, page));
@@ -208,47 +216,50 @@ impl Patcher<'_> {
                 Err(error) => return Err(broken(tracee, &error)),
             }
         }
-        self.write_image(tracee, gadget, shim_at, moved(self.vdso.start))
+        let args = [self.vdso.start, image.len() as u64, READ_EXEC, PRIVATE | FIXED, NO_FILE, 0];
+        tracee
+            .system_call(gadget, "the copy of the vDSO", libc::SYS_mmap, args)
+            .and_then(|_| tracee.write(self.vdso.start, &image))
             .map_err(|error| broken(tracee, &error))?;
         self.patched(Method::Relocate, shim_at)
     }
 
-    /// Places the copy of the vDSO at the old address; its functions jump to the shim or to the
-    /// originals.
-    fn write_image(
-        &self,
-        tracee: &mut Tracee,
-        gadget: u64,
-        shim_at: u64,
-        moved: u64,
-    ) -> Result<(), PatchError> {
-        let (start, length) = (self.vdso.start, self.vdso.end - self.vdso.start);
-        let args = [start, length, READ_EXEC, PRIVATE | FIXED, NO_FILE, 0];
-        tracee.system_call(gadget, "the copy of the vDSO", libc::SYS_mmap, args)?;
+    /// The copy of the vDSO for its old address; its functions jump to the shim or to the originals.
+    fn copy_image(&self, shim_at: u64, moved: u64) -> Result<Vec<u8>, PatchError> {
         let mut image = self.image.to_vec();
         for function in self.functions {
-            let target =
-                self.replacement(function).map_or(moved + function.offset, |s| shim_at + s);
-            let (at, jump) = (function.offset as usize, arch::jump_to(target));
-            image[at..at + jump.len()].copy_from_slice(&jump);
+            let missing =
+                arch::IMMOVABLE.contains(&plain(&function.name)).then_some(self.shim.missing);
+            let target = self.replacement(function).or(missing);
+            let jump =
+                self.jump(function, target.map_or(moved + function.offset, |it| shim_at + it))?;
+            image[function.offset as usize..][..jump.len()].copy_from_slice(&jump);
         }
-        tracee.write(start, &image)
+        Ok(image)
+    }
+
+    /// The jump that replaces the start of a function. It may overwrite the padding after it.
+    fn jump(&self, function: &Function, target: u64) -> Result<Vec<u8>, PatchError> {
+        let Function { name, offset, size } = function;
+        let later = self.functions.iter().map(|it| it.offset).filter(|it| it > offset);
+        let end = later.fold((offset + size).next_multiple_of(arch::FUNCTION_ALIGNMENT), u64::min);
+        arch::jump(self.vdso.start + offset, target, end - offset)
+            .ok_or_else(|| PatchError::Unfit(format!("its vDSO's {name} has no room for a jump")))
     }
 
     fn in_place(&self, tracee: &mut Tracee, page: &Path) -> Result<Patched, PatchError> {
-        let clocks = || self.functions.iter().filter(|f| self.replacement(f).is_some());
-        if let Some(small) = clocks().find(|f| (f.size as usize) < jump_size()) {
-            let reason = format!("its vDSO's {} is too small", small.name);
-            return Err(PatchError::Unfit(reason));
+        let shim_at = self.region(tracee, 0)? + page_size() - PAGE;
+        let mut jumps = Vec::new();
+        for function in self.functions {
+            if let Some(replacement) = self.replacement(function) {
+                jumps.push((function.offset, self.jump(function, shim_at + replacement)?));
+            }
         }
-        let shim_at = self.region(tracee, 0)?;
         self.write_shim(tracee, shim_at, None, None)?;
         self.map_page(tracee, shim_at, page)?;
-        for function in clocks() {
-            let replacement = self.replacement(function).unwrap_or_default();
-            let jump = arch::jump_to(shim_at + replacement);
+        for (offset, jump) in jumps {
             tracee
-                .write(self.vdso.start + function.offset, &jump)
+                .write(self.vdso.start + offset, &jump)
                 .map_err(|error| broken(tracee, &error))?;
         }
         self.patched(Method::InPlace, shim_at)
@@ -265,14 +276,22 @@ impl Patcher<'_> {
         })
     }
 
-    /// Maps new memory: `span` bytes, the shim's page and the parameter page.
+    /// The first address of the vDSO and its data.
+    fn low(&self) -> u64 {
+        self.mappings.iter().map(|m| m.start).min().unwrap_or(self.vdso.start)
+    }
+
+    /// Maps new memory: `span` bytes, a page that ends with the shim, and the parameter page.
     fn region(&self, tracee: &mut Tracee, span: u64) -> Result<u64, PatchError> {
-        let args = [0, span + 2 * PAGE, READ_EXEC, PRIVATE, NO_FILE, 0];
+        let length = span + 2 * page_size();
+        // On aarch64 it must be within reach of a branch. Elsewhere the vDSO may be next to the stack.
+        let hint = if cfg!(target_arch = "aarch64") { self.low() - length } else { 0 };
+        let args = [hint, length, READ_EXEC, PRIVATE, NO_FILE, 0];
         tracee.system_call(self.gadget, "memory for the shim", libc::SYS_mmap, args)
     }
 
     fn forget(&self, tracee: &mut Tracee, region: u64, span: u64) -> Result<(), PatchError> {
-        let args = [region, span + 2 * PAGE, 0, 0, 0, 0];
+        let args = [region, span + 2 * page_size(), 0, 0, 0, 0];
         tracee.system_call(self.gadget, "memory of the shim", libc::SYS_munmap, args).map(drop)
     }
 
@@ -284,7 +303,7 @@ impl Patcher<'_> {
         clock_gettime: Option<u64>,
         gettimeofday: Option<u64>,
     ) -> Result<(), PatchError> {
-        let mut code = self.shim.code.clone();
+        let mut code = self.shim.code.to_vec();
         let first = clock_gettime.unwrap_or(at + self.shim.true_clock_gettime);
         let second = gettimeofday.unwrap_or(at + self.shim.true_gettimeofday);
         code[0..8].copy_from_slice(&first.to_le_bytes());
@@ -351,8 +370,9 @@ pub(super) fn plain(name: &str) -> &str {
     name.strip_prefix("__vdso_").or_else(|| name.strip_prefix("__kernel_")).unwrap_or(name)
 }
 
-fn jump_size() -> usize {
-    arch::jump_to(0).len()
+fn page_size() -> u64 {
+    // SAFETY: this call takes a number only.
+    unsafe { libc::sysconf(libc::_SC_PAGESIZE) }.unsigned_abs()
 }
 
 /// The mappings of the vDSO and its data.

@@ -14,15 +14,14 @@ use std::sync::OnceLock;
 
 use nix::unistd::Pid;
 
+use super::arch;
 use super::error::PatchError;
 use super::page::{Lines, Page};
 use super::patch::{self, Answer, Method};
 use super::preload::Library;
 use super::skew::now;
 use super::tracee::stop;
-use super::{arch, exec};
-use crate::Unavailable;
-use crate::seccomp::Filter;
+use crate::{Unavailable, seccomp};
 
 /// The methods to change the clocks of processes, best first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -60,14 +59,7 @@ pub fn probe_exec() -> Result<(), Unavailable> {
     if way()? == ClockMethod::Preloaded {
         return Ok(());
     }
-    let tried = if exec::can_resume_calls() {
-        // A filter applies only to the thread that installs it.
-        let trial = std::thread::spawn(|| Filter::new(&[]).install_interruptible().map(drop));
-        trial.join().unwrap_or_else(|_| Err(io::Error::other("the trial panicked")))
-    } else {
-        Err(io::Error::other("this needs Linux 5.5"))
-    };
-    tried.map_err(|error| {
+    seccomp::probe().map_err(|error| {
         Unavailable::new(
             format!(
                 "clock faults reach only the first program of a node, because seccomp \
@@ -94,7 +86,7 @@ fn find(page: impl Fn() -> io::Result<Page>) -> Result<ClockMethod, Unavailable>
     if !arch::SUPPORTED {
         return Err(Unavailable::new(
             format!("clock faults are not supported on {}", std::env::consts::ARCH),
-            "run on x86-64 hardware, or choose other faults",
+            "run on x86-64 or aarch64, or choose other faults",
         ));
     }
     let page = page().map_err(|e| no_page(&e))?;

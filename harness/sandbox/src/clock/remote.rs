@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use super::inside::{self, ClockReadings, Reading};
 use super::probe::witness;
 use super::skew::{Clock, Layer, Skew};
+use super::waits::{Untranslated, Waits};
 use crate::helper::Helper;
 use crate::helper::tools::{Args, print_error};
 use crate::procfs;
@@ -24,6 +25,8 @@ enum Request {
     Reset,
     Read,
     Witness,
+    Translate(Waits),
+    Untranslated,
 }
 
 /// Its answer.
@@ -35,6 +38,7 @@ enum Response {
     /// the reasons of processes without such a clock.
     ClockReadings(Vec<(i32, i64, i64)>, Vec<String>),
     Ahead(i64),
+    Untranslated(Vec<Untranslated>),
 }
 
 /// See the [module](self).
@@ -86,6 +90,17 @@ impl RemoteClock {
         }
     }
 
+    pub(super) fn translate(&self, waits: Waits) -> Result<(), String> {
+        self.ask(Request::Translate(waits)).map(drop)
+    }
+
+    pub(super) fn untranslated(&self) -> Result<Vec<Untranslated>, String> {
+        match self.ask(Request::Untranslated)? {
+            Response::Untranslated(waits) => Ok(waits),
+            other => Err(unexpected(&other)),
+        }
+    }
+
     fn ask(&self, request: Request) -> Result<Response, String> {
         let wrong = |e: io::Error| format!("its clock: {e}");
         let line = serde_json::to_string(&request).map_err(|e| wrong(e.into()))?;
@@ -133,6 +148,11 @@ fn answer(clock: &Clock, request: Request, mark: &[u8], limit: &str) -> Result<R
             clock.reset();
             Response::Done
         }
+        Request::Translate(waits) => {
+            clock.translate(waits);
+            Response::Done
+        }
+        Request::Untranslated => Response::Untranslated(clock.untranslated()),
         Request::Read => {
             let seen =
                 ClockReadings::take(&marked(mark, limit), |pid| inside::read(pid, clock.token()));

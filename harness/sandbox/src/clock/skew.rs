@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use super::line::{CLOCKS, Line, scale};
 use super::page::{Lines, Page};
+use super::waits::{Untranslated, Waits};
 use crate::task::lock;
 
 /// Clock ids of the wall clock: REALTIME, REALTIME_COARSE, REALTIME_ALARM, TAI.
@@ -23,7 +24,7 @@ pub const WALL: [usize; 4] = [0, 5, 8, 11];
 pub const MONOTONIC: [usize; 5] = [1, 4, 6, 7, 9];
 
 /// A rate of 1; a stopped clock loses this much.
-const RATE_ONE: i64 = 1 << 32;
+pub(super) const RATE_ONE: i64 = 1 << 32;
 /// The maximum offset of a wall clock: 100 years, in nanoseconds.
 pub const MAX_OFFSET_NS: i64 = 100 * 366 * 86_400 * 1_000_000_000;
 /// How far in the future a change of rate initially begins, in nanoseconds, so that no reader has
@@ -191,6 +192,17 @@ impl Clock {
         lock(&self.state).change(RATE_CHANGE_LEAD_NS, |layers, _| layers.clear());
     }
 
+    /// Translates these waits of the programs that start from now on.
+    pub fn translate(&self, waits: Waits) {
+        lock(&self.state).page.set_waits(waits);
+    }
+
+    /// The kinds of waits that did not follow it; none if no fault has changed it.
+    pub fn untranslated(&self) -> Vec<Untranslated> {
+        let state = lock(&self.state);
+        if state.next == 0 { Vec::new() } else { state.page.untranslated() }
+    }
+
     /// Whether no fault is active.
     pub fn is_true(&self) -> bool {
         lock(&self.state).layers.is_empty()
@@ -322,7 +334,7 @@ fn readings() -> [i64; CLOCKS] {
 
 /// The clock to read for this id: alarm clocks have the same reading as their base clocks, but do
 /// not exist on every machine.
-fn base(id: usize) -> libc::clockid_t {
+pub(super) fn base(id: usize) -> libc::clockid_t {
     match id as libc::clockid_t {
         libc::CLOCK_REALTIME_ALARM => libc::CLOCK_REALTIME,
         libc::CLOCK_BOOTTIME_ALARM => libc::CLOCK_BOOTTIME,

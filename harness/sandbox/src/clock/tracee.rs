@@ -61,6 +61,7 @@ fn is_child(pid: Pid) -> bool {
     let parent = proc_dir(pid).ok().and_then(|dir| status_field(&dir, "PPid"));
     let own = std::fs::read_link("/proc/self").ok();
     parent.is_some_and(|p| own.is_some_and(|o| o.as_os_str() == p.as_str()))
+        && process_of(pid) == pid
 }
 
 /// Waits until `pid` stops. Does not consume the exit status of a child.
@@ -84,6 +85,26 @@ pub(super) fn stop(pid: Pid) -> Result<WaitStatus, PatchError> {
             Err(Errno::EINTR) => {}
             Err(_) => return Err(PatchError::Gone(pid)),
         }
+    }
+}
+
+/// Like [`stop`], for a thread that was interrupted. Returns the signal that it was about to receive,
+/// or 0.
+pub(super) fn stop_with_signal(pid: Pid) -> Result<i32, PatchError> {
+    let flags = libc::__WALL | libc::WEXITED | libc::WSTOPPED | libc::WNOWAIT;
+    // SAFETY: all zero is a valid `siginfo_t`, and the kernel fills in the status of a child.
+    let (code, status) = unsafe {
+        let mut info: libc::siginfo_t = std::mem::zeroed();
+        let id = pid.as_raw().cast_unsigned();
+        while Errno::result(libc::waitid(libc::P_PID, id, &raw mut info, flags))
+            == Err(Errno::EINTR)
+        {}
+        (info.si_code, info.si_status())
+    };
+    match code {
+        libc::CLD_TRAPPED if status >> 8 == libc::PTRACE_EVENT_STOP => Ok(0),
+        libc::CLD_TRAPPED => Ok(status),
+        _ => stop(pid).and(Err(PatchError::Gone(pid))),
     }
 }
 
@@ -210,7 +231,7 @@ impl Tracee {
         let scratch = (self.registers.stack() - 1024) & !63;
         let stack = scratch - 512 - 8;
         self.write(stack, &back.to_le_bytes())?;
-        self.registers.call(entry, stack, args(scratch)).set(self.pid)?;
+        self.registers.call(entry, stack, back, args(scratch)).set(self.pid)?;
         loop {
             ptrace::cont(self.pid, None).map_err(|e| PatchError::new(self.pid, "a call", e))?;
             if self.trapped()? {

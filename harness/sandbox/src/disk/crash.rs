@@ -5,7 +5,7 @@ mod describe;
 
 use serde::{Deserialize, Serialize};
 
-pub(super) use self::choose::{choose, choose_pages};
+pub(super) use self::choose::{choose, choose_pages, keep_in_order};
 pub(super) use self::describe::describe;
 
 /// Probabilities are in millionths.
@@ -14,7 +14,8 @@ pub(super) const MILLION: u64 = 1_000_000;
 /// The rules that say which states a power failure can leave.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum CrashModel {
-    /// Names survive in order, any sync commits all of them, and a file grows only with its data.
+    /// Names and truncations survive in order, any sync commits all of them, and a file grows only with
+    /// its data.
     #[default]
     Journal,
     /// A name is durable once its directory is synced, and a size can survive without its data.
@@ -58,9 +59,16 @@ pub struct Crash {
     pub subset: Option<Subset>,
     /// The probabilities of a random choice.
     pub keep: Keep,
+    /// Whether a journal can lose a truncation and keep later names, as in the plans of earlier versions.
+    pub reorders_truncations: bool,
 }
 
 impl Crash {
+    /// Whether names and truncations survive in one order.
+    pub(super) fn orders_truncations(&self) -> bool {
+        self.model == CrashModel::Journal && !self.reorders_truncations
+    }
+
     /// Whether it loses exactly what a journal has not committed, as every kind of disk can.
     pub fn is_plain(&self) -> bool {
         self.model == CrashModel::Journal
@@ -110,4 +118,6 @@ pub struct Aftermath {
     pub lost: ChangeList,
     /// Whether the model `journal` forbids this state.
     pub needs_posix: bool,
+    /// The latest file that replaced another one by a rename, and lost data from before it.
+    pub unsynced_rename: Option<String>,
 }

@@ -182,6 +182,7 @@ impl Names {
         while (self.undo.len() as u64 > changes || self.trash_bytes > bytes)
             && let Some(oldest) = self.undo.keys().next()
         {
+            self.log.committed = self.log.committed.max(*oldest);
             self.release(vec![*oldest])?;
         }
         Ok(())
@@ -192,7 +193,7 @@ impl Names {
         if !self.tracks_posix {
             return self.sync_all();
         }
-        self.log.committed = self.undo.keys().next_back().copied().unwrap_or_default();
+        self.commit_journal();
         let durable = dir.map(|dir| self.log.sync(dir));
         self.release(durable.unwrap_or_default())?;
         self.limit(MAX_COMMITTED_CHANGES, MAX_COMMITTED_TRASH_BYTES)
@@ -200,7 +201,12 @@ impl Names {
 
     /// Makes all changes durable.
     pub(super) fn sync_all(&mut self) -> Result<()> {
+        self.commit_journal();
         self.release(self.undo.keys().copied().collect())
+    }
+
+    fn commit_journal(&mut self) {
+        self.log.committed = self.order.load(Ordering::Relaxed) - 1;
     }
 
     /// Makes the changes durable that a journal would have committed.

@@ -23,6 +23,8 @@ pub(super) struct Unsynced {
     /// The durable size.
     pub(super) size: u64,
     pub(super) edits: Vec<Edit>,
+    /// The position and the new name of its last rename over another file.
+    pub(super) replacement: Option<(u64, String)>,
     /// What the disk has in place of the pages that a failed sync dropped, by their offsets;
     /// followed by zeros. No edit overlaps them.
     dropped: BTreeMap<u64, Vec<u8>>,
@@ -36,6 +38,8 @@ pub(super) struct Unsynced {
 pub(super) struct Edit {
     /// Its position among all changes of the disk.
     pub(super) order: u64,
+    /// That of the first truncation, if several were merged.
+    merged_from: Option<u64>,
     pub(super) kind: EditKind,
     /// The bytes that it wrote or removed.
     pub(super) span: Range<u64>,
@@ -64,7 +68,17 @@ const WRITE: EditKind = EditKind::Write { is_mapped: false };
 impl Edit {
     fn new(kind: EditKind, span: Range<u64>, before: u64, after: u64) -> Edit {
         let (old, kept) = Default::default();
-        Edit { order: 0, kind, span, old, before, after, kept, keeps_size: false }
+        Edit {
+            order: 0,
+            merged_from: None,
+            kind,
+            span,
+            old,
+            before,
+            after,
+            kept,
+            keeps_size: false,
+        }
     }
 
     /// A write to a file of the size `before`.
@@ -78,6 +92,10 @@ impl Edit {
         let (cut, least) = if after < before { (Some(after), 0) } else { (None, after) };
         let floor = before.min(after);
         Edit::new(EditKind::Resize { cut, least, floor }, floor..before, before, after)
+    }
+
+    pub(super) fn first_order(&self) -> u64 {
+        self.merged_from.unwrap_or(self.order)
     }
 
     pub(super) fn is_write(&self) -> bool {
@@ -116,7 +134,15 @@ impl Edit {
 impl Unsynced {
     /// Starts tracking a file that is fully durable now.
     pub(super) fn new(name: String, size: u64) -> Unsynced {
-        Unsynced { name, size, edits: Vec::new(), dropped: BTreeMap::new(), held: 0, merged: 0 }
+        Unsynced {
+            name,
+            size,
+            edits: Vec::new(),
+            replacement: None,
+            dropped: BTreeMap::new(),
+            held: 0,
+            merged: 0,
+        }
     }
 
     /// Bytes of memory in use.
@@ -206,7 +232,9 @@ impl Unsynced {
                 *least = now;
             }
             let all = Edit::new(kind, intact..self.size, self.size, last.after);
-            let mut all = Edit { order: last.order, ..all };
+            let merged_from =
+                self.edits.iter().find(|edit| !edit.is_write()).map(Edit::first_order);
+            let mut all = Edit { order: last.order, merged_from, ..all };
             self.save_durable(file, std::slice::from_mut(&mut all))?;
             merged.insert(0, all);
         }

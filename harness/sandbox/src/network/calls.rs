@@ -60,6 +60,8 @@ pub(super) enum Order {
     Resume,
     /// It continues, directly followed by a FIN, and its sender is reset.
     ResumeAndClose,
+    /// The same after the last byte of the reply that it begins. `Resume` withdraws this order.
+    CloseAfterReply,
     /// It is dropped, and its sender is reset.
     Cut(Close),
     /// Its sender is reset. The receiver does not notice that, and nothing reaches the sender again.
@@ -85,12 +87,18 @@ pub struct Sent {
     /// The sequence number after its last byte.
     pub(super) next: AtomicU32,
     pub(super) has_closed: AtomicBool,
+    pub(super) is_cut: AtomicBool,
 }
 
 impl Sent {
     /// A number that changes with new data, and not with retransmissions.
     pub fn position(&self) -> u32 {
         self.next.load(Ordering::Relaxed)
+    }
+
+    /// Whether a fault has ended the connection for this end.
+    pub fn is_cut(&self) -> bool {
+        self.is_cut.load(Ordering::Relaxed)
     }
 
     /// Whether it includes a FIN or an RST.
@@ -105,6 +113,10 @@ pub struct HeldMessage {
     pub(super) orders: Orders,
     /// By the client and by the server.
     pub(super) sent: Arc<[Sent; 2]>,
+    /// The ports of its sender and of its receiver.
+    pub ports: [u16; 2],
+    /// Whether the protocol is encrypted or unknown.
+    pub is_opaque: bool,
 }
 
 impl HeldMessage {
@@ -122,6 +134,12 @@ impl HeldMessage {
     /// Lets it continue, and ends the connection before its receiver can send anything.
     pub fn resume_and_close(&self) {
         (self.orders)(self.ticket, Order::ResumeAndClose);
+    }
+
+    /// Lets a reply continue, and ends the connection after its last byte. If the protocol is opaque,
+    /// that is when its receiver next sends data.
+    pub fn close_after_reply(&self) {
+        (self.orders)(self.ticket, Order::CloseAfterReply);
     }
 
     /// Ends the connection, and drops the message if it is still held.

@@ -10,13 +10,20 @@ mod program;
 mod ruleset;
 mod socket;
 
-use std::fmt;
+use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
 use std::os::fd::RawFd;
+use std::{fmt, io};
 
 use danso_vocab::NodeId;
+use danso_vocab::compact::CompactCollect;
 use nix::errno::Errno;
+use nix::sys::socket::{setsockopt, sockopt};
 use tokio::runtime::Handle;
+
+use super::{HalfOpen, Processes};
+use crate::seccomp::thread;
+use crate::sockets;
 
 pub use self::message::fuzz;
 use self::ruleset::{LinkEnds, Member, Ruleset};
@@ -236,6 +243,33 @@ impl Network for Nft {
 
     fn group(&self, node: NodeId) -> Option<u32> {
         Some(member(&self.slice, self.groups, Party::Node(node)).group)
+    }
+
+    /// Without a linger time, a socket that is closed sends one reset, which the cut drops.
+    fn lose_connections(&self, node: NodeId, processes: &Processes) -> io::Result<Vec<HalfOpen>> {
+        let mut owners = BTreeMap::new();
+        for (owner, pids) in processes {
+            let open = sockets::descriptors(pids)?.into_iter();
+            owners.extend(open.map(|(inode, descriptor)| (inode, (*owner, descriptor))));
+        }
+        let table = sockets::table(sockets::OWN, "tcp")?;
+        let inodes = table.iter().map(|it| ((it.local, it.remote), it.inode)).collect_map();
+        let mut ends = Vec::new();
+        for socket in &table {
+            let Some((_, (pid, fd))) = owners.get(&socket.inode).filter(|it| it.0 == node) else {
+                continue;
+            };
+            let linger = libc::linger { l_onoff: 1, l_linger: 0 };
+            let changed = thread::duplicate(*pid, *fd)
+                .and_then(|it| Ok(setsockopt(&it, sockopt::Linger, &linger)?));
+            // Any other error means that the socket was closed meanwhile.
+            changed.err().filter(thread::is_refusal).map_or(Ok(()), Err)?;
+            let peer =
+                inodes.get(&(socket.remote, socket.local)).and_then(|inode| owners.get(inode));
+            let party = peer.map_or(Party::Clients, |(peer, _)| Party::Node(*peer));
+            ends.push(HalfOpen { party, local: socket.remote, remote: socket.local });
+        }
+        Ok(ends)
     }
 
     fn runtime(&self, party: Party) -> Handle {

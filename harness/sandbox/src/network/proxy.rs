@@ -3,12 +3,14 @@
 //! port, which inject the faults that are possible in byte streams.
 
 mod alarm;
+mod connections;
 mod gate;
 mod http;
 mod pump;
 mod queue;
 mod relay;
 
+use std::io;
 use std::net::SocketAddr;
 use std::os::fd::RawFd;
 use std::sync::Arc;
@@ -16,6 +18,7 @@ use std::sync::Arc;
 use danso_vocab::NodeId;
 use tokio::runtime::Handle;
 
+use self::connections::Connections;
 use self::gate::Gates;
 pub use self::http::fuzz::fuzz;
 use self::relay::Relay;
@@ -24,12 +27,14 @@ use super::loopback::{Slice, bind};
 use super::roster::Roster;
 use super::runtime::PartyRuntime;
 use super::{Backend, HttpFault, Link, LinkStats, Network, NetworkError, Party, Policy, Spec};
+use super::{HalfOpen, Processes};
 
 /// Running relays.
 pub(super) struct Proxy {
     roster: Roster,
     slice: Arc<Slice>,
     gates: Arc<Gates>,
+    connections: Arc<Connections>,
     clients: PartyRuntime,
     control: PartyRuntime,
     _relays: PartyRuntime,
@@ -41,6 +46,7 @@ impl Proxy {
         let roster = Roster::new(spec)?;
         let slice = Arc::new(Slice::claim(spec)?);
         let gates = Arc::new(Gates::new(roster.all().map(|link| draw::stream(spec.seed, link))));
+        let connections = Arc::default();
         let relays = PartyRuntime::start("danso-relays", 2, None)?;
         for &from in roster.parties() {
             for &to in spec.nodes.iter().filter(|&&to| from != Party::Node(to)) {
@@ -53,6 +59,8 @@ impl Proxy {
                         forth: link(from, Party::Node(to)),
                         back: link(Party::Node(to), from),
                         gates: Arc::clone(&gates),
+                        parties: [from, Party::Node(to)],
+                        connections: Arc::clone(&connections),
                         _slice: Arc::clone(&slice),
                     };
                     relay.start(listener, relays.handle())?;
@@ -63,6 +71,7 @@ impl Proxy {
             roster,
             slice,
             gates,
+            connections,
             clients: PartyRuntime::start("danso-clients", 2, None)?,
             control: PartyRuntime::start("danso-control", 1, None)?,
             _relays: relays,
@@ -117,6 +126,14 @@ impl Network for Proxy {
         }
         self.gates.set(&self.roster.numbered(Backend::Proxy, changes)?);
         Ok(())
+    }
+
+    fn lose_connections(&self, node: NodeId, _: &Processes) -> io::Result<Vec<HalfOpen>> {
+        Ok(self.connections.lose(Party::Node(node)))
+    }
+
+    fn has_relayed(&self, port: u16, to: SocketAddr) -> bool {
+        self.connections.has_ever(port, to)
     }
 
     fn stats(&self, link: Link) -> LinkStats {

@@ -20,6 +20,7 @@ mod lanes;
 mod meta;
 pub(super) mod namespace;
 mod netlink;
+mod orphans;
 mod packet;
 mod reply;
 mod segment;
@@ -29,8 +30,9 @@ mod tun;
 mod unread;
 mod veth;
 
+use std::io;
 use std::net::SocketAddr;
-use std::os::fd::{AsFd, AsRawFd, RawFd};
+use std::os::fd::{AsFd, AsRawFd, BorrowedFd, RawFd};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Instant;
@@ -46,12 +48,14 @@ use self::gate::Port;
 use self::namespace::{Namespace, NamespaceRole};
 use self::table::LinkTable;
 use self::tap::Files;
+use super::half_open::tcp_sockets;
 use super::roster::Roster;
 use super::runtime::PartyRuntime;
 use super::{
-    Backend, CallObserver, ConnectionFilter, Ip, Link, LinkStats, Network, NetworkError, Party,
-    Policy, ReleaseConnection, Shortfall, Spec,
+    Backend, CallObserver, ConnectionFilter, HalfOpen, Ip, Link, LinkStats, Network, NetworkError,
+    Party, Policy, Processes, ReleaseConnection, Shortfall, Spec,
 };
+use crate::sockets::{Socket, State};
 
 const INTERFACE: &str = "eth0";
 const MTU: u32 = 1500;
@@ -215,6 +219,18 @@ impl Switch {
 }
 
 impl Switch {
+    /// The sockets of a party that are connected to a node or to clients, each with the number of that peer.
+    fn connections_of(&self, own: Party) -> io::Result<Vec<(usize, Socket)>> {
+        let with_peer = |socket: Socket| {
+            let peer = self.roster.parties().iter().position(|party| {
+                let addresses = [Ip::V4, Ip::V6].map(|ip| address::for_party(*party).ip(ip));
+                addresses.contains(&socket.remote.ip()) && ![own, Party::Control].contains(party)
+            });
+            Some((peer?, socket))
+        };
+        Ok(tcp_sockets(self.namespace_of(own))?.into_iter().filter_map(with_peer).collect())
+    }
+
     /// The number of packets that this party sent and the switch never read.
     fn unread(&self, party: usize) -> u64 {
         let by_interface = unread::by_interface(&self.namespaces[party]).unwrap_or_else(|error| {
@@ -258,8 +274,38 @@ impl Network for Switch {
     }
 
     fn namespace(&self, node: NodeId) -> Option<RawFd> {
-        let index = self.roster.index(Party::Node(node))?;
-        Some(self.namespaces[index].as_fd().as_raw_fd())
+        Some(self.namespace_of(Party::Node(node))?.as_raw_fd())
+    }
+
+    fn namespace_of(&self, party: Party) -> Option<BorrowedFd<'_>> {
+        Some(self.namespaces[self.roster.index(party)?].as_fd())
+    }
+
+    fn lose_connections(&self, _: NodeId, _: &Processes) -> io::Result<Vec<HalfOpen>> {
+        Ok(Vec::new())
+    }
+
+    fn discard_sockets(&self, node: NodeId) -> io::Result<Vec<HalfOpen>> {
+        let own = self.roster.index(Party::Node(node)).ok_or(io::ErrorKind::NotFound)?;
+        let ends = |(peer, socket): (usize, Socket)| {
+            [(own, socket.local.port()), (peer, socket.remote.port())]
+        };
+        self.forwarder
+            .orphans
+            .set(own, self.connections_of(Party::Node(node))?.into_iter().map(ends));
+        let mut half_open = Vec::new();
+        for &party in self.roster.parties() {
+            let to_node = self
+                .connections_of(party)?
+                .into_iter()
+                .filter(|(peer, it)| *peer == own && it.state == State::Open);
+            half_open.extend(to_node.map(|(_, it)| HalfOpen {
+                party,
+                local: it.local,
+                remote: it.remote,
+            }));
+        }
+        Ok(half_open)
     }
 
     fn runtime(&self, party: Party) -> Handle {

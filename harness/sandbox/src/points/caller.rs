@@ -2,19 +2,19 @@
 
 use std::ffi::OsString;
 use std::fs;
-use std::io::{self, BufRead, BufReader, IoSliceMut};
-use std::os::fd::{AsRawFd, FromRawFd, OwnedFd};
+use std::io::{self, BufRead, BufReader};
+use std::os::fd::OwnedFd;
 use std::os::unix::ffi::OsStringExt;
 use std::path::{Component, PathBuf};
 
 use danso_vocab::point::CallKind;
 use nix::errno::Errno;
-use nix::sys::uio::{RemoteIoVec, process_vm_readv};
 use nix::unistd::Pid;
 
 use super::calls::Operand;
 use super::descriptors::Descriptors;
 use crate::clock::process_of;
+use crate::seccomp::thread;
 
 /// Memory is read in aligned pieces of this size, so that no piece spans two pages.
 const PIECE: usize = 256;
@@ -121,17 +121,12 @@ impl Caller {
 
     /// Fills `bytes` from its memory.
     pub(super) fn read(&self, address: u64, bytes: &mut [u8]) -> io::Result<()> {
-        let remote = RemoteIoVec { base: address as usize, len: bytes.len() };
-        let read = process_vm_readv(self.thread, &mut [IoSliceMut::new(bytes)], &[remote])?;
-        if read == remote.len { Ok(()) } else { Err(Errno::EFAULT.into()) }
+        thread::read(self.thread, address, bytes)
     }
 
     /// Two numbers of eight bytes in its memory.
     pub(super) fn pair(&self, address: u64) -> io::Result<[u64; 2]> {
-        let mut bytes = [0; 16];
-        self.read(address, &mut bytes)?;
-        let both = u128::from_le_bytes(bytes);
-        Ok([both as u64, (both >> 64) as u64])
+        thread::read_words(self.thread, address)
     }
 
     /// A path in its memory.
@@ -153,15 +148,7 @@ impl Caller {
 
     /// A copy of the descriptor at this position.
     pub(super) fn duplicate(&self, position: usize) -> io::Result<OwnedFd> {
-        let owned = |fd: libc::c_long| {
-            // SAFETY: the kernel has just created this descriptor, and nothing else owns it.
-            Errno::result(fd).map(|fd| unsafe { OwnedFd::from_raw_fd(fd as i32) })
-        };
-        let process = process_of(self.thread).as_raw();
-        // SAFETY: both calls take numbers only.
-        let process = owned(unsafe { libc::syscall(libc::SYS_pidfd_open, process, 0) })?;
-        let (process, fd) = (process.as_raw_fd(), self.fd(position));
-        Ok(owned(unsafe { libc::syscall(libc::SYS_pidfd_getfd, process, fd, 0) })?)
+        thread::duplicate(process_of(self.thread), self.fd(position))
     }
 }
 

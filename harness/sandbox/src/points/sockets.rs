@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::caller::Caller;
 use super::calls::Shape;
+use crate::seccomp::thread;
 
 /// The number of sockets that are remembered.
 const MAX_SOCKETS: usize = 4096;
@@ -136,19 +137,7 @@ fn destination(caller: &Caller, shape: Shape) -> io::Result<Option<SocketAddr>> 
         Shape::Bind => [caller.args[1], caller.args[2]],
         _ => [0, 0],
     };
-    if address == 0 {
-        return Ok(None);
-    }
-    // `struct sockaddr_in6` without its scope, or `struct sockaddr_in`.
-    let mut bytes = [0; 24];
-    caller.read(address, &mut bytes[..(length as u32).min(24) as usize])?;
-    let [family_0, family_1, port_0, port_1, a, b, c, d, v6 @ ..] = bytes;
-    let port = u16::from_be_bytes([port_0, port_1]);
-    Ok(match u16::from_ne_bytes([family_0, family_1]).into() {
-        libc::AF_INET => Some(([a, b, c, d], port).into()),
-        libc::AF_INET6 => Some((v6, port).into()),
-        _ => None,
-    })
+    thread::read_socket_address(caller.thread, address, length)
 }
 
 #[cfg(test)]

@@ -18,6 +18,7 @@ use super::first_start::FirstStartWatch;
 use super::message::{Channel, Command, Counters, PRECEDING, PointSpec, Report};
 use super::naming::{Meaning, Namer, can_fail};
 use super::{calls, command_line, eviction, refused};
+use crate::seccomp::thread::is_refusal;
 use crate::seccomp::{Listener, Notification};
 
 /// No probe may follow a restart. It is over when the node answers a client, or after this time.
@@ -302,8 +303,4 @@ impl Tracker {
 
 fn parse(point: &str) -> io::Result<Point> {
     point.parse().map_err(io::Error::other)
-}
-
-fn is_refusal(error: &io::Error) -> bool {
-    matches!(error.raw_os_error(), Some(libc::EPERM | libc::EACCES | libc::ENOSYS))
 }

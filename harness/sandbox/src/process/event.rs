@@ -3,6 +3,7 @@
 //! in the other direction: when the controller closes its half, the whole node is killed.
 
 use std::io;
+use std::net::SocketAddr;
 use std::os::fd::{AsFd, AsRawFd, BorrowedFd, OwnedFd};
 use std::time::{Duration, Instant};
 
@@ -32,6 +33,8 @@ pub(super) enum SupervisorEvent {
     Started,
     /// A problem that does not prevent the node from running.
     Note(String),
+    /// The node connects to this address, or to one that may not be read.
+    Connects(Option<SocketAddr>),
     /// The node cannot be started.
     Failed(LaunchError),
     /// The main process exited successfully and left others running: the node continues to run.

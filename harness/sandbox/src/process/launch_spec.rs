@@ -49,6 +49,8 @@ pub struct LaunchSpec {
     pub clock: Option<PathBuf>,
     /// What is needed to record its points; the descriptors must be open until the start returns.
     pub points: Option<PointSpec>,
+    /// Whether the destination of each `connect` is reported. This needs what points need.
+    pub reports_connections: bool,
     /// The file it sees as `/etc/hosts`, if it can have its own.
     pub hosts: Option<PathBuf>,
     /// The file it sees as `/etc/resolv.conf`, if it can have its own.

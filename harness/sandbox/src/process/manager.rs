@@ -14,16 +14,14 @@ use tokio::sync::{broadcast, watch};
 use super::event::EventReceiver;
 use super::isolation::{self, Isolation};
 use super::launch_spec::LaunchSpec;
-use super::node_events::{Listener, NodeEventKind, NodeEvents};
+use super::node_events::{Destinations, Listener, NodeEventKind, NodeEvents};
 use super::output::{LogFile, LogLine, Tail, pump};
 use super::spawn::{Spawner, Supervisor};
 use super::state::{ExitHandler, NodeProcess};
 use super::{exec, mark};
-use crate::Unavailable;
-use crate::procfs;
 use crate::remote::Remote;
-use crate::task;
-use crate::task::lock;
+use crate::task::{self, lock};
+use crate::{Unavailable, procfs};
 
 mod control;
 
@@ -136,6 +134,11 @@ impl ProcessManager {
     /// Reports all further events of nodes to `listener`, which replaces the previous one.
     pub fn listen(&self, listener: Option<Listener>) {
         self.events.listen(listener);
+    }
+
+    /// What nodes with [`LaunchSpec::reports_connections`] have reported since the last call.
+    pub fn take_destinations(&self) -> Destinations {
+        self.events.take_destinations()
     }
 
     /// Reports an event of a node whose processes are not danso's own.

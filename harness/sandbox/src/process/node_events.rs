@@ -1,6 +1,8 @@
 //! [`NodeEvent`]: the events of nodes' processes, reported in the order in which they occur.
 
+use std::collections::BTreeSet;
 use std::fmt;
+use std::net::SocketAddr;
 use std::os::unix::process::ExitStatusExt;
 use std::process::ExitStatus;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -84,6 +86,9 @@ pub fn words(status: ExitStatus) -> String {
 /// it.
 pub type Listener = Box<dyn FnMut(NodeEvent) + Send>;
 
+/// Nodes, and the addresses to which they have connected; `None` if danso may not read one.
+pub type Destinations = BTreeSet<(NodeId, Option<SocketAddr>)>;
+
 /// Reports [`NodeEvent`]. Code that changes the reported state locks it meanwhile, so that the start of
 /// a restarted node is not reported before its previous end.
 #[derive(Clone, Default)]
@@ -93,6 +98,7 @@ pub(super) struct NodeEvents(Arc<Mutex<Inner>>);
 struct Inner {
     listener: Option<Listener>,
     closing: bool,
+    destinations: Destinations,
 }
 
 impl NodeEvents {
@@ -104,6 +110,14 @@ impl NodeEvents {
     /// From now on, the requested end of a node is not reported.
     pub(super) fn close(&self) {
         lock(&self.0).closing = true;
+    }
+
+    pub(super) fn connects(&self, node: NodeId, to: Option<SocketAddr>) {
+        lock(&self.0).destinations.insert((node, to));
+    }
+
+    pub(super) fn take_destinations(&self) -> Destinations {
+        std::mem::take(&mut lock(&self.0).destinations)
     }
 
     /// Locks reporting for the caller until the result is dropped.

@@ -43,6 +43,7 @@ impl NodeProcess {
             SupervisorEvent::Delayed => self.delayed = true,
             SupervisorEvent::Started => self.started = true,
             SupervisorEvent::Note(words) => tracing::info!(%node, "{words}"),
+            SupervisorEvent::Connects(_) => {}
             SupervisorEvent::Daemonised => {
                 tracing::info!(%node, "its main process exited; its other processes continue");
             }
@@ -107,6 +108,7 @@ impl ExitHandler {
         let mut unasked = false;
         loop {
             match self.receiver.receive(None) {
+                Ok(Some((SupervisorEvent::Connects(to), _))) => self.events.connects(self.node, to),
                 Ok(Some((event, sender))) => {
                     unasked |= matches!(event, SupervisorEvent::Ended(_)) && !*lock(&self.expected);
                     let starts = matches!(event, SupervisorEvent::Started);

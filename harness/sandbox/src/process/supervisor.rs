@@ -29,7 +29,7 @@ use nix::sys::signalfd::{SfdFlags, SignalFd};
 use nix::sys::wait::{WaitPidFlag, waitpid};
 use nix::unistd::{ForkResult, Gid, Pid, fork, getppid, pipe2, setgid};
 
-use self::intercept::PointFiles;
+use self::intercept::InterceptorFiles;
 use super::event::{EventSender, LaunchError, SupervisorEvent};
 use super::isolation::{EXIT_UNAVAILABLE, Isolation};
 use super::launch_spec::LaunchRequest;
@@ -83,9 +83,8 @@ fn supervise(spec: File, sender: &EventSender) -> Result<(), LaunchError> {
     fcntl(sender.as_fd(), FcntlArg::F_SETFD(FdFlag::FD_CLOEXEC))
         .map_err(LaunchError::at_step("set close-on-exec for the socket"))?;
     let points = spec.points.as_ref().map(|points| points.descriptors().map(inherited));
-    let points = points.map(PointFiles::new).transpose();
-    let points = points.map_err(LaunchError::at_step("prepare to record points"))?;
-    let points = points.as_ref();
+    let files = &InterceptorFiles::new(points)
+        .map_err(LaunchError::at_step("prepare to intercept calls"))?;
     let held = spec.root.as_ref().map(cleaner::hold).transpose();
     let _held = held.map_err(LaunchError::at_step("lock its folder"))?;
     let mut signals = Signals::block()?;
@@ -105,7 +104,7 @@ fn supervise(spec: File, sender: &EventSender) -> Result<(), LaunchError> {
     match request.isolation {
         Isolation::Tree => {
             set_child_subreaper(true).map_err(LaunchError::at_step("adopt orphans"))?;
-            init::run(spec, points, sender, signals, init::InitMode::Tree)
+            init::run(spec, files, sender, signals, init::InitMode::Tree)
         }
         isolation => {
             enter::begin(isolation)?;
@@ -122,7 +121,7 @@ fn supervise(spec: File, sender: &EventSender) -> Result<(), LaunchError> {
                         .and_then(|()| exit_if_orphaned(&supervisor_pipe))
                         .and_then(|()| enter::inside(spec, sender))
                         .and_then(|()| {
-                            init::run(spec, points, sender, signals, init::InitMode::Namespace)
+                            init::run(spec, files, sender, signals, init::InitMode::Namespace)
                         });
                     if let Err(failure) = failed {
                         sender.send(&SupervisorEvent::Failed(failure));

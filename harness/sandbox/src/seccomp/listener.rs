@@ -33,7 +33,8 @@ pub(crate) struct Notification {
     flags: u32,
     number: i32,
     arch: u32,
-    instruction: u64,
+    /// The address after the instruction of the call.
+    pub(crate) instruction: u64,
     pub(crate) args: [u64; 6],
 }
 

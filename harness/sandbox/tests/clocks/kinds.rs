@@ -30,7 +30,7 @@ fn follows_both_ways(program: &[String]) {
     follows(program, StartMode { in_place: true, ..StartMode::default() });
 }
 
-fn built(
+pub(super) fn built(
     compiler: &str,
     name: &str,
     source: &str,
@@ -74,14 +74,16 @@ fn c_on_musl() {
     }
 }
 
-#[test]
-fn go() {
+pub(super) fn built_go(name: &str, source: &str) -> Option<Vec<String>> {
     let (built_in, _) = folder();
     let cache = built_in.join("go-cache").display().to_string();
     let env = [("CGO_ENABLED", "0"), ("GOCACHE", cache.as_str()), ("GO111MODULE", "off")];
-    if can()
-        && let Some(program) = built("go", "go", "clocks.go", &["build"], &env)
-    {
+    built("go", name, source, &["build"], &env).filter(|_| can())
+}
+
+#[test]
+fn go() {
+    if let Some(program) = built_go("go", "clocks.go") {
         follows_both_ways(&program);
     }
 }

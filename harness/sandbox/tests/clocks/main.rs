@@ -7,3 +7,4 @@ mod kinds;
 mod node;
 mod servers;
 mod skews;
+mod waits;

@@ -12,7 +12,7 @@ use danso_sandbox::disk::{Crash, Keep, Subset};
 use crate::inside::Bench;
 
 fn crash(model: CrashModel, subset: Subset) -> Crash {
-    Crash { model, subset: Some(subset), keep: Keep::default() }
+    Crash { model, subset: Some(subset), ..Crash::default() }
 }
 
 fn append(path: &Path, byte: u8, count: usize) -> File {

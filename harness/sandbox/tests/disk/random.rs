@@ -3,13 +3,18 @@
 use std::fs::{self, File, OpenOptions};
 use std::os::unix::fs::FileExt;
 
-use danso_sandbox::disk::Keep;
+use danso_sandbox::disk::{Crash, Keep};
 use danso_testing::assert_coverage;
 use danso_testing::random::reduced;
 use danso_vocab::Rng;
 
 use crate::inside::Bench;
 use crate::model::{Model, look, overwrite, shape};
+
+/// A power failure by the rules of stored plans, in which files are independent of each other.
+fn former(keep: Keep) -> Crash {
+    Crash { keep, reorders_truncations: true, ..Crash::default() }
+}
 
 #[test]
 fn after_a_power_failure_exactly_what_was_synced_is_there() {
@@ -28,7 +33,7 @@ fn after_a_power_failure_exactly_what_was_synced_is_there() {
             }
             model.compare(root, &format!("before crash {crash}"));
         });
-        let loss = bench.disk.crash(Keep::default(), rng.bits()).unwrap();
+        let loss = bench.disk.crash_as(former(Keep::default()), rng.bits()).unwrap().loss;
         assert_eq!((loss.kept, loss.torn, loss.names), (0, 0, loss.changes));
         lost += loss.lost;
         undone += loss.names;
@@ -172,7 +177,7 @@ fn several_threads_at_once_and_pages_that_survive_by_chance() {
         });
         let chance = [0, 500_000, 500_000, 1_000_000][round % 4];
         let keep = Keep { chance, torn: round % 3 != 0 };
-        let loss = bench.disk.crash(keep, rng.bits()).unwrap();
+        let loss = bench.disk.crash_as(former(keep), rng.bits()).unwrap().loss;
         kept += loss.kept;
         torn += loss.torn;
         lost += loss.lost;

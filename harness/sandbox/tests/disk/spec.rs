@@ -27,8 +27,9 @@ struct Stored {
     cells: Vec<u8>,
     /// The first cell that a lost truncation affects.
     frozen: Option<usize>,
-    /// The number of changes of names before its last surviving truncation.
-    names: usize,
+    /// The entries of the journal for its last surviving truncation, and for its first lost one.
+    kept: usize,
+    lost: Option<usize>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -57,6 +58,10 @@ pub(crate) struct Spec {
     changes: Vec<Change>,
     /// What was synced, after how many changes.
     syncs: Vec<(usize, usize)>,
+    /// For each change of names and each truncation, the number of changes of names up to it.
+    journal: Vec<usize>,
+    /// Its length at the last sync.
+    committed: usize,
 }
 
 impl File {
@@ -142,6 +147,7 @@ impl Spec {
         let change = change.collect();
         apply(&mut self.tree, &change);
         self.changes.push(change);
+        self.journal.push(self.changes.len());
     }
 
     pub(crate) fn write(&mut self, id: usize, cells: Range<usize>, value: u8) {
@@ -171,7 +177,8 @@ impl Spec {
     /// A truncation happens entirely or not at all, and only after the earlier ones of its file.
     pub(crate) fn truncate(&mut self, id: usize, size: usize) {
         let file = self.files.get_mut(&id).unwrap();
-        let before = file.cache.len();
+        self.journal.push(self.changes.len());
+        let (before, entry) = (file.cache.len(), self.journal.len());
         if size < before && !size.is_multiple_of(PAGE) {
             // The kernel clears the rest of the last page.
             file.dirty_pages.insert(size / PAGE);
@@ -183,11 +190,11 @@ impl Spec {
                 for grows in [size > before, size > before || self.is_posix] {
                     let mut cells = stored.cells.clone();
                     cells.resize(if grows { size } else { size.min(cells.len()) }, 0);
-                    file.possible.insert(Stored { cells, frozen: None, names: self.changes.len() });
+                    file.possible.insert(Stored { cells, frozen: None, kept: entry, lost: None });
                 }
             }
             let frozen = Some(stored.frozen.unwrap_or(size).min(size).min(before));
-            file.possible.insert(Stored { frozen, ..stored });
+            file.possible.insert(Stored { frozen, lost: stored.lost.or(Some(entry)), ..stored });
         }
         file.cache.resize(size, 0);
         file.clean.resize(size, 0);
@@ -203,6 +210,7 @@ impl Spec {
         let file = self.files.get_mut(&id);
         if succeeds || file.is_some() {
             self.syncs.push((id, self.changes.len()));
+            self.committed = self.journal.len();
         }
         file.into_iter().for_each(|file| file.sync(succeeds));
     }
@@ -210,6 +218,7 @@ impl Spec {
     /// The sync of a write with `O_DSYNC`: its pages, the size that they need, and all truncations.
     pub(crate) fn sync_range(&mut self, id: usize, cells: Range<usize>) {
         self.syncs.push((id, self.changes.len()));
+        self.committed = self.journal.len();
         let file = self.files.get_mut(&id).unwrap();
         let pages =
             cells.start / PAGE * PAGE..cells.end.next_multiple_of(PAGE).min(file.cache.len());
@@ -231,13 +240,19 @@ impl Spec {
 
     /// Whether a power failure may leave this state.
     pub(crate) fn allows(&self, state: &State) -> bool {
-        (0..1_u32 << self.changes.len()).any(|subset| {
-            let fits = |(id, cells): (&usize, &Vec<u8>)| {
-                let is_in_order =
-                    |it: &Stored| self.is_posix || it.names as u32 <= subset.count_ones();
-                self.files[id].possible.iter().any(|it| it.cells == *cells && is_in_order(it))
-            };
-            self.names_after(subset).as_ref() == Some(&state.tree) && state.files.iter().all(fits)
+        let has_names = |subset| self.names_after(subset).as_ref() == Some(&state.tree);
+        let has_files = |fits: &dyn Fn(&Stored) -> bool| {
+            state.files.iter().all(|(id, cells)| {
+                self.files[id].possible.iter().any(|it| it.cells == *cells && fits(it))
+            })
+        };
+        if self.is_posix {
+            return (0..1_u32 << self.changes.len()).any(has_names) && has_files(&|_| true);
+        }
+        (self.committed..=self.journal.len()).any(|written| {
+            let names = self.journal[..written].last().copied().unwrap_or(0);
+            has_names((1 << names) - 1)
+                && has_files(&|it| it.kept <= written && it.lost.is_none_or(|lost| written < lost))
         })
     }
 

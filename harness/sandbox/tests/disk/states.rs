@@ -206,12 +206,16 @@ impl Program<'_> {
             self.steps.push(format!("write back page {page} of {id}"));
         }
         if rng.chance(1, 4) {
-            let root = File::open(&self.bench.data).unwrap();
-            root.set_modified(SystemTime::UNIX_EPOCH).unwrap();
-            root.sync_all().unwrap();
+            commit_journal(&self.bench.data);
             self.steps.push("commit the journal".to_owned());
         }
     }
+}
+
+fn commit_journal(root: &Path) {
+    let root = File::open(root).unwrap();
+    root.set_modified(SystemTime::UNIX_EPOCH).unwrap();
+    root.sync_all().unwrap();
 }
 
 fn any_crash(rng: &mut Rng) -> Crash {
@@ -223,7 +227,7 @@ fn any_crash(rng: &mut Rng) -> Crash {
         _ => Keep::default(),
     };
     let model = if rng.chance(1, 2) { CrashModel::Posix } else { CrashModel::Journal };
-    Crash { model, subset, keep }
+    Crash { model, subset, keep, ..Crash::default() }
 }
 
 #[test]
@@ -278,6 +282,31 @@ fn every_state_of_ext4_is_one_that_posix_allows() {
     forbidden.sort_by_key(String::len);
     assert!(forbidden.is_empty(), "{} states:\n{}", forbidden.len(), forbidden.join("\n"));
     assert!(with_loss > CASES / 4, "{with_loss}");
+}
+
+/// ext4 may have committed more than the last sync, so the programs end with one.
+#[test]
+fn the_journal_commits_the_same_names_and_sizes_as_that_of_ext4() {
+    let (Some(own), Some(ext4)) = (Bench::new(), Bench::on_loop(|_| {})) else { return };
+    for seed in 0..if danso_testing::is_nightly() { 300 } else { 12 } {
+        let [(steps, own), (_, real)] = [&own, &ext4].map(|bench| {
+            let (mut rng, mut program) = (Rng::new(seed), Program::new(bench));
+            bench.inside(|root| {
+                for _ in 0..rng.between(1, 5) {
+                    if let Some(id) = program.pick(true, &mut rng) {
+                        let file = OpenOptions::new().write(true).open(program.path(id)).unwrap();
+                        // ext4 does not log the zeros in the rest of a page.
+                        file.set_len(rng.below(3) * 4096).unwrap();
+                    }
+                    program.change_name(&mut rng);
+                }
+                commit_journal(root);
+            });
+            bench.disk.crash(Keep::default(), seed).unwrap();
+            (program.steps, bench.inside(state))
+        });
+        assert_eq!(own, real, "{seed}: {steps:?}");
+    }
 }
 
 #[test]

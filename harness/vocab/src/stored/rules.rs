@@ -56,6 +56,16 @@ pub enum RunRule {
     ConsumeWithoutAck,
     /// Steps of a saga that name one field must have an item in common.
     RequireCommonItems,
+    /// Timed waits follow the clock of their node.
+    TranslateWaits,
+    /// A host that has lost power neither closes its connections nor acknowledges data on them.
+    LoseConnections,
+    /// Traffic between nodes that bypasses the proxies makes a run `unknown`.
+    DetectBypass,
+    /// `close-after-reply` waits for the last byte of the reply.
+    CloseAfterLastByte,
+    /// The model `journal` commits truncations in order with names.
+    JournalTruncations,
 }
 
 impl RunRule {
@@ -84,7 +94,12 @@ impl RunRule {
             | RunRule::ExcludeCheckingTime
             | RunRule::CompareReplicas
             | RunRule::ConsumeWithoutAck
-            | RunRule::RequireCommonItems => 4,
+            | RunRule::RequireCommonItems
+            | RunRule::TranslateWaits
+            | RunRule::LoseConnections
+            | RunRule::DetectBypass
+            | RunRule::CloseAfterLastByte
+            | RunRule::JournalTruncations => 4,
         }
     }
 }
@@ -101,6 +116,9 @@ pub struct Rules {
     pub promise: Promise,
     /// Whether the run is `unknown` if it never reaches a point that its schedule names.
     pub requires_points: bool,
+    /// Whether a node closes its connections after a power failure, because the test excludes
+    /// half-open ones.
+    pub excludes_half_open: bool,
 }
 
 /// Who says that the system recovers within the deadline.
@@ -121,6 +139,7 @@ impl Default for Rules {
             deadline: Duration::from_secs(30),
             promise: Promise::None,
             requires_points: false,
+            excludes_half_open: false,
         }
     }
 }
@@ -162,8 +181,14 @@ impl Rules {
             _ => Promise::None,
         };
         let version = stored.get("version").and_then(Value::int).unwrap_or(2);
-        let requires_points = stored.get("requires-points").and_then(Value::bool) == Some(true);
-        Rules { version, deadline: deadline.min(Self::MAX_DEADLINE), promise, requires_points }
+        let flag = |name| stored.get(name).and_then(Value::bool) == Some(true);
+        Rules {
+            version,
+            deadline: deadline.min(Self::MAX_DEADLINE),
+            promise,
+            requires_points: flag("requires-points"),
+            excludes_half_open: flag("excludes-half-open"),
+        }
     }
 
     pub(super) fn to_stored(self) -> Value {
@@ -178,6 +203,7 @@ impl Rules {
             ("deadline-ms", Some(ms.into())),
             ("promised-by", promised_by.map(Value::from)),
             ("requires-points", self.requires_points.then_some(true.into())),
+            ("excludes-half-open", self.excludes_half_open.then_some(true.into())),
         ];
         let given = entries.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?)));
         Value::Map(given.collect())

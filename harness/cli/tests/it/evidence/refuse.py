@@ -1,4 +1,4 @@
-"""Runs a command on x86-64 with a system call refused, as it is on another machine.
+"""Runs a command with a system call refused, as it is on another machine.
 
 usage: refuse.py 5.15|wsl|pidfd_getfd|pivot_root COMMAND...
 """
@@ -9,12 +9,13 @@ import os
 import struct
 import sys
 
+SECCOMP, PIVOT_ROOT = {"x86_64": (317, 155), "aarch64": (277, 41)}[os.uname().machine]
 # The number of the call, the flag in its second argument that is refused or 0 for any call, and the error.
 REFUSED: dict[str, tuple[int, int, int]] = {
-    "5.15": (317, 1 << 5, errno.EINVAL),  # seccomp does not know WAIT_KILLABLE_RECV
-    "wsl": (317, 1 << 3, errno.EBUSY),  # a listener exists already
+    "5.15": (SECCOMP, 1 << 5, errno.EINVAL),  # seccomp does not know WAIT_KILLABLE_RECV
+    "wsl": (SECCOMP, 1 << 3, errno.EBUSY),  # a listener exists already
     "pidfd_getfd": (438, 0, errno.EPERM),
-    "pivot_root": (155, 0, errno.EPERM),
+    "pivot_root": (PIVOT_ROOT, 0, errno.EPERM),
 }
 LOAD, EQUAL, HAS, RETURN = 0x20, 0x15, 0x45, 0x06
 PR_SET_SECCOMP, PR_SET_NO_NEW_PRIVS = 22, 38

@@ -14,7 +14,7 @@ fn store(dir: &Path, faults: &[(&str, &str)]) {
     for file in ["store.py", "store.toml"] {
         std::fs::copy(project().join("docs/examples/crash").join(file), dir.join(file)).unwrap();
     }
-    let mut test = "extends = 'store.toml'\nload = { time = '120s' }\n[target]\ncommand = \
+    let mut test = "extends = 'store.toml'\nload = { time = '120s' }\n[target]\nready-timeout = '2m'\ncommand = \
         ['sh', '-c', 'date +%s; exec python3 {dir}/store.py {addr} {data} --fixed']\n"
         .to_owned();
     for (kind, args) in faults {

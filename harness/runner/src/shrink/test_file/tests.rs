@@ -42,6 +42,11 @@ fn what_is_written_draws_to_the_same_plan() {
             ],
             "custom",
         ),
+        (
+            "seed = 7\nfaults = \"kill\"\nhunt.exclude = [\"half-open\"]\ntarget.kind = \"raft-kv\"\n",
+            ["[target]", "exclude = [\"half-open\"]", "seed = 7"],
+            "timeout",
+        ),
     ] {
         let test = match test.contains("sync-every") {
             true => test.replace("\noptions = { sync-every = 7 }", ""),

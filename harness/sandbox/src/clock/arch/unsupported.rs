@@ -6,6 +6,11 @@ use super::Shim;
 use crate::clock::error::PatchError;
 
 pub(in crate::clock) const SUPPORTED: bool = false;
+pub(in crate::clock) const GADGET: &[u8] = &[];
+pub(in crate::clock) const INSTRUCTION_ALIGNMENT: usize = 1;
+pub(in crate::clock) const FUNCTION_ALIGNMENT: u64 = 1;
+pub(in crate::clock) const SHIM_RESTORES_REGISTERS: bool = false;
+pub(in crate::clock) const IMMOVABLE: &[&str] = &[];
 
 fn unsupported<T>() -> Result<T, PatchError> {
     let arch = std::env::consts::ARCH;
@@ -16,11 +21,11 @@ pub(in crate::clock) fn shim() -> Result<Shim, PatchError> {
     unsupported()
 }
 
-pub(in crate::clock) fn jump_to(_: u64) -> Vec<u8> {
-    Vec::new()
+pub(in crate::clock) fn jump(_: u64, _: u64, _: u64) -> Option<Vec<u8>> {
+    None
 }
 
-pub(in crate::clock) fn jump_from(_: &[u8]) -> Option<u64> {
+pub(in crate::clock) fn jump_target(_: u64, _: &[u8]) -> Option<u64> {
     None
 }
 
@@ -41,8 +46,16 @@ impl Registers {
         *self
     }
 
-    pub(in crate::clock) fn call(&self, _: u64, _: u64, _: [u64; 2]) -> Registers {
+    pub(in crate::clock) fn call(&self, _: u64, _: u64, _: u64, _: [u64; 2]) -> Registers {
         *self
+    }
+
+    pub(in crate::clock) fn returning(&self, _: u64, _: u64, _: [u64; 6], _: u64) -> Registers {
+        *self
+    }
+
+    pub(in crate::clock) fn flags(&self) -> u64 {
+        0
     }
 
     pub(in crate::clock) fn stack(&self) -> u64 {

@@ -1,13 +1,16 @@
 //! x86-64: the shim, jumps and registers.
 
-use nix::sys::ptrace;
-use nix::unistd::Pid;
+use super::Registers;
+use crate::clock::waits::{calls, frame};
 
-use super::Shim;
-use crate::clock::error::PatchError;
-
-/// Whether processes can be patched on this processor.
-pub(in crate::clock) const SUPPORTED: bool = true;
+/// The system call instruction, and the bytes to which instructions and functions are aligned.
+pub(in crate::clock) const GADGET: &[u8] = &[0x0f, 0x05];
+pub(in crate::clock) const INSTRUCTION_ALIGNMENT: usize = 1;
+pub(in crate::clock) const FUNCTION_ALIGNMENT: u64 = 16;
+/// A system call overwrites `rcx` and `r11`, so the shim can use them to return from a wait.
+pub(in crate::clock) const SHIM_RESTORES_REGISTERS: bool = true;
+/// The functions that must not run in a vDSO that was moved.
+pub(in crate::clock) const IMMOVABLE: &[&str] = &[];
 
 // Position-independent, copied into processes byte for byte. It calls no library and needs at most
 // 64 bytes of stack, because Go calls the vDSO on stacks that it allocates. The arithmetic is that
@@ -25,7 +28,7 @@ std::arch::global_asm!(
     .globl danso_clock_start, danso_clock_end
     .globl danso_clock_gettime, danso_clock_gettimeofday, danso_clock_time
     .globl danso_clock_true_gettime, danso_clock_true_gettimeofday
-    .globl danso_clock_gadget, danso_clock_breakpoint
+    .globl danso_clock_missing, danso_clock_wait, danso_clock_gadget, danso_clock_breakpoint
 danso_clock_start:
     .quad 0, 0, 0, 0, 0, 0, 0, 0
 
@@ -167,6 +170,45 @@ danso_clock_adjust:
 3:  mov  rax, rsi
     ret
 
+danso_clock_wait:                           /* rsp frame; returns as a system call does */
+1:  mov  rdi, [rsp]
+    mov  rsi, [rsp + 8]
+    mov  rdx, [rsp + 16]
+    mov  r10, [rsp + 24]
+    mov  r8, [rsp + 32]
+    mov  r9, [rsp + 40]
+    mov  rax, [rsp + {number}]
+    syscall
+    mov  [rsp + {result}], rax
+    xor  rax, [rsp + {expiry}]
+    test [rsp + {mask}], rax
+    jnz  3f
+2:  mov  eax, {futex}
+    mov  rdi, rsp
+    mov  esi, {ask}
+    syscall
+    neg  rax
+    cmp  rax, {interrupted}
+    je   2b
+    cmp  rax, {again}
+    je   1b
+3:  mov  rdi, [rsp + {args}]
+    mov  rsi, [rsp + {args} + 8]
+    mov  rdx, [rsp + {args} + 16]
+    mov  r10, [rsp + {args} + 24]
+    mov  r8, [rsp + {args} + 32]
+    mov  r9, [rsp + {args} + 40]
+    mov  rax, [rsp + {result}]
+    mov  rcx, [rsp + {back}]
+    mov  r11, [rsp + {flags}]
+    push r11
+    popfq
+    mov  rsp, [rsp + {stack}]
+    jmp  rcx
+
+danso_clock_missing:
+    mov  rax, {missing}
+    ret
 danso_clock_true_gettime:
     mov  eax, 228
 danso_clock_gadget:
@@ -180,66 +222,35 @@ danso_clock_breakpoint:
     int3
 danso_clock_end:
     .popsection
-"#
+"#,
+    number = const 8 * frame::NUMBER,
+    result = const 8 * frame::RESULT,
+    expiry = const 8 * frame::EXPIRY,
+    mask = const 8 * frame::MASK,
+    args = const 8 * frame::ARGS,
+    back = const 8 * frame::RETURN,
+    stack = const 8 * frame::STACK,
+    flags = const 8 * frame::FLAGS,
+    futex = const libc::SYS_futex,
+    ask = const calls::ASK_OPERATION,
+    interrupted = const libc::EINTR,
+    again = const libc::EAGAIN,
+    missing = const -libc::ENOSYS,
 );
 
-unsafe extern "C" {
-    static danso_clock_start: u8;
-    static danso_clock_end: u8;
-    static danso_clock_gettime: u8;
-    static danso_clock_gettimeofday: u8;
-    static danso_clock_time: u8;
-    static danso_clock_true_gettime: u8;
-    static danso_clock_true_gettimeofday: u8;
-    static danso_clock_gadget: u8;
-    static danso_clock_breakpoint: u8;
-}
-
-/// The code to inject.
-pub(in crate::clock) fn shim() -> Result<Shim, PatchError> {
-    let start = &raw const danso_clock_start;
-    let offset = |symbol: *const u8| symbol as u64 - start as u64;
-    let length = offset(&raw const danso_clock_end) as usize;
-    // SAFETY: the assembler put these bytes into our own text section, between the two symbols.
-    let code = unsafe { std::slice::from_raw_parts(start, length) }.to_vec();
-    Ok(Shim {
-        code,
-        clock_gettime: offset(&raw const danso_clock_gettime),
-        gettimeofday: offset(&raw const danso_clock_gettimeofday),
-        time: offset(&raw const danso_clock_time),
-        true_clock_gettime: offset(&raw const danso_clock_true_gettime),
-        true_gettimeofday: offset(&raw const danso_clock_true_gettimeofday),
-        gadget: offset(&raw const danso_clock_gadget),
-        breakpoint: offset(&raw const danso_clock_breakpoint),
-    })
-}
-
-/// `jmp [rip]` to any address: 14 bytes, changes no register.
-pub(in crate::clock) fn jump_to(target: u64) -> Vec<u8> {
-    let mut code = vec![0xff, 0x25, 0, 0, 0, 0];
-    code.extend_from_slice(&target.to_le_bytes());
-    code
+/// `jmp [rip]` to any address, if its 14 bytes have room. It changes no register.
+pub(in crate::clock) fn jump(_from: u64, target: u64, room: u64) -> Option<Vec<u8>> {
+    let code = [&[0xff, 0x25, 0, 0, 0, 0][..], &target.to_le_bytes()].concat();
+    (code.len() as u64 <= room).then_some(code)
 }
 
 /// The target of such a jump, if the code starts with one.
-pub(in crate::clock) fn jump_from(code: &[u8]) -> Option<u64> {
+pub(in crate::clock) fn jump_target(_from: u64, code: &[u8]) -> Option<u64> {
     let target = code.strip_prefix(&[0xff, 0x25, 0, 0, 0, 0])?.get(..8)?;
     Some(u64::from_le_bytes(target.try_into().ok()?))
 }
 
-/// A stopped thread's registers.
-#[derive(Clone, Copy)]
-pub(in crate::clock) struct Registers(libc::user_regs_struct);
-
 impl Registers {
-    pub(in crate::clock) fn get(pid: Pid) -> Result<Registers, PatchError> {
-        ptrace::getregs(pid).map(Registers).map_err(|e| PatchError::new(pid, "its registers", e))
-    }
-
-    pub(in crate::clock) fn set(&self, pid: Pid) -> Result<(), PatchError> {
-        ptrace::setregs(pid, self.0).map_err(|e| PatchError::new(pid, "its registers", e))
-    }
-
     /// A copy of the registers, set up for a system call by the instruction at `gadget`.
     pub(in crate::clock) fn system_call(
         &self,
@@ -258,11 +269,36 @@ impl Registers {
 
     /// A copy of the registers, set up to enter the function at `entry` with the stack pointer at
     /// `stack`, where the return address is.
-    pub(in crate::clock) fn call(&self, entry: u64, stack: u64, args: [u64; 2]) -> Registers {
+    pub(in crate::clock) fn call(
+        &self,
+        entry: u64,
+        stack: u64,
+        _back: u64,
+        args: [u64; 2],
+    ) -> Registers {
         let mut r = self.0;
         (r.rip, r.rsp, r.rax, r.orig_rax) = (entry, stack, 0, u64::MAX);
         [r.rdi, r.rsi] = args;
         Registers(r)
+    }
+
+    /// A copy of the registers, as after a system call with these arguments.
+    pub(in crate::clock) fn returning(
+        &self,
+        to: u64,
+        stack: u64,
+        args: [u64; 6],
+        result: u64,
+    ) -> Registers {
+        Registers(libc::user_regs_struct {
+            rsp: stack,
+            rax: result,
+            ..self.system_call(to, 0, args).0
+        })
+    }
+
+    pub(in crate::clock) fn flags(&self) -> u64 {
+        self.0.eflags
     }
 
     pub(in crate::clock) fn stack(&self) -> u64 {

@@ -40,11 +40,17 @@ struct Timeval {
     microseconds: i64,
 }
 
-const OPEN: c_long = 2;
-const CLOSE: c_long = 3;
-const MMAP: c_long = 9;
-const GETTIMEOFDAY: c_long = 96;
-const CLOCK_GETTIME: c_long = 228;
+/// The number of a system call on this processor.
+const fn number(x86_64: c_long, aarch64: c_long) -> c_long {
+    if cfg!(target_arch = "x86_64") { x86_64 } else { aarch64 }
+}
+
+const OPENAT: c_long = number(257, 56);
+const CLOSE: c_long = number(3, 57);
+const MMAP: c_long = number(9, 222);
+const GETTIMEOFDAY: c_long = number(96, 169);
+const CLOCK_GETTIME: c_long = number(228, 113);
+const AT_FDCWD: c_long = -100;
 const O_CLOEXEC: c_long = 0o2_000_000;
 const PROT_READ: c_long = 1;
 const MAP_SHARED: c_long = 1;
@@ -60,6 +66,19 @@ unsafe fn system_call(number: c_long, args: [c_long; 6]) -> c_long {
     // SAFETY: this follows the kernel's calling convention; the caller is responsible for the
     // effects of the arguments.
     unsafe {
+        #[cfg(target_arch = "aarch64")]
+        core::arch::asm!(
+            "svc #0",
+            in("x8") number,
+            inlateout("x0") args[0] => result,
+            in("x1") args[1],
+            in("x2") args[2],
+            in("x3") args[3],
+            in("x4") args[4],
+            in("x5") args[5],
+            options(nostack),
+        );
+        #[cfg(target_arch = "x86_64")]
         core::arch::asm!(
             "syscall",
             inlateout("rax") number => result,
@@ -111,7 +130,7 @@ fn page() -> *mut u8 {
     }
     // SAFETY: this opens a file, maps it at an address the kernel chooses, and closes it again.
     unsafe {
-        let file = system_call(OPEN, [path as c_long, O_CLOEXEC, 0, 0, 0, 0]);
+        let file = system_call(OPENAT, [AT_FDCWD, path as c_long, O_CLOEXEC, 0, 0, 0]);
         if file < 0 {
             return null_mut();
         }

@@ -66,8 +66,11 @@ pub(in crate::disk) fn choose(
     names: &mut NameLog,
     rng: &mut Rng,
 ) {
-    let Crash { model, subset, keep } = crash;
+    let Crash { model, subset, keep, .. } = crash;
     let subset = subset.unwrap_or(if keep.chance > 0 { Subset::Random } else { Subset::None });
+    if crash.orders_truncations() {
+        keep_in_order(files, names);
+    }
     let mut changes = in_order(files, names);
     match subset {
         _ if changes.is_empty() => return,
@@ -80,7 +83,7 @@ pub(in crate::disk) fn choose(
         Subset::Data => data(&mut changes, model),
     }
     match subset {
-        Subset::OneLost | Subset::Data => lose_dependents(model, files, names),
+        Subset::OneLost | Subset::Data => lose_dependents(crash, files, names),
         Subset::Random => {
             if model == CrashModel::Journal {
                 keep_first(names, names.those(true).len());
@@ -139,6 +142,8 @@ fn in_order<'a>(files: &'a mut [Unsynced], names: &'a mut NameLog) -> Vec<Change
             false => (edit.order, Change::Truncation(&mut edit.keeps_size)),
         }));
     }
+    // What the journal has committed is not a choice.
+    all.retain(|(_, change)| !matches!(change, Change::Name(true) | Change::Truncation(true)));
     all.compact_sort_by_key(|(order, _)| *order);
     all.into_iter().map(|(_, change)| change).collect()
 }
@@ -233,13 +238,31 @@ fn keep_dependencies(model: CrashModel, unit: u64, files: &mut [Unsynced], names
     }
 }
 
+/// Also keeps the names and truncations that precede the last commit of the journal, or one that is kept.
+pub(in crate::disk) fn keep_in_order(files: &mut [Unsynced], names: &mut NameLog) {
+    let kept = files.iter().map(Unsynced::last_kept_truncation).chain(names.those(true));
+    let mut until = kept.fold(names.committed, u64::max);
+    let edits = files.iter_mut().flat_map(|file| &mut file.edits);
+    let mut truncations: Vec<_> = edits.filter(|edit| !edit.is_write()).collect();
+    truncations.compact_sort_by_key(|edit| edit.first_order());
+    for edit in truncations {
+        if edit.first_order() <= until {
+            edit.keeps_size = true;
+            until = until.max(edit.order);
+        }
+    }
+    names.keep_until(until);
+}
+
 /// Completes a choice to a state of the model by losing more.
-fn lose_dependents(model: CrashModel, files: &mut [Unsynced], names: &mut NameLog) {
+fn lose_dependents(crash: Crash, files: &mut [Unsynced], names: &mut NameLog) {
     let mut until = u64::MAX;
-    match model {
+    match crash.model {
         CrashModel::Posix => names.propagate(false),
         CrashModel::Journal => {
-            until = names.those(false).first().map_or(until, |lost| lost - 1);
+            let truncations = files.iter().filter_map(Unsynced::first_lost_truncation);
+            let lost = truncations.filter(|_| crash.orders_truncations()).chain(names.those(false));
+            until = lost.min().map_or(until, |lost| lost - 1);
             names.keep_until(until);
         }
     }

@@ -51,7 +51,16 @@ pub(in crate::disk) fn describe(files: &[Unsynced], names: &NameLog) -> Aftermat
         let dropped = Some(file.dropped()).filter(|pages| !pages.is_empty());
         lost.extend(dropped.map(|pages| (u64::MAX, Line::Dropped(&file.name, pages))));
     }
-    Aftermath { loss, survived: latest(survived), lost: latest(lost), needs_posix: false }
+    let renames = files.iter().filter_map(Unsynced::rename_without_data);
+    let renames = renames.filter(|(order, _)| names.changes.get(order).is_none_or(|it| it.is_kept));
+    let unsynced_rename = renames.max().map(|(_, name)| name.clone());
+    Aftermath {
+        loss,
+        survived: latest(survived),
+        lost: latest(lost),
+        needs_posix: false,
+        unsynced_rename,
+    }
 }
 
 fn count(file: &Unsynced, loss: &mut Loss) {

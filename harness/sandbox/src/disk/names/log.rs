@@ -44,8 +44,8 @@ pub(in crate::disk) struct Logged {
 #[derive(Debug, Default)]
 pub(in crate::disk) struct NameLog {
     pub(in crate::disk) changes: BTreeMap<u64, Logged>,
-    /// The last change that a journal would have committed.
-    pub(super) committed: u64,
+    /// The position up to which a journal would have been committed.
+    pub(in crate::disk) committed: u64,
     /// The last change of each name.
     last: BTreeMap<Name, u64>,
     /// The change that created each directory.
@@ -145,9 +145,9 @@ impl NameLog {
         }
     }
 
-    /// Whether a journal that is written at least up to the position `least` can leave the same
-    /// names as the kept changes do.
-    pub(in crate::disk) fn fits_journal(&self, least: u64) -> bool {
+    /// Whether a journal that is written at least up to the position `least`, but not up to `end`, can
+    /// leave the same names as the kept changes do.
+    pub(in crate::disk) fn fits_journal(&self, least: u64, end: u64) -> bool {
         let (mut wanted, mut first) = (BTreeMap::new(), BTreeMap::new());
         for change in self.changes.values() {
             for Effect { name, before, after } in &change.effects {
@@ -158,7 +158,7 @@ impl NameLog {
         }
         let mut differing =
             first.keys().copied().filter(|name| first[name] != wanted[name]).collect_set();
-        for (order, change) in &self.changes {
+        for (order, change) in self.changes.range(..end) {
             if differing.is_empty() && *order > least.max(self.committed) {
                 break;
             }
@@ -169,6 +169,6 @@ impl NameLog {
                 };
             }
         }
-        differing.is_empty()
+        differing.is_empty() && least.max(self.committed) < end
     }
 }

@@ -8,7 +8,9 @@ use nix::Result;
 use nix::fcntl::OFlag;
 
 use super::Store;
-use crate::disk::crash::{Aftermath, Crash, CrashModel, choose, choose_pages, describe};
+use crate::disk::crash::{
+    Aftermath, Crash, CrashModel, choose, choose_pages, describe, keep_in_order,
+};
 use crate::disk::inode::Inode;
 use crate::disk::names::{Names, errno};
 use crate::disk::unsynced::Unsynced;
@@ -43,15 +45,20 @@ impl Store {
         } else {
             choose(crash, &mut files, &mut names.log, rng);
         }
+        if crash.orders_truncations() {
+            keep_in_order(&mut files, &mut names.log);
+        }
         let mut aftermath = describe(&files, &names.log);
         let log = names.restore()?;
-        let mut last_truncation = 0;
+        let (mut last_truncation, mut first_lost) = (0, u64::MAX);
         for (inode, file) in inodes.iter().zip(&files).filter(|(inode, _)| !inode.is_deleted()) {
             file.restore(&inode.reopen(OFlag::O_RDWR)?).map_err(errno)?;
             aftermath.needs_posix |= file.has_size_without_data();
             last_truncation = last_truncation.max(file.last_kept_truncation());
+            let lost = file.first_lost_truncation().filter(|_| !crash.reorders_truncations);
+            first_lost = first_lost.min(lost.unwrap_or(u64::MAX));
         }
-        aftermath.needs_posix |= !is_journal && !log.fits_journal(last_truncation);
+        aftermath.needs_posix |= !is_journal && !log.fits_journal(last_truncation, first_lost);
         drop(names);
         self.table.prune();
         Ok(aftermath)

@@ -254,7 +254,21 @@ impl Store {
             Err(Errno::ENOENT) => None,
             Err(error) => return Err(error),
         };
-        self.change_names(|names| names.rename(one, other, target))
+        if target.is_none() {
+            return self.change_names(|names| names.rename(one, other, None));
+        }
+        let (moved, name) =
+            (self.table.find(&one.0, from.1, false)?, other.0.label(&self.base, Some(to.1)));
+        let order = self.change_names(|names| {
+            names.rename(one, other, target)?;
+            Ok(names.log.changes.keys().next_back().copied())
+        })?;
+        self.update(&moved, |slot| {
+            if let Some(unsynced) = slot {
+                unsynced.replacement = order.map(|order| (order, name));
+            }
+        });
+        Ok(())
     }
 
     /// Opens a directory.

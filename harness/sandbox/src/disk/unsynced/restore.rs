@@ -74,6 +74,20 @@ impl Unsynced {
         last.map_or(0, |edit| edit.order)
     }
 
+    /// The position of the first truncation that is lost.
+    pub(in crate::disk) fn first_lost_truncation(&self) -> Option<u64> {
+        self.edits.iter().find(|edit| !edit.is_write() && !edit.keeps_size).map(Edit::first_order)
+    }
+
+    /// Its [`Unsynced::replacement`], if an append before that is lost. ext4 writes those first.
+    pub(in crate::disk) fn rename_without_data(&self) -> Option<&(u64, String)> {
+        self.replacement.as_ref().filter(|(order, _)| {
+            let mut appends =
+                self.edits.iter().filter(|edit| edit.is_write() && edit.after > edit.before);
+            appends.any(|edit| edit.order < *order && !edit.lost().is_empty())
+        })
+    }
+
     /// Whether the file ends later than its surviving data and truncations explain.
     pub(in crate::disk) fn has_size_without_data(&self) -> bool {
         self.surviving_size(true) != self.surviving_size(false)

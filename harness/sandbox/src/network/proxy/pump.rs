@@ -4,6 +4,7 @@
 //! resets alike; it never closes a connection.
 
 use std::io;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -32,6 +33,8 @@ pub(super) struct Pump<'a> {
     link: usize,
     reverse: usize,
     queue: Queue,
+    /// The number of items that were read and not yet written.
+    undelivered: AtomicUsize,
 }
 
 /// How a whole connection ended.
@@ -57,6 +60,7 @@ impl<'a> Pump<'a> {
             link,
             reverse,
             queue: Queue::default(),
+            undelivered: AtomicUsize::new(0),
         };
         (one(forth, back, false), one(back, forth, true))
     }
@@ -66,11 +70,16 @@ impl<'a> Pump<'a> {
     /// # Errors
     /// If the whole connection ends with it.
     pub(super) async fn run(
-        self,
+        &self,
         from: ReadHalf<'_>,
         to: WriteHalf<'_>,
     ) -> Result<(), ConnectionEnd> {
         tokio::try_join!(self.fill(from), self.drain(to)).map(drop)
+    }
+
+    /// Whether its sender would have nothing to retransmit.
+    pub(super) fn has_delivered_all(&self) -> bool {
+        self.undelivered.load(Ordering::Relaxed) == 0
     }
 
     /// Reads data, and decides which faults to apply to it.
@@ -138,6 +147,7 @@ impl<'a> Pump<'a> {
         if !late.is_zero() {
             self.gates.touched(self.link);
         }
+        self.undelivered.fetch_add(1, Ordering::Relaxed);
         self.queue.push(Item { node_events, came: Instant::now(), late: late + later }).await;
     }
 
@@ -150,6 +160,7 @@ impl<'a> Pump<'a> {
             let node_events = match node_events {
                 StreamEvent::Bytes(bytes) => {
                     self.write(&bytes, &to, late.is_zero(), &mut alarm).await?;
+                    self.undelivered.fetch_sub(1, Ordering::Relaxed);
                     continue;
                 }
                 end => end,

@@ -7,7 +7,7 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use danso_protocols::{Decoder, Side, TopicNames};
+use danso_protocols::{Decoder, Event, Side, TopicNames};
 use danso_vocab::NodeId;
 
 use super::packet::{ACK, FIN, Layout, RST, SYN, long};
@@ -39,6 +39,7 @@ pub(super) struct Context {
 struct End {
     port: usize,
     node: NodeId,
+    tcp_port: u16,
     /// The headers of its SYN, from which segments are forged; empty before that.
     syn: Vec<u8>,
     /// The sequence numbers of the first byte that is not decoded, and of the first that has not
@@ -46,6 +47,8 @@ struct End {
     decoded: u32,
     passed: u32,
     has_finished: bool,
+    /// The id of its latest reply.
+    reply: u64,
     held: Option<Held>,
     /// How a fault has ended the connection for it.
     closed: Option<Close>,
@@ -69,6 +72,8 @@ pub(super) struct Flow {
     decoder: Option<Decoder>,
     holds: u64,
     is_reset: bool,
+    /// The hold of the reply after which the connection is to end.
+    closing: Option<Ticket>,
 }
 
 /// Whether the sequence number `a` comes after `b`.
@@ -91,10 +96,12 @@ impl Flow {
         let ends = ends.map(|(port, node)| End {
             port,
             node,
+            tcp_port: 0,
             syn: Vec::new(),
             decoded: 0,
             passed: 0,
             has_finished: false,
+            reply: 0,
             held: None,
             closed: None,
         });
@@ -106,6 +113,7 @@ impl Flow {
             decoder: Some(Decoder::new(topics)),
             holds: 0,
             is_reset: false,
+            closing: None,
         }
     }
 
@@ -128,6 +136,49 @@ impl Flow {
 
     /// Handles a segment of `side`. Returns whether it passes unchanged.
     pub(super) fn pass(&mut self, side: Side, frame: &[u8], context: &mut Context) -> bool {
+        let Some(ticket) = self.closing else { return self.admit(side, frame, context) };
+        if side != ticket.side
+            && self.has_new_data(side, &frame[context.offset..])
+            && !self.is_in_reply(ticket)
+        {
+            // Only this shows that a burst has ended.
+            self.apply(ticket, Order::Cut(Close::Fin), context);
+        }
+        if self.admit(side, frame, context) {
+            self.send(side, frame.to_vec(), context);
+        }
+        self.close_if_replied(context);
+        false
+    }
+
+    fn has_new_data(&self, side: Side, packet: &[u8]) -> bool {
+        Layout::parse(packet).is_some_and(|layout| {
+            let next = long(packet, layout.transport + 4).wrapping_add(layout.length() as u32);
+            layout.length() > 0 && is_after(next, self.ends[side as usize].passed)
+        })
+    }
+
+    fn is_in_reply(&self, ticket: Ticket) -> bool {
+        self.decoder
+            .as_ref()
+            .is_some_and(|it| it.is_in_reply(self.ends[ticket.side as usize].reply))
+    }
+
+    /// Ends the connection if that was ordered, and the last byte of the reply has passed.
+    fn close_if_replied(&mut self, context: &mut Context) {
+        let Some(ticket) = self.closing else { return };
+        if self.ends[ticket.side as usize].has_finished {
+            self.closing = None;
+        } else if !self.is_in_reply(ticket)
+            && !self.decoder.as_ref().is_some_and(Decoder::is_opaque)
+        {
+            self.apply(ticket, Order::Cut(Close::Fin), context);
+        }
+    }
+
+    /// [`Flow::pass`], without regard to the end of a reply.
+    fn admit(&mut self, side: Side, frame: &[u8], context: &mut Context) -> bool {
+        let arrives = self.ends[other(side) as usize].closed.is_none();
         let packet = &frame[context.offset..];
         let Some(layout) = Layout::parse(packet) else { return true };
         let (flags, sequence) = (layout.flags(packet), long(packet, layout.transport + 4));
@@ -142,6 +193,7 @@ impl Flow {
             return false;
         }
         if flags & SYN != 0 && end.syn.is_empty() {
+            end.tcp_port = layout.ports(packet).0;
             end.syn = reply::like(frame, context.offset, layout, (0, 0), 0);
             (end.decoded, end.passed) = (sequence.wrapping_add(1), sequence.wrapping_add(1));
         }
@@ -173,10 +225,10 @@ impl Flow {
                 return false;
             }
             let end = &mut self.ends[side as usize];
-            end.passed = if is_after(next, end.passed) { next } else { end.passed };
+            end.passed = if arrives && is_after(next, end.passed) { next } else { end.passed };
             end.has_finished |= flags & FIN != 0;
         }
-        self.ends[other(side) as usize].closed.is_none()
+        arrives
     }
 
     /// Decodes the new bytes of a segment, up to a message that is held. Returns the sequence number
@@ -189,6 +241,7 @@ impl Flow {
         context: &mut Context,
     ) -> Option<u32> {
         let decoder = self.decoder.as_mut().filter(|_| !data.is_empty())?;
+        let ports = [side, other(side)].map(|side| self.ends[side as usize].tcp_port);
         let (connection, to) = (self.number, self.ends[other(side) as usize].node);
         let end = &mut self.ends[side as usize];
         if is_after(first, end.decoded) {
@@ -201,11 +254,20 @@ impl Flow {
             let (length, event) = decoder.feed(side, rest);
             let start = end.decoded;
             end.decoded = start.wrapping_add(length as u32);
-            let Some(event) = event else { continue };
+            // No message after the last reply may be held, since it would be dropped.
+            let Some(event) = event.filter(|_| self.closing.is_none()) else { continue };
+            if let Event::Reply(reply) = &event {
+                end.reply = reply.id;
+            }
             let route = Route { connection, from: end.node, to, is_opaque: decoder.is_opaque() };
             let ticket = Ticket { key: self.key, connection, side, hold: self.holds + 1 };
-            let hold =
-                || HeldMessage { ticket, orders: context.orders.clone(), sent: self.sent.clone() };
+            let hold = || HeldMessage {
+                ticket,
+                orders: context.orders.clone(),
+                sent: self.sent.clone(),
+                ports,
+                is_opaque: route.is_opaque,
+            };
             match context.observer.message(route, event, &hold) {
                 Decision::Pass => {}
                 Decision::Hold => {
@@ -226,19 +288,13 @@ impl Flow {
         let side = ticket.side;
         match order {
             Order::Resume => {
-                let end = &mut self.ends[side as usize];
-                let Some(held) = end.held.take_if(|held| held.number == ticket.hold) else {
-                    return;
-                };
-                context.observer.resumed(self.number, end.node);
-                // What a sender has sent before it was reset still arrives.
-                let closed = end.closed.take();
-                for frame in held.frames {
-                    if self.pass(side, &frame, context) {
-                        self.send(side, frame, context);
-                    }
-                }
-                self.ends[side as usize].closed = closed;
+                self.closing.take_if(|closing| *closing == ticket);
+                self.resume(ticket, context);
+            }
+            Order::CloseAfterReply => {
+                self.closing = Some(ticket);
+                self.resume(ticket, context);
+                self.close_if_replied(context);
             }
             Order::ResumeAndClose => {
                 // No later message may be held, since it would be dropped.
@@ -251,10 +307,27 @@ impl Flow {
                 self.close(side, Close::Reset, context);
                 self.close(other(side), close, context);
                 self.ends.iter_mut().for_each(|end| end.held = None);
-                self.decoder = None;
+                (self.decoder, self.closing) = (None, None);
                 context.observer.ended(self.number, true);
             }
         }
+    }
+
+    fn resume(&mut self, ticket: Ticket, context: &mut Context) {
+        let side = ticket.side;
+        let end = &mut self.ends[side as usize];
+        let Some(held) = end.held.take_if(|held| held.number == ticket.hold) else {
+            return;
+        };
+        context.observer.resumed(self.number, end.node);
+        // What a sender has sent before it was reset still arrives.
+        let closed = end.closed.take();
+        for frame in held.frames {
+            if self.admit(side, &frame, context) {
+                self.send(side, frame, context);
+            }
+        }
+        self.ends[side as usize].closed = closed;
     }
 
     /// Ends the connection for `side`, right after the bytes that it has received.
@@ -267,7 +340,7 @@ impl Flow {
             let flags = match close {
                 Close::Reset => ACK | RST,
                 Close::Fin => ACK | FIN,
-                // Without it, a retransmission would soon get the RST.
+                // It covers only what the peer has received. A retransmission of the rest gets the RST.
                 Close::HalfOpen => ACK,
             };
             let numbers = (peer.passed, own.passed);
@@ -275,6 +348,7 @@ impl Flow {
             self.send(other(side), forged, context);
         }
         self.ends[side as usize].closed = Some(close);
+        self.sent[side as usize].is_cut.store(true, Ordering::Relaxed);
     }
 
     /// Sends a frame as `side`. An end that was closed gets only resets.

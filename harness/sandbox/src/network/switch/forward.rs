@@ -22,6 +22,7 @@ use super::flows::Flows;
 use super::gate::{EgressQueue, Port};
 use super::lanes::Lanes;
 use super::meta::{Exit, PacketMeta};
+use super::orphans::Orphans;
 use super::packet::MAX_FRAME_BYTES;
 use super::table::{Changes, LinkTable, Mode, View};
 use super::tap::Tap;
@@ -51,6 +52,7 @@ pub(super) struct Forwarder {
     stop: Arc<EventFd>,
     node_events: Arc<EventFd>,
     flow_commands: mpsc::Sender<FlowCommand>,
+    pub(super) orphans: Arc<Orphans>,
 }
 
 impl Forwarder {
@@ -159,7 +161,9 @@ pub(super) fn start(
     }
     let links = ports.len() * ports.len();
     let (flow_commands, received) = mpsc::channel();
+    let orphans = Arc::default();
     let worker = Worker {
+        orphans: Arc::clone(&orphans),
         _stop: Arc::clone(&stop),
         node_events: Arc::clone(&node_events),
         epoll,
@@ -180,7 +184,7 @@ pub(super) fn start(
     };
     task::spawn_thread("danso-switch", move || worker.run())
         .map_err(|e| Step::Ordinary.failed_io(&e))?;
-    Ok(Forwarder { stop, node_events, flow_commands })
+    Ok(Forwarder { stop, node_events, flow_commands, orphans })
 }
 
 struct Worker {
@@ -200,6 +204,7 @@ struct Worker {
     turns: Vec<u64>,
     view: View,
     connections: Arc<ConnectionHolds>,
+    orphans: Arc<Orphans>,
     /// Only in runs that record calls.
     flows: Option<Box<Flows>>,
     flow_commands: mpsc::Receiver<FlowCommand>,
@@ -317,6 +322,9 @@ impl Worker {
             return;
         };
         self.renew();
+        if let Some(reset) = self.orphans.answer(from, to, frame, self.offset) {
+            return self.gate.egress(from, to).answer(&reset);
+        }
         if self.flows.as_mut().is_some_and(|flows| !flows.pass(from, to, frame)) {
             return self.send_for_flows();
         }

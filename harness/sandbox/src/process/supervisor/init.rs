@@ -11,9 +11,10 @@ use nix::sys::signal::Signal;
 use nix::sys::wait::{Id, WaitPidFlag, WaitStatus, waitid, waitpid};
 use nix::unistd::{ForkResult, Pid, Uid, fork, getpid, setuid};
 
-use super::intercept::{Interceptor, PointFiles};
+use super::intercept::{Interceptor, InterceptorFiles};
 use super::launch::launch;
 use super::{Signals, is_readable};
+use crate::clock::exec::POLL_MILLIS;
 use crate::process::event::{EventSender, LaunchError, SupervisorEvent};
 use crate::process::launch_spec::LaunchSpec;
 use crate::procfs;
@@ -35,7 +36,7 @@ struct Init<'a> {
     main: Option<Pid>,
     /// The main process exited successfully and left others running.
     left: bool,
-    points: Option<&'a PointFiles>,
+    files: &'a InterceptorFiles,
     interceptor: Option<Interceptor>,
 }
 
@@ -49,12 +50,12 @@ enum NextStep {
 /// Starts the node after its delay and returns when none of its processes is left, or may remain.
 pub(super) fn run(
     spec: &LaunchSpec,
-    points: Option<&PointFiles>,
+    files: &InterceptorFiles,
     sender: &EventSender,
     mut signals: Signals,
     mode: InitMode,
 ) -> Result<(), LaunchError> {
-    let mut init = Init { spec, sender, mode, main: None, left: false, points, interceptor: None };
+    let mut init = Init { spec, sender, mode, main: None, left: false, files, interceptor: None };
     sender.send(&SupervisorEvent::Init);
     let due = Instant::now() + spec.delay;
     if !spec.delay.is_zero() {
@@ -81,7 +82,7 @@ pub(super) fn run(
 
 impl Init<'_> {
     fn launch(&mut self) -> Result<(), LaunchError> {
-        let launched = launch(self.spec, self.points, self.sender)?;
+        let launched = launch(self.spec, self.files, self.sender)?;
         self.main = Some(launched.main);
         self.interceptor = launched.interceptor;
         self.sender.send(&SupervisorEvent::Started);
@@ -90,6 +91,7 @@ impl Init<'_> {
 
     /// Waits for an event and handles it.
     fn poll_once(&mut self, signals: &mut Signals, due: Instant) -> Result<NextStep, LaunchError> {
+        let has_timers = self.interceptor.as_mut().is_some_and(Interceptor::adjust_timers);
         let interceptor = self.interceptor.as_ref();
         let commands = interceptor.and_then(Interceptor::commands);
         // This runs for every stopped call. A source that is missing is watched for no event.
@@ -104,6 +106,7 @@ impl Init<'_> {
             watch(interceptor.map(Interceptor::calls)),
         ];
         let timeout = match self.main {
+            Some(_) if has_timers => POLL_MILLIS.into(),
             Some(_) => PollTimeout::NONE,
             None => {
                 let left = due.saturating_duration_since(Instant::now());

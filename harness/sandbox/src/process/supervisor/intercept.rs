@@ -1,7 +1,9 @@
-//! [`Interceptor`]: passes the stopped calls of a node to its clock and to its points, which share
-//! one seccomp listener.
+//! [`Interceptor`]: passes the stopped calls of a node to its clock and to its points, and reports its
+//! connections. All share one seccomp listener.
 
+use std::collections::BTreeSet;
 use std::io;
+use std::net::SocketAddr;
 use std::os::fd::{AsFd, AsRawFd, BorrowedFd, OwnedFd};
 use std::os::unix::net::UnixStream;
 
@@ -10,25 +12,37 @@ use nix::poll::PollFlags;
 use crate::clock::PatchError;
 use crate::clock::exec::{ExecFollower, ExecResult, is_exec};
 use crate::points::{PointSpec, Tracker};
+use crate::process::LaunchSpec;
 use crate::process::event::{EventSender, SupervisorEvent};
-use crate::seccomp::{Listener, handover};
+use crate::seccomp::{Listener, Notification, Rule, handover, thread};
 
-/// The descriptors that a supervisor needs for points.
-pub(super) struct PointFiles {
+/// The rule for [`LaunchSpec::reports_connections`].
+pub(super) const CONNECT: Rule = Rule { number: libc::SYS_connect, conditions: &[] };
+/// The number of reported destinations that are remembered.
+const MAX_DESTINATIONS: usize = 4096;
+
+/// The descriptors that a supervisor needs to intercept calls.
+pub(super) struct InterceptorFiles {
     /// Those of [`PointSpec::descriptors`].
-    descriptors: [OwnedFd; 2],
+    points: Option<[OwnedFd; 2]>,
     /// A copy of the listener stays queued in these sockets until the supervisor exits. Otherwise
     /// the end of the init process would close the listener before the kernel kills the node,
     /// which would see its held calls fail and could act on that.
     keeper: (UnixStream, UnixStream),
 }
 
-impl PointFiles {
-    pub(super) fn new(descriptors: [OwnedFd; 2]) -> io::Result<PointFiles> {
+impl InterceptorFiles {
+    pub(super) fn new(points: Option<[OwnedFd; 2]>) -> io::Result<InterceptorFiles> {
         // The copies are closed on exec.
-        let descriptors = [descriptors[0].try_clone()?, descriptors[1].try_clone()?];
-        Ok(PointFiles { descriptors, keeper: UnixStream::pair()? })
+        Ok(InterceptorFiles {
+            points: points.as_ref().map(duplicate).transpose()?,
+            keeper: UnixStream::pair()?,
+        })
     }
+}
+
+fn duplicate([first, second]: &[OwnedFd; 2]) -> io::Result<[OwnedFd; 2]> {
+    Ok([first.try_clone()?, second.try_clone()?])
 }
 
 /// See the [module](self).
@@ -36,23 +50,30 @@ pub(super) struct Interceptor {
     listener: Listener,
     clock: Option<ExecFollower>,
     points: Option<Tracker>,
+    point_rules: Vec<Rule>,
+    destinations: BTreeSet<Option<SocketAddr>>,
 }
 
 impl Interceptor {
     pub(super) fn new(
         listener: Listener,
         clock: Option<ExecFollower>,
-        points: Option<(&PointSpec, &PointFiles)>,
+        spec: &LaunchSpec,
+        files: &InterceptorFiles,
     ) -> io::Result<Interceptor> {
-        let mut interceptor = Interceptor { listener, clock, points: None };
-        if let Some((spec, PointFiles { descriptors, keeper })) = points {
-            let listener = &interceptor.listener;
-            listener.lower_latency();
-            handover::send(keeper.0.as_raw_fd(), 0, Some(listener.as_fd().as_raw_fd()))?;
-            let descriptors = [descriptors[0].try_clone()?, descriptors[1].try_clone()?];
-            interceptor.points = Some(Tracker::new(spec, descriptors, listener)?);
-        }
-        Ok(interceptor)
+        listener.lower_latency();
+        handover::send(files.keeper.0.as_raw_fd(), 0, Some(listener.as_fd().as_raw_fd()))?;
+        let points = spec.points.as_ref().zip(files.points.as_ref());
+        let points = points
+            .map(|(spec, files)| Tracker::new(spec, duplicate(files)?, &listener))
+            .transpose()?;
+        let point_rules = spec.points.as_ref().map(PointSpec::rules).unwrap_or_default();
+        Ok(Interceptor { listener, clock, points, point_rules, destinations: BTreeSet::new() })
+    }
+
+    /// As [`ExecFollower::adjust_timers`].
+    pub(super) fn adjust_timers(&mut self) -> bool {
+        self.clock.as_mut().is_some_and(ExecFollower::adjust_timers)
     }
 
     /// Readable when a call is stopped.
@@ -82,6 +103,14 @@ impl Interceptor {
             Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => return Ok(false),
             Err(error) => return Err(error),
         };
+        if let Some(clock) = &mut self.clock
+            && clock.translate(&call)?
+        {
+            return Ok(true);
+        }
+        if CONNECT.matches(&call) {
+            self.report_connection(&call, sender);
+        }
         match (&self.clock, &mut self.points) {
             (Some(clock), _) if is_exec(&call) => {
                 if let ExecResult { pid, result: Err(error) } = clock.follow(&call)?
@@ -91,9 +120,29 @@ impl Interceptor {
                     sender.send(&SupervisorEvent::Note(words));
                 }
             }
-            (_, Some(points)) => points.handle(&self.listener, &call)?,
-            (_, None) => self.listener.resume(call.id)?,
+            (_, Some(points)) if self.point_rules.iter().any(|rule| rule.matches(&call)) => {
+                points.handle(&self.listener, &call)?
+            }
+            _ => self.listener.resume(call.id)?,
         }
         Ok(true)
+    }
+
+    fn report_connection(&mut self, call: &Notification, sender: &EventSender) {
+        let destination =
+            match thread::read_socket_address(call.thread(), call.args[1], call.args[2]) {
+                Ok(Some(address)) => Some(address),
+                Err(error) if thread::is_refusal(&error) && self.listener.is_stopped(call.id) => {
+                    None
+                }
+                // The kernel rejects invalid arguments itself.
+                Ok(None) | Err(_) => return,
+            };
+        if self.destinations.len() >= MAX_DESTINATIONS {
+            self.destinations.clear();
+        }
+        if self.destinations.insert(destination) {
+            sender.send(&SupervisorEvent::Connects(destination));
+        }
     }
 }

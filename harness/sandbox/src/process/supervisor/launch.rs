@@ -16,7 +16,7 @@ use nix::unistd::{
     ForkResult, Gid, Pid, Uid, fork, getpid, getppid, setgid, setgroups, setsid, setuid,
 };
 
-use super::intercept::{Interceptor, PointFiles};
+use super::intercept::{CONNECT, Interceptor, InterceptorFiles};
 use crate::caps;
 use crate::clock::exec::ExecFollower;
 use crate::clock::launch::Launch;
@@ -42,15 +42,18 @@ enum Filtering {
     None,
     /// That of its clock, which also has the rules for points if they are recorded.
     Clock(Launch),
-    /// That of points, and the child's and the parent's socket for its listener.
+    /// That of points and connections, and the child's and the parent's socket for its listener.
     Points(Filter, UnixStream, UnixStream),
 }
 
 impl Filtering {
     fn new(spec: &LaunchSpec) -> io::Result<Filtering> {
-        let rules = spec.points.as_ref().map(PointSpec::rules).unwrap_or_default();
+        let mut rules = spec.points.as_ref().map(PointSpec::rules).unwrap_or_default();
+        rules.extend(spec.reports_connections.then_some(CONNECT));
         if let Some(page) = &spec.clock {
-            return Ok(Filtering::Clock(Launch::new(page.clone(), true)?.reporting(&rules)));
+            return Ok(Filtering::Clock(
+                Launch::new(page.clone(), true)?.reporting(&rules, spec.points.is_none()),
+            ));
         }
         if rules.is_empty() {
             return Ok(Filtering::None);
@@ -104,7 +107,7 @@ const RECORD_POINTS: &str = "record its points";
 /// this function reads the end of the socket, the child has just passed exec and is stopped there.
 pub(super) fn launch(
     spec: &LaunchSpec,
-    points: Option<&PointFiles>,
+    files: &InterceptorFiles,
     sender: &EventSender,
 ) -> Result<Launched, LaunchError> {
     let filtering = Filtering::new(spec).map_err(LaunchError::at_step("prepare its filter"))?;
@@ -132,9 +135,9 @@ pub(super) fn launch(
                 let unclear = |e| LaunchError::at_step("start the node")(io::Error::from(e));
                 return Err(serde_json::from_slice(&words).map_err(unclear)?);
             }
-            let interceptor = match (filtered?, spec.points.as_ref().zip(points)) {
-                ((Some(listener), clock), points) => {
-                    Interceptor::new(listener, clock, points).map(Some)
+            let interceptor = match (filtered?, &spec.points) {
+                ((Some(listener), clock), _) => {
+                    Interceptor::new(listener, clock, spec, files).map(Some)
                 }
                 (_, Some(_)) => Err(io::Error::other("seccomp notifications are not available")),
                 (_, None) => Ok(None),
@@ -166,7 +169,7 @@ fn exec_node(
     groups: Vec<(PathBuf, File)>,
     filtering: &Filtering,
 ) -> LaunchError {
-    let prepared = if spec.clock.is_none() && spec.points.as_ref().is_some_and(|it| it.syncs_only) {
+    let prepared = if spec.clock.is_none() && spec.points.as_ref().is_none_or(|it| it.syncs_only) {
         // While this process has privileges, a filter does not forbid programs such as `sudo`. Other
         // filters would stop the calls of the preparation.
         filtering.in_child().and_then(|()| prepare(spec, parent, groups))

@@ -141,6 +141,59 @@ fn a_late_request_arrives_after_its_sender_was_reset() {
     assert_eq!(world.ends, [RST, RST]);
 }
 
+/// Sends a request, and its reply byte by byte, with the order to close after it.
+fn close_after(request: &[u8], reply: &[u8]) -> World {
+    let mut world = World::new(vec![2], 0);
+    world.streams = [request.repeat(2), reply.to_vec()];
+    world.segment(0, 0, ACK, request);
+    let mut is_ordered = false;
+    for (at, byte) in reply.iter().enumerate() {
+        world.segment(1, at as u32, ACK, &[*byte]);
+        if !is_ordered && !lock(&world.held).is_empty() {
+            world.order(HeldMessage::close_after_reply);
+            is_ordered = true;
+        }
+    }
+    assert_eq!((is_ordered, world.arrived[1]), (true, reply.len()));
+    world
+}
+
+#[test]
+fn a_connection_is_closed_after_the_last_byte_of_a_reply() {
+    let chunked = b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1\r\na\r\n0\r\n\r\n";
+    assert_eq!(close_after(REQUEST, REPLY).ends, [RST, FIN]);
+    assert_eq!(close_after(REQUEST, chunked).ends, [RST, FIN]);
+    assert_eq!(close_after(b"*2\r\n$3\r\nGET\r\n$1\r\na\r\n", b"$2\r\nok\r\n").ends, [RST, FIN]);
+    assert_eq!(
+        close_after(REQUEST, b"HTTP/1.0 200 OK\r\n\r\nuntil the server closes").ends,
+        [0, 0]
+    );
+}
+
+#[test]
+fn a_reply_in_an_unknown_protocol_ends_with_the_next_request() {
+    let mut world = close_after(b"get a\n", b"one\ntwo\n");
+    assert_eq!(world.ends, [0, 0]);
+    world.segment(0, 6, ACK, b"get a\n");
+    assert_eq!((world.arrived[0], world.ends), (6, [RST, FIN]));
+}
+
+#[test]
+fn a_half_open_connection_acknowledges_only_what_has_arrived() {
+    let mut world = World::new(vec![2], 0);
+    world.send(0, 0, REQUEST.len());
+    world.send(1, 0, REPLY.len());
+    world.order(HeldMessage::reset_sender);
+    world.send(0, 0, 5);
+    let ticket = lock(&world.held)[0].ticket;
+    world.flows.apply(ticket, Order::Cut(Close::HalfOpen));
+    let packet = world.flows.take_outgoing().remove(0).frame.split_off(VNET_HEADER);
+    assert_eq!(
+        long(&packet, Layout::parse(&packet).unwrap().transport + 8) as usize,
+        REQUEST.len()
+    );
+}
+
 #[test]
 fn a_retransmission_is_not_new_data() {
     let mut world = World::new(vec![1], u32::MAX - 9);
@@ -165,7 +218,7 @@ proptest! {
     #[test]
     fn each_end_sees_a_prefix_of_the_bytes_of_the_other(
         holds in prop::collection::vec(1..=2 * CALLS, 0..4), first: u32, may_cut: bool,
-        steps in prop::collection::vec((0..15usize, 0..30usize, 0..100usize), 0..60),
+        steps in prop::collection::vec((0..16usize, 0..30usize, 0..100usize), 0..60),
     ) {
         let mut world = World::new(holds, first);
         for (step, again, length) in steps {
@@ -174,6 +227,7 @@ proptest! {
                 11 if may_cut => world.order(|held| held.cut(Close::Fin)),
                 12 if may_cut => world.order(HeldMessage::reset_sender),
                 13 if may_cut => world.order(HeldMessage::resume_and_close),
+                14 if may_cut => world.order(HeldMessage::close_after_reply),
                 10.. => world.order(HeldMessage::resume),
                 _ => world.send(step % 2, again, length),
             }

@@ -1,0 +1,92 @@
+//! [`HalfOpenWatch`]: how long peers keep the connections that a fault has left half-open.
+
+use std::io;
+use std::sync::Mutex;
+use std::time::Instant;
+
+use danso_record::notes::{HalfOpenConnection, Recorded};
+use danso_sandbox::network::{HalfOpen, Network, Party, still_open};
+use danso_sandbox::task::lock;
+use danso_vocab::compact::CompactCollect;
+use danso_vocab::stored::RunRule;
+use danso_vocab::{NodeId, Note};
+
+use super::Cluster;
+use crate::target::roles::Roles;
+
+impl Cluster {
+    /// Whether power failures leave connections half-open in this run.
+    pub(crate) fn loses_connections(&self) -> bool {
+        self.rules.is_some_and(|it| it.include(RunRule::LoseConnections) && !it.excludes_half_open)
+    }
+}
+
+/// See the [module](self).
+#[derive(Default)]
+pub(crate) struct HalfOpenWatch {
+    open: Mutex<Vec<Watched>>,
+    /// Those that were seen at least once, in the order of their ends.
+    closed: Mutex<Vec<Watched>>,
+}
+
+struct Watched {
+    end: HalfOpen,
+    lost_by: NodeId,
+    since: Instant,
+    seen: Option<Instant>,
+}
+
+impl HalfOpenWatch {
+    /// Watches the other ends of the connections that a node has lost.
+    pub(crate) fn add(&self, lost_by: NodeId, ends: impl IntoIterator<Item = HalfOpen>) {
+        let since = Instant::now();
+        lock(&self.open).extend(ends.into_iter().map(|end| Watched {
+            end,
+            lost_by,
+            since,
+            seen: None,
+        }));
+    }
+
+    /// Looks which of them are still open. It blocks.
+    pub(crate) fn sample(&self, network: &dyn Network) -> io::Result<()> {
+        let (now, mut open) = (Instant::now(), lock(&self.open));
+        let ends = Vec::from_iter(open.iter().map(|it| it.end));
+        for (is_open, watched) in
+            still_open(network, &ends)?.into_iter().zip(std::mem::take(&mut *open))
+        {
+            if is_open {
+                open.push(Watched { seen: Some(now), ..watched });
+            } else if watched.seen.is_some() {
+                lock(&self.closed).push(watched);
+            }
+        }
+        Ok(())
+    }
+
+    /// One note for each fault and peer. `base` is time 0 of the history.
+    pub(crate) fn notes(&self, roles: &Roles, base: Instant) -> Vec<Note> {
+        let (open, closed) = (lock(&self.open), lock(&self.closed));
+        let longest = closed
+            .iter()
+            .chain(&*open)
+            .map(|it| ((it.since, it.lost_by, it.end.party), it))
+            .collect_map();
+        let nanos = |time: Instant| time.saturating_duration_since(base).as_nanos() as u64;
+        let note = |watched: &Watched| {
+            let Watched { end, lost_by, since, seen } = *watched;
+            let connection = HalfOpenConnection {
+                peer: if let Party::Node(peer) = end.party {
+                    Some(roles.label(peer))
+                } else {
+                    None
+                },
+                node: roles.label(lost_by),
+                port: end.local.port().min(end.remote.port()),
+                period_ns: (nanos(since), nanos(seen?)),
+            };
+            Some(connection.note().nodes([lost_by]))
+        };
+        longest.into_values().filter_map(note).collect()
+    }
+}

@@ -1,0 +1,260 @@
+//! aarch64: the shim, jumps and registers.
+
+use super::Registers;
+use crate::clock::waits::{calls, frame};
+
+/// `svc #0`, and the bytes to which instructions and functions are aligned.
+pub(in crate::clock) const GADGET: &[u8] = &0xd400_0001_u32.to_le_bytes();
+pub(in crate::clock) const INSTRUCTION_ALIGNMENT: usize = 4;
+pub(in crate::clock) const FUNCTION_ALIGNMENT: u64 = 4;
+/// A system call keeps all registers but `x0`, and the jump back from a wait needs one. So the
+/// supervisor restores them. Only if it cannot does the shim return by itself, through `x16` and `x17`.
+pub(in crate::clock) const SHIM_RESTORES_REGISTERS: bool = false;
+/// The functions that must not run in a vDSO that was moved. This one may use `x28`, in which Go's
+/// signal handler expects its goroutine everywhere but in the vDSO. Callers fall back to the system call.
+pub(in crate::clock) const IMMOVABLE: &[&str] = &["getrandom"];
+
+/// `bti c`, with which a function must begin where the kernel protects branches.
+const LANDING_PAD: [u8; 4] = 0xd503_245f_u32.to_le_bytes();
+/// `b`, and the bits of its distance in instructions.
+const BRANCH: u32 = 0x1400_0000;
+const DISTANCE: u32 = (1 << 26) - 1;
+
+// It corresponds to the shim of `x86_64.rs`, which describes it. The code for waits changes no flags.
+std::arch::global_asm!(
+    r#"
+    .pushsection .text.danso_clock,"ax",@progbits
+    .balign 64
+    .globl danso_clock_start, danso_clock_end
+    .globl danso_clock_gettime, danso_clock_gettimeofday, danso_clock_time
+    .globl danso_clock_true_gettime, danso_clock_true_gettimeofday
+    .globl danso_clock_missing, danso_clock_wait, danso_clock_gadget, danso_clock_breakpoint
+
+    .macro danso_gain span, rate            /* x3 += span * rate >> 32 */
+    mul   x14, \span, \rate
+    smulh x15, \span, \rate
+    extr  x14, x15, x14, #32
+    add   x3, x3, x14
+    .endm
+
+danso_clock_start:
+.Ldanso_start:
+    .quad 0, 0, 0, 0, 0, 0, 0, 0
+
+danso_clock_gettime:                        /* int clock_gettime(w0 clock, x1 timespec) */
+.Ldanso_gettime:
+    stp   x29, x30, [sp, #-48]!
+    mov   x29, sp
+    stp   x19, x20, [sp, #16]
+    stp   x21, x22, [sp, #32]
+    mov   w19, w0
+    mov   x20, x1
+    adr   x22, .Ldanso_start
+    add   x22, x22, #4096                   /* the page */
+1:  add   x9, x22, #8
+    ldar  x21, [x9]                         /* its generation */
+    mov   w0, w19
+    mov   x1, x20
+    ldr   x9, .Ldanso_start
+    blr   x9
+    cbnz  w0, 9f
+    cbz   x20, 9f
+    cmp   w19, #11
+    b.hi  9f
+    mov   x13, #0xca00
+    movk  x13, #0x3b9a, lsl #16             /* 10^9 */
+    ldp   x1, x2, [x20]
+    madd  x1, x1, x13, x2                   /* the true reading */
+    add   x10, x22, x19, lsl #7
+    add   x10, x10, #0x400
+    tbz   x21, #0, 2f
+    add   x10, x10, #0x600                  /* the line */
+2:  ldp   x2, x3, [x10]                     /* anchor, offset */
+    ldp   x4, x5, [x10, #16]                /* rate, before */
+    ldp   x6, x7, [x10, #32]                /* slew, slew_for */
+    subs  x2, x1, x2
+    csel  x4, x5, x4, mi
+    danso_gain x2, x4
+    b.mi  3f
+    cmp   x2, x7
+    csel  x2, x2, x7, lt
+    danso_gain x2, x6
+3:  ldp   x4, x5, [x10, #48]                /* strobe_from, strobe_every */
+    cbz   x5, 4f
+    subs  x4, x1, x4
+    b.mi  4f
+    udiv  x4, x4, x5
+    tbnz  x4, #0, 4f
+    ldr   x4, [x10, #64]
+    add   x3, x3, x4
+4:  dmb   ishld
+    ldr   x9, [x22, #8]
+    cmp   x9, x21
+    b.ne  1b
+    adds  x1, x1, x3
+    csel  x1, xzr, x1, mi
+    udiv  x2, x1, x13
+    msub  x3, x2, x13, x1
+    stp   x2, x3, [x20]
+9:  ldp   x21, x22, [sp, #32]
+    ldp   x19, x20, [sp, #16]
+    ldp   x29, x30, [sp], #48
+    ret
+
+danso_clock_gettimeofday:                   /* int gettimeofday(x0 timeval, x1 timezone) */
+    stp   x29, x30, [sp, #-48]!
+    mov   x29, sp
+    str   x19, [sp, #16]
+    mov   x19, x0
+    mov   x0, #0
+    cbz   x1, 1f
+    ldr   x9, .Ldanso_start + 8
+    blr   x9
+1:  cbz   x19, 9f
+    mov   w0, #0
+    add   x1, sp, #32
+    bl    .Ldanso_gettime
+    cbnz  w0, 9f
+    ldp   x1, x2, [sp, #32]
+    mov   x3, #1000
+    udiv  x2, x2, x3
+    stp   x1, x2, [x19]
+9:  ldr   x19, [sp, #16]
+    ldp   x29, x30, [sp], #48
+    ret
+
+danso_clock_wait:                           /* sp frame; returns as a system call does */
+1:  ldp   x0, x1, [sp]
+    ldp   x2, x3, [sp, #16]
+    ldp   x4, x5, [sp, #32]
+    ldr   x8, [sp, #{number}]
+    svc   #0
+    str   x0, [sp, #{result}]
+    ldr   x1, [sp, #{expiry}]
+    ldr   x2, [sp, #{mask}]
+    eor   x0, x0, x1
+    and   x0, x0, x2
+    cbnz  x0, 3f
+2:  mov   x8, #{futex}
+    mov   x0, sp
+    mov   x1, #{ask}
+    svc   #0
+    add   x1, x0, #{interrupted}
+    cbz   x1, 2b
+    add   x1, x0, #{again}
+    cbz   x1, 1b
+3:  ldp   x0, x1, [sp, #{args}]
+    ldp   x2, x3, [sp, #{args} + 16]
+    ldp   x4, x5, [sp, #{args} + 32]
+    ldr   x0, [sp, #{result}]
+    ldr   x8, [sp, #{number}]
+    ldr   x17, [sp, #{back}]
+    ldr   x16, [sp, #{stack}]
+    mov   sp, x16
+    ret   x17
+
+danso_clock_time:                           /* this vDSO has no such function */
+danso_clock_missing:
+    mov   x0, #{missing}
+    ret
+danso_clock_true_gettime:
+    mov   x8, #113
+danso_clock_gadget:
+    svc   #0
+    ret
+danso_clock_true_gettimeofday:
+    mov   x8, #169
+    svc   #0
+    ret
+danso_clock_breakpoint:
+    brk   #0
+danso_clock_end:
+    .purgem danso_gain
+    .popsection
+"#,
+    number = const 8 * frame::NUMBER,
+    result = const 8 * frame::RESULT,
+    expiry = const 8 * frame::EXPIRY,
+    mask = const 8 * frame::MASK,
+    args = const 8 * frame::ARGS,
+    back = const 8 * frame::RETURN,
+    stack = const 8 * frame::STACK,
+    futex = const libc::SYS_futex,
+    ask = const calls::ASK_OPERATION,
+    interrupted = const libc::EINTR,
+    again = const libc::EAGAIN,
+    missing = const -libc::ENOSYS,
+);
+
+/// A branch, which reaches 128 MiB and changes no register. A function with room for only one
+/// instruction had no landing pad.
+pub(in crate::clock) fn jump(from: u64, target: u64, room: u64) -> Option<Vec<u8>> {
+    let pad = if room >= 8 { &LANDING_PAD[..] } else { &[] };
+    let distance = target.wrapping_sub(from + pad.len() as u64) >> 2;
+    let code = [pad, &(BRANCH | distance as u32 & DISTANCE).to_le_bytes()].concat();
+    (room >= 4 && jump_target(from, &code) == Some(target)).then_some(code)
+}
+
+/// The target of such a branch, if the code at `from` starts with one.
+pub(in crate::clock) fn jump_target(from: u64, code: &[u8]) -> Option<u64> {
+    let (from, code) =
+        code.strip_prefix(&LANDING_PAD).map_or((from, code), |rest| (from + 4, rest));
+    let instruction = u32::from_le_bytes(*code.first_chunk()?);
+    let bytes = (instruction << 6).cast_signed() >> 4;
+    (instruction & !DISTANCE == BRANCH).then(|| from.wrapping_add_signed(bytes.into()))
+}
+
+impl Registers {
+    /// A copy of the registers, set up for a system call by the instruction at `gadget`.
+    pub(in crate::clock) fn system_call(
+        &self,
+        gadget: u64,
+        number: i64,
+        args: [u64; 6],
+    ) -> Registers {
+        let mut copy = self.returning(gadget, self.0.sp, args, args[0]);
+        copy.0.regs[8] = number.cast_unsigned();
+        copy
+    }
+
+    /// A copy of the registers, set up to enter the function at `entry`, which returns to `back`.
+    pub(in crate::clock) fn call(
+        &self,
+        entry: u64,
+        stack: u64,
+        back: u64,
+        args: [u64; 2],
+    ) -> Registers {
+        let mut copy = libc::user_regs_struct { pc: entry, sp: stack & !15, ..self.0 };
+        copy.regs[..2].copy_from_slice(&args);
+        copy.regs[30] = back;
+        Registers(copy)
+    }
+
+    /// A copy of the registers, as after a system call with these arguments.
+    pub(in crate::clock) fn returning(
+        &self,
+        to: u64,
+        stack: u64,
+        args: [u64; 6],
+        result: u64,
+    ) -> Registers {
+        let mut copy = libc::user_regs_struct { pc: to, sp: stack, ..self.0 };
+        copy.regs[..6].copy_from_slice(&args);
+        copy.regs[0] = result;
+        Registers(copy)
+    }
+
+    pub(in crate::clock) fn flags(&self) -> u64 {
+        self.0.pstate
+    }
+
+    pub(in crate::clock) fn stack(&self) -> u64 {
+        self.0.sp
+    }
+
+    /// The return value of a call.
+    pub(in crate::clock) fn result(&self) -> u64 {
+        self.0.regs[0]
+    }
+}
