@@ -1,4 +1,4 @@
-# Checks every change on aarch64, whose system calls and C types differ from those of x86_64.
+# Tests every change on aarch64, whose system calls and C types differ from those of x86_64.
 name: aarch64
 
 on:
@@ -9,10 +9,10 @@ permissions:
   contents: read
 
 jobs:
-  check:
+  test:
     runs-on: ubuntu-24.04-arm
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@v4
       - run: rustup update stable && rustup default stable
-      - run: cargo check --workspace --locked
+      - run: sudo -E env "PATH=$PATH" ci/test

@@ -23,7 +23,8 @@ jobs:
         # Not `kubernetes`: it needs cgroup v1, which hosted runners do not have.
         part: >-
           ${{ fromJSON(inputs.parts ||
-          '["tests", "systems", "python", "minimal", "docs", "canaries", "oracle", "hunts", "real-bugs", "models", "levels"]') }}
+          '["tests", "systems", "python", "minimal", "docs", "canaries", "oracle", "real-faults", "arm",
+          "hunts", "real-bugs", "models", "levels"]') }}
     runs-on: ubuntu-24.04
     timeout-minutes: 330
     steps:
