@@ -35,6 +35,7 @@ ln -s /proc/self/fd /dev/fd; ln -s gcc /usr/bin/cc; busybox --install -s /applet
 printf 'root:x:0:0::/root:/bin/sh\\nnobody:x:65534:65534::/:/bin/sh\\n' >/etc/passwd
 echo tcpdump:x:100:65534::/:/bin/sh >>/etc/passwd
 echo 127.0.0.1 localhost >/etc/hosts; hostname localhost; ip link set lo up
+echo 16777216 >/proc/sys/net/core/rmem_max  # an emulated switch reads packets late
 modprobe -a tun fuse loop; chmod 666 /dev/net/tun /dev/fuse; chmod 1777 /tmp
 cd {root}; bash script </dev/null > >(cat) 2>&1
 status=$?; sleep 1; echo "{exit} $status"

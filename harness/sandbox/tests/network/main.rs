@@ -22,7 +22,8 @@ use setup::Setup;
 
 /// The number of cases that run at once; a case mostly waits for retransmissions.
 const AT_ONCE: usize = 8;
-const TIMEOUT: Duration = Duration::from_secs(60);
+/// Long enough for an emulated processor.
+const TIMEOUT: Duration = Duration::from_secs(300);
 
 fn main() -> ExitCode {
     let args: Vec<String> = std::env::args().skip(1).collect();
