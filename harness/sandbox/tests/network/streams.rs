@@ -33,10 +33,8 @@ fn byte(i: usize) -> u8 {
 /// Sends `size` bytes and returns how many arrive with a wrong value.
 fn transfer(near: &TcpStream, mut far: &TcpStream, size: usize) -> usize {
     let mut near = near.try_clone().unwrap();
-    let sender = std::thread::spawn(move || {
-        let bytes: Vec<u8> = (0..size).map(byte).collect();
-        near.write_all(&bytes).unwrap();
-    });
+    let bytes: Vec<u8> = (0..size).map(byte).collect();
+    let sender = std::thread::spawn(move || near.write_all(&bytes).unwrap());
     let mut got = vec![0; size];
     far.set_read_timeout(Some(TIMEOUT)).unwrap();
     far.read_exact(&mut got).unwrap();
