@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use crate::harness::{project, shell, turn};
 
 const TESTS: &str = r#"mkdir t; for name in a b c; do
-    printf 'load = { time = "1s", rate = 50 }\n[target]\nkind = "noop"\n' > t/$name.toml
+    printf 'load = { time = "1s", rate = 50 }\nparams.mix = { read = 1, write = 1 }\n[target]\nkind = "noop"\n' > t/$name.toml
 done"#;
 
 #[test]
