@@ -36,6 +36,8 @@ mod probe;
 pub mod remote;
 pub mod skew;
 mod tracee;
+mod wait_abi;
+mod wait_kinds;
 mod waits;
 
 #[doc(hidden)]
@@ -46,4 +48,4 @@ pub use nodes::Clocks;
 pub use probe::{ClockMethod, probe, probe_exec, way, witness};
 pub use skew::{Clock, Layer, Skew};
 pub(crate) use tracee::process_of;
-pub use waits::{Untranslated, Waits};
+pub use wait_kinds::{Untranslated, Waits};

@@ -45,7 +45,7 @@ use nix::unistd::Pid;
 use tokio::runtime::Handle;
 
 pub use self::ability::{Ability, table, table_text};
-pub use self::bypass::{Bypass, BypassWatch};
+pub use self::bypass::{Bypass, BypassWatch, Destinations};
 pub use self::calls::{CallObserver, Close, Decision, HeldMessage, Route, Sent};
 pub use self::choice::Choice;
 pub use self::connection::{ConnectionFilter, Endpoint, HeldConnection, ReleaseConnection};

@@ -52,6 +52,6 @@ pub use launch_spec::{LaunchSpec, Limit, LimitedResource};
 pub use limits::{LoweredLimit, LoweredLimits, open_files};
 pub use listening::listening;
 pub use manager::ProcessManager;
-pub use node_events::{Death, Destinations, Listener, NodeEvent, NodeEventKind, words};
+pub use node_events::{Death, Listener, NodeEvent, NodeEventKind, words};
 pub use output::{LOG_CAP, LogLine};
 pub(crate) use supervisor::supervisor;

@@ -23,7 +23,8 @@ use super::exec::{self, ExecFollower};
 use super::page::Page;
 use super::patch::{Method, detach, patch};
 use super::tracee::stop;
-use super::waits::{Translator, Untranslated};
+use super::wait_kinds::Untranslated;
+use super::waits::Translator;
 use crate::seccomp::handover::{receive, send};
 use crate::seccomp::{Filter, Listener, Rule, can_resume_calls};
 

@@ -15,7 +15,7 @@ use super::probe::{ClockMethod, witness};
 use super::remote::RemoteClock;
 use super::skew::{Clock, Layer, Skew, now};
 use super::tracee::proc_dir;
-use super::waits::{Untranslated, Waits};
+use super::wait_kinds::{Untranslated, Waits};
 
 /// The clocks of all nodes. A run whose schedule has no clock faults has none, and traces no
 /// processes.

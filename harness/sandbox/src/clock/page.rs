@@ -14,7 +14,7 @@ use std::ptr::NonNull;
 use std::sync::atomic::{AtomicI64, AtomicU32, AtomicU64, Ordering, fence};
 
 use super::line::{CLOCKS, GENERATION, LINE, Line, MAGIC, PAGE, SLOT, SLOTS};
-use super::waits::{Untranslated, Waits};
+use super::wait_kinds::{Untranslated, Waits};
 
 /// The parameters of all clocks of a node, by clock id.
 pub type Lines = [Line; CLOCKS];

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use super::inside::{self, ClockReadings, Reading};
 use super::probe::witness;
 use super::skew::{Clock, Layer, Skew};
-use super::waits::{Untranslated, Waits};
+use super::wait_kinds::{Untranslated, Waits};
 use crate::helper::Helper;
 use crate::helper::tools::{Args, print_error};
 use crate::procfs;

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use super::line::{CLOCKS, Line, scale};
 use super::page::{Lines, Page};
-use super::waits::{Untranslated, Waits};
+use super::wait_kinds::{Untranslated, Waits};
 use crate::task::lock;
 
 /// Clock ids of the wall clock: REALTIME, REALTIME_COARSE, REALTIME_ALARM, TAI.

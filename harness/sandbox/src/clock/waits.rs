@@ -8,18 +8,17 @@
 //! The clock may change again during the wait. The private timeout is therefore only a part of it, after
 //! which the shim asks whether to continue. All state is in the frame, so a thread may end at any time.
 
-pub(super) mod calls;
+mod calls;
 mod deadline;
-pub(super) mod frame;
+mod frame;
 mod redirect;
 mod timers;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::io;
 use std::time::{Duration, Instant};
-use std::{fmt, io};
 
 use nix::unistd::Pid;
-use serde::{Deserialize, Serialize};
 
 use self::calls::{ASK, Format, RING, TimedCall};
 use self::deadline::Deadline;
@@ -28,6 +27,7 @@ use self::redirect::{Seized, Shims};
 use self::timers::Timers;
 use super::arch;
 use super::page::Page;
+use super::wait_kinds::{Untranslated, Waits};
 use crate::helper::tools::print_error;
 use crate::seccomp::{Listener, Notification, Rule, thread};
 
@@ -37,58 +37,6 @@ const SHORTEST_NS: i64 = 1_000_000;
 /// gets this many of them in each period, so that busy threads keep their speed.
 const PRECAUTIONS: u8 = 4;
 const PRECAUTION_PERIOD: Duration = Duration::from_millis(100);
-
-/// The waits that follow the clocks of a node.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum Waits {
-    /// None, as in the plans of earlier versions.
-    #[default]
-    None,
-    /// Those until a time of the wall clock.
-    Wall,
-    /// Also those of the monotonic clocks, which are far more frequent.
-    All,
-}
-
-/// Waits that follow the true clocks instead. It displays as the reason, and what to do.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum Untranslated {
-    /// Those of a process that may not be traced.
-    Refused,
-    /// All, because system calls cannot be intercepted.
-    Unseen,
-    /// A timer under a changed rate that cannot be set from outside, or is periodic.
-    Timer,
-    /// The timeouts of io_uring.
-    Ring,
-}
-
-impl Untranslated {
-    pub(super) const ALL: [Untranslated; 4] =
-        [Untranslated::Refused, Untranslated::Unseen, Untranslated::Timer, Untranslated::Ring];
-}
-
-impl fmt::Display for Untranslated {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        out.write_str(match self {
-            Untranslated::Refused => {
-                "danso may not trace the program to translate its deadlines; allow ptrace (in a \
-                 container: --cap-add SYS_PTRACE)"
-            }
-            Untranslated::Unseen => {
-                "danso cannot translate deadlines without seccomp notifications; see `danso doctor`"
-            }
-            Untranslated::Timer => {
-                "a POSIX timer or a timerfd did not follow the speed of the clock; repeat an \
-                 anomaly with mode = \"bump\""
-            }
-            Untranslated::Ring => {
-                "the program uses io_uring, whose timeouts danso cannot translate; repeat an \
-                 anomaly without io_uring"
-            }
-        })
-    }
-}
 
 /// See the [module](self).
 #[derive(Debug)]

@@ -13,8 +13,10 @@ use danso_vocab::NodeId;
 use danso_vocab::compact::CompactCollect;
 
 use super::{Network, Party, Processes};
-use crate::process::Destinations;
 use crate::sockets::{self, State};
+
+/// Nodes, and the addresses to which they have connected; `None` if danso may not read one.
+pub type Destinations = BTreeSet<(NodeId, Option<SocketAddr>)>;
 
 /// Traffic that no relay carries, or may not.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

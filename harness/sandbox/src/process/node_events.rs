@@ -1,6 +1,5 @@
 //! [`NodeEvent`]: the events of nodes' processes, reported in the order in which they occur.
 
-use std::collections::BTreeSet;
 use std::fmt;
 use std::net::SocketAddr;
 use std::os::unix::process::ExitStatusExt;
@@ -10,6 +9,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use danso_vocab::NodeId;
 use nix::sys::signal::Signal;
 
+use crate::network::Destinations;
 use crate::task::lock;
 
 /// An event of a node's processes.
@@ -85,9 +85,6 @@ pub fn words(status: ExitStatus) -> String {
 /// Is called with every event as it occurs. Must return at once: the node's next event waits for
 /// it.
 pub type Listener = Box<dyn FnMut(NodeEvent) + Send>;
-
-/// Nodes, and the addresses to which they have connected; `None` if danso may not read one.
-pub type Destinations = BTreeSet<(NodeId, Option<SocketAddr>)>;
 
 /// Reports [`NodeEvent`]. Code that changes the reported state locks it meanwhile, so that the start of
 /// a restarted node is not reported before its previous end.

@@ -1,7 +1,7 @@
 //! aarch64: the shim, jumps and registers.
 
 use super::Registers;
-use crate::clock::waits::{calls, frame};
+use crate::clock::wait_abi;
 
 /// `svc #0`, and the bytes to which instructions and functions are aligned.
 pub(in crate::clock) const GADGET: &[u8] = &0xd400_0001_u32.to_le_bytes();
@@ -172,15 +172,15 @@ danso_clock_end:
     .purgem danso_gain
     .popsection
 "#,
-    number = const 8 * frame::NUMBER,
-    result = const 8 * frame::RESULT,
-    expiry = const 8 * frame::EXPIRY,
-    mask = const 8 * frame::MASK,
-    args = const 8 * frame::ARGS,
-    back = const 8 * frame::RETURN,
-    stack = const 8 * frame::STACK,
+    number = const 8 * wait_abi::NUMBER,
+    result = const 8 * wait_abi::RESULT,
+    expiry = const 8 * wait_abi::EXPIRY,
+    mask = const 8 * wait_abi::MASK,
+    args = const 8 * wait_abi::ARGS,
+    back = const 8 * wait_abi::RETURN,
+    stack = const 8 * wait_abi::STACK,
     futex = const libc::SYS_futex,
-    ask = const calls::ASK_OPERATION,
+    ask = const wait_abi::ASK_OPERATION,
     interrupted = const libc::EINTR,
     again = const libc::EAGAIN,
     missing = const -libc::ENOSYS,

@@ -1,7 +1,7 @@
 //! x86-64: the shim, jumps and registers.
 
 use super::Registers;
-use crate::clock::waits::{calls, frame};
+use crate::clock::wait_abi;
 
 /// The system call instruction, and the bytes to which instructions and functions are aligned.
 pub(in crate::clock) const GADGET: &[u8] = &[0x0f, 0x05];
@@ -223,16 +223,16 @@ danso_clock_breakpoint:
 danso_clock_end:
     .popsection
 "#,
-    number = const 8 * frame::NUMBER,
-    result = const 8 * frame::RESULT,
-    expiry = const 8 * frame::EXPIRY,
-    mask = const 8 * frame::MASK,
-    args = const 8 * frame::ARGS,
-    back = const 8 * frame::RETURN,
-    stack = const 8 * frame::STACK,
-    flags = const 8 * frame::FLAGS,
+    number = const 8 * wait_abi::NUMBER,
+    result = const 8 * wait_abi::RESULT,
+    expiry = const 8 * wait_abi::EXPIRY,
+    mask = const 8 * wait_abi::MASK,
+    args = const 8 * wait_abi::ARGS,
+    back = const 8 * wait_abi::RETURN,
+    stack = const 8 * wait_abi::STACK,
+    flags = const 8 * wait_abi::FLAGS,
     futex = const libc::SYS_futex,
-    ask = const calls::ASK_OPERATION,
+    ask = const wait_abi::ASK_OPERATION,
     interrupted = const libc::EINTR,
     again = const libc::EAGAIN,
     missing = const -libc::ENOSYS,

@@ -6,12 +6,12 @@ use libc::{EAGAIN, ETIMEDOUT, c_int, c_long, clockid_t};
 
 use self::Format::{Millis, Timer, Timespec};
 use self::Start::{Argument, Clock, Now, OfTimer};
-use super::Waits::{self, All, Wall};
+use crate::clock::wait_abi::ASK_OPERATION;
+use crate::clock::wait_kinds::Waits::{self, All, Wall};
 use crate::seccomp::Condition::{self, Has, Lacks, NotNull, OneOf, Unmarked};
 use crate::seccomp::{Notification, Rule, thread};
 
-/// The operation of `futex`, unknown to the kernel, with which the shim asks whether to wait on.
-pub(in crate::clock) const ASK_OPERATION: c_int = 0x6e7f;
+/// The call with which the shim asks whether to wait on.
 pub(super) const ASK: Rule =
     Rule { number: libc::SYS_futex, conditions: &[OneOf(1, 0, &[ASK_OPERATION])] };
 pub(super) const RING: Rule = Rule { number: libc::SYS_io_uring_setup, conditions: &[] };

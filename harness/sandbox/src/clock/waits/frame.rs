@@ -15,19 +15,10 @@ use super::redirect::Seized;
 use crate::clock::arch;
 use crate::clock::line::CLOCKS;
 use crate::clock::page::Page;
+use crate::clock::wait_abi::{ARGS, EXPIRY, FLAGS, MASK, NUMBER, RESULT, RETURN, STACK};
 use crate::seccomp::{Condition, MARK, Notification, thread};
 
-// The positions of its words. It begins with the six arguments that the shim passes.
-pub(in crate::clock) const NUMBER: usize = 6;
-pub(in crate::clock) const RESULT: usize = 7;
-/// The shim asks the supervisor if the result equals `EXPIRY` in the bits of `MASK`.
-pub(in crate::clock) const EXPIRY: usize = 8;
-pub(in crate::clock) const MASK: usize = 9;
-/// The registers of the program: its six arguments, and three more.
-pub(in crate::clock) const ARGS: usize = 10;
-pub(in crate::clock) const RETURN: usize = 16;
-pub(in crate::clock) const STACK: usize = 17;
-pub(in crate::clock) const FLAGS: usize = 18;
+// The positions of the words that the shim does not use.
 /// The number of its [`TimedCall`].
 const ROW: usize = 19;
 const CLOCK: usize = 20;

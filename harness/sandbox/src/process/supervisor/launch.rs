@@ -41,7 +41,7 @@ pub(super) struct Launched {
 enum Filtering {
     None,
     /// That of its clock, which also has the rules for points if they are recorded.
-    Clock(Launch),
+    Clock(Box<Launch>),
     /// That of points and connections, and the child's and the parent's socket for its listener.
     Points(Filter, UnixStream, UnixStream),
 }
@@ -51,9 +51,9 @@ impl Filtering {
         let mut rules = spec.points.as_ref().map(PointSpec::rules).unwrap_or_default();
         rules.extend(spec.reports_connections.then_some(CONNECT));
         if let Some(page) = &spec.clock {
-            return Ok(Filtering::Clock(
+            return Ok(Filtering::Clock(Box::new(
                 Launch::new(page.clone(), true)?.reporting(&rules, spec.points.is_none()),
-            ));
+            )));
         }
         if rules.is_empty() {
             return Ok(Filtering::None);
