@@ -8,7 +8,7 @@ pub(in crate::clock) const GADGET: &[u8] = &0xd400_0001_u32.to_le_bytes();
 pub(in crate::clock) const INSTRUCTION_ALIGNMENT: usize = 4;
 pub(in crate::clock) const FUNCTION_ALIGNMENT: u64 = 4;
 /// A system call keeps all registers but `x0`, and the jump back from a wait needs one. So the
-/// supervisor restores them. Only if it cannot does the shim return by itself, through `x16` and `x17`.
+/// supervisor restores them. If that fails, the shim returns on its own, through `x16` and `x17`.
 pub(in crate::clock) const SHIM_RESTORES_REGISTERS: bool = false;
 /// The functions that must not run in a vDSO that was moved. This one may use `x28`, in which Go's
 /// signal handler expects its goroutine everywhere but in the vDSO. Callers fall back to the system call.
