@@ -81,3 +81,68 @@ impl Generator for EveryNode {
         self.parts.front().map(|part| part.node)
     }
 }
+
+/// The closing generator of a worker for its home node, followed by one for each node of its [`share`]
+/// that is the home of no worker. `make` gets the worker that would be there, and whether it is the own.
+pub(crate) fn at_every_home(
+    info: WorkerInfo,
+    make: &dyn Fn(WorkerInfo, bool) -> Box<dyn Generator>,
+) -> Box<dyn Generator> {
+    let other = |node: NodeId| {
+        (Some(node), make(WorkerInfo { worker: node.index() as u32, ..info }, false))
+    };
+    let others = share(info).skip(1).map(other);
+    Box::new(InTurn([(None, make(info, true))].into_iter().chain(others).collect()))
+}
+
+/// Runs generators one after the other, each at its node.
+struct InTurn(VecDeque<(Option<NodeId>, Box<dyn Generator>)>);
+
+impl Generator for InTurn {
+    fn next(&mut self, rng: &mut Rng) -> Step {
+        while let Some((_, generator)) = self.0.front_mut() {
+            match generator.next(rng) {
+                Step::Done => drop(self.0.pop_front()),
+                step => return step,
+            }
+        }
+        Step::Done
+    }
+
+    fn observe(&mut self, call: &Call, outcome: &Outcome) {
+        if let Some((_, generator)) = self.0.front_mut() {
+            generator.observe(call, outcome);
+        }
+    }
+
+    fn node(&self) -> Option<NodeId> {
+        self.0.front()?.0
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+
+    #[test]
+    fn fewer_workers_than_replicas_read_them_all() {
+        for name in ["set", "broadcast"] {
+            let workload = crate::find(name).unwrap();
+            let params = Params::complete(workload.params, &Default::default()).unwrap();
+            let mut read = BTreeSet::new();
+            for worker in 0..2 {
+                let info = WorkerInfo { worker, workers: 2, nodes: 5 };
+                let mut closing = (workload.closing)(&params, info).unwrap();
+                for _ in 0..100 {
+                    if let Step::Invoke(call) = closing.next(&mut Rng::new(0)) {
+                        read.insert(closing.node().unwrap_or(info.home()));
+                        closing.observe(&call, &Outcome::Ok(().into()));
+                    }
+                }
+            }
+            assert_eq!(Vec::from_iter(read), NodeId::all(5), "{name}");
+        }
+    }
+}

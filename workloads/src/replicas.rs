@@ -7,6 +7,7 @@ use danso_vocab::{Call, Generator, Outcome, ParamError, ParamSpec, Params, Rng, 
 
 use crate::closing::FinalReads;
 use crate::closing_round::Round;
+use crate::every_node::at_every_home;
 
 /// How long replicas have to converge after everything has healed.
 pub(crate) const SETTLE: ParamSpec = ParamSpec {
@@ -27,10 +28,11 @@ pub(crate) fn closing(
     params: &Params,
     info: WorkerInfo,
 ) -> Result<Box<dyn Generator>, ParamError> {
-    Ok(match Round::from_params(params) {
-        None => Box::new(ReadReplicas::new(reads, settle(params)?, info)),
-        Some(_) => Box::new(FinalReads::at_home(info, reads)),
-    })
+    let settle = Round::from_params(params).is_none().then(|| settle(params)).transpose()?;
+    Ok(at_every_home(info, &|info, is_own| match settle {
+        Some(settle) if is_own => Box::new(ReadReplicas::new(reads.clone(), settle, info)),
+        _ => Box::new(FinalReads::at_home(info, reads.clone())),
+    }))
 }
 
 /// Number of reads, evenly spread over the time to settle, that only measure how long replicas take

@@ -20,9 +20,9 @@ use danso_vocab::{
 use crate::broadcast::UniqueAdds;
 use crate::closing::FinalRead;
 use crate::closing_round::Round;
+use crate::every_node::at_every_home;
 use crate::levels::{self, Levels, RequiredLevels};
-use crate::mix;
-use crate::replicas;
+use crate::{mix, replicas};
 
 /// The workload.
 pub const WORKLOAD: Workload = Workload {
@@ -35,7 +35,10 @@ pub const WORKLOAD: Workload = Workload {
         let (read, settle) = (Call::new("read", ()), replicas::settle(params)?);
         match LEVELS.required(params)? {
             RequiredLevels::Usual if Round::from_params(params).is_none() => {
-                Ok(Box::new(FinalRead::twice(info, read, settle)))
+                Ok(at_every_home(info, &|info, is_own| match is_own {
+                    true => Box::new(FinalRead::twice(info, read.clone(), settle)),
+                    false => Box::new(FinalRead::once(info, read.clone())),
+                }))
             }
             _ => LEVELS.read_replicas(params, info, vec![read]),
         }
