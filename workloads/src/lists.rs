@@ -10,6 +10,7 @@
 
 use std::collections::BTreeMap;
 
+use danso_vocab::codec::mark::Mark;
 use danso_vocab::{
     Call, Checker, Event, Finding, History, HistoryBuilder, IsolationLevels, Limits, Op, OpId,
     Outcome, Process, Status, Time, Value, Verdict,
@@ -47,8 +48,15 @@ impl Checker for ListsAsReads {
             return (Finding::unknown(self.name(), "the lists have too many values"), None);
         };
         let (mut finding, levels) = self.0.check_levels(&reads, limits);
-        for id in finding.anomalies.iter_mut().flat_map(|anomaly| &mut anomaly.ops) {
-            *id = reads.op(*id).map_or(*id, |op| ids[op.row()]);
+        let restore = |id: &mut OpId| *id = reads.op(*id).map_or(*id, |op| ids[op.row()]);
+        for anomaly in &mut finding.anomalies {
+            anomaly.ops.iter_mut().for_each(restore);
+            for line in &mut anomaly.explain {
+                if let Some(mut mark) = Mark::from_line(line) {
+                    restore(&mut mark.op);
+                    *line = mark.to_string();
+                }
+            }
         }
         if finding.verdict == Verdict::Valid {
             finding.reason += "; each value of a list counts as an operation";

@@ -9,6 +9,7 @@ pub mod index;
 pub mod known;
 pub mod late;
 pub mod limits;
+pub mod marks;
 pub mod minimize;
 pub mod numbering;
 pub mod objects;

@@ -298,10 +298,10 @@ fn report(
     name: &'static str,
     accounts: &Accounts<'_>,
     builder: &mut FindingBuilder,
-    make: impl FnOnce() -> (String, Vec<Row>),
+    make: impl FnOnce() -> (String, Vec<Row>, Vec<String>),
 ) {
     builder.anomaly(name, || {
-        let (because, rows) = make();
+        let (because, rows, explain) = make();
         let key = rows.first().and_then(|row| accounts.op(*row).key());
         let mut ops = Vec::new();
         for id in rows.iter().map(|row| accounts.op(*row).id()) {
@@ -310,7 +310,7 @@ fn report(
             }
         }
         let key = key.map(std::borrow::Cow::into_owned);
-        Anomaly { ops, ..anomaly(key, [], because) }
+        Anomaly { ops, explain, ..anomaly(key, [], because) }
     });
 }
 

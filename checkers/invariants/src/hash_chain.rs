@@ -19,6 +19,7 @@ use danso_checkers_common::brief::counted;
 use danso_checkers_common::finding::{FindingBuilder, anomaly};
 use danso_checkers_common::known::{Fit, KnownOps};
 use danso_checkers_common::limits::{CheckError, poll_stop};
+use danso_checkers_common::marks;
 use danso_checkers_common::objects::{Object, judge_each, of_key};
 use danso_checkers_common::spec::{Spec, whole};
 use danso_vocab::{Checker, Finding, History, Limits, Op, Status, UnknownCause, Value};
@@ -190,7 +191,10 @@ impl<'h> Chains<'h> {
                     before.process(),
                     before.id()
                 );
-                self.report(builder, name, &[*read, *before], because);
+                let label = format!("block {} has {what}", agreed + 1);
+                builder.anomaly(name, || {
+                    marks::labelled(anomaly(self.key.clone(), [*read, *before], because), label)
+                });
             }
             first.extend(chain.iter().skip(first.len()).map(|block| (*read, *block)));
         }

@@ -11,6 +11,7 @@ mod figure;
 pub mod history;
 pub mod json;
 pub mod jsonl;
+pub mod mark;
 mod number;
 pub mod plan;
 mod prefix;

@@ -71,13 +71,13 @@ pub const TOKENS: &[Claim] = &[
             };
             let writes: Vec<Op<'_>> = s.ops().filter(written).collect();
             let why = match s.text("why") {
-                "every write of what it shows had ended before that" => {
+                "its value was written before that" => {
                     !writes.is_empty() && writes.iter().all(|write| precedes(write, &b))
                 }
-                "a write of what it shows had not ended when that began" => {
+                "its value may have been written after that" => {
                     writes.iter().any(|write| !precedes(write, &b))
                 }
-                "no write of what it shows succeeded" => writes.is_empty(),
+                "no write of its value succeeded" => writes.is_empty(),
                 _ => false,
             };
             why && (seen(&a), seen(&b)) == (Some(s.int("t")), Some(s.int("m")))

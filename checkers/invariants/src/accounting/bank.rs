@@ -19,11 +19,12 @@ use danso_checkers_common::brief::counted;
 use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::known::{self, Fit, KnownOps};
 use danso_checkers_common::limits::{CheckError, poll_stop};
+use danso_checkers_common::marks;
 use danso_checkers_common::numbering::stored;
 use danso_checkers_common::objects::{Object, judge_each, time_phrase};
 use danso_vocab::compact::CompactCollect;
 use danso_vocab::event::note;
-use danso_vocab::{Checker, Finding, History, Limits, Op, Status, UnknownCause, Value};
+use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, Status, UnknownCause, Value};
 use rustc_hash::FxHashMap;
 
 /// `transfer {from, to, amount}` and `read -> {account: balance}`, as Jepsen's `bank`. Anomalies:
@@ -270,7 +271,45 @@ struct Expected {
     known: BTreeSet<String>,
 }
 
+/// The label of a snapshot that has a certain anomaly.
+type Problem<'p> = &'p dyn Fn(&Balances<'_>) -> Option<String>;
+
+fn balance_of(balances: &Balances<'_>, account: &str) -> Option<i64> {
+    balances.iter().find(|(name, _)| name == account)?.1
+}
+
 impl Expected {
+    /// Marks the first of the snapshots in a row that have the problem of `read`, the one before them,
+    /// and a transfer between the two that may explain their difference.
+    fn marks(&self, object: &Object<'_>, read: Op<'_>, problem: Problem<'_>) -> Vec<String> {
+        let earlier = object.ops().take_while(|op| op.inv_rank() <= read.inv_rank());
+        let reads: Vec<_> = earlier.filter(|op| op.f() == "read").collect();
+        let (mut first, mut sum, mut lines) = (read, self.total, Vec::new());
+        for (other, balances) in reads.into_iter().rev().filter_map(|op| Some((op, snapshot(op)?)))
+        {
+            if let Some(label) = problem(&balances) {
+                (first, sum, lines) = (other, total(&balances), vec![marks::wrong(other, label)]);
+            } else if other.res_rank() < first.inv_rank() {
+                lines.push(marks::right(other, format_args!("sum {}", total(&balances))));
+                let fits = |op: &Op<'_>| {
+                    let amount = op.arg().get("amount").and_then(Value::int).map(i128::from);
+                    op.f() == "transfer"
+                        && op.res_time().is_none_or(|end| end >= other.inv_time())
+                        && amount == Some((sum - self.total).abs())
+                };
+                let transfers = object.ops().take_while(|op| op.inv_rank() < first.res_rank());
+                let slowest = transfers
+                    .filter(fits)
+                    .max_by_key(|op| (op.status() == Status::Info, op.latency()));
+                lines.extend(
+                    slowest.map(|op| marks::related(op, "a guess: the sum is off by this amount")),
+                );
+                break;
+            }
+        }
+        lines
+    }
+
     fn judge(
         &self,
         bank: &Bank,
@@ -280,12 +319,19 @@ impl Expected {
         builder: &mut FindingBuilder,
     ) {
         let who = || object.describe(read);
-        let mut report = |name, because: &dyn Fn() -> String| {
-            builder.anomaly(name, || object.anomaly([read], because()));
+        let mut report = |name, problem: Problem<'_>, because: &dyn Fn() -> String| {
+            builder.anomaly(name, || Anomaly {
+                explain: self.marks(object, read, problem),
+                ..object.anomaly([read], because())
+            });
         };
         let sum = total(balances);
         if sum != self.total {
-            report("wrong-total", &|| {
+            let problem = |all: &Balances<'_>| {
+                (total(all) != self.total)
+                    .then(|| format!("sum {}, expected {}", total(all), self.total))
+            };
+            report("wrong-total", &problem, &|| {
                 let expected = match self.is_inferred {
                     false => format!("the accounts held {} at the beginning", self.total),
                     true => format!("the most common total is {}", self.total),
@@ -296,7 +342,12 @@ impl Expected {
         }
         let negative = balances.iter().filter_map(|(a, b)| Some((a, (*b)?))).find(|(_, b)| *b < 0);
         if let Some((account, balance)) = negative.filter(|_| !bank.overdrawn) {
-            report("negative-balance", &|| {
+            let problem = |all: &Balances<'_>| {
+                balance_of(all, account)
+                    .filter(|it| *it < 0)
+                    .map(|it| format!("account {account} has {it}"))
+            };
+            report("negative-balance", &problem, &|| {
                 format!("{} shows {balance} on account {account}, which is overdrawn", who())
             });
         }
@@ -309,7 +360,12 @@ impl Expected {
             }
         }
         if let Some(account) = unexpected {
-            report("unexpected-account", &|| {
+            let problem = |all: &Balances<'_>| {
+                all.iter()
+                    .any(|(name, _)| name == account)
+                    .then(|| format!("has account {account}"))
+            };
+            report("unexpected-account", &problem, &|| {
                 let why = match self.is_inferred {
                     false => "which is not one of the initial accounts",
                     true => "which most snapshots do not show and no transfer names",
@@ -318,8 +374,14 @@ impl Expected {
             });
         }
         if present < self.accounts.len() {
-            report("missing-account", &|| {
-                let has = |account: &str| balances.iter().any(|(a, b)| a == account && b.is_some());
+            let problem = |all: &Balances<'_>| {
+                self.accounts
+                    .iter()
+                    .find(|it| balance_of(all, it).is_none())
+                    .map(|it| format!("lacks account {it}"))
+            };
+            report("missing-account", &problem, &|| {
+                let has = |account: &str| balance_of(balances, account).is_some();
                 let missing: Vec<&str> =
                     self.accounts.iter().map(String::as_str).filter(|a| !has(a)).collect();
                 format!("{} shows no balance of account {}", who(), missing.join(", "))

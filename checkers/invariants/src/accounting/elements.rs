@@ -1,9 +1,9 @@
 //! [`Elements`]: the elements of a set, with the time of their adds and the reads that show them.
 
 use danso_checkers_common::index::{OptionIdx, Row, indices};
-use danso_checkers_common::index_types;
 use danso_checkers_common::numbering::{Numbering, entry, stored};
 use danso_checkers_common::objects::{Object, retyped};
+use danso_checkers_common::{index_types, marks};
 use danso_vocab::{History, Op, Status, Value};
 use index_vec::IndexVec;
 
@@ -196,4 +196,17 @@ impl ElementSet {
     pub(super) fn has(&self, number: ElementIdx) -> bool {
         self.0.get(number.index() / 64).is_some_and(|word| word >> (number.raw() % 64) & 1 == 1)
     }
+}
+
+/// The marks of the element of this `add`, which the read `last` lacks.
+pub(super) fn loss_marks<'h>(object: &Object<'h>, add: Op<'h>, last: Op<'h>) -> Vec<String> {
+    let element = add.arg();
+    let reads = object.ops().filter(|op| op.f() == "read" && op.res_rank() > add.inv_rank());
+    let mut reads = reads.filter_map(|read| Some((read, shown(read)?.contains(&element))));
+    marks::missing_effect(
+        add,
+        last,
+        &mut reads,
+        [&format!("has {element}"), &format!("lacks {element}")],
+    )
 }

@@ -28,6 +28,7 @@ pub(super) mod tests;
 use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::known::{self, Fit, KnownOps};
 use danso_checkers_common::limits::{CheckError, poll_stop};
+use danso_checkers_common::marks;
 use danso_checkers_common::objects::{
     Object, format_values, judge_each, type_mismatch, unanswered_note,
 };
@@ -221,7 +222,13 @@ fn report(
             ("aborted-read", Some(add), because)
         }
     };
-    builder.anomaly(name, || object.anomaly([read].into_iter().chain(add), because));
+    let ops = [read].into_iter().chain(add);
+    builder.anomaly(name, || {
+        marks::labelled(
+            object.anomaly(ops, because),
+            format_args!("has {value}, which had not been added"),
+        )
+    });
 }
 
 /// Elements as text, truncated if there are many.

@@ -23,14 +23,14 @@ use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::index::{OptionIdx, Row};
 use danso_checkers_common::late::MISSING;
 use danso_checkers_common::limits::{CheckError, poll_stop};
+use danso_checkers_common::marks;
 use danso_checkers_common::objects::{Object, describe, time_phrase};
 use danso_vocab::compact::CompactSort;
 use danso_vocab::time::human;
-use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, Time, UnknownCause};
-
+use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, Time, UnknownCause, Value};
 use index_vec::{IndexVec, index_vec};
 
-use super::elements::{Element, ElementIdx, ElementSet, Elements, shown};
+use super::elements::{Element, ElementIdx, ElementSet, Elements, loss_marks, shown};
 use super::set;
 
 /// `add value` and `read -> [value …]`, as Jepsen's `set-full`. Anomalies: those of
@@ -184,10 +184,8 @@ impl<'h> SetAudit<'_, 'h> {
                 let number = elements.number(value);
                 let timeline = &mut timelines[number];
                 if std::mem::replace(&mut timeline.stamp, stamp) == stamp && twice.insert(number) {
-                    let because =
-                        || format!("{} shows {value} more than once", self.object.describe(*read));
                     self.builder
-                        .anomaly("duplicate-element", || self.object.anomaly([*read], because()));
+                        .anomaly("duplicate-element", || duplicate(self.object, *read, value));
                 }
                 if timeline.present.is_none() {
                     timeline.present = Row::from(*read).into();
@@ -331,7 +329,8 @@ impl<'h> SetAudit<'_, 'h> {
             let shown = last.map(|read| format!("the last to show it was {}", describe(read)));
             let ops = [Some(absent), add, last].into_iter().flatten();
             let anomaly = self.object.anomaly(ops, because);
-            Anomaly { explain: Vec::from_iter(shown), ..anomaly }
+            let marks = add.into_iter().flat_map(|add| loss_marks(self.object, add, absent));
+            Anomaly { explain: shown.into_iter().chain(marks).collect(), ..anomaly }
         });
     }
 
@@ -344,7 +343,8 @@ impl<'h> SetAudit<'_, 'h> {
                 human(absent.inv_time() - Time(timeline.since)),
                 self.object.describe(absent),
             );
-            self.object.anomaly([absent].into_iter().chain(add), because)
+            let explain = add.map(|add| loss_marks(self.object, add, absent)).unwrap_or_default();
+            Anomaly { explain, ..self.object.anomaly([absent].into_iter().chain(add), because) }
         });
     }
 
@@ -362,4 +362,19 @@ impl<'h> SetAudit<'_, 'h> {
             )
         });
     }
+}
+
+/// The anomaly of an element that the read `last` shows more than once.
+fn duplicate(object: &Object<'_>, last: Op<'_>, value: &Value) -> Anomaly {
+    let reads = || object.ops().filter(|op| op.f() == "read" && op.is_ok());
+    let copies =
+        |read: Op<'_>| shown(read).unwrap_or_default().iter().filter(|it| *it == value).count();
+    let label = |read: Op<'_>| format!("has {value} {} times", copies(read));
+    let first = reads().find(|read| copies(*read) > 1).unwrap_or(last);
+    let before =
+        reads().filter(|read| read.res_rank() < first.inv_rank() && read.node() == first.node());
+    let mut explain = vec![marks::wrong(first, label(first)), marks::related(last, label(last))];
+    explain.extend(before.last().map(|read| marks::right(read, "")));
+    let because = format!("{} shows {value} more than once", object.describe(last));
+    Anomaly { explain, ..object.anomaly([last], because) }
 }

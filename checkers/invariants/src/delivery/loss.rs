@@ -5,6 +5,7 @@ use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::index::Row;
 use danso_checkers_common::late::MISSING;
 use danso_checkers_common::limits::{CheckError, poll_stop};
+use danso_checkers_common::marks;
 use danso_checkers_common::objects::of_key;
 use danso_vocab::{Limits, Op, Status};
 use index_vec::IndexVec;
@@ -97,7 +98,7 @@ fn classify(
                     sent.map(at).unwrap_or_default(),
                     at(accounts.op(take.row)),
                 );
-                (because, rows)
+                (because, rows, loss_marks(message, drained_by, accounts))
             });
         }
         _ if due > 0 => missing.lost.push((message, due)),
@@ -176,7 +177,7 @@ fn lost_message(
     drained_by: Row,
     (lost, crashed): (usize, usize),
     accounts: &Accounts<'_>,
-) -> (String, Vec<Row>) {
+) -> (String, Vec<Row>, Vec<String>) {
     let (sends, takes) = accounts.account(message);
     let drained = accounts.op(drained_by).inv_rank();
     let sent = sends.iter().map(|send| accounts.op(*send));
@@ -213,5 +214,36 @@ fn lost_message(
         );
     }
     rows.extend(got);
-    (because, rows)
+    (because, rows, loss_marks(message, drained_by, accounts))
+}
+
+/// Marks the last sign of a message, and the drain that lacks it. If it was never delivered, it is
+/// first missed when one is delivered that was sent much later.
+fn loss_marks(message: MessageIdx, drain: Row, accounts: &Accounts<'_>) -> Vec<String> {
+    let sent = |message| accounts.account(message).0.first().map(|row| accounts.op(*row));
+    let deliveries = |message| {
+        let takes = accounts.account(message).1.iter();
+        takes.filter(|take| take.is_delivery()).map(|take| accounts.op(take.row))
+    };
+    let (value, drain, delivered) =
+        (accounts.value(message), accounts.op(drain), deliveries(message).next_back());
+    let Some(last) = delivered.or(sent(message)) else { return Vec::new() };
+    let due = last.res_time().unwrap_or(last.inv_time()) + marks::USUAL_LAG;
+    let is_later = |other: &MessageIdx| {
+        accounts.home[*other] == accounts.home[message]
+            && sent(*other).is_some_and(|send| send.inv_time() >= due)
+    };
+    let later =
+        accounts.messages().filter(is_later).flat_map(deliveries).min_by_key(|op| op.res_rank());
+    let lacks = format!("does not deliver {value}");
+    let mut lines = match later.filter(|op| delivered.is_none() && op.res_rank() < drain.inv_rank())
+    {
+        Some(op) => vec![
+            marks::wrong(op, format_args!("sent after {value}, which never comes")),
+            marks::related(drain, lacks),
+        ],
+        None => vec![marks::wrong(drain, lacks)],
+    };
+    lines.extend((last.res_rank() < drain.inv_rank()).then(|| marks::right(last, "")));
+    lines
 }

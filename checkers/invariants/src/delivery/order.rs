@@ -9,6 +9,7 @@
 use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::index::Row;
 use danso_checkers_common::limits::{CheckError, poll_stop};
+use danso_checkers_common::marks;
 use danso_vocab::{Limits, Status};
 
 use super::accounts::{Accounts, MessageIdx, Observation, ObservedAs, PartitionIdx};
@@ -165,6 +166,7 @@ fn report_reordering(
             time(earlier.send),
             time(later.send),
         );
-        (because, vec![earlier.take.row, later.take.row, earlier.send, later.send])
+        let mark = marks::wrong(accounts.op(later.take.row), format_args!("{b} comes before {a}"));
+        (because, vec![earlier.take.row, later.take.row, earlier.send, later.send], vec![mark])
     });
 }

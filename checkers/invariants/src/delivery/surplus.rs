@@ -4,6 +4,7 @@
 use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::index::Row;
 use danso_checkers_common::limits::{CheckError, poll_stop};
+use danso_checkers_common::marks;
 use danso_checkers_common::objects::{retyped, type_mismatch};
 use danso_vocab::compact::CompactSort;
 use danso_vocab::{Limits, Status, Value};
@@ -144,7 +145,9 @@ impl Message<'_, '_> {
         let rows = [seen].into_iter().chain(other).collect();
         report(name, self.accounts, builder, || {
             let (value, seen_at) = (self.value(), self.at(seen));
-            (format!("message {value} was returned by {seen_at}, {why}"), rows)
+            let mark =
+                marks::wrong(self.accounts.op(seen), format_args!("{value} had not been sent"));
+            (format!("message {value} was returned by {seen_at}, {why}"), rows, vec![mark])
         });
         true
     }
@@ -179,7 +182,12 @@ impl Message<'_, '_> {
                     self.at(again.row),
                     self.at(settled_by)
                 );
-                (because, vec![again.row, settled_by, take.row])
+                let label = format!("{} again, after its acknowledgement", self.value());
+                (
+                    because,
+                    vec![again.row, settled_by, take.row],
+                    vec![marks::wrong(self.accounts.op(again.row), label)],
+                )
             });
             return true;
         }
@@ -236,8 +244,10 @@ impl Message<'_, '_> {
                 times(rows.len()),
                 got.join(" and "),
             );
+            let mark =
+                marks::wrong(self.accounts.op(rows[0]), format_args!("{} again", self.value()));
             rows.extend(sent);
-            (because, rows)
+            (because, rows, vec![mark])
         });
     }
 }

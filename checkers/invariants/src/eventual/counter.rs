@@ -5,6 +5,7 @@
 //! have a range of r.
 
 use danso_checkers_common::brief::counted;
+use danso_checkers_common::marks;
 use danso_linearizable::models::counter;
 use danso_vocab::{Op, OpId};
 use rustc_hash::FxHashSet;
@@ -70,7 +71,7 @@ fn check_premature(key: &KeyHistory<'_>, initial: i64, read: &Read<'_>, report: 
              from {low} to {high}",
             describe_read(read.op, key)
         );
-        (vec![read.op.id()], because, Vec::new())
+        (vec![read.op.id()], because, vec![expected(read, low, high)])
     });
 }
 
@@ -100,7 +101,7 @@ fn check_upper_bounds(
                 "{reader} returned {sum}, but the additions that had begun by then make a sum from \
                  {low} to {high}"
             );
-            (vec![read.op.id()], because, Vec::new())
+            (vec![read.op.id()], because, vec![expected(read, low, high)])
         });
     }
 }
@@ -202,6 +203,18 @@ fn explain(
     });
     let mut ops = vec![read.op.id()];
     ops.extend(suspects.clone().map(|op| op.id()).take(5));
-    let explain = suspects.take(5).map(|op| format!("as much as {op}")).collect();
+    let explain = suspects.take(5).map(|op| format!("as much as {op}"));
+    let explain = explain.chain([expected(read, sums.low, sums.high)]).collect();
     (ops, because, explain)
+}
+
+/// Marks a read whose sum is impossible.
+fn expected(read: &Read<'_>, low: i128, high: i128) -> String {
+    let label = match i128::from(read.state) {
+        _ if low == high => format!("expected {low}"),
+        sum if sum < low => format!("expected at least {low}"),
+        sum if sum > high => format!("expected at most {high}"),
+        _ => "no choice of the additions has this sum".to_owned(),
+    };
+    marks::wrong(read.op, label)
 }

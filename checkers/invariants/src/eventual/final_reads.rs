@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use danso_checkers_common::brief::joined;
+use danso_checkers_common::marks;
+use danso_linearizable::models::lin_set::{LinSet, SetWord};
 use danso_vocab::compact::CompactSort;
-
 use danso_vocab::time::human;
 use danso_vocab::{Process, Time};
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -147,7 +148,14 @@ pub(super) fn agreement(
     }
     if let [(agreed, _)] = &groups[..] {
         let behind = |read: &&Read<'_>| read.state != agreed.state && key.quiet.before(read.op);
-        let took = key.reads.iter().rev().find(behind).map(|r| r.op.inv_time() - key.quiet.time);
+        // They are known to agree only once that replica has been read again.
+        let took = key.reads.iter().rposition(|read| behind(&read)).map(|last| {
+            let replica = |read: &Read<'_>| key.replicas.replica_of(read.op);
+            let next = key.reads[last + 1..]
+                .iter()
+                .find(|read| replica(read) == replica(&key.reads[last]));
+            next.unwrap_or(&key.reads[last]).op.inv_time() - key.quiet.time
+        });
         report.convergence.push(Time::from(took.unwrap_or_default()).0);
     }
     // The mark promises acknowledged updates. Others may take effect during the final reads.
@@ -180,8 +188,42 @@ pub(super) fn agreement(
         let mut ops: Vec<_> = groups.iter().map(|(read, _)| read.op.id()).collect();
         // The first operation is shown as the wrong one.
         ops.swap(0, (0..groups.len()).min_by_key(|at| groups[*at].1.len()).unwrap_or(0));
-        (ops, because, groups.iter().map(says).collect())
+        let mut explain: Vec<_> = groups.iter().map(says).collect();
+        explain.extend(first_difference(key, [one, other], formatter).unwrap_or_default());
+        // Without a largest group, no replica is more right than another.
+        let largest = groups.iter().map(|(_, members)| members.len()).max();
+        let is_tie =
+            groups.iter().filter(|(_, members)| Some(members.len()) == largest).count() > 1;
+        for (at, (read, members)) in groups.iter().enumerate().take(MAX_COMPARED_STATES) {
+            if is_tie || Some(members.len()) < largest {
+                let others = joined(&groups[usize::from(at == 0)].1, "and");
+                explain.push(marks::wrong(read.op, format_args!("differs from {others}")));
+            }
+        }
+        (ops, because, explain)
     });
+}
+
+/// For sets, the marks of the earliest update of which one of two final reads lacks the effect.
+fn first_difference<'h>(
+    key: &KeyHistory<'h>,
+    [a, b]: [&Read<'h>; 2],
+    formatter: &StateFormatter<'_>,
+) -> Option<Vec<String>> {
+    let elements = Some(formatter.elements).filter(|_| formatter.is_set())?;
+    let has =
+        |read: &Read<'_>, element| elements.members(read.state).binary_search(&element).is_ok();
+    let mut updated = FxHashSet::default();
+    let updates = key.updates.iter().rev().filter(|op| may_have_happened(**op));
+    let (update, element) = updates
+        .filter_map(|op| Some((*op, elements.find(&op.arg())?)))
+        .filter(|(_, element)| updated.insert(*element) && has(a, *element) != has(b, *element))
+        .min_by_key(|(op, _)| op.inv_rank())?;
+    let is_added = LinSet::word(update.f()) != Some(SetWord::Remove);
+    let shows = |read: &Read<'_>| has(read, element) == is_added;
+    let verbs = if is_added { ["has", "lacks"] } else { ["lacks", "still has"] };
+    let [shown, missing] = verbs.map(|verb| format!("{verb} {}", update.arg()));
+    Some(key.marks(update, if shows(a) { b.op } else { a.op }, &shows, [&shown, &missing]))
 }
 
 /// Reads of replicas that had received the same updates must show the same state (strong eventual

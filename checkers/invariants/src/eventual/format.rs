@@ -14,6 +14,10 @@ pub(super) struct StateFormatter<'e> {
 }
 
 impl StateFormatter<'_> {
+    pub(super) fn is_set(&self) -> bool {
+        matches!(self.object, Object::GSet | Object::OrSet)
+    }
+
     /// What a read showed: `7`, `{3 5}`, `212 elements`.
     pub(super) fn state(&self, read: &Read<'_>) -> String {
         match self.object {
@@ -33,7 +37,7 @@ impl StateFormatter<'_> {
     /// The elements that only one of two reads showed; empty for objects that are not sets: `: only
     /// the former shows 3 5 and 7 more`.
     pub(super) fn difference(&self, one: &Read<'_>, other: &Read<'_>) -> String {
-        if !matches!(self.object, Object::GSet | Object::OrSet) {
+        if !self.is_set() {
             return String::new();
         }
         let only = |a: &Read<'_>, b: &Read<'_>, which: &str| {

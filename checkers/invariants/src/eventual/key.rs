@@ -2,10 +2,11 @@
 
 use danso_checkers_common::brief::{brief, malformed};
 use danso_checkers_common::index::Row;
-use danso_checkers_common::index_types;
 use danso_checkers_common::known::Fit;
 use danso_checkers_common::limits::{CheckError, poll_stop};
-use danso_linearizable::models::{counter, lin_set::LinSet, lin_set::SetWord, register};
+use danso_checkers_common::{index_types, marks};
+use danso_linearizable::models::lin_set::{LinSet, SetWord};
+use danso_linearizable::models::{counter, register};
 use danso_vocab::compact::CompactSort;
 use danso_vocab::{History, Limits, Op, OpId, Status, UnknownCause, Value};
 use index_vec::IndexVec;
@@ -235,4 +236,22 @@ pub(super) fn value_id(history: &History, value: &Value, elements: &mut Elements
 /// Whether an update may have happened.
 pub(super) fn may_have_happened(op: Op<'_>) -> bool {
     op.status() != Status::Fail
+}
+
+impl<'h> KeyHistory<'h> {
+    /// The marks of an update whose effect the read `last` does not show.
+    pub(super) fn marks(
+        &self,
+        update: Op<'h>,
+        last: Op<'h>,
+        shows: &dyn Fn(&Read<'_>) -> bool,
+        labels: [&str; 2],
+    ) -> Vec<String> {
+        marks::missing_effect(
+            update,
+            last,
+            &mut self.reads.iter().map(|read| (read.op, shows(read))),
+            labels,
+        )
+    }
 }

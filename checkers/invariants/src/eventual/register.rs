@@ -2,6 +2,7 @@
 //! wins.
 
 use danso_checkers_common::limits::CheckError;
+use danso_checkers_common::marks;
 use danso_checkers_common::objects::{retyped, type_mismatch};
 use danso_vocab::{Op, Value};
 use rustc_hash::FxHashSet;
@@ -75,7 +76,11 @@ pub(super) fn judge(
                 ops.extend(of(read.state).map(|w| key.updates[w.first].id()));
                 let (reader, value) =
                     (describe_read(read.op, key), read.op.ret().unwrap_or_default());
-                (ops, format!("{reader} returned {value}, but {why}"), Vec::new())
+                (
+                    ops,
+                    format!("{reader} returned {value}, but {why}"),
+                    vec![marks::wrong(read.op, "this value had not been written")],
+                )
             });
         }
     }
@@ -141,7 +146,18 @@ fn check_lost_writes<'w>(
             report.anomaly("lost-write", key, || {
                 let mut ops = vec![read.op.id(), newest.id()];
                 ops.extend(held.map(Op::id));
-                (ops, because, Vec::new())
+
+                // The writes that replaced the final value are all lost.
+                let replaces = |op: &&Op<'_>| {
+                    op.is_ok() && held.is_none_or(|held| held.res_rank() < op.inv_rank())
+                };
+                let first = key.updates.iter().find(replaces).copied().unwrap_or(newest);
+                let label = format!("misses the write of {}", first.arg());
+                (
+                    ops,
+                    because,
+                    key.marks(first, read.op, &|other| other.state != read.state, ["", &label]),
+                )
             });
         }
     }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use danso_checkers_common::brief::counted;
 use danso_checkers_common::limits::CheckError;
+use danso_checkers_common::marks;
 use danso_checkers_common::numbering::stored;
 use danso_checkers_common::objects::{retyped, type_mismatch};
 use danso_linearizable::models::lin_set::{LinSet, SetWord};
@@ -14,7 +15,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::elements::{ElementIdx, Elements};
 use super::final_reads::FinalReads;
-use super::key::{KeyHistory, UpdateIdx, may_have_happened};
+use super::key::{KeyHistory, Read, UpdateIdx, may_have_happened};
 use super::observed;
 use super::report::{Findings, describe_read, describe_update, of_key};
 
@@ -58,6 +59,8 @@ pub(super) fn judge(
         let members = elements.members(read.state);
         let name = || format!("{replica} ended");
         for (element, state) in states.iter_enumerated() {
+            let has =
+                |read: &Read<'_>| elements.members(read.state).binary_search(&element).is_ok();
             let is_in = members.binary_search(&element).is_ok();
             let is_due = |op: Op<'_>| !op.is_ok() || op.res_rank() < read.op.inv_rank();
             if let Some(kept) = state.kept.filter(|at| !is_in && is_due(key.updates[*at])) {
@@ -73,7 +76,13 @@ pub(super) fn judge(
                         read.op.id(),
                         describe_update(add)
                     );
-                    (vec![read.op.id(), add.id()], because, Vec::new())
+                    let [shown, missing] =
+                        ["has", "lacks"].map(|verb| format!("{verb} {}", add.arg()));
+                    (
+                        vec![read.op.id(), add.id()],
+                        because,
+                        key.marks(add, read.op, &has, [&shown, &missing]),
+                    )
                 });
             }
             if state.removed && is_in && updates.history_of(key, element).into_iter().all(is_due) {
@@ -112,7 +121,12 @@ pub(super) fn judge(
                         )
                     });
                     let ops = [read.op.id()].into_iter().chain(last).chain(seen.map(|op| op.id()));
-                    (ops.collect(), because, explain.into_iter().collect())
+                    let labels =
+                        [format!("lacks {value}"), format!("has {value}, which was removed")];
+                    let marks = history.iter().rev().filter(took).take(1).flat_map(|removal| {
+                        key.marks(*removal, read.op, &|read| !has(read), [&labels[0], &labels[1]])
+                    });
+                    (ops.collect(), because, explain.into_iter().chain(marks).collect())
                 });
             }
         }
@@ -175,7 +189,9 @@ fn unexplained(
                 };
                 let ops: Vec<OpId> = [read].into_iter().chain(add).map(Op::id).collect();
                 let (reader, value) = (describe_read(read, key), elements.value(*element));
-                (ops, format!("{reader} shows {value}, but {why}"), Vec::new())
+                let mark =
+                    marks::wrong(read, format_args!("has {value}, which had not been added"));
+                (ops, format!("{reader} shows {value}, but {why}"), vec![mark])
             });
         }
     }

@@ -21,6 +21,7 @@ use danso_checkers_common::brief::counted;
 use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::known::{Fit, KnownOps};
 use danso_checkers_common::limits::{CheckError, poll_stop};
+use danso_checkers_common::marks;
 use danso_checkers_common::objects::{Object, describe, judge_each};
 use danso_vocab::compact::CompactSort;
 use danso_vocab::{
@@ -242,7 +243,10 @@ impl<'h> LockHolds<'_, 'h> {
                         "{now} got token {token}, but {before} had got {max} before that began"
                     ),
                 };
-                self.anomaly(&[acquire, other], because)
+                marks::labelled(
+                    self.anomaly(&[acquire, other], because),
+                    format_args!("token {token} is not greater than all before"),
+                )
             });
         }
     }
@@ -283,7 +287,10 @@ impl<'h> LockHolds<'_, 'h> {
                         describe(other.acquire),
                         other.acquire.res_time().unwrap_or_default(),
                     );
-                    self.anomaly(&[hold.acquire, other.acquire], because)
+                    marks::labelled(
+                        self.anomaly(&[hold.acquire, other.acquire], because),
+                        "the lock is still held",
+                    )
                 });
             }
             if holders.len() == MAX_HOLDERS {
@@ -330,13 +337,10 @@ impl<'h> LockHolds<'_, 'h> {
             let (name, why) = match op.ret_id().and_then(|id| written.get(&id)) {
                 _ if op.f() == "write" => ("stale-holder-accepted", ""),
                 Some(ended) if *ended < before.inv_rank() => {
-                    ("stale-read", "every write of what it shows had ended before that")
+                    ("stale-read", "its value was written before that")
                 }
-                Some(_) => (
-                    "stale-holder-accepted",
-                    "a write of what it shows had not ended when that began",
-                ),
-                None => ("stale-holder-accepted", "no write of what it shows succeeded"),
+                Some(_) => ("stale-holder-accepted", "its value may have been written after that"),
+                None => ("stale-holder-accepted", "no write of its value succeeded"),
             };
             builder.anomaly(name, || {
                 let (who, id) = (describe(op), before.id());
@@ -345,7 +349,10 @@ impl<'h> LockHolds<'_, 'h> {
                     "write" => format!("{who} with token {token} was accepted, {but}"),
                     _ => format!("{who} shows token {token}, {but}: {why}"),
                 };
-                self.anomaly(&[op, before], because)
+                marks::labelled(
+                    self.anomaly(&[op, before], because),
+                    format_args!("token {token}, after token {max}"),
+                )
             });
         }
         Ok(())

@@ -35,19 +35,21 @@ mod words;
 
 use std::time::Duration;
 
+use counterexample::Failure;
 use danso_checkers_common::brief::{brief, joined};
 use danso_checkers_common::index::Row;
+use danso_checkers_common::marks;
 use danso_checkers_common::minimize::minimize;
+use danso_vocab::codec::mark::{Mark, MarkKind};
 use danso_vocab::compact::CompactSort;
 use danso_vocab::{Anomaly, History, Op, RegisterAccess, Ret, Status, Value};
+use expected::Expected;
 
 use super::object::erased::ErasedModel;
 use super::object::{Access, Item, Object};
 use super::overwritten::Overwritten;
 use super::unwritten::{Unwritten, Wording};
 use crate::verify::RemovalRules;
-use counterexample::Failure;
-use expected::Expected;
 pub(super) use kinds::is_opaque;
 use orders::Orders;
 use pattern::Pattern;
@@ -120,6 +122,23 @@ pub(super) struct Violation {
 impl Violation {
     pub(super) fn is_stale_read(&self) -> bool {
         self.anomaly.name == "stale-read"
+    }
+
+    /// This one with the time and the marks of an earlier violation on its object.
+    pub(super) fn since(mut self, first: Violation) -> Violation {
+        let lines = &mut self.anomaly.explain;
+        let own: Vec<_> = lines.iter().filter_map(|line| Mark::from_line(line)).collect();
+        lines.retain(|line| Mark::from_line(line).is_none());
+        lines.extend(
+            first.anomaly.explain.into_iter().filter(|line| Mark::from_line(line).is_some()),
+        );
+        if self.anomaly.ops != first.anomaly.ops {
+            let wrong = own.into_iter().filter(|mark| mark.kind == MarkKind::Wrong);
+            lines.extend(wrong.map(|mark| MarkKind::Related.line(mark.op, mark.label)));
+            lines
+                .extend(first.anomaly.ops.get(1).map(|missed| MarkKind::Related.line(*missed, "")));
+        }
+        Violation { at: first.at, ..self }
     }
 
     /// For a stale read: how long the operation that it missed had finished when it began.
@@ -388,6 +407,11 @@ fn anomaly(
     let mut explain = pattern.explain;
     explain.extend(orders.lines());
     explain.extend(pattern.hint);
+    if let Some(label) = pattern.label {
+        let wrong = rows[0].op(object.history);
+        explain.push(marks::wrong(wrong, label));
+        explain.extend(last_right(object, wrong).map(|op| marks::right(op, "")));
+    }
     if rows.len() > MAX_LISTED_OPS {
         explain.push(format!("only {MAX_LISTED_OPS} of {} operations are listed", rows.len()));
         rows.truncate(MAX_LISTED_OPS);
@@ -400,6 +424,15 @@ fn anomaly(
         explain,
         figure: orders.figure().or(pattern.figure),
     }
+}
+
+/// The last operation on a register before this one that had another value.
+fn last_right<'h>(object: &Object<'h>, wrong: Op<'_>) -> Option<Op<'h>> {
+    let value = object.needs(items_of(object, &[wrong.into()]).first()?)?;
+    let differs =
+        |item: &&Item| object.leaves(item).or(object.needs(item)).is_some_and(|it| it != value);
+    let ops = object.items.iter().filter(differs).map(|item| object.op(item));
+    ops.filter(|op| op.is_ok() && op.res_rank() < wrong.inv_rank()).max_by_key(|op| op.inv_rank())
 }
 
 /// The explanation when no known anomaly matches. `states` are the possible states before.

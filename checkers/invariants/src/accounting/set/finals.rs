@@ -6,11 +6,12 @@ use danso_checkers_common::brief::{counted, joined};
 use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::late::MISSING;
 use danso_checkers_common::limits::{CheckError, poll_stop};
+use danso_checkers_common::marks;
 use danso_checkers_common::objects::{Object, time_phrase};
 use danso_vocab::compact::CompactSort;
 use danso_vocab::{Anomaly, History, Limits, NodeId, Op, OpId};
 
-use super::super::elements::{Element, ElementIdx, ElementSet, Elements, shown};
+use super::super::elements::{Element, ElementIdx, ElementSet, Elements, loss_marks, shown};
 use super::format_elements;
 
 /// Maximum number of adds shown with a loss.
@@ -317,7 +318,14 @@ impl<'h> FinalReads<'h> {
                 first.id(),
             );
             let ops = reads().chain(adds().take(MAX_SHOWN_ADDS));
-            Anomaly { explain: also.collect(), ..object.anomaly(ops, because) }
+            let mut explain = Vec::from_iter(also);
+            explain.extend(loss_marks(object, first, self.all[places[0]].read));
+            explain.extend(
+                reads()
+                    .skip(1)
+                    .map(|read| marks::related(read, format_args!("lacks {}", first.arg()))),
+            );
+            Anomaly { explain, ..object.anomaly(ops, because) }
         });
     }
 
@@ -349,7 +357,9 @@ impl<'h> FinalReads<'h> {
                 format_elements(elements, &lacks[..1]),
             );
             let reads = places.iter().map(|place| self.all[*place].read).chain([other.read]);
-            object.anomaly(reads, because)
+            let add = elements.shown(elements.get(lacks[0]));
+            let explain = add.map(|add| loss_marks(object, add, last.read)).unwrap_or_default();
+            Anomaly { explain, ..object.anomaly(reads, because) }
         });
     }
 

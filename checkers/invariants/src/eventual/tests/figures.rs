@@ -34,6 +34,6 @@ fn how_long_it_took_to_agree() {
     let script = Script::default().ok(1, "write", 5, ()).reads([Value::from(5), Value::Nil]);
     let finding = script.reads([5, 5]).check(Object::Register);
     assert_valid(&finding);
-    assert_eq!(finding.stats["convergence-us-max"], 3_000);
-    assert_eq!(finding.stats["convergence-us-p50"], 3_000);
+    assert_eq!(finding.stats["convergence-us-max"], 7_000);
+    assert_eq!(finding.stats["convergence-us-p50"], 7_000);
 }

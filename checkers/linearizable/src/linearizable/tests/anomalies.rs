@@ -101,6 +101,8 @@ fn stale_read() {
         [
             "#0 wrote 2, and every order puts that before #2",
             "after #0 p0 write k 2 -> ok, #2 p1 write k 3 -> ok the state is 3, where #4 p4 read k -> 2 is impossible",
+            "mark: wrong | op: 4 | label: 2 is older than 3",
+            "mark: right | op: 2",
         ]
     );
 }

@@ -50,7 +50,7 @@ pub(super) fn start<M: Model + Clone + 'static>(
 ) -> (M::State, bool) {
     let line = anomaly.explain.first();
     let Some(named) =
-        line.and_then(|it| it.strip_prefix("the earlier operations can leave the state "))
+        line.and_then(|it| it.strip_prefix("before the first listed operation, the state can be "))
     else {
         return (model.init(), false);
     };

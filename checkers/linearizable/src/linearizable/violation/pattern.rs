@@ -11,6 +11,8 @@ pub(super) struct Pattern {
     /// The sentence; `None` for the general one.
     pub(super) because: Option<String>,
     pub(super) explain: Vec<String>,
+    /// What is wrong with the result of *x*, in a few words.
+    pub(super) label: Option<String>,
     /// What to try if an assumption about the history may be wrong, such as the initial value.
     pub(super) hint: Option<String>,
     /// The dependency graph of these operations, if they form a cycle.
@@ -26,6 +28,7 @@ impl Pattern {
             rows,
             because,
             explain: Vec::new(),
+            label: None,
             hint: None,
             figure: None,
             begins_later: false,

@@ -328,6 +328,14 @@ impl<'c, 'h> RegisterCase<'c, 'h> {
         if self.element.is_none() {
             pattern.explain.push(self.where_from(&origin, later));
         }
+        pattern.label =
+            match (&self.element, self.object.leaves(later).or(self.object.needs(later))) {
+                (Some(element), _) if self.initial => Some(format!("misses {element}")),
+                (Some(element), _) => Some(format!("{element} had been removed")),
+                (None, new) => {
+                    new.map(|new| format!("{} is older than {}", self.v(), self.object.value(new)))
+                }
+            };
         pattern.figure = self.cycle(later, &origin);
         pattern
     }
@@ -355,7 +363,8 @@ impl<'c, 'h> RegisterCase<'c, 'h> {
         let mut rows = vec![x.row, y.row];
         rows.extend(self.all.first().map(|writer| writer.row));
         let figure = Some(cycle::taken(self.object, v, x, y, self.all.first()));
-        Some(Pattern { figure, ..Pattern::new("lost-update", rows, Some(because)) })
+        let label = Some(format!("the second success from {v}"));
+        Some(Pattern { figure, label, ..Pattern::new("lost-update", rows, Some(because)) })
     }
 
     /// The cycle: *x* comes after `later` in real time, and before it by its value. `None` where

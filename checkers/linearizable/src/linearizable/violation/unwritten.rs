@@ -43,7 +43,11 @@ pub(super) fn unwritten(
     };
     let rows = std::iter::once(x.row).chain(more).collect();
     let hint = initial(object, x, (wording.initial)(v, object.op(x).ret().as_deref()));
-    Pattern { hint, ..Pattern::new(name, rows, Some(because)) }
+    let label = Some(match name {
+        "aborted-read" => format!("only a failed operation {wrote} {v}"),
+        _ => format!("no operation {wrote} {v} before"),
+    });
+    Pattern { hint, label, ..Pattern::new(name, rows, Some(because)) }
 }
 
 /// Suggests a check with this initial value, if the object can have had it: only identical

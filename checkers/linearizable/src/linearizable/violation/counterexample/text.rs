@@ -1,6 +1,7 @@
 //! The sentence, the lines and the figure of a counterexample.
 
 use danso_checkers_common::brief::{brief, joined};
+use danso_checkers_common::marks;
 use danso_vocab::compact::CompactSort;
 use danso_vocab::{Anomaly, Value};
 use rustc_hash::FxHashSet;
@@ -32,7 +33,7 @@ impl Finder<'_, '_> {
         let mut explain = Vec::new();
         if start != StateIdx::INITIAL {
             let state = brief(self.effort.machine.describe(start));
-            explain.push(format!("the earlier operations can leave the state {state}"));
+            explain.push(format!("before the first listed operation, the state can be {state}"));
             let last = (0..example.from).rfind(|at| self.path.changes(*at));
             orders.follow(last.map(|at| object.op(&self.path.items[at]).id()), state);
         }
@@ -47,6 +48,11 @@ impl Finder<'_, '_> {
                 "{n} more operations until then are not shown; no order of them explains it"
             )),
         });
+        let label = self
+            .difference()
+            .map(|(found, _)| found)
+            .or(self.expected.text().map(|it| format!("expected {it}")));
+        explain.extend(label.map(|label| marks::wrong(object.op(&self.x), label)));
         let others = items.iter().rev().filter(|item| item.row != self.x.row);
         Anomaly {
             name: name.into(),
