@@ -127,6 +127,8 @@ pub struct Run {
     pub state: State,
     /// One sentence: the reason.
     pub reason: String,
+    /// The headline of its first explanation.
+    pub headline: Option<String>,
     /// The names of the anomalies, each with its number of occurrences.
     pub anomalies: BTreeMap<String, usize>,
     /// The number of all anomalies, and of those that its report shows.

@@ -3,4 +3,5 @@
 
 pub(crate) mod fields;
 pub(crate) mod html;
+mod lanes;
 pub mod text;

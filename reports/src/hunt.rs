@@ -9,8 +9,8 @@ mod stored;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use danso_record::Symptom;
 use danso_record::explanation::Explanation;
+use danso_record::{Symptom, inert};
 use danso_vocab::Verdict;
 use danso_vocab::codec::call_row::CallRow;
 
@@ -40,6 +40,8 @@ pub struct Hunt {
     pub verdict: Verdict,
     /// One sentence: the reason.
     pub reason: String,
+    /// Why the system first failed in a run without faults, if it did.
+    pub without_faults: Option<String>,
     /// The number of lifetimes by result.
     pub lifetimes: Lifetimes,
     /// The behaviours known before, from earlier hunts.
@@ -261,7 +263,11 @@ impl Found {
             let advice =
                 format!("if that need not be tolerated, set hunt.exclude = [\"{exclude}\"]");
             (
-                if self.times > 1 || self.test.is_some() { "needs" } else { "seen with" },
+                if self.times > 1 || self.test.is_some() && !self.recurs.is_empty() {
+                    "needs"
+                } else {
+                    "seen with"
+                },
                 format!("{what}, in all runs so far; {advice}"),
             )
         }));
@@ -271,6 +277,33 @@ impl Found {
 }
 
 impl Hunt {
+    /// That the system fails without faults, unless its first finding says so.
+    pub fn first_remark(&self) -> Option<String> {
+        let explanation = self.found.first().and_then(|found| found.explanation.as_ref());
+        let why = self
+            .without_faults
+            .as_ref()
+            .filter(|_| explanation.is_none_or(|it| !it.candidates.is_empty()))?;
+        Some(format!("the system also fails without faults: {}", inert::brief(why, 160)))
+    }
+
+    /// What it has not tried, each with a title.
+    pub fn untried(&self) -> Vec<(&'static str, String)> {
+        let kinds = self.faults.iter().filter(|kind| kind.lifetimes.iter().all(|runs| *runs == 0));
+        let count = |count: usize| if count > 0 { count.to_string() } else { String::new() };
+        let mut lists = vec![
+            ("pairs not completed", count(self.pairs.len() - self.completed_pairs())),
+            ("crash points not tried yet", count(self.crash_points.pending())),
+            ("never tried at a point", self.crash_points.untried_actions().join(", ")),
+            ("actions at calls not tried yet", count(self.calls.untried_pairs())),
+            ("not seen", self.calls.unavailable.iter().map(|_| "calls between services").collect()),
+            ("never took effect", Vec::from_iter(kinds.map(|kind| &*kind.kind)).join(", ")),
+            ("excluded", self.excluded.join(", ")),
+        ];
+        lists.retain(|(_, names)| !names.is_empty());
+        lists
+    }
+
     /// The number of pairs that a run has completed.
     pub fn completed_pairs(&self) -> usize {
         self.pairs.iter().filter(|it| it.completed > 0).count()

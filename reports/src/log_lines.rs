@@ -1,58 +1,87 @@
-//! Selects the lines of a log that a reader will look for: those around anomalies, faults and
-//! crashes.
+//! Selects the lines of a long log that a reader will look for: those around anomalies, faults, and the
+//! starts and ends of its node.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use danso_record::notes::FailedRehearsal;
+use danso_record::notes::NodeNote;
 use danso_record::timeline::Period;
-use danso_record::{Anomaly, Record, Stamped};
-use danso_vocab::Time;
-use danso_vocab::compact::{CompactCollect, CompactSort};
+use danso_record::{Anomaly, Record, Stamped, fatal};
+use danso_vocab::compact::CompactSort;
+use danso_vocab::{NodeId, Time};
 
 /// The time before and after each event.
 const CONTEXT_TIME: Duration = Duration::from_millis(500);
 /// The maximum numbers of anomalies with lines, and of the operations of each.
 const MAX_ANOMALIES: usize = 20;
-const MAX_OPS: usize = 4;
-/// The maximum number of lines of one log: for one anomaly, and for all faults and crashes.
-const ANOMALY_LINES: usize = 24;
-const EVENT_LINES: usize = 200;
+const MAX_OPS: usize = 6;
+/// The bytes of the log of a report, which its nodes share, and those that the markup of a line takes.
+const LOG_BYTES: usize = 400 << 10;
+const MARKUP_BYTES: usize = 64;
+/// The most moments of each sort around which lines are kept.
+const MAX_MOMENTS: usize = 200;
 /// The maximum number of bytes of a line.
 const MAX_LINE_BYTES: usize = 400;
 
-/// The lines of one log that a report contains, in their order. Each anomaly has its own share of
-/// them, so that a long log of faults does not displace its lines.
-pub fn select(lines: &[(Time, &str)], record: &Record<'_>) -> Vec<Stamped> {
-    let Record { history, judgement, .. } = *record;
-    let times = Times::new(lines.iter().map(|(time, _)| *time));
-    let mut names = BTreeSet::new();
-    let anomalies = judgement.anomalies();
-    let (firsts, others): (Vec<_>, Vec<_>) = anomalies.partition(|a| names.insert(&a.name));
-    let anomalies = firsts.into_iter().chain(others).take(MAX_ANOMALIES);
-    let mut kept: BTreeSet<usize> =
-        anomalies.flat_map(|a| times.nearest(&periods(record, a), ANOMALY_LINES)).collect_set();
-
-    if FailedRehearsal::from_history(history).is_some() {
-        kept.extend(lines.len().saturating_sub(ANOMALY_LINES)..lines.len());
-    }
-
-    let crashes = record.timeline.nodes.crashes();
-    let faults = judgement.faults.iter().flat_map(|fault| [fault.start, fault.stop]).flatten();
-    let events = crashes.map(|crash| crash.time).chain(faults).take(EVENT_LINES);
-    kept.extend(times.nearest(&events.map(|time| (time, time)).collect::<Vec<_>>(), EVENT_LINES));
-
-    let stamped = |(time, line): (Time, &str)| Stamped {
+/// The lines of one log of a node that a report contains, in their order: all, if they fit. Otherwise
+/// proofs, faults and starts each have their share, so that none displaces the others.
+pub fn select(node: NodeId, lines: &[(Time, &str)], record: &Record<'_>) -> Vec<Stamped> {
+    let room = LOG_BYTES / record.plan.map_or(1, |plan| usize::from(plan.target.nodes()).max(1));
+    let bytes: usize =
+        lines.iter().map(|(_, line)| MARKUP_BYTES + line.len().min(MAX_LINE_BYTES)).sum();
+    let stamped = |&(time, line): &(Time, &str)| Stamped {
         time,
         line: line[..line.floor_char_boundary(MAX_LINE_BYTES)].to_owned(),
     };
-    kept.into_iter().map(|position| stamped(lines[position])).collect()
+    if bytes <= room {
+        return lines.iter().map(stamped).collect();
+    }
+    let share = lines.len() * room / bytes / 4;
+    let times = Times::new(lines.iter().map(|(time, _)| *time));
+    let near = |moments: &mut dyn Iterator<Item = Time>| {
+        times.nearest(&Vec::from_iter(moments.take(MAX_MOMENTS).map(|time| (time, time))), share)
+    };
+    let mut names = BTreeSet::new();
+    let (firsts, others): (Vec<_>, Vec<_>) =
+        record.judgement.anomalies().partition(|it| names.insert(&it.name));
+    let anomalies = firsts.into_iter().chain(others).take(MAX_ANOMALIES);
+    let mut kept =
+        times.nearest(&Vec::from_iter(anomalies.flat_map(|it| periods(record, it))), share);
+    let steps = record.judgement.explanations.iter().flat_map(|it| &it.steps);
+    kept.extend(near(&mut steps.filter_map(|step| step.time_ns).map(Time)));
+    kept.extend(near(&mut record.windows.iter().flat_map(|fault| [fault.start, fault.stop])));
+    let events = record.timeline.nodes.until(node, record.history.end());
+    kept.extend(near(
+        &mut lines
+            .last()
+            .map(|(time, _)| *time)
+            .into_iter()
+            .chain(events.clone().map(|it| it.time)),
+    ));
+    let failures = events.filter(|it| {
+        matches!(it.what, NodeNote::Crashed(_) | NodeNote::Exited(_) | NodeNote::NotRecovered(_))
+    });
+    for failure in failures.rev().take(MAX_ANOMALIES) {
+        let (from, to) = record.timeline.nodes.output_period(node, failure.time);
+        let first = lines.partition_point(|(time, _)| *time < from);
+        let output: Vec<_> = lines[first..]
+            .iter()
+            .take_while(|(time, _)| *time <= to)
+            .map(|(_, line)| *line)
+            .collect();
+        let fatal = fatal::first(&output).into_iter().flat_map(|(at, _)| [at, at + 1]);
+        kept.extend(fatal.chain(output.len().checked_sub(1)).map(|at| first + at));
+    }
+    kept.into_iter().filter_map(|position| lines.get(position)).map(stamped).collect()
 }
 
 /// The periods of the first operations of an anomaly, and of the faults between them. The rows of a
 /// saga are read much later, so their own times count: those of the anomaly itself, then the last ones.
-pub(crate) fn periods(record: &Record<'_>, anomaly: &Anomaly) -> Vec<Period> {
+fn periods(record: &Record<'_>, anomaly: &Anomaly) -> Vec<Period> {
     let Record { history, judgement, .. } = *record;
+    if let Some(failure) = &anomaly.failure {
+        return vec![(failure.time, failure.time)];
+    }
     let mut rows = anomaly.saga_rows();
     rows.compact_sort_by_key(|row| !row.problem.is_empty());
     let times = rows.iter().filter(|row| row.op.is_none()).filter_map(|row| record.time_of(row));
@@ -60,7 +89,8 @@ pub(crate) fn periods(record: &Record<'_>, anomaly: &Anomaly) -> Vec<Period> {
     if !periods.is_empty() {
         return periods;
     }
-    let ops = anomaly.ops.iter().filter_map(|id| history.op(*id)).take(MAX_OPS);
+    let ids = anomaly.marks().map(|mark| mark.op).chain(anomaly.ops.iter().copied());
+    let ops = ids.filter_map(|id| history.op(id)).take(MAX_OPS);
     let mut periods: Vec<Period> =
         ops.map(|op| (op.inv_time(), op.res_time().unwrap_or(op.inv_time()))).collect();
     let extent = periods.iter().map(|it| it.0).min()..periods.iter().map(|it| it.1).max();
@@ -70,10 +100,10 @@ pub(crate) fn periods(record: &Record<'_>, anomaly: &Anomaly) -> Vec<Period> {
 }
 
 /// The times of lines with their positions, in the order of time.
-pub(crate) struct Times(Vec<(Time, usize)>);
+struct Times(Vec<(Time, usize)>);
 
 impl Times {
-    pub(crate) fn new(times: impl Iterator<Item = Time>) -> Times {
+    fn new(times: impl Iterator<Item = Time>) -> Times {
         let mut sorted: Vec<_> = times.zip(0..).collect();
         sorted.sort();
         Times(sorted)
@@ -81,7 +111,7 @@ impl Times {
 
     /// The positions of at most `limit` lines around these periods. The periods take turns, and each
     /// takes the lines nearest to its ends first.
-    pub(crate) fn nearest(&self, periods: &[Period], limit: usize) -> BTreeSet<usize> {
+    fn nearest(&self, periods: &[Period], limit: usize) -> BTreeSet<usize> {
         let ranked: Vec<_> = periods.iter().map(|period| self.ranked(*period, limit)).collect();
         let in_turns = (0..limit).flat_map(|rank| ranked.iter().filter_map(move |r| r.get(rank)));
         let mut kept = BTreeSet::new();

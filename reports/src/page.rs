@@ -30,6 +30,7 @@ const SOURCE: &str = concat!(
     include_str!("page/controls.js"),
     include_str!("page/timeline.js"),
     include_str!("page/tabs.js"),
+    include_str!("page/log.js"),
     include_str!("page/main.js"),
     include_str!("page/copy.js"),
     "})();\n"

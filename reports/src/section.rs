@@ -10,6 +10,7 @@ pub(crate) mod environment;
 pub(crate) mod events;
 pub(crate) mod faults;
 pub(crate) mod levels;
+mod log;
 pub(crate) mod nodes;
 pub(crate) mod plots;
 pub(crate) mod points;
@@ -36,7 +37,7 @@ pub(crate) struct Section {
 pub(crate) const TABS: [(&str, &[&str]); 4] = [
     ("Result", &["explanation", "anomalies", "system", "levels", "tested"]),
     ("Timeline", &["timeline", "time", "faults", "availability"]),
-    ("Logs", &["nodes", "events"]),
+    ("Logs", &["log"]),
     ("Details", &[]),
 ];
 
@@ -63,6 +64,7 @@ pub(crate) const SECTIONS: &[Section] = &[
     Section { id: "faults", title: "Faults", render: faults::render },
     Section { id: "calls", title: "Calls between services", render: calls::render },
     Section { id: "points", title: "Crash points", render: points::render },
+    Section { id: "log", title: "Log", render: log::render },
     Section { id: "nodes", title: "Nodes", render: nodes::render },
     Section { id: "checkers", title: "Checkers", render: checkers::render },
     Section { id: "events", title: "Events", render: events::render },

@@ -2,7 +2,7 @@
 
 mod verbose;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use danso_record::explanation::Explanation;
 use danso_record::{Record, inert};
@@ -24,6 +24,8 @@ const VERBOSE_ROWS: usize = 200;
 /// The rows of the reason, if the explanation says the same.
 const REASON_ROWS: usize = 4;
 const NAME_WIDTH: usize = 12;
+/// A shorter line of an anomaly has room for the beginning of its definition.
+const DEFINED_WIDTH: usize = 30;
 const MAX_WARNINGS: usize = 10;
 const MAX_TRACEBACK_LINES: usize = 60;
 /// These lines have a command or a path, which must stay whole to be copied.
@@ -41,6 +43,8 @@ pub struct Summary {
     /// The lines before the explanation, and those after it.
     before: Vec<(&'static str, String)>,
     after: Vec<(&'static str, String)>,
+    /// The definition that a terminal shows after the text of a line `anomaly`.
+    definitions: BTreeMap<String, String>,
     is_verbose: bool,
 }
 
@@ -63,6 +67,7 @@ impl Summary {
             in_full: Vec::new(),
             before: Vec::new(),
             after: Vec::new(),
+            definitions: BTreeMap::new(),
             is_verbose,
         }
     }
@@ -87,7 +92,7 @@ impl Summary {
         for text in warning::all(record.history).iter().take(MAX_WARNINGS) {
             summary.before.push(("warning", inert::clip(text, 1200)));
         }
-        let mut reason = judgement.reason.clone();
+        let mut reason = judgement.shown_reason();
         // The reason of a broken model continues with its traceback.
         for finding in judgement.findings.iter().filter(|it| it.stats.contains_key("model-errors"))
         {
@@ -120,12 +125,24 @@ impl Summary {
     /// Adds the little of the details that a verdict needs.
     fn add_briefly(&mut self, record: &Record<'_>, explanations: &[Explanation]) {
         self.add_pairs(explanations.iter());
+        let is_cut = record
+            .judgement
+            .findings
+            .iter()
+            .any(|it| it.stats.get("keys-violated") > Some(&(it.anomalies.len() as u64)));
         for explanation in explanations.iter().filter(|it| !it.name.is_empty() && it.pair.is_none())
         {
             let key =
                 explanation.key.as_ref().map(|key| format!(" on key {key}")).unwrap_or_default();
-            let count = (explanation.count > 1).then(|| format!(" ({} in all)", explanation.count));
-            self.add("anomaly", &format!("{}{key}{}", explanation.name, count.unwrap_or_default()));
+            let scope = if is_cut { "or more" } else { "in all" };
+            let count =
+                (explanation.count > 1).then(|| format!(" ({} {scope})", explanation.count));
+            let text = format!("{}{key}{}", explanation.name, count.unwrap_or_default());
+            self.add("anomaly", &text);
+            if Some(explanation) != self.explanation.as_ref() && !explanation.definition.is_empty()
+            {
+                self.definitions.insert(text, explanation.definition.clone());
+            }
         }
         if !explanations.is_empty() {
             self.add("undecided", &inert::clip(undecided_pairs(record).join(", "), 240));
@@ -176,6 +193,11 @@ impl Summary {
         }
     }
 
+    /// Adds a warning before the explanation.
+    pub fn warn(&mut self, text: Option<String>) {
+        self.before.extend(text.map(|text| ("warning", inert::line(&text))));
+    }
+
     /// Adds a line with this name, unless the text is empty.
     pub fn add(&mut self, name: &'static str, text: &str) {
         self.after.extend((!text.is_empty()).then(|| (name, inert::line(text))));
@@ -221,6 +243,11 @@ impl Summary {
         };
         let rows = wrap(text, COLUMNS - NAME_WIDTH, if is_limited { limit } else { usize::MAX });
         let rows = match wrapped && !UNBROKEN.contains(&name) {
+            true if let Some(words) =
+                self.definitions.get(text).filter(|_| text.len() < DEFINED_WIDTH) =>
+            {
+                wrap(&format!("{text}  # {words}"), COLUMNS - NAME_WIDTH, 1)
+            }
             true => rows,
             false if is_limited => wrap(text, REASON_ROWS * COLUMNS - NAME_WIDTH, 1),
             false => vec![text.to_owned()],

@@ -62,6 +62,8 @@ pub struct TargetSpec {
     pub about: &'static str,
     /// The supported numbers of nodes; the first is the default.
     pub nodes: &'static [u16],
+    /// The roles of its first nodes, as explanations name them.
+    pub roles: &'static [&'static str],
     /// The workloads its client supports; the first is the default.
     pub workloads: &'static [&'static str],
     /// Parameters of those workloads, and options with them, whose default this target replaces.

@@ -18,6 +18,7 @@ pub(crate) const SPEC: TargetSpec = TargetSpec {
     name: "noop",
     about: "in-memory store without nodes, to measure danso itself",
     nodes: &[1, 2, 3, 5, 7],
+    roles: &[],
     workloads: &["register", "append"],
     params: &[],
     options: &[],

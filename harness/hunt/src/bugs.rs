@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::path::{Path, PathBuf};
 
 use danso_record::Symptom;
+use danso_record::anomaly::CRASHED;
 use danso_reports::hunt::Found;
 use danso_vocab::Plan;
 use danso_vocab::compact::CompactSort;
@@ -141,7 +142,14 @@ impl FoundBugs {
             causes.is_some_and(|(a, b)| a.site == b.site && a.action.kind() == b.action.kind());
         let mut indices = self.known.values().filter(|all| all.contains(&second)).peekable();
         let is_repeated = indices.peek().is_some() && indices.all(|all| all.contains(&first));
+        let crash = |i| {
+            self.known
+                .iter()
+                .find(|((it, _), all)| it.name == CRASHED && all.contains(&i))
+                .map(|((it, _), _)| it)
+        };
         b.pair.is_none()
+            && crash(first).zip(crash(second)).is_none_or(|(a, b)| a == b)
             && a.conditions.is_subset(&b.conditions)
             && (is_same
                 || b.accompanies == Some(first)

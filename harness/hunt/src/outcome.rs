@@ -132,34 +132,10 @@ pub(crate) fn verdict(
     };
     // Otherwise the reason says that nothing was tested.
     if hunt.lifetimes.valid > 0 {
-        reason += &never_tried(hunt);
+        reason.extend(hunt.untried().iter().map(|(title, names)| format!("; {title}: {names}")));
         reason += &modes.not_checked();
     }
     (verdict, reason)
-}
-
-/// The end of a reason, which says what was left out.
-fn never_tried(hunt: &Hunt) -> String {
-    let kinds = hunt.faults.iter().filter(|kind| kind.lifetimes.iter().all(|runs| *runs == 0));
-    let pending =
-        Some(hunt.crash_points.pending()).filter(|count| *count > 0).map(|it| it.to_string());
-    let calls =
-        Some(hunt.calls.untried_pairs()).filter(|count| *count > 0).map(|it| it.to_string());
-    let unseen = hunt.calls.unavailable.iter().map(|_| "calls between services");
-    let pairs = Some(hunt.pairs.len() - hunt.completed_pairs())
-        .filter(|count| *count > 0)
-        .map(|it| it.to_string());
-    let lists = [
-        ("pairs not completed", Vec::from_iter(pairs.as_deref())),
-        ("crash points not tried yet", Vec::from_iter(pending.as_deref())),
-        ("never tried at a point", hunt.crash_points.untried_actions()),
-        ("actions at calls not tried yet", Vec::from_iter(calls.as_deref())),
-        ("not seen", unseen.collect()),
-        ("never took effect", kinds.map(|kind| &*kind.kind).collect()),
-        ("excluded", hunt.excluded.iter().map(String::as_str).collect()),
-    ];
-    let lists = lists.into_iter().filter(|(_, names)| !names.is_empty());
-    lists.map(|(title, names)| format!("; {title}: {}", names.join(", "))).collect()
 }
 
 /// What a hunt without anomalies has tested, or why that is not enough.

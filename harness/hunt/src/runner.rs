@@ -370,8 +370,21 @@ impl HuntState<'_> {
             RunVerdict::Unknown(doubt) if invalid => {
                 format!("beside a known bug, {}", doubt.reason)
             }
+            // Its reason has the errors of the clients, which do not say why a node is down.
+            RunVerdict::Unknown(_)
+                if let Some(why) = ended.judgement.as_ref().and_then(symptoms::failed_start) =>
+            {
+                format!("{why}; {reason}")
+            }
             _ => reason,
         };
+        let has_failed = matches!(
+            verdict,
+            RunVerdict::Invalid | RunVerdict::Unknown(Doubt { cause: Cause::System, .. })
+        );
+        if has_failed && plan.schedule.injections.is_empty() && !purpose.has_pairs() {
+            self.hunt.without_faults.get_or_insert(format!("in run {number}, {reason}"));
+        }
         let again = || Proposal { plan: plan.clone(), live, purpose: purpose.clone() };
         self.doubts.add(number, verdict.clone(), &reason, again);
         if let RunVerdict::Valid(tested) = verdict

@@ -21,9 +21,14 @@ pub(crate) fn identities(judgement: &Judgement) -> BTreeSet<Symptom> {
 pub(crate) fn explained(run: &Path, symptoms: &BTreeSet<Symptom>) -> anyhow::Result<Found> {
     let (_, judgement) = stored::judged(run)?;
     let all: Vec<_> = judgement.anomalies().collect();
+    // The message of a crash may vary among the runs of a test.
+    let is_exact = |anomaly: &&Anomaly| symptoms.contains(&Symptom::exact(anomaly));
+    let is_similar = |anomaly: &&Anomaly| {
+        symptoms.iter().any(|it| it.without_message() == Symptom::new(anomaly).without_message())
+    };
+    let has_exact = all.iter().any(is_exact);
     let is_wanted = |position: &usize| {
-        all.get(*position)
-            .is_some_and(|anomaly| symptoms.contains(&Symptom::new(anomaly).without_message()))
+        all.get(*position).is_some_and(|it| if has_exact { is_exact(it) } else { is_similar(it) })
     };
     let explanation =
         judgement.explanations.iter().find(|explanation| is_wanted(&explanation.anomaly)).cloned();
@@ -52,4 +57,16 @@ pub(crate) fn are_connected(
                 || one.ops.iter().any(|op| other.ops.contains(op))
         })
     })
+}
+
+/// The node that did not start again in a run without anomalies, with its fault and its fatal line.
+pub(crate) fn failed_start(judgement: &Judgement) -> Option<String> {
+    let explanation = judgement.explanations.first()?;
+    let fatal = explanation.steps.iter().find(|step| step.wrong && step.op.is_none())?;
+    Some(format!(
+        "{} did not start again, {}: {}",
+        fatal.node.as_ref()?,
+        explanation.timing,
+        fatal.text
+    ))
 }

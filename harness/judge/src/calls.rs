@@ -8,6 +8,7 @@ mod named;
 mod rows;
 mod select;
 mod trial;
+mod waiting;
 
 use danso_record::{Anomaly, Record};
 use danso_vocab::codec::call_row::CallRow;
@@ -15,6 +16,7 @@ use danso_vocab::point::LoggedCall;
 use danso_vocab::scenario::Scenario;
 
 pub use named::named_operations;
+pub use waiting::waiting;
 
 /// The rows that explain an anomaly, in the order of time; none if no call is connected to it.
 ///

@@ -1,5 +1,6 @@
 //! [`Case`]: what the judge knows besides the findings of the checkers.
 
+use danso_record::anomaly::NO_RECOVERY;
 use danso_record::notes::Phase;
 use danso_record::{Anomaly, Timeline};
 use danso_vocab::compact::CompactSort;
@@ -36,8 +37,10 @@ impl<'a> Case<'a> {
         let end = self.history.end();
         match (&anomaly.failure, last) {
             (Some(failure), _) => (failure.time, failure.time),
-            (None, Some(op)) => (op.inv_time(), op.res_time().unwrap_or(end)),
-            (None, None) => (self.timeline.phase(Phase::End).unwrap_or(end), end),
+            (None, Some(op)) if anomaly.name != NO_RECOVERY => {
+                (op.inv_time(), op.res_time().unwrap_or(end))
+            }
+            (None, _) => (self.timeline.phase(Phase::End).unwrap_or(end), end),
         }
     }
 

@@ -6,8 +6,9 @@ use danso_engine::nemesis;
 use danso_record::anomaly::{CRASHED, NOT_RECOVERED, NodeFailure};
 use danso_record::evidence::Source;
 use danso_record::notes::{Exit, NodeNote, Phase, Stuck};
+use danso_record::suspects::{self, CRASHES};
 use danso_record::timeline::{NodeEvent, Nodes};
-use danso_record::{Anomaly, Evidence, inert, suspects};
+use danso_record::{Anomaly, Evidence, inert};
 use danso_vocab::compact::CompactSort;
 use danso_vocab::results::FaultReport;
 use danso_vocab::{FaultId, Injection, NodeId, Op, Time};
@@ -19,23 +20,8 @@ use crate::{points, unsupported};
 pub(crate) const NAME: &str = "nodes";
 /// A fault may terminate a node up to this long after it was healed.
 const AFTERMATH: Duration = Duration::from_secs(2);
-/// A node that ends this soon has failed to start, unless it has answered a client.
-const LONGEST_START: Duration = Duration::from_secs(60);
-/// The same for a node of which no answer to a client is known.
-const USUAL_START: Duration = Duration::from_secs(5);
 /// A node that is restarted automatically does not start if it has failed this often in a row.
 const MIN_FAILED_STARTS: usize = 3;
-/// The faults after which a correct node starts with its own data.
-const CRASHES: [&str; 8] = [
-    "kill",
-    "stop",
-    "power-failure",
-    "crash-loop",
-    "kill-on-start",
-    "restart-rolling",
-    "slow-start",
-    "upgrade",
-];
 
 /// The nodes and faults of a run.
 struct Run<'a> {
@@ -185,14 +171,8 @@ impl<'a> Run<'a> {
         self.case.history.ops().filter(move |op| op.is_ok() && op.node() == Some(node))
     }
 
-    /// Whether `node`, which ended at `time`, had been restarted and never served since.
     fn failed_to_start(&self, node: NodeId, time: Time) -> bool {
-        let [_, .., start] = self.nodes.starts(node, time)[..] else { return false };
-        if self.answers(node).next().is_none() {
-            return time - start < USUAL_START;
-        }
-        time - start < LONGEST_START
-            && !self.answers(node).any(|op| op.inv_time() >= start && op.res_time() <= Some(time))
+        self.nodes.failed_to_start(self.case.history, node, time)
     }
 
     /// Whether `node` failed to start at `time` as it did the time before, which was an anomaly.
@@ -261,9 +241,9 @@ impl<'a> Run<'a> {
     }
 
     /// The last faults of `node` before `time`, as part of a sentence.
-    fn describe_faults(&self, node: NodeId, time: Time) -> String {
+    fn describe_faults(&self, node: NodeId, time: Time, is_start: bool) -> String {
         let reports = self.case.faults.iter().map(|fault| &fault.report);
-        let mut words = match suspects::last_at_node(reports, node, time) {
+        let mut words = match suspects::last_at_node(reports, node, time, is_start) {
             Some(FaultReport { id, kind, stop: Some(stop), .. }) if *stop <= time => {
                 format!(", after fault {id} ({kind}), which ended at {stop}")
             }
@@ -281,9 +261,11 @@ impl<'a> Run<'a> {
     /// The anomaly of a node that terminated unexpectedly.
     fn crashed(&self, node: Option<NodeId>, time: Time, exit: Exit<'_>) -> Anomaly {
         let name = node.map_or_else(String::new, |node| node.to_string());
-        let faults = node.map_or_else(String::new, |node| self.describe_faults(node, time));
-        let ended = format!("terminated unexpectedly at {time} with {}{faults}", exit.status);
         let is_start = node.is_some_and(|node| self.failed_to_start(node, time));
+        let faults =
+            node.map_or_else(String::new, |node| self.describe_faults(node, time, is_start));
+        let ended = format!("terminated unexpectedly at {time} with {}{faults}", exit.status);
+
         let can_restart = self
             .case
             .plan
@@ -331,7 +313,12 @@ impl<'a> Run<'a> {
         }
         evidence.extend(output);
         let hit = suspects::last_at_point(timeline, node, time).and_then(|fault| fault.what.hit());
-        let failure = NodeFailure { node, time, point: hit.map(|hit| hit.point.to_owned()) };
+        let failure = NodeFailure {
+            node,
+            time,
+            point: hit.map(|hit| hit.point.to_owned()),
+            fatal_line: None,
+        };
         Anomaly { failure: Some(failure), ..Anomaly::new(name, because, evidence) }
     }
 
@@ -356,7 +343,7 @@ impl<'a> Run<'a> {
         if self.faults.iter().any(|fault| fault.injection.fault.kind == "upgrade") {
             return None;
         }
-        let faults = self.describe_faults(node, time);
+        let faults = self.describe_faults(node, time, true);
         for event in self.nodes.until(node, self.case.history.end()) {
             if let NodeNote::Stuck(Stuck { waited, answer, output }) = event.what {
                 let because = format!(

@@ -6,24 +6,31 @@ mod logs;
 mod operations;
 mod proof;
 mod rehearsal;
+#[cfg(test)]
+mod tests;
+mod transactions;
 mod trial;
 
+use danso_record::anomaly::NodeFailure;
 use danso_record::explanation::{Explanation, ExplanationStep};
-use danso_record::notes::FailedRehearsal;
-use danso_record::{Anomaly, AnomalyCount, Judgement, Record, catalog, inert, suspects};
+use danso_record::notes::{FailedRehearsal, NodeNote};
+use danso_record::suspects::Candidates;
+use danso_record::{Anomaly, AnomalyCount, Judgement, Record, Symptom, catalog, inert};
 use danso_vocab::Verdict;
 use danso_vocab::compact::CompactSort;
 use danso_vocab::scenario::Scenario;
 
 use self::operations::LostAppend;
 use self::proof::Proof;
+pub use self::proof::fatal_line;
 
 /// The most kinds of anomalies that are explained, and the most of each among which one is chosen.
 const MAX_KINDS: usize = 40;
-const MAX_CANDIDATES: usize = 20;
+const MAX_INSTANCES: usize = 20;
 
 /// An explanation for each kind of anomaly that makes the verdict `invalid`, the clearest first; or
-/// one of the operation that failed in the rehearsal. The anomalies of one pair are one kind.
+/// one of the operation that failed in the rehearsal, or of a node that did not start again.
+/// The anomalies of one pair are one kind.
 ///
 /// Their [`Explanation::lines`] are left to the crate that draws.
 pub fn explain(record: &Record<'_>) -> Vec<Explanation> {
@@ -31,8 +38,11 @@ pub fn explain(record: &Record<'_>) -> Vec<Explanation> {
     let scenarios = Scenario::from_history(record.history).unwrap_or_default();
     let rehearsal = FailedRehearsal::from_history(record.history);
     let mut examples: Vec<_> =
-        kinds(record.judgement).iter().map(|kind| Example::new(record, kind)).collect();
-    examples.compact_sort_by_key(|example| example.lost.is_none());
+        kinds(record.judgement).iter().filter_map(|kind| Example::new(record, kind)).collect();
+    // What fails without faults comes first.
+    examples.compact_sort_by_key(|example| (example.ambiguity > 0, example.lost.is_none()));
+    // One loss can have many names. The others keep their own, so that no headline is repeated.
+    examples.iter_mut().filter(|it| it.lost.is_some()).skip(1).for_each(|it| it.lost = None);
     let mut explanations: Vec<_> = examples
         .iter()
         .map(|example| example.explained(record, &scenarios, rehearsal.as_ref()))
@@ -40,9 +50,34 @@ pub fn explain(record: &Record<'_>) -> Vec<Explanation> {
     if let Some(rehearsal) = &rehearsal
         && let Some((what, proof)) = rehearsal::failing(record, rehearsal)
     {
-        explanations.push(assemble(record, &Anomaly::default(), &what, proof));
+        explanations.push(assemble(record, &what, proof));
+    }
+    if explanations.is_empty() && record.judgement.verdict == Verdict::Unknown {
+        explanations.extend(failed_start(record));
     }
     explanations
+}
+
+/// The first node that does not serve after healing, and has printed why.
+fn failed_start(record: &Record<'_>) -> Option<Explanation> {
+    let events = record
+        .timeline
+        .nodes
+        .events
+        .iter()
+        .filter(|event| matches!(event.what, NodeNote::NotRecovered(_)));
+    let failure = events
+        .filter_map(|event| {
+            Some(NodeFailure {
+                node: *event.nodes.first()?,
+                time: event.time,
+                point: None,
+                fatal_line: None,
+            })
+        })
+        .find(|failure| fatal_line(record, failure).is_some());
+    let anomaly = Anomaly { failure: Some(failure?), ..Anomaly::default() };
+    Some(Explanation { next: None, ..assemble(record, "", Proof::new(record, &anomaly, None)) })
 }
 
 /// An anomaly, with its position among all and the name of its finding.
@@ -53,7 +88,7 @@ struct Instance<'a> {
     anomaly: &'a Anomaly,
 }
 
-/// The anomalies of invalid findings, by their pair, or else by their name.
+/// The anomalies of invalid findings, by their pair, or else by their name; crashes also by their message.
 fn kinds(judgement: &Judgement) -> Vec<Vec<Instance<'_>>> {
     let all = judgement
         .findings
@@ -66,7 +101,9 @@ fn kinds(judgement: &Judgement) -> Vec<Vec<Instance<'_>>> {
         }
         let instance = Instance { position, checker: &finding.checker, anomaly };
         let is_alike = |other: &Anomaly| {
-            other.pair == anomaly.pair && (anomaly.pair.is_some() || other.name == anomaly.name)
+            other.pair == anomaly.pair
+                && (anomaly.pair.is_some() || other.name == anomaly.name)
+                && (anomaly.failure.is_none() || Symptom::exact(other) == Symptom::exact(anomaly))
         };
         match kinds.iter().position(|kind| is_alike(kind[0].anomaly)) {
             Some(kind) => kinds[kind].push(instance),
@@ -83,20 +120,24 @@ struct Example<'a> {
     /// The number of stored anomalies of that kind.
     count: usize,
     lost: Option<LostAppend>,
+    /// As [`Candidates::ambiguity`].
+    ambiguity: usize,
 }
 
 impl<'a> Example<'a> {
-    /// Prefers a lost write, and then an anomaly with a fault at one of its calls.
-    fn new(record: &Record<'_>, kind: &[Instance<'a>]) -> Example<'a> {
-        let count = kind.len();
-        let mut candidates = kind.iter().copied().take(MAX_CANDIDATES);
-        for instance in candidates.clone() {
-            if let Some(lost) = operations::lost_append(record.history, instance.anomaly) {
-                return Example { instance, count, lost: Some(lost) };
-            }
-        }
-        let at_call = candidates.find(|instance| suspects::at_call(instance.anomaly).is_some());
-        Example { instance: at_call.unwrap_or(kind[0]), count, lost: None }
+    /// Prefers an anomaly before any fault; then a lost write, one with a fault at one of its calls, and
+    /// the one with the fewest candidates.
+    fn new(record: &Record<'_>, kind: &[Instance<'a>]) -> Option<Example<'a>> {
+        let example = |instance: &Instance<'a>| {
+            let lost = operations::lost_append(record.history, instance.anomaly);
+            let occurrence = Proof::new(record, instance.anomaly, lost.as_ref()).occurrence;
+            let ambiguity = Candidates::new(record, &occurrence).ambiguity;
+            let time = occurrence.wrong.filter(|_| ambiguity > 0);
+            let rank =
+                (ambiguity > 0, lost.is_none(), occurrence.direct.is_none(), ambiguity, time);
+            (rank, Example { instance: *instance, count: kind.len(), lost, ambiguity })
+        };
+        Some(kind.iter().take(MAX_INSTANCES).map(example).min_by_key(|(rank, _)| *rank)?.1)
     }
 
     /// The beginning of its headline, and the definition of its name.
@@ -122,16 +163,24 @@ impl<'a> Example<'a> {
         if let Some(rehearsal) = rehearsal {
             rehearsal::add(record, rehearsal, &mut proof);
         }
+        if self.lost.is_some() && anomaly.ops.len() > 2 {
+            proof.notes.push(
+                "The reason names a further contradiction among these transactions.".to_owned(),
+            );
+        }
         let (what, definition) = self.meaning();
         let counts = AnomalyCount::by_name(record.judgement);
         let mut explanation = Explanation {
             name: inert::clip(&anomaly.name, 60),
             anomaly: position,
             key: anomaly.key.as_ref().map(|key| inert::clip(key, 80)),
-            count: counts.get(&*anomaly.name).map_or(1, |count| count.total),
+            count: counts
+                .get(&*anomaly.name)
+                .filter(|_| anomaly.failure.is_none())
+                .map_or(self.count as u64, |count| count.total),
             definition,
             because: inert::clip(&anomaly.because, 1200),
-            ..assemble(record, anomaly, &what, proof)
+            ..assemble(record, &what, proof)
         };
         if let Some(scenario) = anomaly.trial(scenarios, record.history) {
             explanation.count = self.count as u64;
@@ -146,6 +195,8 @@ fn plain_name(name: &str, definition: &str) -> String {
     let name = inert::clip(name, 60);
     match definition.split_once(':') {
         _ if name == "non-linearizable" => "a result that the model does not allow".to_owned(),
+        _ if name == "thin-air" => "a value that no client wrote".to_owned(),
+        _ if name == "two-holders" => "lock granted twice".to_owned(),
         _ if !name.starts_with('G') => name.replace('-', " ").replace("non ", "non-"),
         Some((words, _)) if words.len() < 24 => format!("{words} ({name})"),
         _ => format!("transactions that fit no serial order ({name})"),
@@ -153,11 +204,19 @@ fn plain_name(name: &str, definition: &str) -> String {
 }
 
 /// Adds the faults and the logs to a proof. `what` begins the headline.
-fn assemble(record: &Record<'_>, anomaly: &Anomaly, what: &str, proof: Proof) -> Explanation {
-    let near = suspects::ranked(record, anomaly, &proof.occurrence);
-    let (timing, faults) = faults::timing(record, anomaly, &proof.occurrence, &near);
-    let mut others = faults::steps(record, anomaly, &proof, &near);
-    others.extend(logs::steps(record, &proof));
+fn assemble(record: &Record<'_>, what: &str, mut proof: Proof) -> Explanation {
+    let candidates = Candidates::new(record, &proof.occurrence);
+    let (timing, faults) = faults::timing(record, &proof.occurrence, &candidates);
+    let mut others = faults::steps(record, &proof, &candidates);
+    if !others.is_empty() && proof.steps.iter().any(|step| step.time_ns.is_none() && !step.wrong) {
+        proof
+            .notes
+            .insert(0, "Rows without a time may have come before or after a fault.".to_owned());
+    }
+    // A node that failed is shown with its own lines, and a long period has too many.
+    if proof.title.is_none() && candidates.named.is_empty() == candidates.all.is_empty() {
+        others.extend(logs::steps(record, &proof));
+    }
     others.compact_sort_by_key(|step| step.time_ns);
     let place = if proof.occurrence.places.is_empty() {
         String::new()
@@ -165,27 +224,31 @@ fn assemble(record: &Record<'_>, anomaly: &Anomaly, what: &str, proof: Proof) ->
         format!(" at {}", faults::listed(&proof.occurrence.places))
     };
     let comma = if timing.is_empty() { "" } else { ", " };
-    let mut headline = format!("{what}{place}{comma}{timing}.");
+    let mut headline =
+        format!("{}{comma}{timing}.", proof.title.unwrap_or(format!("{what}{place}")));
     headline.get_mut(..1).into_iter().for_each(str::make_ascii_uppercase);
     let has_faults = record.plan.is_some()
-        && (!faults.is_empty() || proof.occurrence.wrong.is_none() && !record.windows.is_empty());
+        && (!candidates.all.is_empty()
+            || proof.occurrence.wrong.is_none() && !record.windows.is_empty());
     Explanation {
         headline,
         timing,
         faults,
-        steps: merge(proof.steps, others),
+        candidates: candidates.all.iter().map(|fault| fault.id.0).collect(),
+        steps: merge(&proof.steps, others),
         notes: proof.notes,
         next: has_faults.then(|| "danso shrink --schedule".to_owned()),
         ..Explanation::default()
     }
 }
 
-/// Inserts sorted steps among those of the proof, whose order stays even where they have no times.
-fn merge(proof: Vec<ExplanationStep>, others: Vec<ExplanationStep>) -> Vec<ExplanationStep> {
+/// Inserts sorted steps among those of the proof. A row without a time follows all that may have caused it.
+fn merge(proof: &[ExplanationStep], others: Vec<ExplanationStep>) -> Vec<ExplanationStep> {
     let (mut all, mut others) = (Vec::new(), others.into_iter().peekable());
-    for step in proof {
-        all.extend(std::iter::from_fn(|| others.next_if(|other| other.time_ns <= step.time_ns)));
-        all.push(step);
+    for (at, step) in proof.iter().enumerate() {
+        let latest = proof[at..].iter().find_map(|next| next.time_ns).or(Some(u64::MAX));
+        all.extend(std::iter::from_fn(|| others.next_if(|other| other.time_ns <= latest)));
+        all.push(step.clone());
     }
     all.extend(others);
     all

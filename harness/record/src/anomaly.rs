@@ -1,6 +1,7 @@
 //! [`Anomaly`]: one violation with its evidence, and the names of those that only a run can show.
 
 use danso_vocab::codec::call_row::CallRow;
+use danso_vocab::codec::mark::{Mark, MarkKind};
 use danso_vocab::codec::saga_row::SagaRow;
 use danso_vocab::scenario::{Pair, Scenario};
 use danso_vocab::stored::FieldRow;
@@ -61,6 +62,8 @@ pub struct NodeFailure {
     pub time: Time,
     /// The last point before that at which a fault involved the node.
     pub point: Option<String>,
+    /// The first line since its start in which it announced its end. It may be long before its last lines.
+    pub fatal_line: Option<String>,
 }
 
 impl Anomaly {
@@ -76,6 +79,20 @@ impl Anomaly {
             _ => None,
         });
         rows.collect()
+    }
+
+    /// What its checker says about single operations.
+    pub fn marks(&self) -> impl Iterator<Item = &Mark> {
+        self.evidence.iter().filter_map(|line| match line {
+            Evidence::Mark(mark) => Some(mark),
+            _ => None,
+        })
+    }
+
+    /// The earliest operation that has a mark of this kind.
+    pub fn marked<'h>(&self, kind: MarkKind, history: &'h History) -> Option<Op<'h>> {
+        let marks = self.marks().filter(|mark| mark.kind == kind);
+        marks.filter_map(|mark| history.op(mark.op)).min_by_key(|op| op.res_rank())
     }
 
     /// The rows of its sequence diagram; none unless its run has recorded calls.

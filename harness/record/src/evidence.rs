@@ -3,6 +3,7 @@
 use std::fmt;
 
 use danso_vocab::codec::call_row::CallRow;
+use danso_vocab::codec::mark::Mark;
 use danso_vocab::codec::saga_row::SagaRow;
 use danso_vocab::stored::FieldRow;
 
@@ -23,6 +24,8 @@ pub enum Evidence {
     Call(CallRow),
     /// A field in which a trial differs from its serial orders.
     Field(FieldRow),
+    /// The label of an operation.
+    Mark(Mark),
     /// A line that the system or a check printed. It can have any content.
     Output(Source, String),
     /// A fault at a point near the anomaly.
@@ -65,7 +68,10 @@ impl Source {
 impl Evidence {
     /// Whether it belongs into a table or a diagram.
     pub fn is_row(&self) -> bool {
-        matches!(self, Evidence::Saga(_) | Evidence::Call(_) | Evidence::Field(_))
+        matches!(
+            self,
+            Evidence::Saga(_) | Evidence::Call(_) | Evidence::Field(_) | Evidence::Mark(_)
+        )
     }
 }
 
@@ -75,6 +81,7 @@ impl fmt::Display for Evidence {
             Evidence::Saga(row) => row.fmt(out),
             Evidence::Call(row) => row.fmt(out),
             Evidence::Field(row) => row.fmt(out),
+            Evidence::Mark(mark) => mark.fmt(out),
             Evidence::Output(source, line) => write!(out, "{}{line}", source.label()),
             Evidence::Fault(line)
             | Evidence::Loss(line)

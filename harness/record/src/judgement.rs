@@ -94,6 +94,19 @@ impl Doubt {
 }
 
 impl Judgement {
+    /// Its reason, with the sentence of the anomaly that is explained first in place of that of another.
+    pub fn shown_reason(&self) -> String {
+        let explained =
+            self.explanations.first().filter(|it| !it.name.is_empty() && it.pair.is_none());
+        let explained = explained.and_then(|it| self.anomalies().nth(it.anomaly));
+        let replaced = explained.and_then(|own| {
+            let finding = self.findings.iter().find(|it| it.anomalies.contains(own))?;
+            let rest = self.reason.strip_prefix(&finding.anomalies.first()?.because)?;
+            Some(format!("{}{rest}", own.because))
+        });
+        replaced.unwrap_or_else(|| self.reason.clone())
+    }
+
     /// The anomalies of all findings.
     pub fn anomalies(&self) -> impl Iterator<Item = &Anomaly> + Clone {
         self.findings.iter().flat_map(|finding| &finding.anomalies)

@@ -9,6 +9,7 @@
 //! | What is the verdict, and which doubts remain? | [`Judgement`] |
 //! | What shows an anomaly? | [`Anomaly`], [`Evidence`] |
 //! | Are two anomalies the same? | [`Symptom`] |
+//! | Which line says why a node ended? | [`fatal`] |
 //! | Which faults may belong to an anomaly? | [`suspects`] |
 //!
 //! `danso_vocab` has released types of the same names, which cannot change. Only [`released`] converts
@@ -19,6 +20,7 @@ mod anomaly_count;
 pub mod catalog;
 pub mod evidence;
 pub mod explanation;
+pub mod fatal;
 pub mod inert;
 pub mod judgement;
 mod node_names;

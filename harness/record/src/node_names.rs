@@ -29,6 +29,11 @@ impl NodeNames {
         NodeNames(nodes.take(MAX_NODES).collect())
     }
 
+    /// Those of a target whose first nodes have these roles.
+    pub(crate) fn from_roles(roles: &[&str]) -> NodeNames {
+        NodeNames(roles.iter().map(|role| (*role).to_owned()).collect())
+    }
+
     /// The role of each node, in order.
     pub fn roles(&self) -> &[String] {
         &self.0

@@ -27,6 +27,7 @@ pub struct Record<'a> {
     pub windows: Vec<Window>,
     /// The output of the nodes, in the order to show it.
     pub logs: Vec<NodeLog>,
+    names: NodeNames,
 }
 
 impl<'a> Record<'a> {
@@ -54,13 +55,33 @@ impl<'a> Record<'a> {
                 .filter_map(|fault| Window::from_report(fault, &names, end))
                 .collect()
         };
+        if windows.is_empty() && plan.is_none() && timeline.phases.is_empty() {
+            windows = crate::window::from_nemesis(&timeline.listing, end);
+        }
         windows.compact_sort_by_key(|window| (window.start, window.id));
-        Record { title, plan, history, timeline, judgement, windows, logs: Vec::new() }
+        Record { title, plan, history, timeline, judgement, windows, logs: Vec::new(), names }
+    }
+
+    /// Gives its first nodes these roles, which their plan does not name.
+    pub fn set_roles(&mut self, roles: &[&str]) {
+        self.names = NodeNames::from_roles(roles);
+        self.windows.iter_mut().for_each(|fault| fault.names = self.names.clone());
+    }
+
+    /// The lines of all logs that have times, in that order.
+    pub fn log(&self) -> Vec<(NodeId, &Stamped)> {
+        let mut lines: Vec<_> = self
+            .logs
+            .iter()
+            .flat_map(|log| log.around.iter().flatten().map(|line| (log.node, line)))
+            .collect();
+        lines.compact_sort_by_key(|(_, line)| line.time);
+        lines
     }
 
     /// The names of its nodes.
     pub fn names(&self) -> NodeNames {
-        NodeNames::new(self.plan)
+        self.names.clone()
     }
 
     /// Whether a fault was injected although nothing could observe its effect.
@@ -97,12 +118,14 @@ pub struct NodeLog {
     pub node: NodeId,
     /// The stream: `stderr` or `stdout`.
     pub name: String,
-    /// Its last lines.
+    /// Its last lines, if their times are unknown.
     pub tail: String,
-    /// Its lines around anomalies, faults and crashes; `None` if their times are unknown.
+    /// Its lines, or of many those around anomalies, faults and starts; `None` if their times are unknown.
     pub around: Option<Vec<Stamped>>,
     /// Whether these times are those written in the lines, not those at which danso read them.
     pub own_clock: bool,
+    /// The number of lines that `around` leaves out.
+    pub omitted: usize,
 }
 
 /// A line of a log whose time is known.

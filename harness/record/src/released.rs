@@ -79,6 +79,8 @@ struct StoredFailure {
     node: String,
     time_ns: u64,
     point: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    fatal_line: Option<String>,
 }
 
 /// The bytes of `results.json`.
@@ -125,10 +127,11 @@ pub fn read(bytes: &[u8]) -> Result<Judgement, ResultsError> {
 
 impl StoredAnomaly {
     fn new(anomaly: &Anomaly) -> StoredAnomaly {
-        let store = |NodeFailure { node, time, point }| StoredFailure {
+        let store = |NodeFailure { node, time, point, fatal_line }| StoredFailure {
             node: node.to_string(),
             time_ns: time.0,
             point,
+            fatal_line,
         };
         StoredAnomaly {
             subject: anomaly.subject.clone(),
@@ -149,9 +152,13 @@ impl StoredAnomaly {
         anomaly.is_output_cut = self.output_cut;
         anomaly.subject = self.subject;
         anomaly.pair = self.pair;
-        if let Some(StoredFailure { node, time_ns, point }) = self.failure {
-            anomaly.failure =
-                Some(NodeFailure { node: node.parse().ok()?, time: Time(time_ns), point });
+        if let Some(StoredFailure { node, time_ns, point, fatal_line }) = self.failure {
+            anomaly.failure = Some(NodeFailure {
+                node: node.parse().ok()?,
+                time: Time(time_ns),
+                point,
+                fatal_line,
+            });
         }
         Some(())
     }

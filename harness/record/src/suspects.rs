@@ -15,9 +15,40 @@ use crate::timeline::{InjectedFault, Period, Timeline};
 use crate::window::Window;
 
 /// How long before the first row of a saga and after the last one a fault is still near it.
-const SAGA_MARGIN: Duration = Duration::from_millis(500);
+pub const SAGA_MARGIN: Duration = Duration::from_millis(500);
 /// A fault is noted once it is in force, which can be after the end of an operation that it has affected.
 const NOTE_DELAY: Duration = Duration::from_millis(200);
+
+/// The faults after which a correct node starts with its own data.
+pub const CRASHES: [&str; 8] = [
+    "kill",
+    "stop",
+    "power-failure",
+    "crash-loop",
+    "kill-on-start",
+    "restart-rolling",
+    "slow-start",
+    "upgrade",
+];
+/// The faults under which nodes keep their state and usually reach each other, only more slowly.
+const MILD: [&str; 14] = [
+    "delay",
+    "loss",
+    "duplicate",
+    "reorder",
+    "corrupt",
+    "bandwidth",
+    "blackhole",
+    "reset",
+    "slow-close",
+    "http",
+    "cpu",
+    "disk-slow",
+    "limit-files",
+    "limit-file-size",
+];
+/// Among more candidates than these, any choice would be a guess.
+const MAX_RANKED: usize = 8;
 
 /// A fault at a call of an operation of an anomaly.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -41,16 +72,18 @@ pub fn at_call(anomaly: &Anomaly) -> Option<AtCall> {
     Some(AtCall { fault: first.fault?, is_certain })
 }
 
-/// The last fault of a node that failed at `time`.
+/// The last fault of a node that failed at `time`; if it `failed_to_start`, the one that
+/// stopped it.
 pub fn last_at_node<'f>(
     faults: impl IntoIterator<Item = &'f FaultReport>,
     node: NodeId,
     time: Time,
+    failed_to_start: bool,
 ) -> Option<&'f FaultReport> {
     let own = faults.into_iter().filter(|fault| {
         fault.nodes.contains(&node) && fault.start.is_some_and(|start| start <= time)
     });
-    own.max_by_key(|fault| fault.start)
+    own.max_by_key(|fault| (failed_to_start && CRASHES.contains(&&*fault.kind), fault.start))
 }
 
 /// The last fault until `time` that began at a point, and affected or held this node.
@@ -90,55 +123,96 @@ pub fn at_points<'h>(
 /// When and where an anomaly showed.
 #[derive(Clone, Debug, Default)]
 pub struct Occurrence {
-    /// The period of the event that showed it. At its end, the anomaly was complete.
+    /// The period of the first wrong observation.
     pub wrong: Option<Period>,
-    /// When the last event before that began.
+    /// When the last right one began.
     pub previous: Option<Time>,
+    /// The part of the time between them in which the work was done, if it was observed much later.
+    pub focus: Option<Period>,
+    /// The fault that the history connects with it: one at its call, or the one that stopped its node.
+    pub direct: Option<FaultId>,
     /// The names of the nodes or services.
     pub places: Vec<String>,
 }
 
-/// The fault that the history connects with an anomaly.
-pub fn direct(record: &Record<'_>, anomaly: &Anomaly) -> Option<FaultId> {
-    match &anomaly.failure {
-        Some(failure) => {
-            Some(last_at_node(&record.judgement.faults, failure.node, failure.time)?.id)
-        }
-        None => Some(at_call(anomaly)?.fault),
+/// What a fault can do to a system, the most serious first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Severity {
+    Restarts,
+    Disrupts,
+    Slows,
+}
+
+fn severity(fault: &Window) -> Severity {
+    match &*fault.kind {
+        kind if CRASHES.contains(&kind) => Severity::Restarts,
+        kind if MILD.contains(&kind) => Severity::Slows,
+        _ => Severity::Disrupts,
     }
 }
 
-/// The faults between the last two events of an anomaly, the most likely first; without any, the
-/// last one before. None began after the anomaly was complete.
-pub fn ranked<'r>(
-    record: &'r Record<'_>,
-    anomaly: &Anomaly,
-    occurrence: &Occurrence,
-) -> Vec<&'r Window> {
-    let Some((from, to)) = occurrence.wrong else { return Vec::new() };
-    let previous = occurrence.previous.unwrap_or(from).min(from);
-    let direct = direct(record, anomaly);
-    let begun = || record.windows.iter().filter(|fault| fault.start <= to);
-    let mut near: Vec<_> =
-        begun().filter(|fault| fault.stop >= previous || Some(fault.id) == direct).collect();
-    near.sort_by_cached_key(|fault| {
-        let loss = record.timeline.faults.get(fault.id).and_then(|fault| fault.what.loss());
-        let is_over = fault.stop < from;
-        let is_here =
-            fault.nodes.iter().any(|node| occurrence.places.contains(&fault.names.name(*node)));
-        (
-            Some(fault.id) != direct,
-            fault.had_no_effect,
-            loss.is_none(),
-            is_over,
-            !is_over && !is_here,
-            fault.start,
-        )
-    });
-    if near.is_empty() {
-        near.extend(begun().max_by_key(|fault| fault.stop));
+/// The faults that may have caused an anomaly. All had an effect, and none began after it had shown.
+#[derive(Clone, Debug, Default)]
+pub struct Candidates<'r> {
+    /// Those between its last right and its first wrong observation, the most likely first; without
+    /// any, the last one before.
+    pub all: Vec<&'r Window>,
+    /// The two at most that are worth naming.
+    pub named: Vec<&'r Window>,
+    /// Among how many faults the cause must be looked for.
+    pub ambiguity: usize,
+}
+
+impl<'r> Candidates<'r> {
+    /// Those of an anomaly that showed in this way.
+    pub fn new(record: &'r Record<'_>, occurrence: &Occurrence) -> Candidates<'r> {
+        let Some((from, to)) = occurrence.wrong else {
+            return Candidates { ambiguity: record.windows.len(), ..Candidates::default() };
+        };
+        let previous = occurrence.previous.unwrap_or(from).min(from);
+        let is_direct = |fault: &Window| Some(fault.id) == occurrence.direct;
+        let is_in_focus =
+            |fault: &Window| occurrence.focus.is_some_and(|focus| fault.overlaps(focus));
+        let begun =
+            || record.windows.iter().filter(|fault| fault.start <= to && !fault.had_no_effect);
+        let mut all: Vec<_> =
+            begun().filter(|fault| fault.stop >= previous || is_direct(fault)).collect();
+        all.sort_by_cached_key(|fault| {
+            let loss = record.timeline.faults.get(fault.id).and_then(|fault| fault.what.loss());
+            let is_here =
+                fault.nodes.iter().any(|node| occurrence.places.contains(&fault.names.name(*node)));
+            (
+                !is_direct(fault),
+                !is_in_focus(fault),
+                loss.is_none(),
+                severity(fault),
+                fault.stop < from,
+                !is_here,
+                fault.start,
+            )
+        });
+        let Some(&first) = all.first() else {
+            let all = Vec::from_iter(
+                begun().max_by_key(|fault| (severity(fault) < Severity::Slows, fault.stop)),
+            );
+            return Candidates { named: all.clone(), all, ambiguity: begun().count() };
+        };
+        let likely = if is_direct(first) {
+            &all[..1]
+        } else {
+            &all[..all.partition_point(|fault| is_in_focus(fault) == is_in_focus(first))]
+        };
+        // A second fault says more if it is of another sort.
+        let others = likely[1..]
+            .iter()
+            .copied()
+            .filter(|it| severity(it) < Severity::Slows || severity(it) == severity(first));
+        let second =
+            others.min_by_key(|it| (severity(it) == severity(first), it.kind == first.kind));
+        let named =
+            [first].into_iter().chain(second).filter(|_| likely.len() <= MAX_RANKED).collect();
+        Candidates { ambiguity: likely.len(), named, all }
     }
-    near
 }
 
 /// The faults around all rows of a saga, the nearest to its `wrong` ones first. A missing row has no

@@ -38,7 +38,8 @@ impl Symptom {
             return Symptom::new(anomaly);
         }
         let output = anomaly.output();
-        let detail = crash_message::stated(&output).unwrap_or_else(|| {
+        let fatal = anomaly.failure.as_ref().and_then(|failure| failure.fatal_line.as_deref());
+        let detail = crash_message::with_fatal_line(&output, fatal).unwrap_or_else(|| {
             // The last line says little, so the file of an earlier crash counts too.
             let last = crash_message::last_line(&output);
             let point = anomaly.failure.as_ref().and_then(|failure| failure.point.as_ref());
@@ -96,7 +97,10 @@ impl From<Symptom> for String {
 mod tests {
     use std::collections::BTreeSet;
 
+    use danso_vocab::{NodeId, Time};
+
     use super::*;
+    use crate::anomaly::NodeFailure;
     use crate::evidence::{Evidence, Source};
 
     fn anomaly(name: &'static str, output: &[&str]) -> Anomaly {
@@ -118,6 +122,24 @@ mod tests {
         ];
         assert_eq!(all.iter().map(Symptom::exact).collect::<BTreeSet<_>>().len(), 5);
         assert_eq!(all.iter().map(Symptom::new).collect::<BTreeSet<_>>().len(), 4);
+    }
+
+    #[test]
+    fn crashes_with_the_same_last_lines_differ_by_their_fatal_line() {
+        let crash = |fatal: &str| {
+            let failure = NodeFailure {
+                node: NodeId(1),
+                time: Time::ZERO,
+                point: None,
+                fatal_line: Some(fatal.to_owned()),
+            };
+            let output = ["error: connection refused", fatal, "#9 0x5 in main+4"];
+            Symptom::exact(&Anomaly { failure: Some(failure), ..anomaly(CRASHED, &output) })
+                .detail
+                .unwrap()
+        };
+        assert_eq!(crash("Segmentation fault"), "Segmentation fault");
+        assert_eq!(crash("F> no snapshot 7"), "F> no snapshot #");
     }
 
     #[test]

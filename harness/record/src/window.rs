@@ -1,10 +1,13 @@
 //! [`Window`]: a fault as explanations and plots show it.
 
+mod nemesis;
+
 use std::time::Duration;
 
 use danso_vocab::results::FaultReport;
 use danso_vocab::{FaultId, NodeId, Time};
 
+pub(crate) use self::nemesis::from_nemesis;
 use crate::inert;
 use crate::node_names::NodeNames;
 use crate::timeline::{InjectedFault, Period};
@@ -28,6 +31,8 @@ pub struct Window {
     pub healed: bool,
     /// Whether the judge has found that it healed without an effect.
     pub had_no_effect: bool,
+    /// What the nemesis of another tool says about it.
+    pub remark: String,
 }
 
 impl Window {
@@ -43,6 +48,7 @@ impl Window {
             stop: fault.stop.unwrap_or(end).max(start),
             healed: fault.stop.is_some(),
             had_no_effect: fault.stop.is_some() && !fault.took_effect(),
+            remark: String::new(),
         })
     }
 
@@ -56,7 +62,8 @@ impl Window {
             start: fault.time,
             stop: fault.healed().unwrap_or(end).max(fault.time),
             healed: fault.healing.is_some(),
-            had_no_effect: false,
+            had_no_effect: fault.healing.is_some() && !fault.took_effect(),
+            remark: String::new(),
         }
     }
 

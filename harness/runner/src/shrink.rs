@@ -2,6 +2,7 @@
 
 mod deadline;
 pub mod history;
+mod pairs;
 pub mod regression;
 pub mod rerun;
 pub mod saga;

@@ -116,6 +116,7 @@ mod tests {
         let id = FaultId(0);
         let names = NodeNames::default();
         let window = Window {
+            remark: String::new(),
             id,
             kind: kind.to_owned(),
             nodes,

@@ -42,6 +42,7 @@ impl Choice {
             &run.target,
             &run.workload,
             &run.reason,
+            run.headline.as_deref().unwrap_or_default(),
             &seed,
             &run.faults.join(" "),
             &anomalies.join(" "),
@@ -188,18 +189,23 @@ fn table(runs: &[&Run]) -> Markup {
 
 fn row(run: &Run) -> Markup {
     let name = inert::brief(&run.name, 80);
+    let faults = match run.faults.len() {
+        0 => "none".to_owned(),
+        1 | 2 => inert::brief(run.faults.join(", "), 60),
+        count => format!("{count} kinds"),
+    };
     html! {
         tr {
             td { input type="checkbox" name="run" value=(run.path) aria-label={ "Compare " (name) " of " (run.began) }; }
             td { (run.state.badge()) }
             td .what {
                 a href=(address("/run/", &run.path)) { (name) }
-                small { (inert::clip(&run.reason, 220)) }
+                small { (inert::brief(run.headline.as_ref().unwrap_or(&run.reason), 160)) }
                 @if run.anomaly_count.is_partial() { small { "Anomalies in the report: " (run.anomaly_count) } }
             }
             td { (inert::brief(&run.target, 40)) }
             td { (inert::brief(&run.workload, 40)) }
-            td .faults { (inert::clip(if run.faults.is_empty() { "none".to_owned() } else { run.faults.join(", ") }, 90)) }
+            td .faults title=(inert::brief(run.faults.join(", "), 400)) { (faults) }
             td .num { (share(run.total())) }
             td .num { (run.lasted()) }
             td .began { time { (run.began) } @if let Some(seed) = run.seed { small { "seed " (seed) } } }

@@ -28,6 +28,7 @@ impl Run {
             faults: Vec::new(),
             state: State::Damaged,
             reason: String::new(),
+            headline: None,
             anomalies: BTreeMap::new(),
             anomaly_count: AnomalyCount::default(),
             counts: BTreeMap::new(),
@@ -52,6 +53,7 @@ impl Run {
                 }
                 run.anomaly_count = AnomalyCount::from_judgement(judgement);
                 run.reason.clone_from(&judgement.reason);
+                run.headline = judgement.explanations.first().map(|it| it.headline.clone());
                 run.counts.clone_from(&judgement.counts);
             }
             Some(Err(why)) => (run.state, run.reason) = (State::Damaged, why.clone()),

@@ -1,24 +1,20 @@
-//! An explanation on a page: a row for each step, in the lane of its node. It needs no script.
-
-use std::collections::BTreeSet;
+//! An explanation on a page: its lanes, and a row for each step. It needs no script.
 
 use danso_record::explanation::{Explanation, ExplanationStep, StepKind};
-use danso_record::{Record, Stamped, inert};
-use danso_vocab::compact::{CompactCollect, CompactSort};
+use danso_record::{Record, inert};
+use danso_vocab::OpId;
+use danso_vocab::compact::CompactCollect;
 use danso_vocab::stored::FieldRow;
 use danso_vocab::time::human;
-use danso_vocab::{NodeId, OpId, Time};
 use maud::{Markup, html};
 
-use super::text;
+use super::{lanes, text};
 use crate::link;
-use crate::log_lines::Times;
 
 /// The steps that fit on a screen. Only the operations and effects of the proof may exceed them.
-const SCREEN_STEPS: usize = 13;
+const SCREEN_STEPS: usize = 10;
+const RACE_STEPS: usize = 13;
 const MAX_FIELDS: usize = 6;
-const MAX_LANES: usize = 6;
-const MAX_LOG_LINES: usize = 10;
 
 /// The fields that fit on a screen with the steps.
 pub(crate) fn shown_fields(explanation: &Explanation) -> &[FieldRow] {
@@ -27,46 +23,39 @@ pub(crate) fn shown_fields(explanation: &Explanation) -> &[FieldRow] {
 
 /// The steps and notes. With its record, selecting a step shows its moment. `name` is unique on the page.
 pub(crate) fn render(record: Option<&Record<'_>>, explanation: &Explanation, name: &str) -> Markup {
+    // A race has its table in place of the lanes.
+    let has_lanes = explanation.pair.is_none();
+    let limit = if has_lanes { SCREEN_STEPS } else { RACE_STEPS };
     let order = text::by_importance(explanation).into_iter().enumerate();
-    let shown = order.filter(|(rank, at)| {
-        *rank < SCREEN_STEPS || explanation.steps[*at].kind <= StepKind::Effect
-    });
+    let shown =
+        order.filter(|(rank, at)| *rank < limit || explanation.steps[*at].kind <= StepKind::Effect);
     let steps: Vec<_> = shown
         .map(|(_, at)| at)
         .collect_set()
         .into_iter()
         .map(|at| &explanation.steps[at])
         .collect();
-    let lanes: BTreeSet<&str> = steps.iter().filter_map(|step| step.node.as_deref()).collect_set();
-    let lanes = Vec::from_iter(lanes.into_iter().take(MAX_LANES));
-    let lane =
-        |step: &ExplanationStep| lanes.iter().position(|it| Some(*it) == step.node.as_deref());
-    let selected = steps.iter().rposition(|step| step.wrong).unwrap_or(0);
-    let logs = record.iter().flat_map(|record| &record.logs);
-    let mut lines: Vec<_> =
-        logs.flat_map(|log| log.around.iter().flatten().map(|line| (log.node, line))).collect();
-    lines.compact_sort_by_key(|(_, line)| line.time);
-    let times = Times::new(lines.iter().map(|(_, line)| line.time));
-    let near = |step: &ExplanationStep| -> Vec<(NodeId, &Stamped)> {
-        let moment = Vec::from_iter(step.time_ns.map(|ns| (Time(ns), Time(ns))));
-        times.nearest(&moment, MAX_LOG_LINES).into_iter().map(|at| lines[at]).collect()
-    };
+    let selected = steps.iter().position(|step| step.wrong).unwrap_or(0);
+    let is_second = |step: &ExplanationStep| !has_lanes && step.node.as_deref() == Some("B");
     html! {
         (super::fields::table(shown_fields(explanation), &explanation.headline))
-        div .proof.selectable[record.is_some()] style={ "--lanes:" (lanes.len().max(1)) } {
+        div .proof.selectable[record.is_some()] {
+            @if has_lanes { (lanes::render(&steps, record.map(|_| name))) }
             ol {
                 @for (at, step) in steps.iter().enumerate() {
-                    li .wrong[step.wrong].at-fault[step.fault.is_some()].printed[step.kind == StepKind::Log] {
+                    li .wrong[step.wrong].right[step.right].at-fault[step.fault.is_some()].printed[step.kind == StepKind::Log] {
                         label {
-                            @if record.is_some() { input type="radio" name=(name) checked[at == selected]; }
-                            time { @if step.wrong { "✗ " } (text::time(explanation, step)) }
-                            span .lanes { span style={ "--lane:" (lane(step).unwrap_or(0)) } {
-                                @if let Some(node) = &step.node { b { (node) } " " }
+                            @if record.is_some() { input id={ (name) "-" (at + 1) } type="radio" name=(name) data-time=[step.time_ns] checked[at == selected]; }
+                            small { (at + 1) }
+                            time { (text::sign(step)) " " (text::time(explanation, step)) }
+                            span .event.second[is_second(step)] {
+                                @if let Some(node) = &step.node { b { (node) @if step.leads { " (leader)" } } " " }
                                 (crate::layout::with_code(&step.text))
-                            } }
-                            small { (text::id(step)) }
+                                @if !step.label.is_empty() { " " em { "← " (step.label) } }
+                            }
+                            small { (text::id(explanation, step)) }
                         }
-                        @if let Some(record) = record { (moment(record, explanation, step, &near(step))) }
+                        @if let Some(record) = record { (moment(record, explanation, step)) }
                     }
                 }
             }
@@ -78,13 +67,8 @@ pub(crate) fn render(record: Option<&Record<'_>>, explanation: &Explanation, nam
     }
 }
 
-/// The details of a step, its calls, and what the nodes printed then.
-fn moment(
-    record: &Record<'_>,
-    explanation: &Explanation,
-    step: &ExplanationStep,
-    lines: &[(NodeId, &Stamped)],
-) -> Markup {
+/// The details of a step, and its calls.
+fn moment(record: &Record<'_>, explanation: &Explanation, step: &ExplanationStep) -> Markup {
     let names = record.names();
     let fault = record.judgement.faults.iter().find(|fault| Some(fault.id.0) == step.fault);
     let calls = explanation
@@ -104,10 +88,7 @@ fn moment(
             }
             @if let Some(fault) = fault { p { (fault.id) ": " (inert::brief(&fault.effect, 300)) } }
             @for call in calls { p { b { (call.node.as_deref().unwrap_or_default()) } " " (call.text) } }
-            p .none { @if lines.is_empty() { "The report has no log lines of this moment." } @else { "Logs of this moment" } }
-            @for (node, it) in lines {
-                div { (it.time) " " b { (names.name(*node)) } " " (inert::brief(it.without_time(), 160)) }
-            }
+
         }
     }
 }

@@ -1,6 +1,6 @@
 //! An explanation in rows of 80 columns.
 
-use danso_record::explanation::{Explanation, ExplanationStep, StepKind};
+use danso_record::explanation::{Explanation, ExplanationStep, StepKind, mentions};
 use danso_vocab::Time;
 use danso_vocab::compact::CompactSort;
 
@@ -10,7 +10,7 @@ pub const COLUMNS: usize = 80;
 const STORED_ROWS: usize = 30;
 const MAX_NODE: usize = 16;
 /// A history whose times are all below this has only an order.
-const LEAST_TIME_NS: u64 = 1_000_000;
+pub(super) const LEAST_TIME_NS: u64 = 1_000_000;
 
 /// How a line is emphasized.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -41,7 +41,9 @@ pub fn wrap(text: &str, width: usize, rows: usize) -> Vec<String> {
     let (mut lines, mut rest) = (Vec::new(), text.trim_end());
     while let Some((end, _)) = rest.char_indices().nth(width) {
         if lines.len() + 1 >= rows {
-            lines.push(rest.chars().take(width - 1).chain(['…']).collect());
+            let cut: String = rest.chars().take(width - 1).collect();
+            let words = cut.rfind(' ').filter(|at| *at > end * 2 / 3).unwrap_or(cut.len());
+            lines.push(format!("{}…", &cut[..words]));
             return lines;
         }
         let space = if rest[end..].starts_with(' ') { Some(end) } else { rest[..end].rfind(' ') };
@@ -53,10 +55,54 @@ pub fn wrap(text: &str, width: usize, rows: usize) -> Vec<String> {
     lines
 }
 
-/// `#6129` or `F2`.
-pub(super) fn id(step: &ExplanationStep) -> String {
-    let op = step.op.filter(|_| step.kind != StepKind::Call).map(|op| format!("#{op}"));
-    step.fault.map(|fault| format!("F{fault}")).or(op).unwrap_or_default()
+/// `#6129`, `p4 #6129` or `F2`, as far as the sentence or a note refers to the step in that way.
+pub(super) fn id(explanation: &Explanation, step: &ExplanationStep) -> String {
+    let is_used = |id: &String| {
+        explanation.notes.iter().chain([&explanation.because]).any(|it| mentions(it, id))
+    };
+    let op =
+        step.op.filter(|_| step.kind != StepKind::Call).map(|op| format!("#{op}")).filter(is_used);
+    let process =
+        step.process.map(|process| format!("p{process}")).filter(|it| op.is_some() && is_used(it));
+    let fault = step.fault.map(|fault| format!("F{fault}")).filter(is_used);
+    fault.unwrap_or_else(|| Vec::from_iter(process.into_iter().chain(op)).join(" "))
+}
+
+/// The sign before a step.
+pub(super) fn sign(step: &ExplanationStep) -> char {
+    if step.wrong {
+        '✗'
+    } else if step.right {
+        '✓'
+    } else {
+        ' '
+    }
+}
+
+/// Whether a label says what is wrong, so that the definition adds nothing.
+fn is_labelled(explanation: &Explanation) -> bool {
+    explanation.steps.iter().any(|step| step.wrong && !step.label.is_empty())
+}
+
+/// What the signs and identifiers in the rows stand for.
+fn legend(explanation: &Explanation) -> String {
+    let signs = |step: &ExplanationStep| {
+        let is_transaction = step.op.is_some_and(|op| mentions(&step.text, &format!("T{op}")));
+        format!("{}{}{}", sign(step), id(explanation, step), if is_transaction { "T" } else { "" })
+    };
+    let ids: String = explanation.steps.iter().map(signs).collect();
+    let used = [
+        ('✓', "✓: last right result"),
+        ('p', "p: client"),
+        ('#', "#: operation"),
+        ('T', "T: transaction"),
+        ('F', "F: fault"),
+    ]
+    .into_iter()
+    .filter(|(sign, _)| ids.contains(*sign));
+    format!("{:>COLUMNS$}", Vec::from_iter(used.map(|(_, words)| words)).join(", "))
+        .trim_end()
+        .to_owned()
 }
 
 /// The time of a step, if the history has real times.
@@ -70,7 +116,10 @@ pub(super) fn by_importance(explanation: &Explanation) -> Vec<usize> {
     let steps = &explanation.steps;
     let is_central = |step: &ExplanationStep| {
         let is_held = explanation.pair.is_some() && step.kind == StepKind::Effect;
-        step.wrong || is_held || step.fault.is_some_and(|it| explanation.faults.contains(&it))
+        step.wrong
+            || step.right
+            || is_held
+            || step.fault.is_some_and(|it| explanation.faults.contains(&it))
     };
     let central: Vec<usize> = (0..steps.len()).filter(|at| is_central(&steps[*at])).collect();
     let wrong = steps.iter().rfind(|step| step.wrong).and_then(|step| step.op);
@@ -96,15 +145,13 @@ fn step_lines(explanation: &Explanation, step: &ExplanationStep) -> Vec<Line> {
     };
     let node = |step: &ExplanationStep| match step.kind {
         StepKind::Fault | StepKind::Loss => "──".to_owned(),
+        _ if step.leads => format!("{} (leader)", step.node.as_deref().unwrap_or_default()),
         _ => wrap(step.node.as_deref().unwrap_or_default(), MAX_NODE, 1).concat(),
     };
-    let (times, nodes, ids) = (widest(&|it| time(explanation, it)), widest(&node), widest(&id));
-    let start = format!(
-        "{} {:>times$}  {:<nodes$}  ",
-        if step.wrong { '✗' } else { ' ' },
-        time(explanation, step),
-        node(step)
-    );
+    let (times, nodes, ids) =
+        (widest(&|it| time(explanation, it)), widest(&node), widest(&|it| id(explanation, it)));
+    let start =
+        format!("{} {:>times$}  {:<nodes$}  ", sign(step), time(explanation, step), node(step));
     let indent = start.chars().count();
     let width = COLUMNS.saturating_sub(indent + ids + 1).max(20);
     let (tone, rows) = match step.kind {
@@ -116,14 +163,19 @@ fn step_lines(explanation: &Explanation, step: &ExplanationStep) -> Vec<Line> {
         _ => (Tone::Plain, 2),
     };
     let line = |(row, text): (usize, String)| match row {
-        0 => format!("{start}{text:<width$} {:>ids$}", id(step)).trim_end().to_owned(),
+        0 => format!("{start}{text:<width$} {:>ids$}", id(explanation, step)).trim_end().to_owned(),
         _ => format!("{:indent$}{text}", ""),
     };
-    wrap(&step.text, width, rows)
-        .into_iter()
-        .enumerate()
-        .map(|it| Line { tone, text: line(it) })
-        .collect()
+    let mut texts = wrap(&step.text, width, rows);
+    let label = format!("← {}", step.label);
+    match texts.last_mut() {
+        _ if step.label.is_empty() => {}
+        Some(last) if last.chars().count() + 2 + label.chars().count() <= width => {
+            *last += &format!("  {label}")
+        }
+        _ => texts.extend(wrap(&label, width + ids, usize::MAX)),
+    }
+    texts.into_iter().enumerate().map(|it| Line { tone, text: line(it) }).collect()
 }
 
 /// The headline, and as much of the rest as fits into so many rows.
@@ -155,16 +207,22 @@ pub fn lines(explanation: &Explanation, rows: usize) -> Vec<Line> {
     }));
     room -= notes.len();
     let definition = paragraph(Tone::Faint, &explanation.definition, 3);
-    if needed + definition.len() <= room {
+    if needed + definition.len() <= room && !is_labelled(explanation) {
         room -= definition.len();
         all.extend(definition);
     }
     room = room.saturating_sub(usize::from(needed > room));
     let mut shown = by_importance(explanation);
-    shown.retain(|at| room.checked_sub(steps[*at].len()).inspect(|left| room = *left).is_some());
+    // The lines of logs leave a row for the legend.
+    shown.retain(|at| {
+        room.checked_sub(steps[*at].len())
+            .filter(|left| *left > 0 || is_needed(at))
+            .inspect(|left| room = *left)
+            .is_some()
+    });
     shown.compact_sort();
     let blank = || Line { tone: Tone::Plain, text: String::new() };
-    all.extend((room > 1).then(blank));
+    all.extend((room > 0).then(|| Line { tone: Tone::Faint, text: legend(explanation) }));
     all.extend(shown.iter().flat_map(|at| steps[*at].clone()));
     let omitted = (0..steps.len()).filter(|at| is_needed(at) && !shown.contains(at)).count();
     all.extend((omitted > 0).then(|| Line {
@@ -173,7 +231,7 @@ pub fn lines(explanation: &Explanation, rows: usize) -> Vec<Line> {
     }));
     all.extend((room > 2 && !notes.is_empty()).then(blank));
     all.extend(notes);
-    all.extend((room > 0).then(blank));
+    all.extend((room > 1).then(blank));
     all
 }
 

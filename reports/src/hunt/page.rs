@@ -1,4 +1,4 @@
-//! The page about a hunt: anomalies first, then what was tried.
+//! The page about a hunt: its findings, what it tried and what it did not, and then the details.
 
 use std::time::Duration;
 
@@ -36,6 +36,7 @@ pub fn html(hunt: &Hunt) -> String {
                     }
                 }
             }
+            (overview(hunt))
             @if !hunt.undecided.is_empty() {
                 section #undecided aria-labelledby="undecided-title" {
                     h2 #undecided-title { "Runs without a verdict" }
@@ -83,6 +84,32 @@ pub fn html(hunt: &Hunt) -> String {
     frame(&title, &body, !hunt.over)
 }
 
+/// What was tried, and what was not.
+fn overview(hunt: &Hunt) -> Markup {
+    let kinds = hunt.faults.iter().filter(|kind| kind.lifetimes.iter().any(|runs| *runs > 0));
+    let share = |tried: usize, all: usize| {
+        if all > 0 { format!("{tried} of {all}") } else { String::new() }
+    };
+    let tried = vec![
+        ("faults", Vec::from_iter(kinds.map(|kind| &*kind.kind)).join(", ")),
+        ("crash points", share(hunt.crash_points.tried(), hunt.crash_points.points.len())),
+        ("calls between services", share(hunt.calls.tried(), hunt.calls.points.len())),
+        ("pairs of operations", share(hunt.completed_pairs(), hunt.pairs.len())),
+    ];
+    html! {
+        @for (id, title, lines) in [("tried", "Tried", tried), ("untried", "Not tried", hunt.untried())] {
+            @if lines.iter().any(|(_, words)| !words.is_empty()) {
+                section id=(id) aria-label=(title) {
+                    h2 { (title) }
+                    ul { @for (name, words) in lines.iter().filter(|(_, words)| !words.is_empty()) {
+                        li { (name) ": " (inert::clip(words, 1000)) }
+                    } }
+                }
+            }
+        }
+    }
+}
+
 fn pair_row(hunt: &Hunt, runs: &super::PairRuns) -> (String, String) {
     let test = if runs.test == hunt.name { String::new() } else { format!("{}: ", runs.test) };
     let result = match (&runs.anomaly, runs.completed) {
@@ -127,6 +154,7 @@ fn head(hunt: &Hunt) -> Markup {
                 div {
                     p .title { "Hunt on " (inert::clip(&hunt.name, 200)) @if let Some(shard) = hunt.shard { ", shard " (shard) } }
                     h1 { (words) }
+                    @if let Some(remark) = hunt.first_remark() { p .warning { "Warning: " (remark) } }
                     p .reason { (with_code(&inert::clip(&hunt.reason, 600))) }
                 }
             }
@@ -158,7 +186,7 @@ fn anomaly(found: &Found) -> Markup {
             }
             p .because { (with_code(&inert::clip(&found.reason, 1000))) }
             // A cause may follow the name.
-            details open[found.anomalies.len() == 1] {
+            details {
                 summary { "Definitions" }
                 @for name in found.anomalies.iter().map(|symptom| &symptom.name).collect_set() {
                     (crate::definition::definition(name, None))

@@ -3,6 +3,7 @@
 const timeline = startTimeline(document.getElementById("explorer"));
 window.danso = { timeline };
 startTabs();
+startLog();
 
 document.addEventListener("click", (event) => {
   const link = event.target.closest?.('a[href="#timeline"]');
@@ -34,6 +35,9 @@ function follow(link) {
   if (card) timeline.mark(Number(card[1]) - 1);
   // After the browser has moved the focus to the section, so that the keys of the timeline work.
   setTimeout(() => document.querySelector("#explorer canvas[tabindex]")?.focus({ preventScroll: true }));
+  const key = card && op !== undefined && ops.key[opOf(Number(op))];
+  const isOwnKey = (i) => i < 0 || ops.key[i] === key;
+  if (key && page.anomalies[Number(card[1]) - 1]?.places.every(isOwnKey)) timeline.only({ key: valueText(key) });
   const stretch = from !== undefined && to !== undefined;
   if (stretch) {
     const [start, end] = [Number(from) - origin, Number(to) - origin], margin = (end - start) * 0.1;

@@ -6,6 +6,7 @@ function showTab(element, chosen) {
   if (!name || (!chosen && document.querySelector("#all[aria-current=true]"))) return;
   for (const link of document.querySelectorAll("nav [data-tab]")) link.setAttribute("aria-current", link.dataset.tab === name);
   for (const section of document.querySelectorAll("main > section")) section.hidden = name !== "All" && section.dataset.tab !== name;
+  document.dispatchEvent(new Event("tabchange"));
 }
 
 function startTabs() {

@@ -1,14 +1,11 @@
 //! The anomalies, each on at most one card. Those with an explanation begin the page.
 
 mod card;
-mod logs;
-
-use std::collections::BTreeSet;
 
 use danso_record::explanation::Explanation;
 use danso_record::{Anomaly, AnomalyCount, Record, inert};
 use danso_vocab::compact::{CompactCollect, CompactSort};
-use danso_vocab::{Name, Value, Verdict};
+use danso_vocab::{Name, Verdict};
 use maud::{Markup, html};
 
 use crate::{explanation, link};
@@ -17,8 +14,7 @@ use crate::{explanation, link};
 const MAX_EXPLAINED: usize = 8;
 /// The maximum number of cards: readers would ignore more.
 const MAX_CARDS: usize = 20;
-/// The number of open cards per name; the others of that name are folded.
-const EXPANDED_CARDS: usize = 3;
+
 /// The maximum number of lines for anomalies without a card, one line each.
 const MAX_LINES: usize = 200;
 
@@ -58,11 +54,12 @@ fn numbered<'r>(record: &Record<'r>) -> impl Iterator<Item = NumberedAnomaly<'r>
 pub(crate) fn explained(record: &Record<'_>) -> Markup {
     html! {
         @for (rank, explanation) in record.judgement.explanations.iter().take(MAX_EXPLAINED).enumerate() {
-            @if rank > 0 { h2 { "Also: " (explanation.headline) } }
-            @match numbered(record).find(|found| found.explanation == Some(explanation)) {
-                Some(found) => (card::render(record, &found)),
-                None => (explanation::html::render(Some(record), explanation, "step")),
-            }
+            @let card = match numbered(record).find(|found| found.explanation == Some(explanation)) {
+                Some(found) => card::render(record, &found),
+                None => explanation::html::render(Some(record), explanation, "step"),
+            };
+            @if rank == 0 { (card) }
+            @else { details .also { summary { "Also: " (explanation.headline) } (card) } }
         }
     }
 }
@@ -148,10 +145,10 @@ fn index(record: &Record<'_>, groups: &[AnomalyGroup<'_>]) -> Markup {
                         many => {
                             (to_card(record, &many[0], group.cards > 0, &inert::clip(group.name, 60)))
                             " × " (group.count) ": "
-                            @let distinct = keys_differ(many);
+                            @let subjects = subjects(many);
                             @for (i, found) in many.iter().take(8).enumerate() {
                                 @if i > 0 { ", " }
-                                (to_card(record, found, i < group.cards, &subject(found, distinct)))
+                                (to_card(record, found, i < group.cards, &subjects[i]))
                             }
                             @if many.len() > 8 { " …" }
                         }
@@ -176,19 +173,15 @@ fn to_card(
     }
 }
 
-/// Whether keys distinguish the anomalies.
-fn keys_differ(found: &[NumberedAnomaly<'_>]) -> bool {
-    let keys: BTreeSet<&Value> = found.iter().filter_map(|f| f.anomaly.key.as_ref()).collect_set();
-    keys.len() == found.len()
-}
-
-/// A short identification of an anomaly: its key if that is unique, else its first operation.
-fn subject(found: &NumberedAnomaly<'_>, distinct: bool) -> String {
-    match (&found.anomaly.key, found.anomaly.ops.first()) {
-        (Some(key), _) if distinct => inert::clip(key, 40),
-        (_, Some(op)) => op.to_string(),
-        (_, None) => format!("anomaly {}", found.number),
-    }
+/// What distinguishes anomalies: their keys, or else their first operations, or else their numbers.
+fn subjects(all: &[NumberedAnomaly<'_>]) -> Vec<String> {
+    let distinct = |subject: fn(&Anomaly) -> Option<String>| {
+        let subjects: Vec<_> = all.iter().filter_map(|found| subject(found.anomaly)).collect();
+        (subjects.iter().collect_set().len() == all.len()).then_some(subjects)
+    };
+    distinct(|anomaly| Some(inert::clip(anomaly.key.as_ref()?, 40)))
+        .or_else(|| distinct(|anomaly| Some(anomaly.ops.first()?.to_string())))
+        .unwrap_or_else(|| all.iter().map(|found| format!("anomaly {}", found.number)).collect())
 }
 
 fn on(anomaly: &Anomaly) -> Markup {
@@ -199,7 +192,9 @@ fn on(anomaly: &Anomaly) -> Markup {
 
 fn cards(record: &Record<'_>, group: &AnomalyGroup<'_>) -> Markup {
     let explained = group.found.partition_point(|found| found.explanation.is_some());
-    let expanded = EXPANDED_CARDS.clamp(explained, group.cards);
+    // Without any explanation, the first card of each name is open.
+    let expanded =
+        usize::from(record.judgement.explanations.is_empty()).clamp(explained, group.cards);
     let open = &group.found[explained..expanded];
     let folded = &group.found[expanded..group.cards];
     html! {

@@ -165,7 +165,7 @@ fn reason(judgement: &Judgement, state: BannerState) -> String {
             format!("The run was interrupted: {}", inert::clip(why, 600))
         }
         _ if judgement.reason.is_empty() => "No reason was recorded.".to_owned(),
-        _ => inert::clip(&judgement.reason, 1200),
+        _ => inert::clip(judgement.shown_reason(), 1200),
     }
 }
 

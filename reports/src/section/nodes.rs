@@ -1,6 +1,4 @@
-//! The states and the last output of each node.
-
-pub(super) mod logs;
+//! The states  and the events of each node.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -32,7 +30,7 @@ pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
     Some(html! {
         (table(record, &nodes))
         div .nodes { @for node in &nodes { (card(record, node)) } }
-        (logs::render(record))
+
     })
 }
 

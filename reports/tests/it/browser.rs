@@ -10,6 +10,8 @@ mod long;
 use std::path::PathBuf;
 
 use danso_browser::{Browser, Page};
+use danso_record::Stamped;
+use danso_vocab::Time;
 use tempfile::TempDir;
 
 use crate::sample::Sample;
@@ -90,5 +92,48 @@ fn tabs_and_steps_can_be_selected() {
     page.click(".wrong .moment a[data-op]");
     page.wait_for(&shown("#timeline"));
     assert_eq!(page.eval(&shown("#explanation")), false);
+    assert_eq!(page.eval("document.querySelector('.filter [name=key]').value"), "k3");
     assert_eq!(page.console(), [""; 0]);
+}
+
+#[test]
+fn bars_select_steps_and_the_log_follows_them() {
+    let Some(desk) = Desk::new() else { return };
+    let mut sample = crate::sample::invalid();
+    for log in &mut sample.logs[..2] {
+        let line =
+            |tick: u64| Stamped { time: Time(tick * 20_000_000), line: format!("tick {tick};") };
+        log.around = Some((0..900).map(line).collect());
+    }
+    let read = sample.history.op(sample.results.findings[0].anomalies[0].ops[0]).unwrap();
+    for width in [1366, 390] {
+        let mut page = desk.open("log", &sample);
+        page.size(width, 768);
+        page.click("nav [data-tab=Result]");
+        page.eval(
+            "window.box = selector => document.querySelector(selector).getBoundingClientRect(); 0",
+        );
+        let is_during = "box('.is-fault').left < box('.is-wrong').left && box('.is-wrong').right < box('.is-fault').right";
+        assert_eq!(page.eval(is_during), true);
+        assert_eq!(
+            page.eval("document.querySelector('.is-wrong').parentNode.previousSibling.textContent"),
+            read.node().unwrap().to_string()
+        );
+        assert_eq!(page.eval("document.documentElement.scrollWidth <= innerWidth"), true);
+
+        let in_view = "box('#merged-log ol').top < box('#merged-log .selected').top
+            && box('#merged-log .selected').bottom < box('#merged-log ol').bottom
+            && document.querySelector('#merged-log .selected').textContent";
+        assert!(page.wait_for(in_view).as_str().unwrap().contains("read k3"));
+        page.click(".node-lanes .is-fault");
+        assert!(page.wait_for(in_view).as_str().unwrap().contains("partition of n1"));
+        page.click("nav [data-tab=Logs]");
+        assert!(page.wait_for(in_view).as_str().unwrap().contains("partition of n1"));
+
+        page.click("#log input");
+        page.type_text("TICK 777; -n1");
+        let shown = "[...document.querySelectorAll('#log [data-time]:not([hidden])')].map(it => it.textContent)";
+        assert_eq!(page.eval(shown), serde_json::json!(["15.540 s n2 tick 777;"]));
+        assert_eq!(page.console(), [""; 0]);
+    }
 }

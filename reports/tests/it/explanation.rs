@@ -31,13 +31,17 @@ fn no_named_fault_began_after_the_anomaly_was_complete() {
         let record = sample.record(&judgement);
         let (explanation, fault) = (&judgement.explanations[0], |id: u32| &results.faults[id as usize]);
 
+        let has_effect = |it: &FaultReport| it.bit || it.stop.is_none();
         let shown = explanation.steps.iter().filter_map(|step| step.fault);
         for id in shown.chain(explanation.faults.iter().copied()) {
-            prop_assert!(fault(id).start <= Some(to));
+            prop_assert!(fault(id).start <= Some(to) && has_effect(fault(id)));
         }
         let is_before = results.faults.iter().all(|it| it.start > Some(to));
         prop_assert_eq!(explanation.timing == "before any fault", is_before);
-        prop_assert_eq!(explanation.faults.is_empty(), is_before);
+        let any_begun = results.faults.iter().any(|it| it.start <= Some(to) && has_effect(it));
+        prop_assert_eq!(!explanation.candidates.is_empty(), any_begun);
+        prop_assert_eq!(!explanation.faults.is_empty(), (1..=8).contains(&explanation.candidates.len()));
+        prop_assert!(explanation.faults.len() <= 2);
         if let Some(stop) = explanation.faults.first().map(|id| fault(*id).stop.unwrap_or(to)) {
             let is_true = if explanation.timing.starts_with("during") { stop >= from } else { stop < to };
             prop_assert!(is_true, "{}", explanation.timing);
@@ -56,6 +60,6 @@ fn a_failure_to_recover_is_complete_only_at_the_end() {
     (anomaly.name, anomaly.ops) = ("no-recovery".into(), vec![sample.history.row(0).id()]);
     assert_eq!(
         sample.judgement().explanations[0].timing,
-        "after a partition of n1 and a kill of n3"
+        "after a kill of n3 and a partition of n1"
     );
 }

@@ -114,7 +114,8 @@ fn from_an_anomaly_into_the_timeline_and_on_by_keys() {
     it.page.press("n");
     assert_eq!(it.selected(), Some(read.0.into()));
     it.page.press("0");
-    assert_eq!(it.state()["visible"], total);
+    let of_its_key = sample.history.ops().filter(|other| other.key() == op.key());
+    assert_eq!(it.state()["visible"], of_its_key.count(), "the link has set the filter");
     it.quiet();
 }
 

@@ -96,8 +96,14 @@ pub(crate) fn poisoned(sharp: &str) -> Sample {
         lasts: std::time::Duration::from_secs(1),
     }]);
     let around = Some(vec![Stamped { time: Time(3_000_000), line: text() }]);
-    let logs =
-        vec![NodeLog { node: NodeId(1), name: text(), tail: text(), around, own_clock: true }];
+    let logs = vec![NodeLog {
+        node: NodeId(1),
+        name: text(),
+        tail: text(),
+        around,
+        own_clock: true,
+        omitted: 0,
+    }];
     Sample { title: text(), plan: Some(plan), history, results, logs }
 }
 

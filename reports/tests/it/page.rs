@@ -34,6 +34,7 @@ fn a_failing_run_is_described_from_verdict_to_environment() {
             "operations",
             "availability",
             "faults",
+            "log",
             "nodes",
             "checkers",
             "events",
@@ -135,7 +136,7 @@ fn many_anomalies_are_capped_and_counted() {
     let anomaly = sample.results.findings[0].anomalies[0].clone();
     sample.results.findings = vec![Finding::invalid("linearizable", vec![anomaly; 33])];
     let page = page(&sample);
-    says(&page, "17 more stale-read");
+    says(&page, "19 more stale-read");
     says(&page, "13 more anomalies, one per line");
     assert_eq!(page.tag("article").filter(|t| t.attributes[0].1 == "card").count(), 20);
 }
@@ -180,10 +181,11 @@ fn the_page_is_self_contained() {
             match name.as_str() {
                 "href" => assert!(value.starts_with('#') || value.starts_with("data:"), "{value}"),
                 "style" => {
-                    let place = value.strip_prefix("left:").and_then(|v| v.strip_suffix("px"));
-                    let place =
-                        place.or(value.strip_prefix("--lanes:")).or(value.strip_prefix("--lane:"));
-                    assert!(place.is_some_and(|p| p.parse::<i32>().is_ok()), "{value}");
+                    for declaration in value.split(';') {
+                        let number = declaration.split_once(':').unwrap().1;
+                        let number = number.trim_end_matches("px").trim_end_matches('%');
+                        assert!(number.parse::<f64>().is_ok(), "{value}");
+                    }
                 }
                 "src" | "srcset" | "action" => panic!("attribute {name}"),
                 _ => {}

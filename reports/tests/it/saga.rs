@@ -27,10 +27,10 @@ fn a_fault_is_shown_between_the_rows() {
     let steps = text.lines().skip_while(|line| !line.contains("4.994 s")).take(3);
     let steps: Vec<_> =
         steps.map(|line| Vec::from_iter(line.split_whitespace()).join(" ")).collect();
-    assert_eq!(steps[0], "✗ 4.994 s hotel book: repeated");
+    assert_eq!(steps[0], "✗ 4.994 s hotel book ← repeated");
     assert!(steps[1].starts_with("5.000 s ── partition of n1"), "{text}");
     assert!(steps[1].ends_with("until 9.500 s F0"), "{text}");
-    assert_eq!(steps[2], "✗ 9.600 s hotel book: repeated");
+    assert_eq!(steps[2], "✗ 9.600 s hotel book ← repeated");
     assert!(text.contains("after a partition of n1."), "{text}");
     let mut rest = &*page;
     for part in [
@@ -65,5 +65,5 @@ fn a_row_stays_text() {
     let page = markup::read(&sample.html());
     assert_eq!(page.tag("blink").count(), 0);
     assert!(!page.text.contains('\u{1b}') && !sample.text().contains('\u{1b}'));
-    assert!(sample.text().contains("| result: missing: repeated"));
+    assert!(sample.text().contains("| result: missing  ← repeated"));
 }

@@ -38,8 +38,9 @@ impl Sample {
     }
 
     pub(crate) fn record<'a>(&'a self, judgement: &'a Judgement) -> Record<'a> {
-        let record = Record::new(&self.title, self.plan.as_ref(), &self.history, judgement);
-        Record { logs: self.logs.clone(), ..record }
+        let mut record = Record::new(&self.title, self.plan.as_ref(), &self.history, judgement);
+        record.logs.clone_from(&self.logs);
+        record
     }
 
     pub(crate) fn html(&self) -> String {
@@ -123,6 +124,7 @@ fn logs() -> Vec<NodeLog> {
         tail: tail.to_owned(),
         around: None,
         own_clock: false,
+        omitted: 0,
     };
     vec![
         log(

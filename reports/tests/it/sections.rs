@@ -170,35 +170,36 @@ fn how_every_node_fared() {
     has(&nodes, "n2 | ▲ | up | 98.4 % | 300.0 ms | – | 1 | 1 | 1 191 | 98.9 % | 1.1 % | 0 %");
     has(&nodes, "n3 | ▲ | up | 86.8 % | 2.500 s | – | 1 | 0 | 1 208 | 82.9 % | 17.1 % | 0 %");
     has(&nodes, "n3 | 0.003 s | up | 12.000 s | F1 | kill | 14.500 s | F1 | healed");
-    has(&nodes, "For logs without timestamps that match the run, only the last lines are shown.");
 }
 
 #[test]
-fn log_lines_near_what_went_wrong_stand_by_their_times() {
+fn one_log_has_all_nodes_and_faults_in_the_order_of_time() {
     let mut sample = sample::invalid();
-    let line = Stamped { time: Time(7_100_000_000), line: "term went backwards".to_owned() };
-    sample.logs[1].around = Some(vec![line]);
-    sample.logs[0].around = Some(Vec::new());
-    sample.logs.truncate(2);
-    let nodes = section(&sample, "nodes");
-    has(&nodes, "stderr of n2 around anomalies, faults and crashes (1 line)");
-    has(&nodes, "7.100 s | term went backwards");
-    has(&nodes, "stderr of n1 has no lines around anomalies, faults and crashes.");
-    assert!(!nodes.iter().any(|words| words.starts_with("For logs without")));
+    has(&section(&sample, "log"), "The last lines in stderr of n1, whose times are unknown");
+    let line = |ms: u64, line: &str| Stamped { time: Time(ms * 1_000_000), line: line.to_owned() };
+    sample.logs[0].around = Some(vec![line(11_999, "second")]);
+    sample.logs[1].around = Some(vec![line(11_998, "first")]);
+    has(
+        &section(&sample, "log"),
+        "11.998 s | n2 | first | 11.999 s | n1 | second | 12.000 s | fault | F1 kill n3 begins",
+    );
 }
 
 #[test]
-fn an_anomaly_shows_what_all_nodes_printed_around_it() {
-    let mut sample = sample::invalid();
-    let anomaly = sample.results.findings.iter().flat_map(|f| &f.anomalies).next().unwrap();
-    let time = sample.history.op(anomaly.ops[0]).unwrap().inv_time();
-    let line = |time, line: &str| Stamped { time, line: line.to_owned() };
-    sample.logs[0].around =
-        Some(vec![line(Time(time.0 + 9), "second"), line(Time(1 << 50), "far")]);
-    sample.logs[1].around = Some(vec![line(time, "first")]);
-    let anomalies = section(&sample, "explanation");
-    has(&anomalies, &format!("{time} | n2 | first | {time} | n1 | second"));
-    assert!(!anomalies.iter().any(|words| words == "far"));
+fn a_long_log_keeps_the_proof_the_faults_the_starts_and_the_fatal_line() {
+    let sample = sample::invalid();
+    let judgement = sample.judgement();
+    let record = sample.record(&judgement);
+    let mut lines: Vec<_> = (0..180_000).map(|tick| (Time(tick * 100_000), "routine")).collect();
+    lines[30_000].1 = "FATAL: long before its end";
+    let kept = danso_reports::log_lines::select(NodeId(2), &lines, &record);
+    assert!(kept.len() < 2_000, "{}", kept.len());
+    assert!(kept.iter().any(|it| it.line.starts_with("FATAL")));
+    let steps = judgement.explanations[0].steps.iter().filter_map(|step| step.time_ns.map(Time));
+    let starts = record.timeline.nodes.starts(NodeId(2), sample.history.end());
+    for moment in steps.chain(starts).chain(record.windows.iter().map(|fault| fault.start)) {
+        assert!(kept.iter().any(|it| it.time.0.abs_diff(moment.0) <= 100_000), "{moment}");
+    }
 }
 
 /// The valid sample with a history of these notes, one each second.

@@ -30,6 +30,7 @@ pub(crate) const SPEC: TargetSpec = TargetSpec {
     name: Job::NAME,
     about: "batch job scheduler on Raft, with leased tasks",
     nodes: &[3, 5, 7],
+    roles: &[],
     workloads: &["batch"],
     params: &[],
     options: settings::OPTIONS,

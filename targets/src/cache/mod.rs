@@ -31,6 +31,7 @@ pub(crate) const SPEC: TargetSpec = TargetSpec {
     name: Store::NAME,
     about: "sharded TTL cache in front of a Raft store",
     nodes: &[3, 5, 7],
+    roles: &[],
     workloads: &["cache"],
     params: &[],
     options: settings::OPTIONS,

@@ -33,6 +33,7 @@ pub(crate) const SPEC: TargetSpec = TargetSpec {
     name: "crdt",
     about: "CRDT counters and sets, replicated by gossip",
     nodes: &[3, 5, 7],
+    roles: &[],
     workloads: &["crdt-set", "crdt-counter"],
     params: &[],
     options: settings::OPTIONS,

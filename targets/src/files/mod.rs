@@ -35,6 +35,7 @@ pub(crate) const SPEC: TargetSpec = TargetSpec {
     name: Names::NAME,
     about: "file system with replicated blocks, metadata on Raft",
     nodes: &[3, 5, 7],
+    roles: &[],
     workloads: &["files"],
     params: &[],
     options: settings::OPTIONS,

@@ -48,6 +48,7 @@ pub(crate) const SPEC: TargetSpec = TargetSpec {
     name: "ledger",
     about: "Byzantine fault tolerant ledger (Tendermint)",
     nodes: &[4, 7],
+    roles: &[],
     workloads: &["ledger"],
     params: &[],
     options: settings::OPTIONS,

@@ -30,6 +30,7 @@ pub(crate) const SPEC: TargetSpec = TargetSpec {
     name: Locks::NAME,
     about: "lock service on Raft, with leases and fencing tokens",
     nodes: &[3, 5, 7],
+    roles: &[],
     workloads: &["lock", "leader"],
     params: &[],
     options: settings::OPTIONS,

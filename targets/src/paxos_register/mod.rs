@@ -44,6 +44,7 @@ pub(crate) const SPEC: TargetSpec = TargetSpec {
     name: "paxos-register",
     about: "leaderless linearizable registers (CASPaxos)",
     nodes: &[3, 5, 7],
+    roles: &[],
     workloads: &["register"],
     params: &[],
     options: settings::OPTIONS,

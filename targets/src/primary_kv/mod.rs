@@ -50,6 +50,7 @@ pub(crate) const SPEC: TargetSpec = TargetSpec {
     name: "primary-kv",
     about: "primary-backup key-value store with failover",
     nodes: &[4, 3, 5, 6, 7],
+    roles: &[],
     workloads: &["register"],
     params: &[],
     options: settings::OPTIONS,

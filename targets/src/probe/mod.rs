@@ -32,6 +32,7 @@ pub(crate) const SPEC: TargetSpec = TargetSpec {
     name: "probe",
     about: "nodes that report their clocks, network and disk",
     nodes: &[3, 1, 2, 5, 7],
+    roles: &[],
     workloads: &["register"],
     params: &[],
     options: OPTIONS,

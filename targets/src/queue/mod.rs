@@ -61,6 +61,7 @@ pub(crate) const SPEC: TargetSpec = TargetSpec {
     name: Broker::NAME,
     about: "message broker on Raft, with at-least-once delivery",
     nodes: &[3, 1, 5],
+    roles: &[],
     workloads: &["queue"],
     params: &[],
     options: settings::OPTIONS,

@@ -56,6 +56,7 @@ pub(crate) const SPEC: TargetSpec = TargetSpec {
     name: "quorum-kv",
     about: "Dynamo-style key-value store with tunable quorums",
     nodes: &[3, 5, 7],
+    roles: &[],
     workloads: &["register", "set"],
     params: &[
         // Quorums alone cannot implement compare-and-set.

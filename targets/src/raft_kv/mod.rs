@@ -33,6 +33,7 @@ pub(crate) const SPEC: TargetSpec = TargetSpec {
     name: Kv::NAME,
     about: "linearizable key-value store on Raft",
     nodes: &[3, 5, 7],
+    roles: &[],
     workloads: &["register", "txn-list-append", "txn-rw-register", "write-skew", "long-fork"],
     params: &[],
     options: settings::OPTIONS,

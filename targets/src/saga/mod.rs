@@ -39,6 +39,7 @@ pub(crate) const SPEC: TargetSpec = TargetSpec {
     name: "saga",
     about: "sagas over three services, with compensation",
     nodes: &[4],
+    roles: &["coordinator", "inventory", "payment", "shipping"],
     workloads: &["saga-orders"],
     params: &[],
     options: settings::OPTIONS,

@@ -62,6 +62,7 @@ pub(crate) const SPEC: TargetSpec = TargetSpec {
     name: "shard-kv",
     about: "sharded transactional store on Raft (Percolator)",
     nodes: &[3, 5, 7],
+    roles: &[],
     workloads: &["txn-list-append", "txn-rw-register", "write-skew", "long-fork"],
     // A transaction in conflict with others fails before its client gives up.
     params: &[

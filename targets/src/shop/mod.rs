@@ -30,6 +30,7 @@ pub(crate) const SPEC: TargetSpec = TargetSpec {
     name: Shop::NAME,
     about: "event-sourced shop with a lagging read model (CQRS)",
     nodes: &[3, 5, 7],
+    roles: &[],
     workloads: &["shop"],
     params: &[],
     options: settings::OPTIONS,

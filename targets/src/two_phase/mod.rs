@@ -49,6 +49,7 @@ pub(crate) const SPEC: TargetSpec = TargetSpec {
     name: "two-phase",
     about: "bank with transfers by two-phase commit",
     nodes: &[4, 3, 5, 6, 7],
+    roles: &["coordinator"],
     workloads: &["bank"],
     params: &[],
     options: settings::OPTIONS,

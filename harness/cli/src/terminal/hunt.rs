@@ -103,6 +103,7 @@ pub(crate) fn summary(hunt: &Hunt, root: &Path) {
     let first = hunt.found.first();
     let explanation = first.and_then(|found| found.explanation.clone());
     let mut summary = Summary::new(hunt.verdict, explanation, is_verbose());
+    summary.warn(hunt.first_remark());
     if is_verbose() {
         details(hunt, root);
     } else {

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
+use danso_reports::explanation::text::{COLUMNS, wrap};
 use danso_reports::suite::{Outcome, State, Suite, Test};
 use danso_vocab::words::counted;
 
@@ -91,6 +92,10 @@ pub(crate) fn line(test: &Test) -> String {
     let flaky = test.flakiness().map_or_else(String::new, |flaky| format!("  {flaky}:"));
     let reason = match test.outcome {
         Outcome::Passed => String::new(),
+        // The last lines have the reason.
+        Outcome::Failed if let Some(it) = test.explanation() => {
+            escape::line(format_args!("{flaky}  {}", shown(&it.name)))
+        }
         _ => escape::line(format_args!(
             "{flaky}  {}",
             danso_reports::inert_line(&test.reason, MAX_REASON_CHARS)
@@ -126,8 +131,8 @@ pub(crate) fn summary(suite: &Suite, root: &Path) {
     super::print("");
     for test in suite.bad().into_iter().rev() {
         super::print(&format!("{} {}", word(test.outcome), shown(&test.name)));
-        test.explanation().iter().for_each(|it| say!("        {}", it.headline));
-        say!("        {}", danso_reports::inert_line(&test.reason, 1000));
+        test.explanation().iter().for_each(|it| print_indented(&it.headline));
+        print_indented(&test.reason);
         if let Some(flaky) = test.flakiness() {
             say!("        {flaky}, all with seed {}", test.seed);
         }
@@ -148,6 +153,14 @@ pub(crate) fn summary(suite: &Suite, root: &Path) {
         say!("cut short   {}", shown(why));
     }
     say!("{} in {:.1} s", suite.counts(), suite.took.as_secs_f64());
+}
+
+/// On a terminal, lines break between words.
+fn print_indented(text: &str) {
+    let width = if super::prints_to_terminal() { COLUMNS - 8 } else { usize::MAX };
+    wrap(&danso_reports::inert_line(text, 1000), width, usize::MAX)
+        .iter()
+        .for_each(|row| say!("        {row}"));
 }
 
 /// A merged report links to other folders.

@@ -246,6 +246,18 @@ fn a_kill_of_either_end_drops_the_held_message() {
 }
 
 #[test]
+fn a_hang_names_who_waits_for_what() {
+    require!(has_switch(), "the network switch: `danso doctor` says how to enable it");
+    let (_turn, dir) = (turn(), tempfile::tempdir().unwrap());
+    let args =
+        "at = ['1s'], point = 'caller -> callee POST /serial', close = 'half-open', for = '100ms'";
+    write(dir.path(), &[Case { name: "serial", ..AT_MESSAGES[0] }], &fault("lose-reply", args));
+    let words = "run t.toml --time 3s --set load.timeout=1s --set expect.deadline=2s";
+    let ran = danso(dir.path(), &Vec::from_iter(words.split(' ')));
+    ran.exits(1).says("caller/n2 has had no reply to `caller -> callee POST /serial` for ");
+}
+
+#[test]
 fn calls_are_listed_and_logged_without_their_values() {
     require!(has_switch(), "the network switch: `danso doctor` says how to enable it");
     let (_turn, dir) = (turn(), tempfile::tempdir().unwrap());

@@ -191,7 +191,12 @@ fn the_page_has_exactly_the_fields_of_results() {
     for anomaly in judgement.anomalies_mut() {
         anomaly.subject = Some(text());
         anomaly.pair = Some([text(), text()]);
-        anomaly.failure = Some(NodeFailure { node: NodeId(1), time: Time(1), point: Some(text()) });
+        anomaly.failure = Some(NodeFailure {
+            node: NodeId(1),
+            time: Time(1),
+            point: Some(text()),
+            fatal_line: Some(text()),
+        });
     }
     let document = serde_json::from_slice(&released::write(&judgement)).unwrap();
     assert_eq!(documented(&document, &results_table()), NO_FIELDS);

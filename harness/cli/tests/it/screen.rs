@@ -33,7 +33,7 @@ fn assert_visible(browser: &Browser, report: &Path) {
     let mut page = browser.open(&format!("file://{}", report.display()));
     for (width, height) in [(1366, 768), (390, 9000)] {
         page.size(width, height);
-        let hidden = "[...document.querySelector('.proof').querySelectorAll('time, .lanes > span')]
+        let hidden = "[...document.querySelector('.proof').querySelectorAll('label time, label .event, .node-lanes')]
             .filter(e => (r => !r.width || r.left < 0 || r.right > innerWidth || r.bottom > innerHeight)(e.getBoundingClientRect())
                 || e.scrollWidth > e.clientWidth + 4).map(e => e.textContent)";
         assert_eq!(page.eval(hidden), serde_json::json!([]), "{} at {width}", report.display());
@@ -159,4 +159,70 @@ fn no_value_removes_the_advice_on_the_initial_value() {
             .says("--initial");
         briefly(dir.path(), &format!("{check} --initial '\"{value}\"'")).exits(0);
     }
+}
+
+/// A server that does not start a second time, for a reason that depends on its name.
+const FAILS_TO_START: &str = r#"
+import http.server, os, sys, time, urllib.parse
+name, ip, port, ending = sys.argv[1:]
+if os.path.exists("used"):
+    print("error: connection refused")
+    print("FATAL: the log is torn" if name == "n2" else "Segmentation fault")
+    print("  a frame\n" * 60 + "core dumped")
+    time.sleep(0.8 if ending == "exit" else 600)
+    sys.exit(3)
+open("used", "w").close()
+class Echo(http.server.BaseHTTPRequestHandler):
+    def do_POST(self):
+        body = urllib.parse.unquote(self.path[1:]).encode()
+        self.send_response(200)
+        self.end_headers()
+        self.wfile.write(body)
+    def log_message(*_): pass
+http.server.HTTPServer((ip, int(port)), Echo).serve_forever()
+"#;
+
+fn run_failing_starts(ending: &str) -> (Ran, serde_json::Value) {
+    let (_turn, dir) = (turn(), tempfile::tempdir().unwrap());
+    let test = r#"
+workload = "echo"
+load = { time = "2s", rate = 50, processes = 3 }
+expect.deadline = "1s"
+fault = [
+  { kind = "kill", args = { nodes = ["n2", "n3"], at = "500ms", for = "100ms" } },
+  { kind = "pause", args = { nodes = "all", at = "1100ms", for = "100ms", effect = "optional" } },
+]
+client = { kind = "http", ops.echo = { send = "POST /{value}", ok = { 200 = "text" } } }
+[target]
+kind = "process"
+command = ["python3", "-u", "{dir}/s.py", "{name}", "{ip}", "{port}", "ENDING"]
+ready = "tcp {addr}"
+ready-timeout = "8s"
+"#;
+    std::fs::write(dir.path().join("t.toml"), test.replace("ENDING", ending)).unwrap();
+    std::fs::write(dir.path().join("s.py"), FAILS_TO_START).unwrap();
+    let ran = briefly(dir.path(), "$DANSO run t.toml");
+    ran.says("did not start again, after a kill of n2 and n3")
+        .says("← its first fatal line")
+        .says("core dumped  ← its last line");
+    (ran, results(&latest(dir.path()))["explanations"].take())
+}
+
+#[test]
+fn each_failed_start_is_shown_with_its_kill_and_its_fatal_line() {
+    let (ran, explanations) = run_failing_starts("exit");
+    ran.exits(1);
+    for fatal in ["FATAL: the log is torn", "Segmentation fault"] {
+        let own = explanations
+            .as_array()
+            .unwrap()
+            .iter()
+            .filter(|it| it["lines"].to_string().contains(fatal));
+        assert_eq!(own.count(), 1, "{explanations}");
+    }
+}
+
+#[test]
+fn several_nodes_that_do_not_serve_are_unknown_with_a_fatal_line() {
+    run_failing_starts("hang").0.exits(2).says("FATAL: the log is torn");
 }

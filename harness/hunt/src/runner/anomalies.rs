@@ -59,6 +59,14 @@ impl HuntState<'_> {
             identities.retain(|own| !is_counted(own));
             return Ok(self.add(run, identities)? || self.found.len() > before);
         }
+        // Different crashes are different findings.
+        let mut is_new = false;
+        for crash in Vec::from_iter(
+            identities.iter().filter(|identity| identity.name == CRASHED).skip(1).cloned(),
+        ) {
+            identities.remove(&crash);
+            is_new |= self.add(run, btree_set([crash]))?;
+        }
         let (crashes, others): (BTreeSet<Symptom>, _) =
             identities.iter().cloned().partition(|identity| identity.name == CRASHED);
         let likely =
@@ -66,9 +74,9 @@ impl HuntState<'_> {
         // A crash ends its chain, in which an earlier fault may have shown another bug.
         match likely(&crashes).zip(likely(&others)) {
             Some((one, other)) if one != other => {
-                Ok(self.add(run, crashes)? | self.add(run, others)?)
+                Ok(self.add(run, crashes)? | self.add(run, others)? | is_new)
             }
-            _ => self.add(run, identities),
+            _ => Ok(self.add(run, identities)? | is_new),
         }
     }
 
@@ -233,7 +241,7 @@ impl HuntState<'_> {
             pair: None,
             strategies: btree_set([purpose.strategy]),
         };
-        let explained = symptoms::explained(folder, &symptoms_of(&new))?;
+        let explained = symptoms::explained(folder, &new.iter().cloned().collect_set())?;
         let i = self.bugs.add(&new, plan, file, origin.clone());
         if is_goal {
             self.reach_goal(i);
@@ -279,7 +287,7 @@ impl HuntState<'_> {
         }
         if let Some(run) = &smallest.run {
             let Found { reason, diagram, explanation, .. } =
-                symptoms::explained(run, &symptoms_of(&found.anomalies))?;
+                symptoms::explained(run, &found.anomalies.iter().cloned().collect_set())?;
             *found = Found { reason, diagram, explanation, folder, history: None, ..found.clone() };
         }
         found.recurs = smallest.words;

@@ -2,20 +2,26 @@
 
 use danso_record::explanation::{ExplanationStep, StepKind};
 use danso_record::notes::CrashState;
-use danso_record::suspects::{self, Occurrence};
+use danso_record::suspects::{Candidates, Occurrence};
 use danso_record::timeline::Period;
-use danso_record::{Anomaly, Record, Window, inert};
+use danso_record::{Record, Window, inert};
+use danso_vocab::Value;
 use danso_vocab::compact::CompactCollect;
 use danso_vocab::words::counted;
-use danso_vocab::{Time, Value};
 
 use super::proof::Proof;
 
-/// The most faults that a headline names, and that are steps.
-const MAX_NAMED: usize = 2;
-const MAX_STEPS: usize = 6;
-/// The arguments that say what a fault did.
-const TELLING_ARGS: [&str; 5] = ["name", "point", "by", "share", "errno"];
+/// The most faults that are steps.
+const MAX_STEPS: usize = 4;
+/// The arguments that say what a fault did, each with the words before its value.
+const TELLING_ARGS: [(&str, &str); 6] = [
+    ("name", ""),
+    ("point", "at "),
+    ("by", "by "),
+    ("share", "affects "),
+    ("rate", "rate "),
+    ("errno", "error "),
+];
 
 /// `n1, n2 and n3`
 pub(super) fn listed(names: &[String]) -> String {
@@ -32,47 +38,64 @@ pub(super) fn listed(names: &[String]) -> String {
 fn title(record: &Record<'_>, fault: &Window) -> String {
     let is_all = fault.nodes.len() > 2
         && record.plan.is_some_and(|it| usize::from(it.target.nodes()) == fault.nodes.len());
-    let names: Vec<_> = fault.nodes.iter().map(|node| fault.names.name(*node)).collect();
+    let names: Vec<_> =
+        fault.nodes.iter().collect_set().into_iter().map(|node| fault.names.name(*node)).collect();
     let (kind, nodes) = (
         inert::brief(&fault.kind, 24),
         if is_all { "all nodes".to_owned() } else { listed(&names) },
     );
-    match &*kind {
-        "partition" if is_all && let Some(sides) = fault.names.sides(args(record, fault)) => {
-            format!("partition into {sides}")
-        }
-        _ if nodes.is_empty() => format!("{kind} fault"),
-        "partition" | "kill" | "pause" | "stop" | "stall" | "power-failure" | "crash-loop" => {
-            format!("{} of {nodes}", kind.replace('-', " "))
-        }
-        _ => format!("{kind} fault at {nodes}"),
+    if is_all && let Some(sides) = fault.names.sides(args(record, fault)) {
+        return format!("partition into {sides}");
     }
+    let mode = args(record, fault).get("mode").and_then(Value::str).unwrap_or_default();
+    let (noun, preposition) = match (&*kind, mode) {
+        ("partition", _) if is_all => ("partition", "among"),
+        (
+            "partition" | "kill" | "pause" | "stop" | "stall" | "power-failure" | "crash-loop"
+            | "upgrade",
+            _,
+        ) => (&*kind.replace('-', " "), "of"),
+        ("restart-rolling", _) => ("rolling restart", "of"),
+        ("slow-start", _) => ("kill and late restart", "of"),
+        ("kill-on-start", _) => ("kill during the start", "of"),
+        ("flap", _) => ("repeated partition", "of"),
+        ("membership", _) => ("removal from the cluster", "of"),
+        ("clock", "freeze") => ("frozen clock", "at"),
+        ("clock", "drift" | "slew") => ("drifting clock", "at"),
+        ("clock", "bump" | "jump-back" | "strobe") => ("clock jump", "at"),
+        ("delay" | "loss", _) => (&*format!("packet {kind}"), "at"),
+        ("reorder", _) => ("reordering of packets", "at"),
+        ("duplicate", _) => ("duplication of packets", "at"),
+        ("corrupt", _) => ("corruption of packets", "at"),
+        ("blackhole", _) => ("loss of large packets", "at"),
+        ("reset", _) => ("reset of connections", "at"),
+        ("bandwidth" | "cpu" | "memory", _) => (&*format!("{kind} limit"), "at"),
+        ("limit-file-size", _) => ("limit on file sizes", "at"),
+        ("limit-files", _) => ("limit on open files", "at"),
+        ("disk-slow", _) => ("slow disk", "at"),
+        ("action", _) => ("action", "at"),
+        _ => (&*format!("{kind} fault"), "at"),
+    };
+    if nodes.is_empty() { noun.to_owned() } else { format!("{noun} {preposition} {nodes}") }
 }
 
-/// The words for the time of an anomaly, and those of the `near` faults that they name.
+/// The words for the time of an anomaly, and the faults that they name.
 pub(super) fn timing(
     record: &Record<'_>,
-    anomaly: &Anomaly,
     occurrence: &Occurrence,
-    near: &[&Window],
+    candidates: &Candidates<'_>,
 ) -> (String, Vec<u32>) {
     let all = &record.windows;
     let words = match occurrence.wrong {
         _ if all.is_empty() && record.plan.is_some() => "without any fault".to_owned(),
         _ if all.is_empty() => String::new(),
-        None => {
-            let kinds = all.iter().map(|fault| inert::brief(&fault.kind, 24)).collect_set();
-            format!(
-                "in a run with {} ({})",
-                counted(all.len(), "fault"),
-                listed(&Vec::from_iter(kinds))
-            )
+        None => format!("in a run with {}", counted(all.len(), "fault")),
+        Some((_, to)) if all.iter().all(|fault| fault.start > to) => "before any fault".to_owned(),
+        Some(_) if candidates.all.is_empty() => "before any fault took effect".to_owned(),
+        Some(_) if candidates.named.is_empty() => {
+            format!("noticed after {}", counted(candidates.all.len(), "fault"))
         }
-        Some(_) if near.is_empty() => "before any fault".to_owned(),
-        Some(wrong) => {
-            let limit = if suspects::at_call(anomaly).is_some() { 1 } else { MAX_NAMED };
-            return named(record, wrong, near, limit);
-        }
+        Some(wrong) => return named(record, wrong, candidates),
     };
     (words, Vec::new())
 }
@@ -81,13 +104,12 @@ pub(super) fn timing(
 fn named(
     record: &Record<'_>,
     (from, to): Period,
-    near: &[&Window],
-    limit: usize,
+    candidates: &Candidates<'_>,
 ) -> (String, Vec<u32>) {
     let mut phrases = Vec::new();
     let mut ids = Vec::new();
     let mut previous: Option<(&str, String)> = None;
-    for fault in near.iter().take(limit) {
+    for fault in &candidates.named {
         let is_during = fault.stop >= from && (fault.start <= from || fault.stop >= to);
         let relation = if is_during { "during" } else { "after" };
         let title = title(record, fault);
@@ -101,39 +123,28 @@ fn named(
         previous = Some((relation, title));
     }
     let mut words = phrases.join(" and ");
-    if near.len() > ids.len() {
-        words += &format!(" (and {})", counted(near.len() - ids.len(), "more fault"));
+    if candidates.all.len() > ids.len() {
+        words += &format!(" (and {})", counted(candidates.all.len() - ids.len(), "more fault"));
     }
     (words, ids)
 }
 
-/// The steps of the `near` faults, and of the others within the proof.
+/// The steps of the faults that the headline names, and of the next candidates.
 pub(super) fn steps(
     record: &Record<'_>,
-    anomaly: &Anomaly,
     proof: &Proof,
-    near: &[&Window],
+    candidates: &Candidates<'_>,
 ) -> Vec<ExplanationStep> {
-    let Some((from, to)) = proof.occurrence.wrong else { return Vec::new() };
-    let beginning = proof.steps.iter().find_map(|step| step.time_ns).map_or(from, Time);
-    let earlier = record
-        .windows
-        .iter()
-        .rev()
-        .filter(|fault| fault.overlaps((beginning, to)) && !near.contains(fault));
-    let at_call = suspects::at_call(anomaly);
-    let is_shown = |fault: &&Window| {
-        // The step of a call has the fault at it, but not the writes that it lost.
-        if proof.steps.iter().any(|step| step.fault == Some(fault.id.0)) {
-            return loss(record, fault).is_some();
-        }
-        // A fault at a call says more than those after the operations.
-        let is_later =
-            proof.steps.iter().all(|step| step.op.is_none() || step.time_ns < Some(fault.start.0));
-        !is_later || at_call.is_none_or(|at_call| at_call.fault == fault.id)
-    };
+    let Candidates { all, named, ambiguity } = candidates;
+    let others =
+        all.iter().take(*ambiguity).filter(|fault| !named.is_empty() && !named.contains(fault));
     let mut steps = Vec::new();
-    for fault in near.iter().copied().chain(earlier).filter(is_shown).take(MAX_STEPS) {
+    for fault in named.iter().chain(others).take(MAX_STEPS) {
+        let loss = loss(record, fault);
+        // The step of a call has the fault at it, but not the writes that it lost.
+        if loss.is_none() && proof.steps.iter().any(|step| step.fault == Some(fault.id.0)) {
+            continue;
+        }
         let step = |kind, text| ExplanationStep {
             kind,
             time_ns: Some(fault.start.0),
@@ -141,10 +152,12 @@ pub(super) fn steps(
             fault: Some(fault.id.0),
             ..ExplanationStep::default()
         };
-        steps.push(step(StepKind::Fault, description(record, fault)));
-        if let Some(text) = loss(record, fault) {
-            steps.push(step(StepKind::Loss, text));
-        }
+        steps.push(ExplanationStep {
+            period_ns: Some((fault.start.0, fault.stop.0)),
+            affected: fault.nodes.iter().map(|node| fault.names.name(*node)).collect(),
+            ..step(StepKind::Fault, description(record, fault))
+        });
+        steps.extend(loss.map(|text| step(StepKind::Loss, text)));
     }
     steps
 }
@@ -163,17 +176,21 @@ fn description(record: &Record<'_>, fault: &Window) -> String {
     {
         details.push(sides);
     }
-    for name in TELLING_ARGS {
-        if let Some(value) = args.get(name).and_then(Value::str) {
-            details.push(format!("{name} {}", inert::brief(value, 70)));
+    for (name, before) in TELLING_ARGS {
+        if let Some(value) = args.get(name).and_then(Value::str).filter(|value| *value != "100%") {
+            details.push(format!("{before}{}", inert::brief(rounded(value), 70)));
         }
     }
+    details.extend((!fault.remark.is_empty()).then(|| fault.remark.clone()));
     if fault.healed {
-        details.push(format!("until {}", fault.stop));
+        let word = match &*fault.kind {
+            "kill" | "stop" | "power-failure" => "restarted at",
+            "partition" if fault.names.sides(args).is_some() => "cut off until",
+            _ => "until",
+        };
+        details.push(format!("{word} {}", fault.stop));
     }
-    if fault.had_no_effect {
-        details.push("no observed effect".to_owned());
-    }
+
     let title = title(record, fault);
     details.retain(|detail| !title.ends_with(detail));
     details.insert(0, title);
@@ -203,4 +220,10 @@ fn loss(record: &Record<'_>, fault: &Window) -> Option<String> {
 /// The arguments of its injection.
 fn args<'r>(record: &Record<'r>, fault: &Window) -> &'r Value {
     record.timeline.faults.get(fault.id).map_or(&Value::Nil, |fault| fault.what.args)
+}
+
+/// A factor with two decimals; any other text as it is.
+fn rounded(value: &str) -> String {
+    let factor = value.parse::<f64>().ok().filter(|factor| factor.fract() != 0.0);
+    factor.map_or_else(|| value.to_owned(), |factor| format!("{factor:.2}"))
 }

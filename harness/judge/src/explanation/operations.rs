@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use danso_record::{Anomaly, inert};
-use danso_vocab::compact::CompactCollect;
+use danso_vocab::compact::{CompactCollect, btree_set};
 use danso_vocab::{History, Op, OpId, Status, Value};
 
-/// The characters of a value, and the last elements of a longer list.
-const MAX_VALUE: usize = 60;
+/// The characters of a value, and the elements of a long list that are shown.
+const MAX_VALUE: usize = 80;
 const MAX_ELEMENTS: usize = 3;
 
 /// An acknowledged append that a later transaction does not read, nor any after it.
@@ -21,7 +21,7 @@ pub(super) struct LostAppend {
 }
 
 /// The name, key and value of each micro-operation of a transaction.
-fn micro_ops(op: Op<'_>) -> Vec<(String, Value, Value)> {
+pub(super) fn micro_ops(op: Op<'_>) -> Vec<(String, Value, Value)> {
     let all = op.ret().filter(|it| it.list().is_some()).unwrap_or_else(|| op.arg());
     let part = |part: &Value| match part.list()? {
         [name, key, value, ..] => Some((name.str()?.to_owned(), key.clone(), value.clone())),
@@ -71,7 +71,7 @@ pub(super) fn lost_append(history: &History, anomaly: &Anomaly) -> Option<LostAp
 }
 
 /// The keys that several of these transactions use.
-pub(super) fn shared_keys(ops: &[Op<'_>]) -> BTreeSet<Value> {
+fn shared_keys(ops: &[Op<'_>]) -> BTreeSet<Value> {
     let mut users = BTreeMap::<Value, BTreeSet<OpId>>::new();
     for op in ops {
         micro_ops(*op)
@@ -81,19 +81,71 @@ pub(super) fn shared_keys(ops: &[Op<'_>]) -> BTreeSet<Value> {
     users.into_iter().filter(|(_, ops)| ops.len() > 1).map(|(key, _)| key).collect_set()
 }
 
-fn value(value: &Value) -> String {
-    match value.list() {
-        Some(all) if all.len() > 2 * MAX_ELEMENTS => {
-            let last: Vec<_> =
-                all[all.len() - MAX_ELEMENTS..].iter().map(ToString::to_string).collect();
-            format!("[… {}]", inert::brief(last.join(" "), MAX_VALUE))
+/// The first elements in which two transactions read the same list differently.
+pub(super) fn first_difference(a: Op<'_>, b: Op<'_>, key: Option<&Value>) -> Option<[Value; 2]> {
+    let [a, b] = [a, b].map(|op| {
+        let mut reads = micro_ops(op).into_iter().rev();
+        reads.find(|(name, own, _)| name == "r" && Some(own) == key).map(|(.., list)| list)
+    });
+    let (a, b) = a.as_ref()?.list()?.iter().zip(b.as_ref()?.list()?).find(|(a, b)| a != b)?;
+    Some([a.clone(), b.clone()])
+}
+
+/// The keys and the elements that the operations of an anomaly are about.
+#[derive(Default)]
+pub(super) struct Focus {
+    keys: BTreeSet<Value>,
+    elements: BTreeSet<Value>,
+    /// Whether labels say what matters in the results.
+    has_labels: bool,
+}
+
+impl Focus {
+    pub(super) fn new(key: Option<&Value>, ops: &[Op<'_>], has_labels: bool) -> Focus {
+        let keys = key.map_or_else(|| shared_keys(ops), |key| btree_set([key.clone()]));
+        let mut elements = ops.iter().map(|op| op.arg().into_owned()).collect_set();
+        let parts = ops.iter().flat_map(|op| micro_ops(*op));
+        elements.extend(
+            parts
+                .filter(|(name, key, _)| name != "r" && keys.contains(key))
+                .map(|(.., value)| value),
+        );
+        elements.extend(
+            ops.windows(2).filter_map(|two| first_difference(two[0], two[1], key)).flatten(),
+        );
+        Focus { keys, elements, has_labels }
+    }
+
+    /// Of a long list, the elements in focus and the last ones.
+    fn words(&self, value: &Value) -> String {
+        if let Some(map) = value.map().filter(|_| self.has_labels) {
+            let entries: Vec<_> = map
+                .iter()
+                .take(MAX_VALUE)
+                .map(|(name, it)| format!("{}: {}", inert::brief(name, MAX_VALUE), self.words(it)))
+                .collect();
+            let all = Some(entries.join(", ")).filter(|all| all.len() <= MAX_VALUE);
+            return format!("{{{}}}", all.as_deref().unwrap_or("…"));
         }
-        _ => inert::brief(value, MAX_VALUE),
+        let Some(all) = value.list().filter(|all| all.len() > 2 * MAX_ELEMENTS) else {
+            return inert::brief(value, MAX_VALUE);
+        };
+        let mut kept = (0..all.len())
+            .filter(|at| self.elements.contains(&all[*at]))
+            .take(2 * MAX_ELEMENTS)
+            .collect_set();
+        kept.extend(all.len() - MAX_ELEMENTS.saturating_sub(kept.len()).max(1)..all.len());
+        let words = kept.iter().map(|at| {
+            let gap = if *at == 0 || kept.contains(&(at - 1)) { "" } else { "… " };
+            format!("{gap}{}", inert::brief(&all[*at], MAX_VALUE / 2))
+        });
+        format!("[{}]", words.collect::<Vec<_>>().join(" "))
     }
 }
 
-/// `write k3 1807 → ok`. Of a transaction, only what concerns these keys, if anything does.
-pub(super) fn words(op: Op<'_>, keys: &BTreeSet<Value>) -> String {
+/// `write k3 1807 → ok`. Of a transaction, only what concerns the keys in focus, if anything does.
+pub(super) fn words(op: Op<'_>, focus: &Focus) -> String {
+    let (keys, value) = (&focus.keys, |value: &Value| focus.words(value));
     let reason = op.reason().map_or("no answer".to_owned(), |it| inert::brief(it, 160));
     let mut parts = micro_ops(op);
     let outcome = match (op.status(), op.ret()) {
@@ -128,4 +180,9 @@ pub(super) fn words(op: Op<'_>, keys: &BTreeSet<Value>) -> String {
         op.id().0,
         inert::brief(parts.iter().map(part).collect::<Vec<_>>().join(", "), 200)
     )
+}
+
+/// `#12`, or `T12` for a transaction.
+pub(super) fn name(op: Op<'_>) -> String {
+    if micro_ops(op).is_empty() { op.id().to_string() } else { format!("T{}", op.id().0) }
 }

@@ -44,6 +44,8 @@ pub(super) fn add(record: &Record<'_>, rehearsal: &FailedRehearsal, proof: &mut 
             kind: StepKind::Call,
             text: format!("{name}: {}", inert::brief(text, 200)),
             wrong: false,
+            label: String::new(),
+            period_ns: None,
             ..wrong.clone()
         }
     });

@@ -1,6 +1,7 @@
 //! The only parser of the lines in `explain`.
 
 use danso_vocab::codec::call_row::CallRow;
+use danso_vocab::codec::mark::Mark;
 use danso_vocab::codec::saga_row::SagaRow;
 use danso_vocab::stored::FieldRow;
 use serde::{Deserialize, Serialize};
@@ -19,6 +20,7 @@ pub(super) enum LineKind {
     Saga,
     Call,
     Field,
+    Mark,
     NodeOutput,
     CheckOutput,
     Fault,
@@ -36,6 +38,7 @@ impl LineKind {
             Evidence::Saga(_) => LineKind::Saga,
             Evidence::Call(_) => LineKind::Call,
             Evidence::Field(_) => LineKind::Field,
+            Evidence::Mark(_) => LineKind::Mark,
             Evidence::Output(Source::Node, _) => LineKind::NodeOutput,
             Evidence::Output(..) => LineKind::CheckOutput,
             Evidence::Fault(_) => LineKind::Fault,
@@ -55,6 +58,7 @@ impl LineKind {
             LineKind::Saga => Evidence::Saga(SagaRow::from_line(line)?),
             LineKind::Call => Evidence::Call(CallRow::from_line(line)?),
             LineKind::Field => Evidence::Field(FieldRow::from_line(line)?),
+            LineKind::Mark => Evidence::Mark(Mark::from_line(line)?),
             LineKind::NodeOutput => Evidence::Output(Source::Node, line.to_owned()),
             LineKind::CheckOutput => {
                 [Source::Stdout, Source::Stderr, Source::Row].into_iter().find_map(of_check)?
@@ -82,6 +86,7 @@ pub(super) fn recognize(anomaly: &danso_vocab::Anomaly) -> Vec<Evidence> {
                 LineKind::Saga,
                 LineKind::Call,
                 LineKind::Field,
+                LineKind::Mark,
                 kind_of_sentence(&words, anomaly),
             ],
         };

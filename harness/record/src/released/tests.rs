@@ -38,7 +38,12 @@ fn judgement(text: &str) -> Judgement {
         subject: Some(text()),
         is_output_cut: true,
         pair: Some([text(), text()]),
-        failure: Some(NodeFailure { node: NodeId(2), time: Time(9), point: Some(text()) }),
+        failure: Some(NodeFailure {
+            node: NodeId(2),
+            time: Time(9),
+            point: Some(text()),
+            fatal_line: Some(text()),
+        }),
         ..Anomaly::new(CRASHED, text(), evidence)
     };
     Judgement {
@@ -96,7 +101,7 @@ fn no_value_changes_the_kind_of_a_line_of_a_checker() {
                 "if {value} was there before, check with `--initial '{value}'`"
             )),
             Evidence::Reasoning(format!("the state {value} does not allow #4")),
-            Evidence::Text(format!("the earlier operations can leave the state {value}")),
+            Evidence::Text(format!("before the first listed operation, the state can be {value}")),
         ];
         let anomaly =
             Anomaly { ops: vec![OpId(4)], ..Anomaly::new("stale-read", String::new(), evidence) };

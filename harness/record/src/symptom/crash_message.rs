@@ -31,6 +31,17 @@ pub(super) fn stated(output: &[&str]) -> Option<String> {
         .or_else(|| Some(last_line(output)).filter(says_why))
 }
 
+/// The same, if the node announced its end in the line `fatal`. Earlier errors did not end it, and later
+/// ones may be the details.
+pub(super) fn with_fatal_line(output: &[&str], fatal: Option<&str>) -> Option<String> {
+    let Some(fatal) = fatal else { return stated(output) };
+
+    let is_it =
+        |line: &&str| !line.is_empty() && (fatal.starts_with(*line) || line.ends_with(fatal));
+    let since = output.iter().position(is_it).map_or(&[][..], |position| &output[position..]);
+    stated(since).or_else(|| Some(without_values(fatal)))
+}
+
 /// Its last line, without its values.
 pub(super) fn last_line(output: &[&str]) -> String {
     output.last().map(|line| without_values(line)).unwrap_or_default()

@@ -1,9 +1,17 @@
 //! [`Nodes`]: when each node was up.
 
-use danso_vocab::{NodeId, Time};
+use std::time::Duration;
+
+use danso_vocab::{History, NodeId, Time};
 
 use super::Period;
 use crate::notes::{Exit, NodeNote, NodeState};
+
+/// A node that ends this soon has failed to start, unless it has answered a client.
+const LONGEST_START: Duration = Duration::from_secs(60);
+
+/// The same for a node of which no answer to a client is known.
+const USUAL_START: Duration = Duration::from_secs(5);
 
 /// What happened to the nodes of a run.
 #[derive(Clone, Debug, Default)]
@@ -79,6 +87,26 @@ impl<'h> Nodes<'h> {
     /// Whether it had no process during this whole period.
     pub fn was_down(&self, node: NodeId, (from, to): Period) -> bool {
         self.down_since(node, to).is_some_and(|end| end.time < from)
+    }
+
+    /// The period in which its last process before `time` printed. A line may be read a little before the
+    /// start is noted, or after the end.
+    pub fn output_period(&self, node: NodeId, time: Time) -> Period {
+        const DELAY: Duration = Duration::from_millis(20);
+        let start = self.starts(node, time).pop().unwrap_or_default();
+        let previous = self.ends(node, start).next_back().map(|end| start.min(end.time + DELAY));
+        (previous.unwrap_or_default(), time + DELAY)
+    }
+
+    /// Whether a node that ended at `time` had been restarted, and never served since.
+    pub fn failed_to_start(&self, history: &History, node: NodeId, time: Time) -> bool {
+        let [_, .., start] = self.starts(node, time)[..] else { return false };
+        let answers = || history.ops().filter(|op| op.is_ok() && op.node() == Some(node));
+        if answers().next().is_none() {
+            return time - start < USUAL_START;
+        }
+        time - start < LONGEST_START
+            && !answers().any(|op| op.inv_time() >= start && op.res_time() <= Some(time))
     }
 
     /// The unexpected terminations of all nodes.

@@ -1,12 +1,13 @@
-//! Adds the calls behind the anomalies of a run to their evidence.
+//! Adds the calls behind the anomalies of a run to their evidence, and names those that hang.
 
 use std::io::ErrorKind;
 
 use danso_engine::record::run_dir::RunDir;
 use danso_judge::calls;
+use danso_record::anomaly::NO_RECOVERY;
 use danso_record::{Anomaly, Evidence, Judgement};
-use danso_vocab::codec;
 use danso_vocab::point::LoggedCall;
+use danso_vocab::{Verdict, codec};
 
 use super::load::Loaded;
 use super::record;
@@ -17,7 +18,10 @@ const MAX_DIAGRAMS: usize = 20;
 /// Does nothing if the run has recorded no calls. A log that cannot be read changes no verdict, so
 /// the evidence only says that.
 pub(super) fn add_diagrams(loaded: &Loaded, judgement: &mut Judgement) {
-    let (Some(run_dir), Some(_)) = (&loaded.run_dir, judgement.anomalies().next()) else { return };
+    let Some(run_dir) = loaded.run_dir.as_ref().filter(|_| judgement.verdict != Verdict::Valid)
+    else {
+        return;
+    };
     let Some(log) = read(run_dir).transpose() else { return };
     let record = record::record(loaded, judgement);
     let diagram = |anomaly: &Anomaly| match &log {
@@ -28,8 +32,15 @@ pub(super) fn add_diagrams(loaded: &Loaded, judgement: &mut Judgement) {
         }
     };
     let diagrams: Vec<_> = judgement.anomalies().take(MAX_DIAGRAMS).map(diagram).collect();
+    let waits = log.as_ref().map(|log| calls::waiting(&record, log)).unwrap_or_default();
     for (anomaly, rows) in judgement.anomalies_mut().zip(diagrams) {
         anomaly.evidence.extend(rows);
+        if anomaly.name == NO_RECOVERY {
+            anomaly.evidence.splice(..0, waits.iter().cloned().map(Evidence::Text));
+        }
+    }
+    if judgement.verdict == Verdict::Unknown {
+        judgement.reason.extend(waits.iter().map(|wait| format!("; {wait}")));
     }
 }
 

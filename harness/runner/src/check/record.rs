@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use danso_judge::explanation;
 use danso_record::{Judgement, Record};
 use danso_reports::explanation::text::with_lines;
 use danso_vocab::Verdict;
@@ -16,15 +17,32 @@ pub fn html(loaded: &Loaded, judgement: &Judgement) -> String {
 /// Gives a judgement the explanation of each kind of anomaly, in place of any that it has.
 pub fn explain(loaded: &Loaded, judgement: &mut Judgement) {
     if judgement.verdict != Verdict::Valid {
-        let explanations = danso_judge::explanation::explain(&with_logs(loaded, judgement));
+        let record = with_logs(loaded, judgement);
+        let failures = judgement.anomalies().filter_map(|anomaly| anomaly.failure.as_ref());
+        let fatal_lines: Vec<_> =
+            failures.map(|failure| explanation::fatal_line(&record, failure)).collect();
+        let logs = record.logs;
+        let failures = judgement.anomalies_mut().filter_map(|anomaly| anomaly.failure.as_mut());
+        failures.zip(fatal_lines).for_each(|(failure, line)| failure.fatal_line = line);
+        let mut record = with_roles(loaded, judgement);
+        record.logs = logs;
+        let explanations = explanation::explain(&record);
         judgement.explanations = explanations.into_iter().map(with_lines).collect();
     }
 }
 
 fn with_logs<'a>(loaded: &'a Loaded, judgement: &'a Judgement) -> Record<'a> {
-    let mut record = record(loaded, judgement);
+    let mut record = with_roles(loaded, judgement);
     if let (Some(run_dir), Some(plan)) = (&loaded.run_dir, &loaded.plan) {
         record.logs = load::logs(run_dir, plan, &record);
+    }
+    record
+}
+
+fn with_roles<'a>(loaded: &'a Loaded, judgement: &'a Judgement) -> Record<'a> {
+    let mut record = record(loaded, judgement);
+    if let Some(Ok(bundled)) = record.plan.map(|plan| danso_targets::find(&plan.target.name)) {
+        record.set_roles(bundled.roles);
     }
     record
 }

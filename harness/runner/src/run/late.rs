@@ -56,8 +56,10 @@ pub(super) fn effects(
 fn backlog(findings: &[Finding]) -> Backlog {
     let lacking = findings.iter().find(|finding| stat(finding, MISSING) > 0);
     lacking.map_or_else(Backlog::default, |finding| {
-        let mut example: String = finding.reason.chars().take(MAX_EXAMPLE_CHARS).collect();
-        example.extend((example.len() < finding.reason.len()).then_some('…'));
+        // The reason also counts anomalies, which late effects are not.
+        let sentence = finding.anomalies.first().map_or(&finding.reason, |first| &first.because);
+        let mut example: String = sentence.chars().take(MAX_EXAMPLE_CHARS).collect();
+        example.extend((example.len() < sentence.len()).then_some('…'));
         Backlog {
             missing: stat(finding, MISSING),
             states: stat(finding, STATES),

@@ -8,17 +8,19 @@ use std::time::{Duration, Instant};
 use danso_engine::nemesis::Trigger;
 use danso_engine::record::progress::Interrupt;
 use danso_judge::plan::pairs;
+use danso_record::explanation::Explanation;
 use danso_record::{Anomaly, Judgement};
 use danso_vocab::compact::CompactCollect;
 use danso_vocab::stored::{Rules, RunOptions, RunPlan};
 use danso_vocab::{History, Plan, Verdict};
 
+use super::pairs::write_pairs;
 use super::regression::{RegressionTest, Shown};
-use super::schedule::{Recurrence, Reductions, described, in_milliseconds, minimize};
+use super::schedule::{Recurrence, Reductions, described, guesses, in_milliseconds, minimize};
 use super::settings::{Relevance, to_defaults};
 use super::summary::ShrinkSummary;
 use super::{deadline, sequence};
-use crate::check::load;
+use crate::check::{load, record};
 use crate::common::clock::now;
 use crate::common::error::usage;
 use crate::common::observer::Observer;
@@ -66,7 +68,7 @@ pub fn shrink(
         return Err(usage(format!("--test {}: test files end in .toml", options.test.display())));
     }
     let (original, judgement) = stored::read(run)?;
-    let judgement = judgement.ok_or_else(|| {
+    let mut judgement = judgement.ok_or_else(|| {
         let run = run.display();
         usage(format!("{run}: its result is unknown; `danso report {run}` checks it again"))
     })?;
@@ -95,7 +97,10 @@ pub fn shrink(
 
     let out = stored::repeats_folder(&options.runs, "shrink", &original);
     // The plan and the results suffice to shrink a run.
-    let history = load::load_run(run).map(|loaded| loaded.history).unwrap_or_default();
+    let loaded = load::load_run(run).ok();
+    // The run of an earlier release has no candidates.
+    loaded.iter().for_each(|loaded| record::explain(loaded, &mut judgement));
+    let history = loaded.map(|loaded| loaded.history).unwrap_or_default();
     let rerun_rules = deadline::for_reruns(&RunPlan::new(&original), &history)?;
     drop(history);
     if let Some(rules) = rerun_rules {
@@ -119,8 +124,12 @@ pub fn shrink(
     let mut plan = in_milliseconds(&original);
     // Hunts record all points. A test needs only those of its faults, which are recorded anyway.
     RunOptions::edit(&mut plan.target.options, |options| options.records_points = false);
+    let search_ends = limit.map(|limit| began + limit * 2 / 3);
+    runner.until = search_ends.into_iter().fold(runner.until, Instant::min);
+    let explanation = judgement.explanations.iter().find(|it| wanted.contains(&it.name));
+    let guess = runner.guess(&plan, explanation)?;
     // Without the time to find out, the plan of the run is still a test.
-    if !runner.begin(&plan)? && !runner.is_late() {
+    if guess.is_none() && !runner.begin(&plan)? && !runner.is_late() {
         observer.message(&format!(
             "the plan as it is did not show it again in {} runs: raise --tries, or see how often \
              it does with `danso replay {}`",
@@ -129,10 +138,9 @@ pub fn shrink(
         ));
         return Ok(Verdict::Unknown);
     }
-    let search_ends = limit.map(|limit| began + limit * 2 / 3);
     runner.until = search_ends.into_iter().fold(Instant::now() + budget, Instant::min);
     let at = runner.recurred.as_ref().and_then(|(folder, names)| first_anomaly_time(folder, names));
-    let (smallest, mut relevance) = runner.search(&plan, at)?;
+    let (smallest, mut relevance) = runner.search(guess.as_ref().unwrap_or(&plan), at)?;
     let why = runner.over().map_or_else(String::new, |why| format!(" ({why})"));
     observer.message(&format!("smallest    {}{why}", described(&smallest)));
     let mut confirmed = runner.confirm(smallest, options.confirm)?;
@@ -164,6 +172,12 @@ pub fn shrink(
         None => Vec::new(),
     };
     let explanation = explanations.iter().find(|it| wanted.contains(&it.name));
+    if folder.is_some()
+        && small.schedule.injections.is_empty()
+        && !original.schedule.injections.is_empty()
+    {
+        observer.message("needs       no fault: the system also fails without any");
+    }
     explanation.iter().flat_map(|it| &it.lines).for_each(|line| observer.message(line));
     let witness = folder.or(runner.recurred.map(|(folder, _)| folder)).unwrap_or(run.to_owned());
     let shown = shown(&witness, &wanted);
@@ -215,6 +229,23 @@ impl Runner<'_> {
             return Some("interrupted: the best so far");
         }
         (Instant::now() >= self.until).then_some("the budget is spent: the best so far")
+    }
+
+    /// The first of the short plans that an explanation suggests with which the anomaly mostly recurs.
+    fn guess(
+        &mut self,
+        plan: &Plan,
+        explanation: Option<&Explanation>,
+    ) -> anyhow::Result<Option<Plan>> {
+        self.min_hits = self.tries / 2 + 1;
+        for guess in explanation.into_iter().flat_map(|it| guesses(plan, it)) {
+            if self.answer(&guess)? == Recurrence::Recurs {
+                // The confirmation may revert this step too.
+                self.accepted.insert(0, plan.clone());
+                return Ok(Some(guess));
+            }
+        }
+        Ok(None)
     }
 
     /// Runs the plan unchanged; returns whether the anomaly recurs at all. Its frequency determines
@@ -458,49 +489,4 @@ fn heading(
         None => "Stopped before its recurrences were counted.".to_owned(),
     });
     lines
-}
-
-/// Writes a test of each pair that has one of the `wanted` anomalies. If there are several, the names of
-/// their operations are added to that of `test`.
-fn write_pairs(
-    run: &Path,
-    plan: &Plan,
-    wanted: &BTreeSet<String>,
-    base: Option<&Path>,
-    test: &Path,
-    observer: &dyn Observer,
-) -> anyhow::Result<()> {
-    let (_, judgement) = stored::judged(run)?;
-    let all: Vec<_> = judgement
-        .explanations
-        .iter()
-        .filter(|it| wanted.contains(&it.name))
-        .filter_map(|it| Some((it, judgement.anomalies().nth(it.anomaly)?.pair.clone()?)))
-        .collect();
-    if all.is_empty() {
-        return Err(usage(format!(
-            "{}: its anomaly names no trial; `danso hunt` finds the pair",
-            run.display()
-        )));
-    }
-    let of_run = Shown::new(plan, &judgement);
-    for (explanation, pair) in &all {
-        let suffix = if all.len() == 1 { String::new() } else { format!("-{}", pair.join("-")) };
-        let plan = pairs::only(plan, std::slice::from_ref(pair), pairs::REGRESSION_TIMES);
-        // This rejects names that the workload does not have.
-        crate::plan::parts::stored_workload(&plan)?;
-        let file = format!("{}{suffix}.toml", test.with_extension("").display());
-        let heading = [
-            format!("{}: {}.", explanation.name, explanation.because),
-            explanation.headline.clone(),
-        ];
-        let mut shown = of_run.clone();
-        shown.symptoms.retain(|symptom| symptom.name == explanation.name);
-        RegressionTest { wanted, shown: &shown, base, heading: &heading }.write(
-            plan,
-            Path::new(&file),
-            observer,
-        )?;
-    }
-    Ok(())
 }

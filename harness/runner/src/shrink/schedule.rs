@@ -7,8 +7,8 @@
 
 use std::time::Duration;
 
-use danso_engine::nemesis::{self, Trigger};
-use danso_engine::nemesis::{after_ready, set_after_ready};
+use danso_engine::nemesis::{self, Trigger, after_ready, set_after_ready};
+use danso_record::explanation::Explanation;
 use danso_vocab::{Injection, Plan, Schedule, Start, Time};
 
 use super::sequence;
@@ -19,6 +19,10 @@ const MARGIN: Duration = Duration::from_millis(500);
 /// The minimum length of an injection and of the load.
 const MIN_FAULT_DURATION: Duration = Duration::from_millis(100);
 const MIN_LOAD: Duration = Duration::from_secs(1);
+
+/// The load before and after the faults of a guess, and the most faults of one.
+const LEAD: Duration = Duration::from_secs(2);
+const MAX_GUESSED: usize = 5;
 
 /// Whether the anomaly recurred.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -96,6 +100,47 @@ pub fn minimize(
             return Ok(search.best);
         }
     }
+}
+
+/// Short plans that are worth trying before the whole one: with the faults that an explanation names,
+/// with all its candidates, without any fault, and also with those just before the candidates.
+pub fn guesses(plan: &Plan, explanation: &Explanation) -> Vec<Plan> {
+    let all = &plan.schedule.injections;
+    let shown = explanation.first_wrong().map_or(plan.load.time, Time::since_start);
+    let only = |ids: &[u32]| {
+        let mut kept = all.clone();
+        // From the end, since follow-ups go with their fault.
+        for position in (0..all.len()).rev().filter(|at| !ids.contains(&all[*at].id.0)) {
+            if let Some(at) = kept.iter().position(|it| it.id == all[position].id) {
+                kept = sequence::without(&kept, at..at + 1);
+            }
+        }
+        if sequence::has_events(&kept) {
+            return with(plan, kept);
+        }
+        let gap = kept.first().map_or(Duration::ZERO, |first| start(first).saturating_sub(LEAD));
+        kept.iter_mut().for_each(|injection| earlier(injection, gap));
+        let last = kept.iter().map(end).max().unwrap_or(shown.min(2 * LEAD));
+        let mut guess = with(plan, kept);
+        guess.load.time = rounded(last + LEAD).min(plan.load.time);
+        guess
+    };
+    let candidates = &explanation.candidates[..explanation.candidates.len().min(MAX_GUESSED)];
+    let recent = candidates
+        .iter()
+        .max()
+        .map(|last| Vec::from_iter(last.saturating_sub(MAX_GUESSED as u32)..=*last));
+    let mut guesses = Vec::new();
+    for guess in [&explanation.faults, candidates, &[], &recent.unwrap_or_default()].map(only) {
+        // A point makes a race reliable that the load alone shows by chance.
+        let loses_points =
+            sequence::has_point(all) && !sequence::has_point(&guess.schedule.injections);
+        if guess.schedule.injections.len() < all.len() && !loses_points && !guesses.contains(&guess)
+        {
+            guesses.push(guess);
+        }
+    }
+    guesses
 }
 
 struct Search<R> {
@@ -357,6 +402,24 @@ mod tests {
         assert_eq!(small.load.workers(), 3);
         assert_eq!(small.load.streams, [0, 1, 2]);
         assert!(runs < 60, "{runs}");
+    }
+
+    #[test]
+    fn the_candidates_come_first_and_then_no_faults() {
+        let whole = in_milliseconds(&plan(
+            (0..12).map(|i| injection("kill", 3_000 * i + 1_000, 1_000)).collect(),
+        ));
+        let explanation =
+            Explanation { faults: vec![8], candidates: vec![8, 9], ..Explanation::default() };
+        assert_eq!(
+            guesses(&whole, &explanation).iter().map(described).collect::<Vec<_>>(),
+            [
+                "1 injection of 1s in 5s, 10 clients",
+                "2 injections of 2s in 8s, 10 clients",
+                "no injections in 6s, 10 clients",
+                "6 injections of 6s in 20s, 10 clients"
+            ]
+        );
     }
 
     #[test]

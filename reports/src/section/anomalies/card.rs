@@ -6,7 +6,7 @@ use danso_vocab::time::human;
 use danso_vocab::{Figure, Op};
 use maud::{Markup, html};
 
-use super::{NumberedAnomaly, logs, on};
+use super::{NumberedAnomaly, on};
 use crate::explanation::{self, fields};
 use crate::label::{self, Roles};
 use crate::layout::scroller;
@@ -67,11 +67,13 @@ pub(super) fn render(record: &Record<'_>, found: &NumberedAnomaly<'_>) -> Markup
             @if missing > 0 {
                 p .warning { "Operations of this anomaly that are missing from this history: " (missing) }
             }
-            @if let Some(drawn) = drawn.as_ref().filter(|_| !first) { (drawn) }
-            @if !lines.is_empty() {
-                (reasoning(record, &lines, anomaly.figure.is_some() && (saga.is_none() || lines.len() > MAX_SAGA_REMARKS)))
+            @if let Some(drawn) = drawn.as_ref().filter(|_| !first) {
+                details open[explanation.is_none()] { summary { "The orders that were tried" } (drawn) }
             }
-            @if let Some(lines) = logs::render(record, anomaly) { (lines) }
+            @if !lines.is_empty() {
+                (reasoning(record, &lines, explanation.is_some() || anomaly.figure.is_some() && (saga.is_none() || lines.len() > MAX_SAGA_REMARKS)))
+            }
+
         }
     }
 }

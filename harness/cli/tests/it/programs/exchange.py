@@ -5,6 +5,7 @@ usage: exchange.py callee IP PORT
 
 For each operation, the caller makes one call for each name, on a new connection, until one fails.
 Calls named `impatient/…` send a blank line after 3 s without a reply.
+A caller of `serial` handles one operation at a time.
 """
 
 import json
@@ -13,7 +14,7 @@ import select
 import socket
 import sys
 import time
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from http.server import BaseHTTPRequestHandler, HTTPServer, ThreadingHTTPServer
 
 role, ip, port, *rest = sys.argv[1:]
 
@@ -64,4 +65,5 @@ class Handler(BaseHTTPRequestHandler):
         """Logs nothing: the report shows the logs of nodes, and must not contain the query."""
 
 
-ThreadingHTTPServer((ip, int(port)), Handler).serve_forever()
+server = HTTPServer if "serial" in rest else ThreadingHTTPServer
+server((ip, int(port)), Handler).serve_forever()

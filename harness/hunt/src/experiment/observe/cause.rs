@@ -6,6 +6,7 @@ use std::time::Duration;
 use danso_record::anomaly::{CHECK_VIOLATED, NO_RECOVERY};
 use danso_record::{Anomaly, suspects};
 use danso_reports::hunt::UnsyncedWrites;
+use danso_vocab::codec::mark::MarkKind;
 use danso_vocab::compact::{CompactCollect, CompactSort, btree_set};
 use danso_vocab::{History, NodeId, Plan, Time};
 
@@ -37,10 +38,13 @@ impl Dating {
         let ops = || anomaly.ops.iter().filter_map(|id| history.op(*id));
         let first = ops().map(|op| op.inv_time()).min()?;
         let ends = ops().map(|op| op.res_time().filter(|_| op.is_ok()).unwrap_or(history.end()));
-        // The operation that completes an anomaly follows its cause, and the one that was lost
-        // precedes it closely. Closing operations say nothing about the time.
+        // The first wrong observation follows the cause, and the last right one precedes it
+        // closely. Closing operations say nothing about the time.
         let during_load = || ops().filter_map(|op| op.res_time()).filter(|time| *time < heal);
-        let times = during_load().max().into_iter().chain(during_load().min()).collect();
+        let marked = |kind| anomaly.marked(kind, history)?.res_time().filter(|time| *time < heal);
+        let wrong = marked(MarkKind::Wrong).or(during_load().max());
+        let times =
+            wrong.into_iter().chain(marked(MarkKind::Right).or(during_load().min())).collect();
         // A check also sees what a system did for an operation after it had acknowledged that.
         let end = match &*anomaly.name {
             CHECK_VIOLATED | NO_RECOVERY => history.end(),

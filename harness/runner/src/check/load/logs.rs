@@ -1,4 +1,4 @@
-//! The output of nodes: its end, and the lines around the events that a report covers.
+//! The output of nodes, as far as a report has room for it.
 
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
@@ -14,7 +14,7 @@ use nix::fcntl::OFlag;
 
 use super::log_time;
 
-/// The number of bytes at the end of a log that a report contains.
+/// The number of bytes at the end of a log without times that a report contains.
 const TAIL_BYTES: usize = 16 << 10;
 /// The number of bytes at the end of a log that are read: more than danso keeps of an output.
 const MAX_READ_BYTES: u64 = 2 * LOG_CAP;
@@ -32,10 +32,11 @@ pub fn logs(run_dir: &RunDir, plan: &Plan, record: &Record<'_>) -> Vec<NodeLog> 
             let read = line_times::parse(&times).map(|times| times.zip(text.lines()).collect());
             let own_clock = read.is_none();
             let lines = read.or_else(|| by_own_clock(&text, zero?, record.history.end()));
-            let around = lines.map(|lines| log_lines::select(&lines, record));
-            let tail =
-                text[text.ceil_char_boundary(text.len().saturating_sub(TAIL_BYTES))..].to_owned();
-            logs.push(NodeLog { node, name: name.to_owned(), tail, around, own_clock });
+            let around = lines.as_ref().map(|lines| log_lines::select(node, lines, record));
+            let omitted = lines.map_or(0, |all| all.len()) - around.as_ref().map_or(0, Vec::len);
+            let bytes = if around.is_some() { 0 } else { TAIL_BYTES };
+            let tail = text[text.ceil_char_boundary(text.len().saturating_sub(bytes))..].to_owned();
+            logs.push(NodeLog { node, name: name.to_owned(), tail, around, own_clock, omitted });
         }
     }
     logs

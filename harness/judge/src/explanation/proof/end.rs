@@ -1,0 +1,50 @@
+//! The last step of an anomaly that no single operation shows: a check that fails, or a hang.
+
+use danso_record::anomaly::{CHECK_VIOLATED, NO_RECOVERY};
+use danso_record::explanation::{ExplanationStep, StepKind};
+use danso_record::notes::recovery::Recovery;
+use danso_record::{Anomaly, Record, inert};
+use danso_vocab::compact::CompactCollect;
+use danso_vocab::{Op, Time};
+
+use super::{Proof, period};
+
+impl Proof {
+    /// The operations are examples, and do not say where the anomaly is.
+    pub(super) fn add_end(&mut self, record: &Record<'_>, anomaly: &Anomaly, ops: &[Op<'_>]) {
+        self.steps.iter_mut().for_each(|step| step.wrong = false);
+        self.occurrence.places.clear();
+        let failed = ops.first().filter(|op| !op.is_ok() && anomaly.output().is_empty());
+        let end = Some(record.history.end());
+        let (time, text) = match (&*anomaly.name, failed) {
+            (CHECK_VIOLATED, _) => (end, "the check fails".to_owned()),
+            (NO_RECOVERY, Some(failed)) => {
+                self.occurrence.places = failing_nodes(record, anomaly, *failed);
+                (end, format!("still no recovery: clients wait for one {} to succeed", failed.f()))
+            }
+            (NO_RECOVERY, None) => (end, "still no recovery".to_owned()),
+            _ => (None, anomaly.because.clone()),
+        };
+        let (from, to): (Vec<_>, Vec<_>) = ops.iter().copied().map(period).unzip();
+        self.occurrence.focus = from.into_iter().min().zip(to.into_iter().max());
+        self.occurrence.previous = Some(self.occurrence.focus.map_or(Time::ZERO, |(from, _)| from));
+        self.occurrence.wrong = time.map(|time| (time, time));
+        self.steps.push(ExplanationStep {
+            kind: StepKind::Effect,
+            time_ns: time.map(|time| time.0),
+            text: inert::brief(text, 200),
+            wrong: true,
+            ..ExplanationStep::default()
+        });
+    }
+}
+
+/// The nodes at which operations like this one still failed at the deadline.
+fn failing_nodes(record: &Record<'_>, anomaly: &Anomaly, failed: Op<'_>) -> Vec<String> {
+    let recovery = Recovery::from_history(record.history).unwrap_or_default();
+    let failing = recovery.all().filter(|((f, _), key, attempts)| {
+        f == failed.f() && *key == anomaly.key.as_ref() && attempts.has_only_errors()
+    });
+    let nodes = failing.filter_map(|((_, node), ..)| *node).collect_set();
+    nodes.into_iter().map(|node| record.names().name(node)).collect()
+}
