@@ -23,7 +23,7 @@ jobs:
         # Not `kubernetes`: it needs cgroup v1, which hosted runners do not have.
         part: >-
           ${{ fromJSON(inputs.parts ||
-          '["tests", "systems", "python", "minimal", "docs", "canaries", "oracle", "real-faults", "arm",
+          '["tests", "systems", "python", "minimal", "docs", "canaries", "oracle", "headlines", "real-faults", "arm",
           "hunts", "real-bugs", "models", "levels"]') }}
     runs-on: ubuntu-24.04
     timeout-minutes: 330
