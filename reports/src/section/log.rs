@@ -42,7 +42,7 @@ fn entries(record: &Record<'_>) -> Vec<Entry> {
     for event in record.timeline.nodes.events.iter().take(MAX_EVENTS) {
         let text = match event.what {
             NodeNote::Up => "starts".to_owned(),
-            NodeNote::Down(how) => format!("is ended: {how}"),
+            NodeNote::Down(how) => format!("is ended by danso: {how}"),
             NodeNote::Crashed(exit) | NodeNote::Exited(exit) | NodeNote::StartedTooEarly(exit) => {
                 format!("ends with {}", exit.status)
             }

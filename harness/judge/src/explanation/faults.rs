@@ -203,13 +203,22 @@ fn loss(record: &Record<'_>, fault: &Window) -> Option<String> {
     let writes = |lines: &[String]| {
         let (lines, omitted) = CrashState::split_count(lines);
         let names = lines.iter().filter_map(|line| line.split(',').next());
-        let mut names = Vec::from_iter(names.map(|name| inert::brief(name, 60)).collect_set());
+        let with_count = |name| match names.clone().filter(|other| *other == name).count() {
+            times @ 2.. if omitted.is_some() => {
+                format!("{} ({times} times)", inert::brief(name, 60))
+            }
+            _ => inert::brief(name, 60),
+        };
+        let mut names = Vec::from_iter(names.clone().map(with_count).collect_set());
         names.extend(omitted.map(str::to_owned));
         listed(&names)
     };
     let mut text = format!("not synced, and lost: {}", writes(&state.lost));
     if !state.survived.is_empty() {
         text += &format!("; survived: {}", writes(&state.survived));
+    }
+    if state.needs_posix {
+        text += " (only in the disk model posix)";
     }
     if let [node] = fault.nodes[..] {
         text = text.replace(&format!(" {node}: "), " ");

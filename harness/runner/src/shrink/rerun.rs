@@ -90,9 +90,11 @@ pub fn shrink(
         write_pairs(run, &original, &wanted, base, &options.test, observer)?;
         return Ok(Verdict::Invalid);
     }
+    let sought =
+        if options.anomalies.is_empty() { with_synonyms(&judgement) } else { wanted.clone() };
     observer.message(&format!(
         "to recur    {}",
-        wanted.iter().map(String::as_str).collect::<Vec<_>>().join(" or ")
+        sought.iter().map(String::as_str).collect::<Vec<_>>().join(" or ")
     ));
 
     let out = stored::repeats_folder(&options.runs, "shrink", &original);
@@ -108,7 +110,7 @@ pub fn shrink(
     }
     let mut runner = Runner {
         rerun_rules,
-        wanted: &wanted,
+        wanted: &sought,
         tries: options.tries,
         min_hits: options.tries,
         out: &out,
@@ -171,7 +173,7 @@ pub fn shrink(
         Some(folder) => stored::judged(folder)?.1.explanations,
         None => Vec::new(),
     };
-    let explanation = explanations.iter().find(|it| wanted.contains(&it.name));
+    let explanation = explanations.iter().find(|it| sought.contains(&it.name));
     if folder.is_some()
         && small.schedule.injections.is_empty()
         && !original.schedule.injections.is_empty()
@@ -180,7 +182,8 @@ pub fn shrink(
     }
     explanation.iter().flat_map(|it| &it.lines).for_each(|line| observer.message(line));
     let witness = folder.or(runner.recurred.map(|(folder, _)| folder)).unwrap_or(run.to_owned());
-    let shown = shown(&witness, &wanted);
+    let shown = shown(&witness, &sought);
+    wanted.extend(explanation.map(|it| it.name.clone()));
     summary.run = Some(witness.clone());
     let mut heading = heading(&original, &small, &wanted, shown.as_deref(), rate, run);
     summary.settings = relevance.described(&small);
@@ -189,9 +192,23 @@ pub fn shrink(
         observer.message(&format!("settings    {settings}"));
         heading.push(format!("Settings {settings}."));
     }
-    RegressionTest { wanted: &wanted, shown: &Shown::read(&witness)?, base, heading: &heading }
+    RegressionTest { wanted: &sought, shown: &Shown::read(&witness)?, base, heading: &heading }
         .write(small, &options.test, observer)?;
     Ok(Verdict::Invalid)
+}
+
+/// The names of the anomalies of a run, and those that the same violations can have in another run.
+fn with_synonyms(judgement: &Judgement) -> BTreeSet<String> {
+    /// An outdated value of a register gets its name from the operations that happen to see it.
+    const OUTDATED_VALUE: [&str; 5] =
+        ["stale-read", "lost-write", "resurrected-value", "non-monotonic-read", "lost-update"];
+    let mut names = anomalies(judgement);
+    let of_registers =
+        judgement.findings.iter().filter(|finding| finding.checker == "linearizable");
+    if of_registers.flat_map(|it| &it.anomalies).any(|it| OUTDATED_VALUE.contains(&&*it.name)) {
+        names.extend(OUTDATED_VALUE.map(str::to_owned));
+    }
+    names
 }
 
 /// Runs plans and looks for the anomaly.
