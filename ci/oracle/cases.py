@@ -76,7 +76,10 @@ FEATURES: dict[str, dict[str, Table]] = {
         "two": {"workload": {"keys": 2}},
         "replaced": {"workload": {"keys": 2, "ops-per-key": 30}},
     },
-    "network": {name: {"network": name} for name in ("switch", "proxy", "nft")},
+    "network": {
+        "switch": {"network": "switch"},
+        **{name: {"network": name, "hunt": {"exclude": ["calls"]}} for name in ("proxy", "nft")},
+    },
     "faults": {"listed": {}, "generated": {}, "rolling": {}},
     "schedule": {
         "none": {},

@@ -52,6 +52,12 @@ pub struct Hunt {
     pub roles: Vec<String>,
     /// The kinds of faults.
     pub faults: Vec<FaultCoverage>,
+    /// How many faults of each kind took effect in this hunt, by the names in its test.
+    pub tried_faults: BTreeMap<String, u32>,
+    /// The allowed kinds of which none did.
+    pub untried_faults: Vec<String>,
+    /// About how long it would take to try everything else once.
+    pub rest: Duration,
     /// The points that nodes reached, and what was tried at them.
     pub crash_points: CrashPoints,
     /// The same for the calls between services.
@@ -287,9 +293,19 @@ impl Hunt {
         Some(format!("the system also fails without faults: {}", inert::brief(why, 160)))
     }
 
+    /// `kill 4×, pause 3×`
+    pub fn fault_counts(&self) -> String {
+        Vec::from_iter(self.tried_faults.iter().map(|(kind, count)| format!("{kind} {count}×")))
+            .join(", ")
+    }
+
     /// What it has not tried, each with a title.
     pub fn untried(&self) -> Vec<(&'static str, String)> {
-        let kinds = self.faults.iter().filter(|kind| kind.lifetimes.iter().all(|runs| *runs == 0));
+        let rest = match self.rest.as_secs() {
+            0 => String::new(),
+            seconds @ 1..90 => format!("about {} s", seconds.next_multiple_of(10)),
+            seconds => format!("about {} min", seconds.div_ceil(60)),
+        };
         let count = |count: usize| if count > 0 { count.to_string() } else { String::new() };
         let mut lists = vec![
             ("pairs not completed", count(self.pairs.len() - self.completed_pairs())),
@@ -297,7 +313,8 @@ impl Hunt {
             ("never tried at a point", self.crash_points.untried_actions().join(", ")),
             ("actions at calls not tried yet", count(self.calls.untried_pairs())),
             ("not seen", self.calls.unavailable.iter().map(|_| "calls between services").collect()),
-            ("never took effect", Vec::from_iter(kinds.map(|kind| &*kind.kind)).join(", ")),
+            ("faults not tried", self.untried_faults.join(", ")),
+            ("time for the rest", rest),
             ("excluded", self.excluded.join(", ")),
         ];
         lists.retain(|(_, names)| !names.is_empty());

@@ -15,8 +15,8 @@ use danso_vocab::point::{LoggedCall, Point};
 use danso_vocab::results::FaultReport;
 use danso_vocab::{History, Injection, OpId, Plan, Time};
 
-use super::recorded::{BugCause, RecordedBug};
-use super::site::{Experiment, PointAction};
+use crate::recorded::{BugCause, RecordedBug};
+use crate::site::{Experiment, PointAction};
 
 /// The faults that only delay a call, as any fault of its nodes or links may.
 const DELAYS: [&str; 3] = ["stall", "pause", "deliver-late"];

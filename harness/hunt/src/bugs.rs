@@ -11,10 +11,10 @@ use danso_vocab::compact::CompactSort;
 use danso_vocab::point::Point;
 use danso_vocab::scenario::Pair;
 
-use super::conditions::Conditions;
-use super::regression::Regression;
-use super::scheduler::Strategy;
-use super::site::Experiment;
+use crate::conditions::Conditions;
+use crate::regression::Regression;
+use crate::run_kind::RunKind;
+use crate::site::Experiment;
 
 /// How many runs are made into a test of one anomaly, if the tests are not reliable.
 const MAX_ATTEMPTS: u32 = 3;
@@ -51,7 +51,7 @@ pub(crate) struct Origin {
     /// The pair of operations whose trial showed it.
     pub(crate) pair: Option<Pair>,
     /// Those of the runs that have shown it.
-    pub(crate) strategies: BTreeSet<Strategy>,
+    pub(crate) strategies: BTreeSet<RunKind>,
 }
 
 impl Origin {
@@ -197,9 +197,9 @@ impl FoundBugs {
 mod tests {
     use danso_runner::plan::spec::Exclusion;
 
-    use super::super::corpus::tests::plan;
-    use super::super::site::{PointAction, Reach, Role, Site, Situation};
     use super::*;
+    use crate::corpus::tests::plan;
+    use crate::site::{PointAction, Reach, Role, Site, Situation};
 
     fn crash_at(point: &str) -> Origin {
         let (service, point) = (String::new(), point.parse().unwrap());

@@ -181,8 +181,8 @@ pub(crate) fn repeat(plan: &Plan, times: u32) -> Plan {
 mod tests {
     use danso_vocab::{FaultId, Nodes, Value};
 
-    use super::super::corpus::tests::plan;
     use super::*;
+    use crate::corpus::tests::plan;
 
     fn injection(label: Option<&str>, after: Option<&str>) -> Injection {
         let args = Value::from_entries([]);

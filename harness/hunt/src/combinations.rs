@@ -6,8 +6,8 @@ use danso_reports::hunt::FaultCoverage;
 use danso_vocab::NodeId;
 use danso_vocab::compact::CompactCollect;
 
-use super::faults::{Combination, FaultRole};
-use super::system::HuntedSystem;
+use crate::faults::{Combination, FaultRole};
+use crate::system::HuntedSystem;
 
 /// A row for each kind; `tried` has the runs of each combination.
 pub(crate) fn table(

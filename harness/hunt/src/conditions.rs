@@ -8,7 +8,7 @@ use danso_reports::hunt::Condition;
 use danso_runner::plan::spec::Exclusion;
 use danso_vocab::{Fault, Value};
 
-use super::site::PointAction;
+use crate::site::PointAction;
 
 /// Each as the value of `hunt.exclude` that leaves it out.
 pub(crate) type Conditions = BTreeSet<Exclusion>;
@@ -48,6 +48,7 @@ pub(crate) fn described(conditions: &Conditions) -> Vec<Condition> {
     let describe = |condition: &Exclusion| {
         let (exclude, what) = match condition {
             Exclusion::TornWrites => ("torn-writes", "torn or reordered writes"),
+            Exclusion::Calls => ("calls", "a fault at a call between services"),
             Exclusion::Posix => ("posix", "a state that only the disk model posix allows"),
             Exclusion::FailedCalls => ("failed-calls", "a failed call or a short write"),
             Exclusion::FailedFsync => ("failed-fsync", "pages lost by a failed fsync"),

@@ -8,9 +8,9 @@ use danso_engine::nemesis::Trigger;
 use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::{Injection, Plan, Rng};
 
-use super::coverage::Coverage;
-use super::faults::Combination;
-use super::tally::PointTally;
+use crate::coverage::Coverage;
+use crate::faults::Combination;
+use crate::tally::PointTally;
 
 /// The maximum number of schedules.
 const MAX_SCHEDULES: usize = 1_000;
@@ -57,7 +57,7 @@ pub(crate) struct CorpusEntry {
 
 /// What identifies a schedule.
 pub(crate) fn hash(plan: &Plan) -> u64 {
-    super::focus::identity(&[&String::from_utf8_lossy(&danso_vocab::codec::plan::write(plan))])
+    crate::focus::identity(&[&String::from_utf8_lossy(&danso_vocab::codec::plan::write(plan))])
 }
 
 /// Gives each key the larger of its counts.
@@ -167,8 +167,8 @@ pub(crate) mod tests {
     use danso_vocab::Schedule;
     use danso_vocab::plan::{Expect, LoadPlan, Resilience, TargetPlan, WorkloadPlan};
 
-    use super::super::faults::FaultRole;
     use super::*;
+    use crate::faults::FaultRole;
 
     pub(crate) fn plan(name: &str) -> Plan {
         let load = LoadPlan {

@@ -14,7 +14,7 @@ use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::stored::ErrorCode;
 use danso_vocab::{History, Status, Time};
 
-use super::faults::{Combination, FaultWindow, recovery, windows};
+use crate::faults::{Combination, FaultWindow, recovery, windows};
 
 /// An operation is slow if it took this many times as long as half of those with its name, and at
 /// least [`MIN_SLOW_LATENCY`].
@@ -200,8 +200,8 @@ mod tests {
     use danso_vocab::event::note;
     use danso_vocab::{Call, Event, FaultId, NodeId, Note, Outcome, Process, Value};
 
-    use super::super::faults::FaultRole;
     use super::*;
+    use crate::faults::FaultRole;
 
     #[test]
     fn events_are_seen_with_their_faults_and_their_order() {

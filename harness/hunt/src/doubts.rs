@@ -1,7 +1,7 @@
 //! [`Doubts`]: why a hunt without anomalies may still not be `valid`. No number of valid runs outweighs
 //! one that the system has made `unknown` twice.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeSet, VecDeque};
 
 use danso_record::anomaly::NO_RECOVERY;
 use danso_record::judgement::Cause;
@@ -9,7 +9,6 @@ use danso_reports::hunt::Found;
 use danso_vocab::Name;
 use danso_vocab::stored::Rules;
 
-use super::search::Proposal;
 use crate::verdict::{RunVerdict, Tested};
 
 /// What the runs of a hunt have shown, apart from anomalies.
@@ -30,9 +29,8 @@ pub(crate) struct Doubts {
     pub(crate) assumed: Option<Rules>,
     /// The reason of the first run that rules out `valid`.
     lasting: Option<String>,
-    /// The runs to repeat, and the repetitions in progress by their number, each with its reason.
-    queue: VecDeque<(Proposal, String)>,
-    repeating: BTreeMap<u32, String>,
+    /// The reasons of the runs whose repetition has not ended.
+    repeated: VecDeque<String>,
     /// The rules by which the system has made a run `unknown`.
     rules: BTreeSet<Name>,
 }
@@ -48,57 +46,51 @@ impl Doubts {
         self.has_writing_calls && !self.has_tried_writing_call
     }
 
-    /// Whether a run waits for its repetition.
-    pub(crate) fn is_waiting(&self) -> bool {
-        !self.queue.is_empty()
-    }
-
-    /// The next repetition, which gets this number.
-    pub(crate) fn next(&mut self, number: u32) -> Option<Proposal> {
-        let (proposal, reason) = self.queue.pop_front()?;
-        self.repeating.insert(number, reason);
-        Some(proposal)
-    }
-
-    pub(crate) fn is_repetition(&self, number: u32) -> bool {
-        self.repeating.contains_key(&number)
-    }
-
-    /// Counts the verdict of a run. `again` returns the same run.
+    /// Counts the verdict of a run. Returns whether it is to be repeated.
     pub(crate) fn add(
         &mut self,
         number: u32,
         verdict: RunVerdict,
         reason: &str,
-        again: impl FnOnce() -> Proposal,
-    ) {
-        let is_repetition = self.repeating.remove(&number).is_some();
-        let RunVerdict::Unknown(doubt) = verdict else { return };
-        let lasting = match doubt.cause {
-            Cause::Missed => return self.missed += 1,
-            Cause::Test => return,
-            Cause::Evidence => format!("in run {number}, {reason}"),
+        is_repetition: bool,
+    ) -> bool {
+        if is_repetition {
+            self.repeated.pop_front();
+        }
+        let RunVerdict::Unknown(doubt) = verdict else { return false };
+        match doubt.cause {
+            Cause::Missed => self.missed += 1,
+            Cause::Evidence => self.object(format!("in run {number}, {reason}")),
             Cause::System if is_repetition || !self.rules.insert(doubt.rule) => {
-                format!("the system has made more than one run unknown; in run {number}, {reason}")
+                self.object(format!(
+                    "the system has made more than one run unknown; in run {number}, {reason}"
+                ));
             }
-            Cause::System if self.lasting.is_some() => return,
-            Cause::System => return self.queue.push_back((again(), reason.to_owned())),
-        };
-        self.object(lasting);
+            Cause::System if !self.is_settled() => {
+                self.repeated.push_back(reason.to_owned());
+                return true;
+            }
+            Cause::System | Cause::Test => {}
+        }
+        false
     }
 
     /// Rules out `valid`.
     pub(crate) fn object(&mut self, reason: String) {
         self.lasting.get_or_insert(reason);
-        self.queue.clear();
+    }
+
+    /// Whether no further run can make the hunt `valid`.
+    pub(crate) fn is_settled(&self) -> bool {
+        self.lasting.is_some()
     }
 
     /// What rules out `valid`, however many runs were.
     pub(crate) fn objection(&self) -> Option<String> {
-        let mut open = self.repeating.values().chain(self.queue.iter().map(|(_, reason)| reason));
-        self.lasting
-            .clone()
-            .or(open.next().map(|reason| format!("a run could not be repeated: {reason}")))
+        self.lasting.clone().or(self
+            .repeated
+            .front()
+            .map(|reason| format!("a run could not be repeated: {reason}")))
     }
 
     /// The end of the reason of a valid hunt.
@@ -114,18 +106,20 @@ impl Doubts {
 mod tests {
     use danso_record::judgement::Doubt;
 
-    use super::super::corpus::tests::plan;
     use super::*;
 
     /// Whether a hunt can be valid after runs with these causes of `unknown`.
     fn may_be_valid(causes: &[Option<Cause>]) -> bool {
-        let mut doubts = Doubts::default();
+        let (mut doubts, mut is_repetition) = (Doubts::default(), false);
         for (number, cause) in (1..).zip(causes) {
-            doubts.next(number);
             let unknown =
                 cause.map(|cause| RunVerdict::Unknown(Doubt { cause, ..Doubt::undecided("why") }));
-            let again = || Proposal { plan: plan("a"), live: false, purpose: Default::default() };
-            doubts.add(number, unknown.unwrap_or(RunVerdict::Valid(Tested::EXAMPLE)), "why", again);
+            is_repetition = doubts.add(
+                number,
+                unknown.unwrap_or(RunVerdict::Valid(Tested::EXAMPLE)),
+                "why",
+                is_repetition,
+            );
         }
         doubts.objection().is_none()
     }

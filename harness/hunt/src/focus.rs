@@ -7,7 +7,7 @@ use danso_reports::shard::Shard;
 use danso_vocab::Rng;
 use danso_vocab::point::Point;
 
-use super::scheduler::CallFaults;
+use crate::run_kind::CallFaults;
 
 /// One of this many runs of a strategy is at the points of known bugs, where another check may fail.
 const KNOWN_PERIOD: usize = 8;

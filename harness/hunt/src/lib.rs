@@ -19,11 +19,14 @@ mod focus;
 mod jobs;
 mod leader_outage;
 mod mode;
+mod named;
 mod outcome;
 mod recorded;
 mod regression;
 mod reproducer;
+mod required;
 mod run;
+mod run_kind;
 mod runner;
 mod scheduler;
 mod search;
@@ -165,7 +168,7 @@ impl PreparedHunt {
             reason: "the hunt has not ended".to_owned(),
             ..Hunt::default()
         };
-        let mut search = PlanSearch::new(system, corpus, options.guided, seed);
+        let mut search = PlanSearch::new(system, corpus, options.guided, seed, options.budget);
         search.has_known_bugs = !known.is_empty();
         Ok(PreparedHunt { options, run_dir, search, store, hunt, known })
     }

@@ -3,7 +3,7 @@
 //! Each run draws every setting independently, as in swarm testing (Groce et al., 2012). A kind of
 //! faults that needs more nodes than were drawn is left out of that run.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use danso_engine::nemesis::{self, DrawContext, DrawError, NEMESES, Nemesis};
 use danso_engine::target::capabilities::Capabilities;
@@ -21,7 +21,7 @@ use danso_vocab::compact::{CompactCollect, btree_map};
 use danso_vocab::stored::RunOptions;
 use danso_vocab::{NodeId, Plan, Rng, Value};
 
-use super::selection::HuntedTest;
+use crate::selection::HuntedTest;
 
 /// The kind of faults that restarts nodes with another version.
 const UPGRADE: &str = "upgrade";
@@ -157,6 +157,24 @@ impl Mode {
         // If no kind is left, this says why the first one is impossible.
         planner::draw(&if has_kinds { self.spec_with(choice) } else { spec }, 0)?;
         Ok(parts)
+    }
+
+    /// The kinds of faults that its test names, as far as its default number of nodes allows them.
+    ///
+    /// # Errors
+    /// If `[schedule]` has a mistake.
+    pub(crate) fn named_kinds(&self) -> anyhow::Result<BTreeSet<String>> {
+        let weights = self.spec.style()?.weights;
+        let names = if let Faults::Kinds(names) = &self.spec.faults {
+            names
+        } else {
+            &self.spec.more_faults
+        };
+        Ok(names
+            .iter()
+            .filter(|kind| self.sizes[0].kinds.contains(kind) && weights.get(*kind) != Some(&0))
+            .cloned()
+            .collect_set())
     }
 
     /// What is possible with this number of nodes; with the default, if the mode has no such number.

@@ -11,7 +11,7 @@ use danso_vocab::compact::CompactCollect;
 use danso_vocab::results::FaultReport;
 use danso_vocab::{Plan, Value, Verdict};
 
-use super::doubts::Doubts;
+use crate::doubts::Doubts;
 use crate::verdict::{RunVerdict, Tested};
 
 /// How many kinds of reasons of undecided runs are listed; the last entry counts all further ones.
@@ -183,18 +183,13 @@ fn tested(
             }
         };
     }
-    let quiet = hunt.took.saturating_sub(hunt.last_new().unwrap_or_default());
-    let coverage = match quiet.as_secs() {
-        0 => "the last one still showed new coverage".to_owned(),
-        1..120 => format!("no new coverage for {} s", quiet.as_secs()),
-        long => format!("no new coverage for {} min", long / 60),
-    };
-    Ok((tested, format!("{none} in {runs}; {coverage}{}", doubts.remark())))
+
+    Ok((tested, format!("{none} in {runs}{}", doubts.remark())))
 }
 
 #[cfg(test)]
 mod tests {
-    use danso_reports::hunt::{FaultCoverage, Found, Lifetimes};
+    use danso_reports::hunt::{Found, Lifetimes};
 
     use super::*;
 
@@ -285,20 +280,12 @@ mod tests {
 
     #[test]
     fn the_reason_names_what_was_allowed_and_never_tried() {
-        let kind = |kind: &str, runs| FaultCoverage {
-            kind: kind.to_owned(),
-            lifetimes: vec![runs],
-            possible: vec![true],
-        };
         let lifetimes = Lifetimes { valid: 1, ..Lifetimes::default() };
         let mut hunt =
-            Hunt { lifetimes, faults: vec![kind("kill", 1), kind("clock", 0)], ..Hunt::default() };
+            Hunt { lifetimes, untried_faults: vec!["clock".to_owned()], ..Hunt::default() };
         hunt.crash_points.actions = vec!["power-failure".to_owned()];
         let (_, reason) = verdict(&hunt, &ModeTallies::default(), None);
-        assert!(
-            reason.ends_with("at a point: power-failure; never took effect: clock"),
-            "{reason}"
-        );
+        assert!(reason.ends_with("at a point: power-failure; faults not tried: clock"), "{reason}");
     }
 
     #[test]

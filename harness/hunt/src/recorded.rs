@@ -18,8 +18,8 @@ use danso_vocab::scenario::{Pair, pair_name};
 use danso_vocab::stored::RunOptions;
 use danso_vocab::{Injection, Plan, Value, Verdict};
 
-use super::experiment::sequence::POINT;
-use super::system::HuntedSystem;
+use crate::experiment::sequence::POINT;
+use crate::system::HuntedSystem;
 
 /// What a test does to show its bug.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -29,12 +29,12 @@ use danso_runner::shrink::settings::{Relevance, to_defaults};
 use danso_vocab::stored::RunOptions;
 use danso_vocab::{Plan, codec};
 
-use super::experiment::{Observation, Purpose, Suspect};
-use super::recorded::RecordedBug;
-use super::reproducer::{self, CONFIRMATIONS, Reproducer};
-use super::site::PointAction;
-use super::{chain, conditions, run};
+use crate::experiment::{Observation, Purpose, Suspect};
+use crate::recorded::RecordedBug;
+use crate::reproducer::{self, CONFIRMATIONS, Reproducer};
+use crate::site::PointAction;
 use crate::symptoms;
+use crate::{chain, conditions, run};
 
 /// How often a test has its faults: at first, and if that is not enough.
 const ROUNDS: [u32; 2] = [3, 8];

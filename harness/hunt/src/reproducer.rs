@@ -13,8 +13,8 @@ use danso_runner::run::repeat::Frequency;
 use danso_runner::shrink::summary::ShrinkSummary;
 use danso_vocab::Plan;
 
-use super::conditions::Conditions;
-use super::site::Experiment;
+use crate::conditions::Conditions;
+use crate::site::Experiment;
 
 /// How often the original plan and each smaller one are run.
 const TRIES: &str = "2";

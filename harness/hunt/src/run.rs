@@ -14,10 +14,10 @@ use danso_vocab::scenario::PairReport;
 use danso_vocab::stored::RunPlan;
 use danso_vocab::{History, NodeId, Plan};
 
-use super::coverage::Coverage;
-use super::experiment::{Observation, Purpose};
-use super::search::Proposal;
-use super::sometimes::Sometimes;
+use crate::coverage::Coverage;
+use crate::experiment::purpose::Proposal;
+use crate::experiment::{Observation, Purpose};
+use crate::sometimes::Sometimes;
 use crate::verdict::RunVerdict;
 
 /// Time besides the load: starting, the end of a sequence, healing, closing operations, checking

@@ -1,6 +1,7 @@
 //! Runs the runs of a hunt, several at once, and beside them makes a test of each new anomaly.
 
 mod anomalies;
+mod ended;
 mod known;
 
 use std::collections::BTreeSet;
@@ -10,41 +11,26 @@ use std::time::{Duration, Instant};
 
 use danso_engine::record::progress::Interrupt;
 use danso_engine::record::run_dir::RunDir;
-use danso_record::judgement::{Cause, Doubt};
-use danso_record::template::template;
-use danso_reports::hunt::{Found, Growth, Hunt, html, write};
-use danso_runner::common::error::{ERROR_LABEL, usage};
+use danso_reports::hunt::{Found, Hunt, html, write};
 use danso_runner::common::files::write_whole;
-use danso_runner::run::repeat::anomalies;
-use danso_vocab::stored::{Promise, RunOptions};
+use danso_vocab::stored::Promise;
 use danso_vocab::{Value, Verdict};
 
-use self::anomalies::InvalidRun;
-use super::bugs::FoundBugs;
-use super::doubts::Doubts;
-use super::experiment::Observation;
-use super::jobs::JobLimiter;
-use super::outcome::{self, ActionTallies, ModeTallies};
-use super::recorded::RecordedBug;
-use super::regression::Effort;
-use super::reproducer::Reproducer;
-use super::run::{self, HuntRun, RunOutcome};
-use super::search::{PlanSearch, Proposal};
-use super::sometimes::Sometimes;
-use super::store::CorpusStore;
-use super::{HuntObserver, HuntOptions, PreparedHunt, combinations, tests_folder};
-use crate::symptoms;
-use crate::verdict::RunVerdict;
+use crate::bugs::FoundBugs;
+use crate::doubts::Doubts;
+use crate::jobs::JobLimiter;
+use crate::outcome::{self, ActionTallies, ModeTallies};
+use crate::recorded::RecordedBug;
+use crate::regression::Effort;
+use crate::reproducer::Reproducer;
+use crate::run::{self, HuntRun};
+use crate::search::{LEAST_TIME, PlanSearch};
+use crate::sometimes::Sometimes;
+use crate::store::CorpusStore;
+use crate::{HuntObserver, HuntOptions, PreparedHunt, combinations, named, tests_folder};
 
 /// How often the screen is refreshed.
 const REFRESH_INTERVAL: Duration = Duration::from_millis(200);
-/// After this many failures, and no history, the hunt ends.
-const MAX_FAILED_RUNS: u32 = 3;
-/// No run starts in less time than this.
-const LEAST_TIME: Duration = Duration::from_secs(5);
-
-/// The most runs whose warnings are printed.
-const MAX_WARNINGS: usize = 10;
 
 /// The messages of the threads.
 enum WorkerEvent {
@@ -89,7 +75,7 @@ pub(crate) fn run(
         proofs: known::Proofs::default(),
         efforts: 0,
         begun: 0,
-        has_late_run: false,
+
         untried,
         modes,
         sometimes: Sometimes::default(),
@@ -117,8 +103,12 @@ pub(crate) fn run(
                 stop_runs.raise(&reason);
             }
             let limit = jobs.limit(running);
-            // Tests get half of the clusters while the search goes on.
-            let for_tests = if state.goes_on() { (limit / 2).max(1) } else { limit };
+            // Tests wait for the first pass, and get half of the clusters while the search goes on.
+            let for_tests = match state.goes_on() {
+                true if state.search.required.first_pass().next().is_some() => 0,
+                true => (limit / 2).max(1),
+                false => limit,
+            };
             while running < limit
                 && shrinking < for_tests
                 && broken.is_none()
@@ -137,7 +127,7 @@ pub(crate) fn run(
             }
             while running < limit && broken.is_none() && state.goes_on() {
                 let (number, out) = state.next();
-                let proposal = match state.proposal(number) {
+                let proposal = match state.search.next_run(state.left()) {
                     Ok(proposal) => proposal,
                     Err(error) => {
                         broken = Some(error);
@@ -206,8 +196,7 @@ struct HuntState<'a> {
     since: Instant,
     /// The number of runs that have started.
     begun: u32,
-    /// Whether one besides the first has started at the end of the budget.
-    has_late_run: bool,
+
     /// The values of settings that no valid run has had.
     untried: BTreeSet<(String, Value)>,
     modes: ModeTallies,
@@ -276,19 +265,10 @@ impl HuntState<'_> {
 
     /// Whether another run starts.
     fn goes_on(&self) -> bool {
-        // The verdict depends on a repetition and on one run at calls, so these may exceed the budget.
-        let lacks_calls = self.search.needs_run_at_calls() && !self.has_late_run;
-        let is_needed = (self.doubts.is_waiting() || lacks_calls) && self.found.is_empty();
         let is_first = self.begun as usize == self.search.runs_without_faults();
-        (is_first || self.left() > LEAST_TIME || is_needed)
-            && !self.search.is_exhausted()
+        (is_first || self.left() > LEAST_TIME || self.search.required.decides_verdict())
+            && !self.search.pairs.is_exhausted()
             && self.stop_runs.raised().is_none()
-    }
-
-    /// The run with this number.
-    fn proposal(&mut self, number: u32) -> anyhow::Result<Proposal> {
-        let repetition = if self.found.is_empty() { self.doubts.next(number) } else { None };
-        repetition.map_or_else(|| self.search.next_run(self.left()), Ok)
     }
 
     /// The limits of the work on a test, if `clusters` run at once. Most of the time is left for
@@ -319,162 +299,13 @@ impl HuntState<'_> {
     /// The number of the next run, and a folder for it. The name is short: the folders of
     /// nodes are deep below it, and the path of a Unix socket has at most 107 bytes.
     fn next(&mut self) -> (u32, PathBuf) {
-        self.has_late_run |= self.begun > 0 && self.left() <= LEAST_TIME;
         self.begun += 1;
         (self.begun, self.run_dir.root().join(self.begun.to_string()))
-    }
-
-    fn ended(&mut self, number: u32, run: HuntRun) -> anyhow::Result<()> {
-        self.hunt.took = self.since.elapsed();
-        let out = self.run_dir.root().join(number.to_string());
-        let invalid = run.seen.as_ref().is_some_and(|seen| seen.verdict == RunVerdict::Invalid);
-        if self.stop_runs.raised().is_some() && !invalid {
-            // It was cut short, and says nothing.
-            return remove(&out);
-        }
-        let HuntRun { plan, purpose, ended, seen } = run;
-        let names = ended.judgement.as_ref().map(anomalies).unwrap_or_default();
-        let nothing = Observation::default();
-        let points = seen.as_ref().map_or(&nothing, |seen| &seen.points);
-        let live = self.search.is_live(&plan);
-        if !self.doubts.is_repetition(number) {
-            self.search.learn_points((&plan, &purpose), points, &names, ended.took)?;
-        }
-        if purpose.has_pairs() {
-            let is_valid =
-                seen.as_ref().is_some_and(|it| matches!(it.verdict, RunVerdict::Valid(_)));
-            self.search.pairs.learn(&plan, seen.as_ref().map_or(&[], |it| &it.pairs), is_valid);
-            if is_valid && self.search.pairs.is_only_strategy && self.doubts.of_pairs.is_none() {
-                self.doubts.of_pairs = ended
-                    .judgement
-                    .as_ref()
-                    .and_then(|it| Some(it.findings.first()?.reason.clone()));
-            }
-        }
-        let Some(RunOutcome { verdict, reason, observed, points, sometimes, .. }) = seen else {
-            return self.failed(&plan.name, &ended.output, ended.code, &out);
-        };
-        let judgement = ended.judgement.as_ref().filter(|_| invalid);
-        let mut identities = judgement.map(symptoms::identities).unwrap_or_default();
-        let run = judgement.zip(ended.folder.as_deref()).map(|(judgement, folder)| InvalidRun {
-            number,
-            plan: &plan,
-            live,
-            judgement,
-            folder,
-            purpose: &purpose,
-            observed: &points,
-        });
-        let verdict = run.map_or(Ok(verdict), |run| self.tolerate(run, &mut identities))?;
-        let reason = match &verdict {
-            RunVerdict::Unknown(doubt) if invalid => {
-                format!("beside a known bug, {}", doubt.reason)
-            }
-            // Its reason has the errors of the clients, which do not say why a node is down.
-            RunVerdict::Unknown(_)
-                if let Some(why) = ended.judgement.as_ref().and_then(symptoms::failed_start) =>
-            {
-                format!("{why}; {reason}")
-            }
-            _ => reason,
-        };
-        let has_failed = matches!(
-            verdict,
-            RunVerdict::Invalid | RunVerdict::Unknown(Doubt { cause: Cause::System, .. })
-        );
-        if has_failed && plan.schedule.injections.is_empty() && !purpose.has_pairs() {
-            self.hunt.without_faults.get_or_insert(format!("in run {number}, {reason}"));
-        }
-        let again = || Proposal { plan: plan.clone(), live, purpose: purpose.clone() };
-        self.doubts.add(number, verdict.clone(), &reason, again);
-        if let RunVerdict::Valid(tested) = verdict
-            && (purpose.has_pairs()
-                || ended
-                    .judgement
-                    .iter()
-                    .flat_map(|it| &it.faults)
-                    .any(|fault| fault.took_effect()))
-        {
-            self.doubts.tested = Some(tested);
-            let choice = RunOptions::from_plan(&plan).settings.choice;
-            self.untried.retain(|(name, value)| choice.get(name) != Some(value));
-            self.doubts.has_tried_writing_call |= purpose.has_hit_writing_call(&points);
-        }
-        self.doubts.has_writing_calls |=
-            self.search.calls.can_hit_writing_call(&self.search.corpus.crash_points, &points);
-        self.search.lacks_writing_call = self.doubts.lacks_writing_call()
-            && verdict != RunVerdict::Invalid
-            && self.found.is_empty();
-        if !matches!(verdict, RunVerdict::Unknown(Doubt { cause: Cause::Missed, .. })) {
-            self.modes.count(&plan.name, verdict.plain(), &reason);
-        }
-        let verdict = verdict.plain();
-        self.has_leader |= points.has_leader();
-        self.sometimes.add(sometimes);
-        ended.judgement.iter().for_each(|judgement| self.actions.count(&plan, judgement));
-        match verdict {
-            Verdict::Valid => self.hunt.lifetimes.valid += 1,
-            Verdict::Unknown => self.hunt.lifetimes.unknown += 1,
-            Verdict::Invalid => self.hunt.lifetimes.invalid += 1,
-        }
-        if self.search.learn(&plan, &purpose, observed) > 0 {
-            let behaviours = self.search.corpus.points.len();
-            self.hunt.growth.push(Growth { after: self.hunt.took, behaviours });
-        }
-        if let Some(store) = self.store {
-            store.write(&self.search.corpus)?;
-        }
-        let warnings = ended.judgement.as_ref().and_then(|it| it.facts().warnings);
-        if let Some(warnings) = warnings
-            .filter(|it| self.warnings.len() < MAX_WARNINGS && self.warnings.insert(template(it)))
-        {
-            self.observer.message(&format!("warning     run {number}: {warnings}"));
-        }
-        let is_kept = match run.filter(|_| verdict == Verdict::Invalid) {
-            Some(run) => self.found(run, identities)?,
-            None if verdict == Verdict::Unknown => {
-                let folder = ended.folder.as_deref().map(|folder| self.relative(folder));
-                outcome::count_undecided(&mut self.hunt.undecided, &reason, folder)
-            }
-            None => false,
-        };
-        if !is_kept {
-            remove(&out)?;
-        }
-        self.write()
     }
 
     /// A run folder as the results name it.
     fn relative(&self, folder: &Path) -> String {
         folder.strip_prefix(self.run_dir.root()).unwrap_or(folder).to_string_lossy().into_owned()
-    }
-
-    /// A run without a history.
-    fn failed(
-        &mut self,
-        mode: &str,
-        output: &str,
-        code: Option<i32>,
-        out: &Path,
-    ) -> anyhow::Result<()> {
-        let lines = || output.lines().rev().filter(|line| !line.is_empty());
-        let error =
-            lines().find_map(|line| line.strip_prefix(ERROR_LABEL)).or_else(|| lines().next());
-        let error = error.unwrap_or("the run printed nothing").trim_start().to_owned();
-        self.hunt.lifetimes.failed += 1;
-        outcome::count_undecided(&mut self.hunt.undecided, &error, None);
-        self.modes.count(mode, Verdict::Unknown, &error);
-        let counts = self.hunt.lifetimes;
-        if counts.failed == counts.total()
-            && (code == Some(254) || counts.failed >= MAX_FAILED_RUNS)
-        {
-            return Err(match code {
-                Some(254) => usage(error),
-                _ => anyhow::anyhow!("{error}; see {}", out.display()),
-            });
-        }
-        remove(out)?;
-        self.write()
     }
 
     fn tick(&mut self, running: usize, shrinking: usize) {
@@ -495,7 +326,11 @@ impl HuntState<'_> {
         (self.hunt.verdict, self.hunt.reason) =
             outcome::verdict(&self.hunt, &self.modes, &self.doubts, interrupted.as_deref());
         if self.hunt.verdict == Verdict::Valid
-            && let Some(why) = self.sometimes.never_held().or(self.search.system.unmet.clone())
+            && let Some(why) = self
+                .sometimes
+                .never_held()
+                .or(self.search.system.unmet.clone())
+                .or(named::lacking(&self.search.system, &self.hunt))
         {
             (self.hunt.verdict, self.hunt.reason) = (Verdict::Unknown, why);
         }
@@ -520,25 +355,17 @@ impl HuntState<'_> {
         }
         let tried = &self.search.corpus.combinations;
         self.hunt.faults = combinations::table(&self.search.system, tried, self.has_leader);
-        self.hunt.crash_points = self.search.enumeration.report(&self.search.corpus.crash_points);
-        if self.search.system.may_have_calls() {
-            self.hunt.calls = self.search.calls.report(&self.search.corpus.crash_points);
-        }
-        self.hunt.pairs = self.search.pairs.report();
-        self.hunt.strategies = self.search.scheduler.times();
+        let untried = self
+            .search
+            .system
+            .kinds
+            .iter()
+            .filter(|kind| !self.hunt.tried_faults.contains_key(*kind));
+        self.hunt.untried_faults = untried.cloned().collect();
+        self.search.report(&mut self.hunt);
         self.hunt.failed_actions = self.actions.never_succeeded();
         let root = self.run_dir.root();
         write_whole(&root.join("report.html"), html(&self.hunt).as_bytes())?;
         write_whole(&root.join("hunt.json"), &write(&self.hunt))
-    }
-}
-
-/// Removes the folder of a run that is no longer needed.
-fn remove(folder: &Path) -> anyhow::Result<()> {
-    match std::fs::remove_dir_all(folder) {
-        Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
-            Err(anyhow::anyhow!("{}: cannot be removed: {error}", folder.display()))
-        }
-        _ => Ok(()),
     }
 }

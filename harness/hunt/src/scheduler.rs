@@ -1,46 +1,16 @@
 //! [`Scheduler`]: divides the time of a hunt among its strategies, by weighted fair queueing. It knows
 //! only the table of shares, and what this hunt has spent and gained.
 
-use danso_vocab::compact::{CompactCollect, CompactSort};
-
-use super::chain_kind::ChainKind;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use danso_vocab::compact::{CompactCollect, CompactSort};
+
+use crate::chain_kind::ChainKind;
+use crate::run_kind::{CallFaults, RunKind};
+
 /// The time with which a run counts until it has ended.
 const USUAL_RUN: Duration = Duration::from_secs(15);
-
-/// After this many runs at calls, they get only their share: a call may need another fault to occur.
-const MAX_REQUIRED_CALLS: u32 = 4;
-
-/// A source of runs.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Strategy {
-    /// The first run, which finds calls and points.
-    NoFaults,
-    Pairs,
-    Calls(CallFaults),
-    Survey,
-    Points(ChainKind),
-    Replay,
-    Rotation,
-    SlowActions,
-    #[default]
-    Random,
-}
-
-/// The faults at calls that share a run. One kind would hide or repair the damage of another.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum CallFaults {
-    Messages,
-    Timeouts,
-    CallerKills,
-    /// Kills at frequent calls keep the caller down for so long that rare calls hardly occur.
-    RareKills,
-    CalleeKills,
-    Retries,
-    HalfOpen,
-}
 
 /// The columns of the table of shares.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -54,33 +24,41 @@ pub(crate) enum Topology {
 
 /// Each strategy, its name, and its share in each [`Topology`]. Of two that are equally due, the
 /// earlier one comes first.
-const TABLE: [(Strategy, &str, [u32; 3]); 20] = [
-    (Strategy::NoFaults, "no faults", [1, 1, 1]),
-    (Strategy::Calls(CallFaults::Messages), "lost and late messages", [1, 1, 32]),
-    (Strategy::Pairs, "pairs of operations", [24, 24, 24]),
-    (Strategy::Calls(CallFaults::Timeouts), "timeouts", [1, 1, 20]),
-    (Strategy::Calls(CallFaults::CallerKills), "kills of callers", [1, 1, 20]),
-    (Strategy::Calls(CallFaults::RareKills), "kills at rare calls", [1, 1, 16]),
-    (Strategy::Calls(CallFaults::CalleeKills), "kills of callees", [1, 1, 16]),
-    (Strategy::Calls(CallFaults::Retries), "failed retries", [1, 1, 16]),
-    (Strategy::Calls(CallFaults::HalfOpen), "half-open connections", [1, 1, 16]),
-    (Strategy::Random, "random schedules", [16, 32, 12]),
-    (Strategy::Survey, "surveys of crash points", [16, 32, 10]),
-    (Strategy::Points(ChainKind::Crashes), "crash points", [48, 96, 12]),
-    (Strategy::Points(ChainKind::NewPoints), "untried crash points", [1, 8, 8]),
-    (Strategy::Points(ChainKind::Posix), "posix power failures", [28, 4, 2]),
-    (Strategy::Points(ChainKind::FailedWrites), "failed writes", [24, 2, 1]),
-    (Strategy::Points(ChainKind::FirstStart), "crashes of the first start", [20, 2, 1]),
-    (Strategy::Points(ChainKind::FailedCalls), "failed system calls", [16, 2, 1]),
-    (Strategy::Replay, "crash points in earlier schedules", [4, 4, 1]),
-    (Strategy::Rotation, "rotating majority", [1, 24, 12]),
-    (Strategy::SlowActions, "actions over slow links", [1, 16, 6]),
+const TABLE: [(RunKind, &str, [u32; 3]); 23] = [
+    (RunKind::NoFaults, "no faults", [1, 1, 1]),
+    (RunKind::Calls(CallFaults::Messages), "lost and late messages", [1, 1, 32]),
+    (RunKind::Pairs, "pairs of operations", [24, 24, 24]),
+    (RunKind::Calls(CallFaults::Timeouts), "timeouts", [1, 1, 20]),
+    (RunKind::Calls(CallFaults::CallerKills), "kills of callers", [1, 1, 20]),
+    (RunKind::Calls(CallFaults::RareKills), "kills at rare calls", [1, 1, 16]),
+    (RunKind::Calls(CallFaults::CalleeKills), "kills of callees", [1, 1, 16]),
+    (RunKind::Calls(CallFaults::Retries), "failed retries", [1, 1, 16]),
+    (RunKind::Calls(CallFaults::HalfOpen), "half-open connections", [1, 1, 16]),
+    (RunKind::Random, "random schedules", [16, 32, 12]),
+    (RunKind::Survey, "surveys of crash points", [16, 32, 10]),
+    (RunKind::Points(ChainKind::Crashes), "crash points", [48, 96, 12]),
+    (RunKind::Points(ChainKind::NewPoints), "untried crash points", [1, 8, 8]),
+    (RunKind::Points(ChainKind::Posix), "posix power failures", [28, 4, 2]),
+    (RunKind::Points(ChainKind::FailedWrites), "failed writes", [24, 2, 1]),
+    (RunKind::Points(ChainKind::FirstStart), "crashes of the first start", [20, 2, 1]),
+    (RunKind::Points(ChainKind::FailedCalls), "failed system calls", [16, 2, 1]),
+    (RunKind::Replay, "crash points in earlier schedules", [4, 4, 1]),
+    (RunKind::Rotation, "rotating majority", [1, 24, 12]),
+    (RunKind::Outages, "restarts while cut off", [1, 4, 2]),
+    (RunKind::SlowActions, "actions over slow links", [1, 16, 6]),
+    (RunKind::Calls(CallFaults::Mixed), "other faults at calls", [1, 1, 1]),
+    (RunKind::EachFault, "each fault once", [1, 1, 1]),
 ];
+
+/// All kinds of runs with their names, in the order of the table.
+pub(crate) fn kinds() -> impl Iterator<Item = (RunKind, &'static str)> {
+    TABLE.into_iter().map(|(kind, name, _)| (kind, name))
+}
 
 /// What the next run of a strategy would gain.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Gain {
-    /// The hunt cannot do without it, so it comes first.
+    /// It belongs to the first pass.
     Required,
     Untried,
     /// Another try of what has been tried, which gets a quarter of the share.
@@ -94,8 +72,7 @@ impl Gain {
 
     fn factor(self) -> f64 {
         match self {
-            Gain::Required => f64::INFINITY,
-            Gain::Untried => 1.0,
+            Gain::Required | Gain::Untried => 1.0,
             Gain::Repetition => 0.25,
         }
     }
@@ -111,7 +88,7 @@ struct Account {
 
 /// See the [module](self).
 #[derive(Default)]
-pub(crate) struct Scheduler(BTreeMap<Strategy, Account>);
+pub(crate) struct Scheduler(BTreeMap<RunKind, Account>);
 
 impl Scheduler {
     /// The strategies that have a gain; first the one that would be furthest behind its share
@@ -119,9 +96,9 @@ impl Scheduler {
     pub(crate) fn order(
         &self,
         topology: Topology,
-        gain: impl Fn(Strategy) -> Option<Gain>,
-    ) -> Vec<Strategy> {
-        let due = |(strategy, _, shares): (Strategy, &str, [u32; 3])| {
+        gain: impl Fn(RunKind) -> Option<Gain>,
+    ) -> Vec<RunKind> {
+        let due = |(strategy, _, shares): (RunKind, &str, [u32; 3])| {
             let Account { time, running, .. } = self.account(strategy);
             let share = f64::from(shares[topology as usize]) * gain(strategy)?.factor();
             Some(((time + USUAL_RUN * (running + 1)).as_secs_f64() / share, strategy))
@@ -131,33 +108,31 @@ impl Scheduler {
         all.into_iter().map(|(_, strategy)| strategy).collect()
     }
 
-    fn account(&self, strategy: Strategy) -> Account {
+    fn account(&self, strategy: RunKind) -> Account {
         self.0.get(&strategy).copied().unwrap_or_default()
     }
 
     /// The number of its runs that have begun.
-    pub(crate) fn runs(&self, strategy: Strategy) -> usize {
+    pub(crate) fn runs(&self, strategy: RunKind) -> usize {
         self.account(strategy).runs as usize
     }
 
-    /// Whether few runs at calls have begun, and all of them have ended.
-    pub(crate) fn may_require_calls(&self) -> bool {
-        let at_calls = || self.0.iter().filter(|(it, _)| matches!(it, Strategy::Calls(_)));
-        at_calls().all(|(_, it)| it.running == 0)
-            && at_calls().map(|(_, it)| it.runs).sum::<u32>() < MAX_REQUIRED_CALLS
+    /// The kinds of the runs that have not ended.
+    pub(crate) fn running(&self) -> impl Iterator<Item = RunKind> {
+        self.0.iter().filter(|(_, account)| account.running > 0).map(|(kind, _)| *kind)
     }
 
-    /// Whether no run has begun.
-    pub(crate) fn is_new(&self) -> bool {
-        self.0.is_empty()
+    /// The time of the runs of these kinds that have ended.
+    pub(crate) fn time(&self, is_counted: impl Fn(RunKind) -> bool) -> Duration {
+        self.0.iter().filter(|(kind, _)| is_counted(**kind)).map(|(_, account)| account.time).sum()
     }
 
-    pub(crate) fn begin(&mut self, strategy: Strategy) {
+    pub(crate) fn begin(&mut self, strategy: RunKind) {
         let account = self.0.entry(strategy).or_default();
         (account.runs, account.running) = (account.runs + 1, account.running + 1);
     }
 
-    pub(crate) fn end(&mut self, strategy: Strategy, took: Duration) {
+    pub(crate) fn end(&mut self, strategy: RunKind, took: Duration) {
         let account = self.0.entry(strategy).or_default();
         (account.time, account.running) = (account.time + took, account.running.saturating_sub(1));
     }
@@ -212,18 +187,5 @@ mod tests {
             let scheduler = simulate(seed, jobs, 10, 1);
             assert!(TABLE[1..=8].iter().all(|(it, ..)| scheduler.runs(*it) > 0), "seed {seed}");
         }
-    }
-
-    #[test]
-    fn runs_at_calls_are_required_one_at_a_time_and_not_forever() {
-        let (mut scheduler, calls) = (Scheduler::default(), Strategy::Calls(CallFaults::RareKills));
-        scheduler.begin(Strategy::Random);
-        for _ in 0..MAX_REQUIRED_CALLS {
-            assert!(scheduler.may_require_calls());
-            scheduler.begin(calls);
-            assert!(!scheduler.may_require_calls());
-            scheduler.end(calls, USUAL_RUN);
-        }
-        assert!(!scheduler.may_require_calls());
     }
 }

@@ -1,25 +1,34 @@
-//! [`PlanSearch`]: asks the strategies for the next run, in the order of the [`Scheduler`], and tells
+//! [`PlanSearch`]: asks the strategies for the next run, the required ones and then those of the [`Scheduler`], and tells
 //! them what each run showed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use anyhow::Context;
-use danso_vocab::{Plan, Rng, Schedule, point};
+use danso_reports::hunt::Hunt;
+use danso_vocab::compact::CompactSort;
+use danso_vocab::{Plan, Rng, point};
 
-use super::corpus::Corpus;
-use super::coverage::Coverage;
-use super::experiment::{Observation, Purpose};
-use super::scheduler::{CallFaults, Gain, Scheduler, Strategy, Topology};
-use super::strategy::calls::CallSearch;
-use super::strategy::pairs::PairSearch;
-use super::strategy::points::Enumeration;
-use super::strategy::random::RandomSearch;
-use super::strategy::replicas;
-use super::system::HuntedSystem;
+use crate::corpus::Corpus;
+use crate::coverage::Coverage;
+use crate::experiment::Purpose;
+use crate::experiment::purpose::Proposal;
+use crate::required::{Required, RequiredRuns};
+use crate::run_kind::{CallFaults, RunKind};
+use crate::scheduler::{self, Gain, Scheduler, Topology};
+use crate::strategy::calls::CallSearch;
+use crate::strategy::each_fault::EachFault;
+use crate::strategy::pairs::PairSearch;
+use crate::strategy::points::Enumeration;
+use crate::strategy::random::RandomSearch;
+use crate::strategy::replicas::ReplicaSearch;
+use crate::strategy::{EndedRun, Request, Strategy};
+use crate::system::HuntedSystem;
 
-/// The load of the run without faults.
-const CALM_LOAD: Duration = Duration::from_secs(3);
+/// No run starts in less time than this, unless the verdict depends on it.
+pub(crate) const LEAST_TIME: Duration = Duration::from_secs(5);
+/// The longest load of one kind of faults in the first pass.
+const LONGEST_TURN: Duration = Duration::from_secs(14);
 
 /// The source of the plans of a hunt.
 pub(crate) struct PlanSearch {
@@ -29,6 +38,8 @@ pub(crate) struct PlanSearch {
     pub(crate) calls: CallSearch,
     pub(crate) pairs: PairSearch,
     random: RandomSearch,
+    each_fault: EachFault,
+    replicas: ReplicaSearch,
     guided: bool,
     rng: Rng,
     /// The number of times that a strategy was asked for a run.
@@ -39,31 +50,22 @@ pub(crate) struct PlanSearch {
     /// For each test the anomalies that it has shown, each with the number of runs that showed it
     /// without a fault at a point.
     anomalies: BTreeMap<String, BTreeMap<String, u32>>,
-    /// The modes whose first anomaly may have ended a run before others could show.
-    cut_short: Vec<usize>,
-    /// The faults whose last run had a bug at one call, which may have hidden those at others.
-    hidden: BTreeSet<CallFaults>,
+    pub(crate) required: RequiredRuns,
+    /// The kinds that had no run for the first pass.
+    impossible: BTreeSet<RunKind>,
     /// Whether any anomaly may be that of a known bug.
     pub(crate) has_known_bugs: bool,
-    /// Whether the verdict waits for a fault at a call that writes.
-    pub(crate) lacks_writing_call: bool,
-}
-
-/// The plan of a run.
-pub(crate) struct Proposal {
-    pub(crate) plan: Plan,
-    /// Whether the history can be checked during the run.
-    pub(crate) live: bool,
-    pub(crate) purpose: Purpose,
 }
 
 impl PlanSearch {
     pub(crate) fn new(
-        system: HuntedSystem,
+        mut system: HuntedSystem,
         mut corpus: Corpus,
         guided: bool,
         seed: u64,
+        budget: Duration,
     ) -> PlanSearch {
+        system.budget = budget;
         corpus.crash_points.begin_hunt();
         let (mut pairs, mut seed) = (PairSearch::new(&system, guided), seed);
         if let Some(shard) = corpus.crash_points.focus.shard {
@@ -74,6 +76,8 @@ impl PlanSearch {
         PlanSearch {
             random: RandomSearch::new(&corpus, guided, seed),
             rng: Rng::new(seed).split(&format!("after-{}", corpus.runs)),
+            each_fault: EachFault::new(&system, &mut Rng::new(seed).split("each-fault")),
+            replicas: ReplicaSearch,
             enumeration: Enumeration::new(&system, guided),
             pairs,
             calls: CallSearch::new(&system, guided),
@@ -84,10 +88,9 @@ impl PlanSearch {
             scheduler: Scheduler::default(),
             recoveries: Vec::new(),
             anomalies: BTreeMap::new(),
-            cut_short: Vec::new(),
-            hidden: BTreeSet::new(),
+            required: RequiredRuns::default(),
+            impossible: BTreeSet::new(),
             has_known_bugs: false,
-            lacks_writing_call: false,
         }
     }
 
@@ -97,12 +100,35 @@ impl PlanSearch {
     /// If none can be drawn.
     pub(crate) fn next_run(&mut self, left: Duration) -> anyhow::Result<Proposal> {
         let mut run = None;
-        if let Some(mode) = self.cut_short.pop() {
-            let rng = self.rng.split(&format!("again-{mode}"));
-            run = Some((self.system.draw(mode, false, &rng)?, Purpose::default()));
+        let is_late = left <= LEAST_TIME && self.required.decides_verdict();
+        self.update_first_pass();
+        while run.is_none()
+            && let Some(required) = self.required.pop(is_late)
+        {
+            run = match required {
+                Required::Repetition(proposal) => return Ok(*proposal),
+                Required::WholeRun(mode) => {
+                    let rng = self.rng.split(&format!("again-{mode}"));
+                    Some((self.system.draw(mode, false, &rng)?, Purpose::default()))
+                }
+                Required::FirstPass(kind) => {
+                    let run = self.ask(kind, self.time_in_pass(kind, left))?;
+                    self.impossible.extend(run.is_none().then_some(kind));
+                    run
+                }
+                Required::OtherCalls(kind) => self.ask(kind, left)?,
+                Required::WritingCall => {
+                    let mut order =
+                        self.scheduler.order(self.topology(), |it| self.gain(it)).into_iter();
+                    let kind = order.find(|kind| {
+                        self.calls.hits_writing_calls(*kind, &self.corpus.crash_points)
+                    });
+                    kind.map_or(Ok(None), |kind| self.ask(kind, left))?
+                }
+            };
         }
         for strategy in self.scheduler.order(self.topology(), |it| self.gain(it)) {
-            let is_at_points = matches!(strategy, Strategy::Calls(_) | Strategy::Points(_));
+            let is_at_points = matches!(strategy, RunKind::Calls(_) | RunKind::Points(_));
             if run.is_none()
                 && is_at_points
                 && self.corpus.crash_points.focus.are_known_due(self.scheduler.runs(strategy))
@@ -117,8 +143,10 @@ impl PlanSearch {
         }
         let (plan, purpose) = run.context("no strategy has a run")?;
         let mut proposal = Proposal { live: self.is_live(&plan), plan, purpose };
-        self.scheduler.begin(proposal.purpose.strategy);
-        self.hidden.retain(|it| Strategy::Calls(*it) != proposal.purpose.strategy);
+        self.scheduler.begin(proposal.purpose.kind);
+        if proposal.purpose.is_at_calls() {
+            self.required.set_writing_call(false);
+        }
         // Pairs and faults at calls record the calls anyway, and nodes are faster without the other points.
         if self.system.can_record()
             && !proposal.purpose.is_at_calls()
@@ -141,27 +169,17 @@ impl PlanSearch {
 
     /// A run of this strategy has shown a bug at this point. If that is a call, the others are tried
     /// again without it.
-    pub(crate) fn separate(&mut self, strategy: Strategy, point: &point::Point) {
-        if let Strategy::Calls(faults) = strategy
+    pub(crate) fn separate(&mut self, strategy: RunKind, point: &point::Point) {
+        if let RunKind::Calls(faults) = strategy
             && self.corpus.crash_points.focus.add_known(point, Some(faults))
         {
-            self.hidden.insert(faults);
+            self.required.push(Required::OtherCalls(strategy));
         }
-    }
-
-    /// Whether the hunt has only pairs, and each of them has an anomaly.
-    pub(crate) fn is_exhausted(&self) -> bool {
-        self.pairs.is_only_strategy && self.pairs.gain().is_none()
     }
 
     /// The number of runs that cannot make a hunt valid.
     pub(crate) fn runs_without_faults(&self) -> usize {
-        self.scheduler.runs(Strategy::NoFaults)
-    }
-
-    /// Whether the next run is to try calls that write, however small their share is.
-    pub(crate) fn needs_run_at_calls(&self) -> bool {
-        self.lacks_writing_call && self.scheduler.may_require_calls()
+        self.scheduler.runs(RunKind::NoFaults)
     }
 
     fn topology(&self) -> Topology {
@@ -172,113 +190,156 @@ impl PlanSearch {
         }
     }
 
-    /// What the next run of a strategy would gain, if the strategy applies to this hunt.
-    fn gain(&self, strategy: Strategy) -> Option<Gain> {
-        let (system, runs) = (&self.system, self.scheduler.runs(strategy));
-        Some(Gain::untried_if(match strategy {
-            Strategy::Pairs => return self.pairs.gain(),
-            _ if self.pairs.is_only_strategy => return None,
-            Strategy::Random => self.random.is_growing,
-            _ if !self.guided => return None,
-            Strategy::NoFaults => return self.scheduler.is_new().then_some(Gain::Required),
-            Strategy::Calls(faults) => {
-                let gain = self.calls.gain(
-                    (faults, runs),
-                    &self.corpus.crash_points,
-                    self.needs_run_at_calls(),
-                )?;
-                return Some(if self.hidden.contains(&faults) { Gain::Required } else { gain });
-            }
-            Strategy::Rotation => runs < 2 * replicas::STYLES,
-            Strategy::SlowActions => runs < replicas::STYLES,
-            _ if !self.enumeration.applies(&self.corpus.crash_points) => return None,
-            Strategy::Survey => self.enumeration.has_unsurveyed(system, &self.corpus),
-            Strategy::Points(kind) => self.enumeration.has_untried(kind),
-            Strategy::Replay => true,
-        }))
+    fn strategies(&self) -> [&dyn Strategy; 6] {
+        [
+            &self.random,
+            &self.each_fault,
+            &self.pairs,
+            &self.enumeration,
+            &self.calls,
+            &self.replicas,
+        ]
     }
 
-    /// The next run of a strategy; `None` if it has none now.
-    fn ask(
-        &mut self,
-        strategy: Strategy,
-        left: Duration,
-    ) -> anyhow::Result<Option<(Plan, Purpose)>> {
-        let rng = &mut self.rng.split(&format!("points-{}", self.asked));
-        self.asked += 1;
-        let (system, runs) = (&self.system, self.scheduler.runs(strategy));
-        let alone = |plan| (plan, Purpose::default());
-        let run = match strategy {
-            Strategy::NoFaults if system.can_record() && left > (system.load() + CALM_LOAD) * 2 => {
-                self.random.varies_at_once = true;
-                let mut plan = system.draw(0, true, rng)?;
-                (plan.schedule, plan.load.time) =
-                    (Schedule::new(Vec::new()), CALM_LOAD.min(plan.load.time));
-                Some(alone(plan))
-            }
-            Strategy::NoFaults => None,
-            Strategy::Pairs => self.pairs.propose(system, left, rng)?.map(alone),
-            Strategy::Random => Some(alone(self.random.propose(system, &mut self.corpus)?)),
-            Strategy::Calls(faults) => self.calls.propose(
-                (faults, runs),
-                system,
-                &mut self.corpus.crash_points,
-                left,
-                rng,
-            )?,
-            Strategy::Survey => self.enumeration.survey(system, &self.corpus, left, rng)?,
-            Strategy::Points(kind) => self.enumeration.chain(
-                (kind, runs),
-                system,
-                &mut self.corpus.crash_points,
-                left,
-                rng,
-            )?,
-            Strategy::Replay => self.enumeration.replay(system, &mut self.corpus, rng)?,
-            Strategy::Rotation => {
-                replicas::rotation(system, &self.corpus.crash_points, runs, left, rng)?.map(alone)
-            }
-            Strategy::SlowActions => replicas::slow_actions(system, runs, left, rng)?.map(alone),
+    fn strategies_mut(&mut self) -> ([&mut dyn Strategy; 6], &HuntedSystem, &mut Corpus) {
+        let PlanSearch {
+            random,
+            each_fault,
+            pairs,
+            enumeration,
+            calls,
+            replicas,
+            system,
+            corpus,
+            ..
+        } = self;
+        ([random, each_fault, pairs, enumeration, calls, replicas], system, corpus)
+    }
+
+    /// What the next run of a kind would gain, if this hunt has such runs.
+    fn gain(&self, kind: RunKind) -> Option<Gain> {
+        let applies = match self.pairs.is_only_strategy {
+            true => kind == RunKind::Pairs,
+            false => self.guided || kind == RunKind::Random,
         };
-        Ok(run.map(|(plan, mut purpose)| {
-            purpose.strategy = strategy;
-            (plan, purpose)
-        }))
+        let mut strategies = self.strategies().into_iter().filter(|_| applies);
+        strategies
+            .find_map(|it| it.gain(kind, self.scheduler.runs(kind), &self.system, &self.corpus))
     }
 
-    /// Adds what a run of this length showed about points, and the names of its anomalies.
+    /// The faults that the test names come first, since the verdict needs them.
+    fn update_first_pass(&mut self) {
+        let mut kinds: Vec<_> = scheduler::kinds().map(|(kind, _)| kind).collect();
+        kinds.retain(|kind| {
+            !self.impossible.contains(kind) && self.gain(*kind) == Some(Gain::Required)
+        });
+        kinds.compact_sort_by_key(|kind| match kind {
+            RunKind::NoFaults => 0,
+            RunKind::EachFault
+                if !self.system.named.is_empty() && self.scheduler.runs(*kind) == 0 =>
+            {
+                1
+            }
+            RunKind::Calls(_) if self.topology() == Topology::Replicas => 3,
+            _ => 2,
+        });
+        self.required.set_first_pass(kinds);
+    }
+
+    /// The load of a run of the first pass, which is to take about half of the time that is `left`.
+    fn time_in_pass(&self, kind: RunKind, left: Duration) -> Duration {
+        let share = left / 2 / (self.required.first_pass().count() as u32 + 1);
+        match kind {
+            _ if self.system.kinds.is_empty()
+                || self.pairs.is_only_strategy
+                || !self.system.has_time_for_pass() =>
+            {
+                left
+            }
+            // Several kinds of faults share these runs.
+            RunKind::EachFault => left / 2,
+            RunKind::Calls(CallFaults::Mixed) => left / 3,
+            RunKind::Calls(CallFaults::Messages) => share.max(left / 4).min(LONGEST_TURN),
+            _ => share.clamp(LEAST_TIME, LONGEST_TURN),
+        }
+    }
+
+    /// Requires a run at a call that writes, unless one at calls is running.
+    pub(crate) fn require_writing_call(&mut self, is_needed: bool) {
+        let is_running = self.scheduler.running().any(|kind| matches!(kind, RunKind::Calls(_)));
+        self.required.set_writing_call(is_needed && !is_running);
+    }
+
+    /// Adds what was tried to the results, and about how long the rest would take at that pace.
+    pub(crate) fn report(&self, hunt: &mut Hunt) {
+        self.strategies().iter().for_each(|it| it.report(&self.system, &self.corpus, hunt));
+        hunt.strategies = self.scheduler.times();
+        let at_calls = self.scheduler.time(|kind| matches!(kind, RunKind::Calls(_)));
+        let at_points =
+            self.scheduler.time(|kind| matches!(kind, RunKind::Survey | RunKind::Points(_)));
+        let all = self.scheduler.time(|_| true);
+        let rest = |time: Duration, tried: usize, untried: usize| {
+            time.checked_div(tried as u32).unwrap_or(LEAST_TIME) * untried as u32
+        };
+        let tried_actions = hunt.calls.points.iter().map(|call| call.tried_actions()).sum();
+        let rest = rest(at_calls, tried_actions, hunt.calls.untried_pairs())
+            + rest(at_points, hunt.crash_points.tried(), hunt.crash_points.pending())
+            + rest(all, hunt.lifetimes.total() as usize, self.required.first_pass().count());
+        // Several clusters may run at once.
+        hunt.rest = rest.mul_f64(hunt.took.div_duration_f64(all).min(1.0));
+    }
+
+    /// The next run of a kind; `None` if there is none now.
+    fn ask(&mut self, kind: RunKind, time: Duration) -> anyhow::Result<Option<(Plan, Purpose)>> {
+        let rng = self.rng.split(&format!("points-{}", self.asked));
+        let runs = self.scheduler.runs(kind);
+        self.asked += 1;
+        let (strategies, system, corpus) = self.strategies_mut();
+        let mut request = Request { kind, runs, time, system, corpus, rng };
+        let run = strategies
+            .into_iter()
+            .find_map(|it| it.propose(&mut request).transpose())
+            .transpose()?;
+        Ok(run.map(|(plan, purpose)| (plan, Purpose { kind, ..purpose })))
+    }
+
+    /// Tells all strategies what a run showed.
     ///
     /// # Errors
     /// If its plan is invalid.
-    pub(crate) fn learn_points(
-        &mut self,
-        run: (&Plan, &Purpose),
-        observed: &Observation,
-        anomalies: &BTreeSet<String>,
-        took: Duration,
-    ) -> anyhow::Result<()> {
-        self.scheduler.end(run.1.strategy, took);
-        self.system.starts_in(observed.start_time());
-        // Its calls say nothing about their rates under load.
-        if run.1.has_pairs() {
-            return Ok(());
-        }
-        if !anomalies.is_empty() && self.is_live(run.0) {
-            self.cut_short.extend(self.system.mode_of(run.0));
-        }
-        let known = self.anomalies.entry(run.0.name.clone()).or_default();
+    pub(crate) fn learn(&mut self, run: EndedRun<'_>) -> anyhow::Result<()> {
+        let EndedRun { plan, purpose, anomalies, .. } = run;
         let mut caused = anomalies.clone();
-        // An anomaly that keeps occurring anyway says nothing about a point.
-        caused.retain(|name| known.get(name).is_none_or(|runs| *runs < 2));
-        for name in anomalies {
-            *known.entry(name.clone()).or_default() += u32::from(!run.1.has_experiments());
+        if !purpose.is_repetition {
+            self.scheduler.end(purpose.kind, run.took);
+            self.system.starts_in(run.observed.start_time());
         }
-        self.enumeration.learn(&mut self.corpus.crash_points, run, observed, &caused, took);
-        self.calls.learn(&self.system, &mut self.corpus.crash_points, run.0, observed)
+        if !anomalies.is_empty() && !purpose.has_pairs() {
+            if let Some(mode) = self.system.mode_of(plan).filter(|_| self.is_live(plan)) {
+                self.required.push(Required::WholeRun(mode));
+            }
+            let known = self.anomalies.entry(plan.name.clone()).or_default();
+            // An anomaly that keeps occurring anyway says nothing about a point.
+            caused.retain(|name| known.get(name).is_none_or(|runs| *runs < 2));
+            for name in anomalies {
+                *known.entry(name.clone()).or_default() += u32::from(!purpose.has_experiments());
+            }
+        }
+        let (strategies, system, corpus) = self.strategies_mut();
+        for strategy in strategies {
+            strategy.learn(&EndedRun { anomalies: &caused, ..run }, system, corpus)?;
+        }
+        self.update_first_pass();
+        Ok(())
     }
 
     /// Adds what a run showed. Returns the number of new coverage points.
-    pub(crate) fn learn(&mut self, plan: &Plan, purpose: &Purpose, observed: Coverage) -> usize {
+    pub(crate) fn learn_coverage(
+        &mut self,
+        plan: &Plan,
+        purpose: &Purpose,
+        observed: Coverage,
+    ) -> usize {
         if purpose.has_pairs() {
             return 0;
         }
@@ -300,8 +361,8 @@ mod tests {
     use danso_runner::plan::options::TestOptions;
     use danso_vocab::{Injection, Nodes};
 
-    use super::super::corpus::tests::observed;
     use super::*;
+    use crate::corpus::tests::observed;
 
     fn search(seed: u64, guided: bool) -> PlanSearch {
         let args = TestOptions {
@@ -310,14 +371,20 @@ mod tests {
             faults: Some("kill,pause,stop".to_owned()),
             ..TestOptions::default()
         };
-        PlanSearch::new(HuntedSystem::new(&args).unwrap(), Corpus::default(), guided, seed)
+        PlanSearch::new(
+            HuntedSystem::new(&args).unwrap(),
+            Corpus::default(),
+            guided,
+            seed,
+            Duration::MAX,
+        )
     }
 
     /// The plans of some runs, each of which shows something new.
     fn plans(search: &mut PlanSearch) -> Vec<Plan> {
         let one = |i: usize| {
-            let plan = search.random.propose(&search.system, &mut search.corpus).unwrap();
-            search.learn(&plan, &Purpose::default(), observed(&[&format!("event {i}")]));
+            let plan = search.random.next_plan(&search.system, &mut search.corpus).unwrap();
+            search.learn_coverage(&plan, &Purpose::default(), observed(&[&format!("event {i}")]));
             plan
         };
         (0..12).map(one).collect()
@@ -328,10 +395,15 @@ mod tests {
         let file = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/examples/kv.toml");
         let args = TestOptions { test: file.to_owned(), ..TestOptions::default() };
         let kinds = TestOptions { faults: Some("kill,pause".to_owned()), ..args };
-        let mut search =
-            PlanSearch::new(HuntedSystem::new(&kinds).unwrap(), Corpus::default(), true, 7);
+        let mut search = PlanSearch::new(
+            HuntedSystem::new(&kinds).unwrap(),
+            Corpus::default(),
+            true,
+            7,
+            Duration::MAX,
+        );
         let plans: Vec<Plan> = (0..8)
-            .map(|_| search.random.propose(&search.system, &mut search.corpus).unwrap())
+            .map(|_| search.random.next_plan(&search.system, &mut search.corpus).unwrap())
             .collect();
         let long = |plan: &Plan| {
             let least = (plan.load.time * 2 / 5).min(plan.load.timeout / 2);
@@ -352,7 +424,7 @@ mod tests {
         earlier.corpus.runs = 100;
         let (test, faults) = ("raft-kv".to_owned(), Some("pause".to_owned()));
         let system = HuntedSystem::new(&TestOptions { test, faults, ..TestOptions::default() });
-        let mut later = PlanSearch::new(system.unwrap(), earlier.corpus, true, 7);
+        let mut later = PlanSearch::new(system.unwrap(), earlier.corpus, true, 7, Duration::MAX);
         for injection in plans(&mut later).iter().flat_map(|plan| &plan.schedule.injections) {
             assert_eq!(injection.fault.kind, "pause");
         }
@@ -372,7 +444,7 @@ mod tests {
             let mut search = search(7, true);
             search.random = RandomSearch::new(corpus, true, 7);
             search.corpus = corpus.clone();
-            search.random.propose(&search.system, &mut search.corpus).unwrap()
+            search.random.next_plan(&search.system, &mut search.corpus).unwrap()
         };
         assert_eq!(again(&one.corpus), again(&same.corpus));
         assert!(!first.contains(&again(&one.corpus)));

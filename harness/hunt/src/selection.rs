@@ -40,7 +40,7 @@ impl HuntedTest {
             spec.faults = Faults::Kinds(Vec::new());
         }
         if matches!(spec.faults, Faults::Requests(_)) {
-            spec.faults = super::custom::kept(&spec).map_or(Faults::Auto, Faults::Requests);
+            spec.faults = crate::custom::kept(&spec).map_or(Faults::Auto, Faults::Requests);
         }
         if spec.rules.promise == Promise::None {
             spec.rules.promise = Promise::Hunt;

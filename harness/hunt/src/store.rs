@@ -16,9 +16,9 @@ use danso_vocab::codec::{self, FORMAT};
 use danso_vocab::compact::CompactCollect;
 use serde::{Deserialize, Serialize};
 
-use super::corpus::{Corpus, CorpusEntry, hash};
-use super::faults::FaultRole;
-use super::tally::PointTally;
+use crate::corpus::{Corpus, CorpusEntry, hash};
+use crate::faults::FaultRole;
+use crate::tally::PointTally;
 
 /// The index of released versions. A hunt that is not a shard keeps a copy of its own there.
 const LATEST: &str = "corpus.json";
@@ -232,8 +232,8 @@ impl CorpusStore {
 
 #[cfg(test)]
 mod tests {
-    use super::super::corpus::tests::{observed, plan};
     use super::*;
+    use crate::corpus::tests::{observed, plan};
 
     #[test]
     fn a_corpus_reads_as_it_was_written() {

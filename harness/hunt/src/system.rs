@@ -18,9 +18,9 @@ use danso_runner::plan::planner;
 use danso_runner::plan::settings::fill::Choice;
 use danso_runner::plan::spec::{Faults, Spec};
 
-use super::leader_outage::leader_outage;
-use super::mode::Mode;
-use super::selection::Selection;
+use crate::leader_outage::leader_outage;
+use crate::mode::Mode;
+use crate::selection::Selection;
 
 /// How long the load of a bundled target lasts.
 const DEFAULT_LOAD: Duration = Duration::from_secs(10);
@@ -47,6 +47,10 @@ pub(crate) struct HuntedSystem {
     pub(crate) name: String,
     /// The kinds of faults that may be injected.
     pub(crate) kinds: BTreeSet<String>,
+    /// Those that its first test names. Each must take effect.
+    pub(crate) named: BTreeSet<String>,
+    /// The time of the whole hunt.
+    pub(crate) budget: Duration,
     /// Modes that cannot be tested here, and why.
     pub(crate) left_out: Vec<String>,
     /// Why no run can have the outage that its test asks for.
@@ -83,6 +87,8 @@ impl HuntedSystem {
         let mut system = HuntedSystem {
             name,
             kinds: BTreeSet::new(),
+            named: BTreeSet::new(),
+            budget: Duration::MAX,
             left_out,
             unmet: None,
             modes: Vec::new(),
@@ -122,6 +128,9 @@ impl HuntedSystem {
                 }
             }
             system.kinds.extend(mode.sizes.iter().flat_map(|size| size.kinds.clone()));
+            if system.modes.is_empty() && (from_file || test.has_typed_faults) {
+                system.named = mode.named_kinds()?;
+            }
             system.modes.push(mode);
         }
         Ok(system)
@@ -218,7 +227,7 @@ impl HuntedSystem {
         rng: &Rng,
     ) -> anyhow::Result<Plan> {
         let mut usual = self.modes[mode].spec_with(choice);
-        super::custom::vary(&mut usual, &mut rng.split("custom"));
+        crate::custom::vary(&mut usual, &mut rng.split("custom"));
         // Short enough to read aloud.
         let seed = rng.split("plan").seed() >> 32;
         let draw = |spec| {

@@ -8,8 +8,8 @@ use danso_vocab::compact::CompactSort;
 use danso_vocab::point::Point;
 use serde::{Deserialize, Serialize};
 
-use super::focus::{Focus, identity};
-use super::site::{Experiment, PointAction, Role, Site};
+use crate::focus::{Focus, identity};
+use crate::site::{Experiment, PointAction, Role, Site};
 
 /// The maximum number of points of a service; more are ignored.
 const MAX_POINTS: usize = 2_000;

@@ -6,11 +6,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use danso_runner::plan::options::TestOptions;
 use danso_vocab::Plan;
 
-use super::experiment::Observation;
-use super::search::Proposal;
 use super::*;
+use crate::experiment::purpose::Proposal;
+use crate::experiment::{Observation, Purpose};
+use crate::run_kind::RunKind;
 use crate::site::PointAction::{HoldThenKill, Kill, PowerFailure, Stall};
 use crate::site::{Experiment, Role, Situation};
+use crate::strategy::EndedRun;
 
 const BUDGET: Duration = Duration::from_secs(600);
 /// The clusters of these systems that two processors can run.
@@ -29,6 +31,69 @@ fn keeps_data(plan: &Plan) -> bool {
     ["set", "register"].contains(&&*plan.workload.name)
 }
 
+/// Tells the search of a valid run, all of whose faults took effect.
+fn end_run(
+    search: &mut PlanSearch,
+    (plan, purpose): (&Plan, &Purpose),
+    observed: &Observation,
+    took: Duration,
+) {
+    let faults =
+        &Vec::from_iter(plan.schedule.injections.iter().map(|it| it.fault.kind.to_string()));
+    let anomalies = &BTreeSet::new();
+    search
+        .learn(EndedRun {
+            plan,
+            purpose,
+            took,
+            is_valid: true,
+            observed,
+            pairs: &[],
+            anomalies,
+            faults,
+        })
+        .unwrap();
+}
+
+#[test]
+fn every_fault_at_every_role_comes_before_any_other_run_of_each_shard() {
+    let test =
+        danso_testing::root().join("docs/examples/services/services.toml").display().to_string();
+    let options =
+        TestOptions { test, faults: Some("kill,pause".to_owned()), ..TestOptions::default() };
+    for index in 1..=3 {
+        let mut corpus = Corpus::default();
+        corpus.crash_points.focus.shard = Some(Shard { index, count: 3, fingerprint: 0 });
+        let mut search =
+            PlanSearch::new(HuntedSystem::new(&options).unwrap(), corpus, true, 1, BUDGET);
+        let roles = search.system.capabilities(0, 0).roles.clone();
+        let mut tried = BTreeSet::new();
+        loop {
+            let Proposal { plan, purpose, .. } = search.next_run(BUDGET).unwrap();
+            match purpose.kind {
+                RunKind::Random | RunKind::Survey => break,
+                // Restarts are so slow that a run has time for three turns.
+                RunKind::EachFault => {
+                    tried.extend(plan.schedule.injections.iter().take(3).map(|it| {
+                        let danso_vocab::Nodes::These(nodes) = &it.fault.nodes else {
+                            panic!("{it:?}")
+                        };
+                        (it.fault.kind.clone(), roles.of(nodes[0]))
+                    }))
+                }
+                _ => {}
+            }
+            end_run(
+                &mut search,
+                (&plan, &purpose),
+                &Observation::simulated(Vec::new(), 3, plan.load.time),
+                plan.load.time,
+            );
+        }
+        assert_eq!(tried.len(), 2 * roles.names().len(), "{tried:?}");
+    }
+}
+
 /// The time at which a hunt finds each bug, or its budget, and the identities of its experiments.
 fn hunt(
     options: &TestOptions,
@@ -43,7 +108,8 @@ fn hunt(
     let rows: Vec<Vec<&str>> =
         recorded.lines().skip(1).map(|it| it.split('\t').collect()).collect();
     let surveys: Vec<_> = rows.chunk_by(|a, b| a[0] == b[0]).collect();
-    let mut search = PlanSearch::new(HuntedSystem::new(options).unwrap(), corpus, true, seed);
+    let mut search =
+        PlanSearch::new(HuntedSystem::new(options).unwrap(), corpus, true, seed, budget);
     let (mut now, mut running, mut found) =
         (Duration::ZERO, BTreeMap::new(), vec![budget; bugs.len()]);
     for number in 0.. {
@@ -51,7 +117,10 @@ fn hunt(
         let is_alike = |rows: &&&[Vec<&str>]| (rows[0][1] == "1") == (plan.target.nodes() == 1);
         let rows = *surveys.iter().find(is_alike).unwrap_or(&surveys[0]);
         let [overhead, pace] = [2, 3].map(|it| Duration::from_millis(rows[0][it].parse().unwrap()));
-        let planned = purpose.survey.as_ref().map_or(purpose.experiments.len(), Vec::len);
+        let planned = match purpose.kind {
+            RunKind::EachFault => plan.schedule.injections.len(),
+            _ => purpose.survey.as_ref().map_or(purpose.experiments.len(), Vec::len),
+        };
         let count = planned.min(plan.load.time.div_duration_f64(pace).ceil() as usize);
         let load = if planned == 0 { plan.load.time } else { pace * count as u32 };
         let end = now + overhead + load;
@@ -77,7 +146,7 @@ fn hunt(
             continue;
         }
         let ((end, _), (plan, purpose, rows, observed, took)) = running.pop_first().unwrap();
-        search.learn_points((&plan, &purpose), &observed, &BTreeSet::new(), took).unwrap();
+        end_run(&mut search, (&plan, &purpose), &observed, took);
         if purpose.survey.is_some() {
             search.enumeration.adopt_rows(&purpose, rows, &observed, took);
         }

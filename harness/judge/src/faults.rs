@@ -108,6 +108,8 @@ impl Run<'_> {
                 Some(process) => {
                     points::missed_at_first_start(missed, &trigger, process, self.history)
                 }
+                // A hunt takes its points from earlier runs, so they need no suggestions.
+                None if is_from_hunt(injection, &trigger) => points::missed(missed, &trigger, None),
                 None => points::missed(missed, &trigger, self.points.as_ref()),
             };
             (FaultStatus::NotReached, why)
@@ -118,4 +120,11 @@ impl Run<'_> {
                 .unwrap_or((FaultStatus::NeverBegan, "never began".to_owned()))
         }
     }
+}
+
+/// Whether a fault is an experiment: an optional one, whose label begins with the number of its sequence.
+fn is_from_hunt(injection: &Injection, trigger: &Trigger) -> bool {
+    let is_numbered =
+        trigger.label.as_ref().is_some_and(|label| label.starts_with(|c: char| c.is_ascii_digit()));
+    is_numbered && injection.fault.args.get("effect") == Some(&"optional".into())
 }

@@ -86,12 +86,11 @@ pub fn html(hunt: &Hunt) -> String {
 
 /// What was tried, and what was not.
 fn overview(hunt: &Hunt) -> Markup {
-    let kinds = hunt.faults.iter().filter(|kind| kind.lifetimes.iter().any(|runs| *runs > 0));
     let share = |tried: usize, all: usize| {
         if all > 0 { format!("{tried} of {all}") } else { String::new() }
     };
     let tried = vec![
-        ("faults", Vec::from_iter(kinds.map(|kind| &*kind.kind)).join(", ")),
+        ("faults", hunt.fault_counts()),
         ("crash points", share(hunt.crash_points.tried(), hunt.crash_points.points.len())),
         ("calls between services", share(hunt.calls.tried(), hunt.calls.points.len())),
         ("pairs of operations", share(hunt.completed_pairs(), hunt.pairs.len())),

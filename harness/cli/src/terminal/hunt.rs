@@ -158,11 +158,12 @@ fn add_briefly(hunt: &Hunt, summary: &mut Summary) {
         }
     }
     if hunt.found.is_empty() {
-        let (effective, all) = hunt.combinations();
-        summary.add(
-            "tested",
-            &format!("{}; {effective} of {all} combinations of a fault and a role", tried(hunt)),
-        );
+        let faults = match hunt.tried_faults.len() {
+            0 => "no faults".to_owned(),
+            1..=MAX_NAMED => hunt.fault_counts(),
+            kinds => format!("{} faults of {kinds} kinds", hunt.tried_faults.values().sum::<u32>()),
+        };
+        summary.add("tested", &format!("{}; {faults}", tried(hunt)));
         for runs in hunt.undecided.iter().take(2) {
             summary.add(
                 "unknown",

@@ -360,9 +360,13 @@ fn proxies_do_not_see_calls() {
         ran.exits(254).says("use --network switch");
     }
     let _turn = turn();
-    let words = "hunt fixed.toml --network proxy --budget 1s --time 1s --jobs 1";
+    let words = "hunt fixed.toml --network proxy --budget 1s --time 3s --jobs 1";
     danso(dir.path(), &words.split(' ').collect::<Vec<_>>())
-        .says("left out: calls between services");
+        .exits(2)
+        .says("left out: calls between services")
+        .says("hunt.exclude = [\"calls\"]");
+    let words = format!("{words} --faults kill --set hunt.exclude=['calls']");
+    danso(dir.path(), &words.split(' ').collect::<Vec<_>>()).exits(0).says("excluded: calls");
 }
 
 #[test]

@@ -34,6 +34,7 @@ pub(crate) fn allowed_at_calls(spec: &Spec, kinds: &[String]) -> Vec<PointAction
     // TCP turns a short partition into a delay.
     let may_hold = has("hold") || has("delay") || has("partition");
     let allows = |action: &PointAction| match action {
+        _ if spec.excludes(Exclusion::Calls) => false,
         action if action.kind() == PointAction::Stall.kind() => may_hold,
         PointAction::HalfOpen => has("reset") && !spec.excludes(Exclusion::HalfOpen),
         PointAction::DeliverLate => may_hold && has("reset"),

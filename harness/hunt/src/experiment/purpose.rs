@@ -3,11 +3,12 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use danso_vocab::Plan;
 use danso_vocab::compact::CompactCollect;
 use danso_vocab::point::Point;
 
 use super::observe::Observation;
-use crate::scheduler::Strategy;
+use crate::run_kind::RunKind;
 use crate::site::{Experiment, Situation};
 
 /// What a run is for.
@@ -19,7 +20,17 @@ pub(crate) struct Purpose {
     pub(crate) survey: Option<Vec<Situation>>,
     /// The experiments, each with the name of its sequence.
     pub(crate) experiments: Vec<(String, Experiment)>,
-    pub(crate) strategy: Strategy,
+    pub(crate) kind: RunKind,
+    /// Whether it repeats a run that was `unknown`.
+    pub(crate) is_repetition: bool,
+}
+
+/// The plan of a run.
+pub(crate) struct Proposal {
+    pub(crate) plan: Plan,
+    /// Whether the history can be checked during the run.
+    pub(crate) live: bool,
+    pub(crate) purpose: Purpose,
 }
 
 /// A sequence of a chain that may have caused an anomaly.
@@ -43,17 +54,17 @@ impl Suspect {
 impl Purpose {
     /// Whether the run has a random schedule, from which others can be derived.
     pub(crate) fn is_random(&self) -> bool {
-        self.strategy == Strategy::Random
+        self.kind == RunKind::Random
     }
 
     /// Whether its experiments are at calls between services.
     pub(crate) fn is_at_calls(&self) -> bool {
-        matches!(self.strategy, Strategy::Calls(_))
+        matches!(self.kind, RunKind::Calls(_))
     }
 
     /// Whether it performs pairs of operations.
     pub(crate) fn has_pairs(&self) -> bool {
-        self.strategy == Strategy::Pairs
+        self.kind == RunKind::Pairs
     }
 
     /// Whether the run has faults at points.
@@ -107,10 +118,11 @@ impl Purpose {
                 has_evidence: cause == Some(name),
             })
         };
-        let suspects = observed
-            .suspects(anomalies)
-            .into_iter()
-            .filter(|_| self.setup.is_some() || self.is_at_calls());
+        let suspects = observed.suspects(anomalies).into_iter().filter(|_| {
+            self.setup.is_some()
+                || self.is_at_calls()
+                || matches!(self.kind, RunKind::EachFault | RunKind::Outages)
+        });
         suspects.filter_map(suspect).collect()
     }
 }

@@ -4,6 +4,7 @@
 
 mod calls;
 mod fault;
+mod outages;
 mod replicas;
 mod request;
 
@@ -93,6 +94,8 @@ pub(crate) struct Sequencer {
     pub(crate) stateless: BTreeSet<String>,
     /// Whether the test allows any faults at the same time.
     pub(crate) overlaps: bool,
+    /// Whether it allows two faults of one node at the same time.
+    combines: bool,
     /// The time to replace a leader, if it has been measured.
     pub(crate) failover: Option<Duration>,
     /// `schedule.failover`, which has precedence and no upper bound.
@@ -132,6 +135,7 @@ impl Sequencer {
             overlaps: !style.keep_quorum
                 && style.at_once.is_none_or(|most| most >= 3)
                 && style.exclusive.is_empty(),
+            combines: style.at_once != Some(1) && style.exclusive.is_empty(),
             failover: style.measured_failover,
             stated_failover: style.failover,
             timeout: plan.load.timeout,
@@ -209,6 +213,24 @@ impl Sequencer {
     ) -> Result<Vec<Injection>, String> {
         let nodes = self.shuffled(service, rng);
         self.draw(self.provocation(situation, &nodes, false), &nodes, rng)
+    }
+
+    /// The sequence of one fault with its default arguments at a service; `None` if that is impossible, or
+    /// if a server need not survive it.
+    pub(crate) fn single_fault(
+        &self,
+        kind: &str,
+        service: &str,
+        lasts: Duration,
+        rng: &mut Rng,
+    ) -> Option<Vec<Injection>> {
+        let mut nodes = self.nodes.clone();
+        nodes.retain(|node| self.service_of(*node) == service && !self.spared.contains(node));
+        let is_harmful = self.servers.contains(service) && nemesis::find(kind)?.may_crash_nodes();
+        if nodes.is_empty() || is_harmful || !self.allows(kind) {
+            return None;
+        }
+        self.draw(vec![self.step(kind, FIRST, lasts).after_ops(FEW_OPS)], &nodes, rng).ok()
     }
 
     /// The sequence of an experiment.

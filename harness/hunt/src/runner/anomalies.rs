@@ -214,9 +214,9 @@ impl HuntState<'_> {
         for &i in &known {
             let found = &mut self.found[i];
             found.times += 1;
-            self.bugs.origin(i).strategies.insert(purpose.strategy);
+            self.bugs.origin(i).strategies.insert(purpose.kind);
             if let Some(point) = self.bugs.origin(i).point().filter(|it| points.contains(it)) {
-                self.search.separate(purpose.strategy, point);
+                self.search.separate(purpose.kind, point);
             }
             if makes_tests
                 && self.bugs.origin(i).pair.is_none()
@@ -239,7 +239,7 @@ impl HuntState<'_> {
             cause,
             accompanies,
             pair: None,
-            strategies: btree_set([purpose.strategy]),
+            strategies: btree_set([purpose.kind]),
         };
         let explained = symptoms::explained(folder, &new.iter().cloned().collect_set())?;
         let i = self.bugs.add(&new, plan, file, origin.clone());
@@ -267,7 +267,7 @@ impl HuntState<'_> {
                 ..regression(&found, Some(folder), test)
             });
         }
-        origin.point().iter().for_each(|point| self.search.separate(purpose.strategy, point));
+        origin.point().iter().for_each(|point| self.search.separate(purpose.kind, point));
         self.found.push(found);
         Ok(true)
     }

@@ -17,14 +17,15 @@ use danso_vocab::compact::{CompactCollect, btree_set};
 use danso_vocab::point::Point;
 use danso_vocab::{NodeId, Plan, Verdict};
 
+use super::HuntState;
 use super::anomalies::InvalidRun;
-use super::{HuntState, remove};
+use super::ended::remove;
 use crate::attribution::{Attribution, Exposure, Rerun};
 use crate::experiment::Purpose;
+use crate::experiment::purpose::Proposal;
 use crate::recorded::{BugCause, RecordedBug, difference};
 use crate::run::{self, HuntRun};
-use crate::scheduler::Strategy;
-use crate::search::Proposal;
+use crate::run_kind::RunKind;
 use crate::site::PointAction;
 use crate::symptoms;
 use crate::verdict::RunVerdict;
@@ -129,8 +130,8 @@ impl HuntState<'_> {
         }
         self.proofs.runs += 1;
         let out = self.run_dir.root().join(format!("k{}", self.proofs.runs));
-        let strategy = if pairs::list(plan).is_some() { Strategy::Pairs } else { Strategy::Replay };
-        let purpose = Purpose { strategy, ..Purpose::default() };
+        let kind = if pairs::list(plan).is_some() { RunKind::Pairs } else { RunKind::Replay };
+        let purpose = Purpose { kind, ..Purpose::default() };
         let proposal = Proposal { plan: plan.clone(), live: false, purpose };
         let HuntRun { purpose, ended, seen, .. } = run::run(proposal, &out, self.interrupt)?;
         let (Some(seen), Some(judgement), Some(folder)) = (seen, ended.judgement, &ended.folder)

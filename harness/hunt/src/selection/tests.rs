@@ -4,8 +4,8 @@ use danso_runner::plan::{embedded, planner};
 use danso_vocab::stored::RunOptions;
 use danso_vocab::{Plan, Rng, Verdict};
 
-use super::super::system::HuntedSystem;
 use super::*;
+use crate::system::HuntedSystem;
 
 const FIRST: &str = r#"
 workload = "register"

@@ -7,17 +7,20 @@ mod choice;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use danso_reports::hunt::{CrashPoint, CrashPoints};
+use danso_reports::hunt::{CrashPoint, CrashPoints, Hunt};
 use danso_vocab::codec::call_row::CallRow;
 use danso_vocab::point::Point;
 use danso_vocab::{Injection, Plan, Rng, Schedule};
 
 use self::choice::{Call, Chain, FREQUENT, calls, choose, possible};
+use super::{EndedRun, Request, Strategy};
 use crate::chain;
+use crate::corpus::Corpus;
 use crate::experiment::observe::Observation;
 use crate::experiment::purpose::Purpose;
 use crate::experiment::sequence::Sequencer;
-use crate::scheduler::{CallFaults, Gain, Strategy};
+use crate::run_kind::{CallFaults, RunKind};
+use crate::scheduler::Gain;
 use crate::site::{PointAction, Situation};
 use crate::system::{Clients, HuntedSystem};
 use crate::tally::{self, PointTally};
@@ -29,6 +32,9 @@ const WARM_UP: Duration = Duration::from_millis(200);
 const PLAIN_RUNS: usize = 3;
 /// The restarts of a run whose calls need them.
 const RESTARTS: usize = 4;
+
+/// In the first pass, the faults share a cluster if the budget is shorter than this many of its starts.
+const FEW_STARTS: u32 = 40;
 
 /// The source of experiments at calls.
 pub(crate) struct CallSearch {
@@ -56,7 +62,7 @@ impl CallSearch {
     ///
     /// # Errors
     /// If its plan is invalid.
-    pub(crate) fn learn(
+    fn add_calls(
         &mut self,
         system: &HuntedSystem,
         tally: &mut PointTally,
@@ -87,22 +93,14 @@ impl CallSearch {
         Ok(())
     }
 
-    /// What runs with these faults would gain, if any call allows them.
-    pub(crate) fn gain(
-        &self,
-        (faults, runs): (CallFaults, usize),
-        tally: &PointTally,
-        needs_writing_call: bool,
-    ) -> Option<Gain> {
-        let all: Vec<Call> =
-            self.sequencers.iter().flat_map(|(test, it)| calls(it, tally, test, faults)).collect();
-        // A hunt is not valid without a fault at a call that writes.
-        let is_needed = needs_writing_call && all.iter().any(|call| call.has_effect);
-        let is_first = runs == 0 && tally.calls().all(|(.., row)| row.cells.is_empty());
-        (!all.is_empty()).then(|| match is_first || is_needed {
-            true => Gain::Required,
-            false => Gain::untried_if(all.iter().any(Call::has_untried)),
-        })
+    /// The calls of all tests at which these faults are due.
+    fn due(&self, faults: CallFaults, tally: &PointTally) -> Vec<Call> {
+        self.sequencers.iter().flat_map(|(test, it)| calls(it, tally, test, faults)).collect()
+    }
+
+    /// Whether runs of this kind can have a fault at a call that writes.
+    pub(crate) fn hits_writing_calls(&self, kind: RunKind, tally: &PointTally) -> bool {
+        matches!(kind, RunKind::Calls(faults) if self.due(faults, tally).iter().any(|call| call.has_effect))
     }
 
     /// Whether the load of a run has made a call that writes, and at which a fault is allowed.
@@ -117,7 +115,7 @@ impl CallSearch {
     }
 
     /// The table of the calls at which a fault is allowed.
-    pub(crate) fn report(&self, tally: &PointTally) -> CrashPoints {
+    fn table(&self, tally: &PointTally) -> CrashPoints {
         let words = |actions: &dyn Fn(&PointAction) -> bool| {
             let all = PointAction::AT_CALLS.into_iter().filter(actions);
             all.map(|action| action.word().to_owned()).collect::<Vec<_>>()
@@ -143,7 +141,7 @@ impl CallSearch {
     ///
     /// # Errors
     /// If no plan can be drawn.
-    pub(crate) fn propose(
+    fn plan(
         &self,
         (faults, number): (CallFaults, usize),
         system: &HuntedSystem,
@@ -272,6 +270,58 @@ fn planned(
     }
     chains.push(restarts);
     let schedule = Schedule::new(chain::in_parallel(chains, WARM_UP));
-    let purpose = Purpose { experiments, strategy: Strategy::Calls(faults), ..Purpose::default() };
+    let purpose = Purpose { experiments, kind: RunKind::Calls(faults), ..Purpose::default() };
     Ok((Plan { schedule, left_out: Vec::new(), ..plan }, purpose))
+}
+
+impl Strategy for CallSearch {
+    fn gain(
+        &self,
+        kind: RunKind,
+        runs: usize,
+        system: &HuntedSystem,
+        corpus: &Corpus,
+    ) -> Option<Gain> {
+        let RunKind::Calls(faults) = kind else { return None };
+        let due = self.due(faults, &corpus.crash_points);
+        let shares_cluster =
+            system.start().max(Duration::from_secs(1)) * FEW_STARTS > system.budget;
+        let is_in_pass = match faults {
+            CallFaults::Messages => true,
+            // Among replicas, the faults of whole nodes say more.
+            _ => self.are_between_roles && shares_cluster == (faults == CallFaults::Mixed),
+        };
+        match faults {
+            _ if due.is_empty() => None,
+            _ if is_in_pass && runs == 0 => Some(Gain::Required),
+            CallFaults::Mixed => None,
+            _ => Some(Gain::untried_if(due.iter().any(Call::has_untried))),
+        }
+    }
+
+    fn propose(&mut self, request: &mut Request<'_>) -> anyhow::Result<Option<(Plan, Purpose)>> {
+        let Request { kind: RunKind::Calls(faults), runs, time, system, corpus, rng } = request
+        else {
+            return Ok(None);
+        };
+        self.plan((*faults, *runs), system, &mut corpus.crash_points, *time, rng)
+    }
+
+    fn learn(
+        &mut self,
+        run: &EndedRun<'_>,
+        system: &HuntedSystem,
+        corpus: &mut Corpus,
+    ) -> anyhow::Result<()> {
+        if run.has_new_load() {
+            self.add_calls(system, &mut corpus.crash_points, run.plan, run.observed)?;
+        }
+        Ok(())
+    }
+
+    fn report(&self, system: &HuntedSystem, corpus: &Corpus, hunt: &mut Hunt) {
+        if system.may_have_calls() {
+            hunt.calls = self.table(&corpus.crash_points);
+        }
+    }
 }

@@ -2,13 +2,17 @@
 
 use std::time::Duration;
 
-use danso_reports::hunt::PairRuns;
+use danso_reports::hunt::{Hunt, PairRuns};
 use danso_reports::shard::Shard;
 use danso_vocab::compact::CompactSort;
-use danso_vocab::scenario::{Pair, PairReport};
+use danso_vocab::scenario::Pair;
 use danso_vocab::{Plan, Rng};
 use danso_workloads::custom::PairList;
 
+use super::{EndedRun, Request, Strategy, plain};
+use crate::corpus::Corpus;
+use crate::experiment::Purpose;
+use crate::run_kind::RunKind;
 use crate::scheduler::Gain;
 use crate::system::{Clients, HuntedSystem};
 
@@ -65,6 +69,11 @@ impl PairSearch {
         self.entries.iter().any(|it| it.is_own && it.runs.completed == 0)
     }
 
+    /// Whether the hunt has only pairs, and each of them has an anomaly.
+    pub(crate) fn is_exhausted(&self) -> bool {
+        self.is_only_strategy && self.open().is_empty()
+    }
+
     /// The pairs without an anomaly, in the order in which they are due.
     fn open(&self) -> Vec<&Entry> {
         let mut open: Vec<_> = self.entries.iter().filter(|it| it.runs.anomaly.is_none()).collect();
@@ -72,17 +81,11 @@ impl PairSearch {
         open
     }
 
-    /// What another run would gain. One beside a running one would begin with the same pairs.
-    pub(crate) fn gain(&self) -> Option<Gain> {
-        let first = *self.open().first().filter(|_| self.running == 0 || self.is_only_strategy)?;
-        Some(if first.attempts == 0 && first.is_own { self.untried } else { Gain::Repetition })
-    }
-
     /// The next run, in which no pair begins after `left`.
     ///
     /// # Errors
     /// If no plan can be drawn.
-    pub(crate) fn propose(
+    fn plan(
         &mut self,
         system: &HuntedSystem,
         left: Duration,
@@ -104,16 +107,6 @@ impl PairSearch {
         self.entries.iter_mut().find(|it| it.runs.test == plan.name && it.runs.pair == *pair)
     }
 
-    /// Adds the pairs of a run that has ended. They count as completed only if all were judged.
-    pub(crate) fn learn(&mut self, plan: &Plan, reports: &[PairReport], are_judged: bool) {
-        self.running = self.running.saturating_sub(1);
-        for report in reports {
-            let Some(entry) = self.entry(plan, &report.pair) else { continue };
-            entry.attempts += 1;
-            entry.runs.completed += u32::from(are_judged && report.problem.is_none());
-        }
-    }
-
     /// Records the anomaly of a pair. Returns whether it had none before.
     pub(crate) fn add_anomaly(&mut self, plan: &Plan, pair: &Pair, name: &str) -> bool {
         self.entry(plan, pair).is_some_and(|entry| {
@@ -121,8 +114,46 @@ impl PairSearch {
             entry.runs.anomaly.replace(name.to_owned()).is_none()
         })
     }
+}
 
-    pub(crate) fn report(&self) -> Vec<PairRuns> {
-        self.entries.iter().map(|it| it.runs.clone()).collect()
+impl Strategy for PairSearch {
+    fn gain(&self, kind: RunKind, runs: usize, _: &HuntedSystem, _: &Corpus) -> Option<Gain> {
+        // A run beside a running one would begin with the same pairs.
+        if kind != RunKind::Pairs || self.running > 0 && !self.is_only_strategy {
+            return None;
+        }
+        let first = *self.open().first()?;
+        Some(match first.attempts == 0 && first.is_own {
+            true if runs == 0 => Gain::Required,
+            true => self.untried,
+            false => Gain::Repetition,
+        })
+    }
+
+    fn propose(&mut self, request: &mut Request<'_>) -> anyhow::Result<Option<(Plan, Purpose)>> {
+        if request.kind != RunKind::Pairs {
+            return Ok(None);
+        }
+        Ok(self.plan(request.system, request.time, &request.rng)?.map(plain))
+    }
+
+    /// Pairs count as completed only if all were judged.
+    fn learn(
+        &mut self,
+        run: &EndedRun<'_>,
+        _: &HuntedSystem,
+        _: &mut Corpus,
+    ) -> anyhow::Result<()> {
+        self.running = self.running.saturating_sub(run.purpose.has_pairs().into());
+        for report in run.pairs {
+            let Some(entry) = self.entry(run.plan, &report.pair) else { continue };
+            entry.attempts += 1;
+            entry.runs.completed += u32::from(run.is_valid && report.problem.is_none());
+        }
+        Ok(())
+    }
+
+    fn report(&self, _: &HuntedSystem, _: &Corpus, hunt: &mut Hunt) {
+        hunt.pairs = self.entries.iter().map(|it| it.runs.clone()).collect();
     }
 }

@@ -16,18 +16,20 @@ mod weight;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
-use danso_reports::hunt::{CrashPoint, CrashPoints};
+use danso_reports::hunt::{CrashPoint, CrashPoints, Hunt};
 use danso_vocab::compact::{CompactCollect, btree_set};
 use danso_vocab::point::{CallKind, Point};
 use danso_vocab::{Plan, Rng, Schedule};
 
 use self::setup::Setup;
+use super::{EndedRun, Request, Strategy};
 use crate::chain;
 use crate::chain_kind::ChainKind;
 use crate::corpus::Corpus;
 use crate::experiment::observe::coverage_name;
 use crate::experiment::{Observation, Purpose, Suspect, actions};
-use crate::scheduler::Strategy;
+use crate::run_kind::RunKind;
+use crate::scheduler::Gain;
 use crate::site::{Experiment, PointAction, Reach, Situation};
 use crate::system::HuntedSystem;
 use crate::tally::PointTally;
@@ -99,7 +101,7 @@ impl Enumeration {
     }
 
     /// The table of all points.
-    pub(crate) fn report(&self, tally: &PointTally) -> CrashPoints {
+    pub(crate) fn table(&self, tally: &PointTally) -> CrashPoints {
         let mut points = tally.report();
         points.retain(|row| !self.spared.contains(&row.service));
         let sites = || self.setups.iter().flat_map(|setup| setup.sites.keys());
@@ -205,7 +207,7 @@ impl Enumeration {
 
     /// Adds what a run showed, which is nothing if it failed. `anomalies` are the names of those
     /// that its experiments may have caused.
-    pub(crate) fn learn(
+    pub(crate) fn add_run(
         &mut self,
         tally: &mut PointTally,
         (plan, purpose): (&Plan, &Purpose),
@@ -280,9 +282,61 @@ impl Enumeration {
         }
         if !anomalies.is_empty() || made == 0 && purpose.survey.is_none() {
             setup.setbacks += 1;
-        } else if let Strategy::Points(kind) = purpose.strategy {
+        } else if let RunKind::Points(kind) = purpose.kind {
             setup.add_pace(kind, observed.mean_sequence());
         }
+    }
+}
+
+impl Strategy for Enumeration {
+    fn gain(
+        &self,
+        kind: RunKind,
+        _: usize,
+        system: &HuntedSystem,
+        corpus: &Corpus,
+    ) -> Option<Gain> {
+        Some(Gain::untried_if(match kind {
+            _ if !self.applies(&corpus.crash_points) => return None,
+            RunKind::Survey => self.has_unsurveyed(system, corpus),
+            RunKind::Points(kind) => self.has_untried(kind),
+            RunKind::Replay => true,
+            _ => return None,
+        }))
+    }
+
+    fn propose(&mut self, request: &mut Request<'_>) -> anyhow::Result<Option<(Plan, Purpose)>> {
+        let Request { kind, runs, time, system, corpus, rng } = request;
+        match *kind {
+            RunKind::Survey => self.survey(system, corpus, *time, rng),
+            RunKind::Points(kind) => {
+                self.chain((kind, *runs), system, &mut corpus.crash_points, *time, rng)
+            }
+            RunKind::Replay => self.replay(system, corpus, rng),
+            _ => Ok(None),
+        }
+    }
+
+    fn learn(
+        &mut self,
+        run: &EndedRun<'_>,
+        _: &HuntedSystem,
+        corpus: &mut Corpus,
+    ) -> anyhow::Result<()> {
+        if run.has_new_load() {
+            self.add_run(
+                &mut corpus.crash_points,
+                (run.plan, run.purpose),
+                run.observed,
+                run.anomalies,
+                run.took,
+            );
+        }
+        Ok(())
+    }
+
+    fn report(&self, _: &HuntedSystem, corpus: &Corpus, hunt: &mut Hunt) {
+        hunt.crash_points = self.table(&corpus.crash_points);
     }
 }
 

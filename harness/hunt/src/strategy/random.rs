@@ -5,19 +5,28 @@
 mod mutate;
 mod novelty;
 
+use std::time::Duration;
+
 use danso_engine::nemesis;
 use danso_vocab::stored::RunOptions;
 use danso_vocab::{Injection, Plan, Rng, Schedule};
 
 use self::mutate::{MutationInput, mutate};
 use self::novelty::Novelty;
+use super::{Request, Strategy, plain};
 use crate::corpus::Corpus;
+use crate::experiment::Purpose;
+use crate::run_kind::RunKind;
+use crate::scheduler::Gain;
 use crate::system::HuntedSystem;
 
 /// How many schedules are drawn for one that is used.
 const CANDIDATES: u32 = 8;
 /// After this many runs two of three schedules are derived from earlier ones, before that fewer.
 const WARM_UP_RUNS: u32 = 40;
+
+/// The load of the run without faults.
+const CALM_LOAD: Duration = Duration::from_secs(3);
 
 /// See the [module](self).
 pub(crate) struct RandomSearch {
@@ -27,8 +36,8 @@ pub(crate) struct RandomSearch {
     /// The number of the next run, counted from the first one of the corpus.
     next: u32,
     proposed: usize,
-    /// Whether another strategy has had the run with the default settings.
-    pub(crate) varies_at_once: bool,
+    /// Whether the run without faults has had the default settings.
+    varies_at_once: bool,
     /// Whether its latest run showed new coverage.
     pub(crate) is_growing: bool,
 }
@@ -51,7 +60,7 @@ impl RandomSearch {
     ///
     /// # Errors
     /// If none can be drawn.
-    pub(crate) fn propose(
+    pub(crate) fn next_plan(
         &mut self,
         system: &HuntedSystem,
         corpus: &mut Corpus,
@@ -184,4 +193,34 @@ fn derive(
 /// The administrative actions of a plan, and its faults.
 fn split_actions(plan: &Plan) -> (Vec<Injection>, Vec<Injection>) {
     plan.schedule.injections.iter().cloned().partition(|i| nemesis::is_action(&i.fault))
+}
+
+impl Strategy for RandomSearch {
+    fn gain(&self, kind: RunKind, runs: usize, system: &HuntedSystem, _: &Corpus) -> Option<Gain> {
+        match kind {
+            RunKind::Random => Some(Gain::untried_if(self.is_growing)),
+            RunKind::NoFaults
+                if runs == 0
+                    && system.can_record()
+                    && system.budget > (system.load() + CALM_LOAD) * 2 =>
+            {
+                Some(Gain::Required)
+            }
+            _ => None,
+        }
+    }
+
+    fn propose(&mut self, request: &mut Request<'_>) -> anyhow::Result<Option<(Plan, Purpose)>> {
+        Ok(Some(plain(match request.kind {
+            RunKind::Random => self.next_plan(request.system, request.corpus)?,
+            RunKind::NoFaults => {
+                self.varies_at_once = true;
+                let mut plan = request.system.draw(0, true, &request.rng)?;
+                plan.schedule = Schedule::new(Vec::new());
+                plan.load.time = CALM_LOAD.min(plan.load.time);
+                plan
+            }
+            _ => return Ok(None),
+        })))
+    }
 }

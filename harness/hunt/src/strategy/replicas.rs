@@ -1,16 +1,21 @@
-//! The runs of two strategies for replicas: a rotating majority, and actions over slow links.
+//! [`ReplicaSearch`]: a rotating majority, long outages and restarts during them, and actions over slow links.
 
 use std::time::Duration;
 
 use danso_vocab::point::CallKind;
 use danso_vocab::{Injection, Plan, Rng, Schedule};
 
+use super::{Request, Strategy, plain};
+use crate::corpus::Corpus;
+use crate::experiment::Purpose;
 use crate::experiment::sequence::Sequencer;
+use crate::run_kind::RunKind;
+use crate::scheduler::Gain;
 use crate::system::{Clients, HuntedSystem};
 use crate::tally::PointTally;
 
 /// The number of successive rotations that differ in their faults.
-pub(crate) const STYLES: usize = 4;
+const STYLES: usize = 4;
 /// The bounds of the load of a run.
 const LOAD: (Duration, Duration) = (Duration::from_secs(5), Duration::from_secs(15));
 /// How many choices of a test and its settings are drawn to find one with enough nodes.
@@ -20,7 +25,7 @@ const DRAWS: usize = 4;
 ///
 /// # Errors
 /// If no plan can be drawn.
-pub(crate) fn rotation(
+fn rotation(
     system: &HuntedSystem,
     tally: &PointTally,
     number: usize,
@@ -42,13 +47,24 @@ pub(crate) fn rotation(
 ///
 /// # Errors
 /// If no plan can be drawn.
-pub(crate) fn slow_actions(
+fn slow_actions(
     system: &HuntedSystem,
     number: usize,
     left: Duration,
     rng: &mut Rng,
 ) -> anyhow::Result<Option<Plan>> {
     plan(system, (number, Clients::OneKey), left, rng, |it, _, rng| it.slow_actions(rng))
+}
+
+/// The run of outages with this number; `None` if the test allows none.
+fn outages(system: &HuntedSystem, number: usize, rng: &mut Rng) -> anyhow::Result<Option<Plan>> {
+    let mut plan =
+        plan(system, (number, Clients::Usual), LOAD.1, rng, |it, _, rng| it.outages(number, rng))?;
+    if let Some(Plan { load, schedule, .. }) = &mut plan {
+        // The last fault ends the load, unless nodes do not become ready while they are cut off.
+        load.time += schedule.injections.iter().map(|it| it.lasts).max().unwrap_or_default();
+    }
+    Ok(plan)
 }
 
 /// The first plan for whose cluster and load there are `faults`.
@@ -77,6 +93,34 @@ fn plan(
         }
     }
     Ok(None)
+}
+
+/// See the [module](self).
+pub(crate) struct ReplicaSearch;
+
+impl Strategy for ReplicaSearch {
+    fn gain(&self, kind: RunKind, runs: usize, system: &HuntedSystem, _: &Corpus) -> Option<Gain> {
+        Some(match kind {
+            _ if !system.has_replicas() && kind != RunKind::SlowActions => return None,
+            RunKind::Rotation | RunKind::Outages if runs == 0 && system.has_time_for_pass() => {
+                Gain::Required
+            }
+            RunKind::Rotation => Gain::untried_if(runs < 2 * STYLES),
+            RunKind::Outages | RunKind::SlowActions => Gain::untried_if(runs < STYLES),
+            _ => return None,
+        })
+    }
+
+    fn propose(&mut self, request: &mut Request<'_>) -> anyhow::Result<Option<(Plan, Purpose)>> {
+        let Request { kind, runs, time, system, corpus, rng } = request;
+        let plan = match kind {
+            RunKind::Rotation => rotation(system, &corpus.crash_points, *runs, *time, rng)?,
+            RunKind::Outages => outages(system, *runs, rng)?,
+            RunKind::SlowActions => slow_actions(system, *runs, *time, rng)?,
+            _ => None,
+        };
+        Ok(plan.map(plain))
+    }
 }
 
 #[cfg(test)]
@@ -128,6 +172,24 @@ mod tests {
             }
             assert!(slow_actions(&system, 0, LOAD.1, rng).unwrap().is_some(), "{set}");
         }
+    }
+
+    #[test]
+    fn a_node_restarts_while_it_is_cut_off_and_an_outage_outlasts_any_failover() {
+        let test = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/examples/kv.toml").to_owned();
+        let (faults, set) =
+            (Some("partition,kill".to_owned()), vec!["schedule.failover=70s".to_owned()]);
+        let system =
+            HuntedSystem::new(&TestOptions { test, faults, set, ..TestOptions::default() })
+                .unwrap();
+        let plan = outages(&system, 0, &mut Rng::new(1)).unwrap().unwrap();
+        let all = &plan.schedule.injections;
+        assert!(Duration::from_secs(70) < all[0].lasts && all[0].lasts < plan.load.time);
+        let kinds: Vec<_> = all
+            .iter()
+            .map(|it| it.fault.args.get("mode").and_then(|it| it.str()).unwrap_or(&it.fault.kind))
+            .collect();
+        assert_eq!(kinds[1..], ["kill", "reject", "kill", "drop"]);
     }
 
     #[test]

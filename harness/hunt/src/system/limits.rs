@@ -11,9 +11,10 @@ use danso_runner::plan::settings::fill::NODES;
 use danso_runner::plan::spec::{Faults, Spec};
 use danso_sandbox::network::Ability;
 use danso_vocab::compact::CompactCollect;
-use danso_vocab::{NodeId, Plan, Rng, Schedule, Value};
+use danso_vocab::{Injection, NodeId, Plan, Rng, Schedule, Value};
 
 use super::{DEFAULT_RATE, HuntedSystem};
+use crate::experiment::actions::allowed_at_calls;
 use crate::mode::ClusterSize;
 use crate::servers;
 
@@ -25,6 +26,9 @@ const MAX_RAISED_RATE: u32 = 200;
 const MANY_CLIENTS: u32 = 32;
 /// A load of experiments lasts this many times as long as the start of its cluster.
 const LOAD_PER_START: u64 = 3;
+
+/// A longer hunt has a first pass, however long the load of its test is.
+const LONGEST_SINGLE_RUN: Duration = Duration::from_secs(30);
 
 /// The load of a run, as far as the user has not chosen it.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -50,6 +54,46 @@ impl HuntedSystem {
     /// The kinds of faults that a mode tolerates with that number.
     pub(crate) fn usual_kinds(&self, mode: usize) -> &[String] {
         &self.modes[mode].sizes[0].kinds
+    }
+
+    /// Those of the first mode, without the actions and upgrades that a hunt adds.
+    pub(crate) fn usual_faults(&self) -> Vec<String> {
+        let ClusterSize { kinds, declared, .. } = &self.modes[0].sizes[0];
+        kinds.iter().filter(|kind| !declared.contains(kind)).cloned().collect()
+    }
+
+    /// Whether the first test allows these faults, if it has `keep-quorum`.
+    ///
+    /// # Errors
+    /// If `[schedule]` has a mistake.
+    pub(crate) fn keeps_quorum(&self, plan: &Plan, faults: &[Injection]) -> anyhow::Result<bool> {
+        Ok(!self.spec(0).style()?.keep_quorum
+            || !self.with_faults(0, plan.clone(), faults.to_vec())?.schedule.injections.is_empty())
+    }
+
+    /// Whether a role has several nodes on this machine.
+    pub(crate) fn has_replicas(&self) -> bool {
+        !self.is_shared()
+            && self
+                .sizes()
+                .any(|size| usize::from(size.nodes) > size.capabilities.roles.names().len().max(1))
+    }
+
+    /// Without that time, one random schedule has the most kinds of faults.
+    pub(crate) fn has_time_for_pass(&self) -> bool {
+        self.budget > LONGEST_SINGLE_RUN.min(self.load() * 2)
+    }
+
+    /// The shortest start of a cluster so far.
+    pub(crate) fn start(&self) -> Duration {
+        self.start.unwrap_or_default()
+    }
+
+    /// Why its network hides the calls between its roles, if it does and they are to have faults.
+    pub(crate) fn hidden_calls(&self) -> Option<String> {
+        let has_roles = self.capabilities(0, self.usual_nodes(0)).roles.names().len() > 1;
+        let has_faults = !allowed_at_calls(self.spec(0), self.usual_kinds(0)).is_empty();
+        self.calls_unavailable().filter(|_| has_roles && has_faults && !self.is_shared())
     }
 
     /// The sizes of the clusters of all modes.
@@ -129,8 +173,7 @@ impl HuntedSystem {
 
     /// The load of a run of experiments, which is longer than `usual` where starts are slow.
     pub(crate) fn extended(&self, usual: Duration) -> Duration {
-        Duration::from_secs(self.start.unwrap_or_default().as_secs() * LOAD_PER_START)
-            .clamp(usual, usual * 6)
+        Duration::from_secs(self.start().as_secs() * LOAD_PER_START).clamp(usual, usual * 6)
     }
 
     /// The values of all settings besides their defaults.

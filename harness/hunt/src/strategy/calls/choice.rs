@@ -4,6 +4,7 @@
 //! tried. The frequent ones take turns in two chains. That a call is taken for a read only
 //! postpones some of its actions.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use danso_vocab::Rng;
@@ -12,7 +13,7 @@ use danso_vocab::point::Point;
 
 use crate::experiment::sequence::Sequencer;
 use crate::focus::identity;
-use crate::scheduler::CallFaults;
+use crate::run_kind::CallFaults;
 use crate::site::{Experiment, PointAction, Reach, Role, Site, Situation};
 use crate::tally::{PointTally, Row};
 
@@ -144,8 +145,10 @@ pub(super) fn calls(
         let (point, per_minute) = (name.parse::<Point>().ok()?, *facts.rates.get(test)?);
         let mut actions = possible(sequencer, &point, row);
         let is_rare = row.during_load && per_minute < FREQUENT;
-        actions.retain(|it| {
-            faults == if is_rare && it.is_crash() { CallFaults::RareKills } else { group(*it) }
+        actions.retain(|it| match faults {
+            CallFaults::Mixed => group(*it) != CallFaults::Messages,
+            _ if is_rare && it.is_crash() => faults == CallFaults::RareKills,
+            _ => faults == group(*it),
         });
         actions.compact_sort_by_key(|action| !row.has_failed_before(*action));
         let actions = actions.into_iter().map(|action| (action, row.attempts(action))).collect();
@@ -186,6 +189,9 @@ pub(super) fn choose(
     scale: usize,
     rng: &mut Rng,
 ) -> Vec<Chain> {
+    if faults == CallFaults::Mixed {
+        return vec![one_of_each(calls(faults), rng)];
+    }
     let own = calls(faults);
     // A call such as a compensation occurs only after another one has failed.
     let needs_faults = faults == CallFaults::RareKills && own.iter().any(|call| call.was_missed);
@@ -194,6 +200,31 @@ pub(super) fn choose(
         all.extend(chains(calls(CallFaults::Messages), CallFaults::Messages, scale, rng));
     }
     all
+}
+
+/// For each group of faults, an experiment at a call between each two roles. Those whose effects last
+/// longest come last.
+fn one_of_each(mut all: Vec<Call>, rng: &mut Rng) -> Chain {
+    use CallFaults::{CalleeKills, CallerKills, HalfOpen, Retries, Timeouts};
+    all.retain(|call| call.site.role != Role::Starting);
+    rng.shuffle(&mut all);
+    all.compact_sort_by_key(|call| (call.per_minute < FREQUENT, !call.is_own, !call.has_effect));
+    let mut chain = Vec::new();
+    for faults in [CallerKills, CalleeKills, Retries, Timeouts, HalfOpen] {
+        let mut roles = BTreeSet::new();
+        for call in &all {
+            let mut actions = call.actions.clone();
+            actions.retain(|(action, _)| group(*action) == faults);
+            if !actions.is_empty()
+                && roles.insert(
+                    call.site.point.as_request().map(|(caller, callee, _)| (caller, callee)),
+                )
+            {
+                chain.extend(Call { actions, site: call.site.clone(), ..*call }.take());
+            }
+        }
+    }
+    chain
 }
 
 fn chains(mut all: Vec<Call>, faults: CallFaults, scale: usize, rng: &mut Rng) -> Vec<Chain> {

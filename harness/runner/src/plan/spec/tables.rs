@@ -123,7 +123,7 @@ pub(super) struct HuntTable {
     #[schemars(example = json!({ "failover": [false] }))]
     pub(super) settings: AnyTable,
     /// What the system does not promise to tolerate, so that a hunt leaves it out: `torn-writes`,
-    /// `posix`, `failed-calls` (or only `failed-fsync`), `first-start` and `half-open`. The last one applies to the
+    /// `posix`, `failed-calls` (or only `failed-fsync`), `first-start`, `calls` (faults at calls between services) and `half-open`. The last one applies to the
     /// power failures of runs too. Default: nothing; for a
     /// bundled target, `torn-writes` and `failed-fsync`.
     #[schemars(example = json!(["posix", "first-start"]))]
@@ -142,6 +142,7 @@ pub enum Exclusion {
     FailedFsync,
     FirstStart,
     HalfOpen,
+    Calls,
 }
 
 /// The clients and their pace.

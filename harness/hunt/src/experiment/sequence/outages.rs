@@ -1,0 +1,67 @@
+//! The injections of an outage that outlasts the declared failover, and of restarts without peers.
+
+use std::time::Duration;
+
+use danso_engine::target::capabilities::Need;
+use danso_sandbox::network::Ability;
+use danso_vocab::compact::CompactCollect;
+use danso_vocab::{Injection, Rng, Value};
+
+use super::request::FaultRequest;
+use super::{CLUSTER_OPS, FIRST, LAG, OTHERS, SHORT_OUTAGE, Sequencer, names};
+use crate::chain;
+
+/// How long a node stays cut off after it is ready.
+const ALONE: Duration = Duration::from_secs(3);
+
+impl Sequencer {
+    /// The chain with this number. Empty if the test has no replicas, or allows none of the faults.
+    ///
+    /// # Errors
+    /// If its faults cannot be injected here.
+    pub(crate) fn outages(&self, number: usize, rng: &mut Rng) -> Result<Vec<Injection>, String> {
+        // One of two nodes is already needed for a quorum.
+        let is_replicated =
+            |service: &&str| self.nodes_of(service).len() >= if self.overlaps { 2 } else { 3 };
+        let services = self.nodes.iter().map(|node| self.service_of(*node)).filter(is_replicated);
+        let Some(&service) = services.collect_set().iter().cycle().nth(number) else {
+            return Ok(Vec::new());
+        };
+        let mut sequences = Vec::new();
+        let kinds =
+            ["partition", "pause"].into_iter().filter(|kind| self.allows(kind)).chain(self.outage);
+        if let Some((failover, kind)) = self.stated_failover.zip(kinds.cycle().nth(number)) {
+            let nodes = self.shuffled(service, rng);
+            let step = self
+                .step(kind, FIRST, failover * 5 / 4 + LAG)
+                .with("nodes", "primaries")
+                .with("primary", Value::Int(1));
+            sequences.push(self.draw(
+                vec![step.with("without-leader", nodes[0].to_string())],
+                &nodes,
+                rng,
+            )?);
+        }
+        let mut modes = ["reject", "drop"];
+        modes.rotate_left(number % 2);
+        for mode in modes {
+            let is_possible =
+                mode == "drop" || self.capabilities.have(Need::Link(Ability::Reject)).is_ok();
+            if !(is_possible && self.combines && self.outage.is_some() && self.allows("partition"))
+            {
+                continue;
+            }
+            let nodes = self.shuffled(service, rng);
+            let restart = self.outage(FIRST, SHORT_OUTAGE).with("nodes", names(&nodes[..1]));
+            let cut = FaultRequest::new("partition", OTHERS, ALONE)
+                .with("mode", mode)
+                .with("groups", Value::List(vec![names(&nodes[..1]), names(&nodes[1..])]));
+            let steps = vec![
+                restart.after_ops(CLUSTER_OPS).until(OTHERS, "injected"),
+                cut.after(FIRST, "injected").until(FIRST, "ready"),
+            ];
+            sequences.push(self.draw(steps, &nodes, rng)?);
+        }
+        Ok(chain::link(sequences, chain::WARM_UP))
+    }
+}

@@ -1,0 +1,54 @@
+//! The faults of a hunt, by the names that its test has for them.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use danso_engine::nemesis::Trigger;
+use danso_record::Judgement;
+use danso_reports::hunt::Hunt;
+use danso_vocab::{Fault, Plan};
+
+use crate::system::HuntedSystem;
+
+/// The kind among the `allowed` ones that a fault at a point stands for; otherwise its own.
+fn name(fault: &Fault, allowed: &BTreeSet<String>) -> String {
+    let is_at_call = Trigger::from_fault(fault).point.is_some_and(|at| at.is_request);
+    let names: &[&str] = match &*fault.kind {
+        own if allowed.contains(own) => &[],
+        "stall" if is_at_call => &["hold", "delay"],
+        "fail-call" => &["disk-error"],
+        _ if is_at_call => &["reset"],
+        _ => &[],
+    };
+    names.iter().copied().find(|name| allowed.contains(*name)).unwrap_or(&fault.kind).to_owned()
+}
+
+/// The name of each fault of a run that took effect.
+pub(crate) fn effective(system: &HuntedSystem, plan: &Plan, judgement: &Judgement) -> Vec<String> {
+    let faults = plan.schedule.injections.iter().zip(&judgement.faults);
+    faults
+        .filter(|(_, report)| report.took_effect())
+        .map(|(injection, _)| name(&injection.fault, &system.kinds))
+        .collect()
+}
+
+/// Why a hunt has not tried what its test asks for, if it has not.
+pub(crate) fn lacking(system: &HuntedSystem, hunt: &Hunt) -> Option<String> {
+    if let Some(why) = system.hidden_calls() {
+        return Some(format!(
+            "the calls between its roles could not have faults: {why}; to hunt without them, set hunt.exclude = [\"calls\"]"
+        ));
+    }
+    let kinds = system.named.iter().filter(|kind| !hunt.tried_faults.contains_key(*kind));
+    let kinds = Some(Vec::from_iter(kinds.cloned())).filter(|kinds| !kinds.is_empty())?;
+    // The run without faults, the first pass and its second attempt, and a restart for each kind.
+    let run = system.start() + system.load();
+    let needed = hunt.took.max(run)
+        + run * 2
+        + (system.start() + Duration::from_secs(1)) * kinds.len() as u32;
+    Some(format!(
+        "no {} took effect in a valid run, although the test names it: that needs about --budget {}s; if it cannot affect this system, remove it from the faults",
+        kinds.join(" or "),
+        needed.as_secs().next_multiple_of(10)
+    ))
+}
