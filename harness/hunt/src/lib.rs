@@ -3,45 +3,15 @@
 //! and changed, as a coverage-guided fuzzer does with its inputs. Other runs try every action
 //! at every point that the nodes reach.
 
-mod attribution;
-mod bugs;
-mod chain;
-mod chain_kind;
-mod combinations;
-mod conditions;
-mod corpus;
-mod coverage;
-mod custom;
-mod doubts;
+mod assess;
+mod choose;
 mod experiment;
-mod faults;
-mod focus;
-mod jobs;
-mod leader_outage;
-mod mode;
-mod named;
-mod outcome;
-mod recorded;
-mod regression;
-mod reproducer;
-mod required;
+mod keep;
 mod run;
-mod run_kind;
 mod runner;
-mod scheduler;
-mod search;
-mod selection;
-mod servers;
-mod site;
-mod sometimes;
-mod store;
-mod strategy;
-mod symptoms;
 mod system;
-mod tally;
 #[cfg(test)]
 mod tests;
-mod verdict;
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -59,11 +29,12 @@ use danso_runner::plan::planner;
 use danso_runner::plan::spec::{definition, is_test_file};
 use danso_vocab::compact::CompactCollect;
 
-use self::corpus::Corpus;
-use self::faults::FaultRole;
-use self::recorded::RecordedBug;
-use self::search::PlanSearch;
-use self::store::CorpusStore;
+use self::choose::search::PlanSearch;
+use self::experiment::conditions;
+use self::experiment::faults::FaultRole;
+use self::keep::corpus::Corpus;
+use self::keep::recorded::RecordedBug;
+use self::keep::store::CorpusStore;
 use self::system::HuntedSystem;
 
 /// How to hunt.

@@ -1,5 +1,9 @@
 //! [`HuntRun`]: a short run of a cluster in its own process, and what it showed.
 
+pub(crate) mod jobs;
+pub(crate) mod sometimes;
+pub(crate) mod verdict;
+
 use std::path::Path;
 use std::time::Duration;
 
@@ -14,11 +18,11 @@ use danso_vocab::scenario::PairReport;
 use danso_vocab::stored::RunPlan;
 use danso_vocab::{History, NodeId, Plan};
 
-use crate::coverage::Coverage;
+use crate::experiment::coverage::Coverage;
 use crate::experiment::purpose::Proposal;
 use crate::experiment::{Observation, Purpose};
-use crate::sometimes::Sometimes;
-use crate::verdict::RunVerdict;
+use crate::run::sometimes::Sometimes;
+use crate::run::verdict::RunVerdict;
 
 /// Time besides the load: starting, the end of a sequence, healing, closing operations, checking
 /// within its usual limit.
@@ -161,7 +165,7 @@ mod tests {
             let (run, identities) = learned(name);
             assert_eq!(run.verdict.plain(), verdict);
             assert_eq!(Vec::from_iter(identities), anomalies);
-            let partition = ("partition".to_owned(), crate::faults::FaultRole::Leader);
+            let partition = ("partition".to_owned(), crate::experiment::faults::FaultRole::Leader);
             assert_eq!(run.observed.combinations, [partition].into());
             assert!(run.observed.points.keys().any(|point| point.ends_with("during partition")));
         }

@@ -16,18 +16,19 @@ use danso_runner::common::files::write_whole;
 use danso_vocab::stored::Promise;
 use danso_vocab::{Value, Verdict};
 
-use crate::bugs::FoundBugs;
-use crate::doubts::Doubts;
-use crate::jobs::JobLimiter;
-use crate::outcome::{self, ActionTallies, ModeTallies};
-use crate::recorded::RecordedBug;
-use crate::regression::Effort;
-use crate::reproducer::Reproducer;
+use crate::assess::doubts::Doubts;
+use crate::assess::outcome::{self, ActionTallies, ModeTallies};
+use crate::assess::{combinations, named};
+use crate::choose::search::{LEAST_TIME, PlanSearch};
+use crate::keep::bugs::FoundBugs;
+use crate::keep::recorded::RecordedBug;
+use crate::keep::regression::Effort;
+use crate::keep::reproducer::Reproducer;
+use crate::keep::store::CorpusStore;
+use crate::run::jobs::JobLimiter;
+use crate::run::sometimes::Sometimes;
 use crate::run::{self, HuntRun};
-use crate::search::{LEAST_TIME, PlanSearch};
-use crate::sometimes::Sometimes;
-use crate::store::CorpusStore;
-use crate::{HuntObserver, HuntOptions, PreparedHunt, combinations, named, tests_folder};
+use crate::{HuntObserver, HuntOptions, PreparedHunt, tests_folder};
 
 /// How often the screen is refreshed.
 const REFRESH_INTERVAL: Duration = Duration::from_millis(200);

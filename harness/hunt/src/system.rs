@@ -1,7 +1,11 @@
 //! [`HuntedSystem`]: the system to hunt in, and the ways to use it. Draws the plans of its runs.
 
+pub(crate) mod custom;
+pub(crate) mod leader_outage;
 mod limits;
+pub(crate) mod mode;
 mod power;
+pub(crate) mod selection;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -18,9 +22,9 @@ use danso_runner::plan::planner;
 use danso_runner::plan::settings::fill::Choice;
 use danso_runner::plan::spec::{Faults, Spec};
 
-use crate::leader_outage::leader_outage;
-use crate::mode::Mode;
-use crate::selection::Selection;
+use crate::system::leader_outage::leader_outage;
+use crate::system::mode::Mode;
+use crate::system::selection::Selection;
 
 /// How long the load of a bundled target lasts.
 const DEFAULT_LOAD: Duration = Duration::from_secs(10);
@@ -227,7 +231,7 @@ impl HuntedSystem {
         rng: &Rng,
     ) -> anyhow::Result<Plan> {
         let mut usual = self.modes[mode].spec_with(choice);
-        crate::custom::vary(&mut usual, &mut rng.split("custom"));
+        crate::system::custom::vary(&mut usual, &mut rng.split("custom"));
         // Short enough to read aloud.
         let seed = rng.split("plan").seed() >> 32;
         let draw = |spec| {

@@ -7,12 +7,13 @@ use danso_runner::plan::options::TestOptions;
 use danso_vocab::Plan;
 
 use super::*;
+use crate::choose::strategy::EndedRun;
 use crate::experiment::purpose::Proposal;
+use crate::experiment::run_kind::RunKind;
+use crate::experiment::site::PointAction::{HoldThenKill, Kill, PowerFailure, Stall};
+use crate::experiment::site::{Experiment, Role, Situation};
 use crate::experiment::{Observation, Purpose};
-use crate::run_kind::RunKind;
-use crate::site::PointAction::{HoldThenKill, Kill, PowerFailure, Stall};
-use crate::site::{Experiment, Role, Situation};
-use crate::strategy::EndedRun;
+use crate::keep::tally;
 
 const BUDGET: Duration = Duration::from_secs(600);
 /// The clusters of these systems that two processors can run.

@@ -3,7 +3,7 @@
 use danso_engine::target::capabilities::{Capabilities, Need};
 use danso_runner::plan::spec::{Exclusion, Faults, Spec};
 
-use crate::site::PointAction;
+use crate::experiment::site::PointAction;
 
 /// Those that go with these kinds of faults, without `hunt.exclude`. A stall is a pause of one thread,
 /// and a failed call is a disk error.

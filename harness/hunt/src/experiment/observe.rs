@@ -18,8 +18,8 @@ use danso_vocab::{Fault, FaultId, History, NodeId, Plan, Time};
 
 use self::cause::Dating;
 use super::sequence::{AGAIN, POINT, Sequencer};
-use crate::site::{Experiment, Reach, Role, Site, Situation};
-use crate::{chain, conditions};
+use crate::experiment::site::{Experiment, Reach, Role, Site, Situation};
+use crate::experiment::{chain, conditions};
 
 /// A point is frequent if the load alone reaches it this often per second.
 const FREQUENT_PER_SECOND: f64 = 2.0;

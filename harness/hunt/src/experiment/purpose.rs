@@ -8,8 +8,8 @@ use danso_vocab::compact::CompactCollect;
 use danso_vocab::point::Point;
 
 use super::observe::Observation;
-use crate::run_kind::RunKind;
-use crate::site::{Experiment, Situation};
+use crate::experiment::run_kind::RunKind;
+use crate::experiment::site::{Experiment, Situation};
 
 /// What a run is for.
 #[derive(Clone, Debug, Default)]

@@ -22,7 +22,7 @@ use danso_vocab::{Injection, NodeId, Plan, Rng, Value};
 
 use self::request::FaultRequest;
 use super::actions;
-use crate::site::{Experiment, PointAction, Reach, Role, Site, Situation};
+use crate::experiment::site::{Experiment, PointAction, Reach, Role, Site, Situation};
 
 /// The part of the label of the fault at the point.
 pub(crate) const POINT: &str = "point";
@@ -129,7 +129,7 @@ impl Sequencer {
                 || !capabilities.roles.names().is_empty(),
             crashes_first_start: !spec.excludes(Exclusion::FirstStart),
             commit: None,
-            servers: crate::servers::roles(&plan.target.options),
+            servers: crate::experiment::servers::roles(&plan.target.options),
             stateless: BTreeSet::new(),
             outage: ["kill", "power-failure", "stop"].into_iter().find(is_allowed),
             overlaps: !style.keep_quorum

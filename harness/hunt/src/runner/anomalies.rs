@@ -16,11 +16,12 @@ use danso_vocab::Plan;
 use danso_vocab::compact::{CompactCollect, btree_set};
 
 use super::HuntState;
-use crate::bugs::Origin;
-use crate::experiment::{Observation, Purpose};
-use crate::regression::{self, Regression};
-use crate::reproducer::{Reproducer, free_file};
-use crate::{conditions, symptoms, tests_folder};
+use crate::experiment::{Observation, Purpose, conditions};
+use crate::keep::bugs::Origin;
+use crate::keep::regression::{self, Regression};
+use crate::keep::reproducer::{Reproducer, free_file};
+use crate::keep::symptoms;
+use crate::tests_folder;
 
 /// A run with anomalies.
 #[derive(Clone, Copy)]

@@ -12,13 +12,14 @@ use danso_vocab::stored::RunOptions;
 
 use super::HuntState;
 use super::anomalies::InvalidRun;
+use crate::assess::{named, outcome};
+use crate::choose::required::Required;
+use crate::choose::strategy::EndedRun;
 use crate::experiment::purpose::Proposal;
 use crate::experiment::{Observation, Purpose};
-use crate::required::Required;
+use crate::keep::symptoms;
+use crate::run::verdict::RunVerdict;
 use crate::run::{HuntRun, RunOutcome};
-use crate::strategy::EndedRun;
-use crate::verdict::RunVerdict;
-use crate::{named, outcome, symptoms};
 
 /// After this many failures, and no history, the hunt ends.
 const MAX_FAILED_RUNS: u32 = 3;

@@ -20,15 +20,15 @@ use danso_vocab::{NodeId, Plan, Verdict};
 use super::HuntState;
 use super::anomalies::InvalidRun;
 use super::ended::remove;
-use crate::attribution::{Attribution, Exposure, Rerun};
+use crate::assess::attribution::{Attribution, Exposure, Rerun};
 use crate::experiment::Purpose;
 use crate::experiment::purpose::Proposal;
-use crate::recorded::{BugCause, RecordedBug, difference};
+use crate::experiment::run_kind::RunKind;
+use crate::experiment::site::PointAction;
+use crate::keep::recorded::{BugCause, RecordedBug, difference};
+use crate::keep::symptoms;
+use crate::run::verdict::RunVerdict;
 use crate::run::{self, HuntRun};
-use crate::run_kind::RunKind;
-use crate::site::PointAction;
-use crate::symptoms;
-use crate::verdict::RunVerdict;
 
 /// How often a test may fail to show its bug, and a rerun to test anything.
 const TRIES: u32 = 2;

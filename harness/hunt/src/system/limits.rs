@@ -15,8 +15,8 @@ use danso_vocab::{Injection, NodeId, Plan, Rng, Schedule, Value};
 
 use super::{DEFAULT_RATE, HuntedSystem};
 use crate::experiment::actions::allowed_at_calls;
-use crate::mode::ClusterSize;
-use crate::servers;
+use crate::experiment::servers;
+use crate::system::mode::ClusterSize;
 
 /// A rate is not lowered below this: too few operations would be at risk during a fault.
 const MIN_RATE: u32 = 50;

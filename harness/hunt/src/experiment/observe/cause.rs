@@ -11,8 +11,8 @@ use danso_vocab::compact::{CompactCollect, CompactSort, btree_set};
 use danso_vocab::{History, NodeId, Plan, Time};
 
 use super::{Observation, SequenceRun};
-use crate::chain;
-use crate::conditions::Conditions;
+use crate::experiment::chain;
+use crate::experiment::conditions::Conditions;
 
 /// A node that crashes this soon after a sequence has not recovered from it.
 const RECOVERY: Duration = Duration::from_secs(10);

@@ -7,7 +7,7 @@ use danso_vocab::{Injection, NodeId, Plan, Rng};
 
 use super::request::FaultRequest;
 use super::{FEW_OPS, FIRST, NO_OUTAGE, POINT, Sequencer, names};
-use crate::site::{Experiment, PointAction, Situation};
+use crate::experiment::site::{Experiment, PointAction, Situation};
 
 /// The least time for which a message is held: long enough for other clients to overtake it.
 const HOLD: Duration = Duration::from_millis(300);

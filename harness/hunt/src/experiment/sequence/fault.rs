@@ -7,8 +7,8 @@ use danso_vocab::point::CallKind;
 
 use super::request::FaultRequest;
 use super::{AGAIN, LAG, NO_OUTAGE, POINT, SHORT_OUTAGE, Sequencer};
-use crate::conditions::{MODEL, POSIX};
-use crate::site::{Experiment, PointAction};
+use crate::experiment::conditions::{MODEL, POSIX};
+use crate::experiment::site::{Experiment, PointAction};
 
 /// The bounds of a stall. It must outlast the failover, and the leases that began before it.
 const STALL: (Duration, Duration) = (Duration::from_millis(1_500), Duration::from_secs(12));

@@ -9,7 +9,7 @@ use danso_vocab::{Injection, Rng, Value};
 
 use super::request::FaultRequest;
 use super::{CLUSTER_OPS, FIRST, LAG, OTHERS, SHORT_OUTAGE, Sequencer, names};
-use crate::chain;
+use crate::experiment::chain;
 
 /// How long a node stays cut off after it is ready.
 const ALONE: Duration = Duration::from_secs(3);

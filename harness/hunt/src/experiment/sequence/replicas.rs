@@ -13,7 +13,7 @@ use danso_vocab::{Injection, NodeId, Rng, Value};
 
 use super::request::FaultRequest;
 use super::{FEW_OPS, FIRST, NO_OUTAGE, OTHERS, SHORT_OUTAGE, Sequencer, minority, names};
-use crate::chain;
+use crate::experiment::chain;
 
 /// More actions than fit into the load of most systems.
 const ACTIONS: usize = 36;

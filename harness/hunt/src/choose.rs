@@ -1,0 +1,6 @@
+//! The first stage: which run comes next.
+
+pub(crate) mod required;
+pub(crate) mod scheduler;
+pub(crate) mod search;
+pub(crate) mod strategy;

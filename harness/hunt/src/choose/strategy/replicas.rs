@@ -1,0 +1,206 @@
+//! [`ReplicaSearch`]: a rotating majority, long outages and restarts during them, and actions over slow links.
+
+use std::time::Duration;
+
+use danso_vocab::point::CallKind;
+use danso_vocab::{Injection, Plan, Rng, Schedule};
+
+use super::{Request, Strategy, plain};
+use crate::choose::scheduler::Gain;
+use crate::experiment::Purpose;
+use crate::experiment::run_kind::RunKind;
+use crate::experiment::sequence::Sequencer;
+use crate::keep::corpus::Corpus;
+use crate::keep::tally::PointTally;
+use crate::system::{Clients, HuntedSystem};
+
+/// The number of successive rotations that differ in their faults.
+const STYLES: usize = 4;
+/// The bounds of the load of a run.
+const LOAD: (Duration, Duration) = (Duration::from_secs(5), Duration::from_secs(15));
+/// How many choices of a test and its settings are drawn to find one with enough nodes.
+const DRAWS: usize = 4;
+
+/// The rotation with this number; `None` if no majority can be chosen at will.
+///
+/// # Errors
+/// If no plan can be drawn.
+fn rotation(
+    system: &HuntedSystem,
+    tally: &PointTally,
+    number: usize,
+    left: Duration,
+    rng: &mut Rng,
+) -> anyhow::Result<Option<Plan>> {
+    let syncs = |service: &str| {
+        let mut own = tally.rows().filter(|(own, _, row)| *own == service && row.during_load);
+        own.any(|(_, name, _)| {
+            name.parse::<danso_vocab::point::Point>().is_ok_and(|it| it.call() == CallKind::Fsync)
+        })
+    };
+    plan(system, (number, Clients::Usual), left, rng, |it, load, rng| {
+        it.rotation(number % STYLES, &syncs, load, rng)
+    })
+}
+
+/// The run of actions with this number; `None` if no test has actions and allows delays.
+///
+/// # Errors
+/// If no plan can be drawn.
+fn slow_actions(
+    system: &HuntedSystem,
+    number: usize,
+    left: Duration,
+    rng: &mut Rng,
+) -> anyhow::Result<Option<Plan>> {
+    plan(system, (number, Clients::OneKey), left, rng, |it, _, rng| it.slow_actions(rng))
+}
+
+/// The run of outages with this number; `None` if the test allows none.
+fn outages(system: &HuntedSystem, number: usize, rng: &mut Rng) -> anyhow::Result<Option<Plan>> {
+    let mut plan =
+        plan(system, (number, Clients::Usual), LOAD.1, rng, |it, _, rng| it.outages(number, rng))?;
+    if let Some(Plan { load, schedule, .. }) = &mut plan {
+        // The last fault ends the load, unless nodes do not become ready while they are cut off.
+        load.time += schedule.injections.iter().map(|it| it.lasts).max().unwrap_or_default();
+    }
+    Ok(plan)
+}
+
+/// The first plan for whose cluster and load there are `faults`.
+fn plan(
+    system: &HuntedSystem,
+    (number, clients): (usize, Clients),
+    left: Duration,
+    rng: &mut Rng,
+    faults: impl Fn(&Sequencer, Duration, &mut Rng) -> Result<Vec<Injection>, String>,
+) -> anyhow::Result<Option<Plan>> {
+    for turn in number..number + DRAWS {
+        // Each test meets each style, and every third run has another number of nodes.
+        let mode = (turn + turn / STYLES) % system.modes();
+        let size = if turn % 3 == 2 { 1 + turn / 3 } else { 0 };
+        if system.is_single() || system.is_shared() {
+            continue;
+        }
+        let mut plan = system.draw_load(mode, Some(size), clients, &Rng::new(rng.bits()))?;
+        plan.load.rate = plan.load.rate.or(system.low_rate(mode, rng));
+        plan.load.time = Duration::from_secs(left.as_secs()).clamp(LOAD.0, system.extended(LOAD.1));
+        let sequencer =
+            Sequencer::new(&plan, system.spec(mode), system.kinds_of(mode, plan.target.nodes()))?;
+        let injections = faults(&sequencer, plan.load.time, rng).map_err(anyhow::Error::msg)?;
+        if !injections.is_empty() {
+            return Ok(Some(Plan { schedule: Schedule::new(injections), ..plan }));
+        }
+    }
+    Ok(None)
+}
+
+/// See the [module](self).
+pub(crate) struct ReplicaSearch;
+
+impl Strategy for ReplicaSearch {
+    fn gain(&self, kind: RunKind, runs: usize, system: &HuntedSystem, _: &Corpus) -> Option<Gain> {
+        Some(match kind {
+            _ if !system.has_replicas() && kind != RunKind::SlowActions => return None,
+            RunKind::Rotation | RunKind::Outages if runs == 0 && system.has_time_for_pass() => {
+                Gain::Required
+            }
+            RunKind::Rotation => Gain::untried_if(runs < 2 * STYLES),
+            RunKind::Outages | RunKind::SlowActions => Gain::untried_if(runs < STYLES),
+            _ => return None,
+        })
+    }
+
+    fn propose(&mut self, request: &mut Request<'_>) -> anyhow::Result<Option<(Plan, Purpose)>> {
+        let Request { kind, runs, time, system, corpus, rng } = request;
+        let plan = match kind {
+            RunKind::Rotation => rotation(system, &corpus.crash_points, *runs, *time, rng)?,
+            RunKind::Outages => outages(system, *runs, rng)?,
+            RunKind::SlowActions => slow_actions(system, *runs, *time, rng)?,
+            _ => None,
+        };
+        Ok(plan.map(plain))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use danso_runner::plan::options::TestOptions;
+
+    use super::*;
+
+    fn rotated(set: &[&str], number: usize) -> Option<Plan> {
+        let test = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/examples/kv.toml").to_owned();
+        let (faults, set) =
+            (Some("pause".to_owned()), set.iter().map(ToString::to_string).collect());
+        let options =
+            TestOptions { test, faults, set, processes: Some(4), ..TestOptions::default() };
+        let system = HuntedSystem::new(&options).unwrap();
+        rotation(&system, &PointTally::default(), number, LOAD.1, &mut Rng::new(1)).unwrap()
+    }
+
+    #[test]
+    fn each_node_leaves_the_majority_in_turn() {
+        let all = rotated(&[], 0).unwrap().schedule.injections;
+        let away: Vec<_> = all.iter().map(|it| &it.fault.nodes).collect();
+        assert!(away.len() > 3 && away.windows(3).all(|it| it[0] != it[1] && it[0] != it[2]));
+    }
+
+    #[test]
+    fn both_can_be_planned_with_roles_and_actions_on_any_network() {
+        let dir = tempfile::tempdir().unwrap();
+        let test = dir.path().join("t.toml").display().to_string();
+        let text = "workload = 'register'\nfaults = 'auto'\nactions.compact.run = 'GET http://{addr}/'\n\
+            client = { kind = 'command', command = ['true'], role = 'web' }\n\
+            [target]\nkind = 'process'\ncommand = ['true']\nready = 'tcp {addr}'\n\
+            role = [{ name = 'web', nodes = 1 }, { name = 'db', nodes = 4 }]";
+        std::fs::write(&test, text).unwrap();
+        for set in ["network=auto", "network=proxy", "schedule.spare=web"] {
+            let options = TestOptions {
+                test: test.clone(),
+                set: vec![set.to_owned()],
+                ..TestOptions::default()
+            };
+            let (system, rng) = (HuntedSystem::new(&options).unwrap(), &mut Rng::new(1));
+            for number in 0..3 * STYLES {
+                assert!(
+                    rotation(&system, &PointTally::default(), number, LOAD.1, rng)
+                        .unwrap()
+                        .is_some(),
+                    "{set}"
+                );
+            }
+            assert!(slow_actions(&system, 0, LOAD.1, rng).unwrap().is_some(), "{set}");
+        }
+    }
+
+    #[test]
+    fn a_node_restarts_while_it_is_cut_off_and_an_outage_outlasts_any_failover() {
+        let test = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/examples/kv.toml").to_owned();
+        let (faults, set) =
+            (Some("partition,kill".to_owned()), vec!["schedule.failover=70s".to_owned()]);
+        let system =
+            HuntedSystem::new(&TestOptions { test, faults, set, ..TestOptions::default() })
+                .unwrap();
+        let plan = outages(&system, 0, &mut Rng::new(1)).unwrap().unwrap();
+        let all = &plan.schedule.injections;
+        assert!(Duration::from_secs(70) < all[0].lasts && all[0].lasts < plan.load.time);
+        let kinds: Vec<_> = all
+            .iter()
+            .map(|it| it.fault.args.get("mode").and_then(|it| it.str()).unwrap_or(&it.fault.kind))
+            .collect();
+        assert_eq!(kinds[1..], ["kill", "reject", "kill", "drop"]);
+    }
+
+    #[test]
+    fn a_rotation_obeys_the_test() {
+        for number in 0..STYLES {
+            let plan = rotated(&[], number).unwrap();
+            assert!(plan.schedule.injections.iter().all(|it| it.fault.kind == "pause"));
+            assert_eq!(plan.load.workers(), 4);
+        }
+        for limit in ["schedule.keep-quorum=true", "schedule.spare=n1", "target.nodes=2"] {
+            assert_eq!(rotated(&[limit], 0), None, "{limit}");
+        }
+    }
+}
