@@ -29,7 +29,7 @@ fn a_fault_is_shown_between_the_rows() {
         steps.map(|line| Vec::from_iter(line.split_whitespace()).join(" ")).collect();
     assert_eq!(steps[0], "✗ 4.994 s hotel book ← repeated");
     assert!(steps[1].starts_with("5.000 s ── partition of n1"), "{text}");
-    assert!(steps[1].ends_with("until 9.500 s F0"), "{text}");
+    assert!(steps[1].ends_with("until 9.500 s"), "{text}");
     assert_eq!(steps[2], "✗ 9.600 s hotel book ← repeated");
     assert!(text.contains("after a partition of n1."), "{text}");
     let mut rest = &*page;

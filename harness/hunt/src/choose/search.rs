@@ -227,7 +227,8 @@ impl PlanSearch {
             .find_map(|it| it.gain(kind, self.scheduler.runs(kind), &self.system, &self.corpus))
     }
 
-    /// The faults that the test names come first, since the verdict needs them.
+    /// Faults at messages come early, since their findings name a call; and then the faults that the test
+    /// names, since the verdict needs them.
     fn update_first_pass(&mut self) {
         let mut kinds: Vec<_> = scheduler::kinds().map(|(kind, _)| kind).collect();
         kinds.retain(|kind| {
@@ -235,13 +236,14 @@ impl PlanSearch {
         });
         kinds.compact_sort_by_key(|kind| match kind {
             RunKind::NoFaults => 0,
+            RunKind::Calls(_) if self.topology() == Topology::Replicas => 4,
+            RunKind::Calls(CallFaults::Messages) => 1,
             RunKind::EachFault
                 if !self.system.named.is_empty() && self.scheduler.runs(*kind) == 0 =>
             {
-                1
+                2
             }
-            RunKind::Calls(_) if self.topology() == Topology::Replicas => 3,
-            _ => 2,
+            _ => 3,
         });
         self.required.set_first_pass(kinds);
     }

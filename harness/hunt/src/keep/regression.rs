@@ -133,9 +133,14 @@ impl Regression {
             return self.examine(self.isolate(effort)?.unwrap_or_default(), effort);
         };
 
-        let isolated = match self.isolate(effort)? {
+        // A fault at one call says more than one of a whole node.
+        let [first, second] = match self.suspects.iter().any(|it| it.experiment.is_some()) {
+            true => [Self::isolate, Self::isolate_at_calls],
+            false => [Self::isolate_at_calls, Self::isolate],
+        };
+        let isolated = match first(self, effort)? {
             Some(test) if is_reliable(test.rate) => Some(test),
-            test => self.isolate_at_calls(effort)?.or(test),
+            test => second(self, effort)?.or(test),
         };
         let test = match (self.suspects.first(), isolated) {
             (_, Some(test)) => test,
