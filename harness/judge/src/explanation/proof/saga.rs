@@ -77,8 +77,12 @@ impl Proof {
             rows.iter().filter(|row| row.result != RowResult::Reported).filter_map(time).max();
         // A saga that has only stopped may have waited until a restart made a service forget it.
         let has_stopped = marked().all(|row| time(row).is_none());
-        let restart = record.windows.iter().find(|fault| {
+        let restarts = record.windows.iter().filter(|fault| {
             has_stopped && Some(fault.stop) >= last && CRASHES.contains(&&*fault.kind)
+        });
+        let places = &self.occurrence.places;
+        let restart = restarts.min_by_key(|fault| {
+            !fault.nodes.iter().any(|node| places.contains(&fault.names.name(*node)))
         });
         let until =
             last.map(|last| (last + SAGA_MARGIN).max(restart.map_or(last, |fault| fault.start)));
