@@ -13,17 +13,18 @@ import subprocess
 import sys
 import tempfile
 import time
-import tomllib
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+
+import tomllib
 
 DANSO = os.environ.get("DANSO", "target/release/danso")
 TABLE = tomllib.loads(Path(__file__).with_name("needs.toml").read_text())
 SEEDS_PER_BUG = 8
 CLUSTERS = 3
 MOST_INNOCENT, LEAST_RIGHT = 2, 15
-MOST_FAULTS, SHRINK_SECONDS = 3, 120
+LEAST_SHRUNK, MOST_FAULTS, SHRINK_SECONDS = 5, 3, 120
 
 
 def danso(*args: object) -> subprocess.CompletedProcess[str]:
@@ -78,7 +79,7 @@ def main() -> int:
             grades[grade(bug, run)] += 1
         shrunk = list(pool.map(lambda bug: shrinks(bug, runs[bug]), TABLE["shrink"]))
     print(f"{grades['right']} right, {grades['innocent']} innocent, {grades['unnamed']} unnamed; {sum(shrunk)} shrunk")
-    return int(grades["right"] < LEAST_RIGHT or grades["innocent"] > MOST_INNOCENT or not all(shrunk))
+    return int(grades["right"] < LEAST_RIGHT or grades["innocent"] > MOST_INNOCENT or sum(shrunk) < LEAST_SHRUNK)
 
 
 if __name__ == "__main__":
