@@ -62,7 +62,7 @@ fn outages(system: &HuntedSystem, number: usize, rng: &mut Rng) -> anyhow::Resul
         plan(system, (number, Clients::Usual), LOAD.1, rng, |it, _, rng| it.outages(number, rng))?;
     if let Some(Plan { load, schedule, .. }) = &mut plan {
         // The last fault ends the load, unless nodes do not become ready while they are cut off.
-        load.time += schedule.injections.iter().map(|it| it.lasts).max().unwrap_or_default();
+        load.time += schedule.injections.iter().map(|it| it.lasts).sum::<Duration>();
     }
     Ok(plan)
 }

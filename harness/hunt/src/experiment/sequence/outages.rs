@@ -1,4 +1,5 @@
-//! The injections of an outage that outlasts the declared failover, and of restarts without peers.
+//! The injections of outages: one that outlasts the declared failover, an even split, and
+//! restarts without peers.
 
 use std::time::Duration;
 
@@ -38,6 +39,23 @@ impl Sequencer {
                 .with("primary", Value::Int(1));
             sequences.push(self.draw(
                 vec![step.with("without-leader", nodes[0].to_string())],
+                &nodes,
+                rng,
+            )?);
+        }
+        let (nodes, lasts) = (
+            self.shuffled(service, rng),
+            ALONE.max(self.stated_failover.unwrap_or_default() + LAG),
+        );
+        // Neither half of an even number has a majority.
+        if self.overlaps
+            && self.allows("partition")
+            && nodes.len() > 2
+            && nodes.len().is_multiple_of(2)
+        {
+            let halves = Value::List(nodes.chunks(nodes.len() / 2).map(names).collect());
+            sequences.push(self.draw(
+                vec![FaultRequest::new("partition", FIRST, lasts).with("groups", halves)],
                 &nodes,
                 rng,
             )?);
