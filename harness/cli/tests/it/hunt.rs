@@ -240,3 +240,21 @@ fn a_suite_can_contain_hunts() {
         .unwrap();
     danso(dir.path(), &["suite", "s.toml"]).exits(254).says("s.toml:3:").says("soon");
 }
+
+#[test]
+fn a_named_fault_that_never_takes_effect_makes_a_hunt_unknown() {
+    let (_turn, dir) = (turn(), tempfile::tempdir().unwrap());
+    // The nodes never use their disks.
+    let test = "load = { processes = 2, rate = 50, time = '2s', timeout = '5s' }\n\
+        workload.ops.get = { reads = true }\n\
+        check = [{ name = 'nothing', run = 'true' }]\n\
+        client = { kind = 'http', ops.get = { send = 'GET /', ok = { 200 = 'nil' } } }\n\
+        [target]\nkind = 'process'\nnodes = 2\nports = [8080]\nready = 'tcp {addr}'\n\
+        command = ['python3', '-m', 'http.server', '--bind', '{ip}', '{port}']";
+    std::fs::write(dir.path().join("t.toml"), test).unwrap();
+    let words = "hunt t.toml --faults pause,disk-error --budget 25s --jobs 1 --seed 1";
+    let said = danso(dir.path(), &Vec::from_iter(words.split(' ')));
+    if !said.lacks_fault() {
+        said.exits(2).says("no disk-error took effect").says("needs about --budget");
+    }
+}

@@ -143,3 +143,13 @@ fn a_new_app_is_valid_and_its_race_is_found() {
     danso(dir.path(), &["run", "shop.toml"]).exits(0).says("faults took effect");
     danso(dir.path(), &["run", "shop.toml", "--set", "target.env.BUG=race"]).exits(1);
 }
+
+#[test]
+#[ignore = "nightly"]
+fn a_hunt_of_each_untouched_template_is_valid() {
+    for template in ["app", "jobs", "target", "store", "races"] {
+        let (_turn, dir) = (turn(), tempfile::tempdir().unwrap());
+        danso(dir.path(), &["new", template, "mine"]).exits(0);
+        danso(dir.path(), &["hunt", "mine.toml", "--budget", "1m", "--jobs", "1"]).exits(0);
+    }
+}
