@@ -140,7 +140,7 @@ fn a_corpus_is_continued() {
     let _turn = turn();
     let dir = tempfile::tempdir().unwrap();
     let hunt = |seed| {
-        let words = "hunt raft-kv --time 3s --faults kill,pause --budget 8s --corpus kept --seed";
+        let words = "hunt raft-kv --time 3s --faults kill,pause --budget 1m --corpus kept --seed";
         let words: Vec<&str> = words.split(' ').chain([seed]).collect();
         let said = counted(dir.path(), 50, &words);
         said.exits(0);

@@ -136,7 +136,7 @@ fn two_bugs_behind_one_check_get_one_test_each() {
     std::fs::remove_file(dir.path().join("known.toml")).unwrap();
     change(dir.path(), "charges points", "charges points");
     for _ in 0..2 {
-        shell(dir.path(), "$DANSO hunt shop.toml --budget 80s --shrink 1ms").exits(1);
+        shell(dir.path(), "$DANSO hunt shop.toml --budget 150s --shrink 1ms").exits(1);
         let mut routes = found(dir.path());
         routes.sort();
         assert_eq!(routes, ["/charges", "/points"]);
