@@ -99,6 +99,7 @@ pub fn html(record: &Record<'_>) -> String {
                 main #main {
                     @if !explanations.is_empty() {
                         section #explanation data-tab=(tab("explanation")) aria-label="What happened" {
+                            h2 .skip { "What happened" }
                             (anomalies::explained(record))
                         }
                     }

@@ -37,10 +37,13 @@ pub(crate) fn render(record: Option<&Record<'_>>, explanation: &Explanation, nam
         .collect();
     let selected = steps.iter().position(|step| step.wrong).unwrap_or(0);
     let is_second = |step: &ExplanationStep| !has_lanes && step.node.as_deref() == Some("B");
+    let lanes = html! { @if has_lanes { (lanes::render(&steps, record.map(|_| name))) } };
+    // The steps of a long proof need the whole screen, so its lanes follow them.
+    let is_long = steps.len() > SCREEN_STEPS;
     html! {
         (super::fields::table(shown_fields(explanation), &explanation.headline))
         div .proof.selectable[record.is_some()] {
-            @if has_lanes { (lanes::render(&steps, record.map(|_| name))) }
+            @if !is_long { (lanes) }
             ol {
                 @for (at, step) in steps.iter().enumerate() {
                     li .wrong[step.wrong].right[step.right].at-fault[step.fault.is_some()].printed[step.kind == StepKind::Log] {
@@ -59,6 +62,7 @@ pub(crate) fn render(record: Option<&Record<'_>>, explanation: &Explanation, nam
                     }
                 }
             }
+            @if is_long { (lanes) }
             @for note in &explanation.notes { p { (note) } }
             @if let Some(next) = explanation.next.as_ref().filter(|_| record.is_some()) {
                 p .none { "Next: " code { (next) } " finds the faults that it needs." }
@@ -76,7 +80,7 @@ fn moment(record: &Record<'_>, explanation: &Explanation, step: &ExplanationStep
         .iter()
         .filter(|it| it.kind == StepKind::Call && it.op.is_some() && it.op == step.op);
     html! {
-        div .moment tabindex="0" {
+        div .moment tabindex=[(step.op.is_some() || fault.is_some()).then_some(0)] {
             @if let Some(op) = step.op.and_then(|id| record.history.op(OpId(id))) {
                 p {
                     (link::op(record, op.id(), inert::brief(op, 200)))
@@ -88,7 +92,6 @@ fn moment(record: &Record<'_>, explanation: &Explanation, step: &ExplanationStep
             }
             @if let Some(fault) = fault { p { (fault.id) ": " (inert::brief(&fault.effect, 300)) } }
             @for call in calls { p { b { (call.node.as_deref().unwrap_or_default()) } " " (call.text) } }
-
         }
     }
 }

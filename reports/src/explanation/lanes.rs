@@ -84,7 +84,7 @@ pub(super) fn render(steps: &[&ExplanationStep], name: Option<&str>) -> Markup {
     }
     let axis = Axis::new(bars.iter().map(|bar| bar.period));
     html! {
-        div .node-lanes role="img" aria-label="The steps below over time, in a lane for each node" {
+        div .node-lanes role="img" aria-label="The steps over time, in a lane for each node" {
             @for lane in bars.iter().flat_map(Bar::lanes).collect_set() {
                 @let own = Vec::from_iter(bars.iter().filter(|bar| bar.lanes().contains(&lane)));
                 @let rows = rows(&own);

@@ -33,7 +33,7 @@ fn assert_visible(browser: &Browser, report: &Path) {
     let mut page = browser.open(&format!("file://{}", report.display()));
     for (width, height) in [(1366, 768), (390, 9000)] {
         page.size(width, height);
-        let hidden = "[...document.querySelector('.proof').querySelectorAll('label time, label .event, .node-lanes')]
+        let hidden = "[...document.querySelector('.proof').querySelectorAll('label time, label .event, .node-lanes:first-child')]
             .filter(e => (r => !r.width || r.left < 0 || r.right > innerWidth || r.bottom > innerHeight)(e.getBoundingClientRect())
                 || e.scrollWidth > e.clientWidth + 4).map(e => e.textContent)";
         assert_eq!(page.eval(hidden), serde_json::json!([]), "{} at {width}", report.display());
