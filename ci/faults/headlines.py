@@ -24,7 +24,7 @@ TABLE = tomllib.loads(Path(__file__).with_name("needs.toml").read_text())
 SEEDS_PER_BUG = 8
 CLUSTERS = 3
 MOST_INNOCENT, LEAST_RIGHT = 2, 15
-LEAST_SHRUNK, MOST_FAULTS, SHRINK_SECONDS = 5, 3, 120
+MOST_FAULTS, SHRINK_SECONDS = 3, 120
 
 
 def danso(*args: object) -> subprocess.CompletedProcess[str]:
@@ -79,7 +79,7 @@ def main() -> int:
             grades[grade(bug, run)] += 1
         shrunk = list(pool.map(lambda bug: shrinks(bug, runs[bug]), TABLE["shrink"]))
     print(f"{grades['right']} right, {grades['innocent']} innocent, {grades['unnamed']} unnamed; {sum(shrunk)} shrunk")
-    return int(grades["right"] < LEAST_RIGHT or grades["innocent"] > MOST_INNOCENT or sum(shrunk) < LEAST_SHRUNK)
+    return int(grades["right"] < LEAST_RIGHT or grades["innocent"] > MOST_INNOCENT or not all(shrunk))
 
 
 if __name__ == "__main__":
