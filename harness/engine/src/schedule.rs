@@ -247,11 +247,9 @@ impl InjectionContext {
                 if nemesis.may_crash_nodes() {
                     active.nodes.iter().for_each(|node| self.cluster.may_crash(*node));
                 }
-                if nemesis.may_crash_nodes() || nemesis::is_shutdown(fault) {
-                    // The fault may have terminated a node before the injection was complete.
-                    let took = i64::try_from(begun.elapsed().as_nanos()).unwrap_or(i64::MAX);
-                    detail.insert(note::TOOK.to_owned(), took.into());
-                }
+                // Operations may have failed, and nodes ended, before the injection was complete.
+let took = i64::try_from(begun.elapsed().as_nanos()).unwrap_or(i64::MAX);
+detail.insert(note::TOOK.to_owned(), took.into());
                 let note =
                     RunNote::Injected(Injected { kind: &fault.kind, args: &Value::Map(detail) })
                         .note();

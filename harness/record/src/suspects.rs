@@ -12,6 +12,7 @@ use danso_vocab::{FaultId, History, NodeId, Time};
 use crate::anomaly::{Anomaly, CHECK_VIOLATED};
 use crate::record::Record;
 use crate::timeline::{InjectedFault, Period, Timeline};
+pub use crate::window::CRASHES;
 use crate::window::Window;
 
 /// How long before the first row of a saga and after the last one a fault is still near it.
@@ -19,17 +20,6 @@ pub const SAGA_MARGIN: Duration = Duration::from_millis(500);
 /// A fault is noted once it is in force, which can be after the end of an operation that it has affected.
 const NOTE_DELAY: Duration = Duration::from_millis(200);
 
-/// The faults after which a correct node starts with its own data.
-pub const CRASHES: [&str; 8] = [
-    "kill",
-    "stop",
-    "power-failure",
-    "crash-loop",
-    "kill-on-start",
-    "restart-rolling",
-    "slow-start",
-    "upgrade",
-];
 /// The faults under which nodes keep their state and usually reach each other, only more slowly.
 const MILD: [&str; 14] = [
     "delay",

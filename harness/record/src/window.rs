@@ -12,6 +12,18 @@ use crate::inert;
 use crate::node_names::NodeNames;
 use crate::timeline::{InjectedFault, Period};
 
+/// The faults after which a correct node starts with its own data.
+pub const CRASHES: [&str; 8] = [
+    "kill",
+    "stop",
+    "power-failure",
+    "crash-loop",
+    "kill-on-start",
+    "restart-rolling",
+    "slow-start",
+    "upgrade",
+];
+
 /// The period in which a fault was active.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Window {

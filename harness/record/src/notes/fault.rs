@@ -26,7 +26,7 @@ impl<'a> Injected<'a> {
         self.args.get(name)?.str()
     }
 
-    /// How long it took. Only faults that may end nodes record that; it is zero for the others.
+    /// How long it took; zero if the history does not say.
     pub fn took(self) -> Duration {
         took(self.args)
     }
