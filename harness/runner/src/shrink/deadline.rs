@@ -20,6 +20,10 @@ pub(super) fn for_reruns(plan: &RunPlan, history: &History) -> anyhow::Result<Op
     let waits = waits.collect::<Result<Vec<_>, _>>()?;
     let arrived = waits.iter().filter_map(Wait::last_progress).map(Round::after).max();
     let deadline = (2 * arrived.unwrap_or_default()).max(MIN_DEADLINE);
-    let has_stalled = waits.iter().any(|wait| wait.ending() == Ending::Stalled);
+    // A run with another anomaly stops waiting early, but a rerun without that one would not.
+    let has_stalled = waits.iter().any(|wait| {
+        wait.ending() == Ending::Stalled
+            || wait.ending() == Ending::Early && !wait.rounds.is_empty()
+    });
     Ok((has_stalled && deadline < rules.deadline).then_some(Rules { deadline, ..rules }))
 }

@@ -16,7 +16,9 @@ use danso_vocab::{History, Plan, Verdict};
 
 use super::pairs::write_pairs;
 use super::regression::{RegressionTest, Shown};
-use super::schedule::{Recurrence, Reductions, described, guesses, in_milliseconds, minimize};
+use super::schedule::{
+    FEW_FAULTS, Recurrence, Reductions, described, guesses, in_milliseconds, minimize,
+};
 use super::settings::{Relevance, to_defaults};
 use super::summary::ShrinkSummary;
 use super::{deadline, sequence};
@@ -113,6 +115,7 @@ pub fn shrink(
         wanted: &sought,
         tries: options.tries,
         min_hits: options.tries,
+        needs_first_hit: false,
         out: &out,
         interrupt,
         observer,
@@ -142,7 +145,14 @@ pub fn shrink(
     }
     runner.until = search_ends.into_iter().fold(Instant::now() + budget, Instant::min);
     let at = runner.recurred.as_ref().and_then(|(folder, names)| first_anomaly_time(folder, names));
-    let (smallest, mut relevance) = runner.search(guess.as_ref().unwrap_or(&plan), at)?;
+    let (smallest, mut relevance) = match guess {
+        Some(guess) if guess.schedule.injections.len() > FEW_FAULTS => {
+            let fewer =
+                minimize(&guess, None, Reductions::FewFaults, |it| runner.quick_answer(it))?;
+            runner.search(&fewer, at)?
+        }
+        guess => runner.search(guess.as_ref().unwrap_or(&plan), at)?,
+    };
     let why = runner.over().map_or_else(String::new, |why| format!(" ({why})"));
     observer.message(&format!("smallest    {}{why}", described(&smallest)));
     let mut confirmed = runner.confirm(smallest, options.confirm)?;
@@ -219,6 +229,8 @@ struct Runner<'a> {
     tries: u32,
     /// The number of runs in which the anomaly must recur.
     min_hits: u32,
+    /// Whether a plan is given up if its first run lacks the anomaly. It may get another chance later.
+    needs_first_hit: bool,
     out: &'a Path,
     interrupt: &'a Interrupt,
     observer: &'a dyn Observer,
@@ -255,8 +267,10 @@ impl Runner<'_> {
         explanation: Option<&Explanation>,
     ) -> anyhow::Result<Option<Plan>> {
         self.min_hits = self.tries / 2 + 1;
-        for guess in explanation.into_iter().flat_map(|it| guesses(plan, it)) {
-            if self.answer(&guess)? == Recurrence::Recurs {
+        let all = explanation.map(|it| guesses(plan, it)).unwrap_or_default();
+        // Each gets one run before any gets a second.
+        for guess in (0..self.tries.div_ceil(2)).flat_map(|_| all.clone()) {
+            if self.quick_answer(&guess)? == Recurrence::Recurs {
                 // The confirmation may revert this step too.
                 self.accepted.insert(0, plan.clone());
                 return Ok(Some(guess));
@@ -300,6 +314,13 @@ impl Runner<'_> {
         Ok((smallest, relevance))
     }
 
+    fn quick_answer(&mut self, plan: &Plan) -> anyhow::Result<Recurrence> {
+        self.needs_first_hit = true;
+        let answer = self.answer(plan);
+        self.needs_first_hit = false;
+        answer
+    }
+
     fn answer(&mut self, plan: &Plan) -> anyhow::Result<Recurrence> {
         if self.over().is_some() {
             return Ok(Recurrence::Over);
@@ -339,7 +360,8 @@ impl Runner<'_> {
                 let counted = if found(attempt) { &hits } else { &misses };
                 counted.fetch_add(1, Ordering::Relaxed);
                 let reported = hits.load(Ordering::Relaxed) >= self.min_hits
-                    || misses.load(Ordering::Relaxed) > tries - self.min_hits;
+                    || misses.load(Ordering::Relaxed) > tries - self.min_hits
+                    || self.needs_first_hit && hits.load(Ordering::Relaxed) == 0;
                 reported && !all || self.is_late()
             },
         )?;

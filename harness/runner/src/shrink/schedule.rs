@@ -20,9 +20,11 @@ const MARGIN: Duration = Duration::from_millis(500);
 const MIN_FAULT_DURATION: Duration = Duration::from_millis(100);
 const MIN_LOAD: Duration = Duration::from_secs(1);
 
-/// The load before and after the faults of a guess, and the most faults of one.
+/// The load before, between and after the faults of a guess, and the most faults of one.
 const LEAD: Duration = Duration::from_secs(2);
 const MAX_GUESSED: usize = 5;
+/// So many faults are easy to understand.
+pub(super) const FEW_FAULTS: usize = 3;
 
 /// Whether the anomaly recurred.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -38,6 +40,8 @@ pub enum Recurrence {
 /// Which reductions a search tries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reductions {
+    /// One round that removes faults, until few are left.
+    FewFaults,
     /// One round of those that make runs shorter. It leaves out shorter injections and fewer
     /// clients, which tend to end with a plan that shows the anomaly only just often enough.
     ShorterRuns,
@@ -49,10 +53,15 @@ pub enum Reductions {
 pub fn described(plan: &Plan) -> String {
     let of = |n: usize, what: &str| format!("{n} {what}{}", if n == 1 { "" } else { "s" });
     let all = &plan.schedule.injections;
-    let faults: Duration = all.iter().map(|injection| injection.lasts).sum();
+
     let injections = match all.len() {
-        0 => "no injections".to_owned(),
-        n => format!("{} of {faults:?}", of(n, "injection")),
+        0 => "no faults".to_owned(),
+        1..=FEW_FAULTS => {
+            let each =
+                all.iter().map(|it| format!("{} for {:?}", it.fault.kind, rounded(it.lasts)));
+            each.collect::<Vec<_>>().join(" + ")
+        }
+        n => of(n, "fault"),
     };
     let points = all.iter().filter_map(|injection| Trigger::from_fault(&injection.fault).point);
     let injections = match &points.collect::<Vec<_>>()[..] {
@@ -61,7 +70,7 @@ pub fn described(plan: &Plan) -> String {
         _ => injections,
     };
     let clients = of(plan.load.streams.len(), "client");
-    format!("{injections} in {:?}, {clients}", plan.load.time)
+    format!("{injections}, {clients} for {:?}", rounded(plan.load.time))
 }
 
 /// The smallest plan found for which `recurs` confirms the anomaly. `at` is when the anomaly was
@@ -76,6 +85,10 @@ pub fn minimize(
     recurs: impl FnMut(&Plan) -> anyhow::Result<Recurrence>,
 ) -> anyhow::Result<Plan> {
     let mut search = Search { best: plan.clone(), recurs, over: false };
+    if steps == Reductions::FewFaults {
+        search.drop_injections(FEW_FAULTS)?;
+        return Ok(search.best);
+    }
     if sequence::has_events(&plan.schedule.injections) {
         search.minimize_sequences()?;
     }
@@ -88,7 +101,7 @@ pub fn minimize(
     }
     loop {
         let before = search.best.clone();
-        search.drop_injections()?;
+        search.drop_injections(0)?;
         search.close_up()?;
         search.shorten_load()?;
         if steps == Reductions::ShorterRuns {
@@ -103,7 +116,7 @@ pub fn minimize(
 }
 
 /// Short plans that are worth trying before the whole one: with the faults that an explanation names,
-/// with all its candidates, without any fault, and also with those just before the candidates.
+/// with more of its candidates, without any fault, and also with those just before the candidates.
 pub fn guesses(plan: &Plan, explanation: &Explanation) -> Vec<Plan> {
     let all = &plan.schedule.injections;
     let shown = explanation.first_wrong().map_or(plan.load.time, Time::since_start);
@@ -116,10 +129,13 @@ pub fn guesses(plan: &Plan, explanation: &Explanation) -> Vec<Plan> {
             }
         }
         if sequence::has_events(&kept) {
-            return with(plan, kept);
+            return with(plan, sequence::ending_load(&kept).unwrap_or(kept));
         }
-        let gap = kept.first().map_or(Duration::ZERO, |first| start(first).saturating_sub(LEAD));
-        kept.iter_mut().for_each(|injection| earlier(injection, gap));
+        for i in 0..kept.len() {
+            let previous = kept[..i].iter().map(end).max().unwrap_or_default();
+            let gap = start(&kept[i]).saturating_sub(previous + LEAD);
+            kept[i..].iter_mut().for_each(|injection| earlier(injection, gap));
+        }
         let last = kept.iter().map(end).max().unwrap_or(shown.min(2 * LEAD));
         let mut guess = with(plan, kept);
         guess.load.time = rounded(last + LEAD).min(plan.load.time);
@@ -131,7 +147,10 @@ pub fn guesses(plan: &Plan, explanation: &Explanation) -> Vec<Plan> {
         .max()
         .map(|last| Vec::from_iter(last.saturating_sub(MAX_GUESSED as u32)..=*last));
     let mut guesses = Vec::new();
-    for guess in [&explanation.faults, candidates, &[], &recent.unwrap_or_default()].map(only) {
+    let likely = &candidates[..candidates.len().min(FEW_FAULTS)];
+    for guess in
+        [&explanation.faults, likely, candidates, &[], &recent.unwrap_or_default()].map(only)
+    {
         // A point makes a race reliable that the load alone shows by chance.
         let loses_points =
             sequence::has_point(all) && !sequence::has_point(&guess.schedule.injections);
@@ -166,7 +185,7 @@ impl<R: FnMut(&Plan) -> anyhow::Result<Recurrence>> Search<R> {
     /// Shrinks a plan whose injections wait for events. How long these take depends on the machine,
     /// so durations stay as they are, and the load ends with the last injection instead.
     fn minimize_sequences(&mut self) -> anyhow::Result<()> {
-        self.drop_injections()?;
+        self.drop_injections(0)?;
         // Timed faults may cause the anomaly on their own.
         let mut timed = self.best.schedule.injections.clone();
         timed.retain(|injection| Trigger::from_fault(&injection.fault).is_timed());
@@ -191,12 +210,13 @@ impl<R: FnMut(&Plan) -> anyhow::Result<Recurrence>> Search<R> {
         self.best.schedule.injections.len()
     }
 
-    /// Removes many at once, then fewer, then single ones; tries the latest last.
-    fn drop_injections(&mut self) -> anyhow::Result<()> {
-        let mut size = self.count();
+    /// Removes many at once, then fewer, then single ones; tries the latest last. Ends when at most
+    /// `enough` are left.
+    fn drop_injections(&mut self, enough: usize) -> anyhow::Result<()> {
+        let mut size = self.count().saturating_sub(enough);
         while size > 0 {
             let mut from = 0;
-            while from < self.count() && !self.over {
+            while from.max(enough) < self.count() && !self.over {
                 let to = (from + size).min(self.count());
                 let fewer = sequence::without(&self.best.schedule.injections, from..to);
                 let loses_points = sequence::has_point(&self.best.schedule.injections)
@@ -414,10 +434,10 @@ mod tests {
         assert_eq!(
             guesses(&whole, &explanation).iter().map(described).collect::<Vec<_>>(),
             [
-                "1 injection of 1s in 5s, 10 clients",
-                "2 injections of 2s in 8s, 10 clients",
-                "no injections in 6s, 10 clients",
-                "6 injections of 6s in 20s, 10 clients"
+                "kill for 1s, 10 clients for 5s",
+                "kill for 1s + kill for 1s, 10 clients for 8s",
+                "no faults, 10 clients for 6s",
+                "6 faults, 10 clients for 20s"
             ]
         );
     }
@@ -429,7 +449,7 @@ mod tests {
             let is_healthy = plan.schedule.injections.is_empty();
             Ok(if is_healthy { Recurrence::Gone } else { Recurrence::Recurs })
         });
-        assert_eq!(described(&short.unwrap()), "1 injection of 1s in 2s, 10 clients");
+        assert_eq!(described(&short.unwrap()), "kill for 1s, 10 clients for 2s");
     }
 
     #[test]
