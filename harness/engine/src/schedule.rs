@@ -248,8 +248,8 @@ impl InjectionContext {
                     active.nodes.iter().for_each(|node| self.cluster.may_crash(*node));
                 }
                 // Operations may have failed, and nodes ended, before the injection was complete.
-let took = i64::try_from(begun.elapsed().as_nanos()).unwrap_or(i64::MAX);
-detail.insert(note::TOOK.to_owned(), took.into());
+                let took = i64::try_from(begun.elapsed().as_nanos()).unwrap_or(i64::MAX);
+                detail.insert(note::TOOK.to_owned(), took.into());
                 let note =
                     RunNote::Injected(Injected { kind: &fault.kind, args: &Value::Map(detail) })
                         .note();

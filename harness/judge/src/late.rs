@@ -17,7 +17,7 @@ use crate::plan::{closing, table_of};
 /// The name of the finding.
 const NAME: &str = "late effects";
 /// The words before and after the size of a backlog.
-const EFFECTS: (&str, &str) = ("", "effect");
+const EFFECTS: (&str, &str) = ("", "update");
 
 /// Qualifies the findings of the checkers, and adds one if something came late or may still come.
 pub(crate) fn judge(case: Case<'_>, findings: &mut Vec<Finding>) {
@@ -36,7 +36,7 @@ pub(crate) fn judge(case: Case<'_>, findings: &mut Vec<Finding>) {
     // A model that is a program cannot count effects.
     let is_program = plan.workload.name == custom::NAME
         && plan.workload.params.get("model").is_some_and(|model| model.map().is_some());
-    let unit = if is_program { ("effects on ", "key") } else { EFFECTS };
+    let unit = if is_program { ("updates of ", "key") } else { EFFECTS };
     let (ending, words) = (wait.ending(), in_units(&wait, "the final reads", unit));
     let mut is_explained = false;
     for finding in lacking(findings).filter(|_| ending != Ending::Complete) {

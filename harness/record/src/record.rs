@@ -1,9 +1,9 @@
 //! [`Record`]: everything about one run or checked history, for those who explain or draw it.
 
-use danso_vocab::{History, NodeId, Op, Plan, Time, Timestamp};
 use danso_vocab::codec::saga_row::{RowResult, SagaRow};
 use danso_vocab::compact::CompactSort;
 use danso_vocab::results::FaultReport;
+use danso_vocab::{History, NodeId, Op, Plan, Time, Timestamp};
 
 use crate::judgement::Judgement;
 use crate::node_names::NodeNames;
@@ -56,10 +56,11 @@ impl<'a> Record<'a> {
                 .collect()
         };
         // Its nodes are down before it is noted: a power failure also has to revert their disks.
-for window in windows.iter_mut().filter(|it| CRASHES.contains(&&*it.kind)) {
- window.start = timeline.faults.get(window.id).map_or(window.start, |fault| fault.began());
-}
-if windows.is_empty() && plan.is_none() && timeline.phases.is_empty() {
+        for window in windows.iter_mut().filter(|it| CRASHES.contains(&&*it.kind)) {
+            window.start =
+                timeline.faults.get(window.id).map_or(window.start, |fault| fault.began());
+        }
+        if windows.is_empty() && plan.is_none() && timeline.phases.is_empty() {
             windows = crate::window::from_nemesis(&timeline.listing, end);
         }
         windows.compact_sort_by_key(|window| (window.start, window.id));

@@ -115,7 +115,7 @@ fn named(
         let title = title(record, fault);
         let article = if title.starts_with(['a', 'e', 'i', 'o', 'u']) { "an" } else { "a" };
         phrases.push(match previous.as_ref().filter(|(word, _)| *word == relation) {
-            Some((_, other)) if *other == title => continue,
+            Some((_, other)) if *other == title => "another one".to_owned(),
             Some(_) => format!("{article} {title}"),
             None => format!("{relation} {article} {title}"),
         });

@@ -23,6 +23,10 @@ pub(super) fn render(record: &Record<'_>, found: &NumberedAnomaly<'_>) -> Markup
     let ops: Vec<Op<'_>> = anomaly.ops.iter().filter_map(|id| record.history.op(*id)).collect();
     let missing = anomaly.ops.len() - ops.len();
     let roles = Roles::new(checker);
+    let judgement = record.judgement;
+    let is_in_banner = explanation.is_some()
+        && judgement.interrupted.is_none()
+        && judgement.shown_reason().starts_with(&anomaly.because);
     let saga = SagaView::new(record, anomaly);
     let mut lines: Vec<_> = anomaly.prose().collect();
     let mut field_rows = anomaly.field_rows();
@@ -42,7 +46,9 @@ pub(super) fn render(record: &Record<'_>, found: &NumberedAnomaly<'_>) -> Markup
             @if let Some(explanation) = explanation {
                 (explanation::html::render(Some(record), explanation, &format!("step-{number}")))
             }
-            p .because { (link::prose(record, &inert::clip(&anomaly.because, 1200))) }
+            @if !is_in_banner {
+                p .because { (link::prose(record, &inert::clip(&anomaly.because, 1200))) }
+            }
             @if let Some(span) = in_timeline(&ops) { (span) }
             (fields::table(&field_rows, &format!("The fields of anomaly {number}")))
             (calls::figure(&anomaly.call_rows(), &format!("calls-{number}")))
