@@ -20,6 +20,7 @@ import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 
 from run import DANSO, HERE, ROOT, Bug, Document, environment, read_bugs
@@ -48,6 +49,7 @@ GROUPS = {
     "verdicts": Group("2m", 0, "trials/verdicts", f"cp '{ROOT}/docs/examples/jobs/check_jobs.py' live/jobs_check.py"),
     "storage": Group("1m", 0, "findings/storage"),
     "calls": Group("2m", 0, "findings/calls", "apps/prepare"),
+    "replicated": Group("5m", 1, "audit/replicated", "./prepare tarantool mnesia jgroups"),
     "systems": Group("10m"),
     "planted": Group("3m", 3),
 }
@@ -69,10 +71,15 @@ class Case:
         return self.case.split("/")[0]
 
 
+def read_case(row: dict[str, str]) -> Case:
+    bug = None if row["text"] == NONE else Bug(row["case"], NONE, NONE, 0, row["anomalies"], row["text"])
+    return Case(row["case"], row["folder"], row["arguments"], row["twin"], row["anomalies"], bug)
+
+
 def read_cases() -> list[Case]:
     with open(HERE / "cases.tsv", newline="") as file:
         rows = csv.DictReader(file, delimiter="\t", quoting=csv.QUOTE_NONE)
-        cases = [Case(r["case"], r["folder"], r["arguments"], r["twin"], r["anomalies"]) for r in rows]
+        cases = [read_case(row) for row in rows]
     cases += [Case(f"systems/{bug.name}", ".", bug.system, NONE, bug.anomalies, bug) for bug in read_bugs()]
     for canary in sorted((ROOT / "ci" / "canary").glob("*/*.toml")):
         target, bug = canary.parent.name, canary.stem
@@ -94,7 +101,7 @@ def prepare(name: str, work: Path) -> None:
 
 def run_hunt(command: list[str], folder: Path, out: Path, bug: Bug | None) -> Document:
     """Interrupts the hunt when it shows `bug`. `--until` would also stop at another anomaly of the same name."""
-    variables, pipe = environment(bug.system, bug.affected) if bug else None, subprocess.PIPE
+    variables, pipe = environment(bug.system, bug.affected) if bug and bug.affected != NONE else None, subprocess.PIPE
     earlier = set(out.glob("*/*/hunt.json"))
     with subprocess.Popen(command, cwd=folder, env=variables, stdout=pipe, stderr=pipe, text=True) as process:
         while True:
@@ -112,7 +119,7 @@ def run_hunt(command: list[str], folder: Path, out: Path, bug: Bug | None) -> Do
     return result
 
 
-def hunt(case: Case, seed: int, work: Path, budget: str | None) -> bool:
+def hunt(case: Case, seed: int, work: Path, budget: str | None, clusters: int | None) -> bool:
     """Whether one hunt shows the bug."""
     record = work / "hunts.tsv"
     for line in record.read_text().splitlines():
@@ -122,6 +129,8 @@ def hunt(case: Case, seed: int, work: Path, budget: str | None) -> bool:
     names = case.anomalies.replace("linearizability", LINEARIZABILITY)
     command = [DANSO, "hunt", *case.arguments.split(), f"--budget={budget or GROUPS[case.group].budget}"]
     command += [f"--seed={seed}", "--shrink=0s", f"--out={out}", "--json"]
+    if clusters:
+        command.append(f"--jobs={clusters}")
     if not case.bug:
         command.append("--until-found" if names == NONE else f"--until={names}")
     result = run_hunt(command, work / case.folder, out, case.bug)
@@ -146,6 +155,7 @@ def main() -> int:
     parser.add_argument("--twins", action="store_true", help="hunt the corrected versions")
     parser.add_argument("--work", type=Path, default=Path("danso-hunts/benchmark"))
     parser.add_argument("--budget", help="the time of each hunt, in place of that of its group")
+    parser.add_argument("--clusters", type=int, help="the clusters of each hunt, as on a small runner")
     parser.add_argument("--one-seed", action="store_true", help="do not repeat a miss")
     parser.add_argument("--jobs", type=int, default=1, help="hunts at once; more than one slow each other down")
     parser.add_argument("names", nargs="*", metavar="GROUP | GROUP/CASE")
@@ -164,10 +174,11 @@ def main() -> int:
         prepare(name, work)
 
     def passes(case: Case) -> bool:
-        is_found = hunt(case, 1, work, given.budget)
+        finds = partial(hunt, case, work=work, budget=given.budget, clusters=given.clusters)
+        is_found = finds(1)
         if given.twins:
             return not is_found
-        return is_found or not given.one_seed and all(hunt(case, seed, work, given.budget) for seed in (2, 3))
+        return is_found or not given.one_seed and all(finds(seed) for seed in (2, 3))
 
     with ThreadPoolExecutor(given.jobs) as pool:
         passed = dict(zip(cases, pool.map(passes, cases), strict=True))
