@@ -72,6 +72,8 @@ pub struct Hunt {
     pub strategies: BTreeMap<String, Duration>,
     /// Why runs were `unknown` or failed.
     pub undecided: Vec<Undecided>,
+    /// The command that repeats the smallest run with the doubt that rules out `valid`.
+    pub reproduce_doubt: Option<String>,
     /// The anomalies.
     pub found: Vec<Found>,
     /// The bugs that it tolerates.
@@ -179,8 +181,10 @@ pub struct FaultCoverage {
 pub struct Condition {
     /// What it is, in words.
     pub what: String,
-    /// The value of `hunt.exclude` that leaves it out.
+    /// The value of `hunt.exclude` that leaves it out; empty if there is none.
     pub exclude: String,
+    /// How to hunt without it, in words.
+    pub remedy: String,
 }
 
 /// The writes that were not synced when the power failed, one line for each.
@@ -265,9 +269,8 @@ impl Found {
             lines.extend(survived.iter().map(|line| ("survived", line.clone())));
             lines.extend(lost.iter().map(|line| ("lost", line.clone())));
         }
-        lines.extend(self.needs.iter().map(|Condition { what, exclude }| {
-            let advice =
-                format!("if that need not be tolerated, set hunt.exclude = [\"{exclude}\"]");
+        lines.extend(self.needs.iter().map(|Condition { what, remedy, .. }| {
+            let advice = format!("if that need not be tolerated, {remedy}");
             (
                 if self.times > 1 || self.test.is_some() && !self.recurs.is_empty() {
                     "needs"

@@ -3,6 +3,7 @@
 pub(crate) mod bugs;
 pub(crate) mod corpus;
 pub(crate) mod focus;
+pub(crate) mod narrow;
 pub(crate) mod recorded;
 pub(crate) mod regression;
 pub(crate) mod reproducer;

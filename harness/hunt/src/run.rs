@@ -1,5 +1,6 @@
 //! [`HuntRun`]: a short run of a cluster in its own process, and what it showed.
 
+pub(crate) mod initial_data;
 pub(crate) mod jobs;
 pub(crate) mod sometimes;
 pub(crate) mod verdict;
@@ -8,7 +9,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use danso_engine::record::progress::Interrupt;
-use danso_engine::record::run_dir::RunDir;
+use danso_engine::record::run_dir::{INITIAL_DATA, RunDir};
 use danso_record::Judgement;
 use danso_runner::check::load::{self, read_log};
 use danso_runner::plan::closing;
@@ -21,12 +22,20 @@ use danso_vocab::{History, NodeId, Plan};
 use crate::experiment::coverage::Coverage;
 use crate::experiment::purpose::Proposal;
 use crate::experiment::{Observation, Purpose};
+use crate::run::initial_data::InitialData;
 use crate::run::sometimes::Sometimes;
 use crate::run::verdict::RunVerdict;
 
 /// Time besides the load: starting, the end of a sequence, healing, closing operations, checking
 /// within its usual limit.
 const MAX_OVERHEAD: Duration = Duration::from_secs(240);
+
+/// What all runs share.
+#[derive(Clone, Copy)]
+pub(crate) struct Launcher<'a> {
+    pub(crate) interrupt: &'a Interrupt,
+    pub(crate) initial_data: &'a InitialData,
+}
 
 /// One run of a hunt.
 pub(crate) struct HuntRun {
@@ -56,10 +65,10 @@ pub(crate) struct RunOutcome {
 pub(crate) fn run(
     proposal: Proposal,
     out: &Path,
-    interrupt: &Interrupt,
+    launcher: Launcher<'_>,
 ) -> anyhow::Result<HuntRun> {
     let Proposal { plan, live, purpose } = proposal;
-    let ended = run_plan(&plan, live, out, interrupt)?;
+    let ended = run_plan(&plan, live, out, launcher)?;
     let mut seen = match (&ended.judgement, &ended.folder) {
         (Some(judgement), Some(folder)) => {
             Some(seen(folder, &plan, judgement, purpose.is_random())?)
@@ -84,7 +93,7 @@ pub(crate) fn run_plan(
     plan: &Plan,
     live: bool,
     out: &Path,
-    interrupt: &Interrupt,
+    launcher: Launcher<'_>,
 ) -> anyhow::Result<child::ChildResult> {
     let file = out.join("plan.json");
     child::write_plan(plan, &file)?;
@@ -94,7 +103,12 @@ pub(crate) fn run_plan(
         (plan.load.time * 3 + MAX_OVERHEAD)
             .saturating_add(closing::extra_time(&RunPlan::new(plan))),
     );
-    child::run(&ChildSpec { args: &args, out, timeout }, interrupt)
+    let initial_data = launcher.initial_data.path();
+    child::run_with(
+        &ChildSpec { args: &args, out, timeout },
+        initial_data.map(|it| (INITIAL_DATA, it)).as_slice(),
+        launcher.interrupt,
+    )
 }
 
 fn seen(

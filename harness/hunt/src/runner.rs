@@ -3,16 +3,18 @@
 mod anomalies;
 mod ended;
 mod known;
+mod recovery;
+mod workers;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, VecDeque};
 use std::path::{Path, PathBuf};
-use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
 use danso_engine::record::progress::Interrupt;
 use danso_engine::record::run_dir::RunDir;
-use danso_reports::hunt::{Found, Hunt, html, write};
+use danso_reports::hunt::{Condition, Found, Hunt, html, write};
 use danso_runner::common::files::write_whole;
+use danso_runner::common::shell;
 use danso_vocab::stored::Promise;
 use danso_vocab::{Value, Verdict};
 
@@ -21,27 +23,17 @@ use crate::assess::outcome::{self, ActionTallies, ModeTallies};
 use crate::assess::{combinations, named};
 use crate::choose::search::{LEAST_TIME, PlanSearch};
 use crate::keep::bugs::FoundBugs;
+use crate::keep::narrow::DoubtfulRun;
 use crate::keep::recorded::RecordedBug;
 use crate::keep::regression::Effort;
-use crate::keep::reproducer::Reproducer;
 use crate::keep::store::CorpusStore;
-use crate::run::jobs::JobLimiter;
+use crate::run::Launcher;
+use crate::run::initial_data::InitialData;
 use crate::run::sometimes::Sometimes;
-use crate::run::{self, HuntRun};
 use crate::{HuntObserver, HuntOptions, PreparedHunt, tests_folder};
 
 /// How often the screen is refreshed.
 const REFRESH_INTERVAL: Duration = Duration::from_millis(200);
-
-/// The messages of the threads.
-enum WorkerEvent {
-    /// A run is over; its number.
-    Ended(u32, Box<HuntRun>),
-    /// The search for a smaller test is over; the number of the anomaly.
-    Shrunk(usize, Box<Reproducer>),
-    /// danso cannot go on: the reason.
-    Broken(anyhow::Error),
-}
 
 /// Runs runs until the budget is spent. Returns the results.
 ///
@@ -61,6 +53,7 @@ pub(crate) fn run(
     let mut doubts = Doubts::default();
     doubts.assumed = Some(search.system.spec(0).rules).filter(|it| it.promise == Promise::Hunt);
     let untried = search.system.varied_settings();
+    let initial_data = &InitialData::create(run_dir.root(), search.system.uses_servers())?;
     let mut state = HuntState {
         doubts,
         options,
@@ -72,7 +65,10 @@ pub(crate) fn run(
         since: Instant::now(),
         known,
         recorded,
-        interrupt,
+        launcher: Launcher { interrupt, initial_data },
+        unconfirmed: VecDeque::new(),
+        needed_clients: None,
+        doubtful: None,
         proofs: known::Proofs::default(),
         efforts: 0,
         begun: 0,
@@ -92,91 +88,15 @@ pub(crate) fn run(
     state.write()?;
     state.reproduce_known()?;
     state.since = Instant::now();
-    let (sender, receiver) = mpsc::channel();
-    let is_alone = state.search.system.is_shared() || state.search.pairs.is_only_strategy;
-    let mut jobs = JobLimiter::new(options.jobs.or(is_alone.then_some(1)));
-    let (mut broken, stop_runs) = (None, state.stop_runs.clone());
-    std::thread::scope(|scope| {
-        // Each test that is being made counts as running.
-        let (mut running, mut shrinking) = (0, 0);
-        loop {
-            if let Some(reason) = interrupt.raised() {
-                stop_runs.raise(&reason);
-            }
-            let limit = jobs.limit(running);
-            // Tests wait for the first pass, and get half of the clusters while the search goes on.
-            let for_tests = match state.goes_on() {
-                true if state.search.required.first_pass().next().is_some() => 0,
-                true => (limit / 2).max(1),
-                false => limit,
-            };
-            while running < limit
-                && shrinking < for_tests
-                && broken.is_none()
-                && interrupt.raised().is_none()
-                && let Some((i, regression)) = state.bugs.next(state.goal)
-            {
-                let (sender, effort) = (sender.clone(), state.effort(i, limit, interrupt));
-                scope.spawn(move || {
-                    // The receiver outlives all threads.
-                    let _ = sender.send(match regression.make(&effort) {
-                        Ok(smallest) => WorkerEvent::Shrunk(i, Box::new(smallest)),
-                        Err(error) => WorkerEvent::Broken(error),
-                    });
-                });
-                (running, shrinking) = (running + 1, shrinking + 1);
-            }
-            while running < limit && broken.is_none() && state.goes_on() {
-                let (number, out) = state.next();
-                let proposal = match state.search.next_run(state.left()) {
-                    Ok(proposal) => proposal,
-                    Err(error) => {
-                        broken = Some(error);
-                        break;
-                    }
-                };
-                let (sender, stop_runs) = (sender.clone(), &stop_runs);
-                scope.spawn(move || {
-                    let event = match run::run(proposal, &out, stop_runs) {
-                        Ok(run) => WorkerEvent::Ended(number, Box::new(run)),
-                        Err(error) => WorkerEvent::Broken(error),
-                    };
-                    let _ = sender.send(event);
-                });
-                running += 1;
-            }
-            if running == 0 {
-                break;
-            }
-            let done = match receiver.recv_timeout(REFRESH_INTERVAL) {
-                Ok(WorkerEvent::Ended(number, run)) => {
-                    running -= 1;
-                    state.ended(number, *run)
-                }
-                Ok(WorkerEvent::Shrunk(i, smallest)) => {
-                    (running, shrinking) = (running - 1, shrinking - 1);
-                    state.shrunk(i, *smallest)
-                }
-                Ok(WorkerEvent::Broken(error)) => {
-                    running -= 1;
-                    Err(error)
-                }
-                Err(_) => {
-                    state.tick(running, shrinking);
-                    Ok(())
-                }
-            };
-            if let Err(error) = done {
-                // There is no point in clusters whose results cannot be stored.
-                interrupt.raise("the hunt cannot go on");
-                broken = broken.take().or(Some(error));
-            }
-        }
-    });
-    match broken {
-        Some(error) => Err(error),
-        None => state.finish(interrupt),
-    }
+    let searched = workers::search(&mut state);
+    initial_data.remove()?;
+    searched?;
+    state.finish(interrupt)
+}
+
+/// The command that repeats the run in this folder.
+fn replay(folder: &Path) -> String {
+    shell::quote(["danso", "replay", &folder.to_string_lossy()])
 }
 
 /// A hunt that is running.
@@ -191,7 +111,12 @@ struct HuntState<'a> {
     known: Vec<RecordedBug>,
     recorded: Vec<RecordedBug>,
     proofs: known::Proofs,
-    interrupt: &'a Interrupt,
+    launcher: Launcher<'a>,
+    unconfirmed: VecDeque<recovery::Unconfirmed>,
+    /// Set if `no-recovery` has shown only with more clients than the test has.
+    needed_clients: Option<Condition>,
+    /// The run that rules out `valid`, until the search for its cause begins.
+    doubtful: Option<DoubtfulRun>,
     /// How often work on a test has begun.
     efforts: u32,
     since: Instant,
@@ -216,7 +141,7 @@ struct HuntState<'a> {
     warnings: BTreeSet<String>,
 }
 
-impl HuntState<'_> {
+impl<'a> HuntState<'a> {
     fn announce(&self) {
         let (system, options) = (&self.search.system, self.options);
         if self.search.pairs.is_only_strategy {
@@ -274,10 +199,10 @@ impl HuntState<'_> {
 
     /// The limits of the work on a test, if `clusters` run at once. Most of the time is left for
     /// other anomalies, unless the hunt has what it was to find.
-    fn effort<'i>(&mut self, i: usize, clusters: usize, interrupt: &'i Interrupt) -> Effort<'i> {
+    fn effort(&mut self, i: Option<usize>, clusters: usize) -> Effort<'a> {
         let (left, waiting) = (self.left(), self.bugs.waiting() as u32);
         let time = match self.goal {
-            Some(goal) if goal == i => left,
+            Some(goal) if Some(goal) == i => left,
             Some(_) => Duration::ZERO,
             None if !self.options.until.is_empty() && self.goes_on() => Duration::ZERO,
             None if clusters == 1 && self.goes_on() => left / (2 + waiting),
@@ -291,7 +216,7 @@ impl HuntState<'_> {
             out,
             budget,
             deadline,
-            interrupt,
+            launcher: self.launcher,
             recorded: self.recorded.clone(),
             witnesses: Default::default(),
         }
@@ -301,7 +226,11 @@ impl HuntState<'_> {
     /// nodes are deep below it, and the path of a Unix socket has at most 107 bytes.
     fn next(&mut self) -> (u32, PathBuf) {
         self.begun += 1;
-        (self.begun, self.run_dir.root().join(self.begun.to_string()))
+        (self.begun, self.folder_of(self.begun))
+    }
+
+    fn folder_of(&self, number: u32) -> PathBuf {
+        self.run_dir.root().join(number.to_string())
     }
 
     /// A run folder as the results name it.
@@ -351,6 +280,14 @@ impl HuntState<'_> {
     /// Writes report.html and hunt.json: they are complete at any time.
     fn write(&mut self) -> anyhow::Result<()> {
         self.hunt.found = self.bugs.grouped(&self.found, self.goal);
+        for found in self
+            .hunt
+            .found
+            .iter_mut()
+            .filter(|it| it.anomalies.iter().all(recovery::is_no_recovery))
+        {
+            found.needs.extend(self.needed_clients.clone());
+        }
         if !self.hunt.found.iter().all(|found| self.doubts.is_only_assumed(found)) {
             self.hunt.verdict = Verdict::Invalid;
         }

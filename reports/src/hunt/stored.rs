@@ -32,7 +32,11 @@ struct StoredHunt<'a> {
     excluded: &'a [String],
     failed_actions: &'a BTreeMap<String, String>,
     strategies_ms: BTreeMap<&'a str, u128>,
+    tried_faults: &'a BTreeMap<String, u32>,
+    untried_faults: &'a [String],
+    rest_ms: u128,
     undecided: &'a [Undecided],
+    reproduce_doubt: Option<&'a str>,
     found: Vec<StoredFound<'a>>,
     known: &'a [super::KnownBug],
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -154,7 +158,11 @@ pub fn write(hunt: &Hunt) -> Vec<u8> {
             .iter()
             .map(|(name, time)| (&**name, time.as_millis()))
             .collect_map(),
+        tried_faults: &hunt.tried_faults,
+        untried_faults: &hunt.untried_faults,
+        rest_ms: hunt.rest.as_millis(),
         undecided: &hunt.undecided,
+        reproduce_doubt: hunt.reproduce_doubt.as_deref(),
         known: &hunt.known_bugs,
         shard: hunt.shard,
         found: hunt.found.iter().map(stored_found).collect(),

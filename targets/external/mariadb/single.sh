@@ -9,8 +9,19 @@ mkdir -p "$TMPDIR"
 shift 3
 if [ ! -e "${data%/db}/made" ]; then
     rm -rf "$data"
-    mariadb-install-db --no-defaults --datadir="$data" --auth-root-authentication-method=normal \
-        --skip-test-db --skip-name-resolve >/dev/null
+    # The runs of a hunt share a copy for each node.
+    copy=${DANSO_INITIAL_DATA:+$DANSO_INITIAL_DATA/$(echo "${data##*/nodes/} $(command -v mariadb-install-db)" | cksum | tr ' ' -)}
+    if [ -r "$copy" ]; then
+        cp -Rp "$copy" "$data"
+    else
+        mariadb-install-db --no-defaults --datadir="$data" --auth-root-authentication-method=normal \
+            --skip-test-db --skip-name-resolve >/dev/null
+        if [ -w "${DANSO_INITIAL_DATA-}" ]; then
+            new=$(mktemp -d "$copy.XXXXXX")
+            # Another run may have been faster.
+            cp -RpT "$data" "$new" && mv -T "$new" "$copy" 2>/dev/null || rm -rf "$new"
+        fi
+    fi
     # A power failure is to take only what the server itself has not synced.
     find "$data" -exec sync {} +
     touch "${data%/db}/made"

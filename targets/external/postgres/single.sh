@@ -11,7 +11,18 @@ server=$(command -v postgres || ls -d /usr/lib/postgresql/*/bin/postgres | sort 
 bin=$(dirname "$(readlink -f "$server")")
 if [ ! -e "$home/made" ]; then
     rm -rf "$data"
-    "$bin/initdb" -D "$data" -U postgres -A trust --no-locale -E UTF8 --no-sync ${INITDB_OPTIONS-} >/dev/null
+    # The runs of a hunt share a copy for each node.
+    copy=${DANSO_INITIAL_DATA:+$DANSO_INITIAL_DATA/$(echo "${data##*/nodes/} $bin ${INITDB_OPTIONS-} ${TZ-}" | cksum | tr ' ' -)}
+    if [ -r "$copy" ]; then
+        cp -Rp "$copy" "$data"
+    else
+        "$bin/initdb" -D "$data" -U postgres -A trust --no-locale -E UTF8 --no-sync ${INITDB_OPTIONS-} >/dev/null
+        if [ -w "${DANSO_INITIAL_DATA-}" ]; then
+            new=$(mktemp -d "$copy.XXXXXX")
+            # Another run may have been faster.
+            cp -RpT "$data" "$new" && mv -T "$new" "$copy" 2>/dev/null || rm -rf "$new"
+        fi
+    fi
     cat >>"$data/postgresql.conf" <<CONF
 unix_socket_directories = ''
 shared_buffers = 32MB

@@ -88,16 +88,6 @@ fn tried(hunt: &Hunt) -> String {
     })
 }
 
-fn coverage(hunt: &Hunt) -> String {
-    match hunt.last_new() {
-        Some(last) => {
-            let since = hunt.took.saturating_sub(last).as_secs();
-            format!("{} points, the last new one {since} s ago", hunt.behaviours())
-        }
-        None => format!("{} points, none of them new", hunt.behaviours()),
-    }
-}
-
 /// The result.
 pub(crate) fn summary(hunt: &Hunt, root: &Path) {
     let first = hunt.found.first();
@@ -129,7 +119,8 @@ pub(crate) fn summary(hunt: &Hunt, root: &Path) {
     summary.add("reproduce", &hunt.reproduce);
     summary.add("report", &root.join("report.html").to_string_lossy());
     let here = format!(" {}/", std::env::current_dir().unwrap_or_else(|_| ".".into()).display());
-    summary.add("next", &first.map_or("", |found| &found.reproduce).replacen(&here, " ", 1));
+    let next = first.map(|found| &found.reproduce).or(hunt.reproduce_doubt.as_ref());
+    summary.add("next", &next.map_or("", String::as_str).replacen(&here, " ", 1));
     super::summary::show(&summary);
 }
 
@@ -233,7 +224,7 @@ fn details(hunt: &Hunt, root: &Path) {
     for (i, line) in hunt.calls.pair_summaries().iter().enumerate() {
         say!("{:<12}{}", if i == 0 { "calls" } else { "" }, inert_line(line, MAX_REASON_CHARS));
     }
-    say!("coverage    {}", coverage(hunt));
+    say!("coverage    {} points", hunt.behaviours());
     let (tried, of) = hunt.combinations();
     say!(
         "faults      {tried} of {of} combinations of a fault and a role took effect{}",

@@ -293,3 +293,34 @@ fn a_tcp_action_has_no_line_break_and_does_not_succeed_by_a_kill() {
         .says("succeeded on n1")
         .says("ended before any answer");
 }
+
+#[test]
+#[ignore = "nightly"]
+fn a_hunt_narrows_a_doubt_to_its_fault() {
+    let (_turn, services) = (turn(), Services::new());
+    if services.lacks_fault_of("pay.toml") {
+        return;
+    }
+    let hunt = "hunt pay.toml --faults kill,pause --budget 70s --jobs 2 --seed 1 --set 'hunt.exclude=[\"calls\"]'";
+    let ran = services.with("garbles", hunt);
+    ran.exits(2).says("it recurs with kill").says("and not without faults").says("danso replay");
+}
+
+#[test]
+#[ignore = "nightly"]
+fn a_hunt_says_that_only_more_clients_prevent_the_recovery() {
+    let (_turn, services) = (turn(), Services::new());
+    if services.lacks_fault_of("pay.toml") {
+        return;
+    }
+    let hunt = "hunt pay.toml --faults reset --budget 90s --jobs 2 --seed 1 --until-found --shrink 0s --set expect.deadline=3s";
+    let ran = services.with("gives-up-in-a-crowd", hunt);
+    ran.exits(1).says("clients, not only the 3 of the test").says("add --processes 3");
+}
+
+#[test]
+fn a_failure_to_recover_that_does_not_recur_remains_a_doubt() {
+    let (_turn, services) = (turn(), Services::new());
+    let hunt = "hunt accounts.toml --faults kill --guide random --budget 1s --jobs 1 --seed 1 --set expect.deadline=2s";
+    services.with("fails-in-one-run", hunt).exits(2).says("a run alone has not confirmed that");
+}

@@ -110,6 +110,9 @@ impl RunDir {
     }
 }
 
+/// The variable with the folder in which the runs of a hunt share the initial data of their servers.
+pub const INITIAL_DATA: &str = "DANSO_INITIAL_DATA";
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -20,6 +20,7 @@ use futures_util::future::join_all;
 
 use crate::cluster::Cluster;
 use crate::nemesis;
+use crate::record::run_dir::INITIAL_DATA;
 use crate::target::need::Need;
 
 impl Cluster {
@@ -99,6 +100,7 @@ impl Cluster {
             // Their commands run there.
             shared.extend(std::env::current_dir());
         }
+        shared.extend(std::env::var_os(INITIAL_DATA).map(Into::into));
         let one_user = self.members.iter().all(|member| {
             let user = self.target.program.command(member).ok().flatten().and_then(|c| c.user);
             user.is_none() && self.network.group(member.id).is_none()

@@ -29,6 +29,8 @@ pub(crate) struct Doubts {
     pub(crate) assumed: Option<Rules>,
     /// The reason of the first run that rules out `valid`.
     lasting: Option<String>,
+    /// What is known about its cause.
+    pub(crate) cause: Option<String>,
     /// The reasons of the runs whose repetition has not ended.
     repeated: VecDeque<String>,
     /// The rules by which the system has made a run `unknown`.
@@ -87,7 +89,8 @@ impl Doubts {
 
     /// What rules out `valid`, however many runs were.
     pub(crate) fn objection(&self) -> Option<String> {
-        self.lasting.clone().or(self
+        let cause = self.cause.as_ref().map(|cause| format!("; {cause}")).unwrap_or_default();
+        self.lasting.clone().map(|reason| reason + &cause).or(self
             .repeated
             .front()
             .map(|reason| format!("a run could not be repeated: {reason}")))

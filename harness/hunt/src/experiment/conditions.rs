@@ -6,7 +6,7 @@ use danso_engine::nemesis::is_at_first_start;
 use danso_record::notes::Injected;
 use danso_reports::hunt::Condition;
 use danso_runner::plan::spec::Exclusion;
-use danso_vocab::{Fault, Value};
+use danso_vocab::{Fault, Plan, Value};
 
 use crate::experiment::site::PointAction;
 
@@ -59,7 +59,21 @@ pub(crate) fn described(conditions: &Conditions) -> Vec<Condition> {
                 ("first-start", "a crash of the first start, or the loss of what it has not synced")
             }
         };
-        Condition { exclude: exclude.to_owned(), what: what.to_owned() }
+        Condition {
+            exclude: exclude.to_owned(),
+            what: what.to_owned(),
+            remedy: format!("set hunt.exclude = [\"{exclude}\"]"),
+        }
     };
     conditions.iter().map(describe).collect()
+}
+
+/// That the load of `raised` shows what the test's `own` does not.
+pub(crate) fn more_clients(raised: &Plan, own: &Plan) -> Condition {
+    let (more, usual) = (raised.load.workers(), own.load.workers());
+    Condition {
+        what: format!("{more} clients, not only the {usual} of the test"),
+        exclude: String::new(),
+        remedy: format!("add --processes {usual}"),
+    }
 }

@@ -14,7 +14,6 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use danso_engine::record::progress::Interrupt;
 use danso_record::Symptom;
 use danso_record::anomaly::CRASHED;
 use danso_runner::check::load;
@@ -34,7 +33,7 @@ use crate::experiment::{Observation, Purpose, Suspect, chain, conditions};
 use crate::keep::recorded::RecordedBug;
 use crate::keep::reproducer::{self, CONFIRMATIONS, Reproducer};
 use crate::keep::symptoms;
-use crate::run;
+use crate::run::{self, Launcher};
 
 /// How often a test has its faults: at first, and if that is not enough.
 const ROUNDS: [u32; 2] = [3, 8];
@@ -74,7 +73,7 @@ pub(crate) struct Effort<'a> {
     pub(crate) budget: Duration,
     /// No run starts after this.
     pub(crate) deadline: Instant,
-    pub(crate) interrupt: &'a Interrupt,
+    pub(crate) launcher: Launcher<'a>,
     /// The tests from before this hunt.
     pub(crate) recorded: Vec<RecordedBug>,
     pub(crate) witnesses: RefCell<Vec<Witness>>,
@@ -98,8 +97,8 @@ impl Effort<'_> {
         self.witnesses.borrow().iter().find(|it| it.plan == *plan).cloned()
     }
 
-    fn is_over(&self) -> bool {
-        Instant::now() >= self.deadline || self.interrupt.raised().is_some()
+    pub(super) fn is_over(&self) -> bool {
+        Instant::now() >= self.deadline || self.launcher.interrupt.raised().is_some()
     }
 }
 
@@ -114,8 +113,12 @@ impl Regression {
         if let Some(run) = test.run.as_ref().or(self.run.as_ref())
             && danso_judge::plan::pairs::list(&self.plan).is_none()
         {
-            test.history =
-                reproducer::shrink_history(run, &effort.out, effort.deadline, effort.interrupt)?;
+            test.history = reproducer::shrink_history(
+                run,
+                &effort.out,
+                effort.deadline,
+                effort.launcher.interrupt,
+            )?;
         }
         remove_except(
             &effort.out.canonicalize()?,
@@ -125,7 +128,7 @@ impl Regression {
     }
 
     fn new_test(&self, effort: &Effort<'_>) -> anyhow::Result<Reproducer> {
-        let Effort { out, budget, deadline, interrupt, .. } = effort;
+        let Effort { out, budget, deadline, launcher, .. } = effort;
         if let Some(list) = danso_judge::plan::pairs::list(&self.plan) {
             return self.test_of_pairs(&list.pairs, effort);
         }
@@ -160,7 +163,7 @@ impl Regression {
                     out,
                     *budget,
                     *deadline,
-                    interrupt,
+                    launcher.interrupt,
                 )?;
                 match is_reliable(test.rate) || effort.is_over() {
                     true => test,
@@ -287,7 +290,7 @@ impl Regression {
         }
         Ok(match self.shown(plan, self.live, effort)?.0.is_disjoint(&self.names) {
             false => Recurrence::Recurs,
-            true if effort.interrupt.raised().is_some() => Recurrence::Over,
+            true if effort.launcher.interrupt.raised().is_some() => Recurrence::Over,
             true => Recurrence::Gone,
         })
     }
@@ -301,7 +304,7 @@ impl Regression {
     ) -> anyhow::Result<(BTreeSet<String>, Observation)> {
         let witnesses = &mut *effort.witnesses.borrow_mut();
         let out = effort.out.join(witnesses.len().to_string());
-        let ended = run::run_plan(&unrecorded(plan), live, &out, effort.interrupt)?;
+        let ended = run::run_plan(&unrecorded(plan), live, &out, effort.launcher)?;
         let (mut names, mut observed) = (BTreeSet::new(), Observation::default());
         if let (Some(judgement), Some(folder)) = (&ended.judgement, ended.folder) {
             let history = load::load_run(&folder)?.history;

@@ -15,12 +15,14 @@ use danso_runner::plan::spec::is_test_file;
 use danso_vocab::Plan;
 use danso_vocab::compact::{CompactCollect, btree_set};
 
-use super::HuntState;
+use super::{HuntState, replay};
 use crate::experiment::{Observation, Purpose, conditions};
 use crate::keep::bugs::Origin;
 use crate::keep::regression::{self, Regression};
 use crate::keep::reproducer::{Reproducer, free_file};
 use crate::keep::symptoms;
+use crate::run::HuntRun;
+use crate::run::verdict::RunVerdict;
 use crate::tests_folder;
 
 /// A run with anomalies.
@@ -34,6 +36,16 @@ pub(super) struct InvalidRun<'a> {
     pub(super) folder: &'a Path,
     pub(super) purpose: &'a Purpose,
     pub(super) observed: &'a Observation,
+}
+
+impl InvalidRun<'_> {
+    /// `None` if it has no anomalies.
+    pub(super) fn new(number: u32, run: &HuntRun) -> Option<InvalidRun<'_>> {
+        let HuntRun { plan, purpose, ended, seen } = run;
+        let observed = &seen.as_ref().filter(|it| it.verdict == RunVerdict::Invalid)?.points;
+        let (judgement, folder) = ended.judgement.as_ref().zip(ended.folder.as_deref())?;
+        Some(InvalidRun { number, plan, live: false, judgement, folder, purpose, observed })
+    }
 }
 
 impl HuntState<'_> {
@@ -164,7 +176,7 @@ impl HuntState<'_> {
             after: self.hunt.took,
             lifetime: run.number,
             times: 1,
-            reproduce: shell::quote(["danso", "replay", &run.folder.to_string_lossy()]),
+            reproduce: replay(run.folder),
             folder: Some(self.relative(run.folder)),
             ..found
         }

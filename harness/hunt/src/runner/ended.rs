@@ -10,13 +10,15 @@ use danso_runner::run::repeat::anomalies;
 use danso_vocab::Verdict;
 use danso_vocab::stored::RunOptions;
 
-use super::HuntState;
 use super::anomalies::InvalidRun;
+use super::recovery::{Unconfirmed, is_no_recovery};
+use super::{HuntState, replay};
 use crate::assess::{named, outcome};
 use crate::choose::required::Required;
 use crate::choose::strategy::EndedRun;
 use crate::experiment::purpose::Proposal;
 use crate::experiment::{Observation, Purpose};
+use crate::keep::narrow::DoubtfulRun;
 use crate::keep::symptoms;
 use crate::run::verdict::RunVerdict;
 use crate::run::{HuntRun, RunOutcome};
@@ -28,26 +30,30 @@ const MAX_FAILED_RUNS: u32 = 3;
 const MAX_WARNINGS: usize = 10;
 
 impl HuntState<'_> {
-    pub(super) fn ended(&mut self, number: u32, run: HuntRun) -> anyhow::Result<()> {
+    pub(super) fn ended(&mut self, number: u32, mut whole: HuntRun) -> anyhow::Result<()> {
         self.hunt.took = self.since.elapsed();
-        let out = self.run_dir.root().join(number.to_string());
-        let invalid = run.seen.as_ref().is_some_and(|seen| seen.verdict == RunVerdict::Invalid);
+        let out = self.folder_of(number);
+        let invalid = whole.seen.as_ref().is_some_and(|seen| seen.verdict == RunVerdict::Invalid);
         if self.stop_runs.raised().is_some() && !invalid {
             // It was cut short, and says nothing.
             return remove(&out);
         }
-        let HuntRun { plan, purpose, ended, seen } = run;
+        let coverage = whole
+            .seen
+            .as_mut()
+            .map(|it| (std::mem::take(&mut it.observed), std::mem::take(&mut it.sometimes)));
+        let HuntRun { plan, purpose, ended, seen } = &whole;
         let names = ended.judgement.as_ref().map(anomalies).unwrap_or_default();
         let nothing = Observation::default();
         let points = seen.as_ref().map_or(&nothing, |seen| &seen.points);
-        let live = self.search.is_live(&plan);
+        let live = self.search.is_live(plan);
         let is_valid = seen.as_ref().is_some_and(|it| matches!(it.verdict, RunVerdict::Valid(_)));
         let decided = ended.judgement.as_ref().filter(|_| is_valid || invalid);
         let faults =
-            decided.map(|it| named::effective(&self.search.system, &plan, it)).unwrap_or_default();
+            decided.map(|it| named::effective(&self.search.system, plan, it)).unwrap_or_default();
         self.search.learn(EndedRun {
-            plan: &plan,
-            purpose: &purpose,
+            plan,
+            purpose,
             took: ended.took,
             is_valid,
             observed: points,
@@ -59,21 +65,14 @@ impl HuntState<'_> {
         if is_valid && self.search.pairs.is_only_strategy && self.doubts.of_pairs.is_none() {
             self.doubts.of_pairs = decided.and_then(|it| Some(it.findings.first()?.reason.clone()));
         }
-        let Some(RunOutcome { verdict, reason, observed, points, sometimes, .. }) = seen else {
+        let Some((RunOutcome { verdict, reason, .. }, (observed, sometimes))) =
+            seen.as_ref().zip(coverage)
+        else {
             return self.failed(&plan.name, &ended.output, ended.code, &out);
         };
-        let judgement = ended.judgement.as_ref().filter(|_| invalid);
-        let mut identities = judgement.map(symptoms::identities).unwrap_or_default();
-        let run = judgement.zip(ended.folder.as_deref()).map(|(judgement, folder)| InvalidRun {
-            number,
-            plan: &plan,
-            live,
-            judgement,
-            folder,
-            purpose: &purpose,
-            observed: &points,
-        });
-        let verdict = run.map_or(Ok(verdict), |run| self.tolerate(run, &mut identities))?;
+        let run = InvalidRun::new(number, &whole).map(|run| InvalidRun { live, ..run });
+        let mut identities = run.map(|it| symptoms::identities(it.judgement)).unwrap_or_default();
+        let verdict = run.map_or(Ok(verdict.clone()), |run| self.tolerate(run, &mut identities))?;
         let reason = match &verdict {
             RunVerdict::Unknown(doubt) if invalid => {
                 format!("beside a known bug, {}", doubt.reason)
@@ -84,7 +83,7 @@ impl HuntState<'_> {
             {
                 format!("{why}; {reason}")
             }
-            _ => reason,
+            _ => reason.clone(),
         };
         let has_failed = matches!(
             verdict,
@@ -93,6 +92,7 @@ impl HuntState<'_> {
         if has_failed && plan.schedule.injections.is_empty() && !purpose.has_pairs() {
             self.hunt.without_faults.get_or_insert(format!("in run {number}, {reason}"));
         }
+        let was_settled = self.doubts.is_settled();
         if self.doubts.add(number, verdict.clone(), &reason, purpose.is_repetition) {
             let purpose = Purpose { is_repetition: true, ..purpose.clone() };
             self.search.required.push(Required::Repetition(Box::new(Proposal {
@@ -100,6 +100,18 @@ impl HuntState<'_> {
                 live,
                 purpose,
             })));
+        }
+        let rules_out_valid = !was_settled && self.doubts.is_settled();
+        if let RunVerdict::Unknown(doubt) = &verdict
+            && rules_out_valid
+            && !invalid
+            && let Some((judgement, folder)) = ended.judgement.as_ref().zip(ended.folder.clone())
+        {
+            let plans = (plan, self.search.system.with_own_clients(plan));
+            let run =
+                DoubtfulRun::new(doubt.rule.clone(), folder, plans, (purpose, points), judgement);
+            self.explain_doubt(&run)?;
+            self.doubtful = Some(run).filter(|_| !self.options.shrink.is_zero());
         }
         if let RunVerdict::Valid(tested) = verdict
             && (purpose.has_pairs()
@@ -110,12 +122,12 @@ impl HuntState<'_> {
                     .any(|fault| fault.took_effect()))
         {
             self.doubts.tested = Some(tested);
-            let choice = RunOptions::from_plan(&plan).settings.choice;
+            let choice = RunOptions::from_plan(plan).settings.choice;
             self.untried.retain(|(name, value)| choice.get(name) != Some(value));
-            self.doubts.has_tried_writing_call |= purpose.has_hit_writing_call(&points);
+            self.doubts.has_tried_writing_call |= purpose.has_hit_writing_call(points);
         }
         self.doubts.has_writing_calls |=
-            self.search.calls.can_hit_writing_call(&self.search.corpus.crash_points, &points);
+            self.search.calls.can_hit_writing_call(&self.search.corpus.crash_points, points);
         self.search.require_writing_call(self.doubts.lacks_writing_call());
         if !matches!(verdict, RunVerdict::Unknown(Doubt { cause: Cause::Missed, .. })) {
             self.modes.count(&plan.name, verdict.plain(), &reason);
@@ -123,13 +135,17 @@ impl HuntState<'_> {
         let verdict = verdict.plain();
         self.has_leader |= points.has_leader();
         self.sometimes.add(sometimes);
-        ended.judgement.iter().for_each(|judgement| self.actions.count(&plan, judgement));
+        ended.judgement.iter().for_each(|judgement| self.actions.count(plan, judgement));
+        let is_unconfirmed = identities.iter().any(is_no_recovery) && !self.is_confirmed(plan);
+        identities.retain(|it| !is_unconfirmed || !is_no_recovery(it));
+        let has_other_anomalies = !identities.is_empty();
         match verdict {
+            _ if is_unconfirmed && !has_other_anomalies => self.hunt.lifetimes.unknown += 1,
             Verdict::Valid => self.hunt.lifetimes.valid += 1,
             Verdict::Unknown => self.hunt.lifetimes.unknown += 1,
             Verdict::Invalid => self.hunt.lifetimes.invalid += 1,
         }
-        if self.search.learn_coverage(&plan, &purpose, observed) > 0 {
+        if self.search.learn_coverage(plan, purpose, observed) > 0 {
             let behaviours = self.search.corpus.points.len();
             self.hunt.growth.push(Growth { after: self.hunt.took, behaviours });
         }
@@ -153,10 +169,23 @@ impl HuntState<'_> {
         if self.doubts.is_settled() || !self.found.is_empty() {
             self.search.required.settle_verdict();
         }
-        if !is_kept {
+        if is_unconfirmed {
+            self.unconfirmed.push_back(Unconfirmed { number, run: whole, has_other_anomalies });
+        } else if !is_kept && !rules_out_valid {
             remove(&out)?;
         }
         self.write()
+    }
+
+    /// Adds what is known about the cause of the doubt that rules out `valid`.
+    pub(super) fn explain_doubt(&mut self, doubtful: &DoubtfulRun) -> anyhow::Result<()> {
+        self.doubts.cause = Some(doubtful.cause());
+        self.hunt.reproduce_doubt = Some(replay(&doubtful.folder));
+        for run in doubtful.invalid.iter().filter_map(|run| InvalidRun::new(0, run)) {
+            self.hunt.lifetimes.invalid += 1;
+            self.add_others(run)?;
+        }
+        Ok(())
     }
 
     /// A run without a history.

@@ -125,7 +125,7 @@ impl HuntState<'_> {
         plan: &Plan,
         is_expected: &dyn Fn(&Symptom, &Judgement) -> bool,
     ) -> anyhow::Result<Result<Judgement, String>> {
-        if let Some(reason) = self.interrupt.raised() {
+        if let Some(reason) = self.launcher.interrupt.raised() {
             return Ok(Err(reason));
         }
         self.proofs.runs += 1;
@@ -133,7 +133,7 @@ impl HuntState<'_> {
         let kind = if pairs::list(plan).is_some() { RunKind::Pairs } else { RunKind::Replay };
         let purpose = Purpose { kind, ..Purpose::default() };
         let proposal = Proposal { plan: plan.clone(), live: false, purpose };
-        let HuntRun { purpose, ended, seen, .. } = run::run(proposal, &out, self.interrupt)?;
+        let HuntRun { purpose, ended, seen, .. } = run::run(proposal, &out, self.launcher)?;
         let (Some(seen), Some(judgement), Some(folder)) = (seen, ended.judgement, &ended.folder)
         else {
             return Ok(Err(ended.output.lines().last().unwrap_or_default().to_owned()));
@@ -237,7 +237,7 @@ impl HuntState<'_> {
                 Some(shown) if !shown.contains(symptom) => {}
                 Some(_) => return Ok(Some(format!("it also occurs {words}"))),
                 // An interrupted hunt is not valid anyway.
-                None if self.interrupt.raised().is_some() => {}
+                None if self.launcher.interrupt.raised().is_some() => {}
                 None => return Ok(Some(format!("it could not be tested {words}"))),
             }
         }

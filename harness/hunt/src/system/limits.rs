@@ -219,6 +219,20 @@ impl HuntedSystem {
         planner::draw(&varied, seed).or_else(|_| planner::draw(&spec, seed))
     }
 
+    /// A plan with the clients of its test, and at most its rate; `None` unless it has more clients.
+    pub(crate) fn with_own_clients(&self, plan: &Plan) -> Option<Plan> {
+        let spec = self.spec(self.mode_of(plan)?);
+        let mut own = plan.clone();
+        own.load.streams.truncate(spec.processes as usize);
+        own.load.rate = [plan.load.rate, spec.rate].into_iter().flatten().min();
+        (own.load.workers() < plan.load.workers()).then_some(own)
+    }
+
+    /// Whether a role has `use`.
+    pub(crate) fn uses_servers(&self) -> bool {
+        self.modes.iter().any(|mode| !servers::roles(&mode.spec.options).is_empty())
+    }
+
     /// These names of anomalies as results have them.
     ///
     /// # Errors

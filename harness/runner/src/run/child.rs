@@ -58,13 +58,25 @@ pub struct ChildResult {
 /// # Errors
 /// If it cannot be started, or its folder cannot be written.
 pub fn run(spec: &ChildSpec<'_>, interrupt: &Interrupt) -> anyhow::Result<ChildResult> {
+    run_with(spec, &[], interrupt)
+}
+
+/// Like [`run`], with further variables.
+///
+/// # Errors
+/// As [`run`].
+pub fn run_with(
+    spec: &ChildSpec<'_>,
+    variables: &[(&str, &Path)],
+    interrupt: &Interrupt,
+) -> anyhow::Result<ChildResult> {
     let unwritable = || format!("{}: name a folder that can be written", spec.out.display());
     std::fs::create_dir_all(spec.out).with_context(unwritable)?;
     let printed = spec.out.join("printed.txt");
     let since = Instant::now();
     let words = [OsStr::new("run")].into_iter().chain(spec.args.iter().map(OsStr::new));
     let words = words.chain([OsStr::new("--out"), spec.out.as_os_str()]);
-    let (status, cut) = command(words, &printed, spec.timeout, interrupt)?;
+    let (status, cut) = command_with(words, variables, &printed, spec.timeout, interrupt)?;
     Ok(ended(spec.out, &printed, status, cut, since.elapsed()))
 }
 
@@ -80,6 +92,16 @@ pub fn command<'a>(
     timeout: Option<Duration>,
     interrupt: &Interrupt,
 ) -> anyhow::Result<(ExitStatus, Option<&'static str>)> {
+    command_with(words, &[], printed, timeout, interrupt)
+}
+
+fn command_with<'a>(
+    words: impl IntoIterator<Item = &'a OsStr>,
+    variables: &[(&str, &Path)],
+    printed: &Path,
+    timeout: Option<Duration>,
+    interrupt: &Interrupt,
+) -> anyhow::Result<(ExitStatus, Option<&'static str>)> {
     let unwritable = || format!("{}: name a folder that can be written", printed.display());
     let output = File::create(printed).with_context(unwritable)?;
     let errors = output.try_clone().with_context(unwritable)?;
@@ -87,6 +109,7 @@ pub fn command<'a>(
     let since = Instant::now();
     let mut command = Command::new(exe);
     command.args(words).stdin(Stdio::null()).stdout(output).stderr(errors);
+    command.envs(variables.iter().copied());
     for variable in GITHUB_VARIABLES {
         command.env_remove(variable);
     }

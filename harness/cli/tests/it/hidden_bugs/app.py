@@ -18,7 +18,7 @@ role, ip, port, *store = sys.argv[1:]
 source = pathlib.Path(__file__).with_name("bugs.txt")
 BUGS = set(os.environ.get("BUGS", "").split() + (source.read_text().split() if source.exists() else []))
 LAG, BORN = float(os.environ.get("LAG", 0)), time.time()
-RESTARTED = BUGS & {"garbles", "hangs"} and (os.path.exists("started") or open("started", "w").close())
+RESTARTED = BUGS & {"garbles", "hangs", "fails-in-one-run"} and (os.path.exists("started") or open("started", "w").close())
 mutex, state, log, turn = threading.Lock(), {}, [], itertools.count()
 
 
@@ -49,6 +49,7 @@ def api(op, key, name):
         return 500, "no connection"
     if state.get("pool") and (next(turn) % 4 == 0 if "mostly-works" in BUGS else next(turn) % 10):
         return 500, "dead connection"
+    time.sleep(0.15 * ("gives-up-in-a-crowd" in BUGS))
     for route in os.environ.get("ROUTES", "payouts fees").split():
         began = time.time()
         for attempt in range(3):
@@ -58,7 +59,8 @@ def api(op, key, name):
                 call(f"/{route}", {"id": name, "token": token, "cents": cents})
                 break
             except (OSError, http.client.HTTPException, ValueError):
-                state["down"] = time.time() + (1e9 if "gives-up" in BUGS else 3 if "breaker" in BUGS else 0)
+                gives_up = "gives-up" in BUGS or "gives-up-in-a-crowd" in BUGS and threading.active_count() > 9
+                state["down"] = time.time() + (1e9 if gives_up or state.get("down", 0) > BORN + 1e8 else 3 if "breaker" in BUGS else 0)
                 state["pool"] = "pool" in BUGS
         else:
             return 502, "no answer"
@@ -112,6 +114,13 @@ def account(op, key, value):
     """A lock file for each account. A correct start removes those of the last process."""
     if "hangs" in BUGS and RESTARTED:
         threading.Event().wait()
+    if "fails-in-one-run" in BUGS and RESTARTED:
+        first = source.with_name("first-run.txt")
+        with mutex:
+            if not first.exists():
+                first.write_text(os.getcwd())
+        if first.read_text() == os.getcwd():
+            return 503, "overloaded"
     file, lock = pathlib.Path(f"{key}.txt"), pathlib.Path(f"{key}.lock")
     with mutex:
         if op == "get":

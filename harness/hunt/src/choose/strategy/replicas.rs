@@ -58,8 +58,9 @@ fn slow_actions(
 
 /// The run of outages with this number; `None` if the test allows none.
 fn outages(system: &HuntedSystem, number: usize, rng: &mut Rng) -> anyhow::Result<Option<Plan>> {
-    let mut plan =
-        plan(system, (number, Clients::Usual), LOAD.1, rng, |it, _, rng| it.outages(number, rng))?;
+    let mut plan = plan(system, (number, Clients::Usual), LOAD.1, rng, |it, _, rng| {
+        it.outages(number, system.start(), rng)
+    })?;
     if let Some(Plan { load, schedule, .. }) = &mut plan {
         // The last fault ends the load, unless nodes do not become ready while they are cut off.
         load.time += schedule.injections.iter().map(|it| it.lasts).sum::<Duration>();

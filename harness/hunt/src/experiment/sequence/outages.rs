@@ -16,11 +16,17 @@ use crate::experiment::chain;
 const ALONE: Duration = Duration::from_secs(3);
 
 impl Sequencer {
-    /// The chain with this number. Empty if the test has no replicas, or allows none of the faults.
+    /// The chain with this number, for a cluster whose `start` takes so long.
+    /// Empty if the test has no replicas, or allows none of the faults.
     ///
     /// # Errors
     /// If its faults cannot be injected here.
-    pub(crate) fn outages(&self, number: usize, rng: &mut Rng) -> Result<Vec<Injection>, String> {
+    pub(crate) fn outages(
+        &self,
+        number: usize,
+        start: Duration,
+        rng: &mut Rng,
+    ) -> Result<Vec<Injection>, String> {
         // One of two nodes is already needed for a quorum.
         let is_replicated =
             |service: &&str| self.nodes_of(service).len() >= if self.overlaps { 2 } else { 3 };
@@ -60,8 +66,13 @@ impl Sequencer {
                 rng,
             )?);
         }
+        // Many nodes are never ready without their peers, so only every second chain waits for that.
+        let (stage, alone) = match number % 2 {
+            0 => ("healed", ALONE + Duration::from_secs((start * 3).as_secs() + 1)),
+            _ => ("ready", ALONE),
+        };
         let mut modes = ["reject", "drop"];
-        modes.rotate_left(number % 2);
+        modes.rotate_left(number.div_ceil(2) % 2);
         for mode in modes {
             let is_possible =
                 mode == "drop" || self.capabilities.have(Need::Link(Ability::Reject)).is_ok();
@@ -71,12 +82,12 @@ impl Sequencer {
             }
             let nodes = self.shuffled(service, rng);
             let restart = self.outage(FIRST, SHORT_OUTAGE).with("nodes", names(&nodes[..1]));
-            let cut = FaultRequest::new("partition", OTHERS, ALONE)
+            let cut = FaultRequest::new("partition", OTHERS, alone)
                 .with("mode", mode)
                 .with("groups", Value::List(vec![names(&nodes[..1]), names(&nodes[1..])]));
             let steps = vec![
                 restart.after_ops(CLUSTER_OPS).until(OTHERS, "injected"),
-                cut.after(FIRST, "injected").until(FIRST, "ready"),
+                cut.after(FIRST, "injected").until(FIRST, stage),
             ];
             sequences.push(self.draw(steps, &nodes, rng)?);
         }
