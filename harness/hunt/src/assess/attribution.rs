@@ -132,6 +132,9 @@ impl<'a> Exposure<'a> {
         bugs: &[&RecordedBug],
     ) -> Option<Attribution> {
         match &anomaly.pair {
+            Some(_) if let Some(always) = with_cause(&BugCause::Faults(BTreeSet::new()), bugs) => {
+                Some(always)
+            }
             // Its pair, its cases and its time all come from its lines, and the missing ones may have others.
             Some(_) if anomaly.is_output_cut => None,
             None if anomaly.is_output_cut => self.of_whole_run(evidence, bugs),

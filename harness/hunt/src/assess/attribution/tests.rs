@@ -106,3 +106,10 @@ fn a_bug_without_a_point_needs_all_its_faults_and_a_rerun_of_the_others() {
     assert_eq!(of(&["reset", "kill"]), None);
     assert_eq!(reruns(BugCause::Undetermined, "a", &[], &check(&["order-1"])), None);
 }
+
+#[test]
+fn a_bug_that_needs_no_fault_also_shows_in_trials() {
+    let anomaly = Anomaly { pair: Some(["order"; 2].map(str::to_owned)), ..check(&[]) };
+    assert_eq!(reruns(BugCause::Faults(kinds(&[])), "", &[], &anomaly), Some(vec![]));
+    assert_eq!(reruns(BugCause::Faults(kinds(&["reset"])), "", &[], &anomaly), None);
+}

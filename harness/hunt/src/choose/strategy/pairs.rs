@@ -117,14 +117,14 @@ impl PairSearch {
 }
 
 impl Strategy for PairSearch {
-    fn gain(&self, kind: RunKind, runs: usize, _: &HuntedSystem, _: &Corpus) -> Option<Gain> {
+    fn gain(&self, kind: RunKind, runs: usize, system: &HuntedSystem, _: &Corpus) -> Option<Gain> {
         // A run beside a running one would begin with the same pairs.
         if kind != RunKind::Pairs || self.running > 0 && !self.is_only_strategy {
             return None;
         }
         let first = *self.open().first()?;
         Some(match first.attempts == 0 && first.is_own {
-            true if runs == 0 => Gain::Required,
+            true if runs == 0 && system.has_time_for_pass() => Gain::Required,
             true => self.untried,
             false => Gain::Repetition,
         })
