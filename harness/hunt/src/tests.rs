@@ -1,6 +1,8 @@
 //! Whole hunts in simulated time, on the sites and costs that real hunts have recorded. A bug counts as
 //! found at the end of the first run with an experiment that is known to show it.
 
+mod services;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use danso_runner::plan::options::TestOptions;

@@ -11,7 +11,7 @@ use danso_vocab::{Fault, Plan};
 use crate::system::HuntedSystem;
 
 /// The kind among the `allowed` ones that a fault at a point stands for; otherwise its own.
-fn name(fault: &Fault, allowed: &BTreeSet<String>) -> String {
+pub(crate) fn name(fault: &Fault, allowed: &BTreeSet<String>) -> String {
     let is_at_call = Trigger::from_fault(fault).point.is_some_and(|at| at.is_request);
     let names: &[&str] = match &*fault.kind {
         own if allowed.contains(own) => &[],

@@ -2,6 +2,8 @@
 //! situations, and what became of its experiments.
 
 mod cause;
+#[cfg(test)]
+mod simulated;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -451,33 +453,4 @@ fn first_writes(sites: &BTreeMap<Site, Reach>) -> impl Iterator<Item = (Site, Re
             (site, Reach { count: 2, is_frequent: false, follows_change: true, ..*reach })
         })
     })
-}
-
-#[cfg(test)]
-impl Observation {
-    /// That of a run which reached these points, and in which the fault of each sequence was injected.
-    pub(crate) fn simulated(points: Vec<Point>, sequences: usize, load: Duration) -> Self {
-        let (period, samples) =
-            ((Time(0), load.into()), vec![Sample { nth: 1, time: Time(1), during_start: false }]);
-        let row = |point| PointRow {
-            node: NodeId(1),
-            point,
-            count: 1,
-            during_start: 0,
-            samples: samples.clone(),
-        };
-        let run = SequenceRun {
-            period,
-            subject: None,
-            is_injected: Some(true),
-            injection: None,
-            second_point: None,
-        };
-        Observation {
-            table: PointTable { rows: points.into_iter().map(row).collect(), omitted: 0 },
-            sequences: (0..sequences).map(|i| (chain::name(i), run.clone())).collect(),
-            load: period,
-            ..Observation::default()
-        }
-    }
 }

@@ -1,0 +1,55 @@
+//! The observations of simulated runs.
+
+use super::*;
+
+impl Observation {
+    /// That of a run which reached these points, and in which the fault of each sequence was injected.
+    pub(crate) fn simulated(points: Vec<Point>, sequences: usize, load: Duration) -> Self {
+        let (period, samples) =
+            ((Time(0), load.into()), vec![Sample { nth: 1, time: Time(1), during_start: false }]);
+        let row = |point| PointRow {
+            node: NodeId(1),
+            point,
+            count: 1,
+            during_start: 0,
+            samples: samples.clone(),
+        };
+        let run = SequenceRun {
+            period,
+            subject: None,
+            is_injected: Some(true),
+            injection: None,
+            second_point: None,
+        };
+        Observation {
+            table: PointTable { rows: points.into_iter().map(row).collect(), omitted: 0 },
+            sequences: (0..sequences).map(|i| (chain::name(i), run.clone())).collect(),
+            load: period,
+            ..Observation::default()
+        }
+    }
+
+    /// The same after a `start` of nodes of these services, with the calls of `ci/real-bugs/sites/pg-boss.tsv`.
+    pub(crate) fn with_calls(mut self, recorded: &str, services: &[&str], start: Duration) -> Self {
+        self.load = (self.load.0 + start, self.load.1 + start);
+        self.services = services.iter().map(ToString::to_string).collect();
+        for line in recorded.lines().skip(1) {
+            let cells = Vec::from_iter(line.split('\t'));
+            let [node, count, during_start, in_load, writes] =
+                [0, 1, 2, 3, 4].map(|at| cells[at].parse::<u64>().unwrap());
+            let point: Point = cells[5].parse().unwrap();
+            self.effects.answered.insert(point.clone());
+            self.effects.writes.extend((writes == 1).then(|| point.clone()));
+            let samples = vec![Sample { nth: 1, time: self.load.0, during_start: in_load == 0 }];
+            let count = during_start + (count - during_start) * self.load_time().as_secs() / 3;
+            self.requests.push(PointRow {
+                node: NodeId(node as u16),
+                point,
+                count,
+                during_start,
+                samples,
+            });
+        }
+        self
+    }
+}
