@@ -18,7 +18,8 @@ role, ip, port, *store = sys.argv[1:]
 source = pathlib.Path(__file__).with_name("bugs.txt")
 BUGS = set(os.environ.get("BUGS", "").split() + (source.read_text().split() if source.exists() else []))
 LAG, BORN = float(os.environ.get("LAG", 0)), time.time()
-RESTARTED = BUGS & {"garbles", "hangs", "fails-in-one-run"} and (os.path.exists("started") or open("started", "w").close())
+NEEDS_RESTART = BUGS & {"garbles", "hangs", "fails-in-one-run"}
+RESTARTED = NEEDS_RESTART and (os.path.exists("started") or open("started", "w").close())
 mutex, state, log, turn = threading.Lock(), {}, [], itertools.count()
 
 
@@ -60,7 +61,8 @@ def api(op, key, name):
                 break
             except (OSError, http.client.HTTPException, ValueError):
                 gives_up = "gives-up" in BUGS or "gives-up-in-a-crowd" in BUGS and threading.active_count() > 9
-                state["down"] = time.time() + (1e9 if gives_up or state.get("down", 0) > BORN + 1e8 else 3 if "breaker" in BUGS else 0)
+                has_given_up = state.get("down", 0) > BORN + 1e8
+                state["down"] = time.time() + (1e9 if gives_up or has_given_up else 3 if "breaker" in BUGS else 0)
                 state["pool"] = "pool" in BUGS
         else:
             return 502, "no answer"
