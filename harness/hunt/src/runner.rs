@@ -55,6 +55,7 @@ pub(crate) fn run(
     let untried = search.system.varied_settings();
     let initial_data = &InitialData::create(run_dir.root(), search.system.uses_servers())?;
     let mut state = HuntState {
+        untried_at_roles: named::at_all_roles(&search.system),
         doubts,
         options,
         run_dir,
@@ -125,6 +126,7 @@ struct HuntState<'a> {
 
     /// The values of settings that no valid run has had.
     untried: BTreeSet<(String, Value)>,
+    untried_at_roles: BTreeSet<String>,
     modes: ModeTallies,
     doubts: Doubts,
     sometimes: Sometimes,
@@ -284,7 +286,7 @@ impl<'a> HuntState<'a> {
             .hunt
             .found
             .iter_mut()
-            .filter(|it| it.anomalies.iter().all(recovery::is_no_recovery))
+            .filter(|it| it.anomalies.iter().all(recovery::lacks_recovery))
         {
             found.needs.extend(self.needed_clients.clone());
         }
@@ -299,11 +301,21 @@ impl<'a> HuntState<'a> {
             .kinds
             .iter()
             .filter(|kind| !self.hunt.tried_faults.contains_key(*kind));
-        self.hunt.untried_faults = untried.cloned().collect();
+        self.hunt.untried_faults = untried.chain(&self.untried_at_roles).cloned().collect();
         self.search.report(&mut self.hunt);
         self.hunt.failed_actions = self.actions.never_succeeded();
         let root = self.run_dir.root();
         write_whole(&root.join("report.html"), html(&self.hunt).as_bytes())?;
         write_whole(&root.join("hunt.json"), &write(&self.hunt))
+    }
+}
+
+/// Removes the folder of a run that is no longer needed.
+fn remove(folder: &Path) -> anyhow::Result<()> {
+    match std::fs::remove_dir_all(folder) {
+        Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
+            Err(anyhow::anyhow!("{}: cannot be removed: {error}", folder.display()))
+        }
+        _ => Ok(()),
     }
 }

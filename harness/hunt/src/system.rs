@@ -15,7 +15,7 @@ use danso_engine::target::capabilities::Capabilities;
 use danso_vocab::compact::{CompactSort, btree_set};
 use danso_vocab::{Injection, NodeId, Plan, Rng, Schedule};
 
-pub(crate) use self::limits::Clients;
+pub(crate) use self::limits::{Clients, FixedSettings};
 use danso_runner::common::error::usage;
 use danso_runner::plan::options::TestOptions;
 use danso_runner::plan::planner;

@@ -5,8 +5,10 @@ use std::time::Duration;
 
 use danso_engine::nemesis::Trigger;
 use danso_record::Judgement;
+use danso_record::suspects::CRASHES;
 use danso_reports::hunt::Hunt;
-use danso_vocab::{Fault, Plan};
+use danso_vocab::compact::CompactCollect;
+use danso_vocab::{Fault, NodeId, Plan};
 
 use crate::system::HuntedSystem;
 
@@ -20,7 +22,47 @@ pub(crate) fn name(fault: &Fault, allowed: &BTreeSet<String>) -> String {
         _ if is_at_call => &["reset"],
         _ => &[],
     };
-    names.iter().copied().find(|name| allowed.contains(*name)).unwrap_or(&fault.kind).to_owned()
+    let name = names
+        .iter()
+        .find(|name| allowed.contains(**name))
+        .or(names.first().filter(|_| is_at_call && fault.kind == "stall"));
+    name.copied().unwrap_or(&fault.kind).to_owned()
+}
+
+/// `kill of db`
+fn at_role(kind: &str, role: &str) -> String {
+    format!("{kind} of {role}")
+}
+
+/// Each named kind that stops nodes, at each of several roles that are not spared.
+pub(crate) fn at_all_roles(system: &HuntedSystem) -> BTreeSet<String> {
+    let Some(size) = system.sizes().next().filter(|it| it.capabilities.roles.names().len() > 1)
+    else {
+        return BTreeSet::new();
+    };
+    let nodes = NodeId::all(size.nodes).into_iter().filter(|node| !size.spared.contains(node));
+    let kinds =
+        || system.named.iter().filter(|kind| CRASHES.contains(&kind.as_str()) || *kind == "pause");
+    nodes
+        .filter_map(|node| size.capabilities.roles.of(node))
+        .flat_map(|role| kinds().map(move |kind| at_role(kind, role)))
+        .collect_set()
+}
+
+/// The same for the faults that took effect in a run.
+pub(crate) fn at_roles(
+    system: &HuntedSystem,
+    plan: &Plan,
+    judgement: &Judgement,
+) -> BTreeSet<String> {
+    let roles =
+        &system.capabilities(system.mode_of(plan).unwrap_or_default(), plan.target.nodes()).roles;
+    let faults = judgement.faults.iter().filter(|fault| fault.took_effect());
+    faults
+        .flat_map(|fault| {
+            fault.nodes.iter().filter_map(|node| Some(at_role(&fault.kind, roles.of(*node)?)))
+        })
+        .collect_set()
 }
 
 /// The name of each fault of a run that took effect.

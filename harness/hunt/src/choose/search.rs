@@ -77,7 +77,7 @@ impl PlanSearch {
             random: RandomSearch::new(&corpus, guided, seed),
             rng: Rng::new(seed).split(&format!("after-{}", corpus.runs)),
             each_fault: EachFault::new(&system, &mut Rng::new(seed).split("each-fault")),
-            replicas: ReplicaSearch,
+            replicas: ReplicaSearch::default(),
             enumeration: Enumeration::new(&system, guided),
             pairs,
             calls: CallSearch::new(&system, guided),
@@ -236,7 +236,8 @@ impl PlanSearch {
         });
         kinds.compact_sort_by_key(|kind| match kind {
             RunKind::NoFaults => 0,
-            RunKind::Calls(_) if self.topology() == Topology::Replicas => 4,
+            RunKind::Calls(_) if self.topology() == Topology::Replicas => 5,
+            RunKind::Outages => 4,
             RunKind::Calls(CallFaults::Messages) => 1,
             RunKind::EachFault
                 if !self.system.named.is_empty() && self.scheduler.runs(*kind) == 0 =>

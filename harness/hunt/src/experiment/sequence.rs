@@ -230,7 +230,12 @@ impl Sequencer {
         if nodes.is_empty() || is_harmful || !self.allows(kind) {
             return None;
         }
-        self.draw(vec![self.step(kind, FIRST, lasts).after_ops(FEW_OPS)], &nodes, rng).ok()
+        let mut step = self.step(kind, FIRST, lasts).after_ops(FEW_OPS);
+        // Any other replica would restore what one has not synced.
+        if kind == PointAction::PowerFailure.kind() && self.overlaps {
+            step = step.with("nodes", names(&nodes)).after_ops(CLUSTER_OPS);
+        }
+        self.draw(vec![step], &nodes, rng).ok()
     }
 
     /// The sequence of an experiment.

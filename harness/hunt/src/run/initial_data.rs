@@ -6,7 +6,7 @@ use std::os::unix::fs::{MetadataExt, chown};
 use std::path::{Path, PathBuf};
 
 /// The user of the servers if danso runs as root.
-const NOBODY: u32 = 65_534;
+const SERVER_USER: u32 = 65_534;
 
 /// See the [module](self).
 pub(crate) struct InitialData(Option<PathBuf>);
@@ -20,7 +20,7 @@ impl InitialData {
         let folder = hunt.canonicalize()?.join("initial-data");
         std::fs::create_dir(&folder)?;
         // A user namespace may lack that user. Servers then have another one, and do without a copy.
-        if folder.metadata()?.uid() == 0 && chown(&folder, Some(NOBODY), None).is_err() {
+        if folder.metadata()?.uid() == 0 && chown(&folder, Some(SERVER_USER), None).is_err() {
             return std::fs::remove_dir(folder).map(|()| InitialData(None));
         }
         Ok(InitialData(Some(folder)))

@@ -11,8 +11,8 @@ use danso_vocab::Verdict;
 use danso_vocab::stored::RunOptions;
 
 use super::anomalies::InvalidRun;
-use super::recovery::{Unconfirmed, is_no_recovery};
-use super::{HuntState, replay};
+use super::recovery::{Unconfirmed, lacks_recovery};
+use super::{HuntState, remove, replay};
 use crate::assess::{named, outcome};
 use crate::choose::required::Required;
 use crate::choose::strategy::EndedRun;
@@ -61,6 +61,10 @@ impl HuntState<'_> {
             anomalies: &names,
             faults: &faults,
         })?;
+        if let Some(judgement) = decided {
+            self.untried_at_roles =
+                &self.untried_at_roles - &named::at_roles(&self.search.system, plan, judgement);
+        }
         faults.into_iter().for_each(|kind| *self.hunt.tried_faults.entry(kind).or_default() += 1);
         if is_valid && self.search.pairs.is_only_strategy && self.doubts.of_pairs.is_none() {
             self.doubts.of_pairs = decided.and_then(|it| Some(it.findings.first()?.reason.clone()));
@@ -136,8 +140,8 @@ impl HuntState<'_> {
         self.has_leader |= points.has_leader();
         self.sometimes.add(sometimes);
         ended.judgement.iter().for_each(|judgement| self.actions.count(plan, judgement));
-        let is_unconfirmed = identities.iter().any(is_no_recovery) && !self.is_confirmed(plan);
-        identities.retain(|it| !is_unconfirmed || !is_no_recovery(it));
+        let is_unconfirmed = identities.iter().any(lacks_recovery) && !self.is_confirmed(plan);
+        identities.retain(|it| !is_unconfirmed || !lacks_recovery(it));
         let has_other_anomalies = !identities.is_empty();
         match verdict {
             _ if is_unconfirmed && !has_other_anomalies => self.hunt.lifetimes.unknown += 1,
@@ -214,15 +218,5 @@ impl HuntState<'_> {
         }
         remove(out)?;
         self.write()
-    }
-}
-
-/// Removes the folder of a run that is no longer needed.
-pub(super) fn remove(folder: &Path) -> anyhow::Result<()> {
-    match std::fs::remove_dir_all(folder) {
-        Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
-            Err(anyhow::anyhow!("{}: cannot be removed: {error}", folder.display()))
-        }
-        _ => Ok(()),
     }
 }

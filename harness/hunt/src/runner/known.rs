@@ -17,9 +17,8 @@ use danso_vocab::compact::{CompactCollect, btree_set};
 use danso_vocab::point::Point;
 use danso_vocab::{NodeId, Plan, Verdict};
 
-use super::HuntState;
 use super::anomalies::InvalidRun;
-use super::ended::remove;
+use super::{HuntState, remove};
 use crate::assess::attribution::{Attribution, Exposure, Rerun};
 use crate::experiment::Purpose;
 use crate::experiment::purpose::Proposal;

@@ -6,8 +6,7 @@ use danso_record::anomaly::NO_RECOVERY;
 use danso_vocab::Plan;
 
 use super::anomalies::InvalidRun;
-use super::ended::remove;
-use super::{HuntState, REFRESH_INTERVAL, replay};
+use super::{HuntState, REFRESH_INTERVAL, remove, replay};
 use crate::assess::outcome;
 use crate::experiment::purpose::Proposal;
 use crate::experiment::{Purpose, conditions};
@@ -23,7 +22,7 @@ pub(super) struct Unconfirmed {
     pub(super) has_other_anomalies: bool,
 }
 
-pub(super) fn is_no_recovery(symptom: &Symptom) -> bool {
+pub(super) fn lacks_recovery(symptom: &Symptom) -> bool {
     symptom.name == NO_RECOVERY
 }
 
@@ -34,7 +33,7 @@ fn fails_to_recover(run: &HuntRun) -> bool {
 impl HuntState<'_> {
     /// Whether a run alone has shown `no-recovery` with clients like those of this plan.
     pub(super) fn is_confirmed(&self, plan: &Plan) -> bool {
-        self.found.iter().any(|found| found.anomalies.iter().any(is_no_recovery))
+        self.found.iter().any(|found| found.anomalies.iter().any(lacks_recovery))
             && (self.needed_clients.is_none()
                 || self.search.system.with_own_clients(plan).is_some())
     }
@@ -70,8 +69,8 @@ impl HuntState<'_> {
         witnesses.push((number, run));
         for run in witnesses.iter().filter_map(|(number, run)| InvalidRun::new(*number, run)) {
             let mut identities = symptoms::identities(run.judgement);
-            let has_others = !identities.iter().all(is_no_recovery);
-            identities.retain(is_no_recovery);
+            let has_others = !identities.iter().all(lacks_recovery);
+            identities.retain(lacks_recovery);
             if !self.add(run, identities)? && !has_others {
                 remove(&self.folder_of(run.number))?;
             }
@@ -139,7 +138,7 @@ impl HuntState<'_> {
     pub(super) fn add_others(&mut self, run: InvalidRun<'_>) -> anyhow::Result<()> {
         let mut identities = symptoms::identities(run.judgement);
         self.tolerate(run, &mut identities)?;
-        identities.retain(|it| !is_no_recovery(it));
+        identities.retain(|it| !lacks_recovery(it));
         self.found(run, identities).map(drop)
     }
 }

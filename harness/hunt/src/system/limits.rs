@@ -30,11 +30,20 @@ const LOAD_PER_START: u64 = 3;
 /// A longer hunt has a first pass, however long the load of its test is.
 const LONGEST_SINGLE_RUN: Duration = Duration::from_secs(30);
 
+/// The settings that are not drawn at random, by the positions of their values. The default is at 0.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct FixedSettings {
+    /// The number of nodes. After the default, the others follow in turn.
+    pub(crate) size: Option<usize>,
+    /// All other settings.
+    pub(crate) values: Option<usize>,
+}
+
 /// The load of a run, as far as the user has not chosen it.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Clients {
     Usual,
-    /// All use the same key at a time, so that a read soon follows each write.
+    /// Many use the same key at a time, so that a read soon follows each write, even while most of them wait.
     OneKey,
     /// Many, at a higher rate.
     Busy,
@@ -185,21 +194,24 @@ impl HuntedSystem {
         .collect_set()
     }
 
-    /// Draws a plan without faults, and with random settings. A `size` selects the number of
-    /// nodes: 0 is the default, and the others follow in turn.
+    /// Draws a plan without faults, and with random settings unless they are selected.
     ///
     /// # Errors
     /// If it cannot be drawn.
     pub(crate) fn draw_load(
         &self,
         mode: usize,
-        size: Option<usize>,
+        fixed: FixedSettings,
         clients: Clients,
         rng: &Rng,
     ) -> anyhow::Result<Plan> {
         let mode = &self.modes[mode];
         let mut choice = mode.draw_settings(&rng.split("settings"));
-        if let Some((size, all)) = size.zip(mode.spec.settings.get(NODES)) {
+        for (name, all) in &mode.spec.settings {
+            let value = fixed.values.and_then(|at| all.values.iter().cycle().nth(at));
+            choice.extend(value.map(|it| (name.clone(), it.clone())));
+        }
+        if let Some((size, all)) = fixed.size.zip(mode.spec.settings.get(NODES)) {
             let mut sizes = all.values.iter().chain(all.values.iter().skip(1).cycle());
             choice.extend(sizes.nth(size).map(|nodes| (NODES.to_owned(), nodes.clone())));
         }
@@ -210,8 +222,11 @@ impl HuntedSystem {
         if clients == Clients::OneKey && self.free_keys {
             varied.params.insert("keys".to_owned(), Value::Int(1));
         }
-        if clients == Clients::Busy && self.free_clients && spec.processes > 1 {
+        let may_add_clients = self.free_clients && spec.processes > 1;
+        if clients != Clients::Usual && may_add_clients {
             varied.processes *= (MANY_CLIENTS / spec.processes).max(1);
+        }
+        if clients == Clients::Busy && may_add_clients {
             let raised = |usual: u32| usual.saturating_mul(4).min(DEFAULT_RATE).max(usual);
             varied.rate = spec.rate.map(|usual| if self.free_rate { raised(usual) } else { usual });
         }

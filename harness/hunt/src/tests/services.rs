@@ -1,4 +1,4 @@
-//! A hunt of a job queue on a busy machine, with one cluster at a time. Its workers hang for ever if the
+//! A hunt of a job queue on a busy machine, with one cluster at a time. Its workers hang indefinitely if the
 //! connection on which they fetch jobs is half-open.
 
 use super::*;

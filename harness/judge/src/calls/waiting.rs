@@ -21,10 +21,12 @@ pub fn waiting(record: &Record<'_>, log: &[LoggedCall]) -> Vec<String> {
     let disturbed =
         timeline.faults.injected.iter().filter_map(|fault| fault.what.hit()?.call).collect_set();
     let last_calls = log.iter().map(|call| (call.connection, call)).collect_map();
+    let opened = log.iter().rev().map(|call| (call.connection, call.sent)).collect_map();
     let latest = log.iter().map(|call| ((call.caller, &call.point), call.number)).collect_map();
     let sentence = |call: &LoggedCall| {
         let [caller, callee] = [call.caller, call.callee].map(|node| names.name(node));
-        let has_ended = |node| timeline.nodes.ends(node, end).any(|it| it.time >= call.sent);
+        let has_ended =
+            |node| timeline.nodes.ends(node, end).any(|it| it.time >= opened[&call.connection]);
         let is_half_open = half_open.iter().any(|(.., it)| {
             it.peer.as_ref() == Some(&caller) && it.node == callee && it.period_ns.1 >= end.0
         });

@@ -23,7 +23,7 @@ use crate::experiment::sequence::Sequencer;
 use crate::experiment::site::{PointAction, Situation};
 use crate::keep::corpus::Corpus;
 use crate::keep::tally::{self, PointTally};
-use crate::system::{Clients, HuntedSystem};
+use crate::system::{Clients, FixedSettings, HuntedSystem};
 
 /// The bounds of the load of a run, and the load before its first experiment.
 const LOAD: (Duration, Duration) = (Duration::from_secs(3), Duration::from_secs(14));
@@ -159,7 +159,7 @@ impl CallSearch {
         let mut plan = match is_busy || round < PLAIN_RUNS || round % 2 == 0 {
             true => system.draw_load(
                 mode,
-                None,
+                FixedSettings::default(),
                 if is_busy { Clients::Busy } else { Clients::Usual },
                 &rng.split("plan"),
             )?,

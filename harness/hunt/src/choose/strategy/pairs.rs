@@ -14,7 +14,7 @@ use crate::choose::scheduler::Gain;
 use crate::experiment::Purpose;
 use crate::experiment::run_kind::RunKind;
 use crate::keep::corpus::Corpus;
-use crate::system::{Clients, HuntedSystem};
+use crate::system::{Clients, FixedSettings, HuntedSystem};
 
 /// When no further pair of a run begins, if the hunt has other strategies too.
 const USUAL_TIME: Duration = Duration::from_secs(10);
@@ -93,7 +93,7 @@ impl PairSearch {
     ) -> anyhow::Result<Option<Plan>> {
         let open = self.open();
         let Some(mode) = open.first().map(|it| it.mode) else { return Ok(None) };
-        let mut plan = system.draw_load(mode, None, Clients::Usual, rng)?;
+        let mut plan = system.draw_load(mode, FixedSettings::default(), Clients::Usual, rng)?;
         let pairs =
             open.iter().filter(|it| it.mode == mode).map(|it| it.runs.pair.clone()).collect();
         let times = danso_judge::plan::pairs::list(&plan).map_or(1, |list| list.times);

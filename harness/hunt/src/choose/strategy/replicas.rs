@@ -12,7 +12,7 @@ use crate::experiment::run_kind::RunKind;
 use crate::experiment::sequence::Sequencer;
 use crate::keep::corpus::Corpus;
 use crate::keep::tally::PointTally;
-use crate::system::{Clients, HuntedSystem};
+use crate::system::{Clients, FixedSettings, HuntedSystem};
 
 /// The number of successive rotations that differ in their faults.
 const STYLES: usize = 4;
@@ -20,15 +20,25 @@ const STYLES: usize = 4;
 const LOAD: (Duration, Duration) = (Duration::from_secs(5), Duration::from_secs(15));
 /// How many choices of a test and its settings are drawn to find one with enough nodes.
 const DRAWS: usize = 4;
+/// So many runs take the values of each setting in order, before any are drawn.
+const SELECTED: usize = 4;
 
-/// The rotation with this number; `None` if no majority can be chosen at will.
+#[derive(Clone, Copy, Default)]
+struct Turn {
+    /// The number of earlier runs of its kind.
+    number: usize,
+    /// As in [`FixedSettings`].
+    values: Option<usize>,
+}
+
+/// The rotation of this turn; `None` if no majority can be chosen at will.
 ///
 /// # Errors
 /// If no plan can be drawn.
 fn rotation(
     system: &HuntedSystem,
     tally: &PointTally,
-    number: usize,
+    turn: Turn,
     left: Duration,
     rng: &mut Rng,
 ) -> anyhow::Result<Option<Plan>> {
@@ -38,28 +48,33 @@ fn rotation(
             name.parse::<danso_vocab::point::Point>().is_ok_and(|it| it.call() == CallKind::Fsync)
         })
     };
-    plan(system, (number, Clients::Usual), left, rng, |it, load, rng| {
-        it.rotation(number % STYLES, &syncs, load, rng)
+    plan(system, (turn, Clients::Usual), left, rng, |it, load, rng| {
+        it.rotation(turn.number % STYLES, &syncs, load, rng)
     })
 }
 
-/// The run of actions with this number; `None` if no test has actions and allows delays.
+/// The run of actions of this turn; `None` if no test has actions and allows delays.
 ///
 /// # Errors
 /// If no plan can be drawn.
 fn slow_actions(
     system: &HuntedSystem,
-    number: usize,
+    turn: Turn,
     left: Duration,
     rng: &mut Rng,
 ) -> anyhow::Result<Option<Plan>> {
-    plan(system, (number, Clients::OneKey), left, rng, |it, _, rng| it.slow_actions(rng))
+    plan(system, (turn, Clients::OneKey), left, rng, |it, _, rng| it.slow_actions(rng))
 }
 
-/// The run of outages with this number; `None` if the test allows none.
-fn outages(system: &HuntedSystem, number: usize, rng: &mut Rng) -> anyhow::Result<Option<Plan>> {
-    let mut plan = plan(system, (number, Clients::Usual), LOAD.1, rng, |it, _, rng| {
-        it.outages(number, system.start(), rng)
+/// The run of outages of this turn; `None` if the test allows none.
+fn outages(
+    system: &HuntedSystem,
+    turn: Turn,
+    time: Duration,
+    rng: &mut Rng,
+) -> anyhow::Result<Option<Plan>> {
+    let mut plan = plan(system, (turn, Clients::Usual), LOAD.1, rng, |it, _, rng| {
+        it.outages(turn.number, (system.start(), time), rng)
     })?;
     if let Some(Plan { load, schedule, .. }) = &mut plan {
         // The last fault ends the load, unless nodes do not become ready while they are cut off.
@@ -71,7 +86,7 @@ fn outages(system: &HuntedSystem, number: usize, rng: &mut Rng) -> anyhow::Resul
 /// The first plan for whose cluster and load there are `faults`.
 fn plan(
     system: &HuntedSystem,
-    (number, clients): (usize, Clients),
+    (Turn { number, values }, clients): (Turn, Clients),
     left: Duration,
     rng: &mut Rng,
     faults: impl Fn(&Sequencer, Duration, &mut Rng) -> Result<Vec<Injection>, String>,
@@ -79,11 +94,16 @@ fn plan(
     for turn in number..number + DRAWS {
         // Each test meets each style, and every third run has another number of nodes.
         let mode = (turn + turn / STYLES) % system.modes();
-        let size = if turn % 3 == 2 { 1 + turn / 3 } else { 0 };
+        let size = if turn % 3 == 1 { 1 + turn / 3 } else { 0 };
         if system.is_single() || system.is_shared() {
             continue;
         }
-        let mut plan = system.draw_load(mode, Some(size), clients, &Rng::new(rng.bits()))?;
+        let mut plan = system.draw_load(
+            mode,
+            FixedSettings { size: Some(size), values },
+            clients,
+            &Rng::new(rng.bits()),
+        )?;
         plan.load.rate = plan.load.rate.or(system.low_rate(mode, rng));
         plan.load.time = Duration::from_secs(left.as_secs()).clamp(LOAD.0, system.extended(LOAD.1));
         let sequencer =
@@ -97,13 +117,26 @@ fn plan(
 }
 
 /// See the [module](self).
-pub(crate) struct ReplicaSearch;
+#[derive(Default)]
+pub(crate) struct ReplicaSearch {
+    proposed: usize,
+}
 
 impl Strategy for ReplicaSearch {
     fn gain(&self, kind: RunKind, runs: usize, system: &HuntedSystem, _: &Corpus) -> Option<Gain> {
         Some(match kind {
             _ if !system.has_replicas() && kind != RunKind::SlowActions => return None,
-            RunKind::Rotation | RunKind::Outages if runs == 0 && system.has_time_for_pass() => {
+            // The second rotation has another number of nodes.
+            RunKind::Rotation
+                if runs == 1
+                    && system.has_time_for_pass()
+                    && system.sizes().count() > system.modes() =>
+            {
+                Gain::Required
+            }
+            RunKind::Rotation | RunKind::Outages | RunKind::SlowActions
+                if runs == 0 && system.has_time_for_pass() =>
+            {
                 Gain::Required
             }
             RunKind::Rotation => Gain::untried_if(runs < 2 * STYLES),
@@ -114,12 +147,14 @@ impl Strategy for ReplicaSearch {
 
     fn propose(&mut self, request: &mut Request<'_>) -> anyhow::Result<Option<(Plan, Purpose)>> {
         let Request { kind, runs, time, system, corpus, rng } = request;
+        let turn = Turn { number: *runs, values: Some(self.proposed).filter(|it| *it < SELECTED) };
         let plan = match kind {
-            RunKind::Rotation => rotation(system, &corpus.crash_points, *runs, *time, rng)?,
-            RunKind::Outages => outages(system, *runs, rng)?,
-            RunKind::SlowActions => slow_actions(system, *runs, *time, rng)?,
+            RunKind::Rotation => rotation(system, &corpus.crash_points, turn, *time, rng)?,
+            RunKind::Outages => outages(system, turn, *time, rng)?,
+            RunKind::SlowActions => slow_actions(system, turn, *time, rng)?,
             _ => None,
         };
+        self.proposed += usize::from(plan.is_some());
         Ok(plan.map(plain))
     }
 }
@@ -137,7 +172,14 @@ mod tests {
         let options =
             TestOptions { test, faults, set, processes: Some(4), ..TestOptions::default() };
         let system = HuntedSystem::new(&options).unwrap();
-        rotation(&system, &PointTally::default(), number, LOAD.1, &mut Rng::new(1)).unwrap()
+        rotation(
+            &system,
+            &PointTally::default(),
+            Turn { number, values: None },
+            LOAD.1,
+            &mut Rng::new(1),
+        )
+        .unwrap()
     }
 
     #[test]
@@ -165,13 +207,22 @@ mod tests {
             let (system, rng) = (HuntedSystem::new(&options).unwrap(), &mut Rng::new(1));
             for number in 0..3 * STYLES {
                 assert!(
-                    rotation(&system, &PointTally::default(), number, LOAD.1, rng)
-                        .unwrap()
-                        .is_some(),
+                    rotation(
+                        &system,
+                        &PointTally::default(),
+                        Turn { number, values: None },
+                        LOAD.1,
+                        rng
+                    )
+                    .unwrap()
+                    .is_some(),
                     "{set}"
                 );
             }
-            assert!(slow_actions(&system, 0, LOAD.1, rng).unwrap().is_some(), "{set}");
+            assert!(
+                slow_actions(&system, Turn::default(), LOAD.1, rng).unwrap().is_some(),
+                "{set}"
+            );
         }
     }
 
@@ -183,7 +234,7 @@ mod tests {
         let system =
             HuntedSystem::new(&TestOptions { test, faults, set, ..TestOptions::default() })
                 .unwrap();
-        let plan = outages(&system, 0, &mut Rng::new(1)).unwrap().unwrap();
+        let plan = outages(&system, Turn::default(), LOAD.1, &mut Rng::new(1)).unwrap().unwrap();
         let all = &plan.schedule.injections;
         assert!(Duration::from_secs(70) < all[0].lasts && all[0].lasts < plan.load.time);
         let kinds: Vec<_> = all

@@ -16,7 +16,7 @@ use crate::experiment::chain;
 const ALONE: Duration = Duration::from_secs(3);
 
 impl Sequencer {
-    /// The chain with this number, for a cluster whose `start` takes so long.
+    /// The chain with this number, for a cluster whose `start` takes so long, and a load of about this `time`.
     /// Empty if the test has no replicas, or allows none of the faults.
     ///
     /// # Errors
@@ -24,7 +24,7 @@ impl Sequencer {
     pub(crate) fn outages(
         &self,
         number: usize,
-        start: Duration,
+        (start, time): (Duration, Duration),
         rng: &mut Rng,
     ) -> Result<Vec<Injection>, String> {
         // One of two nodes is already needed for a quorum.
@@ -68,16 +68,17 @@ impl Sequencer {
         }
         // Many nodes are never ready without their peers, so only every second chain waits for that.
         let (stage, alone) = match number % 2 {
-            0 => ("healed", ALONE + Duration::from_secs((start * 3).as_secs() + 1)),
+            0 => ("healed", ALONE + Duration::from_secs((start * 2).as_secs() + 1)),
             _ => ("ready", ALONE),
         };
         let mut modes = ["reject", "drop"];
         modes.rotate_left(number.div_ceil(2) % 2);
-        for mode in modes {
-            let is_possible =
-                mode == "drop" || self.capabilities.have(Need::Link(Ability::Reject)).is_ok();
-            if !(is_possible && self.combines && self.outage.is_some() && self.allows("partition"))
-            {
+        let is_possible = |mode: &&str| {
+            *mode == "drop" || self.capabilities.have(Need::Link(Ability::Reject)).is_ok()
+        };
+        for mode in modes.into_iter().filter(is_possible).take(if time < alone * 2 { 1 } else { 2 })
+        {
+            if !(self.combines && self.outage.is_some() && self.allows("partition")) {
                 continue;
             }
             let nodes = self.shuffled(service, rng);
