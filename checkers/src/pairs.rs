@@ -7,15 +7,21 @@
 //! | module | content |
 //! | --- | --- |
 //! | `observation` | reads results: statuses, times, unique values |
-//! | `pattern`, `ids` | what the runs of one order have in common |
-//! | `orders` | all orders |
+//! | `pattern`, `ids`, `references`, `dates` | what the runs of one order have in common |
+//! | `orders`, `ignored` | all orders, and what they do not compare |
 //! | `trial`, `explain` | judges a trial, and lists its differences |
 
+mod dates;
 mod explain;
 mod ids;
+mod ignored;
 mod observation;
 mod orders;
+mod paths;
 mod pattern;
+mod references;
+mod serial;
+mod times;
 mod trial;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -32,6 +38,8 @@ use danso_vocab::{
 use self::observation::Reply;
 pub use self::observation::{Observation, status};
 pub use self::orders::SerialOrders;
+pub use self::paths::general as general_path;
+pub use self::serial::Serial;
 pub use self::trial::{Assessment, Judgment, REPETITIONS};
 
 /// The name of the model, and of its checker.
@@ -47,17 +55,6 @@ pub const UNDECIDED: &str = "pairs-undecided";
 /// The reason has the whole paths of ignored fields if they are this short together.
 const MAX_PATHS: usize = 200;
 const MAX_DOUBTS: usize = 3;
-
-/// The checker. See the [module](self).
-#[derive(Clone, Debug, Default)]
-pub struct Serial {
-    /// The operations that read the state of an object.
-    pub closing_reads: Vec<String>,
-    /// The operations that should change it.
-    pub writes: BTreeSet<String>,
-    /// The operations that may have impossible replies.
-    pub allowed: BTreeSet<String>,
-}
 
 /// A scenario with its place in the history.
 struct Recorded {
@@ -77,6 +74,20 @@ fn outcome(op: Op<'_>) -> Outcome {
 }
 
 impl Serial {
+    /// The warnings about the fields that are ignored in these scenarios.
+    pub fn warnings(&self, all: &[Observation]) -> Vec<String> {
+        let suspicious = Vec::from_iter(SerialOrders::new(all).suspicious());
+        let unused =
+            self.ignored.iter().filter(|path| !all.iter().any(|run| run.removed.contains(*path)));
+        let mut warnings = Vec::from_iter(
+            unused.map(|path| format!("no result has {path}, which `ignore` names")),
+        );
+        if !suspicious.is_empty() {
+            warnings.push(format!("a race can hide in fields that vary between serial runs; make them repeatable, or list them in workload.ignore: {}", suspicious.join(", ")));
+        }
+        warnings
+    }
+
     fn read(&self, history: &History) -> Result<Vec<Recorded>, String> {
         let mut objects = BTreeMap::<Value, Vec<Op<'_>>>::new();
         for op in history.ops() {
@@ -92,10 +103,12 @@ impl Serial {
             let ended = steps
                 .iter()
                 .map(|op| (Call::new(op.f().to_owned(), op.arg().into_owned()), outcome(*op)));
-            let mut run = Observation::new(scenario, ended.collect(), &self.closing_reads);
+            let mut run = Observation::new(scenario, ended.collect(), self);
             let mut reads = objects.remove(&key)?;
             reads.retain(|op| op.inv_time().0 >= since);
-            reads.iter().for_each(|op| run.add_read(op.f(), &outcome(*op)));
+            reads.iter().for_each(|op| {
+                run.add_read(op.f(), &outcome(*op), op.res_time().unwrap_or(op.inv_time()))
+            });
             let last = &reads[reads.len().saturating_sub(self.closing_reads.len())..];
             Some(Recorded { run, key, ops: steps.iter().chain(last).map(|op| op.id()).collect() })
         };
@@ -124,8 +137,10 @@ impl Serial {
                 break;
             }
             let runs: Vec<_> = own.iter().map(|it| &it.run).collect();
+            let of_pair = orders.of_pair(&runs);
+            let orders = of_pair.as_ref().unwrap_or(&orders);
             let Some(assessment) = orders.assess(&runs, &self.allowed) else { continue };
-            match conclude(&orders, own, &assessment) {
+            match conclude(orders, own, &assessment) {
                 Ok(anomaly) => anomalies.extend(anomaly),
                 Err(why) => {
                     doubts.push(format!("{}: {why}", pair_name(pair)));
@@ -138,7 +153,7 @@ impl Serial {
         let undecided = doubts.len() as u64;
         let more = doubts.split_off(doubts.len().min(MAX_DOUBTS)).len();
         doubts.extend((more > 0).then(|| format!("{more} more pairs are undecided")));
-        let ignored = orders.ignored();
+        let ignored = &orders.ignored() | &self.ignored;
         let mut finding = match self.remarks(&orders, &trials) {
             _ if !anomalies.is_empty() => {
                 let mut finding = Finding::invalid(NAME, anomalies);
@@ -202,6 +217,8 @@ impl Serial {
         let allowed = trials.iter().filter(|(it, _)| *it == Judgment::Allowed).count();
         let remarks = [
             (!unseen.is_empty()).then_some(never),
+            (trials[0].1.is_dated() && !orders.varying.is_empty())
+                .then(|| "ids were compared only with each other".to_owned()),
             errors
                 .first()
                 .map(|first| format!("{} had errors: {first}", counted(errors.len(), "trial"))),
@@ -233,11 +250,15 @@ fn conclude(
     trials: &[&Recorded],
     assessment: &Assessment,
 ) -> Result<Option<Anomaly>, String> {
-    let Assessment { judgments, worst, mismatches, doubt } = assessment;
+    let Assessment { judgments, worst, mismatches, doubt, .. } = assessment;
     let has_answer = |it: &&Recorded| {
         it.run.steps.iter().rev().take(2).any(|step| !matches!(step.reply, Reply::Unknown(..)))
     };
-    match (&judgments[*worst], trials[*worst]) {
+    // A status 500 that does not recur is an unknown outcome.
+    let is_rare_error = judgments[*worst] == Judgment::ServerError && *mismatches == 1;
+    let others = (0..trials.len()).filter(|at| at != worst).max_by_key(|at| &judgments[*at]);
+    let worst = others.filter(|_| is_rare_error).unwrap_or(*worst);
+    match (&judgments[worst], trials[worst]) {
         (Judgment::Undecided(why), _) => Err(why.clone()),
         (judgment, worst) if judgment.is_mismatch() => {
             let mut anomaly = anomaly(orders, worst, *judgment == Judgment::ImpossibleState);
@@ -252,6 +273,18 @@ fn conclude(
                 "{mismatches} of {} trials of this pair match no serial order.",
                 trials.len()
             ));
+            let steps = ["B", "A"].into_iter().zip(worst.run.steps.iter().rev());
+            for (name, step) in steps.filter(|_| *judgment != Judgment::ImpossibleState) {
+                let allow = format!("{}.allow = \"{IMPOSSIBLE_REPLY}\"", step.call.f);
+                if orders.is_new_error(step) {
+                    anomaly.explain.push(format!(
+                        "No serial run answered 500. If clients may get that, set {allow}."
+                    ));
+                    break;
+                } else if orders.looks_refused(step) {
+                    anomaly.explain.push(format!("If {name}'s reply is a refusal, let the client raise one of its `fails` for it, or set {allow}."));
+                }
+            }
             Ok(Some(anomaly))
         }
         _ if trials.iter().any(has_answer) => Ok(None),
@@ -269,6 +302,12 @@ fn anomaly(orders: &SerialOrders<'_>, trial: &Recorded, is_state: bool) -> Anoma
     let what = if is_state { "left a state" } else { "got replies" };
     let differs = |row: &&FieldRow, order: usize| row.values[order] != row.values[2];
     let evidence = match [0, 1].map(|order| rows.iter().find(|row| differs(row, order))) {
+        _ if let Some(FieldRow { field, values: [.., observed], alone: Some([title, value]) }) =
+            rows.first()
+            && value != observed =>
+        {
+            format!(": {field} is {observed} ({title}: {value})")
+        }
         [Some(one), Some(other)] if one != other => {
             format!(
                 ": {} is {} (A then B: {}), and {} is {} (B then A: {})",
@@ -280,7 +319,7 @@ fn anomaly(orders: &SerialOrders<'_>, trial: &Recorded, is_state: bool) -> Anoma
                 other.values[1]
             )
         }
-        [Some(FieldRow { field, values: [first, second, observed] }), _] => {
+        [Some(FieldRow { field, values: [first, second, observed], .. }), _] => {
             format!(": {field} is {observed}, not {}", joined(btree_set([first, second]), "or"))
         }
         _ => String::new(),

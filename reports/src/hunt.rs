@@ -121,6 +121,8 @@ pub struct PairRuns {
     pub pair: danso_vocab::scenario::Pair,
     /// The number of runs that completed it.
     pub completed: u32,
+    /// The messages that no run has held yet.
+    pub holds_left: u64,
     /// The name of its anomaly.
     pub anomaly: Option<String>,
 }
@@ -312,6 +314,10 @@ impl Hunt {
         let count = |count: usize| if count > 0 { count.to_string() } else { String::new() };
         let mut lists = vec![
             ("pairs not completed", count(self.pairs.len() - self.completed_pairs())),
+            (
+                "holds of pairs not tried yet",
+                count(self.pairs.iter().map(|it| it.holds_left as usize).sum()),
+            ),
             ("crash points not tried yet", count(self.crash_points.pending())),
             ("never tried at a point", self.crash_points.untried_actions().join(", ")),
             ("actions at calls not tried yet", count(self.calls.untried_pairs())),

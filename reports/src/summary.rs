@@ -193,6 +193,14 @@ impl Summary {
         }
     }
 
+    /// Explains each pair with an anomaly, however many rows that takes.
+    pub fn explain_all_pairs(&mut self, explanations: &[Explanation]) {
+        if self.in_full.is_empty() && explanations.iter().filter(|it| it.pair.is_some()).count() > 1
+        {
+            self.in_full = explanations.iter().flat_map(|it| text::lines(it, ROWS)).collect();
+        }
+    }
+
     /// Adds a warning before the explanation.
     pub fn warn(&mut self, text: Option<String>) {
         self.before.extend(text.map(|text| ("warning", inert::line(&text))));

@@ -68,6 +68,7 @@ const PARAMS: &[ParamSpec] = &[
     ParamSpec { name: "settle", about: "the pause after healing", default: || "0s".into() },
     ParamSpec { name: "ops", about: "the operations, by name", default: || Value::Nil },
     crate::optional::PAIRS,
+    crate::optional::IGNORE,
 ];
 
 /// The schema of `[workload]`.

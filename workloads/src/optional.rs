@@ -69,6 +69,12 @@ pub(crate) const PAIRS: ParamSpec = ParamSpec {
     default: || Value::Nil,
 };
 
+pub(crate) const IGNORE: ParamSpec = ParamSpec {
+    name: "ignore",
+    about: "the fields that pairs do not compare",
+    default: || Value::Nil,
+};
+
 const PARAMS: [ParamSpec; 3] = [FINAL_READS, WRITE_ONCE, POLLS];
 
 /// Whether a workload calls this operation only if its parameters say so: it is one of danso's
@@ -82,7 +88,7 @@ pub fn is_optional(workload: &Workload, f: &str) -> bool {
 /// The parameters that a plan stores.
 pub fn stored_params(workload: &Workload, params: &Params) -> BTreeMap<String, Value> {
     let mut stored = params.all().clone();
-    for spec in PARAMS.into_iter().chain([PAIRS, crate::queue::DEAD_LETTERS]) {
+    for spec in PARAMS.into_iter().chain([PAIRS, IGNORE, crate::queue::DEAD_LETTERS]) {
         let is_ours = workload.params.iter().any(|param| param.about == spec.about);
         if is_ours && *params.get(spec.name) == (spec.default)() {
             stored.remove(spec.name);

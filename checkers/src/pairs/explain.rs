@@ -5,8 +5,10 @@ use std::collections::BTreeSet;
 use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::stored::FieldRow;
 
+use super::ids::DISTINCT;
 use super::observation::{Observation, Reply};
 use super::orders::SerialOrders;
+use super::paths::general;
 use super::pattern::{ABSENT, Difference};
 
 /// The most differences from one order that are shown.
@@ -21,13 +23,6 @@ fn is_within(path: &str, outer: &str) -> bool {
     path.strip_prefix(outer).is_some_and(|rest| rest.starts_with(['.', '[', ' ']))
 }
 
-/// A path without the positions of elements, and without a remark.
-fn general(path: &str) -> String {
-    let parts = path.split(" (").next().unwrap_or_default().split('[');
-    Vec::from_iter(parts.map(|part| part.trim_start_matches(|c: char| c.is_ascii_digit())))
-        .join("[")
-}
-
 impl SerialOrders<'_> {
     /// The differences of a trial from this order of its steps; of its runs, from the most similar ones.
     fn differences(&self, trial: &Observation, order: &[usize]) -> Vec<Located> {
@@ -36,7 +31,7 @@ impl SerialOrders<'_> {
             let state = self
                 .state_differences(end, trial)
                 .into_iter()
-                .chain(self.nodes[end].ids.differences(trial, |_| true));
+                .chain(self.differences_of_ids_and_dates(end, trial, &|_| true));
             let replies = order.iter().zip(&way[1..]).flat_map(|(at, node)| {
                 self.reply_differences(*node, &trial.steps[*at])
                     .into_iter()
@@ -54,33 +49,41 @@ impl SerialOrders<'_> {
 
     /// Whether a trial differs from an order only at paths where other elements vary.
     pub(super) fn may_be_chance(&self, trial: &Observation) -> bool {
-        let varying: BTreeSet<String> = self.varying.iter().map(|path| general(path)).collect_set();
+        let varying: BTreeSet<String> =
+            self.varying_anywhere.iter().map(|path| general(path)).collect_set();
         let is_known = |(at, it): &Located| {
+            // Ids vary, but chance does not make two of them equal.
             varying.contains(&general(&it.path))
+                && !(trial.is_dated() && it.path.ends_with(DISTINCT))
                 || at.is_some_and(|at| matches!(trial.steps[at].reply, Reply::Unknown(..)))
         };
-        // An operation that was not accepted may be left out.
-        let mut orders = Vec::from(trial.both_orders());
-        for at in (0..trial.steps.len()).rev().take(2).filter(|at| !trial.steps[*at].is_accepted())
-        {
-            orders.extend(
-                orders
-                    .clone()
-                    .into_iter()
-                    .map(|order| order.into_iter().filter(|it| *it != at).collect()),
-            );
-        }
-        orders.iter().any(|order| self.differences(trial, order).iter().all(is_known))
+        self.candidates(trial)
+            .iter()
+            .any(|order| self.differences(trial, order).iter().all(is_known))
     }
 
-    /// The rows of a trial. The first ones suffice to rule out both orders.
+    /// If one operation of a trial was refused, and neither order refuses it: the title of the order without it, and its differences.
+    fn without_refused(&self, trial: &Observation) -> Option<(&'static str, Vec<Located>)> {
+        let last = trial.steps.len() - 1;
+        let (title, refused) = match [last - 1, last].map(|at| trial.steps[at].is_accepted()) {
+            [true, false] => ("A alone", last),
+            [false, true] => ("B alone", last - 1),
+            _ => return None,
+        };
+        let is_unusual = trial
+            .both_orders()
+            .iter()
+            .all(|order| self.differences(trial, order).iter().any(|(at, _)| *at == Some(refused)));
+        let order = Vec::from_iter((0..=last).filter(|at| *at != refused));
+        is_unusual.then(|| (title, self.differences(trial, &order)))
+    }
+
+    /// The rows of a trial. The first ones suffice to rule out all orders.
     pub(super) fn rows(&self, trial: &Observation, state_first: bool) -> Vec<FieldRow> {
-        let (orders, mut seen, mut rows) = (
-            trial.both_orders().map(|order| self.differences(trial, &order)),
-            BTreeSet::new(),
-            Vec::new(),
-        );
-        for all in &orders {
+        let orders = trial.both_orders().map(|order| self.differences(trial, &order));
+        let alone = self.without_refused(trial).filter(|_| state_first);
+        let (mut seen, mut rows) = (BTreeSet::new(), Vec::new());
+        for all in alone.iter().map(|(_, all)| all).chain(&orders) {
             let mut one_sided = [0, 0];
             for (at, own) in all.iter().filter(|(at, it)| seen.insert((*at, it.path.clone()))) {
                 let [first, second] = orders.each_ref().map(|order| expected(order, *at, own));
@@ -93,16 +96,33 @@ impl SerialOrders<'_> {
                 } else {
                     0
                 };
-                let reply = match at.map(|at| trial.steps.len() - at) {
+                // Ids and dates are compared across the state and the replies.
+                let has_path = |at: &usize| {
+                    trial.steps[*at].is_accepted() && is_within(&own.path, &trial.steps[*at].call.f)
+                };
+                let is_state = at.is_none()
+                    && trial.reads.keys().any(|f| own.path == *f || is_within(&own.path, f));
+                let owners = Vec::from_iter((0..trial.steps.len()).filter(has_path));
+                let owner =
+                    at.or(owners.first().copied().filter(|_| !is_state && owners.len() == 1));
+                let reply = match owner.map(|at| trial.steps.len() - at) {
                     Some(2) => "A's ",
                     Some(1) => "B's ",
                     _ => "",
                 };
                 let values = [&first, &second, &own.observed].map(|it| trial.restore(it));
                 let is_long = values.iter().any(|it| it.len() > LONG_VALUE);
+                let alone = alone.as_ref().map(|(title, all)| {
+                    [(*title).to_owned(), trial.restore(&expected(all, *at, own))]
+                });
+                let is_as_alone = alone.as_ref().is_some_and(|[_, value]| *value == values[2]);
                 rows.push((
-                    (at.is_some() == state_first, !is_status, is_long, rank),
-                    FieldRow { field: trial.restore(&format!("{reply}{}", own.path)), values },
+                    (is_state != state_first, is_as_alone, !is_status, is_long, rank),
+                    FieldRow {
+                        field: trial.restore(&format!("{reply}{}", own.path)),
+                        values,
+                        alone,
+                    },
                 ));
             }
         }

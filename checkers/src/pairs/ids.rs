@@ -5,41 +5,19 @@ use std::collections::BTreeMap;
 use danso_vocab::Value;
 use danso_vocab::compact::{CompactCollect, btree_set};
 
-use super::observation::{Observation, Reply, Step, TIME};
+use super::observation::{Observation, Step};
+use super::paths::leaves;
 use super::pattern::Difference;
+use super::times::is_time;
 
-/// Calls `visit` with each number and text of a value, and its path with `[]` for an element.
-pub(super) fn leaves<'v>(value: &'v Value, path: &str, visit: &mut impl FnMut(&str, &'v Value)) {
-    match value {
-        Value::Map(map) => {
-            map.iter().for_each(|(name, it)| leaves(it, &format!("{path}.{name}"), visit))
-        }
-        Value::List(list) => list.iter().for_each(|it| leaves(it, &format!("{path}[]"), visit)),
-        Value::Int(_) | Value::Str(_) => visit(path, value),
-        Value::Nil | Value::Bool(_) => {}
-    }
-}
-
-/// Whether it could be a time since 1970, in seconds or a thousandth, millionth or billionth of them.
-/// Concurrent operations may get the same one.
-fn is_time(value: &Value) -> bool {
-    let number = value.int().map(|it| it as f64).or_else(|| value.str()?.parse().ok());
-    value.str().is_some_and(|text| text.contains(TIME))
-        || number.is_some_and(|number| {
-            [1e9, 1e12, 1e15, 1e18].iter().any(|unit| (1.5..4.0).contains(&(number / unit)))
-        })
-}
+/// What follows the path of a field with another number of distinct ids.
+pub(super) const DISTINCT: &str = " (distinct)";
 
 /// The values of each field that has several, in the state and in the replies that count.
 fn fields(run: &Observation, counts: impl Fn(&Step) -> bool) -> BTreeMap<String, Vec<&Value>> {
     let mut fields = BTreeMap::<String, Vec<&Value>>::new();
     let mut add = |path: &str, value| fields.entry(path.to_owned()).or_default().push(value);
-    run.state().for_each(|(f, value)| leaves(value, f, &mut add));
-    for step in run.steps.iter().filter(|step| counts(step)) {
-        if let Reply::Accepted(_, value) = &step.reply {
-            leaves(value, &step.call.f, &mut add);
-        }
-    }
+    run.results(counts).into_iter().for_each(|(f, _, value)| leaves(value, f, &mut add));
     fields.retain(|_, values| values.len() > 1);
     fields
 }
@@ -83,7 +61,7 @@ impl IdFields {
         let differing = self.0.iter().filter_map(|(path, expected)| {
             let own = shape(observed.get(path)?);
             (own.0 == expected.0 && own != *expected)
-                .then(|| Difference::new(format!("{path} (distinct)"), expected.1, own.1))
+                .then(|| Difference::new(format!("{path}{DISTINCT}"), expected.1, own.1))
         });
         differing.collect()
     }

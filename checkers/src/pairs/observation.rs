@@ -1,24 +1,25 @@
 //! [`Observation`]: the results of one scenario, without what differs between any two of them.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::LazyLock;
 
 use danso_checkers_common::brief::brief;
 use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::scenario::Scenario;
-use danso_vocab::{Call, Outcome, Value};
-use regex::{Captures, Regex};
+use danso_vocab::{Call, Outcome, Time, Value};
+use regex::Captures;
 
+use super::paths::{self, leaves};
 use super::pattern::Pattern;
+use super::serial::Serial;
+use super::times::{self, TIME, TIMES};
 
-/// What replaces a time.
-pub(super) const TIME: &str = "<time>";
-/// A time of day with seconds, and the date before it as in RFC 3339 or in HTTP.
-static TIMES: LazyLock<Regex> = LazyLock::new(|| {
-    let form =
-        r"(?-u)(\d{4}-\d\d-\d\d[T ]|\w{3}, \d\d \w{3} \d{4} |\b)[0-2]\d:[0-5]\d:[0-6]\d(\.\d+)?";
-    Regex::new(form).expect("it is a constant")
-});
+/// An object whose read has failed this often in a row stays unreadable.
+const FAILED_READS: u32 = 3;
+/// The error of the client `http` for that status.
+const HTTP_500: &str = "http-500";
+
+/// The dates of a result in seconds since 1970, each with its path.
+type Dates = Vec<(String, f64)>;
 
 /// The status of a result that is an HTTP response: `{status, body}` or `[status, body]`.
 pub fn status(result: &Value) -> Option<i64> {
@@ -71,9 +72,14 @@ pub(super) struct Step {
     pub(super) label: String,
     pub(super) call: Call,
     pub(super) reply: Reply,
+    dates: Dates,
 }
 
 impl Step {
+    pub(super) fn has_server_error(&self) -> bool {
+        matches!(self.reply, Reply::Unknown(Some(500), _))
+    }
+
     pub(super) fn is_accepted(&self) -> bool {
         matches!(self.reply, Reply::Accepted(..))
     }
@@ -84,6 +90,9 @@ impl Step {
 pub(super) struct Reads {
     pub(super) results: Vec<Value>,
     error: Option<String>,
+    /// The number of attempts since the last result, and the dates of that.
+    failures: u32,
+    dates: Dates,
 }
 
 /// The comparable results of one scenario.
@@ -95,17 +104,35 @@ pub struct Observation {
     pub(super) reads: BTreeMap<String, Reads>,
     /// The times in its arguments, which are compared.
     given_times: BTreeSet<String>,
+    /// The fields that the test ignores, and those of them that it had.
+    ignored: BTreeSet<String>,
+    pub(super) removed: BTreeSet<String>,
+    /// When its last read ended.
+    pub(super) ended: Time,
 }
 
 impl Observation {
-    /// That of a scenario whose steps ended like this, and which these operations are to read.
-    pub fn new(scenario: Scenario, steps: Vec<(Call, Outcome)>, reads: &[String]) -> Observation {
+    /// That of a scenario whose steps ended like this.
+    pub fn new(scenario: Scenario, steps: Vec<(Call, Outcome)>, test: &Serial) -> Observation {
         let args: String = steps.iter().map(|(call, _)| format!("{} ", call.arg)).collect();
         let given_times = TIMES.find_iter(&args).map(|it| whole_seconds(it.as_str())).collect_set();
-        let reads = reads.iter().map(|f| (f.clone(), Reads::default())).collect_map();
-        let mut new = Observation { scenario, steps: Vec::new(), reads, given_times };
-        let steps = new.scenario.steps.iter().zip(steps).map(|(step, (call, outcome))| {
+        let reads = test.closing_reads.iter().map(|f| (f.clone(), Reads::default())).collect_map();
+        let labels = Vec::from_iter(scenario.steps.iter().map(|step| step.label.clone()));
+        let mut new = Observation {
+            scenario,
+            steps: Vec::new(),
+            reads,
+            given_times,
+            ignored: test.ignored.clone(),
+            removed: BTreeSet::new(),
+            ended: Time::ZERO,
+        };
+        let steps = labels.into_iter().zip(steps).map(|(label, (call, outcome))| {
+            let mut dates = Dates::new();
             let reply = match outcome {
+                Outcome::Info(error) if new.is_dated() && error == HTTP_500 => {
+                    Reply::Unknown(Some(500), brief(error))
+                }
                 Outcome::Info(error) => Reply::Unknown(None, brief(error)),
                 // A read of several requests may see an operation in part, so it is only compared at rest.
                 _ if new.reads.contains_key(&*call.f) => Reply::Accepted(None, Value::Nil),
@@ -116,30 +143,68 @@ impl Observation {
                         Reply::Unknown(Some(status), format!("status {status}"))
                     }
                     (_, status @ Some(400..)) => Reply::Refused(status),
-                    (_, status) => Reply::Accepted(status, new.normalize(&result)),
+                    (_, status) => {
+                        Reply::Accepted(status, new.comparable(&call.f, result, &mut dates))
+                    }
                 },
             };
-            Step { label: step.label.clone(), call, reply }
+            Step { label, call, reply, dates }
         });
         new.steps = steps.collect();
         new
     }
 
-    /// Adds the outcome of a closing read.
-    pub fn add_read(&mut self, f: &str, outcome: &Outcome) {
+    /// Adds the outcome of a closing read, which `ended` then.
+    pub fn add_read(&mut self, f: &str, outcome: &Outcome, ended: Time) {
+        let mut dates = Dates::new();
         let result = match outcome {
             Outcome::Fail(error) | Outcome::Info(error) => Err(brief(error)),
             Outcome::Ok(result) => {
                 match statuses(result).into_iter().find(|it| matches!(it, 429 | 500..)) {
                     Some(status) => Err(format!("status {status}")),
-                    None => Ok(self.normalize(result)),
+                    None => Ok(self.comparable(f, result.clone(), &mut dates)),
                 }
             }
         };
         let Some(reads) = self.reads.get_mut(f) else { return };
         reads.error = result.as_ref().err().cloned();
+        reads.failures = if result.is_ok() { 0 } else { reads.failures + 1 };
+        reads.dates = dates;
+        self.ended = ended;
         reads.results.extend(result);
         reads.results.drain(..reads.results.len().saturating_sub(2));
+    }
+
+    /// Whether it has a clock. Only then are dates, references and errors compared.
+    pub(super) fn is_dated(&self) -> bool {
+        self.scenario.clock.is_some()
+    }
+
+    /// A closing read that keeps failing, and its error.
+    pub(super) fn unreadable(&self) -> Option<(&String, &String)> {
+        let (f, reads) = self.reads.iter().find(|(_, reads)| reads.failures >= FAILED_READS)?;
+        Some((f, reads.error.as_ref()?))
+    }
+
+    /// The sorted dates of each field, in the state and in the replies that count.
+    pub(super) fn dates(&self, counts: impl Fn(&Step) -> bool) -> BTreeMap<&str, Vec<f64>> {
+        let replies = self.steps.iter().filter(|step| counts(step)).flat_map(|step| &step.dates);
+        let mut fields = BTreeMap::<&str, Vec<f64>>::new();
+        for (path, date) in self.reads.values().flat_map(|it| &it.dates).chain(replies) {
+            fields.entry(path).or_default().push(*date);
+        }
+        fields.values_mut().for_each(|dates| dates.compact_sort_by(f64::total_cmp));
+        fields
+    }
+
+    /// The state and the replies that count, each with its operation, and a name that no other has.
+    pub(super) fn results(&self, counts: impl Fn(&Step) -> bool) -> Vec<(&str, &str, &Value)> {
+        let replies =
+            self.steps.iter().filter(|step| counts(step)).filter_map(|step| match &step.reply {
+                Reply::Accepted(_, value) => Some((&*step.call.f, &*step.label, value)),
+                _ => None,
+            });
+        self.state().map(|(f, value)| (&**f, &**f, value)).chain(replies).collect()
     }
 
     /// The error of a closing read whose last attempt failed.
@@ -172,11 +237,6 @@ impl Observation {
             .steps
             .iter()
             .any(|it| matches!(it.reply, Reply::Unknown(status, _) if status != Some(500)))
-    }
-
-    /// Whether each operation succeeded.
-    pub fn is_accepted(&self) -> bool {
-        self.steps.iter().all(Step::is_accepted)
     }
 
     /// The paths at which its last two reads differ.
@@ -221,6 +281,17 @@ impl Observation {
             .names
             .iter()
             .fold(text.to_owned(), |text, (own, name)| text.replace(name, own))
+    }
+
+    /// Normalizes a result of `f` without its ignored fields, and adds its dates.
+    fn comparable(&mut self, f: &str, mut result: Value, dates: &mut Dates) -> Value {
+        paths::remove(&mut result, f, &self.ignored, &mut self.removed);
+        if self.is_dated() {
+            leaves(&result, f, &mut |path, value| {
+                dates.extend(times::dates(value).map(|date| (self.rename(path), date)))
+            });
+        }
+        self.normalize(&result)
     }
 
     /// A result with sorted lists, and without times, its key and its unique values.

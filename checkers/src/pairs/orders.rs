@@ -5,9 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use danso_vocab::Value;
 use danso_vocab::compact::CompactCollect;
 
-use super::ids::{IdFields, leaves};
-use super::observation::{Observation, Reply, Step, TIME};
+use super::dates::DateFields;
+use super::ids::IdFields;
+use super::observation::{Observation, Reply, Step};
 use super::pattern::{Difference, Pattern};
+use super::references::References;
 
 /// The node of a new object.
 pub(super) const ROOT: usize = 0;
@@ -23,7 +25,9 @@ pub(super) struct Node<'a> {
     /// The runs that ended here, and what their closing reads returned.
     pub(super) runs: Vec<&'a Observation>,
     state: BTreeMap<&'a str, Pattern>,
-    pub(super) ids: IdFields,
+    ids: IdFields,
+    references: References,
+    pub(super) dates: DateFields,
 }
 
 /// The results of the serial runs.
@@ -31,15 +35,27 @@ pub struct SerialOrders<'a> {
     pub(super) nodes: Vec<Node<'a>>,
     /// The paths that vary in any order. Outside of lists, they are ignored in all orders.
     pub(super) varying: BTreeSet<String>,
+    /// The same for the orders of all pairs.
+    pub(super) varying_anywhere: BTreeSet<String>,
+    /// All serial runs, also those with errors.
+    pub(super) runs: Vec<&'a Observation>,
 }
 
 impl<'a> SerialOrders<'a> {
     /// Learns from those of these runs that are serial, and whose results are all known. Status 500
     /// is a result only of an order that never ends without an error.
     pub fn new(runs: impl IntoIterator<Item = &'a Observation>) -> SerialOrders<'a> {
-        let mut orders = SerialOrders { nodes: vec![Node::default()], varying: BTreeSet::new() };
-        let serial = runs.into_iter().filter(|run| run.scenario.trial.is_none());
-        let (clean, mut failed): (Vec<_>, Vec<_>) = serial
+        let runs: Vec<_> = runs.into_iter().filter(|run| run.scenario.trial.is_none()).collect();
+        let mut orders = SerialOrders {
+            nodes: vec![Node::default()],
+            varying: BTreeSet::new(),
+            varying_anywhere: BTreeSet::new(),
+            runs,
+        };
+        let (clean, mut failed): (Vec<_>, Vec<_>) = orders
+            .runs
+            .iter()
+            .copied()
             .filter(|run| run.is_answered() && run.unread().is_none())
             .partition(|run| run.error().is_none());
         let labels = |run: &'a Observation| Vec::from_iter(run.steps.iter().map(|it| &it.label));
@@ -48,12 +64,28 @@ impl<'a> SerialOrders<'a> {
         clean.into_iter().chain(failed).for_each(|run| orders.add(run));
         for node in &mut orders.nodes {
             node.ids = IdFields::new(&node.runs);
+            node.dates = DateFields::new(&node.runs);
             let reply = node.step.zip(node.reply.as_ref()).map(|(step, it)| (&*step.call.f, it));
             for (f, pattern) in node.state.iter().map(|(f, it)| (*f, it)).chain(reply) {
                 pattern.varying(f, &mut orders.varying);
             }
         }
+        orders.varying_anywhere.clone_from(&orders.varying);
         orders
+    }
+
+    /// The orders of the operations of these trials alone; `None` if all are to judge them.
+    pub fn of_pair(&self, trials: &[&Observation]) -> Option<SerialOrders<'a>> {
+        trials.first().filter(|trial| trial.is_dated())?;
+        let labels =
+            trials.iter().flat_map(|trial| &trial.steps).map(|step| &step.label).collect_set();
+        let is_own = |run: &&Observation| run.steps.iter().all(|step| labels.contains(&step.label));
+        let mut own = SerialOrders::new(self.runs.iter().copied().filter(is_own));
+        own.varying_anywhere.clone_from(&self.varying);
+        for node in &mut own.nodes {
+            node.references = References::new(&node.runs, &own.varying);
+        }
+        Some(own)
     }
 
     fn add(&mut self, run: &'a Observation) {
@@ -65,7 +97,10 @@ impl<'a> SerialOrders<'a> {
                 self.nodes.push(Node { step: Some(step), ..Node::default() });
             }
             if let Reply::Accepted(_, value) = &step.reply {
-                self.nodes[at].reply.get_or_insert_with(|| Pattern::new(value)).widen(value);
+                self.nodes[at]
+                    .reply
+                    .get_or_insert_with(|| Pattern::new(value))
+                    .widen_with(value, run.is_dated());
             }
         }
         let node = &mut self.nodes[at];
@@ -73,7 +108,10 @@ impl<'a> SerialOrders<'a> {
         // Two results of one run differ only in what changes with every read.
         for (f, reads) in &run.reads {
             for value in &reads.results {
-                node.state.entry(f).or_insert_with(|| Pattern::new(value)).widen(value);
+                node.state
+                    .entry(f)
+                    .or_insert_with(|| Pattern::new(value))
+                    .widen_with(value, run.is_dated());
             }
         }
     }
@@ -120,27 +158,77 @@ impl<'a> SerialOrders<'a> {
 
     /// How the last reads of a run differ from those at this node.
     pub(super) fn state_differences(&self, node: usize, run: &Observation) -> Vec<Difference> {
+        if let Some((f, error)) = run.unreadable() {
+            return vec![Difference::new(f.clone(), "readable", error)];
+        }
         let compared = run.state().filter_map(|(f, value)| {
             Some(self.compare(self.nodes[node].state.get(&**f)?, f, value))
         });
         compared.flatten().collect()
     }
 
+    /// How the ids and dates of a trial differ from those at this node, in the state and the replies that count.
+    pub(super) fn differences_of_ids_and_dates(
+        &self,
+        node: usize,
+        trial: &Observation,
+        counts: &dyn Fn(&Step) -> bool,
+    ) -> Vec<Difference> {
+        let Node { ids, references, dates, .. } = &self.nodes[node];
+        [
+            ids.differences(trial, counts),
+            references.differences(trial, &self.varying, counts),
+            dates.differences(trial, counts),
+        ]
+        .concat()
+    }
+
+    /// Each operation with the nodes before and after it.
+    fn edges(&self) -> impl Iterator<Item = (usize, &'a Step, usize)> {
+        let all =
+            self.nodes.iter().enumerate().flat_map(|(before, node)| {
+                node.children.values().map(move |after| (before, *after))
+            });
+        all.filter_map(|(before, after)| Some((before, self.nodes[after].step?, after)))
+    }
+
+    /// Whether the closing reads tell these two nodes apart.
+    fn differ(&self, one: usize, other: usize) -> bool {
+        [(one, other), (other, one)].into_iter().all(|(own, other)| {
+            let differs = |run: &&Observation| {
+                !self.state_differences(other, run).is_empty()
+                    || !self.nodes[other].dates.differences(run, |_| false).is_empty()
+            };
+            !self.nodes[own].runs.is_empty() && self.nodes[own].runs.iter().all(differs)
+        })
+    }
+
     /// For each operation, whether the closing reads have ever shown its effect.
     pub(super) fn effects(&self) -> BTreeMap<&'a str, bool> {
         let mut shown = BTreeMap::new();
-        for (before, node) in self.nodes.iter().enumerate() {
-            for after in node.children.values() {
-                let Node { step: Some(step), runs, .. } = &self.nodes[*after] else { continue };
-                let differ = |runs: &[&Observation], other| {
-                    !runs.is_empty()
-                        && runs.iter().all(|run| !self.state_differences(other, run).is_empty())
-                };
-                let is_shown: &mut bool = shown.entry(&*step.call.f).or_default();
-                *is_shown = *is_shown || differ(runs, before) && differ(&node.runs, *after);
-            }
+        for (before, step, after) in self.edges() {
+            let is_shown: &mut bool = shown.entry(&*step.call.f).or_default();
+            *is_shown = *is_shown || self.differ(before, after);
         }
         shown
+    }
+
+    /// Whether a reply may be a refusal despite its status: no serial call with an effect had its form.
+    pub(super) fn looks_refused(&self, step: &Step) -> bool {
+        let Reply::Accepted(_, value) = &step.reply else { return false };
+        let successes = self.edges().filter(|(before, own, after)| {
+            own.call.f == step.call.f && self.differ(*before, *after)
+        });
+        let mut replies =
+            successes.filter_map(|(.., after)| self.nodes[after].reply.as_ref()).peekable();
+        replies.peek().is_some() && !replies.any(|reply| reply.has_form_of(value))
+    }
+
+    /// Whether it has status 500, which its operation never had serially.
+    pub(super) fn is_new_error(&self, step: &Step) -> bool {
+        let mut serial = self.runs.iter().flat_map(|run| &run.steps);
+        step.has_server_error()
+            && !serial.any(|own| own.call.f == step.call.f && own.has_server_error())
     }
 
     /// The reply to an operation that has succeeded in no order.
@@ -148,24 +236,5 @@ impl<'a> SerialOrders<'a> {
         let mut steps = self.nodes.iter().filter_map(|it| it.step).filter(|it| it.call.f == f);
         let first = steps.clone().next()?;
         (!steps.any(Step::is_accepted)).then(|| first.reply.word())
-    }
-
-    /// The paths at which something is not compared.
-    pub(super) fn ignored(&self) -> BTreeSet<String> {
-        let mut paths = self.varying.clone();
-        let mut add = |path: &str, value: &Value| {
-            paths.extend(value.str().filter(|it| it.contains(TIME)).map(|_| path.to_owned()))
-        };
-        for node in &self.nodes {
-            node.runs
-                .iter()
-                .take(1)
-                .flat_map(|run| run.state())
-                .for_each(|(f, it)| leaves(it, f, &mut add));
-            if let Some(Step { call, reply: Reply::Accepted(_, value), .. }) = node.step {
-                leaves(value, &call.f, &mut add);
-            }
-        }
-        paths
     }
 }

@@ -8,11 +8,13 @@ use danso_vocab::compact::{CompactCollect, CompactSort};
 
 /// What stands for a field or an element that does not exist.
 pub(super) const ABSENT: &str = "absent";
+/// What follows the path of a map whose fields have other names in each run.
+pub(super) const NAMES: &str = " (names of fields)";
 /// The number of elements among which the most similar one is looked for, on each side of its position.
 const MAX_DISTANCE: usize = 32;
 
 /// A set of values. Their lists are sorted.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Pattern {
     Exact(Value),
     /// Any number, text or truth value.
@@ -24,7 +26,7 @@ pub(super) enum Pattern {
 }
 
 /// Elements in any order.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Bag {
     elements: Vec<Pattern>,
     /// Whether there may be others.
@@ -98,19 +100,42 @@ impl Pattern {
         }
     }
 
+    /// Whether a value has the same fields, each of the same sort: null, a scalar, a list or such a map.
+    pub(super) fn has_form_of(&self, value: &Value) -> bool {
+        match (self, value) {
+            (Pattern::Any, _) | (Pattern::List(_), Value::List(_)) => true,
+            (Pattern::Exact(Value::Nil), _) => value.is_nil(),
+            (Pattern::Exact(_) | Pattern::Scalar, _) => is_scalar(value),
+            (Pattern::Map(fields, rest), Value::Map(map)) => {
+                fields.iter().all(|(name, own)| map.get(name).is_some_and(|it| own.has_form_of(it)))
+                    && rest.allows(others(fields, map).0.len())
+            }
+            _ => false,
+        }
+    }
+
     /// Allows this value too, and little else.
     pub(super) fn widen(&mut self, value: &Value) {
+        self.widen_with(value, false);
+    }
+
+    /// The same. With `equal_elements`, what varies in one element may also vary in those that were equal to it.
+    pub(super) fn widen_with(&mut self, value: &Value, equal_elements: bool) {
         if self.matches(value) {
             return;
         }
         match (&mut *self, value) {
-            (Pattern::List(bag), Value::List(list)) => bag.widen(&Vec::from_iter(list)),
+            (Pattern::List(bag), Value::List(list)) => {
+                bag.widen(&Vec::from_iter(list), equal_elements)
+            }
             (Pattern::Map(fields, rest), Value::Map(map)) => {
                 rest.elements.extend(
                     fields.extract_if(.., |name, _| !map.contains_key(name)).map(|it| it.1),
                 );
-                fields.iter_mut().for_each(|(name, own)| own.widen(&map[name]));
-                rest.widen(&others(fields, map).1);
+                fields
+                    .iter_mut()
+                    .for_each(|(name, own)| own.widen_with(&map[name], equal_elements));
+                rest.widen(&others(fields, map).1, false);
             }
             (Pattern::Exact(own), _) if is_scalar(own) && is_scalar(value) => {
                 *self = Pattern::Scalar
@@ -201,9 +226,7 @@ impl Pattern {
             Pattern::List(bag) => (bag, "elements"),
             Pattern::Map(fields, rest) => {
                 fields.iter().for_each(|(name, it)| it.varying(&format!("{path}.{name}"), all));
-                all.extend(
-                    (!rest.elements.is_empty()).then(|| format!("{path} (names of fields)")),
-                );
+                all.extend((!rest.elements.is_empty()).then(|| format!("{path}{NAMES}")));
                 (rest, "fields")
             }
         };
@@ -254,11 +277,23 @@ impl Bag {
         }
     }
 
-    fn widen(&mut self, values: &[&Value]) {
+    fn widen(&mut self, values: &[&Value], equal_elements: bool) {
         self.is_open |= values.len() != self.elements.len();
         let mut chosen = self.align(values).into_iter();
-        self.elements
-            .retain_mut(|own| chosen.next().flatten().map(|at| own.widen(values[at])).is_some());
+        let mut changed = BTreeMap::new();
+        self.elements.retain_mut(|own| {
+            let Some(value) = chosen.next().flatten().map(|at| values[at]) else { return false };
+            if equal_elements && !own.matches(value) {
+                changed.insert(own.clone(), value);
+            }
+            own.widen_with(value, equal_elements);
+            true
+        });
+        for own in &mut self.elements {
+            if let Some(value) = changed.get(own) {
+                own.widen_with(value, true);
+            }
+        }
     }
 
     fn differences(
@@ -390,7 +425,7 @@ mod tests {
                 || Value::List((0..rng.between(3, 4)).map(|_| random(rng, case % 3)).collect());
             let (samples, other) = ([list(), list(), list()], list());
             let mut pattern = Pattern::new(&samples[0]);
-            samples.iter().for_each(|it| pattern.widen(it));
+            samples.iter().for_each(|it| pattern.widen_with(it, case % 2 == 0));
             assert!(samples.iter().all(|it| pattern.matches(it)), "{samples:?}");
             let (Pattern::List(bag), values) = (&pattern, Vec::from_iter(other.list().unwrap()))
             else {

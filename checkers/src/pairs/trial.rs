@@ -18,6 +18,14 @@ pub const REPETITIONS: usize = 3;
 /// chance that a random result has occurred only in trials.
 const MISMATCHES: usize = 3;
 const MISMATCHES_AT_VARYING_PATHS: usize = 14;
+/// Dated runs have many more trials than serial runs, so they need a significance level instead.
+const LEVEL: f64 = 0.02;
+const LEVEL_AT_VARYING_PATHS: f64 = 1e-4;
+
+/// The probability that so many random results all fall on trials, and none on a serial run (Fisher's exact test).
+fn chance(mismatches: usize, trials: usize, serial: usize) -> f64 {
+    (0..mismatches).map(|at| (trials - at) as f64 / (trials + serial - at) as f64).product()
+}
 
 /// What the serial orders say about the trials of a pair.
 pub struct Assessment {
@@ -29,6 +37,8 @@ pub struct Assessment {
     pub mismatches: usize,
     /// Why these are not an anomaly yet.
     pub doubt: Option<String>,
+    /// Whether an operation of the worst trial may have had no effect.
+    pub needs_partial_orders: bool,
 }
 
 /// What the serial orders say about a trial, from the least serious.
@@ -40,6 +50,8 @@ pub enum Judgment {
     Allowed,
     /// Why it cannot be judged.
     Undecided(String),
+    /// One explains it, apart from a status 500 that never occurred serially.
+    ServerError,
     /// One has its state, but with other replies.
     ImpossibleReply,
     /// None has its state.
@@ -49,7 +61,7 @@ pub enum Judgment {
 impl Judgment {
     /// Whether no serial order explains the trial.
     pub fn is_mismatch(&self) -> bool {
-        *self >= Judgment::ImpossibleReply
+        *self >= Judgment::ServerError
     }
 }
 
@@ -88,9 +100,22 @@ fn history(steps: usize) -> History {
 impl SerialOrders<'_> {
     /// Judges a trial. The operations in `allowed` may have impossible replies.
     fn judge(&self, trial: &Observation, allowed: &BTreeSet<String>) -> Judgment {
-        if let Some(why) = trial.unread().or_else(|| self.missing(trial)) {
+        let is_damaged = trial.is_dated()
+            && trial.unreadable().is_some()
+            && self.runs.iter().all(|run| run.unreadable().is_none());
+        if let Some(why) = trial.unread().filter(|_| !is_damaged).or_else(|| self.missing(trial)) {
             return Judgment::Undecided(why);
         }
+        let errors = trial
+            .steps
+            .iter()
+            .rev()
+            .take(2)
+            .filter(|step| trial.is_dated() && self.is_new_error(step));
+        let of_error = |step: &Step| {
+            if allowed.contains(&*step.call.f) { Judgment::Allowed } else { Judgment::ServerError }
+        };
+        let least = errors.map(of_error).max().unwrap_or(Judgment::Explained);
         for judgment in [Judgment::Explained, Judgment::Allowed, Judgment::ImpossibleReply] {
             let is_compared = |step: &Step| match judgment {
                 Judgment::Explained => true,
@@ -100,7 +125,7 @@ impl SerialOrders<'_> {
             let checker = linearizable(AnyOf(self.transitions(trial, &is_compared)));
             let finding = checker.check(&history(trial.steps.len()), &Limits::default());
             match finding.verdict {
-                Verdict::Valid => return judgment,
+                Verdict::Valid => return judgment.max(least),
                 Verdict::Unknown => return Judgment::Undecided(finding.reason),
                 Verdict::Invalid => {}
             }
@@ -145,26 +170,74 @@ impl SerialOrders<'_> {
             () if self.repetitions(trial) < REPETITIONS => {
                 Some("the serial orders were not repeated".to_owned())
             }
-            () => (mismatches
-                < if self.may_be_chance(trial) { MISMATCHES_AT_VARYING_PATHS } else { MISMATCHES })
-            .then(|| {
-                format!(
-                    "only in {mismatches} of {} trials, so it may be a rare serial result",
-                    trials.len()
-                )
-            }),
+            () => {
+                (!self.is_significant(trials, &judgments, self.may_be_chance(trial))).then(|| {
+                    format!(
+                        "only in {mismatches} of {} trials, so it may be a rare serial result",
+                        trials.len()
+                    )
+                })
+            }
         };
-        Some(Assessment { judgments, worst, mismatches, doubt })
+        let needs_partial_orders = mismatches > 0 && self.candidates(trial).len() > 2;
+        Some(Assessment { judgments, worst, mismatches, doubt, needs_partial_orders })
     }
 
-    /// How often both orders of a trial have run after it.
+    /// Whether the mismatches are too many to be results that the serial runs lack by chance.
+    fn is_significant(
+        &self,
+        trials: &[&Observation],
+        judgments: &[Judgment],
+        is_at_varying_paths: bool,
+    ) -> bool {
+        let mismatches = judgments.iter().filter(|it| it.is_mismatch()).count();
+        if !trials[0].is_dated() {
+            return mismatches
+                >= if is_at_varying_paths { MISMATCHES_AT_VARYING_PATHS } else { MISMATCHES };
+        }
+        let serial = self
+            .runs
+            .iter()
+            .filter(|run| trials.iter().any(|it| it.steps.len() == run.steps.len()))
+            .count();
+        let repeated = trials
+            .iter()
+            .zip(judgments)
+            .filter(|(it, _)| it.scenario.trial.as_ref().is_some_and(|it| it.is_repetition));
+        let (again, repetitions) =
+            (repeated.clone().filter(|(_, it)| it.is_mismatch()).count(), repeated.count());
+        let least = chance(mismatches, trials.len(), serial).min(chance(
+            again,
+            repetitions,
+            serial.min(2 * repetitions),
+        ));
+        mismatches >= MISMATCHES
+            && least <= if is_at_varying_paths { LEVEL_AT_VARYING_PATHS } else { LEVEL }
+    }
+
+    /// The orders that could explain a trial: also those without an operation that may have had no effect.
+    pub(super) fn candidates(&self, trial: &Observation) -> Vec<Vec<usize>> {
+        let mut orders = Vec::from(trial.both_orders());
+        for (at, step) in trial.steps.iter().enumerate().rev().take(2) {
+            if !step.is_accepted() || trial.is_dated() && self.looks_refused(step) {
+                let without =
+                    |order: Vec<usize>| order.into_iter().filter(|it| *it != at).collect();
+                orders.extend(orders.clone().into_iter().map(without));
+            }
+        }
+        orders
+    }
+
+    /// How often each of them has run after the trial. Only then is it known what changes with time.
     fn repetitions(&self, trial: &Observation) -> usize {
-        let [one, other] = trial.both_orders().map(|order| {
+        let orders =
+            if trial.is_dated() { self.candidates(trial) } else { trial.both_orders().into() };
+        let counts = orders.iter().map(|order| {
             let ways = self.ways(order.iter().map(|at| &trial.steps[*at]));
             let runs = ways.iter().flat_map(|way| &self.nodes[way[order.len()]].runs);
             runs.filter(|run| run.scenario.read > trial.scenario.read).count()
         });
-        one.min(other)
+        counts.min().unwrap_or(0)
     }
 
     fn transitions(&self, trial: &Observation, is_compared: &dyn Fn(&Step) -> bool) -> Transitions {
@@ -181,7 +254,9 @@ impl SerialOrders<'_> {
                     // Contention may cause any refusal or error, provided that it has no effect. But
                     // a status that the serial order has too must have its effect, such as a count.
                     let may_do_nothing = match step.reply {
-                        Reply::Accepted(..) => false,
+                        Reply::Accepted(..) => {
+                            !is_compared(step) && trial.is_dated() && self.looks_refused(step)
+                        }
                         Reply::Refused(Some(_)) => next
                             .iter()
                             .all(|child| !self.reply_differences(*child, step).is_empty()),
@@ -195,7 +270,7 @@ impl SerialOrders<'_> {
             nodes.retain(|node| {
                 !self.nodes[*node].runs.is_empty()
                     && self.state_differences(*node, trial).is_empty()
-                    && self.nodes[*node].ids.differences(trial, is_compared).is_empty()
+                    && self.differences_of_ids_and_dates(*node, trial, is_compared).is_empty()
             });
             table.extend(
                 nodes.into_iter().map(|node| ((node, trial.steps.len() as i64), vec![node])),

@@ -28,7 +28,7 @@ pub fn diagram(record: &Record<'_>, log: &[LoggedCall], anomaly: &Anomaly) -> Ve
     if let Some(scenario) = anomaly.trial(&scenarios, record.history)
         && let Some((ops, own)) = scenario.concurrent(record.history).zip(scenario.trial.as_ref())
     {
-        return trial::rows(record, log, ops, own.held.as_ref().map(|it| it.number));
+        return trial::rows(record, log, ops, own.held.as_ref());
     }
     let index = index::Index::new(record, log);
     rows::build(record, &index, &select::select(&index, anomaly))

@@ -42,14 +42,24 @@ pub(crate) fn summary(history: &History, plan: &RunPlan) -> Option<String> {
     let count = counted(pairs::list(plan)?.pairs.len(), "pair");
     let held =
         Scenario::from_history(history).ok()?.into_iter().filter_map(|it| it.trial?.held).count();
-    let missed =
-        PairReport::from_history(history).ok()?.into_iter().flat_map(|it| it.missed).collect_set();
+    let reports = PairReport::from_history(history).ok()?;
+    let left: u64 = reports.iter().map(|it| it.holds_left).sum();
+    let missed = reports.into_iter().flat_map(|it| it.missed).collect_set();
     let mut text =
         if pairs::is_serial(plan) { String::new() } else { format!("completed {count}; ") };
     text += &match held {
-        0 => "danso saw no write to hold, so operations only began together".to_owned(),
-        _ => format!("a write was held in {}", counted(held, "trial")),
+        0 if !missed.is_empty() => {
+            "no call could be held, so operations only began together".to_owned()
+        }
+        0 => "danso saw no call to hold, so operations only began together".to_owned(),
+        _ => format!("a call was held in {}", counted(held, "trial")),
     };
+    if left > 0 {
+        text += &format!(
+            "; {} left out, for `danso hunt` or pairs.all-holds = true",
+            counted(left, "hold")
+        );
+    }
     text.extend(
         (!missed.is_empty()).then(|| format!("; not reached: {}", listed(&Vec::from_iter(missed)))),
     );

@@ -107,7 +107,8 @@ impl Anomaly {
     /// The first fields in which its trial differs from the serial orders, as inert text.
     pub fn field_rows(&self) -> Vec<FieldRow> {
         let rows = self.evidence.iter().filter_map(|line| match line {
-            Evidence::Field(FieldRow { field, values }) => Some(FieldRow {
+            Evidence::Field(FieldRow { field, values, alone }) => Some(FieldRow {
+                alone: alone.as_ref().map(|it| it.each_ref().map(|text| inert::brief(text, 160))),
                 field: inert::brief(field, 200),
                 values: values.each_ref().map(|value| inert::brief(value, 160)),
             }),

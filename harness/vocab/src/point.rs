@@ -4,6 +4,8 @@
 
 mod calls;
 mod name;
+#[doc(hidden)]
+pub mod sql;
 mod table;
 
 use std::fmt;

@@ -25,6 +25,18 @@ pub struct Scenario {
     pub names: Vec<(String, String)>,
     /// `None` for a serial order.
     pub trial: Option<Trial>,
+    /// A run without it is judged as in the release that recorded it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub clock: Option<ScenarioClock>,
+}
+
+/// When a [`Scenario`] took place.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ScenarioClock {
+    /// When the history began, in milliseconds since 1970.
+    pub origin_ms: u64,
+    /// When the creation of its object began, in the time of the history.
+    pub created: u64,
 }
 
 /// An operation of a [`Scenario`].
@@ -43,6 +55,9 @@ pub struct Trial {
     pub pair: Pair,
     /// The call of the first one that was held while the second one ran.
     pub held: Option<HeldCall>,
+    /// Whether it repeats a trial that matched no order, in turns with the orders.
+    #[serde(default)]
+    pub is_repetition: bool,
 }
 
 /// A call between services that was held.
@@ -52,6 +67,9 @@ pub struct HeldCall {
     pub point: String,
     /// Its number in the log of calls.
     pub number: u64,
+    /// If its reply was held, and not its request: when that continued.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reply_resumed: Option<u64>,
 }
 
 /// The end of the work on a pair.
@@ -59,8 +77,11 @@ pub struct HeldCall {
 pub struct PairReport {
     /// Its operations.
     pub pair: Pair,
-    /// The writes that an operation made when it ran alone, but not in its trials.
+    /// The calls that an operation made when it ran alone, but not in its trials.
     pub missed: Vec<String>,
+    /// The number of messages that could have been held too.
+    #[serde(default)]
+    pub holds_left: u64,
     /// Why it was not completed.
     pub problem: Option<String>,
 }

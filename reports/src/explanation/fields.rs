@@ -6,23 +6,23 @@ use maud::{Markup, html};
 use crate::layout::scroller;
 
 /// The widths that a field and a value get on a terminal, however long the others are.
-const MIN_WIDTHS: [usize; 4] = [24, 8, 8, 8];
+const MIN_WIDTHS: [usize; 2] = [24, 8];
 
 /// A line of titles and one for each row, of at most so many columns.
 pub(super) fn lines(rows: &[FieldRow], columns: usize) -> Vec<String> {
-    let titles = FieldRow { field: String::new(), values: FieldRow::TITLES.map(str::to_owned) };
-    let cells: Vec<Vec<Vec<char>>> = [&titles]
-        .into_iter()
-        .chain(rows)
-        .map(|row| {
-            [&row.field].into_iter().chain(&row.values).map(|it| it.chars().collect()).collect()
-        })
-        .collect();
-    let mut widths =
-        [0, 1, 2, 3].map(|at| cells.iter().map(|row| row[at].len()).max().unwrap_or(0));
+    let titles = rows.iter().take(1).map(|row| ("", row, 0));
+    let count = 1 + rows.first().map_or(0, |row| row.columns().len());
+    let texts = |(field, row, part): (&str, &FieldRow, usize)| {
+        let texts = [field].into_iter().chain(row.columns().into_iter().map(|column| column[part]));
+        texts.chain([""]).take(count).map(|it| it.chars().collect()).collect()
+    };
+    let cells: Vec<Vec<Vec<char>>> =
+        titles.chain(rows.iter().map(|row| (&*row.field, row, 1))).map(texts).collect();
+    let mut widths: Vec<_> =
+        (0..count).map(|at| cells.iter().map(|row| row[at].len()).max().unwrap_or(0)).collect();
     while widths.iter().map(|it| it + 2).sum::<usize>() > columns {
-        widths[(0..4).max_by_key(|at| widths[*at].saturating_sub(MIN_WIDTHS[*at])).unwrap_or(0)] -=
-            1;
+        let widest = (0..count).max_by_key(|at| widths[*at].saturating_sub(MIN_WIDTHS[1.min(*at)]));
+        widths[widest.unwrap_or(0)] -= 1;
     }
     let cell = |(at, text): (usize, &Vec<char>)| {
         let width = widths[at];
@@ -42,10 +42,10 @@ pub(super) fn lines(rows: &[FieldRow], columns: usize) -> Vec<String> {
 pub(crate) fn table(rows: &[FieldRow], name: &str) -> Markup {
     let table = html! {
         table {
-            thead { tr { th { "field" } @for title in FieldRow::TITLES { th { (title) } } } }
-            tbody { @for FieldRow { field, values } in rows { tr {
-                th .value scope="row" { (field) }
-                @for value in values { td .value { @if *value == values[2] { (value) } @else { b { (value) } } } }
+            thead { tr { th { "field" } @for [title, _] in rows.iter().take(1).flat_map(FieldRow::columns) { th { (title) } } } }
+            tbody { @for row in rows { tr {
+                th .value scope="row" { (row.field) }
+                @for [_, value] in row.columns() { td .value { @if value == row.values[2] { (value) } @else { b { (value) } } } }
             } } }
         }
     };

@@ -200,11 +200,13 @@ pub fn lines(explanation: &Explanation, rows: usize) -> Vec<Line> {
     let is_needed = |at: &usize| explanation.steps[*at].kind != StepKind::Log;
     let needed: usize = (0..steps.len()).filter(is_needed).map(|at| steps[at].len()).sum();
     let mut room = rows.saturating_sub(all.len());
-    notes.truncate(room.saturating_sub(needed).max(if explanation.fields.is_empty() {
-        room / 3
-    } else {
-        0
-    }));
+    // The calls of a trial are many, and say less than the advice in its notes.
+    let least = match explanation.pair {
+        _ if !explanation.fields.is_empty() => 0,
+        Some(_) => room / 2,
+        None => room / 3,
+    };
+    notes.truncate(room.saturating_sub(needed).max(least));
     room -= notes.len();
     let definition = paragraph(Tone::Faint, &explanation.definition, 3);
     if needed + definition.len() <= room && !is_labelled(explanation) {

@@ -52,6 +52,9 @@ pub(super) struct WorkloadConfig {
     /// does. An empty table selects all pairs.
     #[schemars(example = json!({ "only": [["hold", "cancel"]], "times": 3 }))]
     pub(super) pairs: Option<PairsConfig>,
+    /// With the model `serial`: fields that are not compared, by the paths that danso prints. `[]` is each element of a list.
+    #[schemars(example = ["look.body.entries[].number"])]
+    pub(super) ignore: Option<Vec<String>>,
     /// The operations, by name.
     #[serde(default)]
     #[schemars(example = json!({ "look": { "reads": true } }))]
@@ -131,6 +134,10 @@ pub(super) struct PairsConfig {
     /// No further pair begins after this time, and the verdict is then not `valid`.
     #[schemars(example = &"10m")]
     pub(super) time: Option<TimeSpan>,
+    /// Holds every request and every reply to a read, and not only the writes and the most promising others.
+    #[serde(default, rename = "all-holds")]
+    #[schemars(example = true)]
+    pub(super) all_holds: bool,
 }
 
 #[derive(Deserialize, JsonSchema)]

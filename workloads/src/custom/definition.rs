@@ -225,6 +225,9 @@ fn serial(config: &WorkloadConfig, ops: &[Operation]) -> Result<Option<Serial>, 
         .collect_set();
     let mistake = |at: &[&str], why: &str| Err(ConfigError::new(why).within(at));
     if config.model.0.str() != Some(pairs::NAME) {
+        if config.ignore.is_some() {
+            return mistake(&["ignore"], "`ignore` needs model = \"serial\": remove it");
+        }
         return allowed.first().map_or(Ok(None), |op| {
             mistake(&["ops", op, "allow"], "`allow` needs model = \"serial\": remove it")
         });
@@ -253,11 +256,24 @@ fn serial(config: &WorkloadConfig, ops: &[Operation]) -> Result<Option<Serial>, 
             "the model serial needs an operation that returns the whole object, as in look = { reads = true }",
         );
     }
+    let ignored =
+        config.ignore.iter().flatten().map(|path| pairs::general_path(path)).collect_set();
+    let has_operation =
+        |path: &&String| ops.iter().any(|op| path.split(['.', '[']).next() == Some(&op.name));
+    if let Some(path) = ignored.iter().find(|path| !has_operation(path)) {
+        return mistake(
+            &["ignore"],
+            &format!(
+                "`{path}` must begin with the name of an operation, as in \"look.body.number\""
+            ),
+        );
+    }
     let writes = ops.iter().filter(|op| !op.reads).map(|op| op.name.clone()).collect_set();
     Ok(Some(Serial {
         closing_reads: closing().map(|op| op.name.clone()).collect(),
         writes,
         allowed,
+        ignored,
     }))
 }
 

@@ -23,6 +23,8 @@ pub struct PairList {
     pub times: u32,
     /// When no further pair begins.
     pub time: Option<Duration>,
+    /// Whether no hold is left out.
+    pub all_holds: bool,
 }
 
 impl PairList {
@@ -45,7 +47,12 @@ impl PairList {
         if pairs.is_empty() {
             return Err(ConfigError::new("there are no pairs: add an operation that writes"));
         }
-        Ok(PairList { pairs, times, time: config.time.map(|time| time.0) })
+        Ok(PairList {
+            pairs,
+            times,
+            time: config.time.map(|time| time.0),
+            all_holds: config.all_holds,
+        })
     }
 
     /// Makes it part of the parameters of a workload.
@@ -53,6 +60,7 @@ impl PairList {
         let entries = [
             Some(("only", self.pairs.clone().into())),
             (self.times > 1).then(|| ("times", i64::from(self.times).into())),
+            self.all_holds.then(|| ("all-holds", true.into())),
             self.time.map(|time| ("time", format!("{}ms", time.as_millis()).into())),
         ];
         let table = entries.into_iter().flatten().map(|(name, value)| (name.to_owned(), value));

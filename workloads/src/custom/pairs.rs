@@ -1,7 +1,8 @@
-//! Performs pairs of operations in place of a load. In each trial one of them is held before a write
+//! Performs pairs of operations in place of a load. In each trial one of them is held at a call
 //! while the other runs, or both begin together. With the model `serial`, their serial orders run too.
 
 mod cases;
+mod holds;
 mod observations;
 mod scenario;
 #[cfg(test)]
@@ -10,25 +11,31 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use danso_checkers::pairs::{Assessment, REPETITIONS, SerialOrders};
-use danso_vocab::driver::{Driver, SecondStart, Write};
+use danso_checkers::pairs::{Assessment, Judgment, REPETITIONS, SerialOrders};
+use danso_vocab::driver::{Driver, SecondStart, TracedCall};
+use danso_vocab::point::Point;
 use danso_vocab::scenario::{PairReport, pair_name};
-use danso_vocab::{Rng, WorkerInfo};
+use danso_vocab::words::counted;
+use danso_vocab::{Rng, WorkerInfo, warning};
 
 use self::cases::{Action, Case};
+use self::holds::{Hold, Holds};
 use self::observations::Observations;
 use self::scenario::{Done, Problem, Scenarios};
+use super::creation::short;
 use super::definition::Definition;
+use super::pair_list::PairList;
 use super::run::Run;
 use super::values::Unique;
 
 /// The serial orders of a case, by client. A trial needs the first three if an operation has no effect.
 const ORDERS: [&[usize]; 5] = [&[], &[0], &[1], &[0, 1], &[1, 0]];
-/// How often a serial order with an error is attempted, and a trial that does not reach its write.
+/// How often a serial order with an error is attempted, and a trial that does not reach its call.
 const ATTEMPTS: u32 = 3;
-/// How often both operations begin together if danso sees their writes, and if it does not.
-const STARTS: (u32, u32) = (2, 12);
-/// How often a trial and its serial orders are repeated for one pair.
+/// How often both operations begin together in a case. More than two cases share twice as many, but each
+/// gets the second number.
+const STARTS: (usize, usize) = (12, 4);
+/// How often a trial and its serial orders are repeated for one case.
 const MAX_REPETITIONS: usize = 60;
 
 /// Performs the pairs of a run that has so many workers. With the model `serial`, unique numbers have
@@ -46,7 +53,9 @@ pub fn perform_pairs(run: &Run, driver: &mut dyn Driver, rng: &Rng, workers: u32
         observations: Observations::new(definition.settle),
         orders: BTreeMap::new(),
         open: Vec::new(),
-        anomalies: 0,
+        anomalous: Vec::new(),
+        repeated_writes: Vec::new(),
+        list,
         rng: rng.clone(),
     };
     for (at, pair) in list.pairs.iter().enumerate() {
@@ -54,10 +63,9 @@ pub fn perform_pairs(run: &Run, driver: &mut dyn Driver, rng: &Rng, workers: u32
         if at > 0 && list.time.is_some_and(|time| driver.now() >= began + time) {
             break;
         }
-        let found = if pairs.anomalies > 0 {
-            format!(", {} with an anomaly", pairs.anomalies)
-        } else {
-            String::new()
+        let found = match pairs.anomalous.len() {
+            0 => String::new(),
+            count => format!(", {count} with an anomaly"),
         };
         driver.progress(format!(
             "pair {} of {}{found}: {}",
@@ -69,9 +77,8 @@ pub fn perform_pairs(run: &Run, driver: &mut dyn Driver, rng: &Rng, workers: u32
             report: PairReport { pair: pair.clone(), ..PairReport::default() },
             ..PairWork::default()
         };
-        let tried = cases::cases(definition, pair, rng)
-            .iter()
-            .try_for_each(|case| pairs.try_case(case, list.times, &mut work));
+        let cases = cases::cases(definition, pair, &pairs.scenarios.choices);
+        let tried = cases.iter().try_for_each(|case| pairs.try_case(case, cases.len(), &mut work));
         // What changes slowly, such as a count of all objects, must not pass for the effect of an operation.
         let tried = tried
             .and_then(|()| if definition.is_serial() { pairs.run_serially(&[]) } else { Ok(()) });
@@ -83,12 +90,11 @@ pub fn perform_pairs(run: &Run, driver: &mut dyn Driver, rng: &Rng, workers: u32
             break;
         }
     }
-    while let Some(due) =
-        pairs.observations.next_due().filter(|_| !pairs.scenarios.driver.is_stopped())
-    {
-        pairs.scenarios.driver.wait_until(due);
-        pairs.review();
-    }
+    pairs.complete();
+    // Later pairs may have shown that a field varies. An anomaly in it then needs more repetitions.
+    pairs.open.append(&mut pairs.anomalous);
+    pairs.complete();
+    pairs.warn();
     pairs.scenarios.finish();
 }
 
@@ -97,8 +103,10 @@ pub fn perform_pairs(run: &Run, driver: &mut dyn Driver, rng: &Rng, workers: u32
 struct OrderRuns {
     count: u32,
     observations: Vec<usize>,
-    /// The writes that its last operation made each time. Others may be work in the background.
-    writes: Vec<Write>,
+    /// How often it made each writing call, at most.
+    writes: BTreeMap<Point, u32>,
+    /// The calls that its last operation made in any run.
+    calls: Vec<TracedCall>,
     /// The shortest duration of that operation.
     took: Duration,
 }
@@ -112,14 +120,19 @@ struct TrialPlan {
     start: SecondStart,
 }
 
-/// A pair that has no report yet.
+/// The work on a pair.
 #[derive(Default)]
 struct PairWork {
     report: PairReport,
     /// Its trials, and the serial runs that they need, by the positions of their observations.
     trials: Vec<(usize, TrialPlan)>,
     serial: BTreeSet<usize>,
-    repetitions: usize,
+    repetitions: BTreeMap<[Action; 2], usize>,
+    holds: Holds,
+    /// The number of trials that made each writing call more often than any serial order.
+    repeated_writes: BTreeMap<Point, usize>,
+    has_equal_arguments: bool,
+    is_reported: bool,
 }
 
 impl PairWork {
@@ -140,12 +153,16 @@ struct Pairs<'a> {
     observations: Observations,
     orders: BTreeMap<Vec<Action>, OrderRuns>,
     open: Vec<PairWork>,
-    anomalies: u32,
+    /// The pairs with an anomaly.
+    anomalous: Vec<PairWork>,
+    /// The writing calls that trials made more often than any serial order, in words.
+    repeated_writes: Vec<String>,
+    list: &'a PairList,
     rng: Rng,
 }
 
 impl Pairs<'_> {
-    fn try_case(&mut self, case: &Case, times: u32, work: &mut PairWork) -> Result<(), Problem> {
+    fn try_case(&mut self, case: &Case, cases: usize, work: &mut PairWork) -> Result<(), Problem> {
         let orders = if self.definition.is_serial() { &ORDERS[..] } else { &ORDERS[1..3] };
         // The runs of an order are apart, so that what changes with time differs between them.
         for count in 1..=2 {
@@ -156,24 +173,37 @@ impl Pairs<'_> {
                 work.serial.extend(&self.orders[&order].observations);
             }
         }
-        for _ in 0..times {
-            self.trials(case).into_iter().try_for_each(|plan| self.run_trial(plan, work))?;
+        let calls = [0, 1].map(|client| &*self.orders[&case.order(&[client])].calls);
+        let (holds, left) = work.holds.choose(case, calls, (!self.list.all_holds).then_some(cases));
+        work.report.holds_left += left as u64;
+        for time in 0..self.list.times {
+            self.trials(case, cases, &holds)
+                .into_iter()
+                .try_for_each(|plan| self.run_trial(plan, work))?;
+            for order in
+                orders.iter().skip(3).filter(|_| time > 0).map(|clients| case.order(clients))
+            {
+                self.run_serially(&order)?;
+                work.serial.extend(&self.orders[&order].observations);
+            }
         }
         Ok(())
     }
 
     /// The trials of a case whose operations have run alone.
-    fn trials(&mut self, case: &Case) -> Vec<TrialPlan> {
+    fn trials(&mut self, case: &Case, cases: usize, holds: &[Hold]) -> Vec<TrialPlan> {
         let alone = [0, 1].map(|client| &self.orders[&case.order(&[client])]);
         let plan = |first, start| TrialPlan { case: case.clone(), first, start };
         let mut plans = Vec::new();
-        for first in 0..if case.is_symmetric() { 1 } else { 2 } {
-            let (writes, usual) = (alone[first].writes.iter().cloned(), alone[1 - first].took);
-            plans.extend(writes.map(|write| plan(first, SecondStart::AtWrite { write, usual })));
+        for Hold { client, call, message, .. } in holds.iter().cloned() {
+            plans.push(plan(
+                client,
+                SecondStart::AtCall { call, message, usual: alone[1 - client].took },
+            ));
         }
-        for number in 0..if plans.is_empty() { STARTS.1 } else { STARTS.0 } {
+        for number in 0..(2 * STARTS.0).div_ceil(cases).clamp(STARTS.1, STARTS.0) {
             // In half of them, the second operation begins at a random moment of the first.
-            let first = number as usize % 2;
+            let first = number % 2;
             let delay = if number % 4 < 2 { 0 } else { self.rng.below(100) as u32 };
             plans.push(plan(first, SecondStart::After(alone[first].took * delay / 100)));
         }
@@ -184,8 +214,9 @@ impl Pairs<'_> {
     fn observe(&mut self, done: Done) -> Option<usize> {
         let at = self
             .definition
-            .is_serial()
-            .then(|| self.observations.add(done, self.scenarios.driver.now()));
+            .serial
+            .as_ref()
+            .map(|test| self.observations.add(done, test, self.scenarios.driver.now()));
         self.observations.read_due(self.scenarios.driver);
         at
     }
@@ -193,8 +224,9 @@ impl Pairs<'_> {
     fn run_serially(&mut self, order: &[Action]) -> Result<(), Problem> {
         let mut why = String::new();
         for attempt in 1..=ATTEMPTS {
-            let mut done = self.scenarios.perform(order, None)?;
-            let (mut writes, mut took) = (std::mem::take(&mut done.writes), done.took);
+            let mut done = self.scenarios.perform(order, None, false)?;
+            let (writes, mut calls, took) =
+                (std::mem::take(&mut done.writes), std::mem::take(&mut done.calls), done.took);
             let at = self.observe(done);
             if let Some(run) = at.map(|at| &self.observations.all[at]) {
                 let error = run
@@ -207,11 +239,14 @@ impl Pairs<'_> {
                 }
             }
             let runs = self.orders.entry(order.to_vec()).or_default();
-            if runs.count > 0 {
-                writes.retain(|write| runs.writes.contains(write));
-                took = took.min(runs.took);
+            runs.took = if runs.count > 0 { took.min(runs.took) } else { took };
+            runs.count += 1;
+            calls.retain(|call| !runs.calls.contains(call));
+            runs.calls.extend(calls);
+            for (point, count) in writes {
+                let most = runs.writes.entry(point).or_default();
+                *most = count.max(*most);
             }
-            (runs.count, runs.writes, runs.took) = (runs.count + 1, writes, took);
             runs.observations.extend(at);
             return Ok(());
         }
@@ -220,21 +255,68 @@ impl Pairs<'_> {
 
     fn run_trial(&mut self, plan: TrialPlan, work: &mut PairWork) -> Result<(), Problem> {
         for attempt in 1..=ATTEMPTS {
-            let done = self
-                .scenarios
-                .perform(&plan.case.order(&[plan.first, 1 - plan.first]), Some(&plan.start))?;
+            let done = self.scenarios.perform(
+                &plan.case.order(&[plan.first, 1 - plan.first]),
+                Some(&plan.start),
+                !work.repetitions.is_empty(),
+            )?;
+            self.inspect(&plan.case, &done, work);
             let is_held = done.scenario.trial.as_ref().is_some_and(|it| it.held.is_some());
             work.trials.extend(self.observe(done).map(|at| (at, plan.clone())));
             match &plan.start {
-                SecondStart::AtWrite { write, .. } if !is_held => {
+                SecondStart::AtCall { call, .. } if !is_held => {
                     work.report
                         .missed
-                        .extend((attempt == ATTEMPTS).then(|| write.point.to_string()));
+                        .extend((attempt == ATTEMPTS).then(|| call.point.to_string()));
                 }
                 _ => break,
             }
         }
         Ok(())
+    }
+
+    /// Notes what is odd about a trial, whatever its results.
+    fn inspect(&mut self, case: &Case, done: &Done, work: &mut PairWork) {
+        if let [.., (one, _), (other, _)] = &done.steps[..]
+            && one == other
+            && !case.is_symmetric()
+            && !std::mem::replace(&mut work.has_equal_arguments, true)
+        {
+            let text = format!(
+                "two arguments of {} should differ, but both were {}: change its `value`",
+                one.f,
+                short(&one.arg)
+            );
+            self.scenarios.driver.note(warning::note(&text));
+        }
+        for (point, count) in done.writes.iter().filter(|_| self.definition.is_serial()) {
+            let serial = ORDERS
+                .iter()
+                .filter_map(|clients| self.orders[&case.order(clients)].writes.get(point));
+            if Some(count) > serial.max() {
+                *work.repeated_writes.entry(point.clone()).or_default() += 1;
+            }
+        }
+    }
+
+    /// Reviews the pairs until none is open.
+    fn complete(&mut self) {
+        self.review();
+        while let Some(due) =
+            self.observations.next_due().filter(|_| !self.scenarios.driver.is_stopped())
+        {
+            self.scenarios.driver.wait_until(due);
+            self.review();
+        }
+    }
+
+    fn warn(&mut self) {
+        let Some(test) = &self.definition.serial else { return };
+        let mut warnings = test.warnings(&self.observations.all);
+        if !self.repeated_writes.is_empty() {
+            warnings.push(format!("trials made a writing call more often than any serial order; if that matters, let {} return its effect: {}", test.closing_reads.join(" or "), self.repeated_writes.join("; ")));
+        }
+        warnings.iter().for_each(|text| self.scenarios.driver.note(warning::note(text)));
     }
 
     /// Judges the pairs whose objects are stable. Each gets its report, or more runs.
@@ -244,21 +326,33 @@ impl Pairs<'_> {
             let is_stable = |this: &Self, work: &PairWork| {
                 !work.observations().any(|at| this.observations.is_pending(at))
             };
-            if is_stable(self, &work)
-                && let Some(assessment) = self.assess(&work)
+            let assessment = is_stable(self, &work).then(|| self.assess(&work)).flatten();
+            if let Some(Assessment { doubt: Some(_), worst, needs_partial_orders, .. }) = assessment
+                && work.repetitions.get(&work.trials[worst].1.case.actions) < Some(&MAX_REPETITIONS)
             {
-                if assessment.doubt.is_none() {
-                    self.anomalies += 1;
-                } else if work.repetitions < MAX_REPETITIONS {
-                    let repeated = self.repeat(assessment.worst, &mut work);
-                    work.record(repeated);
-                }
+                let orders = if needs_partial_orders { &ORDERS[..] } else { &ORDERS[3..] };
+                let repeated = self.repeat(worst, orders, &mut work);
+                work.record(repeated);
             }
             match is_stable(self, &work) {
-                true => self.scenarios.driver.note(work.report.to_note()),
+                true => self.close(work, assessment.filter(|it| it.doubt.is_none())),
                 false => self.open.push(work),
             }
         }
+    }
+
+    fn close(&mut self, mut work: PairWork, anomaly: Option<Assessment>) {
+        if !std::mem::replace(&mut work.is_reported, true) {
+            self.scenarios.driver.note(work.report.to_note());
+        }
+        // An impossible state says more, but an impossible reply may be harmless.
+        if anomaly.as_ref().is_none_or(|it| it.judgments[it.worst] != Judgment::ImpossibleState) {
+            for (point, trials) in std::mem::take(&mut work.repeated_writes) {
+                let (trials, pair) = (counted(trials, "trial"), pair_name(&work.report.pair));
+                self.repeated_writes.push(format!("`{point}` in {trials} of {pair}"));
+            }
+        }
+        self.anomalous.extend(anomaly.map(|_| work));
     }
 
     /// What the checker will say about a pair, if it has a mismatch.
@@ -266,7 +360,11 @@ impl Pairs<'_> {
         let (all, allowed) = (&self.observations.all, &self.definition.serial.as_ref()?.allowed);
         let trials: Vec<_> = work.trials.iter().map(|(at, _)| &all[*at]).collect();
         let assess = |orders: SerialOrders<'_>| {
-            orders.assess(&trials, allowed).filter(|it| it.mismatches > 0)
+            orders
+                .of_pair(&trials)
+                .unwrap_or(orders)
+                .assess(&trials, allowed)
+                .filter(|it| it.mismatches > 0)
         };
         // Its own orders usually explain all trials, and take much less time to learn.
         assess(SerialOrders::new(work.serial.iter().map(|at| &all[*at])))?;
@@ -274,18 +372,22 @@ impl Pairs<'_> {
         assess(SerialOrders::new(stable.map(|at| &all[at])))
     }
 
-    /// Repeats the trial with this number and its serial orders, in turns.
-    fn repeat(&mut self, trial: usize, work: &mut PairWork) -> Result<(), Problem> {
-        let ((at, plan), is_first) = (work.trials[trial].clone(), work.repetitions == 0);
+    /// Repeats the trial with this number and these serial orders, in turns.
+    fn repeat(
+        &mut self,
+        trial: usize,
+        orders: &[&[usize]],
+        work: &mut PairWork,
+    ) -> Result<(), Problem> {
+        let (plan, is_first) = (work.trials[trial].1.clone(), work.repetitions.is_empty());
         // The runs without an operation keep their results, which show what changes slowly.
         let earlier = work
             .observations()
             .filter(|at| is_first && !self.observations.all[*at].scenario.steps.is_empty());
         let earlier: Vec<usize> = earlier.collect();
-        let orders =
-            if self.observations.all[at].is_accepted() { &ORDERS[3..] } else { &ORDERS[..] };
-        let count = REPETITIONS.max(work.repetitions / 2);
-        work.repetitions += count;
+        let repetitions = work.repetitions.entry(plan.case.actions).or_default();
+        let count = REPETITIONS.max(*repetitions / 2);
+        *repetitions += count;
         for _ in 0..count {
             self.run_trial(plan.clone(), work)?;
             for order in orders.iter().map(|clients| plan.case.order(clients)) {

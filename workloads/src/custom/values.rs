@@ -1,5 +1,6 @@
 //! [`ValueSpec`]: how the argument of an operation is drawn.
 
+mod choices;
 mod example;
 mod parse;
 mod schema;
@@ -25,7 +26,7 @@ pub struct ValueSpec {
     references: Vec<Reference>,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Node {
     Const(Value),
     /// Both bounds are included.

@@ -305,5 +305,5 @@ fn print(loaded: &Loaded, judgement: &Judgement, took: std::time::Duration) {
     for notice in &loaded.notices {
         say!("note: {notice}");
     }
-    summary::print(loaded, judgement, &[]);
+    summary::print_checked(loaded, judgement);
 }

@@ -10,6 +10,20 @@ use crate::terminal::{escape, is_verbose};
 
 /// Prints the explanation and the verdict, followed by these named lines.
 pub(crate) fn print(loaded: &Loaded, judgement: &Judgement, more: &[(&'static str, String)]) {
+    let mut summary = begin(loaded, judgement);
+    more.iter().for_each(|(name, text)| summary.add(name, text));
+    show(&summary);
+}
+
+/// Prints those of `danso check`, which explains all pairs.
+pub(crate) fn print_checked(loaded: &Loaded, judgement: &Judgement) {
+    let mut summary = begin(loaded, judgement);
+    summary.explain_all_pairs(&judgement.explanations);
+    show(&summary);
+}
+
+/// Prints the details, if they are asked for, and returns what follows them.
+fn begin(loaded: &Loaded, judgement: &Judgement) -> Summary {
     let record = record::record(loaded, judgement);
     if is_verbose() {
         super::print(&escape::lines(&danso_reports::details(&record)));
@@ -24,8 +38,7 @@ pub(crate) fn print(loaded: &Loaded, judgement: &Judgement, more: &[(&'static st
     }
     summary
         .add("note", danso_judge::advice(judgement).filter(|_| is_verbose()).unwrap_or_default());
-    more.iter().for_each(|(name, text)| summary.add(name, text));
-    show(&summary);
+    summary
 }
 
 /// Prints a summary, in colour on a terminal.

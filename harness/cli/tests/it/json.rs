@@ -179,7 +179,11 @@ fn the_page_has_exactly_the_fields_of_results() {
     let explanation = Explanation {
         steps: vec![Default::default()],
         pair: Some([text(), text()]),
-        fields: vec![FieldRow { field: text(), values: [text(), text(), text()] }],
+        fields: vec![FieldRow {
+            field: text(),
+            values: [text(), text(), text()],
+            alone: Some(["A alone".to_owned(), text()]),
+        }],
         ..Explanation::default()
     };
     let mut judgement = Judgement {
@@ -234,7 +238,7 @@ fn a_suite_prints_its_tests_and_their_results() {
             &suite,
             &nested("suite.json", &[("tests[].tries[].explanation", "Explanations")])
         ),
-        ["pair", "fields", "fields[].field", "fields[].values"]
+        ["pair", "fields", "fields[].field", "fields[].values", "fields[].alone"]
             .map(|of_pairs| format!("tests[].tries[].explanation.{of_pairs}"))
     );
     assert_eq!(suite["tests"][0]["outcome"], "failed");
@@ -265,6 +269,7 @@ fn a_hunt_prints_what_it_found() {
         "failed_actions.",
         "undecided[]",
         "pairs[]",
+        "tried_faults.",
         "known[]",
         "shard",
         "found[].explanation.pair",

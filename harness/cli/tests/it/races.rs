@@ -36,6 +36,14 @@ def deposit(id, amount):
     sql("COMMIT")
     return "conflict" if error else "done"
 
+def double(id):
+    read = lambda column: sql(f"SELECT {column} FROM accounts WHERE id = {id}")
+    return read("balance") + read("accounts.balance")
+
+def close(id):
+    if look(id) >= 0:
+        sql(f"UPDATE accounts SET balance = -1 WHERE id = {id}")
+
 create = lambda: sql("INSERT INTO accounts (balance) VALUES (0) RETURNING id")
 look = lambda id: sql(f"SELECT balance FROM accounts WHERE id = {id}")
 
@@ -118,8 +126,29 @@ fn a_held_commit_shows_a_lost_update_and_its_twins_are_valid() {
         danso(dir, &format!("run bank.toml --set target.env.MODE={mode}"))
             .exits(0)
             .says("1 pair ended as in some serial order")
-            .says("a write was held");
+            .says("a call was held");
     }
+}
+
+#[test]
+fn a_held_reply_shows_a_read_skew_and_a_repeated_write_gets_a_warning() {
+    let (_turn, Some(dir)) = (turn(), bank()) else { return };
+    let mut test = "extends = 'bank.toml'\nworkload.pairs.only = [['deposit', 'deposit'], ['deposit', 'double'], ['close', 'close']]\n".to_owned();
+    for op in ["double", "close"] {
+        test += &format!(
+            "workload.ops.{op} = {{}}\nclient.ops.{op} = {{ send = 'POST /{op}/{{key}}', ok = {{ 200 = 'json' }} }}\n"
+        );
+    }
+    std::fs::write(dir.path().join("more.toml"), test).unwrap();
+    danso(dir.path(), "run more.toml")
+        .exits(1)
+        .says("more often than any serial order")
+        .says("trials of close twice");
+    danso(dir.path(), "check danso-runs/latest")
+        .exits(1)
+        .says("Impossible state")
+        .says("Impossible reply")
+        .says("reply held: SELECT balance");
 }
 
 #[test]

@@ -1,16 +1,18 @@
 //! The load of a run of pairs: a [`Driver`] with the first two workers.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use danso_record::notes::Phase;
 use danso_sandbox::network::Party;
 use danso_sandbox::points::{Arm, HeldRequest, RequestFilter};
 use danso_sandbox::task;
 use danso_vocab::compact::CompactSort;
-use danso_vocab::driver::{Driver, Performed, SecondStart, Write};
+use danso_vocab::driver::{Driver, Overlap, Performed, SecondStart, TracedCall};
+use danso_vocab::point::Message;
 use danso_vocab::scenario::HeldCall;
-use danso_vocab::{Call, Event, Note, Rng, Time};
+use danso_vocab::stored::RunRule;
+use danso_vocab::{Call, Event, Note, Rng, Time, Timestamp};
 use futures_util::FutureExt;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
@@ -81,6 +83,21 @@ impl WorkerDriver {
         self.runtime.block_on(self.runtime.spawn(work)).expect("a client must not panic")
     }
 
+    /// The same, with the calls between services meanwhile.
+    fn traced<T: Send + 'static>(
+        &self,
+        work: impl Future<Output = T> + Send + 'static,
+    ) -> (T, Vec<TracedCall>) {
+        let requests = self.context.cluster.points.requests();
+        requests.iter().for_each(|it| it.trace());
+        let (result, mut counts) = (self.run(work), BTreeMap::new());
+        let calls = requests.iter().flat_map(|it| it.take_trace()).map(|(point, has_effect)| {
+            let nth = *counts.entry(point.clone()).and_modify(|count| *count += 1).or_insert(1);
+            TracedCall { point, nth, has_effect }
+        });
+        (result, calls.collect())
+    }
+
     /// The operation of the worker at this position, which it removes and returns.
     fn operation(
         &mut self,
@@ -97,30 +114,17 @@ impl WorkerDriver {
 }
 
 impl Driver for WorkerDriver {
-    fn invoke(&mut self, client: usize, call: &Call) -> (Performed, Vec<Write>) {
-        let requests = self.context.cluster.points.requests().cloned();
-        requests.iter().for_each(|it| it.trace());
+    fn invoke(&mut self, client: usize, call: &Call) -> (Performed, Vec<TracedCall>) {
         let operation = self.operation(client, call);
-        let (worker, performed) = self.run(operation);
+        let ((worker, performed), calls) = self.traced(operation);
         self.workers.insert(client, worker);
-        let mut counts = BTreeMap::new();
-        let writes =
-            requests.iter().flat_map(|it| it.take_trace()).filter_map(|(point, has_effect)| {
-                let nth = *counts.entry(point.clone()).and_modify(|count| *count += 1).or_insert(1);
-                has_effect.then_some(Write { point, nth })
-            });
-        (performed, writes.collect())
+        (performed, calls)
     }
 
-    fn overlap(
-        &mut self,
-        first: usize,
-        calls: [&Call; 2],
-        start: &SecondStart,
-    ) -> ([Performed; 2], Option<HeldCall>) {
+    fn overlap(&mut self, first: usize, calls: [&Call; 2], start: &SecondStart) -> Overlap {
         let (one, other) = (self.operation(first, calls[0]), self.operation(0, calls[1]));
         let (context, start) = (self.context.clone(), start.clone());
-        let (one, (other, held)) = self.run(async move {
+        let ((one, (other, held)), calls) = self.traced(async move {
             let (end, ended) = tokio::sync::oneshot::channel::<()>();
             // The point is armed when its future is first polled, so that comes first.
             let second = second(&context, start, ended.map(drop), other);
@@ -129,7 +133,7 @@ impl Driver for WorkerDriver {
         });
         self.workers = vec![one.0, other.0];
         self.workers.compact_sort_by_key(Worker::index);
-        ([one.1, other.1], held)
+        Overlap { performed: [one.1, other.1], held, calls }
     }
 
     fn note(&mut self, note: Note) {
@@ -142,6 +146,12 @@ impl Driver for WorkerDriver {
 
     fn now(&self) -> Time {
         self.context.recorder.now()
+    }
+
+    #[expect(clippy::disallowed_methods, reason = "it is recorded, so the verdict can be repeated")]
+    fn origin(&self) -> Option<Duration> {
+        let origin = Timestamp::from(SystemTime::now()) - self.now().since_start();
+        self.context.cluster.follows(RunRule::DateScenarios).then(|| origin.since_1970())
     }
 
     fn wait_until(&mut self, time: Time) {
@@ -167,8 +177,8 @@ async fn second<T>(
     first_ended: impl Future<Output = ()>,
     operation: impl Future<Output = T>,
 ) -> (T, Option<HeldCall>) {
-    let (Write { point, nth }, usual) = match start {
-        SecondStart::AtWrite { write, usual } => (write, usual),
+    let (TracedCall { point, nth, .. }, message, usual) = match start {
+        SecondStart::AtCall { call, message, usual } => (call, message, usual),
         SecondStart::After(delay) => {
             if delay.is_zero() {
                 tokio::task::yield_now().await
@@ -181,8 +191,11 @@ async fn second<T>(
     let arm =
         Arm { point, nth, nodes: context.cluster.nodes(), preceded_by: None, first_start: None };
     let hit = {
-        let armed = context.cluster.points.arm_request(arm, RequestFilter::default());
-        let mut armed = armed.expect("a write is known only if calls are recorded");
+        let armed = context
+            .cluster
+            .points
+            .arm_request(arm, RequestFilter { message, ..RequestFilter::default() });
+        let mut armed = armed.expect("a call is known only if calls are recorded");
         tokio::select! {
             hit = armed.hit() => Some(hit),
             () = first_ended => None,
@@ -193,13 +206,18 @@ async fn second<T>(
     else {
         return (operation.await, None);
     };
-    let call = Some(HeldCall { point, number: held.number });
     tokio::pin!(operation);
-    tokio::select! {
-        done = &mut operation => return (done, call),
-        () = blocked(context, &held, usual) => drop(held),
+    let done = tokio::select! {
+        done = &mut operation => Some(done),
+        () = blocked(context, &held, usual) => None,
+    };
+    let reply_resumed = (message == Message::Reply).then(|| context.recorder.now().0);
+    let call = Some(HeldCall { point, number: held.number, reply_resumed });
+    drop(held);
+    match done {
+        Some(done) => (done, call),
+        None => (operation.await, call),
     }
-    (operation.await, call)
 }
 
 /// Completes when the second operation seems to wait for the held one. If that is wrong, the trial

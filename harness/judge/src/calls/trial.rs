@@ -7,6 +7,8 @@ use danso_record::Record;
 use danso_vocab::codec::call_row::{CallRow, RowKind};
 use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::point::LoggedCall;
+use danso_vocab::point::sql::{tables_read, tables_written};
+use danso_vocab::scenario::HeldCall;
 use danso_vocab::{Op, Time};
 
 use super::rows::{self, Rank};
@@ -15,21 +17,16 @@ fn name(call: &LoggedCall) -> &str {
     call.point.as_request().map_or("", |(.., name)| name)
 }
 
-/// The words of a statement that follow one of these keywords, without quotes or a schema.
-fn tables<'c>(call: &'c LoggedCall, keywords: &[&str]) -> Vec<&'c str> {
-    let words: Vec<&str> =
-        name(call).split([' ', ',', '(', ')']).filter(|it| !it.is_empty()).collect();
-    let follows =
-        words.windows(2).filter(|two| keywords.iter().any(|it| it.eq_ignore_ascii_case(two[0])));
-    let names =
-        follows.filter_map(|two| two[1].rsplit('.').next()).map(|it| it.trim_matches(['"', '`']));
-    names.filter(|it| !["INTO", "FROM"].contains(it)).collect()
+fn is_query(text: &str) -> bool {
+    text.split_once(' ').is_some_and(|(word, _)| word.eq_ignore_ascii_case("SELECT"))
 }
 
 /// A query without its list of columns, which is often longer than a line.
 fn without_columns(text: &str) -> String {
-    match text.strip_prefix("SELECT ").and_then(|rest| rest.split_once(" FROM ")) {
-        Some((columns, rest)) if columns.len() > 20 => format!("SELECT … FROM {rest}"),
+    match text.to_ascii_uppercase().find(" FROM ") {
+        Some(from) if is_query(text) && from > 27 => {
+            format!("{} …{}", &text[.."SELECT".len()], &text[from..])
+        }
         _ => text.to_owned(),
     }
 }
@@ -70,29 +67,36 @@ fn owners(
     owners.collect()
 }
 
-/// The rows of a trial in which the call with this number was held. Queries of tables that the
-/// held transaction does not write are left out.
+/// The rows of a trial in which this call was held. Queries of tables that the
+/// held call does not read, and that its transaction does not write, are left out.
 pub(super) fn rows(
     record: &Record<'_>,
     log: &[LoggedCall],
     ops: [Op<'_>; 2],
-    held: Option<u64>,
+    hold: Option<&HeldCall>,
 ) -> Vec<CallRow> {
     let ends = ops.map(|op| op.res_time().unwrap_or(Time(u64::MAX)));
     let period = ops[0].inv_time().min(ops[1].inv_time())..=ends[0].max(ends[1]);
     let calls: Vec<&LoggedCall> = log.iter().filter(|call| period.contains(&call.sent)).collect();
     let Some(entry) = calls.first().map(|call| call.caller) else { return Vec::new() };
-    let held = calls.iter().copied().find(|call| Some(call.number) == held);
+    let reply_resumed = hold.and_then(|it| it.reply_resumed).map(Time);
+    let mut held =
+        calls.iter().copied().find(|call| Some(call.number) == hold.map(|it| it.number)).cloned();
+    held.iter_mut().for_each(|it| it.replied = reply_resumed.or(it.replied));
+    let held = held.as_ref();
     let nodes = ops.map(|op| op.node().unwrap_or(entry));
     let parties = rows::parties(record, nodes.iter(), calls.iter().copied());
-    let writes = |call| tables(call, &["INSERT", "INTO", "UPDATE", "DELETE"]);
+
     let owners = owners(&calls, ops, held);
     // The tables of the held transaction, or else all that are written.
     let is_central = |call: &&&LoggedCall| {
         held.is_none_or(|it| (it.connection, it.transaction) == (call.connection, call.transaction))
     };
-    let written: BTreeSet<&str> =
-        calls.iter().filter(is_central).flat_map(|call| writes(call)).collect_set();
+    let mut written: BTreeSet<&str> =
+        calls.iter().filter(is_central).flat_map(|call| tables_written(&call.point)).collect_set();
+    written.extend(held.iter().flat_map(|call| tables_read(&call.point)));
+    let databases =
+        calls.iter().filter(|call| is_query(name(call))).map(|call| call.callee).collect_set();
     let mut all = Vec::new();
     for (op, node) in ops.into_iter().zip(nodes) {
         let own = [rows::invocation(op, node, &parties)]
@@ -101,10 +105,12 @@ pub(super) fn rows(
         all.extend(own.map(|row| (Rank::Operation, row)));
     }
     for (call, (owner, is_guess)) in calls.iter().zip(owners) {
-        let read = tables(call, &["FROM", "JOIN"]);
-        let is_write = call.has_effect || !writes(call).is_empty();
-        let is_sql = call.transaction.is_some() || name(call).starts_with("SELECT ");
+        let read = tables_read(&call.point);
+        let is_write = call.has_effect || !tables_written(&call.point).is_empty();
+        let is_sql = call.transaction.is_some() || databases.contains(&call.callee);
+        let is_held = held.is_some_and(|held| held.number == call.number);
         if is_sql
+            && !is_held
             && !is_write
             && !written.is_empty()
             && (!read.is_empty() || !name(call).ends_with('…'))
@@ -120,7 +126,7 @@ pub(super) fn rows(
             parties.name(call.callee),
         );
         (row.op, row.is_guess) = (Some(ops[owner].id()), is_guess);
-        if held.is_none_or(|held| held.number != call.number) {
+        if !is_held {
             all.push((
                 if is_write { Rank::Effect } else { Rank::Other },
                 rows::answered(row, call),
@@ -128,9 +134,10 @@ pub(super) fn rows(
             continue;
         }
         let mut resumed = row.clone();
-        (row.kind, row.remark) = (RowKind::Event, "held".to_owned());
+        let remark = if reply_resumed.is_some() { "reply held" } else { "held" };
+        (row.kind, row.remark) = (RowKind::Event, remark.to_owned());
         (resumed.time, resumed.remark) =
-            (call.delivered.unwrap_or(call.sent), "resumed".to_owned());
+            (reply_resumed.or(call.delivered).unwrap_or(call.sent), "resumed".to_owned());
         all.extend([(Rank::Suspect, row), (Rank::Suspect, rows::answered(resumed, call))]);
     }
     all.compact_sort_by_key(|(_, row)| row.time);

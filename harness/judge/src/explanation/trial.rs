@@ -9,6 +9,9 @@ use danso_vocab::{Op, Time, Value};
 
 use super::operations;
 
+/// The longest id in a headline.
+const MAX_ID: usize = 10;
+
 /// `patch 1`.
 fn call(op: Op<'_>) -> String {
     inert::brief(danso_vocab::Call::new(op.f().to_owned(), op.arg().into_owned()), 40)
@@ -74,11 +77,17 @@ pub(super) fn rewrite(
         ))
     }));
     explanation.steps.compact_sort_by_key(|it| it.time_ns.unwrap_or(u64::MAX));
-    let [a, b] = ops.map(call);
+    // The ids that arguments take from results say nothing.
+    let [a, b] = ops.map(|op| {
+        let text = danso_vocab::Call::new(op.f().to_owned(), op.arg().into_owned()).to_string();
+        let ids = scenario.names.iter().filter(|(own, _)| own.len() > MAX_ID);
+        inert::brief(ids.fold(text, |text, (own, _)| text.replace(own, "…")), 40)
+    });
     explanation.timing = match &trial.held {
         Some(held) => {
             format!(
-                "when B ({b}) ran while A ({a}) was held at {}",
+                "when B ({b}) ran while A ({a}) was held {} {}",
+                if held.reply_resumed.is_some() { "after" } else { "at" },
                 inert::brief(held.point.split(" (").next().unwrap_or_default(), 60)
             )
         }

@@ -30,12 +30,14 @@ pub fn is_serial(plan: &Plan) -> bool {
 /// The same plan with only these pairs, and without a time limit.
 pub fn only(plan: &Plan, pairs: &[Pair], times: u32) -> Plan {
     let mut plan = plan.clone();
-    PairList { pairs: pairs.to_vec(), times, time: None }.store(&mut plan.workload.params);
+    let all_holds = list(&plan).is_some_and(|it| it.all_holds);
+    PairList { pairs: pairs.to_vec(), times, time: None, all_holds }
+        .store(&mut plan.workload.params);
     plan
 }
 
 /// How long the pairs of a plan may take.
 pub fn max_time(plan: &Plan) -> Option<Duration> {
-    let PairList { pairs, times, time } = list(plan)?;
+    let PairList { pairs, times, time, .. } = list(plan)?;
     Some(time.unwrap_or(MAX_TIME * times * pairs.len() as u32).saturating_add(MAX_TIME))
 }

@@ -27,7 +27,11 @@ fn judgement(text: &str) -> Judgement {
     let mut evidence = vec![
         Evidence::Saga(SagaRow::new(&text(), &text(), RowResult::Done)),
         Evidence::Call(CallRow::new(RowKind::Reply, Time(3), &text())),
-        Evidence::Field(FieldRow { field: text(), values: [text(), text(), text()] }),
+        Evidence::Field(FieldRow {
+            field: text(),
+            values: [text(), text(), text()],
+            alone: Some(["A alone".to_owned(), text()]),
+        }),
     ];
     let sources = [Source::Node, Source::Stdout, Source::Stderr, Source::Row];
     evidence.extend(sources.map(|source| Evidence::Output(source, text())));

@@ -16,13 +16,24 @@ impl FieldRow {
         let field = fields.next()?;
         let [first, second, observed] = Self::TITLES
             .map(|title| Some(fields.next()?.strip_prefix(title)?.strip_prefix(": ")?.to_owned()));
-        Some(FieldRow { field, values: [first?, second?, observed?] })
+        let alone = fields
+            .next()
+            .and_then(|it| Some(<[&str; 2]>::from(it.split_once(": ")?).map(str::to_owned)));
+        Some(FieldRow { field, values: [first?, second?, observed?], alone })
+    }
+
+    /// The title and the value of each column. The observed one comes last.
+    pub fn columns(&self) -> Vec<[&str; 2]> {
+        let [first, second, observed] = [0, 1, 2].map(|at| [Self::TITLES[at], &self.values[at]]);
+        let alone = self.alone.as_ref().map(|it| it.each_ref().map(String::as_str));
+        [first, second].into_iter().chain(alone).chain([observed]).collect()
     }
 }
 
 impl fmt::Display for FieldRow {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(out, "field: {}", self.field.replace('|', "||"))?;
-        write_fields(out, &[0, 1, 2].map(|at| (Self::TITLES[at], &*self.values[at])))
+        write_fields(out, &[0, 1, 2].map(|at| (Self::TITLES[at], &*self.values[at])))?;
+        self.alone.iter().try_for_each(|[title, value]| write_fields(out, &[(title, value)]))
     }
 }

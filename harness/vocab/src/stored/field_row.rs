@@ -9,4 +9,7 @@ pub struct FieldRow {
     pub field: String,
     /// One for each of [`FieldRow::TITLES`].
     pub values: [String; 3],
+    /// If one operation was refused: `A alone` or `B alone`, and the value after only the other one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub alone: Option<[String; 2]>,
 }

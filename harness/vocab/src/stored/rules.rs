@@ -66,6 +66,8 @@ pub enum RunRule {
     CloseAfterLastByte,
     /// The model `journal` commits truncations in order with names.
     JournalTruncations,
+    /// Scenarios record their clock, so that pairs are judged by all that is stable in their own serial runs.
+    DateScenarios,
 }
 
 impl RunRule {
@@ -99,7 +101,8 @@ impl RunRule {
             | RunRule::LoseConnections
             | RunRule::DetectBypass
             | RunRule::CloseAfterLastByte
-            | RunRule::JournalTruncations => 4,
+            | RunRule::JournalTruncations
+            | RunRule::DateScenarios => 4,
         }
     }
 }

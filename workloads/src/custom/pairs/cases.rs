@@ -1,20 +1,31 @@
 //! [`Case`]: the two operations of a pair with one choice of arguments.
 
+use danso_vocab::compact::CompactSort;
 use danso_vocab::scenario::Pair;
-use danso_vocab::{Rng, Value};
 
 use crate::custom::definition::{Definition, Operation};
-
-/// How many arguments are drawn to find one that differs from the first.
-const DRAWS: u64 = 32;
+use crate::custom::values::ValueSpec;
 
 /// One of the arguments of an operation. Each has its own unique values.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Argument {
     /// That of a call which only prepares the object, or reads it.
     Setup,
-    First,
-    Second,
+    /// The position of a [choice](ValueSpec::choices).
+    Chosen(usize),
+    /// The same with other unique values.
+    Copy(usize),
+}
+
+impl Argument {
+    /// It stands for the argument in labels.
+    pub(super) fn number(self) -> usize {
+        match self {
+            Argument::Setup => 0,
+            Argument::Chosen(at) => 2 * at + 1,
+            Argument::Copy(at) => 2 * at + 2,
+        }
+    }
 }
 
 /// An operation by its position in the definition, with its argument and its client.
@@ -51,65 +62,55 @@ impl Case {
     }
 }
 
-/// The source of an argument. Operations with the same `value` get the same ones, so they collide.
-pub(super) fn source(op: &Operation, argument: Argument, rng: &Rng) -> Rng {
-    other_source(op, rng)
-        .filter(|_| argument == Argument::Second)
-        .unwrap_or_else(|| rng.split("argument"))
-}
-
-/// The source of an argument that differs from the first in more than its unique values.
-fn other_source(op: &Operation, rng: &Rng) -> Option<Rng> {
-    let sample = |mut rng: Rng| {
-        op.value.sample(&mut rng, None).or_else(|| op.value.sample(&mut rng, Some(&Value::Nil)))
-    };
-    let first = sample(rng.split("argument"));
-    (0..DRAWS)
-        .map(|draw| rng.split(&format!("argument-{draw}")))
-        .find(|other| sample(other.clone()) != first)
-}
-
-/// The cases of a pair: with different arguments and with equal ones, as far as there are such.
-pub(super) fn cases(definition: &Definition, pair: &Pair, rng: &Rng) -> Vec<Case> {
+/// The cases of a pair: each combination of the `choices` of its operations, first those with different ones.
+pub(super) fn cases(definition: &Definition, pair: &Pair, choices: &[Vec<ValueSpec>]) -> Vec<Case> {
     let ops = &definition.ops;
     let [one, other] = pair
         .each_ref()
         .map(|name| ops.iter().position(|op| op.name == *name).expect("the pairs are validated"));
-    let varies = |op: usize| other_source(&ops[op], rng).is_some();
-    let value = &ops[one].value;
     // A model or a check may rely on a unique value being sent once.
-    let seconds = [
-        (Argument::Second, varies(one) && varies(other) || one == other && value.has_unique(true)),
-        (Argument::First, one != other || definition.is_serial() || !value.has_unique(false)),
-    ];
-    let case = |(argument, _)| Case {
-        setup: setup(ops, [one, other]),
-        actions: [
-            Action { op: one, argument: Argument::First, client: 0 },
-            Action { op: other, argument, client: 1 },
-        ],
-    };
-    seconds.into_iter().filter(|(_, is_tried)| *is_tried).map(case).collect()
+    let may_repeat = definition.is_serial() || !ops[one].value.has_unique(false);
+    let mut cases = Vec::new();
+    for (i, first) in choices[one].iter().enumerate() {
+        for (j, second) in choices[other].iter().enumerate().skip(if one == other { i } else { 0 })
+        {
+            let shares_unique = (one, i) == (other, j) && first.has_unique(true);
+            let seconds = [
+                shares_unique.then_some(Argument::Copy(j)),
+                (!shares_unique || may_repeat).then_some(Argument::Chosen(j)),
+            ];
+            cases.extend(seconds.into_iter().flatten().map(|argument| Case {
+                setup: setup(ops, [first, second]),
+                actions: [
+                    Action { op: one, argument: Argument::Chosen(i), client: 0 },
+                    Action { op: other, argument, client: 1 },
+                ],
+            }));
+        }
+    }
+    cases.compact_sort_by_key(|case| case.actions[0].argument == case.actions[1].argument);
+    cases
 }
 
 /// The fewest calls after which both operations have arguments.
-fn setup(ops: &[Operation], pair: [usize; 2]) -> Vec<Action> {
-    let can_follow = |op: usize, earlier: &[usize]| {
+fn setup(ops: &[Operation], pair: [&ValueSpec; 2]) -> Vec<Action> {
+    let can_follow = |value: &ValueSpec, earlier: &[usize]| {
         let is_called = |name: &str| {
             ops.iter()
                 .enumerate()
                 .any(|(at, it)| it.name == name && (it.creates.is_some() || earlier.contains(&at)))
         };
-        ops[op].value.unavailable(&is_called).is_none()
+        value.unavailable(&is_called).is_none()
     };
     let suffices = |order: &[usize]| {
-        pair.iter().all(|op| can_follow(*op, order))
-            && (0..order.len()).all(|at| can_follow(order[at], &order[..at]))
+        pair.iter().all(|value| can_follow(value, order))
+            && (0..order.len()).all(|at| can_follow(&ops[order[at]].value, &order[..at]))
     };
     let mut order = Vec::new();
     while !suffices(&order)
-        && let Some(op) = (0..ops.len())
-            .find(|op| ops[*op].weight > 0 && !order.contains(op) && can_follow(*op, &order))
+        && let Some(op) = (0..ops.len()).find(|op| {
+            ops[*op].weight > 0 && !order.contains(op) && can_follow(&ops[*op].value, &order)
+        })
     {
         order.push(op);
     }

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use danso_checkers::pairs::Observation;
+use danso_checkers::pairs::{Observation, Serial};
 use danso_vocab::driver::Driver;
 use danso_vocab::{Call, Time};
 
@@ -45,10 +45,9 @@ impl Observations {
     }
 
     /// Returns its position.
-    pub(super) fn add(&mut self, done: Done, now: Time) -> usize {
-        let names: Vec<String> = done.reads.iter().map(|(call, _)| call.f.to_string()).collect();
-        let mut observation = Observation::new(done.scenario, done.steps, &names);
-        done.reads.iter().for_each(|(call, outcome)| observation.add_read(&call.f, outcome));
+    pub(super) fn add(&mut self, done: Done, test: &Serial, now: Time) -> usize {
+        let mut observation = Observation::new(done.scenario, done.steps, test);
+        done.reads.iter().for_each(|(call, outcome)| observation.add_read(&call.f, outcome, now));
         self.all.push(observation);
         self.reads.push(done.reads.into_iter().map(|(call, _)| call).collect());
         self.read_later(self.all.len() - 1, now);
@@ -77,7 +76,8 @@ impl Observations {
             }
             let observation = &mut self.all[*at];
             for call in &self.reads[*at] {
-                observation.add_read(&call.f, &driver.invoke(0, call).0.outcome);
+                let outcome = driver.invoke(0, call).0.outcome;
+                observation.add_read(&call.f, &outcome, driver.now());
             }
             let changes = &observation.changes() - &self.volatile;
             let changing =

@@ -4,17 +4,18 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use danso_vocab::compact::CompactSort;
-use danso_vocab::driver::{Driver, Performed, SecondStart, Write};
-use danso_vocab::scenario::{Scenario, ScenarioStep, Trial};
-use danso_vocab::{Call, Outcome, Rng, Value};
+use danso_vocab::driver::{Driver, Overlap, Performed, SecondStart, TracedCall};
+use danso_vocab::point::Point;
+use danso_vocab::scenario::{Scenario, ScenarioClock, ScenarioStep, Trial};
+use danso_vocab::{Call, Outcome, Rng, Time, Value};
 
-use super::cases::{self, Action, Argument};
+use super::cases::{Action, Argument};
 use crate::custom::closing::Objects;
 use crate::custom::creation::{Creation, short};
 use crate::custom::earlier::EarlierCalls;
 use crate::custom::keys::Keys;
 use crate::custom::run::Run;
-use crate::custom::values::Unique;
+use crate::custom::values::{Unique, ValueSpec};
 
 /// How often a creation is attempted, and the pause between the attempts.
 const CREATIONS: u32 = 10;
@@ -34,8 +35,10 @@ pub(super) struct Done {
     pub(super) scenario: Scenario,
     pub(super) steps: Vec<(Call, Outcome)>,
     pub(super) reads: Vec<(Call, Outcome)>,
-    /// The writes and the duration of the last operation that ran alone.
-    pub(super) writes: Vec<Write>,
+    /// How often its steps made each writing call.
+    pub(super) writes: BTreeMap<Point, u32>,
+    /// The calls and the duration of the last operation that ran alone.
+    pub(super) calls: Vec<TracedCall>,
     pub(super) took: Duration,
 }
 
@@ -44,6 +47,7 @@ pub(super) struct Done {
 struct Object {
     key: Option<Value>,
     names: Vec<(String, String)>,
+    created: Time,
 }
 
 impl Object {
@@ -58,6 +62,8 @@ impl Object {
 /// See the [module](self).
 pub(super) struct Scenarios<'a> {
     pub(super) driver: &'a mut dyn Driver,
+    /// Those of each operation. Operations with the same `value` have the same, so that they collide.
+    pub(super) choices: Vec<Vec<ValueSpec>>,
     run: &'a Run,
     rng: Rng,
     unique: Unique,
@@ -75,6 +81,7 @@ impl<'a> Scenarios<'a> {
     ) -> Scenarios<'a> {
         Scenarios {
             driver,
+            choices: run.definition.ops.iter().map(|op| op.value.choices(&rng)).collect(),
             run,
             rng,
             unique,
@@ -94,6 +101,7 @@ impl<'a> Scenarios<'a> {
         &mut self,
         actions: &[Action],
         start: Option<&SecondStart>,
+        is_repetition: bool,
     ) -> Result<Done, Problem> {
         let (definition, mut object) = (&*self.run.definition, self.object()?);
         // A model may expect a closing read only after `settle`, unless the load has that read too.
@@ -104,7 +112,8 @@ impl<'a> Scenarios<'a> {
         let mut reads: Vec<_> =
             reads.map(|(op, _)| (op, self.call(op, Argument::Setup, &mut object).ok())).collect();
         let (mut calls, mut performed) = (BTreeMap::new(), Vec::<(Call, Performed)>::new());
-        let (mut trial, mut writes, mut took) = (None, Vec::new(), Duration::ZERO);
+        let (mut trial, mut traced, mut took) = (None, Vec::new(), Duration::ZERO);
+        let mut writes = BTreeMap::new();
         while let rest @ [action, ..] = &actions[performed.len()..] {
             // The arguments of a pair do not depend on the order of its operations.
             let mut drawn =
@@ -120,16 +129,21 @@ impl<'a> Scenarios<'a> {
             let (call, before) = (|it: &Action| &calls[&(it.op, it.argument)], performed.len());
             if let (Some(start), [first, second]) = (start, rest) {
                 let both = [first, second].map(call);
-                let (ended, held) = self.driver.overlap(first.client, both, start);
+                let Overlap { performed: ended, held, calls } =
+                    self.driver.overlap(first.client, both, start);
+                traced = calls;
                 let mut pair = both.map(|call| call.f.to_string());
                 pair.compact_sort();
-                trial = Some(Trial { pair, held });
+                trial = Some(Trial { pair, held, is_repetition });
                 performed.extend(both.into_iter().cloned().zip(ended));
             } else {
                 let ended;
-                (ended, writes) = self.driver.invoke(action.client, call(action));
+                (ended, traced) = self.driver.invoke(action.client, call(action));
                 took = self.driver.now() - ended.invoked;
                 performed.push((call(action).clone(), ended));
+            }
+            for call in traced.iter().filter(|call| call.has_effect) {
+                *writes.entry(call.point.clone()).or_default() += 1;
             }
             performed[before..].iter().for_each(|(call, ended)| self.keep(call, &ended.outcome));
             if action.argument == Argument::Setup {
@@ -148,7 +162,7 @@ impl<'a> Scenarios<'a> {
             .map(|call| (self.driver.invoke(0, &call).0, call))
             .collect();
         let steps = actions.iter().zip(&performed).map(|(action, (call, ended))| ScenarioStep {
-            label: format!("{} {} by client {}", call.f, action.argument as u8, action.client),
+            label: format!("{} {} by client {}", call.f, action.argument.number(), action.client),
             invoked: ended.invoked.0,
         });
         object.names.compact_sort_by_key(|(text, _)| std::cmp::Reverse(text.len()));
@@ -157,6 +171,10 @@ impl<'a> Scenarios<'a> {
             read: reads.first().map(|(it, _)| it.invoked.0),
             names: object.names,
             trial,
+            clock: self.driver.origin().map(|origin| ScenarioClock {
+                origin_ms: origin.as_millis() as u64,
+                created: object.created.0,
+            }),
         };
         self.driver.note(scenario.to_note());
         let steps = performed.into_iter().map(|(call, it)| (call, it.outcome)).collect();
@@ -165,6 +183,7 @@ impl<'a> Scenarios<'a> {
             steps,
             reads: reads.into_iter().map(|(it, call)| (call, it.outcome)).collect(),
             writes,
+            calls: traced,
             took,
         })
     }
@@ -183,22 +202,25 @@ impl<'a> Scenarios<'a> {
         argument: Argument,
         object: &mut Object,
     ) -> Result<Call, Problem> {
+        let chosen = match argument {
+            Argument::Setup => None,
+            Argument::Chosen(at) | Argument::Copy(at) => Some(&self.choices[op][at]),
+        };
         let (op, mut before, none) =
             (&self.run.definition.ops[op], self.unique, EarlierCalls::default());
         let earlier = self.objects.get(&object.key).unwrap_or(&none);
-        let arg = op.value.draw(
-            &mut cases::source(op, argument, &self.rng),
-            &mut self.unique,
-            earlier,
-            None,
-        );
+        // A member of a `one-of` may need a result that never comes.
+        let mut values = chosen.into_iter().chain([&op.value]);
+        let arg = values.find_map(|value| {
+            value.draw(&mut self.rng.split("argument"), &mut self.unique, earlier, None)
+        });
         let arg = arg.ok_or_else(|| {
             Problem::OfPair(format!("{} has no argument: {}", op.name, op.precondition()))
         })?;
         let taken =
             std::iter::repeat_with(|| before.take()).take_while(|it| *it < self.unique.peek());
         for (at, number) in taken.enumerate() {
-            object.name(&number.into(), &format!("{} {}.{at}", op.name, argument as u8));
+            object.name(&number.into(), &format!("{} {}.{at}", op.name, argument.number()));
         }
         Ok(Call { f: op.name.clone().into(), key: object.key.clone(), arg })
     }
@@ -237,7 +259,11 @@ impl<'a> Scenarios<'a> {
             let is_named = definition.is_serial()
                 && matches!(definition.keys, Keys::Rounds { are_integers: false, .. });
             let number = if is_named { self.unique.take().unsigned_abs() } else { self.count };
-            Object { key: definition.keys.nth(number), names: Vec::new() }
+            Object {
+                key: definition.keys.nth(number),
+                names: Vec::new(),
+                created: self.driver.now(),
+            }
         });
         self.count += 1;
         self.objects.entry(object.key.clone()).or_default();
@@ -256,7 +282,7 @@ impl<'a> Scenarios<'a> {
             .expect("a creation is an operation");
         let mut why = String::new();
         for _ in 0..CREATIONS {
-            let mut object = Object::default();
+            let mut object = Object { created: self.driver.now(), ..Object::default() };
             let call = self.call(op, Argument::Setup, &mut object)?;
             let outcome = self.driver.invoke(0, &call).0.outcome;
             (object.key, why) = match &outcome {

@@ -1,17 +1,21 @@
 //! Pairs and the model `serial` on simulated services, compared with brute force on their true states.
 
 use danso_vocab::codec::json;
-use danso_vocab::driver::Performed;
+use danso_vocab::driver::{Overlap, Performed};
 use danso_vocab::point::Point;
 use danso_vocab::scenario::HeldCall;
 use danso_vocab::{
-    Call, Event, Finding, History, Limits, Note, Outcome, Params, Process, Time, Value, Verdict,
+    Call, Event, Finding, History, Limits, Note, Outcome, Params, Process, Time, Timestamp, Value,
+    Verdict,
 };
 use serde_json::json;
 
 use super::*;
 
-const OPS: [&str; 4] = ["add", "claim", "note", "tag"];
+const OPS: [&str; 6] = ["add", "bid", "claim", "note", "renew", "tag"];
+/// Stands for a reply with status 200 that has only an error.
+const REFUSED_IN_BODY: i64 = 0;
+const ORIGIN: u64 = 1_800_000_000;
 
 /// The true state of an object, which `look` shows among much else.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -20,6 +24,11 @@ struct State {
     owner: Option<i64>,
     notes: Vec<i64>,
     tags: [i64; 2],
+    /// `look` shows only a date that is so many days away.
+    days: i64,
+    bids: BTreeSet<i64>,
+    /// `look` shows only the id of this bid.
+    winner: Option<i64>,
 }
 
 impl State {
@@ -30,6 +39,11 @@ impl State {
             "add" => next.total += value,
             "claim" if self.owner.is_some() => return (next, 409),
             "claim" => next.owner = Some(value),
+            "renew" => next.days += value,
+            "bid" => {
+                next.bids.insert(value);
+                next.winner = next.winner.max(Some(value));
+            }
             "note" => next.notes.push(value),
             _ => next.tags[value as usize] += 1,
         }
@@ -44,11 +58,19 @@ enum Conflict {
     #[default]
     Retry,
     Refuse,
-    /// It answers 500, with or without an effect.
-    Error,
+    /// It answers with this status, with or without an effect.
+    Error(i64),
+    /// It has no effect, and says so with status 200.
+    RefuseInBody,
+    /// It retries, but lets its bid win.
+    Win,
+    /// It retries, and then `look` fails.
+    Damage,
     Overwrite,
     OverwriteOnce,
     RefuseWithEffect,
+    /// It refuses, and leaves a note of that.
+    RefuseWithNote,
     /// It retries, but gives its note the id of the other one.
     SameId,
 }
@@ -62,6 +84,8 @@ struct Design {
     lag: Duration,
     hides_calls: bool,
     hides_total: bool,
+    /// Whether a claim adds a random amount to the total.
+    pays_bonus: bool,
     fails_to_look: bool,
     /// A status, and what it answers in its place.
     replaced: Option<(i64, i64)>,
@@ -72,6 +96,7 @@ struct Object {
     seed: u64,
     changed: Time,
     has_equal_ids: bool,
+    is_damaged: bool,
 }
 
 struct Service {
@@ -117,9 +142,12 @@ impl Service {
         let now = self.now;
         let object = self.object(call);
         (object.state, object.changed) = (state, now);
+        if status == REFUSED_IN_BODY {
+            return response(200, &json!({ "errors": ["conflict"] }));
+        }
         response(
             self.design.replaced.filter(|it| it.0 == status).map_or(status, |it| it.1),
-            &json!({ "request": self.rng.below(1 << 30), "at": 1_800_000_000 + now.secs() as u64 }),
+            &json!({ "request": self.rng.below(1 << 30), "at": ORIGIN + now.secs() as u64 }),
         )
     }
 
@@ -141,18 +169,36 @@ impl Service {
         let note = |(at, text): (usize, &i64)| {
             let id = Rng::new(object.seed + if object.has_equal_ids { 0 } else { at as u64 })
                 .below(1 << 30);
-            json!({ "id": id, "text": format!("note {text}"), "at": has(1).then_some(1_800_000_000 + second), "cached": has(2) && own.chance(1, 2) })
+            json!({ "id": id, "text": format!("note {text}"), "at": has(1).then_some(ORIGIN + second), "cached": has(2) && own.chance(1, 2) })
         };
         let mut notes: Vec<_> = state.notes.iter().enumerate().map(note).collect();
         self.rng.shuffle(&mut notes);
         self.rng.shuffle(&mut tags);
+        if object.is_damaged {
+            return response(500, &json!("several rows"));
+        }
+        let id = |amount: &i64| Rng::new(object.seed).split(&amount.to_string()).below(1 << 30);
+        let start = if has(9) { ORIGIN + second } else { 2_200_000_000 };
+        let expires = start + state.days as u64 * 86_400;
+        let date = |seconds| {
+            Timestamp::from(std::time::UNIX_EPOCH + Duration::from_secs(seconds)).to_string()
+        };
+        let bonus = if self.design.pays_bonus && state.owner.is_some() {
+            own.below(1_000) as i64
+        } else {
+            0
+        };
         let body = json!({
+            "expires": if has(10) { json!(expires) } else { json!(date(expires)) },
+            "bids": Vec::from_iter(state.bids.iter().map(|it| json!({ "id": id(it), "amount": it }))),
+            "winner": state.winner.as_ref().map(id),
+            "reviewed": has(11) && state.tags[0] > 0 && own.chance(1, 4),
             "url": format!("/objects/{key}"),
-            "total": (!self.design.hides_total).then_some(state.total),
+            "total": (!self.design.hides_total).then_some(state.total + bonus),
             "owner": state.owner,
             "tags": tags,
             "notes": notes,
-            "updated": has(3).then(|| format!("2026-01-01T10:{:02}:{:02}Z", second / 60 % 60, second % 60)),
+            "updated": has(3).then(|| date(ORIGIN + second)),
             "pages": has(4).then_some(self.objects.len() / 70),
             "request": has(5).then(|| self.rng.below(1 << 30)),
             "variant": has(6) && own.chance(1, 10),
@@ -164,16 +210,16 @@ impl Service {
 
 /// Whether some order of the calls that may have taken effect gives these statuses and this state.
 fn is_possible(from: &State, calls: &[(&Call, i64)], to: &State) -> bool {
-    from == to && calls.iter().all(|(_, status)| *status != 200)
+    from == to && calls.iter().all(|(_, status)| ![200, 500].contains(status))
         || (0..calls.len()).any(|at| {
             let (next, status) = from.after(calls[at].0);
-            [status, 500].contains(&calls[at].1)
+            [status, 503].contains(&calls[at].1)
                 && is_possible(&next, &[&calls[..at], &calls[at + 1..]].concat(), to)
         })
 }
 
 impl Driver for Service {
-    fn invoke(&mut self, client: usize, call: &Call) -> (Performed, Vec<Write>) {
+    fn invoke(&mut self, client: usize, call: &Call) -> (Performed, Vec<TracedCall>) {
         let invoked = self.begin(client, call);
         let result = match &call.key {
             None => {
@@ -190,6 +236,7 @@ impl Driver for Service {
                         seed,
                         changed: self.now,
                         has_equal_ids: false,
+                        is_damaged: false,
                     },
                 );
                 key
@@ -197,41 +244,47 @@ impl Driver for Service {
             Some(key) if call.f == "look" => self.look(key),
             Some(key) => self.commit(call, self.objects[key].state.after(call)),
         };
-        let write = Write { point: Point::request("app", "db", "COMMIT"), nth: 1 };
+        let write =
+            TracedCall { has_effect: true, point: Point::request("app", "db", "COMMIT"), nth: 1 };
         (
             self.end(client, invoked, result),
             Vec::from_iter((!self.design.hides_calls).then_some(write)),
         )
     }
 
-    fn overlap(
-        &mut self,
-        first: usize,
-        [a, b]: [&Call; 2],
-        start: &SecondStart,
-    ) -> ([Performed; 2], Option<HeldCall>) {
+    fn overlap(&mut self, first: usize, [a, b]: [&Call; 2], start: &SecondStart) -> Overlap {
         let (invoked, before) = (self.begin(first, a), self.object(a).state.clone());
         let other = self.invoke(1 - first, b).0;
         let (current, status) = before.after(b);
-        let is_held = matches!(start, SecondStart::AtWrite { .. });
+        let is_held = matches!(start, SecondStart::AtCall { .. });
         let conflict =
             self.design.conflicts.get(&*a.f).copied().filter(|_| is_held || self.rng.chance(2, 3));
         self.object(a).has_equal_ids = conflict == Some(Conflict::SameId);
+        self.object(a).is_damaged = conflict == Some(Conflict::Damage);
         let result = match conflict.unwrap_or_default() {
             Conflict::Overwrite => before.after(a),
             Conflict::OverwriteOnce if self.wrong.is_empty() => before.after(a),
             Conflict::Refuse => (current, 400),
+            Conflict::RefuseWithNote => (State { notes: vec![0], ..current }, 400),
             Conflict::RefuseWithEffect => (current.after(a).0, 400),
-            Conflict::Error => {
-                (if self.rng.chance(1, 2) { current.after(a).0 } else { current }, 500)
+            Conflict::RefuseInBody => (current, REFUSED_IN_BODY),
+            Conflict::Win => (State { winner: a.arg.int(), ..current.after(a).0 }, 200),
+            Conflict::Error(status) => {
+                (if self.rng.chance(1, 2) { current.after(a).0 } else { current }, status)
             }
-            Conflict::Retry | Conflict::OverwriteOnce | Conflict::SameId => current.after(a),
+            Conflict::Damage | Conflict::Retry | Conflict::OverwriteOnce | Conflict::SameId => {
+                current.after(a)
+            }
         };
         if !is_possible(&before, &[(a, result.1), (b, status)], &result.0) {
             self.wrong.insert(Vec::from_iter(BTreeSet::from([a, b].map(|it| it.f.to_string()))));
         }
         let result = self.commit(a, result);
-        ([self.end(first, invoked, result), other], is_held.then(HeldCall::default))
+        Overlap {
+            performed: [self.end(first, invoked, result), other],
+            held: is_held.then(HeldCall::default),
+            calls: Vec::new(),
+        }
     }
 
     fn note(&mut self, note: Note) {
@@ -242,6 +295,10 @@ impl Driver for Service {
 
     fn now(&self) -> Time {
         self.now
+    }
+
+    fn origin(&self) -> Option<Duration> {
+        Some(Duration::from_secs(ORIGIN))
     }
 
     fn wait_until(&mut self, time: Time) {
@@ -258,6 +315,8 @@ fn judged(design: &Design, seed: u64, change: impl Fn(&mut serde_json::Value)) -
     let mut table = json!({ "model": "serial", "ops": {
         "create": { "creates": true },
         "add": { "value": { "int": [1, 9] } },
+        "bid": { "value": { "one-of": [1, 2] }, "weight": 0 },
+        "renew": { "value": 30, "weight": 0 },
         "claim": { "value": { "unique": true } },
         "note": { "value": { "unique": true } },
         "tag": { "value": { "int": [0, 1] } },
@@ -281,7 +340,11 @@ fn judged(design: &Design, seed: u64, change: impl Fn(&mut serde_json::Value)) -
         definition.possible_pairs().len()
     );
     let checkers = crate::custom::model::checkers(&Params::stored(table));
-    (checkers[0].check(&history, &Limits::default()), service.wrong.len())
+    let mut finding = checkers[0].check(&history, &Limits::default());
+    finding.stats.extend(
+        warning::all(&history).into_iter().map(|text| (format!("warning {text}").into(), 1)),
+    );
+    (finding, service.wrong.len())
 }
 
 fn with(op: &'static str, conflict: Conflict) -> Design {
@@ -299,23 +362,32 @@ fn verdicts_are_those_of_brute_force() {
     let mut undecided = Vec::new();
     for seed in first..first + cases {
         let mut rng = Rng::new(seed).split("design");
-        let atomic = [Conflict::Retry, Conflict::Refuse, Conflict::Error];
+        let atomic = [Conflict::Retry, Conflict::Refuse, Conflict::Error(503)];
         let mut conflicts: BTreeMap<_, _> = OPS.map(|op| (op, *rng.pick(&atomic).unwrap())).into();
+        let mut ops = OPS;
+        rng.shuffle(&mut ops);
         if seed % 2 == 0 {
+            let op = ops[0];
+            let stale = if op == "bid" { Conflict::Win } else { Conflict::Overwrite };
             conflicts.insert(
-                rng.pick(&OPS).unwrap(),
-                if rng.chance(3, 4) { Conflict::Overwrite } else { Conflict::RefuseWithEffect },
+                op,
+                *rng.pick(&[stale, stale, stale, Conflict::RefuseWithEffect, Conflict::Error(500)])
+                    .unwrap(),
             );
         }
         let lag = Duration::from_millis(rng.below(2) * rng.below(900));
         let design = Design {
             conflicts,
-            noise: rng.below(512),
+            noise: rng.below(1 << 12),
             lag,
             hides_calls: rng.chance(1, 4),
             ..Design::default()
         };
-        let (finding, wrong) = judged(&design, seed, |_| {});
+        let (finding, wrong) = judged(&design, seed, |table| {
+            for (at, op) in ops.iter().enumerate() {
+                table["ops"][op]["weight"] = json!(u8::from(at < 3));
+            }
+        });
         let case = format!("seed {seed}, {design:?}: {wrong} pairs are wrong: {}", finding.reason);
         assert_eq!(wrong > 0, seed % 2 == 0, "{case}");
         assert_eq!(finding.anomalies.len(), wrong, "{case}");
@@ -443,4 +515,78 @@ fn an_argument_from_another_operation_gets_that_call_first() {
         only("note")(table);
     });
     assert_eq!(finding.anomalies[0].ops.len(), 4, "{finding:?}");
+}
+
+fn warnings(finding: &Finding) -> String {
+    finding.stats.keys().filter_map(|it| it.strip_prefix("warning ")).collect()
+}
+
+#[test]
+fn a_field_that_only_another_operation_makes_vary_is_compared_and_gets_a_warning() {
+    let design = Design { pays_bonus: true, noise: 0b10_1011, ..with("add", Conflict::Overwrite) };
+    let pairs = |table: &mut serde_json::Value| {
+        table["pairs"] = json!({ "only": [["add", "add"], ["claim", "note"]] })
+    };
+    let (finding, _) = judged(&design, 1, pairs);
+    assert!(
+        finding.verdict == Verdict::Invalid && finding.reason.contains("look.body.total"),
+        "{finding:?}"
+    );
+    assert!(
+        warnings(&finding).ends_with("workload.ignore: look.body.total"),
+        "{}",
+        warnings(&finding)
+    );
+    let (finding, _) = judged(&design, 1, |table| {
+        pairs(table);
+        table["ignore"] = json!(["look.body.total", "look.totl"]);
+    });
+    assert!(
+        finding.verdict == Verdict::Valid && finding.stats.contains_key("ignored look.body.total"),
+        "{finding:?}"
+    );
+    assert_eq!(warnings(&finding), "no result has look.totl, which `ignore` names");
+}
+
+#[test]
+fn errors_and_refusals_in_the_body_can_be_allowed_but_no_damage() {
+    for (conflict, name, verdict) in [
+        (Conflict::Error(500), "impossible-reply", Verdict::Valid),
+        (Conflict::RefuseInBody, "impossible-reply", Verdict::Valid),
+        (Conflict::Overwrite, "impossible-state", Verdict::Invalid),
+        (Conflict::Damage, "impossible-state", Verdict::Invalid),
+    ] {
+        let design = with("add", conflict);
+        assert_eq!(judged(&design, 1, only("add")).0.anomalies[0].name, name, "{conflict:?}");
+        let allowed = judged(&design, 1, |table| {
+            only("add")(table);
+            table["ops"]["add"]["allow"] = json!("impossible-reply");
+        });
+        assert_eq!(allowed.0.verdict, verdict, "{conflict:?}");
+    }
+}
+
+#[test]
+fn the_effect_of_a_refusal_is_compared_with_the_other_operation_alone() {
+    let (finding, _) = judged(&with("add", Conflict::RefuseWithNote), 1, only("add"));
+    assert!(finding.reason.ends_with("look.body.notes (length) is 1 (B alone: 0)"), "{finding:?}");
+}
+
+#[test]
+fn every_seed_chooses_the_ends_of_a_range_and_the_members_of_a_short_list() {
+    let given =
+        json::from_str(r#"{"n": {"int": [1, 100]}, "to": {"one-of": ["a", "b", "c", "d"]}}"#)
+            .unwrap();
+    let spec = crate::custom::values::ValueSpec::parse(&given, "op").unwrap();
+    for mut rng in (0..100).map(Rng::new) {
+        let sent: Vec<_> =
+            spec.choices(&rng).iter().map(|it| it.sample(&mut rng, None).unwrap()).collect();
+        let parts: BTreeSet<_> = sent
+            .iter()
+            .flat_map(|it| it.map().unwrap().values())
+            .map(ToString::to_string)
+            .collect();
+        assert!(["1", "100", "a", "b", "c", "d"].iter().all(|it| parts.contains(*it)), "{parts:?}");
+        assert_eq!(BTreeSet::from_iter(&sent).len(), sent.len());
+    }
 }

@@ -96,9 +96,11 @@ impl PairSearch {
         let mut plan = system.draw_load(mode, FixedSettings::default(), Clients::Usual, rng)?;
         let pairs =
             open.iter().filter(|it| it.mode == mode).map(|it| it.runs.pair.clone()).collect();
-        let times = danso_judge::plan::pairs::list(&plan).map_or(1, |list| list.times);
+        let (times, all_holds) = danso_judge::plan::pairs::list(&plan)
+            .map_or((1, false), |list| (list.times, list.all_holds));
+        let all_holds = all_holds || open[0].attempts > 0;
         let time = if self.is_only_strategy { left } else { left.min(system.extended(USUAL_TIME)) };
-        PairList { pairs, times, time: Some(time) }.store(&mut plan.workload.params);
+        PairList { pairs, times, time: Some(time), all_holds }.store(&mut plan.workload.params);
         self.running += 1;
         Ok(Some(plan))
     }
@@ -126,7 +128,7 @@ impl Strategy for PairSearch {
         Some(match first.attempts == 0 && first.is_own {
             true if runs == 0 && system.has_time_for_pass() => Gain::Required,
             true => self.untried,
-            false => Gain::Repetition,
+            false => Gain::untried_if(first.runs.holds_left > 0),
         })
     }
 
@@ -147,6 +149,11 @@ impl Strategy for PairSearch {
         self.running = self.running.saturating_sub(run.purpose.has_pairs().into());
         for report in run.pairs {
             let Some(entry) = self.entry(run.plan, &report.pair) else { continue };
+            entry.runs.holds_left = match entry.attempts {
+                0 => report.holds_left,
+                _ if report.problem.is_some() => entry.runs.holds_left,
+                _ => report.holds_left.min(entry.runs.holds_left),
+            };
             entry.attempts += 1;
             entry.runs.completed += u32::from(run.is_valid && report.problem.is_none());
         }

@@ -1,0 +1,99 @@
+//! The fields that are not compared. An id or the current time is harmless; any other one may hide a race.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use danso_vocab::Value;
+use danso_vocab::compact::{CompactCollect, btree_set};
+
+use super::dates::Treatment;
+use super::observation::Observation;
+use super::orders::{Node, SerialOrders};
+use super::paths::{general, leaves};
+use super::pattern::NAMES;
+use super::times::{TIME, is_time, number};
+
+/// A number of this size is taken for a random id.
+const LARGE: f64 = 1e7;
+
+/// The values of each field of a run.
+type Fields<'v> = BTreeMap<String, BTreeSet<&'v Value>>;
+
+fn fields(run: &Observation) -> Fields<'_> {
+    let mut fields = Fields::new();
+    for (f, _, result) in run.results(|_| true) {
+        leaves(result, f, &mut |path, value| {
+            fields.entry(path.to_owned()).or_default().insert(value);
+        });
+    }
+    fields
+}
+
+/// Whether the values of a field in successive runs are ids, apart from constants: each occurs once, and
+/// numbers grow or are large.
+fn are_ids(runs: &[&BTreeSet<&Value>]) -> bool {
+    let is_constant = |value: &&Value| runs.iter().all(|run| run.contains(value));
+    let own: Vec<Vec<&Value>> = runs
+        .iter()
+        .map(|run| run.iter().copied().filter(|it| !is_constant(it)).collect())
+        .collect();
+    let least =
+        own.iter().filter_map(|run| run.iter().filter_map(|it| number(it)).reduce(f64::min));
+    let all = own.concat();
+    btree_set(&all).len() == all.len() && least.filter(|it| it.abs() < LARGE).is_sorted()
+}
+
+impl SerialOrders<'_> {
+    /// The paths at which something is not compared.
+    pub(super) fn ignored(&self) -> BTreeSet<String> {
+        let mut paths = self.varying.clone();
+        let (mut compared, mut others) = (BTreeSet::new(), BTreeSet::new());
+        for node in &self.nodes {
+            for (path, values) in node.runs.iter().take(1).flat_map(|run| fields(run)) {
+                if values.iter().any(|it| it.str().is_some_and(|it| it.contains(TIME))) {
+                    paths.insert(path.clone());
+                }
+                let is_date = |it: &&Value| !self.varying.contains(&path) || number(it).is_some();
+                let is_compared = node.dates.treatment(&path) == Some(Treatment::Compared)
+                    && values.iter().all(is_date);
+                if is_compared { &mut compared } else { &mut others }.insert(path);
+            }
+        }
+        paths.retain(|path| !compared.contains(path) || others.contains(path));
+        paths
+    }
+
+    /// Those of them that have neither ids nor the current time.
+    pub(super) fn suspicious(&self) -> BTreeSet<String> {
+        let ignored = self.ignored();
+        let (mut suspicious, mut seen) = (BTreeSet::new(), BTreeSet::new());
+        for Node { runs, dates, .. } in &self.nodes {
+            let all: Vec<_> = runs.iter().map(|run| fields(run)).collect();
+            let changing = runs.iter().flat_map(|run| run.changes()).collect_set();
+            for path in ignored.iter().filter(|path| all.iter().any(|run| run.contains_key(*path)))
+            {
+                let own: Vec<_> = all.iter().filter_map(|run| run.get(path)).collect();
+                let mut values = own.iter().copied().flatten();
+                let is_harmless = own.len() == all.len()
+                    && match dates.treatment(path) {
+                        _ if !values.clone().any(|it| is_time(it)) => {
+                            are_ids(&own)
+                                && !(changing.contains(path)
+                                    && values.any(|it| number(it).is_some_and(|it| it < LARGE)))
+                        }
+                        treatment => treatment != Some(Treatment::Ignored),
+                    };
+                if is_harmless { &mut seen } else { &mut suspicious }.insert(path);
+            }
+        }
+        // Fields whose names are ids have other paths in each run.
+        let maps: Vec<_> = ignored.iter().filter_map(|path| path.strip_suffix(NAMES)).collect();
+        let is_below_id =
+            |path: &str| maps.iter().any(|map| path.starts_with(map) && general(path) != *map);
+        let is_suspicious = |path: &&String| {
+            (suspicious.contains(path) || !seen.contains(path))
+                && !path.ends_with(NAMES)
+                && !is_below_id(path)
+        };
+        ignored.iter().filter(is_suspicious).cloned().collect_set()
+    }
+}
