@@ -40,6 +40,8 @@ TRIGGERS = {
     "hang": KILL,
     "garbage": KILL._replace(kinds="kill,pause"),
     "crash": KILL,
+    # It needs no fault.
+    "lost-update": KILL,
 }
 
 PYTHON = [sys.executable, "-S", "-B"]
@@ -68,6 +70,7 @@ FEATURES: dict[str, dict[str, Table]] = {
         "built-in": {"workload": {"model": "lin-set", **OPS}},
         "python": {"workload": {"model": "client.py:Model", **OPS}},
         "eventual": {"workload": {"model": "client.py:Model", "params": {"consistency": "eventual"}, **OPS}},
+        "serial": {"workload": {"model": "serial", **OPS}},
         "bundled": {"workload": "set", "params": {"judge": "linearizable", "mix": {"add": 1, "read": 1}}},
     },
     "keys": {
@@ -80,7 +83,7 @@ FEATURES: dict[str, dict[str, Table]] = {
         "switch": {"network": "switch"},
         **{name: {"network": name, "hunt": {"exclude": ["calls"]}} for name in ("proxy", "nft")},
     },
-    "faults": {"listed": {}, "generated": {}, "rolling": {}},
+    "faults": {"listed": {}, "generated": {}, "rolling": {}, "pairs": {"workload": {"pairs": {}}}},
     "schedule": {
         "none": {},
         "keep-quorum": {"schedule": {"keep-quorum": True}},
@@ -103,6 +106,11 @@ CONFLICTS = [
     ("command=run,suite", "corpus=reused,damaged known=unrelated,same-check,fixed,elsewhere"),
     ("command=run", "shards=two"),
     ("command=hunt,random-hunt,long-hunt,suite-hunt", "faults=listed,rolling"),
+    # Pairs take the place of all faults, and need a new object for each trial.
+    ("faults=listed,generated,rolling", "model=serial bug=lost-update"),
+    ("faults=pairs", "bug=" + ",".join(sorted(set(TRIGGERS) - {"none", "lost-update"}))),
+    ("faults=pairs", "keys=none,listed model=bundled schedule=keep-quorum,at-once,lasts,storm,failover"),
+    ("faults=pairs", "corpus=damaged known=unrelated,same-check,fixed,elsewhere"),
     # Only the switch sees calls.
     ("network=proxy,nft", "bug=double-effect known=same-check,fixed,elsewhere"),
     # The bug would be the tolerated one, or its fault or its effect would be missing.
@@ -123,6 +131,7 @@ REGRESSIONS = [
     "bug=lost-write command=suite-hunt",
     "bug=locked-key keys=two",
     "bug=broken-pool",
+    "bug=lost-update model=serial",
     "bug=lost-write faults=rolling schedule=keep-quorum",
     "bug=split-brain faults=generated schedule=failover",
 ]

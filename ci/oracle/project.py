@@ -48,7 +48,9 @@ def tests(case: Case) -> dict[str, Table]:
     for feature, row in case.items():
         test = merged(test, FEATURES[feature][row])
     trigger = TRIGGERS[case["bug"]]
-    if case["faults"] != "generated":
+    if case["faults"] == "pairs":
+        test["faults"] = "none"
+    elif case["faults"] != "generated":
         test["fault"] = [ROLLING if case["faults"] == "rolling" else trigger.listed]
     elif case["bug"] == "none" and case["known"] == "same-check":
         test["faults"] = "kill,reset"

@@ -78,6 +78,9 @@ class Store(Service):
             if op == "read":
                 return 200, str(sorted({int(entry[1]) for entry in self.entries if entry[0] == key}))
             entry = (key, *value.split("."))
+            if op == "start" and any(own[0] == key and own != entry for own in self.entries):
+                self.entries = [own for own in self.entries if own[0] != key]
+                append(REACHED, "lost-update")
             if entry not in self.entries:
                 self.entries.append(entry)
                 if "lost-write" not in BUGS:
@@ -138,7 +141,10 @@ class Api(Service):
         began = time.monotonic()
         for token in ("first", "double-effect" if "double-effect" in BUGS else "first"):
             try:
-                body = self.call(op, key, f"{value}.{token}")
+                # `start` replaces a set that seemed to be empty.
+                is_empty = "lost-update" in BUGS and op == "add" and self.call("read", key, "") == "[]"
+                time.sleep(0.02 * is_empty)
+                body = self.call("start" if is_empty else op, key, f"{value}.{token}")
                 if "resend" in BUGS and op == "add" and time.monotonic() > began + 0.15:
                     self.call(op, key, f"{value}.resend")
             except OSError:
@@ -171,7 +177,7 @@ class Api(Service):
             # The margin lets danso record the acknowledgement before it invokes the read.
             earlier = {number for at, own, number in self.acknowledged if own == key and at < began - 0.3}
             if earlier - set(body.strip("[]").split(", ")):
-                losing = BUGS & {"first-use-race", "lost-write", "stale-read", "split-brain"}
+                losing = BUGS & {"first-use-race", "lost-write", "lost-update", "stale-read", "split-brain"}
                 append(REACHED, min(losing, default="unplanned-loss"))
 
 
