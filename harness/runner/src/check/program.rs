@@ -34,8 +34,8 @@ use danso_checkers::linearizable::{self, Algorithm, Linearizability, RemovalRule
 use danso_vocab::compact::CompactCollect;
 use danso_vocab::stored::RunRule;
 use danso_vocab::{
-    Anomaly, Checker, Finding, History, Limits, Model, Name, OpId, Params, Ret, Rng, Status, Step,
-    Stop, Value, Verdict, WorkerInfo,
+    Anomaly, Checker, Finding, History, Limits, Model, Name, Op, OpId, Params, Ret, Rng, Status,
+    Step, Stop, Value, Verdict, WorkerInfo,
 };
 use danso_workloads::custom;
 
@@ -207,6 +207,7 @@ impl ProgramChecker {
             session.set_large_integers(&self.large_integers);
             session.load()?;
             lacking(session)?;
+            session.learn_forms(history);
             // `Model::name` is static. This happens once for each program.
             *self.connection.name.get_or_init(|| session.name().leak())
         };
@@ -229,6 +230,9 @@ impl ProgramChecker {
         };
         if session.failure().is_none() {
             session.audit(if finding.verdict == Verdict::Invalid { 1 } else { AUDITED_SHARE })?;
+            if session.takes_results() && finding.verdict == Verdict::Invalid {
+                session.require_unknown_results(history)?;
+            }
             if session.driver().is_some() {
                 finding
                     .anomalies
@@ -239,7 +243,10 @@ impl ProgramChecker {
         if finding.verdict == Verdict::Invalid {
             finding.reason.extend(spread_lists(session, history));
         }
-        if history.counts().into_iter().all(|(f, counts)| counts.ok == 0 || is_void(session, f)) {
+        finding.reason.extend(session.warning_of_zero().map(|it| format!("; warning: {it}")));
+        if finding.verdict == Verdict::Valid
+            && compares_none(session, history.ops().filter(|op| op.is_ok()))?
+        {
             uncompared::mark(&mut finding);
         }
         let is_limited = session.is_full() || limits.stop.is_tripped() || *reached_limit;
@@ -292,6 +299,20 @@ impl ProgramChecker {
 /// Whether the model is a class whose method for `f` says nothing about its result.
 fn is_void(session: &Session, f: &str) -> bool {
     session.driver().is_some_and(|driver| driver.void.iter().any(|name| is_method_of(name, f)))
+}
+
+/// Whether the model ignores the results of all these operations.
+fn compares_none<'h>(
+    session: &mut Session,
+    ops: impl Iterator<Item = Op<'h>>,
+) -> Result<bool, Failure> {
+    let mut kinds = BTreeSet::new();
+    for op in ops.filter(|op| kinds.insert(op.f_id())) {
+        if !(is_void(session, op.f()) || session.takes_results() && session.ignores_result(op)?) {
+            return Ok(false);
+        }
+    }
+    Ok(true)
 }
 
 /// A note about a list that became several arguments, although the first parameter could take it.
@@ -470,7 +491,7 @@ pub(crate) fn rehearse(workload: &RunWorkload, params: &Params) -> anyhow::Resul
                 "the model returns nothing for the read {f}: add a `return`, so that its results are compared"
             )
         };
-        Ok(void.map(warning).collect())
+        Ok(void.map(warning).chain(session.warning_of_zero()).collect())
     };
     checker.with_session(rehearsal).map_err(error)
 }

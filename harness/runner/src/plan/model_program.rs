@@ -10,6 +10,7 @@ use danso_vocab::compact::CompactCollect;
 use danso_vocab::suggest::no_such;
 use danso_vocab::time::parse_duration;
 use danso_vocab::{Value, codec};
+use nix::unistd::{AccessFlags, access};
 
 use crate::common::shell;
 
@@ -207,6 +208,11 @@ fn command(given: &Value, dir: PathBuf) -> Result<ProgramKind, String> {
             let runner: &[&str] = match file.rsplit('.').next() {
                 Some("js" | "mjs" | "cjs") => &["node"],
                 Some("go") => &["go", "run"],
+                Some("ts" | "mts") if access(file, AccessFlags::X_OK).is_err() => {
+                    return Err(format!(
+                        "the model {text} is TypeScript: compile it with tsc, and name the .js file"
+                    ));
+                }
                 _ => &[],
             };
             runner.iter().copied().chain([file]).map(str::to_owned).collect()

@@ -17,10 +17,10 @@ use danso_reports::inert_line;
 use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Name, Op, Verdict};
 
 use self::object::{Object, Orders};
-use self::replay::{Replay, ask};
+use self::replay::{Replay, ask, next_states};
 use super::session::{Answer, Failure};
 use super::steps::lock;
-use super::{MODEL_ERRORS, ProgramChecker, Trust, is_void, message};
+use super::{MODEL_ERRORS, ProgramChecker, Trust, compares_none, message};
 use crate::check::uncompared;
 use crate::plan::planner::expect::WRONG_FINAL_STATE;
 
@@ -93,7 +93,7 @@ impl Convergence {
                     chosen.insert(op.f().to_owned());
                 }
             }
-            Ok((chosen, objects.iter().flat_map(|it| &it.reads).all(|op| is_void(session, op.f()))))
+            Ok((chosen, compares_none(session, objects.iter().flat_map(|it| &it.reads).copied())?))
         })
     }
 
@@ -132,11 +132,7 @@ impl Convergence {
             let session = &mut lock(shared).session;
             for op in history.ops().filter(|op| op.is_ok() && reads.iter().any(|f| f == op.f())) {
                 let result = op.ret().unwrap_or_default();
-                if !ask(session, 0, op)?
-                    .outcomes()
-                    .iter()
-                    .any(|(expected, _)| expected.allows(&result))
-                {
+                if next_states(session, 0, op, &result)?.is_empty() {
                     return Ok(false);
                 }
             }

@@ -277,6 +277,11 @@ impl Decision<'_> {
                 "{DEPENDS}: no value from the history fits {}, and the model accepts no placeholders",
                 session.step(*question)
             ),
+            Doubt::Composite(question) => format!(
+                "{DEPENDS}: that of {} may be an object or a list, which cannot be guessed; write the model with \
+                 `init` and steps (danso help model-protocol)",
+                session.step(*question)
+            ),
             Doubt::TooManyGuesses => {
                 format!(
                     "{DEPENDS}, and there are too many values to try; use more keys with fewer operations each"

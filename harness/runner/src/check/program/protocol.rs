@@ -1,4 +1,4 @@
-//! The lines that a model's program sends, as `docs/guides/models.md` describes them.
+//! The lines that a model's program sends, as `docs/reference/model-protocol.md` describes them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,6 +21,8 @@ pub(super) enum Line {
     Greeting(Greeting),
     /// The possible outcomes of a step, and the values that a placeholder was compared with.
     Outcomes(Vec<Outcome>, Vec<Value>),
+    /// For each step that was sent, the next states as JSON, or an error.
+    Next(Vec<Result<Vec<String>, String>>),
     /// The operation needs the result that the server chose.
     NeedsResult {
         placeholders: bool,
@@ -59,6 +61,8 @@ pub(super) struct Greeting {
     pub(super) reads: Vec<String>,
     /// Whether it answers a question that has only a state with that state as text.
     pub(super) describes: bool,
+    /// The initial state as JSON, if its steps take their results.
+    pub(super) init: Option<String>,
     pub(super) driver: Option<Driver>,
 }
 
@@ -268,6 +272,9 @@ pub(super) fn parse(line: &[u8]) -> Result<Line, String> {
     if let Some(Value::List(listed)) = take("outcomes") {
         return outcomes(listed, take("compared").and_then(list).unwrap_or_default());
     }
+    if let Some(steps) = take("next").and_then(list) {
+        return steps.into_iter().map(next_states).collect::<Result<_, _>>().map(Line::Next);
+    }
     if take("need").is_some_and(|need| need.str() == Some("result")) {
         return Ok(Line::NeedsResult { placeholders: take("placeholders") == Some(true.into()) });
     }
@@ -282,6 +289,7 @@ pub(super) fn parse(line: &[u8]) -> Result<Line, String> {
             operations,
             reads,
             describes,
+            init: take("init").as_ref().map(json),
             driver,
         }));
     }
@@ -294,6 +302,14 @@ pub(super) fn parse(line: &[u8]) -> Result<Line, String> {
     match take("shown") {
         Some(shown) if fields.is_empty() => Ok(Line::Shown(text(shown))),
         _ => Err(r#"write a list of outcomes, as in [{"result": "held", "state": 1}]"#.to_owned()),
+    }
+}
+
+fn next_states(step: Value) -> Result<Result<Vec<String>, String>, String> {
+    match (step.list(), step.get("error")) {
+        (Some(states), _) => Ok(Ok(states.iter().map(json).collect())),
+        (_, Some(error)) => Ok(Err(text(error.clone()))),
+        _ => Err("`next` must have a list of states for each step".to_owned()),
     }
 }
 
@@ -329,11 +345,7 @@ fn outcomes(listed: Vec<Value>, compared: Vec<Value>) -> Result<Line, String> {
         };
         let result =
             fields.remove("result").ok_or("an outcome needs a `result`, which may be null")?;
-        let state = fields.remove("state").map(|state| {
-            let mut json = String::new();
-            write(&state, &mut json);
-            json
-        });
+        let state = fields.remove("state").as_ref().map(json);
         let shown = fields.remove("shown").map(text);
         match fields.keys().next() {
             // A misspelled `state` would mean that nothing changes.
@@ -382,8 +394,12 @@ pub(super) fn argument(value: &Value, integers: &BTreeSet<String>) -> String {
         }
     }
 
+    json(&with_numbers(value, integers))
+}
+
+fn json(value: &Value) -> String {
     let mut json = String::new();
-    write(&with_numbers(value, integers), &mut json);
+    write(value, &mut json);
     json
 }
 

@@ -6,6 +6,8 @@
 mod audit;
 mod batch;
 mod paths;
+mod pitfalls;
+mod results;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -90,8 +92,8 @@ pub(super) enum Failure {
     Broken(String),
     /// The states need more memory than the limit.
     Memory,
-    /// The model has used the order of a dict, which its states did not include. The check must begin
-    /// again, after [`Session::restart`].
+    /// The model has used the order of a dict, which its states did not include, or has greeted with an
+    /// initial state. The check must begin again, after [`Session::restart`].
     Restart,
 }
 
@@ -131,6 +133,10 @@ pub(super) struct Session {
     names: Numbered,
     /// The operations that need the server's result, and whether they accept a placeholder for it.
     chosen: FnvHashMap<u32, bool>,
+    /// The operations that have returned anything, and whether that included an object or a list.
+    is_composite: FnvHashMap<u32, bool>,
+    /// The first step that led from another state to the state `0`.
+    return_to_zero: Option<Question>,
     value_ids: FnvHashMap<Value, u32>,
     values: Vec<String>,
     large_integers: BTreeSet<String>,
@@ -167,6 +173,8 @@ impl Session {
             shown: FnvHashMap::default(),
             names: Numbered::default(),
             chosen: FnvHashMap::default(),
+            is_composite: FnvHashMap::default(),
+            return_to_zero: None,
             value_ids: FnvHashMap::default(),
             values: Vec::new(),
             large_integers: BTreeSet::new(),
@@ -188,10 +196,15 @@ impl Session {
         if self.failure.take_if(|failure| *failure == Failure::Restart).is_none() {
             return false;
         }
-        (self.states, self.shown, self.memo, self.unaudited) = Default::default();
+        (self.shown, self.memo, self.unaudited) = Default::default();
         (self.batches, self.paths) = Default::default();
-        self.states.id("0");
+        self.reset_states();
         true
+    }
+
+    fn reset_states(&mut self) {
+        self.states = Numbered::default();
+        self.states.id(self.greeting.as_ref().and_then(|it| it.init.as_deref()).unwrap_or("0"));
     }
 
     /// What the program has said about a class, if it is danso's Python driver.
@@ -226,7 +239,10 @@ impl Session {
             return self.failure.clone().map_or(Ok(()), Err);
         }
         match self.exchange("", &|_| "as it started".to_owned())? {
-            Line::Greeting(greeting) => self.greeting = Some(greeting),
+            Line::Greeting(greeting) => {
+                self.greeting = Some(greeting);
+                self.reset_states();
+            }
             Line::Error(error) => return Err(self.fail(&self.thrown("cannot be loaded", &error))),
             _ => return Err(self.fail(&format!("the model {} did not greet", self.name()))),
         }
@@ -340,7 +356,7 @@ impl Session {
         format!(r#""state":{state},"f":{f},"value":{value}{result}"#)
     }
 
-    /// Sends a line that only danso's Python driver understands. An error ends the exchange.
+    /// Sends a line that is not a single question. An error ends the exchange.
     pub(super) fn request(&mut self, line: &str, doing: &str) -> Result<Line, Failure> {
         match self.exchange(line, &|_| doing.to_owned())? {
             Line::Error(error) => Err(self.fail(&self.thrown(&format!("failed {doing}"), &error))),
@@ -356,18 +372,27 @@ impl Session {
     }
 
     fn send(&mut self, question: Question) -> Result<Answer, Failure> {
+        if self.takes_results() {
+            return Ok(self.send_steps(&[question])?.remove(0));
+        }
         let Question { state, call, result } = question;
         let line = format!("{{{}}}\n", self.fields(question));
         let doing = |session: &Session| format!("at {}", session.step(question));
         let mut answer = self.exchange(&line, &doing)?;
         if let (Line::Greeting(greeting), None) = (&mut answer, &self.greeting) {
             self.greeting = Some(std::mem::take(greeting));
+            if self.takes_results() {
+                return Err(self.failure.insert(Failure::Restart).clone());
+            }
             answer = self.exchange("", &doing)?;
         }
         match answer {
             Line::Outcomes(outcomes, compared) => {
                 let outcomes = outcomes.into_iter().map(|outcome| {
                     let next = outcome.state.map_or(state, |next| self.states.id(&next));
+                    if next == 0 && state != 0 {
+                        self.return_to_zero.get_or_insert(question);
+                    }
                     self.shown.extend(outcome.shown.map(|shown| (next, shown)));
                     (outcome.result, next)
                 });
@@ -470,7 +495,7 @@ impl Session {
     pub(super) fn step(&self, Question { call, result, .. }: Question) -> String {
         let value = Some(clip(&self.values[call.value as usize])).filter(|value| value != "null");
         let result = match result {
-            Given::Nothing => None,
+            Given::Nothing => self.takes_results().then(|| "result=unknown".to_owned()),
             Given::Value(id) => Some(format!("result={}", clip(&self.values[id as usize]))),
             Given::Placeholder(_) => Some("result=a placeholder".to_owned()),
         };
@@ -511,7 +536,7 @@ impl Session {
         }
         match self.shown.get(&state) {
             Some(shown) => shown.clone(),
-            None if state == 0 => "initial".to_owned(),
+            None if state == 0 && !self.takes_results() => "initial".to_owned(),
             None => self.states.text(state).to_owned(),
         }
     }

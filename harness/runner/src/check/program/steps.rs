@@ -38,6 +38,8 @@ pub(super) enum Doubt {
     Guess(Question),
     /// The program accepts no placeholder, so guesses cannot cover all results.
     NoPlaceholder(Question),
+    /// A lost result may be an object or a list, whose parts no guess covers.
+    Composite(Question),
     TooManyGuesses,
     /// The model says nothing about a result, but there was this one.
     Void(Question, Value),
@@ -116,6 +118,10 @@ pub(super) struct Steps {
     pub(super) stop: Stop,
 }
 
+fn seen(ret: Ret<'_>) -> Option<&Value> {
+    if let Ret::Saw(seen) = ret { Some(seen) } else { None }
+}
+
 /// One step from a set of states.
 struct Transition<'a> {
     steps: &'a Steps,
@@ -165,7 +171,7 @@ impl Transition<'_> {
     fn follow(&mut self, from: Branch, ret: Ret<'_>) {
         let mut question = Question { state: from.state, call: self.call, result: Given::Nothing };
         match (self.shared.session.needs_result(self.call), ret) {
-            (None, _) => {}
+            (None, _) => question.result = self.shared.session.given(seen(ret)),
             (Some(_), Ret::Saw(seen)) => {
                 question.result = Given::Value(self.shared.session.value(seen))
             }
@@ -224,7 +230,11 @@ impl Transition<'_> {
         if !placeholders {
             self.doubt(Doubt::NoPlaceholder(question(Given::Nothing)));
         } else if let Some(answer) = self.ask(question(Given::Placeholder(guessed)), true) {
-            computed = add(self, &answer, &format!("<unknown {guessed}>").into());
+            let (asked, placeholder) = (question(Given::Nothing), format!("<unknown {guessed}>"));
+            if !self.shared.session.is_scalar(asked, &answer, &placeholder) {
+                self.doubt(Doubt::Composite(asked));
+            }
+            computed = add(self, &answer, &placeholder.into());
         }
         for result in guesses.iter().chain(&computed) {
             if self.is_finished() {
@@ -349,10 +359,10 @@ impl Model for Steps {
 
     fn prefetch(&self, steps: &mut dyn Iterator<Item = (&Possible, &str, &Value, Ret<'_>)>) {
         let (session, mut questions) = (&mut lock(&self.shared).session, Vec::new());
-        for (state, f, arg, _) in steps {
-            let call = session.call(f, arg);
+        for (state, f, arg, ret) in steps {
+            let (call, result) = (session.call(f, arg), session.given(seen(ret)));
             let branches = state.branches().filter(|_| session.needs_result(call).is_none());
-            let question = |it: &Branch| Question { state: it.state, call, result: Given::Nothing };
+            let question = |it: &Branch| Question { state: it.state, call, result };
             questions.extend(branches.into_iter().flatten().map(question));
         }
         session.ask_all(&questions);
@@ -375,7 +385,8 @@ impl Model for Steps {
         let session = &mut lock(&self.shared).session;
         let (call, any) = (session.call(f, arg), Value::from("…"));
         let mut results = BTreeSet::new();
-        for branch in state.branches().filter(|_| session.needs_result(call).is_none())? {
+        let lists_results = session.needs_result(call).is_none() && !session.takes_results();
+        for branch in state.branches().filter(|_| lists_results)? {
             let question = Question { state: branch.state, call, result: Given::Nothing };
             let answer = session.ask(question).ok()?;
             let Answer::Outcomes(outcomes, _) = &*answer else { return None };

@@ -31,6 +31,18 @@ pub(super) fn ask(
     session.ask(Question { state, call, result: Given::Nothing })
 }
 
+/// The states that can follow if an operation has this result.
+pub(super) fn next_states(
+    session: &mut Session,
+    state: StateId,
+    op: Op<'_>,
+    seen: &Value,
+) -> Result<Vec<StateId>, Failure> {
+    let (call, result) = (session.call(op.f(), &op.arg()), session.given(Some(seen)));
+    let answer = session.ask(Question { state, call, result })?;
+    Ok(answer.outcomes().iter().filter(|it| it.0.allows(seen)).map(|it| it.1).collect())
+}
+
 impl<'a, 'h> Replay<'a, 'h> {
     pub(super) fn new(session: &'a mut Session, object: &'a Object<'h>) -> Result<Self, Failure> {
         let mut replay = Replay { session, object, states: vec![0], answers: Vec::new() };
@@ -49,14 +61,13 @@ impl<'a, 'h> Replay<'a, 'h> {
         let mut refused = BTreeSet::new();
         for (at, write) in self.object.writes.iter().enumerate().filter(|(_, op)| op.is_ok()) {
             let result = write.ret().unwrap_or_default();
-            if self.reports_change(write.f(), &result) {
+            if self.reports_change(write.f(), &result)? {
                 continue;
             }
             let mut refusals = Vec::new();
             for &state in [0].iter().chain(&self.states[at.saturating_sub(MAX_LAG)..=at + 1]) {
-                let answer = ask(self.session, state, *write)?;
-                let fitting = answer.outcomes().iter().filter(|(it, _)| it.allows(&result));
-                refusals.extend(fitting.map(|(_, next)| *next == state));
+                let fitting = next_states(self.session, state, *write, &result)?;
+                refusals.extend(fitting.into_iter().map(|next| next == state));
             }
             if !refusals.is_empty() && !refusals.contains(&false) {
                 refused.insert(write.id());
@@ -65,14 +76,15 @@ impl<'a, 'h> Replay<'a, 'h> {
         Ok(refused)
     }
 
-    fn reports_change(&self, f: &str, result: &Value) -> bool {
-        let steps = self.object.writes.iter().zip(self.states.iter().zip(&self.answers));
-        steps.filter(|(write, _)| write.f() == f).any(|(_, (state, answer))| {
-            answer
-                .outcomes()
-                .iter()
-                .any(|(expected, next)| next != state && expected.allows(result))
-        })
+    fn reports_change(&mut self, f: &str, result: &Value) -> Result<bool, Failure> {
+        for (write, state) in
+            self.object.writes.iter().zip(&self.states).filter(|(write, _)| write.f() == f)
+        {
+            if next_states(self.session, *state, *write, result)?.iter().any(|next| next != state) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// Two final reads that show different states: they are the same call, the model has one definite

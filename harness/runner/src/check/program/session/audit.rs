@@ -41,6 +41,11 @@ impl Session {
     fn summary(&mut self, answer: &Answer) -> String {
         match answer {
             Answer::Outcomes(outcomes, _) if outcomes.is_empty() => "no outcome".to_owned(),
+            Answer::Outcomes(outcomes, _) if self.takes_results() => {
+                let each =
+                    outcomes.iter().take(3).map(|(_, next)| format!("({})", self.describe(*next)));
+                clip(&Vec::from_iter(each).join(" or "))
+            }
             Answer::Outcomes(outcomes, _) => {
                 let each = outcomes.iter().take(3).map(|(result, next)| {
                     format!(

@@ -1,4 +1,4 @@
-//! Many questions in one round trip. Only danso's Python driver understands this (`driver/batches.py`).
+//! Many questions in one round trip. The form here is that of danso's Python driver (`driver/batches.py`).
 
 use std::fmt::Write as _;
 use std::sync::Arc;
@@ -12,6 +12,8 @@ use super::{Answer, Call, Failure, Given, Question, Session};
 /// its time between two states.
 const MAX_QUESTIONS: usize = 4096;
 const MAX_CALLS: usize = 64;
+/// The same for other programs, which must answer all of them within the time for one step.
+const MAX_STEPS: usize = 128;
 
 /// What both sides have numbered.
 #[derive(Default)]
@@ -26,12 +28,14 @@ impl Session {
     /// Adds the answers to these questions to the memo, where that is faster than asking each.
     /// Questions about the same state should be adjacent. The next [`Session::ask`] reports a failure.
     pub(in super::super) fn ask_all(&mut self, questions: &[Question]) {
-        if self.driver().is_none() {
+        if self.driver().is_none() && !self.takes_results() {
             return;
         }
         let mut distinct = FnvHashSet::default();
         let is_new = |it: &Question| {
-            it.result == Given::Nothing && !self.memo.contains_key(it) && distinct.insert(*it)
+            (it.result == Given::Nothing || self.takes_results())
+                && !self.memo.contains_key(it)
+                && distinct.insert(*it)
         };
         let new: Vec<Question> = questions.iter().copied().filter(is_new).collect();
         let mut rest = new.as_slice();
@@ -46,6 +50,9 @@ impl Session {
     /// Returns the number of questions that the driver got to.
     fn ask_some(&mut self, questions: &[Question]) -> Result<usize, Failure> {
         self.check_memory()?;
+        if self.takes_results() {
+            return self.ask_steps(&questions[..questions.len().min(MAX_STEPS)]);
+        }
         let (mut calls, mut batch) = (Vec::new(), String::new());
         let groups = questions.chunk_by(|a, b| a.state == b.state);
         for group in groups.flat_map(|group| group.chunks(MAX_CALLS)) {
