@@ -21,6 +21,7 @@
 //! belongs to.
 
 pub mod actions;
+pub mod bundled;
 pub mod check;
 pub mod client;
 mod cluster_view;

@@ -8,16 +8,7 @@
 //!
 //! **Invariant:** a group keeps each message until it is acknowledged or is a dead letter.
 //!
-//! | request | response |
-//! | --- | --- |
-//! | `POST /topics/{topic}/{partition}` with `{"value":v}` | 200 `{"offset":n}`; 429 `full` |
-//! | `POST /groups/{group}/{topic}/{partition}/receive` | 200 `{"value":v,"delivery":d,"offset":n,"attempt":a}`; 204 if no message is available |
-//! | the same with `{"ack":"auto"}` | 200 `{"value":v,"offset":n,"attempt":a}`; 204 |
-//! | `POST /groups/{group}/{topic}/{partition}/ack` with `{"delivery":d}` | 200 `{}`; 409 `expired` |
-//! | `POST /groups/{group}/{topic}/{partition}/nack` with `{"delivery":d}` | 200 `{}`; 409 `expired` |
-//! | `POST /groups/{group}/{topic}/{partition}/drain` | 200 `{"values":[…],"left":[…]}` |
-//! | `GET /groups/{group}/{topic}/{partition}/dead` | 200 `{"values":[…]}` |
-//! | `GET /topics/{topic}` | 200 `{"partitions":{…}}` |
+//! `docs/systems/targets.md` lists the requests and responses.
 //!
 //! Topics, partitions and groups are created on first use; a new group begins with the oldest
 //! message still present. A message is dropped when every group has finished with it. A drain takes

@@ -1,12 +1,6 @@
 //! The state machine: registers by key, and their HTTP interface.
 //!
-//! | request | response |
-//! | --- | --- |
-//! | `GET /kv/{key}` | 200 `{"value":v}` or 404 `absent` |
-//! | `PUT /kv/{key}` with `{"value":v}` | 200 `{}` |
-//! | `POST /kv/{key}/cas` with `{"old":x,"new":y}` | 200 `{}` or 409 `mismatch` |
-//! | `DELETE /kv/{key}` | 200 `{}` |
-//! | `POST /txn` with `{"ops":[["append",k,v],["w",k,v],["r",k,null]]}` | 200 `{"ops":[…]}` with the values read, or 409 `not-a-list` |
+//! `docs/systems/targets.md` lists the requests and responses.
 //!
 //! Values are JSON without fractions. An absent key and a key with the value `null` are equivalent:
 //! a compare-and-set from `null` creates a key, a write of `null` deletes it. In addition, it

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
+use danso_adapters::bundled;
 use danso_engine::target::parts::TargetParts;
 use danso_targets::{TARGETS, TargetSpec};
 use danso_vocab::Value;
@@ -84,9 +85,14 @@ pub fn target(name: &str) -> Result<&'static TargetSpec, LookupError> {
 pub fn build_target(plan: &RunPlan) -> Result<Arc<TargetParts>, LookupError> {
     let (mut settings, plan) = (plan.target_options().clone(), &plan.target);
     let Some(kind) = danso_adapters::find(&plan.name) else {
-        return (target(&plan.name)?.build)(&settings)
+        let client = bundled::take_client(&mut settings);
+        let target = (target(&plan.name)?.build)(&settings)
             .map(TargetParts::from_target)
-            .map_err(invalid_options);
+            .map_err(invalid_options)?;
+        let Some(client) = client else { return Ok(target) };
+        return Ok(bundled::with_client(&target, client, plan.nodes())
+            .map_err(invalid_options)?
+            .target);
     };
     if let Some(dir) = settings.get("dir").and_then(Value::str) {
         embedded::restore(Path::new(dir))?;

@@ -255,8 +255,11 @@ fn without_faults(plan: &Plan) -> TestFile {
     file.expect.extend(assertions.then(|| ("assertions".to_owned(), true.into())));
     file.target.insert("kind".to_owned(), plan.target.name.as_str().into());
     file.target.insert("nodes".to_owned(), Value::Int(i64::from(plan.target.nodes())));
+    options.remove("dir");
+    if let Some(Value::Map(client)) = options.remove("client") {
+        file.client = client;
+    }
     if danso_adapters::find(&plan.target.name).is_some() {
-        options.remove("dir");
         // Some kinds get the workload's name automatically.
         let called = options.remove("workload");
         if let Some(called) =
@@ -267,9 +270,7 @@ fn without_faults(plan: &Plan) -> TestFile {
                 .filter(|(name, _)| *name == "workload")
                 .for_each(|(_, v)| *v = called.clone());
         }
-        if let Some(Value::Map(client)) = options.remove("client") {
-            file.client = client;
-        }
+
         if let Some(Value::Map(actions)) = options.remove(danso_adapters::ACTIONS) {
             file.actions = actions;
         }

@@ -11,11 +11,7 @@
 //! write that Lynch and Shvartsman 1997 (§3) add for several writers. A write is stamped once:
 //! however often its messages are repeated, it is one write.
 //!
-//! | answer | status | definite | when |
-//! | --- | --- | --- | --- |
-//! | `too-few-members` | 503 | yes | the ring is smaller than the quorum |
-//! | `no-quorum` | 503 | yes | too few owners reported their state; no write was sent |
-//! | `timeout` | 504 | writes: no | too few owners have stored the state so far; others still may |
+//! `docs/systems/targets.md` lists the errors.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -2,13 +2,16 @@
 
 use std::collections::BTreeMap;
 
+use danso_adapters::bundled;
 use danso_engine::target::parts::TargetParts;
 use danso_vocab::{ParamSpec, Params, Value};
 
-use super::{Overrides, ResolvedTest, choose_workload};
+use super::{Overrides, ResolvedTest, choose_workload, declared};
 use crate::plan::lookup;
 use crate::plan::spec::{ErrorSubject, Spec};
 use crate::plan::workload::RunWorkload;
+
+const ADVICE: &str = "for others, add a [client] that sends its requests (danso help targets)";
 
 /// Resolves a bundled target.
 pub(super) fn resolve(spec: &Spec, own: &Overrides) -> anyhow::Result<ResolvedTest> {
@@ -25,8 +28,10 @@ pub(super) fn resolve(spec: &Spec, own: &Overrides) -> anyhow::Result<ResolvedTe
     }
     let about_workload = |e: String| spec.blame(Some(ErrorSubject::Workload), &e);
     let workload = choose_workload(spec, own, Some(target.workloads[0]))?;
+    let mut options = spec.options.clone();
+    let client = bundled::take_client(&mut options);
     // A supplied workload or client is taken to fit the target.
-    let vouched = own.workload.is_some() || own.connect.is_some();
+    let vouched = own.workload.is_some() || own.connect.is_some() || client.is_some();
     let supported = match workload.is_custom() && !vouched {
         true => with_operations(target.workloads, &workload)
             .map_err(|why| about_workload(format!("{}: {why}", target.name)))?,
@@ -35,11 +40,11 @@ pub(super) fn resolve(spec: &Spec, own: &Overrides) -> anyhow::Result<ResolvedTe
     if !vouched && !target.workloads.contains(&supported) {
         let (target, known) = (target.name, target.workloads.join(", "));
         return Err(about_workload(format!(
-            "{target} does not support the workload `{}`; it supports {known}",
+            "{target} does not support the workload `{}`; it supports {known}; {ADVICE}",
             workload.spec.name
         )));
     }
-    let mut options = target.stored_options(&spec.options).map_err(about_target)?;
+    let mut options = target.stored_options(&options).map_err(about_target)?;
     let mut params = spec.params.clone();
     for (_, name, value) in target.params.iter().filter(|(of, ..)| *of == supported) {
         let (given, name) = match name.strip_prefix("options.") {
@@ -53,9 +58,16 @@ pub(super) fn resolve(spec: &Spec, own: &Overrides) -> anyhow::Result<ResolvedTe
         .map_err(about_target)?;
     let options = Params::complete(target.options, &options)
         .map_err(|e| about_target(format!("{}: {e}", target.name)))?;
-    let recipe =
+    let mut recipe =
         (target.build)(options.all()).map(TargetParts::from_target).map_err(about_target)?;
-    let options = options.all().clone();
+    let mut options = options.all().clone();
+    if let Some(client) = client {
+        let built =
+            bundled::with_client(&recipe, client.clone(), nodes).map_err(|it| spec.report(&it))?;
+        declared::validate_client(spec, own, &built, &client, &workload, &mut params)?;
+        recipe = built.target;
+        options.extend(client);
+    }
     Ok(ResolvedTest { target: recipe, nodes, options, workload, params, network: "auto" })
 }
 
@@ -67,8 +79,12 @@ fn with_operations(workloads: &[&str], custom: &RunWorkload) -> Result<&'static 
     let all = || workloads.iter().filter_map(|name| lookup::workload(name).ok());
     let found = all().find(|it| custom.names().all(|op| it.required().contains(&op)));
     found.map(|workload| workload.spec.name).ok_or_else(|| {
-        let known: Vec<_> = all().map(|workload| workload.required().join(", ")).collect();
-        format!("its client does not have these operations; it has {}", known.join("; or "))
+        let mut known: Vec<_> = all().map(|workload| workload.required().join(", ")).collect();
+        known.dedup();
+        format!(
+            "its client does not have these operations; it has {}; {ADVICE}",
+            known.join("; or ")
+        )
     })
 }
 

@@ -4,13 +4,14 @@ mod routes;
 
 use std::collections::BTreeMap;
 
-use danso_adapters::{TargetKind, WorkloadAlias};
+use danso_adapters::{DeclaredTarget, Settings, TargetKind, WorkloadAlias};
 use danso_vocab::{Params, Rng, Step, Value, Workload};
 use danso_workloads::queue;
 
 use super::{Overrides, ResolvedTest, choose_workload, custom};
 use crate::plan::lookup;
 use crate::plan::spec::{ErrorSubject, Spec, no_such};
+use crate::plan::workload::RunWorkload;
 
 /// Resolves a target that the test file describes.
 pub(super) fn resolve(
@@ -52,41 +53,8 @@ pub(super) fn resolve(
     }
     let workload = workload.map_or_else(|| choose_workload(spec, own, None), Ok)?;
     let name = workload.spec.name;
-    let asked = |f: &str| match spec.params.get("mix").and_then(Value::map) {
-        Some(mix) => mix.get(f).is_some_and(|weight| weight.int() != Some(0)),
-        None => workload.required().contains(&f),
-    };
-    let supported_ops = built.supported_ops.as_ref().filter(|_| own.connect.is_none());
-    if let Some(supported_ops) = supported_ops.filter(|_| workload.is_custom()) {
-        custom::validate_client(spec, &workload, supported_ops)?;
-    } else if let Some(supported_ops) = supported_ops {
-        let ops = workload.names();
-        let operations = supported_ops.iter().filter(|s| !s.contains(':'));
-        if let Some(odd) = operations.clone().find(|s| ops.clone().all(|op| op != **s)) {
-            let path = ["client", "ops", odd].map(str::to_owned);
-            let known: Vec<_> = ops.clone().collect();
-            let why = no_such("operation", odd, &known);
-            return Err(
-                spec.blame(Some(ErrorSubject::Setting(path.into())), &format!("{name}: {why}"))
-            );
-        }
-        let mut missing: Vec<&str> =
-            ops.filter(|op| !supported_ops.iter().any(|s| s == op)).collect();
-        if own.workload.is_none() && name == queue::WORKLOAD.name {
-            missing.retain(|f| !queue::leave_out(f, &mut params));
-        }
-        if let Some(op) = missing.iter().find(|op| asked(op)) {
-            let about = ErrorSubject::Setting(["client", "ops"].map(str::to_owned).into());
-            return Err(spec.blame(Some(about), &missing_op(workload.spec, &params, op, &missing)));
-        }
-        if let Some(entry) = missing_entry(workload.spec, &params, supported_ops) {
-            let about = ErrorSubject::Setting(["client", "ops", "txn"].map(str::to_owned).into());
-            let why = format!("{entry} is missing, which the workload {name} uses");
-            return Err(spec.blame(Some(about), &why));
-        }
-    }
     if own.connect.is_none() {
-        routes::validate(spec, &options, &workload, &params)?;
+        validate_client(spec, own, &built, &options, &workload, &mut params)?;
     }
     // Keys that the server chooses are new, and it must get them back unchanged.
     let is_chosen = workload.creation().is_some()
@@ -101,6 +69,52 @@ pub(super) fn resolve(
     }
     let (target, nodes) = (built.target, built.nodes);
     Ok(ResolvedTest { target, nodes, options, workload, params, network: kind.network })
+}
+
+/// Verifies that `[client]` supports the workload. `params` leave out the optional operations that it lacks.
+pub(super) fn validate_client(
+    spec: &Spec,
+    own: &Overrides,
+    built: &DeclaredTarget,
+    options: &Settings,
+    workload: &RunWorkload,
+    params: &mut Settings,
+) -> anyhow::Result<()> {
+    let name = workload.spec.name;
+    let asked = |f: &str| match spec.params.get("mix").and_then(Value::map) {
+        Some(mix) => mix.get(f).is_some_and(|weight| weight.int() != Some(0)),
+        None => workload.required().contains(&f),
+    };
+    let supported_ops = built.supported_ops.as_ref();
+    if let Some(supported_ops) = supported_ops.filter(|_| workload.is_custom()) {
+        custom::validate_client(spec, workload, supported_ops)?;
+    } else if let Some(supported_ops) = supported_ops {
+        let ops = workload.names();
+        let operations = supported_ops.iter().filter(|s| !s.contains(':'));
+        if let Some(odd) = operations.clone().find(|s| ops.clone().all(|op| op != **s)) {
+            let path = ["client", "ops", odd].map(str::to_owned);
+            let known: Vec<_> = ops.clone().collect();
+            let why = no_such("operation", odd, &known);
+            return Err(
+                spec.blame(Some(ErrorSubject::Setting(path.into())), &format!("{name}: {why}"))
+            );
+        }
+        let mut missing: Vec<&str> =
+            ops.filter(|op| !supported_ops.iter().any(|s| s == op)).collect();
+        if own.workload.is_none() && name == queue::WORKLOAD.name {
+            missing.retain(|f| !queue::leave_out(f, params));
+        }
+        if let Some(op) = missing.iter().find(|op| asked(op)) {
+            let about = ErrorSubject::Setting(["client", "ops"].map(str::to_owned).into());
+            return Err(spec.blame(Some(about), &missing_op(workload.spec, params, op, &missing)));
+        }
+        if let Some(entry) = missing_entry(workload.spec, params, supported_ops) {
+            let about = ErrorSubject::Setting(["client", "ops", "txn"].map(str::to_owned).into());
+            let why = format!("{entry} is missing, which the workload {name} uses");
+            return Err(spec.blame(Some(about), &why));
+        }
+    }
+    routes::validate(spec, options, workload, params)
 }
 
 /// The error for a client that lacks these operations, of which the test asks for `first`.

@@ -85,7 +85,7 @@ impl Spec {
         };
         match spec.declared {
             true => spec.take_declared(others, file.client.take())?,
-            false => spec.take_bundled(others, file.client.is_some())?,
+            false => spec.take_bundled(others, file.client.take())?,
         }
         spec.take_inspection(&file)?;
         spec.take_actions(&file.actions.unwrap_or_default())?;
@@ -167,8 +167,12 @@ impl Spec {
         Ok(())
     }
 
-    /// Applies `[target]` of any other target.
-    fn take_bundled(&mut self, target: AnyTable, has_client: bool) -> Result<(), ConfigError> {
+    /// Applies `[target]` and `[client]` of any other target.
+    fn take_bundled(
+        &mut self,
+        target: AnyTable,
+        client: Option<AnyTable>,
+    ) -> Result<(), ConfigError> {
         // Without a file, the name may be that of a target that a Rust test supplies.
         if self.target_file.is_some() && danso_targets::find(&self.target).is_err() {
             let known = lookup::target_names();
@@ -178,9 +182,13 @@ impl Spec {
                 return Err(ConfigError::new(why).within(&["target", "kind"]));
             }
         }
-        if has_client {
-            let why = format!("`{}` brings its own client: leave [client] out", self.target);
-            return Err(ConfigError::new(why).at("client"));
+        if let Some(client) = client {
+            let dir = self.dir().unwrap_or_else(|| ".".to_owned());
+            let own = AnyTable::from_iter([
+                ("client".to_owned(), client.into()),
+                ("dir".to_owned(), dir.into()),
+            ]);
+            self.options.extend(values(&own)?);
         }
         let BundledTarget { bug, options, .. } =
             danso_config::parse_tree(&target.into()).map_err(|error| error.at("target"))?;
