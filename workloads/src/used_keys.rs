@@ -79,6 +79,14 @@ struct Recording {
 }
 
 impl Generator for Recording {
+    fn allows_choice(&self) -> bool {
+        self.inner.allows_choice()
+    }
+
+    fn accept_choice(&mut self, call: &Call) -> Result<(), String> {
+        self.inner.accept_choice(call)
+    }
+
     fn next(&mut self, rng: &mut Rng) -> Step {
         self.inner.next(rng)
     }

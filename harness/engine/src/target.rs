@@ -418,6 +418,18 @@ pub trait Client: Send {
         Box::pin(async { Ok(()) })
     }
 
+    /// Its answer to a request for its next operation, within `limit`; nil if it leaves that to the workload.
+    /// An error ends the run.
+    #[doc(hidden)]
+    fn choose<'a>(
+        &'a mut self,
+        request: &'a Call,
+        limit: Duration,
+    ) -> Fut<'a, Result<Value, String>> {
+        let _ = (request, limit);
+        Box::pin(async { Ok(Value::Nil) })
+    }
+
     /// Whether it also serves `process`, which replaces its own after an `info`. If not, it is
     /// dropped.
     #[doc(hidden)]

@@ -72,7 +72,7 @@ pub fn judge(
         history,
         timeline,
         plan: run.as_ref(),
-        ops,
+        ops: &plan::with_chosen(ops, history, plan),
         faults: &faults,
         interrupted: interrupted.as_deref(),
     };

@@ -7,10 +7,11 @@ pub mod saga;
 use std::collections::BTreeSet;
 
 use danso_vocab::compact::CompactCollect;
-use danso_vocab::{Name, Plan};
+use danso_vocab::{History, Name, Plan};
 use danso_workloads::custom;
 
 /// A kind of operation of a workload.
+#[derive(Clone)]
 pub struct Operation {
     /// Its name.
     pub f: Name,
@@ -20,6 +21,25 @@ pub struct Operation {
     pub is_optional: bool,
     /// What must happen before it can be called, in words.
     pub precondition: Option<String>,
+}
+
+/// These operations, and those of weight 0 that a client has chosen.
+pub(crate) fn with_chosen(
+    ops: &[Operation],
+    history: &History,
+    plan: Option<&Plan>,
+) -> Vec<Operation> {
+    let declared =
+        plan.and_then(|plan| plan.workload.params.get("ops")?.map()).into_iter().flatten();
+    let chosen = declared
+        .filter(|(f, _)| ops.iter().all(|op| op.f != **f) && history.ops().any(|op| op.f() == *f));
+    let chosen = chosen.map(|(f, entry)| Operation {
+        f: f.clone().into(),
+        reads: entry.get("reads") == Some(&true.into()),
+        is_optional: false,
+        precondition: None,
+    });
+    ops.iter().cloned().chain(chosen).collect()
 }
 
 impl Operation {

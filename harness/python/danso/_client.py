@@ -5,6 +5,7 @@ from __future__ import annotations
 import inspect
 import json
 import os
+import random
 import signal
 import socket
 import sys
@@ -24,6 +25,7 @@ if TYPE_CHECKING:
     from asyncio import AbstractEventLoop
 
 CONNECT = "danso:connect"
+NEXT = "danso:next"
 # After this many exceptions in a row, an instance may have lost its connection or its session.
 MAX_EXCEPTIONS = 3
 # The seconds between the first attempts to construct: a node may accept connections before it accepts logins.
@@ -51,6 +53,8 @@ class Server:
         self.logged: set[tuple[str, type]] = set()
 
     def perform(self, request: Request) -> object:
+        if request.f == NEXT:
+            return self.choose(request)
         if request.f != CONNECT:
             return self.invoke(request)
         if self.needs_restart:
@@ -80,7 +84,8 @@ class Server:
             return {"error": f"the client {os.path.basename(self.path)} {problem}:{gap}{explain(error, FRAMES)}"}
         finally:
             signal.setitimer(signal.ITIMER_REAL, 0)
-        return None
+        is_operation = any(method.method.name == "next_operation" for method in self.methods.values())
+        return {"chooses": "next_operation" in operations(type(self.instance)) and not is_operation}
 
     def reconnect(self, request: Request) -> object:
         """Makes an instance if there is none, or if keeping the old one has cost as much time as a new one."""
@@ -157,6 +162,20 @@ class Server:
             return to_json(result)
         except Exception as error:
             raise Indefinite(f"unrecordable: {error}") from None
+
+    def choose(self, request: Request) -> object:
+        instance: Any = self.instance
+        key = [] if request.key is None else [request.key]
+        try:
+            chosen = self.complete(instance.next_operation(*key, random.Random(request.value["seed"])))
+        except Exception as error:
+            self.log("next_operation", error)
+            raise
+        if chosen is None:
+            return None
+        if not (isinstance(chosen, (tuple, list)) and len(chosen) == 2 and isinstance(chosen[0], str)):
+            raise Failed(f"next_operation returned {chosen!r:.80}; return the name of an operation and its value")
+        return {"f": chosen[0], "value": to_json(chosen[1])}
 
     def complete(self, result: object) -> object:
         """Runs a coroutine or a generator to its end."""

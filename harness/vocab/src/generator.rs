@@ -32,6 +32,19 @@ pub trait Generator: Send {
     fn node(&self) -> Option<NodeId> {
         None
     }
+
+    /// Whether a client may choose another call on the same key in place of the last one.
+    #[doc(hidden)]
+    fn allows_choice(&self) -> bool {
+        false
+    }
+
+    /// Reports the call that the client has chosen. The error says why the workload lacks it.
+    #[doc(hidden)]
+    fn accept_choice(&mut self, call: &Call) -> Result<(), String> {
+        let _ = call;
+        Ok(())
+    }
 }
 
 /// The worker that a generator belongs to. With it workers can write values that no other worker

@@ -147,6 +147,17 @@ impl Client for Renaming {
         self.inner.prepare(calls, limit)
     }
 
+    fn choose<'a>(
+        &'a mut self,
+        request: &'a Call,
+        limit: Duration,
+    ) -> Fut<'a, Result<Value, String>> {
+        Box::pin(async move {
+            let mapping = self.keyspace.mapping().clone();
+            self.inner.choose(&mapping.sent(request), limit).await
+        })
+    }
+
     fn continue_as(&mut self, process: danso_vocab::Process) -> bool {
         self.inner.continue_as(process)
     }

@@ -90,7 +90,7 @@ pub(super) enum KeyType {
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "Operation", title = "Operation")]
 pub(super) struct OperationConfig {
-    /// How often the load calls it, relative to the others; 0 for never.
+    /// How often the load calls it, relative to the others; 0 for never, unless the client chooses it.
     #[schemars(range(min = 0), example = 3, extend("default" = 1))]
     pub(super) weight: Option<i64>,
     /// Its argument: `{value}` in `[client.ops]`.

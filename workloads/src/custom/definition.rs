@@ -7,7 +7,7 @@ use danso_checkers::pairs::{self, Serial};
 use danso_config::ConfigError;
 use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::scenario::Pair;
-use danso_vocab::{Params, Value};
+use danso_vocab::{History, Params, Value};
 
 use super::config::{CreatesConfig, KeysConfig, OperationConfig, WorkloadConfig};
 use super::creation::Creation;
@@ -29,8 +29,8 @@ const MAX_SETTLE: Duration = Duration::from_secs(10);
 pub struct Definition {
     /// The operations that are called, by name.
     pub(super) ops: Vec<Operation>,
-    /// The names of the others.
-    uncalled: Vec<String>,
+    /// The names of the others, which only a client can choose.
+    pub(super) uncalled: Vec<String>,
     pub(super) keys: Keys,
     pub(super) creation: Option<Creation>,
     pub(super) settle: Duration,
@@ -120,10 +120,18 @@ impl Definition {
         self.serial.is_some()
     }
 
-    /// A warning for each operation that nothing calls.
+    /// A warning for each constant that looks as if it should be drawn.
     #[doc(hidden)]
     pub fn warnings(&self) -> impl Iterator<Item = String> {
-        self.uncalled.iter().map(|name| {
+        self.ops.iter().flat_map(|op| {
+            op.value.warnings.iter().map(|it| format!("the value of {} {it}", op.name))
+        })
+    }
+
+    /// A warning for each operation that nothing has called in a run.
+    #[doc(hidden)]
+    pub fn warnings_of_run(&self, history: &History) -> impl Iterator<Item = String> {
+        self.uncalled.iter().filter(|name| history.ops().all(|op| op.f() != *name)).map(|name| {
             format!(
                 "nothing calls {name}: give it a weight, or reads = true to call it after the load"
             )

@@ -8,6 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use danso_vocab::compact::btree_map;
+use danso_vocab::suggest::no_such;
 use danso_vocab::{Call, Generator, Outcome, Rng, Step, Value, WorkerInfo};
 
 use super::closing::{self, Closing, Objects};
@@ -165,6 +166,24 @@ impl Generator for Load {
         };
         self.run.keep(objects, &call, None);
         Step::Invoke(call)
+    }
+
+    fn allows_choice(&self) -> bool {
+        self.creating.is_none()
+    }
+
+    fn accept_choice(&mut self, call: &Call) -> Result<(), String> {
+        let Definition { ops, uncalled, .. } = &*self.run.definition;
+        let called = ops.iter().filter(|op| op.creates.is_none()).map(|op| &op.name);
+        let names = Vec::from_iter(called.chain(uncalled).map(String::as_str));
+        if !names.contains(&&*call.f) {
+            return Err(format!(
+                "{}; [workload.ops] must list it, if only with weight = 0",
+                no_such("operation", &call.f, &names)
+            ));
+        }
+        self.run.keep(&mut self.run.state().objects, call, None);
+        Ok(())
     }
 
     fn observe(&mut self, call: &Call, outcome: &Outcome) {

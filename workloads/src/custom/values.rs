@@ -24,6 +24,8 @@ pub struct ValueSpec {
     root: Node,
     /// All references in it.
     references: Vec<Reference>,
+    /// About its tables that look like a mistyped word of the notation.
+    pub(super) warnings: Vec<String>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -3,6 +3,7 @@
 //! A worker's process is retired after an `info`, since that operation may still take effect; a
 //! new process with new clients takes its place. Only a client that asks for it is kept.
 
+mod choice;
 mod closing;
 mod rehearsal;
 mod resume;
@@ -28,7 +29,7 @@ use danso_record::notes::recovery::ErrorClass;
 
 use self::slots::Slots;
 use crate::cluster::Cluster;
-use crate::record::progress::Monitor;
+use crate::record::progress::{Interrupt, Monitor};
 use crate::record::recorder::Recorder;
 use crate::run::first_operations::FirstOperations;
 use crate::run::outages::{FailedKeys, Tally};
@@ -62,6 +63,7 @@ pub(crate) struct WorkerContext {
     pub(crate) connect: Option<Connect>,
     pub(crate) recorder: Arc<Recorder>,
     pub(crate) monitor: Arc<Monitor>,
+    pub(crate) interrupt: Interrupt,
     pub(crate) workers: u32,
     pub(crate) timeout: Duration,
     pub(crate) retry_policy: Arc<RetryPolicy>,
@@ -133,6 +135,8 @@ pub(crate) struct Calls {
     rng: Rng,
     /// A separate random stream: the number of a client's retries must not change its later calls.
     retries: Rng,
+    /// The seeds for the choices of a client.
+    choices: Rng,
     /// A call that is drawn, and not invoked yet.
     next: Option<Call>,
     /// The source of the seeds of keys, and the seed of the key of the last call.
@@ -143,7 +147,15 @@ pub(crate) struct Calls {
 impl Calls {
     pub(crate) fn new(generator: Box<dyn Generator>, rng: Rng) -> Calls {
         let (retries, keys) = (rng.split("retries"), rng.split("keys"));
-        Calls { generator, retries, keys, rng, next: None, key_seed: None }
+        Calls {
+            generator,
+            retries,
+            keys,
+            choices: rng.split("choices"),
+            rng,
+            next: None,
+            key_seed: None,
+        }
     }
 }
 
@@ -261,7 +273,7 @@ impl Worker {
                     self.key_seed(slot.and_then(|slot| slot.burst).or(same_key), &mut calls.keys);
                 calls.rng.set_burst(calls.key_seed);
                 match calls.generator.next(&mut calls.rng) {
-                    Step::Invoke(call) => calls.next = Some(call),
+                    Step::Invoke(call) => calls.next = Some(self.choose(call, calls, pace).await?),
                     Step::Wait(time) => {
                         if !sleep_until_due(&mut pace.over, Instant::now() + time).await {
                             break;

@@ -39,6 +39,7 @@ impl Controller {
             connect: self.setup.connect.clone(),
             recorder: self.recorder.clone(),
             monitor: self.setup.monitor.clone(),
+            interrupt: self.setup.interrupt.clone(),
             workers: self.plan.load.workers(),
             timeout: self.plan.load.timeout,
             retry_policy: self.retry_policy.clone(),

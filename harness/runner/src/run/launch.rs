@@ -100,11 +100,15 @@ impl Launch<'_> {
     /// If there is no history to check.
     pub fn run(mut self, prepared: &Prepared) -> anyhow::Result<FinishedRun> {
         ensure_supported(self.plan, self.parts, prepared.backend)?;
-        let mut warnings = program::rehearse(&self.parts.workload, &self.parts.params)?;
+        let mut warnings = Vec::new();
         if let WorkloadSource::Table(definition) = &self.parts.workload.source {
             warnings.extend(definition.warnings());
         }
+        // Those of the test file may explain why the model fails.
+        let rehearsed = program::rehearse(&self.parts.workload, &self.parts.params)
+            .map(|it| warnings.extend(it));
         warnings.iter().for_each(|text| self.observer.message(&format!("warning: {text}")));
+        rehearsed?;
         self.parts.target.load_images(&|line| self.observer.message(line)).map_err(usage)?;
         let run_dir = run_dir(self.out, self.plan)?;
         let _lock =
@@ -155,6 +159,14 @@ impl Launch<'_> {
         drop(network_handle);
         if let Some(text) = live_result {
             judgement.environment.insert("live check".to_owned(), text);
+        }
+        if let WorkloadSource::Table(definition) = &self.parts.workload.source
+            && judgement.interrupted.is_none()
+        {
+            for text in definition.warnings_of_run(&loaded.history) {
+                self.observer.message(&format!("warning: {text}"));
+                warnings.push(text);
+            }
         }
         warnings.extend(warning::all(&loaded.history));
         let recorded = RunFacts {

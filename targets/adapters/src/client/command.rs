@@ -15,13 +15,14 @@
 //! The first line of a program may report that it is ready. The timeout of an operation begins
 //! after that line; without one, the first answer may take as long as a node may take to be ready.
 
+mod choice;
 mod multiplexed;
 pub(crate) mod protocol;
 pub(super) mod running;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -38,8 +39,9 @@ use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader};
 use tokio::process::ChildStderr;
 use tokio::time::Instant;
 
+use self::choice::Tail;
 use self::multiplexed::{MultiplexedClient, Program};
-use self::running::{ClientProcess, DIED};
+use self::running::{Announced, ClientProcess, DIED};
 use super::{ClientKind, ClientProtocol};
 use crate::cluster_view::ClusterView;
 use crate::config;
@@ -106,8 +108,8 @@ pub(super) struct Shared {
     /// That program, once it has been started.
     multiplexed: Mutex<Option<Arc<Program>>>,
     crashes: Mutex<Crashes>,
-    /// Whether a program has printed a ready line.
-    announces: Arc<AtomicBool>,
+    announced: Arc<Announced>,
+    tail: Mutex<Tail>,
     /// The number of bytes of standard error that may still be logged.
     log: AtomicU64,
 }
@@ -187,7 +189,8 @@ impl Shared {
             is_multiplexed: table.shared,
             multiplexed: Mutex::default(),
             crashes: Mutex::default(),
-            announces: Arc::default(),
+            announced: Arc::default(),
+            tail: Mutex::default(),
             log: AtomicU64::new(MAX_LOGGED_BYTES),
         })
     }
@@ -273,7 +276,7 @@ impl Shared {
             let process = (!self.is_multiplexed).then_some(cluster.process);
             task::spawn(log(errors, process, self.clone()));
         }
-        ClientProcess::new(child, guard, self.announces.clone(), self.max_response)
+        ClientProcess::new(child, guard, self.announced.clone(), self.max_response)
             .ok_or_else(|| "it has no pipes".to_owned())
     }
 }
@@ -311,6 +314,20 @@ impl Client for ProgramClient {
         })
     }
 
+    fn choose<'a>(
+        &'a mut self,
+        request: &'a Call,
+        limit: Duration,
+    ) -> Fut<'a, Result<Value, String>> {
+        Box::pin(async move {
+            // If there is no program, the next operation records why.
+            if !self.shared.chooses() || self.running.is_none() {
+                return Ok(Value::Nil);
+            }
+            self.shared.clone().choice(self.invoke(request), limit).await
+        })
+    }
+
     fn startup(&mut self) -> Option<Startup> {
         // If it cannot be started, the next operation records why.
         self.running = self.take_program().ok();
@@ -340,8 +357,9 @@ async fn log(pipe: ChildStderr, process: Option<Process>, shared: Arc<Shared>) {
                 let room = shared.log.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |left| {
                     left.checked_sub(count as u64)
                 });
+                let output = String::from_utf8_lossy(&line);
+                task::lock(&shared.tail).push(output.trim_end());
                 if room.is_ok() {
-                    let output = String::from_utf8_lossy(&line);
                     let process = process.map(tracing::field::display);
                     tracing::info!(process, output = output.trim_end(), "a client's program");
                 }

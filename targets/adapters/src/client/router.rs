@@ -11,7 +11,7 @@ use std::time::Duration;
 use danso_engine::target::script::CommandTemplate;
 use danso_engine::target::{Client, Destination, ExpectedCall, Fut, Startup};
 use danso_vocab::compact::CompactSort;
-use danso_vocab::{Call, NodeId, Outcome, Process};
+use danso_vocab::{Call, NodeId, Outcome, Process, Value};
 
 use super::steps::Saved;
 use super::{ClientProtocol, op};
@@ -146,6 +146,17 @@ impl Client for RoutingClient {
                 self.client(&key).prepare(&calls, limit).await?;
             }
             Ok(())
+        })
+    }
+
+    fn choose<'a>(
+        &'a mut self,
+        request: &'a Call,
+        limit: Duration,
+    ) -> Fut<'a, Result<Value, String>> {
+        Box::pin(async move {
+            let key = self.connect((0, None))?;
+            self.client(&key).choose(request, limit).await
         })
     }
 

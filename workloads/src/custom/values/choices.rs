@@ -36,7 +36,11 @@ impl ValueSpec {
         chosen.extend((!chosen.contains(&random)).then_some(random));
         chosen
             .into_iter()
-            .map(|root| ValueSpec { root, references: self.references.clone() })
+            .map(|root| ValueSpec {
+                root,
+                references: self.references.clone(),
+                warnings: Vec::new(),
+            })
             .collect()
     }
 }

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 
 use danso_config::ConfigError;
 use danso_vocab::Value;
+use danso_vocab::codec::json;
 use danso_vocab::compact::CompactCollect;
 use danso_vocab::suggest::{no_such, similar};
 
@@ -21,7 +22,14 @@ type Table<'v> = BTreeMap<&'v str, &'v Value>;
 
 /// The value of the operation `op`, one of `ops`.
 pub(super) fn value(given: &Value, op: &str, ops: &[&str]) -> Result<ValueSpec, ConfigError> {
-    let mut parser = Parser { op, ops, at: Vec::new(), path: Vec::new(), references: Vec::new() };
+    let mut parser = Parser {
+        op,
+        ops,
+        at: Vec::new(),
+        path: Vec::new(),
+        references: Vec::new(),
+        warnings: Vec::new(),
+    };
     let root = parser.node(given, false)?;
     let mut references = parser.references;
     // An argument that is sent together with a result must belong to the same call.
@@ -30,7 +38,7 @@ pub(super) fn value(given: &Value, op: &str, ops: &[&str]) -> Result<ValueSpec, 
     for Reference { source, .. } in &mut references {
         source.succeeded |= source.op != op && with_result.contains(&source.op);
     }
-    Ok(ValueSpec { root, references })
+    Ok(ValueSpec { root, references, warnings: parser.warnings })
 }
 
 struct Parser<'a> {
@@ -41,6 +49,7 @@ struct Parser<'a> {
     /// The position in the value that is drawn.
     path: Vec<String>,
     references: Vec<Reference>,
+    warnings: Vec<String>,
 }
 
 impl Parser<'_> {
@@ -114,6 +123,7 @@ impl Parser<'_> {
     fn fresh(&mut self, table: &Table<'_>) -> Result<Node, ConfigError> {
         let Some(word) = WORDS.into_iter().find(|word| self.is_word(word, table)) else {
             self.reject_misspelling(table)?;
+            self.warn_of_constant(table);
             let fields = table
                 .iter()
                 .map(|(name, value)| self.part(name, value).map(|node| ((*name).to_owned(), node)));
@@ -194,6 +204,18 @@ impl Parser<'_> {
             return Err(self.error(&[name], why));
         }
         Ok(())
+    }
+
+    /// Warns of a table with the form of `{ unique = true }` or `{ int = [0, 9] }`, but another word.
+    fn warn_of_constant(&mut self, table: &Table<'_>) {
+        if let [(name, value)] = Vec::from_iter(table)[..]
+            && (**value == Value::Bool(true) || range(value).is_some())
+            && !self.at.iter().any(|it| it == "one-of")
+        {
+            let (value, words) = (json::to_string(value), WORDS[1..].join(", "));
+            self.warnings.push(format!("has {{ {name} = {value} }}, which is sent as it is: only {words} and again draw values; \
+                 if it is meant as a field, write {name} = {{ const = {value} }}"));
+        }
     }
 
     fn choices(&mut self, choices: &[Value]) -> Result<Node, ConfigError> {

@@ -8,10 +8,11 @@
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use danso_engine::target::{Client, Fut, Startup};
 use danso_sandbox::task;
-use danso_vocab::{Call, Outcome};
+use danso_vocab::{Call, Outcome, Value};
 use tokio::sync::{mpsc, oneshot};
 
 use super::Shared;
@@ -137,6 +138,20 @@ impl Client for MultiplexedClient {
             let outcome = response.await.unwrap_or_else(|_| Outcome::Info(DIED.word().into()));
             self.session = Some(session);
             outcome
+        })
+    }
+
+    fn choose<'a>(
+        &'a mut self,
+        request: &'a Call,
+        limit: Duration,
+    ) -> Fut<'a, Result<Value, String>> {
+        Box::pin(async move {
+            // If there is no program, the next operation records why.
+            if !self.shared.chooses() || self.program().is_err() {
+                return Ok(Value::Nil);
+            }
+            self.shared.clone().choice(self.invoke(request), limit).await
         })
     }
 

@@ -85,3 +85,9 @@ pub(crate) fn is_ready_line(line: &[u8]) -> bool {
     };
     text.eq_ignore_ascii_case("ready") || json::from_str(text).is_ok_and(ready)
 }
+
+/// Whether a ready line says that the program chooses operations.
+pub(super) fn chooses(line: &[u8]) -> bool {
+    json::from_str(String::from_utf8_lossy(line).trim())
+        .is_ok_and(|line| line.get("chooses") == Some(&true.into()))
+}

@@ -15,7 +15,7 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
 
-use super::protocol::{encode_request, is_ready_line, parse_response};
+use super::protocol::{chooses, encode_request, is_ready_line, parse_response};
 use crate::cluster_view::ClusterView;
 
 /// How long a program that has closed its output may take to exit.
@@ -24,13 +24,20 @@ const EXIT_TIMEOUT: Duration = Duration::from_secs(1);
 /// The reason recorded if there is no response.
 pub(super) const DIED: ErrorCode = ErrorCode::ClientDied;
 
+/// What any program of the run has said in its first line.
+#[derive(Default)]
+pub(super) struct Announced {
+    is_ready: AtomicBool,
+    pub(super) chooses: AtomicBool,
+}
+
 /// Whether a program is still starting.
 #[derive(Clone)]
 pub(super) struct Starting {
     /// Closed once it has printed a line or has closed its output.
     silent: watch::Receiver<()>,
-    /// Whether any program of the run has printed a ready line.
-    announces: Arc<AtomicBool>,
+
+    announced: Arc<Announced>,
 }
 
 impl Starting {
@@ -39,7 +46,7 @@ impl Starting {
         self.silent.has_changed().ok()?;
         let mut silent = self.silent.clone();
         let finished = Box::pin(async move { while silent.changed().await.is_ok() {} });
-        Some(Startup { finished, announced: self.announces.load(Ordering::Relaxed) })
+        Some(Startup { finished, announced: self.announced.is_ready.load(Ordering::Relaxed) })
     }
 }
 
@@ -63,14 +70,14 @@ impl ClientProcess {
     pub(super) fn new(
         mut child: Child,
         guard: KillOnDrop,
-        announces: Arc<AtomicBool>,
+        announced: Arc<Announced>,
         max_response: u64,
     ) -> Option<ClientProcess> {
         let (input, output) = (child.stdin.take()?, child.stdout.take()?);
         let ((send, lines), (started, silent)) = (mpsc::channel(1), watch::channel(()));
         let reader =
-            task::spawn(read_lines(output, send, started, announces.clone(), max_response));
-        let starting = Starting { silent, announces };
+            task::spawn(read_lines(output, send, started, announced.clone(), max_response));
+        let starting = Starting { silent, announced };
         Some(ClientProcess {
             input,
             lines,
@@ -182,7 +189,7 @@ async fn read_lines(
     output: ChildStdout,
     lines: mpsc::Sender<Vec<u8>>,
     starting: watch::Sender<()>,
-    announces: Arc<AtomicBool>,
+    announced: Arc<Announced>,
     max_response: u64,
 ) {
     let (mut output, mut starting) = (BufReader::new(output), Some(starting));
@@ -191,7 +198,8 @@ async fn read_lines(
         let read = (&mut output).take(max_response).read_until(b'\n', &mut line).await;
         let is_whole = read.is_ok() && line.ends_with(b"\n");
         if starting.take().is_some() && is_whole && is_ready_line(&line) {
-            announces.store(true, Ordering::Relaxed);
+            announced.chooses.fetch_or(chooses(&line), Ordering::Relaxed);
+            announced.is_ready.store(true, Ordering::Relaxed);
         } else if lines.send(line).await.is_err() || !is_whole {
             return;
         }

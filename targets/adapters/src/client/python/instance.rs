@@ -17,7 +17,7 @@ use crate::client::command::Shared;
 use crate::client::command::running::ClientProcess;
 use crate::cluster_view::ClusterView;
 
-/// Its result is nil, [`RESTART`], or a table with an `error`.
+/// Its result is nil, [`RESTART`], or a table with an `error` or with `chooses`.
 const CONNECT: &str = "danso:connect";
 /// The program asks to be replaced.
 const RESTART: &str = "restart";
@@ -63,7 +63,10 @@ impl Connector {
                     self.programs.answered();
                     return match answer.get("error").and_then(Value::str) {
                         Some(why) => State::Failed(Some(program), why.to_owned()),
-                        None => State::Ready(program),
+                        None => {
+                            self.programs.set_chooses(answer.get("chooses") == Some(&true.into()));
+                            State::Ready(program)
+                        }
                     };
                 }
                 Ok(Outcome::Fail(why) | Outcome::Info(why)) => why.into_owned(),
@@ -181,6 +184,22 @@ impl Client for InstanceClient {
                      target.ready-timeout"
                 )),
             }
+        })
+    }
+
+    fn choose<'a>(
+        &'a mut self,
+        request: &'a Call,
+        limit: Duration,
+    ) -> Fut<'a, Result<Value, String>> {
+        Box::pin(async move {
+            self.state = self.take_state();
+            let programs = self.connector.programs.clone();
+            // If there is no instance, the next operation records why.
+            if !programs.chooses() || !matches!(self.state, State::Ready(_)) {
+                return Ok(Value::Nil);
+            }
+            programs.choice(self.invoke(request), limit).await
         })
     }
 
