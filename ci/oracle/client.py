@@ -1,6 +1,7 @@
-"""The model of the oracle's system, its client classes, and as a program its `command` client."""
+"""The model of the oracle's system, its client classes, and as a program its `command` client or its steps."""
 
 import json
+import random
 import socket
 import sys
 
@@ -54,7 +55,32 @@ class WithoutKeys(Client):
         return request(self.address, "read", "all", None)
 
 
-if __name__ == "__main__":
+class Choosing:
+    def next_operation(self, *arguments: random.Random) -> tuple[str, int] | None:
+        chance = arguments[-1]
+        return ("add", chance.randrange(10**6, 10**12)) if chance.random() < 0.2 else None
+
+
+class ChoosingWithKeys(Choosing, WithKeys):
+    pass
+
+
+class ChoosingWithoutKeys(Choosing, WithoutKeys):
+    pass
+
+
+def next_states(state: list[int], f: str, value: int, result: object = ...) -> list[list[int]]:
+    if f == "add":
+        return [sorted({*state, value})] if result in (..., True) else []
+    return [state] if result is ... or isinstance(result, list) and sorted(result) == state else []
+
+
+if __name__ == "__main__" and sys.argv[1:] == ["steps"]:
+    print(json.dumps({"model": "Steps", "init": []}), flush=True)
+    for line in sys.stdin:
+        if steps := json.loads(line).get("steps"):
+            print(json.dumps({"next": [next_states(**step) for step in steps]}), flush=True)
+elif __name__ == "__main__":
     for line in sys.stdin:
         op = json.loads(line)
         try:

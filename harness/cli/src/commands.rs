@@ -109,7 +109,7 @@ fn execute(command: Command) -> anyhow::Result<Exit> {
         Command::Doctor(args) => doctor::doctor(&args),
         Command::Bench(args) => bench::bench(&args),
         Command::Maelstrom { command: MaelstromCommand::Test(args) } => maelstrom::test(&args),
-        Command::New { what, name, from } => new::new(what, &name, from.as_deref()),
+        Command::New { what, name, from, lang } => new::new(what, &name, from.as_deref(), lang),
         Command::Help { topic } => help::help(&topic),
         Command::Completions { shell } => completions::completions(shell),
         Command::Man { out } => man::man(out.as_deref()),

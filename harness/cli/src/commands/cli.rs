@@ -13,7 +13,7 @@ use crate::commands::doctor::DoctorArgs;
 use crate::commands::hunt::{self, HuntArgs};
 use crate::commands::list::{self, ListArgs};
 use crate::commands::maelstrom::MaelstromArgs;
-use crate::commands::new::Template;
+use crate::commands::new::{Language, Template};
 use crate::commands::plan::PlanArgs;
 use crate::commands::replay::{self, ReplayArgs};
 use crate::commands::report::ReportArgs;
@@ -172,7 +172,7 @@ pub(crate) enum Command {
     },
     /// Create a test of an application, system or storage engine, a Rust workload, or a CI pipeline.
     #[command(
-        after_help = "Examples:\n  danso new app shop; danso run shop.toml\n  danso new jobs mail; danso hunt mail.toml\n  danso new target my-system; danso run my-system.toml\n  danso new target my-redis --from redis-sentinel\n  danso new target shop --from compose.yaml\n  danso new store my-engine; danso hunt my-engine.toml\n  danso new ci github"
+        after_help = "Examples:\n  danso new app shop; danso run shop.toml\n  danso new app seats --lang go\n  danso new jobs mail; danso hunt mail.toml\n  danso new target my-system; danso run my-system.toml\n  danso new target my-redis --from redis-sentinel\n  danso new target shop --from compose.yaml\n  danso new store my-engine; danso hunt my-engine.toml\n  danso new ci github"
     )]
     New {
         /// What to write.
@@ -184,6 +184,9 @@ pub(crate) enum Command {
         /// the services of this Compose file.
         #[arg(long, value_name = "SYSTEM|FILE")]
         from: Option<String>,
+        /// The language of an `app`. Go and TypeScript get a folder of their own, unless this one is empty.
+        #[arg(long, value_enum, value_name = "LANGUAGE")]
+        lang: Option<Language>,
     },
     /// Show the help of a command, or a page of the manual.
     #[command(

@@ -1,6 +1,7 @@
 //! `danso new`: writes working files for the user to edit.
 
 mod compose;
+mod languages;
 
 use std::fs::{File, OpenOptions};
 use std::io::{self, Write};
@@ -13,6 +14,7 @@ use danso_runner::common::toml::as_toml;
 use danso_runner::plan::embedded::{self, TestCopy};
 use danso_runner::plan::spec::no_such;
 
+pub(crate) use self::languages::Language;
 use crate::commands::exit::Exit;
 
 const TARGET: &str = include_str!("new/target.toml");
@@ -43,7 +45,7 @@ const GITLAB: &str = include_str!("../../../../ci/templates/gitlab-ci.yml");
 pub(crate) enum Template {
     /// A search for the races of a web application: a client class, and no model.
     Races,
-    /// A test file with operations of its own, a model in Python, and a small application.
+    /// A test file with operations of its own, a model, and a small application.
     App,
     /// A test of background jobs or an outbox: each accepted job takes effect.
     Jobs,
@@ -75,12 +77,20 @@ impl NewFile {
 ///
 /// # Errors
 /// If the name is invalid, or one of its files exists already.
-pub(crate) fn new(template: Template, name: &str, from: Option<&str>) -> anyhow::Result<Exit> {
+pub(crate) fn new(
+    template: Template,
+    name: &str,
+    from: Option<&str>,
+    language: Option<Language>,
+) -> anyhow::Result<Exit> {
     let fits = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';
     if !name.starts_with(|c: char| c.is_ascii_alphabetic()) || !name.chars().all(fits) {
         return Err(usage(format!(
             "invalid name `{name}`: write letters, digits and dashes, as in my-system"
         )));
+    }
+    if language.is_some() && !matches!(template, Template::App) {
+        return Err(usage("only an application has a language: danso new app NAME --lang go"));
     }
     match (template, from) {
         (Template::Target, Some(file)) if compose::is_compose_file(file) => {
@@ -106,7 +116,13 @@ pub(crate) fn new(template: Template, name: &str, from: Option<&str>) -> anyhow:
             ));
         }
         (Template::Races, None) => races(name)?,
-        (Template::App, None) => app(name)?,
+        (Template::App, None) => match language.unwrap_or(Language::Python) {
+            Language::Python => app(name)?,
+            Language::Go => languages::write(languages::GO, name, "go test")?,
+            Language::Typescript => {
+                languages::write(languages::TYPESCRIPT, name, "npm install; npm test")?
+            }
+        },
         (Template::Jobs, None) => jobs(name)?,
         (Template::Store, None) => store(name)?,
         (Template::Workload, None) => workload(name)?,

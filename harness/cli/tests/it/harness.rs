@@ -40,6 +40,14 @@ pub(crate) fn has_programs(names: &[&str]) -> bool {
     has_all
 }
 
+/// A path in a folder of `ci/external/install`, if it exists.
+pub(crate) fn installed(folder: &str, path: &str) -> Option<String> {
+    let ran =
+        shell(&project(), &format!(". targets/external/common/folders.sh; installed {folder}"));
+    let path = format!("{}/{path}", ran.exits(0).out.trim_end());
+    Path::new(&path).exists().then_some(path)
+}
+
 /// The result of running danso.
 pub(crate) struct Ran {
     pub(crate) code: Option<i32>,

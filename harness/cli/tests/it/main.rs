@@ -37,6 +37,7 @@ mod json;
 mod killed;
 mod kubernetes;
 mod lab;
+mod languages;
 mod late;
 mod library;
 mod live;

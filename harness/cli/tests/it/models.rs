@@ -57,7 +57,7 @@ fn write_history(dir: &Path, steps: &[&str]) {
     std::fs::write(dir.join("history.jsonl"), text).unwrap();
 }
 
-fn check_with(model: &str, steps: &[&str], more: &[&str]) -> Ran {
+pub(crate) fn check_with(model: &str, steps: &[&str], more: &[&str]) -> Ran {
     let dir = tempfile::tempdir().unwrap();
     write_history(dir.path(), steps);
     danso(dir.path(), &[&["check", "history.jsonl", "--model", model], more].concat())
@@ -176,8 +176,9 @@ fn options_of_built_in_models_are_rejected() {
 
 #[test]
 fn the_manual_shows_the_examples_as_they_are() {
-    let page = std::fs::read_to_string(project().join("docs/guides/models.md")).unwrap();
-    for name in ["one_seat.py", "tickets.py", "seat.js"] {
+    let pages = ["docs/guides/models.md", "docs/reference/model-protocol.md"];
+    let page = pages.map(|it| std::fs::read_to_string(project().join(it)).unwrap()).concat();
+    for name in ["one_seat.py", "tickets.py", "stock.js"] {
         let example = project().join("docs/examples/models").join(name);
         assert!(page.contains(&std::fs::read_to_string(example).unwrap()), "{name}");
     }

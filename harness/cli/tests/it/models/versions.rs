@@ -1,13 +1,11 @@
 //! The symbolic solver and the manual's models on the oldest supported Python and on the newest.
 
-use std::path::Path;
-
 use danso_testing::require;
 
 use super::python::agrees_with_oracle;
 use super::write_history;
 use crate::docs::{commands, expected, run};
-use crate::harness::{project, shell};
+use crate::harness::project;
 
 /// The models that `models.md` does not run, each with a valid step.
 const OTHER_MODELS: [(&str, &str); 3] = [
@@ -18,9 +16,7 @@ const OTHER_MODELS: [(&str, &str); 3] = [
 
 /// The interpreter in this folder of `ci/external/install`.
 fn installed(name: &str) -> Option<String> {
-    let ran = shell(&project(), &format!(". targets/external/common/folders.sh; installed {name}"));
-    let python = format!("{}/bin/python3", ran.exits(0).out.trim_end());
-    Path::new(&python).is_file().then_some(python)
+    crate::harness::installed(name, "bin/python3")
 }
 
 fn examples_work(python: &str) {
