@@ -269,7 +269,7 @@ fn mistakes_have_a_position_and_a_fix() {
         (
             "'kesy': 1",
             "kesy: unknown field `kesy`, expected one of `model`, `params`, `keys`, `key-type`, \
-             `ops-per-key`, `settle`, `pairs`, `ops`; did you mean `keys`?",
+             `ops-per-key`, `settle`, `pairs`, `ignore`, `ops`; did you mean `keys`?",
         ),
         ("'keys': 0", "keys: parameter `keys` is 0"),
         ("'keys': [1, '1']", "keys: parameter `keys` is [1 \"1\"]"),
