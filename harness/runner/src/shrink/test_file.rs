@@ -91,7 +91,10 @@ fn smallest(plan: &Plan, base: Option<&base::Base>, path: &Path) -> anyhow::Resu
                 all.len() == so_far + 1 && all.last().is_some_and(|last| same(last, injection))
             })
         };
-        let args = candidates.iter().find(|args| fits(args)).or(candidates.first());
+        // A fault that refers to a later one cannot be tried yet.
+        let exact =
+            candidates.iter().find(|args| args.contains_key("links")).or(candidates.first());
+        let args = candidates.iter().find(|args| fits(args)).or(exact);
         let args = args.cloned().unwrap_or_default();
         file.faults.push((kind, args));
     }
