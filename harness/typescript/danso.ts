@@ -12,7 +12,8 @@ import { inspect, isDeepStrictEqual } from "node:util";
 export function run(file: string, ...args: string[]): void {
   const ran = spawnSync(process.env.DANSO || "danso", ["run", file, ...args], { encoding: "utf8", maxBuffer: Infinity });
   if (ran.error) throw new Error(`danso cannot be started; install it, or set DANSO: ${ran.error.message}`);
-  if (ran.status !== 0) throw new Error(`danso ended with ${ran.status ?? ran.signal}\n${ran.stderr}${ran.stdout}`);
+  if (ran.status !== 0) throw new Error(`${file} did not pass (${ran.status ?? ran.signal})\n${ran.stderr}${ran.stdout}`);
+  for (const warning of (ran.stderr + ran.stdout).match(/^warning.*/gm) ?? []) console.warn(warning);
 }
 
 /** What the system answered. It is unknown if the reply was lost. */

@@ -93,17 +93,18 @@ impl Summary {
             summary.before.push(("warning", inert::clip(text, 1200)));
         }
         let mut reason = judgement.shown_reason();
-        // The reason of a broken model continues with its traceback.
-        for finding in judgement.findings.iter().filter(|it| it.stats.contains_key("model-errors"))
-        {
-            let Some((first, traceback)) = finding.reason.split_once('\n') else { continue };
+        // The reason of a broken model or client continues with its traceback.
+        let models = judgement.findings.iter().filter(|it| it.stats.contains_key("model-errors"));
+        let interruption = judgement.interrupted.iter().map(|why| ("output", why));
+        for (label, text) in models.map(|it| ("model", &it.reason)).chain(interruption) {
+            let Some((first, traceback)) = text.split_once('\n') else { continue };
             for (i, line) in traceback.lines().take(MAX_TRACEBACK_LINES).enumerate() {
                 summary.before.push((
-                    if i == 0 { "model" } else { "" },
+                    if i == 0 { label } else { "" },
                     inert::clip(line.replace('\t', "    "), 240),
                 ));
             }
-            reason = reason.replace(&finding.reason, first);
+            reason = reason.replace(text, first);
         }
         if !is_verbose {
             summary.add_briefly(record, explanations);
@@ -114,7 +115,7 @@ impl Summary {
         {
             summary.add(
                 "interrupted",
-                &inert::clip(if why.is_empty() { "the run was interrupted" } else { why }, 600),
+                &inert::clip(why.lines().next().unwrap_or("the run was interrupted"), 600),
             );
         }
         summary.add("reason", &inert::clip(&reason, 1200));

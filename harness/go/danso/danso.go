@@ -2,6 +2,7 @@
 package danso
 
 import (
+	"encoding"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -33,7 +34,12 @@ func Run(t testing.TB, file string, args ...string) {
 	}
 	output, err := exec.Command(program, append([]string{"run", file}, args...)...).CombinedOutput()
 	if err != nil {
-		t.Fatalf("danso: %v\n%s", err, output)
+		t.Fatalf("%s did not pass (%v)\n%s", file, err, output)
+	}
+	for _, line := range strings.Split(string(output), "\n") {
+		if strings.HasPrefix(line, "warning") {
+			fmt.Println(line)
+		}
 	}
 	t.Logf("%s", output)
 }
@@ -265,6 +271,9 @@ func perform(client any, r request) (result any, err error) {
 	}
 	for i := range args {
 		if r.F == chooseRequest && i == len(args)-1 {
+			if method.Type().In(i) != reflect.TypeFor[*rand.Rand]() {
+				return nil, errors.New("the last parameter of NextOperation must be a *rand.Rand of math/rand/v2")
+			}
 			var choice struct{ Seed uint64 }
 			decode(r.Value, &choice)
 			args[i] = reflect.ValueOf(rand.New(rand.NewPCG(choice.Seed, 0)))
@@ -301,7 +310,43 @@ func encode(value any) json.RawMessage {
 	if err != nil {
 		panic(err)
 	}
+	requireExported(reflect.ValueOf(value))
 	return text
+}
+
+// requireExported refuses a struct that JSON would leave empty, and one of package main of which it
+// would drop a field. The structs of libraries often have internal fields besides their data.
+func requireExported(v reflect.Value) {
+	if !v.IsValid() {
+		return
+	}
+	switch reflect.New(v.Type()).Interface().(type) {
+	case json.Marshaler, encoding.TextMarshaler:
+		return
+	}
+	switch v.Kind() {
+	case reflect.Interface, reflect.Pointer:
+		requireExported(v.Elem())
+	case reflect.Slice, reflect.Array:
+		for i := range v.Len() {
+			requireExported(v.Index(i))
+		}
+	case reflect.Map:
+		for entry := v.MapRange(); entry.Next(); {
+			requireExported(entry.Value())
+		}
+	case reflect.Struct:
+		hasData := slices.ContainsFunc(reflect.VisibleFields(v.Type()), reflect.StructField.IsExported)
+		for i := range v.NumField() {
+			switch field := v.Type().Field(i); {
+			case field.Tag.Get("json") == "-":
+			case field.IsExported() || field.Anonymous:
+				requireExported(v.Field(i))
+			case !hasData || field.PkgPath == "main":
+				panic(fmt.Sprintf("JSON drops the field %s of %v: begin its name with a capital", field.Name, v.Type()))
+			}
+		}
+	}
 }
 
 // decode refuses null for a type without nil, where a lost value would pass for zero.
@@ -313,6 +358,7 @@ func decode(text json.RawMessage, pointer any) {
 	if err != nil {
 		panic(fmt.Sprintf("%.200s does not fit the type %v: %v", text, reflect.TypeOf(pointer).Elem(), err))
 	}
+	requireExported(reflect.ValueOf(pointer))
 }
 
 // takeOutput returns the only way to standard output. What the program prints goes to standard error.

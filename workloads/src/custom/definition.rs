@@ -133,7 +133,7 @@ impl Definition {
     pub fn warnings_of_run(&self, history: &History) -> impl Iterator<Item = String> {
         self.uncalled.iter().filter(|name| history.ops().all(|op| op.f() != *name)).map(|name| {
             format!(
-                "nothing calls {name}: give it a weight, or reads = true to call it after the load"
+                "nothing calls {name}: give it a weight, or let the client choose it; a read needs only reads = true"
             )
         })
     }

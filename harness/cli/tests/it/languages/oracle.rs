@@ -89,6 +89,7 @@ fn models_in_three_languages_agree_with_brute_force() {
     let [go, typescript] = [go.path().join("app"), typescript.path().join("dist/pool.js")]
         .map(|it| it.display().to_string());
     check_with(&go, &["mutate", "left -> 2"], &[]).exits(2).says("has changed a state");
+    check_with(&go, &["hide {\"id\":1}"], &[]).exits(2).says("JSON drops the field id");
     check_with(&go, &["left -> null"], &[]).exits(2).says("use a pointer");
     check_with(&typescript, &["mutate", "left -> 2"], &[]).exits(2).says("is not JSON");
     check_with(&typescript, &["left -> 9007199254740993"], &[]).exits(2).says("too large");

@@ -45,4 +45,7 @@ func (p Pool) Mutate() []Pool {
 	return []Pool{p}
 }
 
+// Hide has the mistake of a field that JSON does not fill.
+func (p Pool) Hide(struct{ id int }) []Pool { return []Pool{p} }
+
 func main() { danso.ServeModel(Pool{}) }
