@@ -40,7 +40,9 @@ pub fn explain(record: &Record<'_>) -> Vec<Explanation> {
     let mut examples: Vec<_> =
         kinds(record.judgement).iter().filter_map(|kind| Example::new(record, kind)).collect();
     // What fails without faults comes first.
-    examples.compact_sort_by_key(|example| (example.ambiguity > 0, example.lost.is_none()));
+    examples.compact_sort_by_key(|example| {
+        (example.ambiguity > 0, example.lost.is_none(), example.just_ended > 0)
+    });
     // One loss can have many names. The others keep their own, so that no headline is repeated.
     examples.iter_mut().filter(|it| it.lost.is_some()).skip(1).for_each(|it| it.lost = None);
     let mut explanations: Vec<_> = examples
@@ -120,22 +122,29 @@ struct Example<'a> {
     /// The number of stored anomalies of that kind.
     count: usize,
     lost: Option<LostAppend>,
-    /// As [`Candidates::ambiguity`].
+    /// As in [`Candidates`].
     ambiguity: usize,
+    just_ended: usize,
 }
 
 impl<'a> Example<'a> {
     /// Prefers an anomaly before any fault; then a lost write, one with a fault at one of its calls, and
-    /// the one with the fewest candidates.
+    /// the one with the fewest candidates, counting the faults that had just ended.
     fn new(record: &Record<'_>, kind: &[Instance<'a>]) -> Option<Example<'a>> {
         let example = |instance: &Instance<'a>| {
             let lost = operations::lost_append(record.history, instance.anomaly);
             let occurrence = Proof::new(record, instance.anomaly, lost.as_ref()).occurrence;
-            let ambiguity = Candidates::new(record, &occurrence).ambiguity;
+            let Candidates { ambiguity, just_ended, .. } = Candidates::new(record, &occurrence);
             let time = occurrence.wrong.filter(|_| ambiguity > 0);
-            let rank =
-                (ambiguity > 0, lost.is_none(), occurrence.direct.is_none(), ambiguity, time);
-            (rank, Example { instance: *instance, count: kind.len(), lost, ambiguity })
+            let rank = (
+                ambiguity > 0,
+                lost.is_none(),
+                occurrence.direct.is_none(),
+                ambiguity + just_ended,
+                just_ended,
+                time,
+            );
+            (rank, Example { instance: *instance, count: kind.len(), lost, ambiguity, just_ended })
         };
         Some(kind.iter().take(MAX_INSTANCES).map(example).min_by_key(|(rank, _)| *rank)?.1)
     }

@@ -20,6 +20,9 @@ pub const SAGA_MARGIN: Duration = Duration::from_millis(500);
 /// A fault is noted once it is in force, which can be after the end of an operation that it has affected.
 const NOTE_DELAY: Duration = Duration::from_millis(200);
 
+/// For about this long after a fault, nodes still reconnect and learn who leads.
+const RECOVERY_TIME: Duration = Duration::from_secs(1);
+
 /// The faults under which nodes keep their state and usually reach each other, only more slowly.
 const MILD: [&str; 14] = [
     "delay",
@@ -151,6 +154,9 @@ pub struct Candidates<'r> {
     pub named: Vec<&'r Window>,
     /// Among how many faults the cause must be looked for.
     pub ambiguity: usize,
+    /// How many other faults had only just ended at the last right observation. They are never named,
+    /// but make an anomaly a worse example.
+    pub just_ended: usize,
 }
 
 impl<'r> Candidates<'r> {
@@ -185,7 +191,12 @@ impl<'r> Candidates<'r> {
             let all = Vec::from_iter(
                 begun().max_by_key(|fault| (severity(fault) < Severity::Slows, fault.stop)),
             );
-            return Candidates { named: all.clone(), all, ambiguity: begun().count() };
+            return Candidates {
+                named: all.clone(),
+                all,
+                ambiguity: begun().count(),
+                just_ended: 0,
+            };
         };
         let likely = if is_direct(first) {
             &all[..1]
@@ -201,7 +212,13 @@ impl<'r> Candidates<'r> {
             others.min_by_key(|it| (severity(it) == severity(first), it.kind == first.kind));
         let named =
             [first].into_iter().chain(second).filter(|_| likely.len() <= MAX_RANKED).collect();
-        Candidates { ambiguity: likely.len(), named, all }
+        let just_ended = begun().filter(|fault| {
+            !is_direct(first)
+                && severity(fault) < Severity::Slows
+                && fault.stop < previous
+                && previous < fault.stop + RECOVERY_TIME
+        });
+        Candidates { ambiguity: likely.len(), just_ended: just_ended.count(), named, all }
     }
 }
 

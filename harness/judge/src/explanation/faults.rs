@@ -135,7 +135,7 @@ pub(super) fn steps(
     proof: &Proof,
     candidates: &Candidates<'_>,
 ) -> Vec<ExplanationStep> {
-    let Candidates { all, named, ambiguity } = candidates;
+    let Candidates { all, named, ambiguity, .. } = candidates;
     let others =
         all.iter().take(*ambiguity).filter(|fault| !named.is_empty() && !named.contains(fault));
     let mut steps = Vec::new();

@@ -120,7 +120,7 @@ fn faults_before_the_last_right_read_or_without_an_effect_are_not_named() {
 #[test]
 fn the_instance_with_the_fewest_candidates_is_explained() {
     let mut script = Script::default();
-    for (key, written, read) in [(0, 10, 50), (1, 60, 90)] {
+    for (key, written, read) in [(0, 10, 50), (1, 2060, 2090)] {
         script.op(
             (written, written + 1),
             1,
@@ -130,11 +130,14 @@ fn the_instance_with_the_fewest_candidates_is_explained() {
         script.op((read, read + 1), 1, Call::new("read", ()).on(key), Outcome::Ok(Value::Nil));
     }
     script.fault((20, 25), "pause", true).fault((30, 35), "kill", true).fault(
-        (70, 75),
+        (2070, 2075),
         "kill",
         true,
     );
     assert_eq!(script.explained("register").1[0].candidates, [2]);
+    // The partition may be the cause, but could not be named.
+    script.fault((1900, 2050), "partition", true);
+    assert_eq!(script.explained("register").1[0].candidates, [1, 0]);
 }
 
 proptest! {

@@ -142,14 +142,21 @@ pub fn guesses(plan: &Plan, explanation: &Explanation) -> Vec<Plan> {
         guess
     };
     let candidates = &explanation.candidates[..explanation.candidates.len().min(MAX_GUESSED)];
-    let recent = candidates
-        .iter()
-        .max()
-        .map(|last| Vec::from_iter(last.saturating_sub(MAX_GUESSED as u32)..=*last));
+    let recent = |count: usize| {
+        let last = candidates.iter().max();
+        Vec::from_iter(last.into_iter().flat_map(|last| (0..=*last).rev().take(count)))
+    };
     let mut guesses = Vec::new();
     let likely = &candidates[..candidates.len().min(FEW_FAULTS)];
-    for guess in
-        [&explanation.faults, likely, candidates, &[], &recent.unwrap_or_default()].map(only)
+    for guess in [
+        &explanation.faults,
+        likely,
+        candidates,
+        &[],
+        &recent(FEW_FAULTS),
+        &recent(MAX_GUESSED + 1),
+    ]
+    .map(only)
     {
         // A point makes a race reliable that the load alone shows by chance.
         let loses_points =
@@ -437,6 +444,7 @@ mod tests {
                 "kill for 1s, 10 clients for 5s",
                 "kill for 1s + kill for 1s, 10 clients for 8s",
                 "no faults, 10 clients for 6s",
+                "kill for 1s + kill for 1s + kill for 1s, 10 clients for 11s",
                 "6 faults, 10 clients for 20s"
             ]
         );
