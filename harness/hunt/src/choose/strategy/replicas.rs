@@ -162,6 +162,7 @@ impl Strategy for ReplicaSearch {
 #[cfg(test)]
 mod tests {
     use danso_runner::plan::options::TestOptions;
+    use danso_runner::shrink::test_file;
 
     use super::*;
 
@@ -242,6 +243,25 @@ mod tests {
             .map(|it| it.fault.args.get("mode").and_then(|it| it.str()).unwrap_or(&it.fault.kind))
             .collect();
         assert_eq!(kinds[1..], ["kill", "reject", "kill", "drop"]);
+    }
+
+    #[test]
+    fn rotations_and_outages_can_be_written_as_tests() {
+        let (test, faults) = ("raft-kv".to_owned(), Some("partition,hold,kill,delay".to_owned()));
+        let system =
+            HuntedSystem::new(&TestOptions { test, faults, ..TestOptions::default() }).unwrap();
+        let (dir, rng) = (tempfile::tempdir().unwrap(), &mut Rng::new(1));
+        for number in 0..STYLES {
+            let turn = Turn { number, values: None };
+            let rotation = plan(&system, (turn, Clients::Usual), LOAD.0, rng, |it, load, rng| {
+                it.rotation(number, &|_| true, load, rng)
+            });
+            for plan in [rotation, outages(&system, turn, LOAD.1, rng)] {
+                let plan = plan.unwrap().unwrap();
+                let written = test_file::write(&plan, None, &dir.path().join("t.toml"), &[]);
+                assert!(written.is_ok(), "{written:?}: {:?}", plan.schedule);
+            }
+        }
     }
 
     #[test]

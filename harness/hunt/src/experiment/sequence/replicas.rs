@@ -64,13 +64,16 @@ impl Sequencer {
                 rng.shuffle(&mut nodes[..present]);
             }
             let kind = kinds[rng.below(kinds.len() as u64) as usize];
-            let mut step = absence(kind, &label(round), nodes.split_at(count), varies, rng);
+            // In a test file, a fault never has an earlier time than the one that it follows.
+            let mut step = absence(kind, &label(round), nodes.split_at(count), varies, rng)
+                .time("at", chain::WARM_UP);
             let ops = rng.between(ROUND_OPS.0, ROUND_OPS.1).cast_signed();
             step = match round.checked_sub(1).map(label) {
                 Some(previous) if crashes && rng.chance(2, 3) => {
                     let name = format!("crash{round}");
                     let crash = self.outage(&name, NO_OUTAGE).after(&previous, "injected");
                     let crash = crash
+                        .time("at", chain::WARM_UP)
                         .with("point", "fsync *")
                         .with("nth", rng.between(1, SYNCS).cast_signed());
                     let crash =
@@ -79,7 +82,7 @@ impl Sequencer {
                     step.after(&name, "injected")
                 }
                 Some(previous) => step.after(&previous, "injected").after_ops(ops),
-                None => step.time("at", chain::WARM_UP),
+                None => step,
             };
             steps.push(match round + 1 {
                 next if next == rounds => step.with("ends-load", true),
