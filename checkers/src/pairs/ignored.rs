@@ -72,13 +72,14 @@ impl SerialOrders<'_> {
             for path in ignored.iter().filter(|path| all.iter().any(|run| run.contains_key(*path)))
             {
                 let own: Vec<_> = all.iter().filter_map(|run| run.get(path)).collect();
-                let mut values = own.iter().copied().flatten();
+                let values = own.iter().copied().flatten();
+                let mut numbers = values.clone().filter_map(|it| number(it)).peekable();
+                // One of many random ids can be small.
+                let is_small = numbers.peek().is_some() && numbers.all(|it| it < LARGE);
                 let is_harmless = own.len() == all.len()
                     && match dates.treatment(path) {
                         _ if !values.clone().any(|it| is_time(it)) => {
-                            are_ids(&own)
-                                && !(changing.contains(path)
-                                    && values.any(|it| number(it).is_some_and(|it| it < LARGE)))
+                            are_ids(&own) && !(changing.contains(path) && is_small)
                         }
                         treatment => treatment != Some(Treatment::Ignored),
                     };
