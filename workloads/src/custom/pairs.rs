@@ -1,5 +1,8 @@
 //! Performs pairs of operations in place of a load. In each trial one of them is held at a call
 //! while the other runs, or both begin together. With the model `serial`, their serial orders run too.
+//!
+//! Holding a write shows most races, so a first pass does that for each pair. The other trials follow for
+//! the pairs that have no impossible state yet.
 
 mod cases;
 mod holds;
@@ -8,13 +11,13 @@ mod scenario;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 use danso_checkers::pairs::{Assessment, Judgment, REPETITIONS, SerialOrders};
 use danso_vocab::driver::{Driver, SecondStart, TracedCall};
 use danso_vocab::point::Point;
-use danso_vocab::scenario::{PairReport, pair_name};
+use danso_vocab::scenario::{Pair, PairReport, pair_name};
 use danso_vocab::words::counted;
 use danso_vocab::{Rng, WorkerInfo, warning};
 
@@ -41,7 +44,7 @@ const MAX_REPETITIONS: usize = 60;
 /// Performs the pairs of a run that has so many workers. With the model `serial`, unique numbers have
 /// seven digits, so that they are recognized in results, and `salt` decides where they begin.
 pub fn perform_pairs(run: &Run, driver: &mut dyn Driver, rng: &Rng, workers: u32, salt: u64) {
-    let (definition, began) = (&*run.definition, driver.now());
+    let definition = &*run.definition;
     let Some(list) = definition.pairs() else { return };
     let unique = match definition.is_serial() {
         true => Unique::starting(Rng::new(salt).between(1_000_000, 9_000_000).cast_signed()),
@@ -52,48 +55,14 @@ pub fn perform_pairs(run: &Run, driver: &mut dyn Driver, rng: &Rng, workers: u32
         scenarios: Scenarios::new(run, driver, rng.clone(), unique),
         observations: Observations::new(definition.settle),
         orders: BTreeMap::new(),
+        due: list.pairs.iter().map(PairWork::new).collect(),
         open: Vec::new(),
         anomalous: Vec::new(),
         repeated_writes: Vec::new(),
         list,
         rng: rng.clone(),
     };
-    for (at, pair) in list.pairs.iter().enumerate() {
-        let driver = &mut *pairs.scenarios.driver;
-        if at > 0 && list.time.is_some_and(|time| driver.now() >= began + time) {
-            break;
-        }
-        let found = match pairs.anomalous.len() {
-            0 => String::new(),
-            count => format!(", {count} with an anomaly"),
-        };
-        driver.progress(format!(
-            "pair {} of {}{found}: {}",
-            at + 1,
-            list.pairs.len(),
-            pair_name(pair)
-        ));
-        let mut work = PairWork {
-            report: PairReport { pair: pair.clone(), ..PairReport::default() },
-            ..PairWork::default()
-        };
-        let cases = cases::cases(definition, pair, &pairs.scenarios.choices);
-        let tried = cases.iter().try_for_each(|case| pairs.try_case(case, cases.len(), &mut work));
-        // What changes slowly, such as a count of all objects, must not pass for the effect of an operation.
-        let tried = tried
-            .and_then(|()| if definition.is_serial() { pairs.run_serially(&[]) } else { Ok(()) });
-        let is_futile = matches!(tried, Err(Problem::OfRun(_)));
-        work.record(tried);
-        pairs.open.push(work);
-        pairs.review();
-        if is_futile {
-            break;
-        }
-    }
-    pairs.complete();
-    // Later pairs may have shown that a field varies. An anomaly in it then needs more repetitions.
-    pairs.open.append(&mut pairs.anomalous);
-    pairs.complete();
+    pairs.perform();
     pairs.warn();
     pairs.scenarios.finish();
 }
@@ -120,10 +89,21 @@ struct TrialPlan {
     start: SecondStart,
 }
 
+/// Which trials of a pair have been performed.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+enum Extent {
+    #[default]
+    None,
+    /// Those that hold a write, in its first case.
+    Writes,
+    All,
+}
+
 /// The work on a pair.
 #[derive(Default)]
 struct PairWork {
     report: PairReport,
+    extent: Extent,
     /// Its trials, and the serial runs that they need, by the positions of their observations.
     trials: Vec<(usize, TrialPlan)>,
     serial: BTreeSet<usize>,
@@ -136,6 +116,11 @@ struct PairWork {
 }
 
 impl PairWork {
+    fn new(pair: &Pair) -> PairWork {
+        let report = PairReport { pair: pair.clone(), ..PairReport::default() };
+        PairWork { report, ..PairWork::default() }
+    }
+
     fn record(&mut self, result: Result<(), Problem>) {
         if let Err(Problem::OfPair(why) | Problem::OfRun(why)) = result {
             self.report.problem = Some(why);
@@ -152,6 +137,8 @@ struct Pairs<'a> {
     scenarios: Scenarios<'a>,
     observations: Observations,
     orders: BTreeMap<Vec<Action>, OrderRuns>,
+    /// The pairs that need further trials, and those that wait to be judged.
+    due: VecDeque<PairWork>,
     open: Vec<PairWork>,
     /// The pairs with an anomaly.
     anomalous: Vec<PairWork>,
@@ -162,6 +149,66 @@ struct Pairs<'a> {
 }
 
 impl Pairs<'_> {
+    fn perform(&mut self) {
+        let end = self.list.time.map(|time| self.scenarios.driver.now() + time);
+        let mut is_over = false;
+        while !is_over && let Some(work) = self.due.pop_front() {
+            let is_futile = !self.try_pair(work);
+            self.review();
+            is_over = is_futile || end.is_some_and(|end| self.scenarios.driver.now() >= end);
+            if is_over || self.due.is_empty() {
+                self.complete();
+                // Later pairs may have shown that a field varies. An anomaly in it then needs more repetitions.
+                self.open.append(&mut self.anomalous);
+                self.complete();
+            }
+        }
+        for work in self.anomalous.iter().filter(|work| !work.is_reported) {
+            self.scenarios.driver.note(work.report.to_note());
+        }
+    }
+
+    /// Performs its next trials. Returns whether the run can go on.
+    fn try_pair(&mut self, mut work: PairWork) -> bool {
+        let is_serial = self.definition.is_serial();
+        // A run with a time limit must complete each pair that it begins.
+        let has_two_passes = is_serial && self.list.time.is_none() && self.list.pairs.len() > 1;
+        work.extent = if has_two_passes && work.extent == Extent::None {
+            Extent::Writes
+        } else {
+            Extent::All
+        };
+        work.repetitions.clear();
+        self.show_progress(&work);
+        let cases = cases::cases(self.definition, &work.report.pair, &self.scenarios.choices);
+        let count = if work.extent == Extent::All { cases.len() } else { 1 };
+        let tried = cases
+            .iter()
+            .take(count)
+            .try_for_each(|case| self.try_case(case, cases.len(), &mut work));
+        // What changes slowly, such as a count of all objects, must not pass for the effect of an operation.
+        let tried = tried.and_then(|()| if is_serial { self.run_serially(&[]) } else { Ok(()) });
+        let can_go_on = !matches!(tried, Err(Problem::OfRun(_)));
+        work.record(tried);
+        self.open.push(work);
+        can_go_on
+    }
+
+    fn show_progress(&mut self, work: &PairWork) {
+        let (all, pair) = (&self.list.pairs, &work.report.pair);
+        let number = 1 + all.iter().take_while(|other| *other != pair).count();
+        let pass = if work.extent == Extent::Writes { "first pass, " } else { "" };
+        let found = match self.anomalous.len() {
+            0 => String::new(),
+            count => format!(", {count} with an anomaly"),
+        };
+        self.scenarios.driver.progress(format!(
+            "{pass}pair {number} of {}{found}: {}",
+            all.len(),
+            pair_name(pair)
+        ));
+    }
+
     fn try_case(&mut self, case: &Case, cases: usize, work: &mut PairWork) -> Result<(), Problem> {
         let orders = if self.definition.is_serial() { &ORDERS[..] } else { &ORDERS[1..3] };
         // The runs of an order are apart, so that what changes with time differs between them.
@@ -174,10 +221,19 @@ impl Pairs<'_> {
             }
         }
         let calls = [0, 1].map(|client| &*self.orders[&case.order(&[client])].calls);
+        if work.extent == Extent::Writes {
+            let holds = work.holds.choose_writes(case, calls);
+            return self
+                .trials(case, 0, &holds)
+                .into_iter()
+                .try_for_each(|plan| self.run_trial(plan, work));
+        }
+        let starts = (2 * STARTS.0).div_ceil(cases).clamp(STARTS.1, STARTS.0);
         let (holds, left) = work.holds.choose(case, calls, (!self.list.all_holds).then_some(cases));
         work.report.holds_left += left as u64;
         for time in 0..self.list.times {
-            self.trials(case, cases, &holds)
+            let holds = if time == 0 { &work.holds.without_first_pass(&holds) } else { &holds };
+            self.trials(case, starts, holds)
                 .into_iter()
                 .try_for_each(|plan| self.run_trial(plan, work))?;
             for order in
@@ -191,7 +247,7 @@ impl Pairs<'_> {
     }
 
     /// The trials of a case whose operations have run alone.
-    fn trials(&mut self, case: &Case, cases: usize, holds: &[Hold]) -> Vec<TrialPlan> {
+    fn trials(&mut self, case: &Case, starts: usize, holds: &[Hold]) -> Vec<TrialPlan> {
         let alone = [0, 1].map(|client| &self.orders[&case.order(&[client])]);
         let plan = |first, start| TrialPlan { case: case.clone(), first, start };
         let mut plans = Vec::new();
@@ -201,7 +257,7 @@ impl Pairs<'_> {
                 SecondStart::AtCall { call, message, usual: alone[1 - client].took },
             ));
         }
-        for number in 0..(2 * STARTS.0).div_ceil(cases).clamp(STARTS.1, STARTS.0) {
+        for number in 0..starts {
             // In half of them, the second operation begins at a random moment of the first.
             let first = number % 2;
             let delay = if number % 4 < 2 { 0 } else { self.rng.below(100) as u32 };
@@ -342,11 +398,17 @@ impl Pairs<'_> {
     }
 
     fn close(&mut self, mut work: PairWork, anomaly: Option<Assessment>) {
-        if !std::mem::replace(&mut work.is_reported, true) {
+        let has_impossible_state =
+            anomaly.as_ref().is_some_and(|it| it.judgments[it.worst] == Judgment::ImpossibleState);
+        let has_trials_left = work.extent == Extent::Writes && work.report.problem.is_none();
+        if has_trials_left && !has_impossible_state {
+            return self.due.push_back(work);
+        }
+        if !has_trials_left && !std::mem::replace(&mut work.is_reported, true) {
             self.scenarios.driver.note(work.report.to_note());
         }
         // An impossible state says more, but an impossible reply may be harmless.
-        if anomaly.as_ref().is_none_or(|it| it.judgments[it.worst] != Judgment::ImpossibleState) {
+        if !has_impossible_state {
             for (point, trials) in std::mem::take(&mut work.repeated_writes) {
                 let (trials, pair) = (counted(trials, "trial"), pair_name(&work.report.pair));
                 self.repeated_writes.push(format!("`{point}` in {trials} of {pair}"));

@@ -26,7 +26,7 @@ enum Rank {
 }
 
 /// A message of the operation of a client.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub(super) struct Hold {
     pub(super) client: usize,
     pub(super) call: TracedCall,
@@ -39,6 +39,8 @@ pub(super) struct Hold {
 pub(super) struct Holds {
     /// In how many cases each message of an operation has been held.
     tried: BTreeMap<(usize, TracedCall, Rank), u32>,
+    /// Those of the first pass, until the second has left them out.
+    first_pass: Vec<Hold>,
 }
 
 /// What a call is about: its tables, or else its key or path.
@@ -63,6 +65,19 @@ fn messages(call: &TracedCall, contended: &BTreeSet<&str>) -> Vec<(Message, Rank
 }
 
 impl Holds {
+    /// Those of the first pass.
+    pub(super) fn choose_writes(&mut self, case: &Case, calls: [&[TracedCall]; 2]) -> Vec<Hold> {
+        self.first_pass = Holds::default().choose(case, calls, None).0;
+        self.first_pass.retain(|hold| hold.rank == Rank::Write);
+        self.first_pass.clone()
+    }
+
+    /// Both passes begin with the same case, so only the first call removes any.
+    pub(super) fn without_first_pass(&mut self, holds: &[Hold]) -> Vec<Hold> {
+        let done = std::mem::take(&mut self.first_pass);
+        holds.iter().filter(|hold| !done.contains(hold)).cloned().collect()
+    }
+
     /// Those of a case whose operations make these calls, and the number of the others. With a number of
     /// `cases`, it gets only its share.
     pub(super) fn choose(

@@ -397,6 +397,13 @@ fn verdicts_are_those_of_brute_force() {
 }
 
 #[test]
+fn only_an_impossible_state_in_the_first_pass_ends_the_trials_of_a_pair() {
+    let trials = |conflict| judged(&with("add", conflict), 1, |_| ()).0.stats["trials"];
+    let usual = trials(Conflict::Retry);
+    assert!(trials(Conflict::Overwrite) < usual && usual < trials(Conflict::Error(500)));
+}
+
+#[test]
 fn a_lost_update_has_its_field_in_three_columns() {
     let change = |table: &mut serde_json::Value| table["ops"]["add"]["value"] = json!(5);
     let (finding, _) = judged(&with("add", Conflict::Overwrite), 1, change);
