@@ -56,6 +56,8 @@ pub struct Hunt {
     pub tried_faults: BTreeMap<String, u32>,
     /// The allowed kinds of which none did.
     pub untried_faults: Vec<String>,
+    /// The operations of weight 0, which pairs leave out.
+    pub unpaired: Vec<String>,
     /// About how long it would take to try everything else once.
     pub rest: Duration,
     /// The points that nodes reached, and what was tried at them.
@@ -318,6 +320,7 @@ impl Hunt {
                 "holds of pairs not tried yet",
                 count(self.pairs.iter().map(|it| it.holds_left as usize).sum()),
             ),
+            ("in no pair, since their weight is 0", self.unpaired.join(", ")),
             ("crash points not tried yet", count(self.crash_points.pending())),
             ("never tried at a point", self.crash_points.untried_actions().join(", ")),
             ("actions at calls not tried yet", count(self.calls.untried_pairs())),

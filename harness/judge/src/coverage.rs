@@ -5,14 +5,14 @@ use danso_engine::nemesis;
 use danso_record::notes::{NodeNote, Phase};
 use danso_record::{Finding, Timeline};
 use danso_vocab::compact::{CompactCollect, CompactSort};
-use danso_vocab::stored::RunPlan;
+use danso_vocab::stored::{RunPlan, RunRule};
 use danso_vocab::{History, Op, Time};
 use danso_workloads::saga;
 
 use super::case::Case;
 use super::errors::quoted;
 use super::{closing, effects, postponed, recovery, unchecked};
-use crate::plan::{Operation, asked_for};
+use crate::plan::{Operation, asked_for, declared};
 
 /// The name of the finding.
 pub(crate) const NAME: &str = "coverage";
@@ -34,7 +34,19 @@ pub(crate) fn incomplete(case: Case<'_>) -> Vec<String> {
 pub(crate) fn too_few_successes(case: Case<'_>, plan: &RunPlan) -> Vec<String> {
     let mut missing = never_succeeded(case.history, plan, case.ops);
     missing.extend(too_few(case.history, plan));
+    missing.extend(never_wrote(case, plan));
     missing
+}
+
+/// All writes are left to the client, which has chosen none.
+fn never_wrote(case: Case<'_>, plan: &RunPlan) -> Option<String> {
+    let write = declared(plan).find(|op| !op.reads)?.f;
+    (plan.follows(RunRule::RequireChosenWrites) && case.ops.iter().all(|op| op.reads)).then(|| {
+        format!(
+            "the run only read, since {write} has weight 0 and the client never chose it: check the \
+             name of the method that chooses, or give {write} a weight, or remove it"
+        )
+    })
 }
 
 /// Whether the run tested what it was meant to test, if the rules have found this `missing`.

@@ -7,7 +7,7 @@ pub mod saga;
 use std::collections::BTreeSet;
 
 use danso_vocab::compact::CompactCollect;
-use danso_vocab::{History, Name, Plan};
+use danso_vocab::{History, Name, Plan, Value};
 use danso_workloads::custom;
 
 /// A kind of operation of a workload.
@@ -23,22 +23,27 @@ pub struct Operation {
     pub precondition: Option<String>,
 }
 
+/// The entries of `[workload.ops]`, including those of weight 0.
+pub(crate) fn declared(plan: &Plan) -> impl Iterator<Item = Operation> {
+    let entries = plan.workload.params.get("ops").and_then(Value::map).into_iter().flatten();
+    entries.map(|(f, entry)| Operation {
+        f: f.clone().into(),
+        reads: entry.get("reads") == Some(&true.into()),
+        is_optional: false,
+        precondition: None,
+    })
+}
+
 /// These operations, and those of weight 0 that a client has chosen.
 pub(crate) fn with_chosen(
     ops: &[Operation],
     history: &History,
     plan: Option<&Plan>,
 ) -> Vec<Operation> {
-    let declared =
-        plan.and_then(|plan| plan.workload.params.get("ops")?.map()).into_iter().flatten();
-    let chosen = declared
-        .filter(|(f, _)| ops.iter().all(|op| op.f != **f) && history.ops().any(|op| op.f() == *f));
-    let chosen = chosen.map(|(f, entry)| Operation {
-        f: f.clone().into(),
-        reads: entry.get("reads") == Some(&true.into()),
-        is_optional: false,
-        precondition: None,
-    });
+    let chosen = plan
+        .into_iter()
+        .flat_map(declared)
+        .filter(|it| ops.iter().all(|op| op.f != it.f) && history.ops().any(|op| op.f() == it.f));
     ops.iter().cloned().chain(chosen).collect()
 }
 

@@ -114,6 +114,12 @@ impl Definition {
         }
     }
 
+    /// The operations that only a client can choose. Pairs leave them out.
+    #[doc(hidden)]
+    pub fn uncalled(&self) -> &[String] {
+        &self.uncalled
+    }
+
     /// Whether its model is `serial`.
     #[doc(hidden)]
     pub fn is_serial(&self) -> bool {

@@ -68,6 +68,8 @@ pub enum RunRule {
     JournalTruncations,
     /// Scenarios record their clock, so that pairs are judged by all that is stable in their own serial runs.
     DateScenarios,
+    /// A run is `unknown` if it leaves all writes to its client, which chooses none.
+    RequireChosenWrites,
 }
 
 impl RunRule {
@@ -102,7 +104,8 @@ impl RunRule {
             | RunRule::DetectBypass
             | RunRule::CloseAfterLastByte
             | RunRule::JournalTruncations
-            | RunRule::DateScenarios => 4,
+            | RunRule::DateScenarios
+            | RunRule::RequireChosenWrites => 4,
         }
     }
 }

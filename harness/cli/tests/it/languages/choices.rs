@@ -55,6 +55,23 @@ fn a_client_that_fails_to_choose_ends_the_run_with_its_output() {
 }
 
 #[test]
+fn a_hunt_says_that_pairs_leave_out_chosen_operations() {
+    with_uploads(|dir| {
+        shell(dir, "$DANSO hunt uploads.toml --budget 10s --jobs 1 --faults none")
+            .says("in no pair, since their weight is 0: chunk, commit");
+    });
+}
+
+#[test]
+fn a_run_whose_client_chooses_no_write_is_unknown() {
+    with_uploads(|dir| {
+        edit(dir, "client.py", "def next_operation", "def next_op");
+        edit(dir, "uploads.toml", "begin  = {", "begin = { weight = 0,");
+        run(dir, TEST).exits(2).says("the run only read");
+    });
+}
+
+#[test]
 fn a_chosen_operation_must_succeed_and_a_constant_may_be_a_mistake() {
     with_uploads(|dir| {
         edit(dir, "client.py", "self.send(key, \"commit\"", "self.missing(key, \"commit\"");

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use danso_reports::hunt::{Hunt, PairRuns};
 use danso_reports::shard::Shard;
-use danso_vocab::compact::CompactSort;
+use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::scenario::Pair;
 use danso_vocab::{Plan, Rng};
 use danso_workloads::custom::PairList;
@@ -160,7 +160,11 @@ impl Strategy for PairSearch {
         Ok(())
     }
 
-    fn report(&self, _: &HuntedSystem, _: &Corpus, hunt: &mut Hunt) {
+    fn report(&self, system: &HuntedSystem, _: &Corpus, hunt: &mut Hunt) {
         hunt.pairs = self.entries.iter().map(|it| it.runs.clone()).collect();
+        let definitions =
+            (0..system.modes()).filter_map(|mode| system.spec(mode).filled().0.definition());
+        hunt.unpaired =
+            Vec::from_iter(definitions.flat_map(|it| it.uncalled().to_vec()).collect_set());
     }
 }
