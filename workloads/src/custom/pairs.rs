@@ -112,6 +112,7 @@ struct PairWork {
     /// The number of trials that made each writing call more often than any serial order.
     repeated_writes: BTreeMap<Point, usize>,
     has_equal_arguments: bool,
+    has_outdated_orders: bool,
     is_reported: bool,
 }
 
@@ -211,6 +212,10 @@ impl Pairs<'_> {
 
     fn try_case(&mut self, case: &Case, cases: usize, work: &mut PairWork) -> Result<(), Problem> {
         let orders = if self.definition.is_serial() { &ORDERS[..] } else { &ORDERS[1..3] };
+        // What objects share may have changed since the first pass.
+        if std::mem::take(&mut work.has_outdated_orders) {
+            ORDERS[3..].iter().try_for_each(|clients| self.run_serially(&case.order(clients)))?;
+        }
         // The runs of an order are apart, so that what changes with time differs between them.
         for count in 1..=2 {
             for order in orders.iter().map(|clients| case.order(clients)) {
@@ -402,6 +407,7 @@ impl Pairs<'_> {
             anomaly.as_ref().is_some_and(|it| it.judgments[it.worst] == Judgment::ImpossibleState);
         let has_trials_left = work.extent == Extent::Writes && work.report.problem.is_none();
         if has_trials_left && !has_impossible_state {
+            work.has_outdated_orders = true;
             return self.due.push_back(work);
         }
         if !has_trials_left && !std::mem::replace(&mut work.is_reported, true) {
