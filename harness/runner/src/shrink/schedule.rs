@@ -142,22 +142,15 @@ pub fn guesses(plan: &Plan, explanation: &Explanation) -> Vec<Plan> {
         guess
     };
     let candidates = &explanation.candidates[..explanation.candidates.len().min(MAX_GUESSED)];
-    let recent = |count: usize| {
-        let last = candidates.iter().max();
+    let up_to = |last: Option<&u32>, count: usize| {
         Vec::from_iter(last.into_iter().flat_map(|last| (0..=*last).rev().take(count)))
     };
+    // The damage of a fault can stay hidden until the next ones.
+    let earlier = up_to(candidates.iter().min(), FEW_FAULTS);
+    let recent = up_to(candidates.iter().max(), MAX_GUESSED + 1);
     let mut guesses = Vec::new();
     let likely = &candidates[..candidates.len().min(FEW_FAULTS)];
-    for guess in [
-        &explanation.faults,
-        likely,
-        candidates,
-        &[],
-        &recent(FEW_FAULTS),
-        &recent(MAX_GUESSED + 1),
-    ]
-    .map(only)
-    {
+    for guess in [&explanation.faults, likely, candidates, &[], &earlier, &recent].map(only) {
         // A point makes a race reliable that the load alone shows by chance.
         let loses_points =
             sequence::has_point(all) && !sequence::has_point(&guess.schedule.injections);
