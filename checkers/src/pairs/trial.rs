@@ -1,6 +1,7 @@
 //! Judges one trial: the serial orders become a model, and the search for a linearization decides.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use danso_vocab::compact::btree_set;
 use danso_vocab::{
@@ -21,6 +22,7 @@ const MISMATCHES_AT_VARYING_PATHS: usize = 14;
 /// Dated runs have many more trials than serial runs, so they need a significance level instead.
 const LEVEL: f64 = 0.02;
 const LEVEL_AT_VARYING_PATHS: f64 = 1e-4;
+const TOO_MANY_REQUESTS: i64 = 429;
 
 /// The probability that so many random results all fall on trials, and none on a serial run (Fisher's exact test).
 fn chance(mismatches: usize, trials: usize, serial: usize) -> f64 {
@@ -170,6 +172,10 @@ impl SerialOrders<'_> {
             () if self.repetitions(trial) < REPETITIONS => {
                 Some("the serial orders were not repeated".to_owned())
             }
+            () if let Some(step) = self.rate_limited(trial) => Some(format!(
+                "the serial runs refused {} even when it came first: turn off any rate limit",
+                step.call.f
+            )),
             () => {
                 (!self.is_significant(trials, &judgments, self.may_be_chance(trial))).then(|| {
                     format!(
@@ -181,6 +187,33 @@ impl SerialOrders<'_> {
         };
         let needs_partial_orders = mismatches > 0 && self.candidates(trial).len() > 2;
         Some(Assessment { judgments, worst, mismatches, doubt, needs_partial_orders })
+    }
+
+    /// An accepted operation of a trial that the order which begins with it has refused so far, for a
+    /// reason outside the object: it has been accepted in the same state, or the status says so.
+    fn rate_limited<'t>(&self, trial: &'t Observation) -> Option<&'t Step> {
+        let setup = trial.steps.len() - 2;
+        let accepts = |node: &usize| self.nodes[*node].step.is_some_and(Step::is_accepted);
+        let is_limited = |node: &usize| {
+            self.nodes[*node]
+                .step
+                .is_some_and(|it| matches!(it.reply, Reply::Refused(Some(TOO_MANY_REQUESTS))))
+        };
+        trial.both_orders().iter().filter(|_| trial.is_dated()).find_map(|order| {
+            let first = &trial.steps[order[setup]];
+            let ways = self.ways(order.iter().map(|at| &trial.steps[*at]));
+            let mut replies = ways.iter().flat_map(|way| self.after(way[setup], first));
+            let accepted = ways.iter().filter(|way| accepts(&way[setup + 1]));
+            let times = accepted
+                .flat_map(|way| &self.nodes[way[order.len()]].runs)
+                .filter_map(|run| run.scenario.read);
+            // A few runs right after a limit has ended do not show which fields change with time.
+            let is_learnt = times.clone().min().zip(times.max()).is_some_and(|(from, to)| {
+                Some(from) < trial.scenario.read || Time(to) - Time(from) > Duration::from_secs(1)
+            });
+            (first.is_accepted() && !is_learnt && replies.any(|it| accepts(&it) || is_limited(&it)))
+                .then_some(first)
+        })
     }
 
     /// Whether the mismatches are too many to be results that the serial runs lack by chance.

@@ -1,5 +1,7 @@
 //! Pairs and the model `serial` on simulated services, compared with brute force on their true states.
 
+use std::ops::Range;
+
 use danso_vocab::codec::json;
 use danso_vocab::driver::{Overlap, Performed};
 use danso_vocab::point::Point;
@@ -87,6 +89,8 @@ struct Design {
     /// Whether a claim adds a random amount to the total.
     pays_bonus: bool,
     fails_to_look: bool,
+    /// The numbers of the objects whose serial writes are refused, and the status.
+    rate_limit: (Range<usize>, i64),
     /// A status, and what it answers in its place.
     replaced: Option<(i64, i64)>,
 }
@@ -242,6 +246,9 @@ impl Driver for Service {
                 key
             }
             Some(key) if call.f == "look" => self.look(key),
+            Some(key) if self.design.rate_limit.0.contains(&self.objects.len()) => {
+                self.commit(call, (self.objects[key].state.clone(), self.design.rate_limit.1))
+            }
             Some(key) => self.commit(call, self.objects[key].state.after(call)),
         };
         let write =
@@ -254,7 +261,9 @@ impl Driver for Service {
 
     fn overlap(&mut self, first: usize, [a, b]: [&Call; 2], start: &SecondStart) -> Overlap {
         let (invoked, before) = (self.begin(first, a), self.object(a).state.clone());
+        let rate_limit = std::mem::take(&mut self.design.rate_limit);
         let other = self.invoke(1 - first, b).0;
+        self.design.rate_limit = rate_limit;
         let (current, status) = before.after(b);
         let is_held = matches!(start, SecondStart::AtCall { .. });
         let conflict =
@@ -401,6 +410,22 @@ fn only_an_impossible_state_in_the_first_pass_ends_the_trials_of_a_pair() {
     let trials = |conflict| judged(&with("add", conflict), 1, |_| ()).0.stats["trials"];
     let usual = trials(Conflict::Retry);
     assert!(trials(Conflict::Overwrite) < usual && usual < trials(Conflict::Error(500)));
+}
+
+#[test]
+fn a_rate_limit_during_the_serial_runs_is_no_anomaly() {
+    for (rate_limit, expected, reason) in [
+        ((4..60, 403), Verdict::Valid, "as in some serial order"),
+        ((0..60, 429), Verdict::Unknown, "never showed the effect of add"),
+        ((0..usize::MAX, 429), Verdict::Unknown, "turn off any rate limit"),
+    ] {
+        let design = Design { rate_limit, ..Design::default() };
+        let (finding, _) = judged(&design, 1, |table| {
+            only("add")(table);
+            table["ops"]["add"]["value"] = json!(5);
+        });
+        assert!(finding.verdict == expected && finding.reason.contains(reason), "{finding:?}");
+    }
 }
 
 #[test]
