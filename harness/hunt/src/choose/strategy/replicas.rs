@@ -1,9 +1,11 @@
 //! [`ReplicaSearch`]: a rotating majority, long outages and restarts during them, and actions over slow links.
 
+use std::cmp::Ordering;
 use std::time::Duration;
 
 use danso_vocab::point::CallKind;
 use danso_vocab::{Injection, Plan, Rng, Schedule};
+use danso_workloads::register;
 
 use super::{Request, Strategy, plain};
 use crate::choose::scheduler::Gain;
@@ -29,6 +31,33 @@ struct Turn {
     number: usize,
     /// As in [`FixedSettings`].
     values: Option<usize>,
+    /// The test from which the turns are counted.
+    first_mode: usize,
+}
+
+/// The rotations of the first pass that differ in their number of nodes.
+fn first_sizes(system: &HuntedSystem) -> usize {
+    1 + usize::from(system.sizes().count() > system.modes())
+}
+
+/// If the first test has registers, one that has not. The damage of a follower shows only when it
+/// leads, and by then most registers are overwritten.
+fn without_registers(system: &HuntedSystem) -> Option<usize> {
+    let has_none = |mode: &usize| {
+        system.spec(*mode).workload.as_deref().is_some_and(|name| name != register::WORKLOAD.name)
+    };
+    (0..system.modes()).find(has_none).filter(|mode| *mode > 0)
+}
+
+impl Turn {
+    /// The first pass ends by repeating the first rotation without registers.
+    fn of_rotation(self, system: &HuntedSystem) -> Turn {
+        match (without_registers(system), self.number.cmp(&first_sizes(system))) {
+            (Some(first_mode), Ordering::Equal) => Turn { number: 0, values: Some(0), first_mode },
+            (Some(_), Ordering::Greater) => Turn { number: self.number - 1, ..self },
+            _ => self,
+        }
+    }
 }
 
 /// The rotation of this turn; `None` if no majority can be chosen at will.
@@ -48,6 +77,7 @@ fn rotation(
             name.parse::<danso_vocab::point::Point>().is_ok_and(|it| it.call() == CallKind::Fsync)
         })
     };
+
     plan(system, (turn, Clients::Usual), left, rng, |it, load, rng| {
         it.rotation(turn.number % STYLES, &syncs, load, rng)
     })
@@ -86,14 +116,14 @@ fn outages(
 /// The first plan for whose cluster and load there are `faults`.
 fn plan(
     system: &HuntedSystem,
-    (Turn { number, values }, clients): (Turn, Clients),
+    (Turn { number, values, first_mode }, clients): (Turn, Clients),
     left: Duration,
     rng: &mut Rng,
     faults: impl Fn(&Sequencer, Duration, &mut Rng) -> Result<Vec<Injection>, String>,
 ) -> anyhow::Result<Option<Plan>> {
     for turn in number..number + DRAWS {
         // Each test meets each style, and every third run has another number of nodes.
-        let mode = (turn + turn / STYLES) % system.modes();
+        let mode = (first_mode + turn + turn / STYLES) % system.modes();
         let size = if turn % 3 == 1 { 1 + turn / 3 } else { 0 };
         if system.is_single() || system.is_shared() {
             continue;
@@ -126,17 +156,15 @@ impl Strategy for ReplicaSearch {
     fn gain(&self, kind: RunKind, runs: usize, system: &HuntedSystem, _: &Corpus) -> Option<Gain> {
         Some(match kind {
             _ if !system.has_replicas() && kind != RunKind::SlowActions => return None,
-            // The second rotation has another number of nodes.
             RunKind::Rotation
-                if runs == 1
-                    && system.has_time_for_pass()
-                    && system.sizes().count() > system.modes() =>
+                if system.has_time_for_pass()
+                    && runs
+                        < first_sizes(system)
+                            + usize::from(without_registers(system).is_some()) =>
             {
                 Gain::Required
             }
-            RunKind::Rotation | RunKind::Outages | RunKind::SlowActions
-                if runs == 0 && system.has_time_for_pass() =>
-            {
+            RunKind::Outages | RunKind::SlowActions if runs == 0 && system.has_time_for_pass() => {
                 Gain::Required
             }
             RunKind::Rotation => Gain::untried_if(runs < 2 * STYLES),
@@ -147,14 +175,19 @@ impl Strategy for ReplicaSearch {
 
     fn propose(&mut self, request: &mut Request<'_>) -> anyhow::Result<Option<(Plan, Purpose)>> {
         let Request { kind, runs, time, system, corpus, rng } = request;
-        let turn = Turn { number: *runs, values: Some(self.proposed).filter(|it| *it < SELECTED) };
+        let turn = Turn {
+            number: *runs,
+            values: Some(self.proposed).filter(|it| *it < SELECTED),
+            first_mode: 0,
+        };
+        let turn = if *kind == RunKind::Rotation { turn.of_rotation(system) } else { turn };
         let plan = match kind {
             RunKind::Rotation => rotation(system, &corpus.crash_points, turn, *time, rng)?,
             RunKind::Outages => outages(system, turn, *time, rng)?,
             RunKind::SlowActions => slow_actions(system, turn, *time, rng)?,
             _ => None,
         };
-        self.proposed += usize::from(plan.is_some());
+        self.proposed += usize::from(plan.is_some() && turn.first_mode == 0);
         Ok(plan.map(plain))
     }
 }
@@ -176,7 +209,7 @@ mod tests {
         rotation(
             &system,
             &PointTally::default(),
-            Turn { number, values: None },
+            Turn { number, ..Turn::default() },
             LOAD.1,
             &mut Rng::new(1),
         )
@@ -211,7 +244,7 @@ mod tests {
                     rotation(
                         &system,
                         &PointTally::default(),
-                        Turn { number, values: None },
+                        Turn { number, ..Turn::default() },
                         LOAD.1,
                         rng
                     )
@@ -252,7 +285,7 @@ mod tests {
             HuntedSystem::new(&TestOptions { test, faults, ..TestOptions::default() }).unwrap();
         let (dir, rng) = (tempfile::tempdir().unwrap(), &mut Rng::new(1));
         for number in 0..STYLES {
-            let turn = Turn { number, values: None };
+            let turn = Turn { number, ..Turn::default() };
             let rotation = plan(&system, (turn, Clients::Usual), LOAD.0, rng, |it, load, rng| {
                 it.rotation(number, &|_| true, load, rng)
             });
@@ -262,6 +295,24 @@ mod tests {
                 assert!(written.is_ok(), "{written:?}: {:?}", plan.schedule);
             }
         }
+    }
+
+    #[test]
+    fn the_first_rotation_is_repeated_without_registers() {
+        let dir = tempfile::tempdir().unwrap();
+        for (name, rest) in [("register", "hunt.also = ['append.toml']"), ("append", "")] {
+            let text = format!("workload = '{name}'\ntarget.kind = 'raft-kv'\n{rest}");
+            std::fs::write(dir.path().join(format!("{name}.toml")), text).unwrap();
+        }
+        let test = dir.path().join("register.toml").display().to_string();
+        let system = HuntedSystem::new(&TestOptions { test, ..TestOptions::default() }).unwrap();
+        let workloads = [0, first_sizes(&system)].map(|number| {
+            let turn = Turn { number, ..Turn::default() }.of_rotation(&system);
+            assert_eq!(turn.number, 0);
+            let plan = rotation(&system, &PointTally::default(), turn, LOAD.0, &mut Rng::new(1));
+            plan.unwrap().unwrap().workload.name
+        });
+        assert_eq!(workloads, ["register", "append"]);
     }
 
     #[test]
