@@ -146,6 +146,9 @@ impl Stamped {
     /// Its text without the timestamp at its beginning.
     pub fn without_time(&self) -> &str {
         let is_time = |word: &str| {
+            // In logfmt it has a name: `ts=2027-01-03T05:44:55Z`.
+            let named = word.split_once('=').filter(|(_, value)| value.contains('T'));
+            let word = named.map_or(word, |(_, value)| value.trim_matches('"'));
             word.contains(['.', ':', '-'])
                 && word.chars().all(|c| c.is_ascii_digit() || "-+:.,/TZ[]".contains(c))
         };
@@ -154,5 +157,22 @@ impl Stamped {
             rest = after.trim_start();
         }
         rest
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_timestamp_is_removed_from_a_line() {
+        for time in [
+            "2027-01-03 05:44:55.345",
+            "ts=2027-01-03T05:44:55.345Z",
+            "time=\"2027-01-03T05:44:55Z\"",
+        ] {
+            let line = Stamped { time: Time::ZERO, line: format!("{time} load=0.5 msg=full") };
+            assert_eq!(line.without_time(), "load=0.5 msg=full");
+        }
     }
 }
