@@ -193,7 +193,7 @@ impl<'h> UnknownOps<'h> {
             return String::new();
         }
         let what: Vec<String> = self.ignored.iter().map(|(f, n)| format!("{n} {f}")).collect();
-        format!("; not judged by this checker: {}", what.join(", "))
+        format!("; operations that this checker ignores: {}", what.join(", "))
     }
 
     /// Names the unknown operations, and says how to fix the history.

@@ -337,7 +337,7 @@ fn a_lock_beside_a_set_is_ignored_unless_it_carries_values() {
     };
     let finding = guarded(Value::Nil, map([("token", 1.into())]));
     assert_eq!(finding.verdict, Verdict::Valid);
-    assert!(finding.reason.contains("not judged by this checker: 1 acquire"));
+    assert!(finding.reason.contains("operations that this checker ignores: 1 acquire"));
     assert_eq!(guarded(7.into(), Value::Nil).verdict, Verdict::Unknown);
     assert_eq!(guarded(Value::Nil, 7.into()).verdict, Verdict::Unknown);
 }

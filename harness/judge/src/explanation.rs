@@ -222,6 +222,9 @@ fn assemble(record: &Record<'_>, what: &str, mut proof: Proof) -> Explanation {
             .notes
             .insert(0, "Rows without a time may have come before or after a fault.".to_owned());
     }
+    if candidates.named.is_empty() && !candidates.all.is_empty() {
+        proof.notes.insert(0, "Any of these faults may be the cause, or none of them.".to_owned());
+    }
     // A node that failed is shown with its own lines, and a long period has too many.
     if proof.title.is_none() && candidates.named.is_empty() == candidates.all.is_empty() {
         others.extend(logs::steps(record, &proof));

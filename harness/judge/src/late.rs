@@ -138,10 +138,12 @@ fn in_units(wait: &Wait, subject: &str, (prefix, unit): (&str, &str)) -> String 
              {before} at first; raise expect.deadline"
         ),
         (Ending::Stalled, Some(progress)) => format!(
-            "{subject} still lacked {left} after {setting}, and {before} at first; nothing arrived \
-             after the first {}",
+            "after {setting}, {subject} still did not reflect {left} ({before} at first), and had \
+             not improved since the first {} of that wait",
             seconds(progress.after())
         ),
-        (Ending::Stalled, None) => format!("{subject} still lacked {left} after {setting}"),
+        (Ending::Stalled, None) => {
+            format!("after {setting}, {subject} still did not reflect {left}")
+        }
     }
 }

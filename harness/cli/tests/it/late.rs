@@ -66,7 +66,7 @@ fn a_loss_is_invalid_and_a_shrinking_backlog_unknown() {
 #[test]
 #[ignore = "nightly"]
 fn only_the_lost_job_of_a_backlog_is_reported() {
-    run(SET, OPS, "lossy", &[], 1).said.says("still lacked 1 update after");
+    run(SET, OPS, "lossy", &[], 1).said.says("still did not reflect 1 update");
 }
 
 #[test]

@@ -14,10 +14,11 @@ use super::proof::Proof;
 /// The most faults that are steps.
 const MAX_STEPS: usize = 4;
 /// The arguments that say what a fault did, each with the words before its value.
-const TELLING_ARGS: [(&str, &str); 6] = [
+const TELLING_ARGS: [(&str, &str); 7] = [
     ("name", ""),
     ("point", "at "),
     ("by", "by "),
+    ("over", "spread over "),
     ("share", "affects "),
     ("rate", "rate "),
     ("errno", "error "),
@@ -34,6 +35,11 @@ pub(super) fn listed(names: &[String]) -> String {
     }
 }
 
+/// Whether the nodes of a partition are those that still reach both of its sides.
+fn is_bridge(record: &Record<'_>, fault: &Window) -> bool {
+    args(record, fault).get("shape").and_then(Value::str) == Some("bridge")
+}
+
 /// `power failure of n1`
 fn title(record: &Record<'_>, fault: &Window) -> String {
     let is_all = fault.nodes.len() > 2
@@ -44,8 +50,12 @@ fn title(record: &Record<'_>, fault: &Window) -> String {
         inert::brief(&fault.kind, 24),
         if is_all { "all nodes".to_owned() } else { listed(&names) },
     );
-    if is_all && let Some(sides) = fault.names.sides(args(record, fault)) {
-        return format!("partition into {sides}");
+    match fault.names.sides(args(record, fault)) {
+        Some(sides) if is_all => return format!("partition into {sides}"),
+        Some(sides) if is_bridge(record, fault) => {
+            return format!("partition into {sides} that spares {nodes}");
+        }
+        _ => {}
     }
     let mode = args(record, fault).get("mode").and_then(Value::str).unwrap_or_default();
     let (noun, preposition) = match (&*kind, mode) {
@@ -167,11 +177,13 @@ fn description(record: &Record<'_>, fault: &Window) -> String {
     let args = args(record, fault);
     let mut details = Vec::new();
     if !fault.nodes.is_empty() && record.timeline.leaders_at(fault.start) == fault.nodes {
-        details.push("the last known leader".to_owned());
+        let plural = if fault.nodes.len() == 1 { "" } else { "s" };
+        details.push(format!("the last known leader{plural}"));
     }
     // The title suffices if its nodes are cut off from the others.
     let own = format!("{} | ", fault.names.join(&fault.nodes, " "));
-    if let Some(sides) = fault.names.sides(args)
+    let sides = fault.names.sides(args).filter(|_| !is_bridge(record, fault));
+    if let Some(sides) = sides.clone()
         && sides.strip_prefix(&own).is_none_or(|rest| rest.contains('|'))
     {
         details.push(sides);
@@ -185,7 +197,7 @@ fn description(record: &Record<'_>, fault: &Window) -> String {
     if fault.healed {
         let word = match &*fault.kind {
             "kill" | "stop" | "power-failure" => "restarted at",
-            "partition" if fault.names.sides(args).is_some() => "cut off until",
+            "partition" if sides.is_some() => "cut off until",
             _ => "until",
         };
         details.push(format!("{word} {}", fault.stop));
@@ -231,8 +243,12 @@ fn args<'r>(record: &Record<'r>, fault: &Window) -> &'r Value {
     record.timeline.faults.get(fault.id).map_or(&Value::Nil, |fault| fault.what.args)
 }
 
-/// A factor with two decimals; any other text as it is.
+/// A factor with two decimals, and a long duration in seconds; any other text as it is.
 fn rounded(value: &str) -> String {
+    let milliseconds = value.strip_suffix("ms").and_then(|it| it.parse::<f64>().ok());
+    if let Some(milliseconds) = milliseconds.filter(|it| it.abs() >= 10_000.0) {
+        return format!("{:.0} s", milliseconds / 1000.0);
+    }
     let factor = value.parse::<f64>().ok().filter(|factor| factor.fract() != 0.0);
     factor.map_or_else(|| value.to_owned(), |factor| format!("{factor:.2}"))
 }

@@ -43,8 +43,17 @@ impl Script {
         kind: &'static str,
         took_effect: bool,
     ) -> &mut Script {
+        self.noted_fault((from, to), Note::new(kind, ()), took_effect)
+    }
+
+    fn noted_fault(
+        &mut self,
+        (from, to): (u64, u64),
+        note: Note,
+        took_effect: bool,
+    ) -> &mut Script {
         let healed = Healed { took_effect, is_checked: true, effect: "", took: Default::default() };
-        for (time, note) in [(from, Note::new(kind, ())), (to, RunNote::Healed(healed).note())] {
+        for (time, note) in [(from, note), (to, RunNote::Healed(healed).note())] {
             self.events
                 .push((time, Event::Note(note.fault(FaultId(self.faults)).nodes([NodeId(1)]))));
         }
@@ -96,6 +105,8 @@ fn a_fault_after_the_first_wrong_read_is_not_named() {
     register.update(10, "write", 1).update(20, "write", 2).read(30, 1).read(35, 2);
     register.fault((40, 70), "partition", true).read(60, 1).read(80, 2);
     assert_eq!(register.summary("register"), "before any fault; 30: 1 is older than 2");
+    let notes = register.explained("register").1.remove(0).notes;
+    assert_eq!(notes[0], "The reason describes a later case, #9, whose cause may differ.");
 }
 
 #[test]
@@ -138,6 +149,42 @@ fn the_instance_with_the_fewest_candidates_is_explained() {
     // The partition may be the cause, but could not be named.
     script.fault((1900, 2050), "partition", true);
     assert_eq!(script.explained("register").1[0].candidates, [1, 0]);
+}
+
+#[test]
+fn a_row_says_what_its_fault_did() {
+    let link = |from: &str, to: &str| Value::List(vec![from.into(), to.into()]);
+    let cut = Value::List(vec![link("n2", "n3"), link("n3", "n2")]);
+    let bridge = Value::from_entries([("shape", "bridge".into()), ("cut", cut)]);
+    let slew = Value::from_entries([
+        ("mode", "slew".into()),
+        ("by", "287626ms".into()),
+        ("over", "575252ms".into()),
+    ]);
+    for (kind, args, row) in [
+        ("partition", bridge, "partition into n2 | n3 that spares n1, until 0.030 s"),
+        ("clock", slew, "drifting clock at n1, by 288 s, spread over 575 s, until 0.030 s"),
+    ] {
+        let mut script = Script::default();
+        script
+            .update(10, "write", 1)
+            .noted_fault((20, 30), Note::new(kind, args), true)
+            .read(40, ());
+        let steps = script.explained("register").1.remove(0).steps;
+        assert_eq!(steps.iter().find(|it| it.kind == StepKind::Fault).unwrap().text, row);
+    }
+}
+
+#[test]
+fn among_many_candidates_none_is_named() {
+    let mut script = Script::default();
+    script.update(10, "write", 1).read(500, ());
+    for at in 2..12 {
+        script.fault((10 * at, 10 * at + 5), "kill", true);
+    }
+    let explanation = script.explained("register").1.remove(0);
+    assert_eq!(explanation.timing, "noticed after 10 faults");
+    assert_eq!(explanation.notes[0], "Any of these faults may be the cause, or none of them.");
 }
 
 proptest! {

@@ -53,7 +53,7 @@ fn aborted_read() {
         &h,
         "aborted-read",
         &[2, 0],
-        "p1's read of k (#2) returned 7, but no operation wrote 7: p0's write (#0) failed",
+        "p1's read of k (#2) returned 7, but no successful operation wrote 7: p0's write (#0) failed",
     );
 }
 

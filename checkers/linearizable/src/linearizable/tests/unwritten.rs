@@ -124,7 +124,7 @@ fn only_a_failed_operation_that_began_in_time_is_named() {
     assert_eq!(failed.anomalies[0].name, "aborted-read");
     assert_eq!(
         failed.reason,
-        "p1's read (#2) returned {x: 7}, but no operation wrote {x: 7}: p0's write (#0) failed"
+        "p1's read (#2) returned {x: 7}, but no successful operation wrote {x: 7}: p0's write (#0) failed"
     );
     assert_eq!(found(&with(info(0))).verdict, Verdict::Valid);
     let later = history([call(1, "read", ()), ok(1, x(7)), call(0, "write", x(7)), ok(0, ())]);

@@ -31,8 +31,9 @@ pub(super) fn unwritten(
         }
         (None, Some(failed)) => {
             let (process, f, id) = (failed.process(), failed.f(), failed.id());
-            let because =
-                format!("{did}, but no operation {wrote} {v}: {process}'s {f} ({id}) failed");
+            let because = format!(
+                "{did}, but no successful operation {wrote} {v}: {process}'s {f} ({id}) failed"
+            );
             ("aborted-read", because, Some(Row::from(failed)))
         }
         (None, None) => {
