@@ -4,6 +4,7 @@
 use std::path::PathBuf;
 
 use danso_record::Judgement;
+use danso_runner::plan::spec::Exclusion;
 use danso_runner::shrink::sequence::without_faults;
 use danso_vocab::compact::{CompactCollect, btree_set};
 use danso_vocab::{Name, Plan, Schedule, Verdict};
@@ -26,6 +27,15 @@ struct Part {
     kind: String,
     /// Its kind with its place, as far as that is known.
     words: String,
+    /// What a test can exclude to leave it out.
+    condition: Option<Exclusion>,
+}
+
+/// How a test leaves out all of these parts, if they have one condition.
+fn remedy(parts: &[Part]) -> Option<String> {
+    let condition = parts.first()?.condition?;
+    let described = conditions::described(&btree_set([condition])).pop()?;
+    parts.iter().all(|part| part.condition == Some(condition)).then_some(described.remedy)
 }
 
 /// The smallest known run with a doubt.
@@ -60,14 +70,13 @@ impl DoubtfulRun {
             let suspect = suspects.iter().find(|it| Some(&it.name) == sequence.as_ref());
             let kind = injection.fault.kind.to_string();
             let nodes = Vec::from_iter(report.nodes.iter().map(ToString::to_string)).join(" ");
-            let part = match suspect.map(|it| &it.experiment) {
-                Some(Some(it)) => {
-                    Part { sequence, kind: it.action.word().to_owned(), words: it.to_string() }
-                }
-                Some(None) => Part { sequence, words: format!("{kind} of {nodes}"), kind },
-                None => Part { sequence: None, words: kind.clone(), kind },
+            let (sequence, words, kind) = match suspect.map(|it| &it.experiment) {
+                Some(Some(it)) => (sequence, it.to_string(), it.action.word().to_owned()),
+                Some(None) => (sequence, format!("{kind} of {nodes}"), kind),
+                None => (None, kind.clone(), kind),
             };
-            parts.extend(report.start.map(|_| part));
+            let condition = conditions::of_fault(&injection.fault);
+            parts.extend(report.start.map(|_| Part { sequence, kind, words, condition }));
         }
         DoubtfulRun {
             folder,
@@ -95,6 +104,9 @@ impl DoubtfulRun {
             (_, true) => format!("it recurs with {}, and not without faults", names.join(" and ")),
             (_, false) => format!("it occurred with {}", names.join(" and ")),
         };
+        if let Some(remedy) = remedy(&self.parts) {
+            words += &format!("; if that need not be tolerated, {remedy}");
+        }
         if let Some(own) = self.with_own_clients.as_ref().filter(|_| self.needs_clients) {
             let need = conditions::more_clients(&self.plan, own);
             words += &format!(
@@ -185,5 +197,27 @@ impl DoubtfulRun {
             _ => std::fs::remove_dir_all(&out)?,
         }
         Ok(has_doubt)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_exclusion_is_advised_only_if_it_leaves_out_all_faults() {
+        let part = |condition| Part {
+            sequence: None,
+            kind: String::new(),
+            words: String::new(),
+            condition,
+        };
+        let half_open = part(Some(Exclusion::HalfOpen));
+        assert_eq!(
+            remedy(&[half_open.clone(), half_open.clone()]).unwrap(),
+            r#"set hunt.exclude = ["half-open"]"#
+        );
+        assert_eq!(remedy(&[half_open, part(None)]), None);
+        assert_eq!(remedy(&[]), None);
     }
 }
