@@ -56,6 +56,8 @@ pub struct Hunt {
     pub tried_faults: BTreeMap<String, u32>,
     /// The allowed kinds of which none did.
     pub untried_faults: Vec<String>,
+    /// The strategies for replicas that had no run, although the test allows one.
+    pub untried_strategies: Vec<String>,
     /// The operations of weight 0, which pairs leave out.
     pub unpaired: Vec<String>,
     /// About how long it would take to try everything else once.
@@ -322,10 +324,11 @@ impl Hunt {
             ),
             ("in no pair, since their weight is 0", self.unpaired.join(", ")),
             ("crash points not tried yet", count(self.crash_points.pending())),
-            ("never tried at a point", self.crash_points.untried_actions().join(", ")),
+            ("not tried at any crash point", self.crash_points.untried_actions().join(", ")),
             ("actions at calls not tried yet", count(self.calls.untried_pairs())),
             ("not seen", self.calls.unavailable.iter().map(|_| "calls between services").collect()),
             ("faults not tried", self.untried_faults.join(", ")),
+            ("experiments not tried", self.untried_strategies.join(", ")),
             ("time for the rest", rest),
             ("excluded", self.excluded.join(", ")),
         ];

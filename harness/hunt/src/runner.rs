@@ -253,6 +253,7 @@ impl<'a> HuntState<'a> {
     fn finish(mut self, interrupt: &Interrupt) -> anyhow::Result<Hunt> {
         self.hunt.took = self.since.elapsed();
         self.hunt.over = true;
+        self.search.report(&mut self.hunt);
         self.doubts.lacks_pairs = self.search.pairs.has_incomplete();
         let interrupted = interrupt.raised();
         (self.hunt.verdict, self.hunt.reason) =

@@ -87,7 +87,8 @@ impl CrashPoint {
         !self.is_tried() && self.trials.iter().any(|trials| trials.missed > 0)
     }
 
-    fn is_reachable(&self) -> bool {
+    /// Whether a hunt can inject a fault there.
+    pub fn is_reachable(&self) -> bool {
         self.during_load || self.first_start || self.is_tried() || !self.possible.is_empty()
     }
 

@@ -73,7 +73,7 @@ fn progress(hunt: &Hunt, doing: &str, budget: Duration) -> String {
     format!("{left}  {} found  {}  {doing}", hunt.found.len(), tried(hunt))
 }
 
-/// `4 runs, 3 of 6 crash points`
+/// `4 runs, 3 of 6 crash points`, without the points that no fault can reach.
 fn tried(hunt: &Hunt) -> String {
     let tables = [(&hunt.crash_points, "crash point"), (&hunt.calls, "call")].into_iter();
     let tables = tables.filter(|(table, _)| !table.points.is_empty());
@@ -84,7 +84,8 @@ fn tried(hunt: &Hunt) -> String {
         }),
     );
     tables.fold(runs, |all, (table, noun)| {
-        format!("{all}, {} of {}", table.tried(), counted(table.points.len(), noun))
+        let open = table.points.iter().filter(|it| it.is_reachable()).count();
+        format!("{all}, {} of {}", table.tried(), counted(open, noun))
     })
 }
 

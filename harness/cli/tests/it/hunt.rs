@@ -163,6 +163,16 @@ fn a_corpus_is_continued() {
     conclusive(|| counted(dir.path(), 50, &["run", &plan])).exits(0);
 }
 
+#[test]
+fn a_hunt_without_time_for_a_first_pass_names_what_it_left_out() {
+    let _turn = turn();
+    let dir = tempfile::tempdir().unwrap();
+    let words = "hunt raft-kv --time 3s --faults kill --budget 1s --jobs 1 --seed 1";
+    conclusive(|| counted(dir.path(), 50, &Vec::from_iter(words.split(' '))))
+        .exits(0)
+        .says("experiments not tried: rotating majority; time for the rest");
+}
+
 /// Starts a hunt and waits until its first cluster runs.
 fn begun(dir: &Path) -> std::process::Child {
     let child = start(dir, &["hunt", "raft-kv", "--budget", "5m", "--time", "30s"]);

@@ -108,6 +108,22 @@ impl Scheduler {
         all.into_iter().map(|(_, strategy)| strategy).collect()
     }
 
+    /// The time in which the strategies that are counted get so much `work` done, beside the others.
+    pub(crate) fn time_for(
+        work: Duration,
+        topology: Topology,
+        gain: impl Fn(RunKind) -> Option<Gain>,
+        is_counted: impl Fn(RunKind) -> bool,
+    ) -> Duration {
+        let (mut own, mut all) = (0.0, 0.0);
+        for (kind, _, shares) in TABLE {
+            let share = f64::from(shares[topology as usize]) * gain(kind).map_or(0.0, Gain::factor);
+            all += share;
+            own += if is_counted(kind) { share } else { 0.0 };
+        }
+        if own > 0.0 { work.mul_f64(all / own) } else { work }
+    }
+
     fn account(&self, strategy: RunKind) -> Account {
         self.0.get(&strategy).copied().unwrap_or_default()
     }
@@ -179,6 +195,16 @@ mod tests {
                 assert!((0.9..1.1).contains(&ratio), "{name} with seed {seed}: {ratio}");
             }
         }
+    }
+
+    #[test]
+    fn the_time_for_some_work_includes_the_shares_of_the_others() {
+        let is_counted = |kind| kind == RunKind::Survey;
+        let scheduler = simulate(1, 1, 6_000, usize::MAX);
+        let (work, whole) = (scheduler.time(is_counted), scheduler.time(|_| true));
+        let time =
+            Scheduler::time_for(work, Topology::Services, |_| Some(Gain::Untried), is_counted);
+        assert!((0.9..1.1).contains(&time.div_duration_f64(whole)), "{time:?} for {whole:?}");
     }
 
     #[test]

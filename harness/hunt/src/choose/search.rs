@@ -277,17 +277,35 @@ impl PlanSearch {
     pub(crate) fn report(&self, hunt: &mut Hunt) {
         self.strategies().iter().for_each(|it| it.report(&self.system, &self.corpus, hunt));
         hunt.strategies = self.scheduler.times();
-        let at_calls = self.scheduler.time(|kind| matches!(kind, RunKind::Calls(_)));
-        let at_points =
-            self.scheduler.time(|kind| matches!(kind, RunKind::Survey | RunKind::Points(_)));
-        let all = self.scheduler.time(|_| true);
-        let rest = |time: Duration, tried: usize, untried: usize| {
-            time.checked_div(tried as u32).unwrap_or(LEAST_TIME) * untried as u32
+        let is_untried = |kind: RunKind| {
+            self.scheduler.runs(kind) == 0
+                && self.gain(kind).is_some()
+                && ReplicaSearch::has_run(kind, &self.system, &self.corpus)
+        };
+        // Drawing plans takes time, so this waits for the end.
+        let untried = Vec::from_iter(scheduler::kinds().filter(|it| hunt.over && is_untried(it.0)));
+        hunt.untried_strategies = untried.iter().map(|(_, name)| (*name).to_owned()).collect();
+
+        let time_for = |is_counted: fn(RunKind) -> bool, tried: usize, untried: usize| {
+            let pace = self.scheduler.time(is_counted).checked_div(tried as u32);
+            let work = pace.unwrap_or(LEAST_TIME) * untried as u32;
+            Scheduler::time_for(work, self.topology(), |it| self.gain(it), is_counted)
         };
         let tried_actions = hunt.calls.points.iter().map(|call| call.tried_actions()).sum();
-        let rest = rest(at_calls, tried_actions, hunt.calls.untried_pairs())
-            + rest(at_points, hunt.crash_points.tried(), hunt.crash_points.pending())
-            + rest(all, hunt.lifetimes.total() as usize, self.required.first_pass().count());
+        let at_calls = time_for(
+            |kind| matches!(kind, RunKind::Calls(_)),
+            tried_actions,
+            hunt.calls.untried_pairs(),
+        );
+        let at_points = time_for(
+            |kind| matches!(kind, RunKind::Survey | RunKind::Points(_)),
+            hunt.crash_points.tried(),
+            hunt.crash_points.pending(),
+        );
+        let all = self.scheduler.time(|_| true);
+        let run = all.checked_div(hunt.lifetimes.total()).unwrap_or(LEAST_TIME);
+        let runs = self.required.first_pass().count().max(untried.len());
+        let rest = at_calls.max(at_points) + run * runs as u32;
         // Several clusters may run at once.
         hunt.rest = rest.mul_f64(hunt.took.div_duration_f64(all).min(1.0));
     }

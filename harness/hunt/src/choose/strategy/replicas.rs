@@ -152,6 +152,30 @@ pub(crate) struct ReplicaSearch {
     proposed: usize,
 }
 
+/// The run of this kind and turn; `None` if there is none, or the kind is that of another strategy.
+fn draw(
+    kind: RunKind,
+    system: &HuntedSystem,
+    corpus: &Corpus,
+    turn: Turn,
+    time: Duration,
+    rng: &mut Rng,
+) -> anyhow::Result<Option<Plan>> {
+    match kind {
+        RunKind::Rotation => rotation(system, &corpus.crash_points, turn, time, rng),
+        RunKind::Outages => outages(system, turn, time, rng),
+        RunKind::SlowActions => slow_actions(system, turn, time, rng),
+        _ => Ok(None),
+    }
+}
+
+impl ReplicaSearch {
+    /// Whether a longer hunt of this system would ask for a run of this kind, and not in vain.
+    pub(crate) fn has_run(kind: RunKind, system: &HuntedSystem, corpus: &Corpus) -> bool {
+        !matches!(draw(kind, system, corpus, Turn::default(), LOAD.1, &mut Rng::new(0)), Ok(None))
+    }
+}
+
 impl Strategy for ReplicaSearch {
     fn gain(&self, kind: RunKind, runs: usize, system: &HuntedSystem, _: &Corpus) -> Option<Gain> {
         Some(match kind {
@@ -181,12 +205,7 @@ impl Strategy for ReplicaSearch {
             first_mode: 0,
         };
         let turn = if *kind == RunKind::Rotation { turn.of_rotation(system) } else { turn };
-        let plan = match kind {
-            RunKind::Rotation => rotation(system, &corpus.crash_points, turn, *time, rng)?,
-            RunKind::Outages => outages(system, turn, *time, rng)?,
-            RunKind::SlowActions => slow_actions(system, turn, *time, rng)?,
-            _ => None,
-        };
+        let plan = draw(*kind, system, corpus, turn, *time, rng)?;
         self.proposed += usize::from(plan.is_some() && turn.first_mode == 0);
         Ok(plan.map(plain))
     }
