@@ -285,7 +285,10 @@ mod tests {
             Hunt { lifetimes, untried_faults: vec!["clock".to_owned()], ..Hunt::default() };
         hunt.crash_points.actions = vec!["power-failure".to_owned()];
         let (_, reason) = verdict(&hunt, &ModeTallies::default(), None);
-        assert!(reason.ends_with("at a point: power-failure; faults not tried: clock"), "{reason}");
+        assert!(
+            reason.ends_with("at any crash point: power-failure; faults not tried: clock"),
+            "{reason}"
+        );
     }
 
     #[test]

@@ -29,7 +29,7 @@ const KINDS: &[Kind] = &[
             s.initial != p[1] && s.writers(p[1]).all(|op| op.f() == "cas")
         },
     ),
-    ("{}, but no operation {} {} failed", |s, p| {
+    ("{}, but no successful operation {} {} failed", |s, p| {
         // The value may contain a colon, too.
         let Some((value, failed)) = p[2].rsplit_once(": ") else { return false };
         let (x, failed) = (s.op(p[0]), s.any(failed));

@@ -319,7 +319,9 @@ mod tests {
     #[test]
     fn the_first_rotation_is_repeated_without_registers() {
         let dir = tempfile::tempdir().unwrap();
-        for (name, rest) in [("register", "hunt.also = ['append.toml']"), ("append", "")] {
+        for (name, rest) in
+            [("register", "hunt.also = ['txn-list-append.toml']"), ("txn-list-append", "")]
+        {
             let text = format!("workload = '{name}'\ntarget.kind = 'raft-kv'\n{rest}");
             std::fs::write(dir.path().join(format!("{name}.toml")), text).unwrap();
         }
@@ -331,7 +333,7 @@ mod tests {
             let plan = rotation(&system, &PointTally::default(), turn, LOAD.0, &mut Rng::new(1));
             plan.unwrap().unwrap().workload.name
         });
-        assert_eq!(workloads, ["register", "append"]);
+        assert_eq!(workloads, ["register", "txn-list-append"]);
     }
 
     #[test]
