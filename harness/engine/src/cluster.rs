@@ -338,8 +338,9 @@ impl Cluster {
             let restarts = waits.is_some() || self.target.nodes.restart_delay(node).is_some();
             if ours && !restarts && self.processes.pid(node).is_none() {
                 let stderr = self.processes.stderr(node);
-                let words = stderr.lines().last().unwrap_or("no error message");
-                return Err(NotReady::Ended { name, last_line: words.to_owned() });
+                let last_line = stderr.lines().last().unwrap_or("no error message");
+                let message = member.printed.fatal_line().unwrap_or_else(|| last_line.to_owned());
+                return Err(NotReady::Ended { name, message });
             }
             if since.elapsed() > ready_timeout + extra {
                 let silence = silent.then(|| format!("no answer within {READY_PROBE_TIMEOUT:?}"));

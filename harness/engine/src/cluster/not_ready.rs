@@ -7,12 +7,12 @@ use std::time::Duration;
 #[non_exhaustive]
 pub enum NotReady {
     /// Its process has ended.
-    #[error("{name} ended before it served: {last_line}")]
+    #[error("{name} ended before it served: {message}")]
     Ended {
         /// The node, with its role.
         name: String,
-        /// The end of its standard error.
-        last_line: String,
+        /// Its first fatal line, or else the end of its standard error.
+        message: String,
     },
     /// Its probe did not succeed in time.
     #[error("{name} does not serve after {timeout:?}: {answer}")]

@@ -8,6 +8,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use danso_record::{fatal, inert};
 use danso_sandbox::network::{Network, Party};
 use danso_vocab::{NodeId, Value};
 
@@ -66,6 +67,7 @@ const MAX_SEARCH_BYTES: u64 = 1 << 20;
 /// How many of the last lines of each file an error shows, and how many bytes at most.
 const LAST_LINES: usize = 10;
 const LAST_BYTES: u64 = 4 << 10;
+const MAX_FATAL_CHARS: usize = 300;
 
 impl Printed {
     /// The output of a node whose logs are in `folder`.
@@ -81,27 +83,39 @@ impl Printed {
         }
     }
 
-    /// The last lines of both outputs since the last start, each after the name of its output.
-    pub(crate) fn last_lines(&self) -> Vec<String> {
-        let mut last = Vec::new();
-        for (name, from) in OUTPUTS.iter().zip(self.from.iter()) {
+    /// The name of each output, and at most its last `limit` bytes since the last start.
+    fn ends(&self, limit: u64) -> impl DoubleEndedIterator<Item = (&'static str, String)> {
+        OUTPUTS.iter().zip(self.from.iter()).map(move |(name, from)| {
             let read = || -> std::io::Result<Vec<u8>> {
                 let mut file = File::open(self.folder.join(name))?;
-                let start = file.metadata()?.len().saturating_sub(LAST_BYTES);
+                let start = file.metadata()?.len().saturating_sub(limit);
                 file.seek(SeekFrom::Start(start.max(from.load(Ordering::Relaxed))))?;
                 let mut bytes = Vec::new();
-                file.take(LAST_BYTES).read_to_end(&mut bytes)?;
+                file.take(limit).read_to_end(&mut bytes)?;
                 Ok(bytes)
             };
             // A node that danso does not start has no such file.
             let bytes = read().unwrap_or_default();
-            let text = String::from_utf8_lossy(&bytes);
+            (name.trim_end_matches(".log"), String::from_utf8_lossy(&bytes).into_owned())
+        })
+    }
+
+    /// The last lines of both outputs since the last start, each after the name of its output.
+    pub(crate) fn last_lines(&self) -> Vec<String> {
+        let mut last = Vec::new();
+        for (output, text) in self.ends(LAST_BYTES) {
             let lines: Vec<_> = text.lines().filter(|line| !line.trim().is_empty()).collect();
             let lines = &lines[lines.len().saturating_sub(LAST_LINES)..];
-            let output = name.trim_end_matches(".log");
             last.extend(lines.iter().map(|line| format!("{output}: {line}")));
         }
         last
+    }
+
+    /// The first fatal line since the last start: that of standard error, or else of standard output.
+    pub(crate) fn fatal_line(&self) -> Option<String> {
+        let first = |(_, text): (&str, String)| fatal::first(&Vec::from_iter(text.lines()));
+        let (_, line) = self.ends(MAX_SEARCH_BYTES).rev().find_map(first)?;
+        Some(inert::brief(line, MAX_FATAL_CHARS))
     }
 
     /// Whether `text` occurs in the first mebibyte of either output since the last start.

@@ -110,6 +110,11 @@ fn what_does_not_come_up_is_one_clear_line() {
             "n1 ended before it served: no database",
         ),
         (
+            &["target.command=['sh', '-c', 'echo FATAL: no log; seq 50; echo bye >&2; exit 3']"],
+            255,
+            "n1 ended before it served: FATAL: no log",
+        ),
+        (
             &["target.command=['sleep', '1000']", "target.patience=1s"],
             255,
             "n1 does not serve after 1s",
