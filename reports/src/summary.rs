@@ -11,7 +11,7 @@ use danso_vocab::scenario::{PairReport, pair_name};
 use danso_vocab::words::counted;
 use danso_vocab::{Verdict, warning};
 
-use crate::explanation::text::{self, COLUMNS, Line, Tone, wrap};
+use crate::explanation::text::{self, COLUMNS, Line, Tone, wrap, wrap_clauses};
 use crate::section::levels::sentences;
 use crate::{responses, tested};
 
@@ -24,8 +24,6 @@ const VERBOSE_ROWS: usize = 200;
 /// The rows of the reason, if the explanation says the same.
 const REASON_ROWS: usize = 4;
 const NAME_WIDTH: usize = 12;
-/// A shorter line of an anomaly has room for the beginning of its definition.
-const DEFINED_WIDTH: usize = 30;
 const MAX_WARNINGS: usize = 10;
 const MAX_TRACEBACK_LINES: usize = 60;
 /// These lines have a command or a path, which must stay whole to be copied.
@@ -237,6 +235,12 @@ impl Summary {
         [fields(&self.before, wrapped), explanation, fields(&after, wrapped)].concat()
     }
 
+    /// The text of a line `anomaly` with the first clause of its definition, if that fits.
+    fn with_definition(&self, text: &str) -> Option<String> {
+        let words = self.definitions.get(text)?.split([':', '.']).next()?;
+        Some(format!("{text}  # {words}")).filter(|it| it.chars().count() <= COLUMNS - NAME_WIDTH)
+    }
+
     fn field(&self, name: &str, text: &str, wrapped: bool) -> Vec<Line> {
         let tone = match (name, self.verdict) {
             ("verdict", Verdict::Valid) => Tone::Good,
@@ -250,14 +254,10 @@ impl Summary {
         } else {
             REASON_ROWS
         };
-        let rows = wrap(text, COLUMNS - NAME_WIDTH, if is_limited { limit } else { usize::MAX });
         let rows = match wrapped && !UNBROKEN.contains(&name) {
-            true if let Some(words) =
-                self.definitions.get(text).filter(|_| text.len() < DEFINED_WIDTH) =>
-            {
-                wrap(&format!("{text}  # {words}"), COLUMNS - NAME_WIDTH, 1)
-            }
-            true => rows,
+            true if let Some(line) = self.with_definition(text) => vec![line],
+            true if is_limited => wrap_clauses(text, COLUMNS - NAME_WIDTH, limit),
+            true => wrap(text, COLUMNS - NAME_WIDTH, usize::MAX),
             false if is_limited => wrap(text, REASON_ROWS * COLUMNS - NAME_WIDTH, 1),
             false => vec![text.to_owned()],
         };

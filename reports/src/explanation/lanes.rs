@@ -94,7 +94,9 @@ pub(super) fn render(steps: &[&ExplanationStep], name: Option<&str>) -> Markup {
                         label .is-wrong[step.wrong].is-right[step.right].is-fault[step.fault.is_some()]
                             for=[name.map(|name| format!("{name}-{number}"))] style=(axis.style(*period, row))
                             title={ (Time(period.0)) " to " (Time(period.1)) ": " (step.text) } {
-                            i { (number) } " " (step.text)
+                            // A bar shows those of the three parts that fit whole.
+                            @let (name, rest) = step.text.split_once(' ').unwrap_or((&step.text, ""));
+                            i { (number) } " " span { (name) } " " span { (rest) }
                         }
                     }
                 }

@@ -55,6 +55,26 @@ pub fn wrap(text: &str, width: usize, rows: usize) -> Vec<String> {
     lines
 }
 
+/// As [`wrap`], but ends a text that is too long with a whole clause, if the first one fits.
+pub fn wrap_clauses(text: &str, width: usize, rows: usize) -> Vec<String> {
+    let clause_ends = text.rmatch_indices([';', '(']).map(|(at, _)| &text[..at]);
+    let shorter = clause_ends
+        .filter(|start| start.matches('(').count() == start.matches(')').count())
+        .filter(|start| text[start.len()..].starts_with("; ") || is_last_remark(text, start))
+        .map(|start| format!("{}; …", start.trim_end()));
+    let fitting = std::iter::once(text.to_owned())
+        .chain(shorter)
+        .map(|text| wrap(&text, width, usize::MAX))
+        .find(|lines| lines.len() <= rows);
+    fitting.unwrap_or_else(|| wrap(text, width, rows))
+}
+
+/// Whether the parenthesis after `start` ends its clause.
+fn is_last_remark(text: &str, start: &str) -> bool {
+    let after = text[start.len()..].split_once(')').map(|(_, after)| after);
+    start.ends_with(' ') && after.is_some_and(|after| after.is_empty() || after.starts_with(';'))
+}
+
 /// `#6129`, `p4 #6129` or `F2`, as far as the sentence or a note refers to the step in that way.
 pub(super) fn id(explanation: &Explanation, step: &ExplanationStep) -> String {
     let is_used = |id: &String| {
@@ -241,4 +261,19 @@ pub fn lines(explanation: &Explanation, rows: usize) -> Vec<Line> {
 pub fn with_lines(explanation: Explanation) -> Explanation {
     let lines = lines(&explanation, STORED_ROWS).into_iter().map(|line| line.text).collect();
     Explanation { lines, ..explanation }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_long_text_ends_with_a_whole_clause() {
+        let text = "a read (#1) was stale (in all: 2; or more); the final reads lacked it";
+        let cut = |width| wrap_clauses(text, width, 1).concat();
+        assert_eq!(cut(80), text);
+        assert_eq!(cut(60), "a read (#1) was stale (in all: 2; or more); …");
+        assert_eq!(cut(40), "a read (#1) was stale; …");
+        assert_eq!(cut(18), "a read (#1) was…");
+    }
 }

@@ -120,6 +120,13 @@ fn bars_select_steps_and_the_log_follows_them() {
             read.node().unwrap().to_string()
         );
         assert_eq!(page.eval("document.documentElement.scrollWidth <= innerWidth"), true);
+        let is_whole = "[...document.querySelectorAll('.node-lanes span')].every(part => {
+            const [own, bar] = [part, part.parentNode].map(it => it.getBoundingClientRect());
+            return own.right <= bar.right + 1 || own.top >= bar.bottom - 2;
+        })";
+        assert_eq!(page.eval(is_whole), true);
+        let reason = "document.querySelector('.reason')";
+        assert_eq!(page.eval(&format!("{reason}.scrollHeight <= {reason}.clientHeight")), true);
 
         let in_view = "box('#merged-log ol').top < box('#merged-log .selected').top
             && box('#merged-log .selected').bottom < box('#merged-log ol').bottom
