@@ -8,6 +8,8 @@ const FATAL_WORDS: [&str; 7] =
 /// Words by which the last line says so.
 const FAILURE_WORDS: [&str; 7] =
     ["error", "corrupt", "damaged", "invalid", "cannot", "unable", "checksum"];
+/// So many frames reach beyond the handler of a signal, but seldom to callers that vary.
+const FRAMES: usize = 5;
 
 /// The reason that the node gave, without its values.
 pub(super) fn stated(output: &[&str]) -> Option<String> {
@@ -39,7 +41,19 @@ pub(super) fn with_fatal_line(output: &[&str], fatal: Option<&str>) -> Option<St
     let is_it =
         |line: &&str| !line.is_empty() && (fatal.starts_with(*line) || line.ends_with(fatal));
     let since = output.iter().position(is_it).map_or(&[][..], |position| &output[position..]);
-    stated(since).or_else(|| Some(without_values(fatal)))
+    stated(since).or_else(|| Some(without_values(fatal) + &stack(output)))
+}
+
+/// The innermost functions of the last backtrace in the format of GDB, as words to append. The name of a
+/// signal alone is the same for all causes.
+fn stack(output: &[&str]) -> String {
+    let innermost = output.iter().rposition(|line| line.trim_start().starts_with("#0 "));
+    let frames = output[innermost.unwrap_or(output.len())..].iter().map_while(|line| {
+        let (_, function) = line.trim_start().strip_prefix('#')?.split_once(" in ")?;
+        function.split(['+', ' ', '(']).next()
+    });
+    let functions = Vec::from_iter(frames.take(FRAMES)).join(", ");
+    if functions.is_empty() { functions } else { format!(" (stack: {functions})") }
 }
 
 /// Its last line, without its values.
@@ -95,6 +109,20 @@ mod tests {
         {
             assert_eq!(without_values(line), line);
         }
+    }
+
+    #[test]
+    fn crashes_by_the_same_signal_differ_by_their_innermost_functions() {
+        let crash = |innermost: &str, outermost: &str| {
+            let functions = ["report", "on_signal", "kill", innermost, "insert", outermost];
+            let frames = (0..).zip(functions).map(|(at, it)| format!("#{at}  0x5{at} in {it}+c7"));
+            let frames = Vec::from_iter(frames);
+            with_fatal_line(&Vec::from_iter(frames.iter().map(String::as_str)), Some("SIGSEGV"))
+        };
+        let expected = "SIGSEGV (stack: report, on_signal, kill, allocate, insert)";
+        assert_eq!(crash("allocate", "put").unwrap(), expected);
+        assert_eq!(crash("allocate", "put"), crash("allocate", "replace"));
+        assert_ne!(crash("allocate", "put"), crash("wake", "put"));
     }
 
     #[test]
