@@ -121,7 +121,7 @@ pub fn shrink(
         observer,
         until: began + budget,
         deadline: limit.map(|limit| began + limit),
-        count: 0,
+        tried: Vec::new(),
         recurred: None,
         accepted: Vec::new(),
         too_rare: Vec::new(),
@@ -194,6 +194,10 @@ pub fn shrink(
     let witness = folder.or(runner.recurred.map(|(folder, _)| folder)).unwrap_or(run.to_owned());
     let shown = shown(&witness, &sought);
     wanted.extend(explanation.map(|it| it.name.clone()));
+    let report = witness.join("report.html");
+    if report.exists() {
+        observer.message(&format!("report      {}", report.display()));
+    }
     summary.run = Some(witness.clone());
     let mut heading = heading(&original, &small, &wanted, shown.as_deref(), rate, run);
     summary.settings = relevance.described(&small);
@@ -238,7 +242,8 @@ struct Runner<'a> {
     until: Instant,
     /// No run starts after this.
     deadline: Option<Instant>,
-    count: u32,
+    /// The plans that have been run, in their order.
+    tried: Vec<Plan>,
     /// The last run folder in which it recurred, and the anomalies found there.
     recurred: Option<(PathBuf, BTreeSet<String>)>,
     /// The plans with which it recurred, each smaller than the one before.
@@ -336,8 +341,7 @@ impl Runner<'_> {
     /// The number of tries of a plan in which the anomaly recurs: of `all`, or of as many as are
     /// needed to decide whether that is often enough.
     fn tried(&mut self, plan: &Plan, all: bool) -> anyhow::Result<u32> {
-        self.count += 1;
-        let out = self.out.join(format!("plan-{}", self.count));
+        let out = self.out.join(format!("plan-{}", self.tried.len() + 1));
         let (tries, interrupt) = (self.tries, self.interrupt);
         let mut rerun = plan.clone();
         if let Some(rules) = self.rerun_rules {
@@ -378,7 +382,10 @@ impl Runner<'_> {
         let why = why.map_or_else(String::new, |why| format!("; {why}"));
         let often = hit.len() as u32;
         let word = if recurring.is_empty() { "gone".to_owned() } else { recurring.join(", ") };
-        self.observer.message(&format!("  {what}: {word}, {often} of {runs} ({took:.1} s){why}"));
+        let again = if self.tried.contains(plan) { "again " } else { "" };
+        self.tried.push(plan.clone());
+        self.observer
+            .message(&format!("  {again}{what}: {word}, {often} of {runs} ({took:.1} s){why}"));
         let folder = hit.first().and_then(|hit| hit.ended.folder.clone());
         match folder.filter(|_| often >= self.min_hits || all) {
             Some(folder) => {
