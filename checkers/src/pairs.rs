@@ -206,6 +206,13 @@ impl Serial {
         }
         let unseen: Vec<&str> =
             effects.iter().filter(|(_, is_shown)| !**is_shown).map(|(f, _)| *f).collect();
+        let reordered = unseen.iter().find_map(|f| Some((f, orders.reordered_by(f)?)));
+        if let Some((f, list)) = reordered.filter(|_| trials[0].1.is_dated()) {
+            return Err(format!(
+                "{f} changes only the order of {list}, which is not compared: let {reads} return \
+                 each element with its position, or add {list} to workload.ignore"
+            ));
+        }
         let never = format!("{reads} never showed the effect of {}", joined(&unseen, "or"));
         if unseen.len() == effects.len() {
             return Err(format!(

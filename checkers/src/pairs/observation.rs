@@ -93,6 +93,8 @@ pub(super) struct Reads {
     /// The number of attempts since the last result, and the dates of that.
     failures: u32,
     dates: Dates,
+    /// For each path of lists in the last result, the positions of their elements in sorted order.
+    pub(super) positions: BTreeMap<String, Vec<usize>>,
 }
 
 /// The comparable results of one scenario.
@@ -166,7 +168,12 @@ impl Observation {
                 }
             }
         };
+        let mut positions = BTreeMap::new();
+        if let Outcome::Ok(result) = outcome {
+            self.add_positions(result, f, &mut positions);
+        }
         let Some(reads) = self.reads.get_mut(f) else { return };
+        reads.positions = positions;
         reads.error = result.as_ref().err().cloned();
         reads.failures = if result.is_ok() { 0 } else { reads.failures + 1 };
         reads.dates = dates;
@@ -292,6 +299,24 @@ impl Observation {
             });
         }
         self.normalize(&result)
+    }
+
+    fn add_positions(&self, value: &Value, path: &str, all: &mut BTreeMap<String, Vec<usize>>) {
+        match value {
+            _ if self.ignored.contains(path) => {}
+            Value::Map(map) => map.iter().for_each(|(name, it)| {
+                self.add_positions(it, &format!("{path}.{}", self.rename(name)), all)
+            }),
+            Value::List(list) => {
+                let mut sorted = Vec::from_iter(list.iter().map(|it| self.normalize(it)).zip(0..));
+                sorted.compact_sort();
+                all.entry(path.to_owned()).or_default().extend(sorted.iter().map(|(_, at)| *at));
+                for (_, at) in sorted {
+                    self.add_positions(&list[at], &format!("{path}[]"), all);
+                }
+            }
+            _ => {}
+        }
     }
 
     /// A result with sorted lists, and without times, its key and its unique values.

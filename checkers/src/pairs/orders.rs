@@ -213,6 +213,22 @@ impl<'a> SerialOrders<'a> {
         shown
     }
 
+    /// The path of a list whose order this operation changes, and that has one order in all runs of each node.
+    pub(super) fn reordered_by(&self, f: &str) -> Option<&'a str> {
+        let positions = |run: &'a Observation| run.reads.values().flat_map(|it| &it.positions);
+        let at = |run: &'a Observation, path: &str| positions(run).find(|it| it.0 == path);
+        let is_stable = |path: &str| {
+            let mut neighbours = self.nodes.iter().flat_map(|node| node.runs.windows(2));
+            neighbours.all(|two| at(two[0], path) == at(two[1], path))
+        };
+        self.edges().filter(|(_, step, _)| step.call.f == f).find_map(|(before, _, after)| {
+            let (before, after) =
+                (*self.nodes[before].runs.first()?, *self.nodes[after].runs.first()?);
+            let changed = positions(after).filter(|own| at(before, own.0) != Some(*own));
+            changed.map(|(path, _)| &**path).find(|path| is_stable(path))
+        })
+    }
+
     /// Whether a reply may be a refusal despite its status: no serial call with an effect had its form.
     pub(super) fn looks_refused(&self, step: &Step) -> bool {
         let Reply::Accepted(_, value) = &step.reply else { return false };

@@ -6,6 +6,8 @@ use danso_checkers_common::brief::brief;
 use danso_vocab::Value;
 use danso_vocab::compact::{CompactCollect, CompactSort};
 
+use super::paths::identifying_field;
+
 /// What stands for a field or an element that does not exist.
 pub(super) const ABSENT: &str = "absent";
 /// What follows the path of a map whose fields have other names in each run.
@@ -152,12 +154,13 @@ impl Pattern {
                 let (expected, observed) = (bag.elements.len(), list.len());
                 let length = (!bag.allows(observed))
                     .then(|| Difference::new(format!("{path} (length)"), expected, observed));
-                length
-                    .into_iter()
-                    .chain(
-                        bag.differences(&Vec::from_iter(list), path, &|at| format!("{path}[{at}]")),
-                    )
-                    .collect()
+                let name = identifying_field(list);
+                let path_of = |at: usize| match name.zip(name.and_then(|name| list[at].get(name))) {
+                    Some((name, value)) => format!("{path}[{name}={value}]"),
+                    None => format!("{path}[{at}]"),
+                };
+                let of_elements = bag.differences(&Vec::from_iter(list), path, &path_of);
+                length.into_iter().chain(of_elements).collect()
             }
             (Pattern::Map(fields, rest), Value::Map(map)) => {
                 let of_fields = fields.iter().flat_map(|(name, own)| {

@@ -201,10 +201,10 @@ impl Pairs<'_> {
         let pass = if work.extent == Extent::Writes { "first pass, " } else { "" };
         let found = match self.anomalous.len() {
             0 => String::new(),
-            count => format!(", {count} with an anomaly"),
+            count => format!("; {count} had an anomaly so far"),
         };
         self.scenarios.driver.progress(format!(
-            "{pass}pair {number} of {}{found}: {}",
+            "{pass}pair {number} of {}: {}{found}",
             all.len(),
             pair_name(pair)
         ));

@@ -88,6 +88,8 @@ struct Design {
     lag: Duration,
     hides_calls: bool,
     hides_total: bool,
+    /// Whether a total above zero reverses a list.
+    has_ranking: bool,
     /// Whether a claim adds a random amount to the total.
     pays_bonus: bool,
     fails_to_look: bool,
@@ -194,6 +196,7 @@ impl Service {
         } else {
             0
         };
+        let ranking = if state.total > 0 { ["b", "a"] } else { ["a", "b"] };
         let body = json!({
             "expires": if has(10) { json!(expires) } else { json!(date(expires)) },
             "bids": Vec::from_iter(state.bids.iter().map(|it| json!({ "id": id(it), "amount": it }))),
@@ -201,6 +204,7 @@ impl Service {
             "reviewed": has(11) && state.tags[0] > 0 && own.chance(1, 4),
             "url": format!("/objects/{key}"),
             "total": (!self.design.hides_total).then_some(state.total + bonus),
+            "ranking": self.design.has_ranking.then_some(ranking),
             "owner": state.owner,
             "tags": tags,
             "notes": notes,

@@ -91,6 +91,19 @@ fn a_verdict_names_what_it_ignored_and_never_saw() {
 }
 
 #[test]
+fn an_effect_that_shows_only_in_the_order_of_a_list_is_not_tested() {
+    let design = Design { hides_total: true, has_ranking: true, ..Design::default() };
+    let (finding, _) = judged(&design, 1, |_| {});
+    assert_eq!(finding.verdict, Verdict::Unknown);
+    assert!(
+        finding.reason.contains("add changes only the order of look.body.ranking"),
+        "{finding:?}"
+    );
+    let (finding, _) = judged(&design, 1, |table| table["ignore"] = json!(["look.body.ranking"]));
+    assert_eq!(finding.verdict, Verdict::Valid, "{finding:?}");
+}
+
+#[test]
 fn a_read_that_fails_decides_nothing() {
     let (finding, _) = judged(&Design { fails_to_look: true, ..Design::default() }, 1, |_| {});
     assert_eq!(
