@@ -10,6 +10,7 @@ import (
 	"log"
 	"math/rand/v2"
 	"net"
+	"net/http"
 	"os"
 	"os/exec"
 	"reflect"
@@ -17,6 +18,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 )
 
@@ -42,6 +44,46 @@ func Run(t testing.TB, file string, args ...string) {
 		}
 	}
 	t.Logf("%s", output)
+}
+
+// Text is the body of a response that is not JSON.
+type Text string
+
+// Status is the error of a response whose status is not 2xx.
+type Status int
+
+func (s Status) Error() string { return fmt.Sprint("http-", int(s)) }
+
+// Request sends an HTTP request and decodes the JSON of its response, unless T is Text. A refused
+// connection is Failed. After any other error, including a Status, the outcome is unknown.
+func Request[T any](method, url, body string) (result T, err error) {
+	request, err := http.NewRequest(method, url, strings.NewReader(body))
+	if err != nil {
+		return result, Failed(err)
+	}
+	if json.Valid([]byte(body)) {
+		request.Header.Set("Content-Type", "application/json")
+	}
+	// A Client would follow redirects, so a refusal could come after the operation's effect.
+	response, err := http.DefaultTransport.RoundTrip(request)
+	if errors.Is(err, syscall.ECONNREFUSED) {
+		return result, Failed(err)
+	} else if err != nil {
+		return result, err
+	}
+	defer response.Body.Close()
+	content, err := io.ReadAll(response.Body)
+	if err != nil {
+		return result, err
+	} else if response.StatusCode/100 != 2 {
+		return result, Status(response.StatusCode)
+	}
+	if text, ok := any(&result).(*Text); ok {
+		*text = Text(content)
+	} else if len(content) > 0 {
+		err = json.Unmarshal(content, &result)
+	}
+	return result, err
 }
 
 // Result is what the system answered. It is Unknown if the reply was lost.

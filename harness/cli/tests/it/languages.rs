@@ -70,13 +70,9 @@ fn project_works(language: &str, test: &str, add_choice: impl Fn(&Path)) {
 #[test]
 fn go_test_runs_a_new_application() {
     project_works("go", "go test", |dir| {
-        edit(dir, "client.go", "\"net/http\"", "\"math/rand/v2\"\n\"net/http\"");
-        edit(
-            dir,
-            "client.go",
-            "// read decodes",
-            &(shown("go", "NextOperation") + "\n// read decodes"),
-        );
+        edit(dir, "client.go", "\"fmt\"", "\"fmt\"\n\"math/rand/v2\"");
+        let look = "func (c *Client) Look";
+        edit(dir, "client.go", look, &(shown("go", "NextOperation") + look));
     });
 }
 
