@@ -218,9 +218,8 @@ fn assemble(record: &Record<'_>, what: &str, mut proof: Proof) -> Explanation {
     let (timing, faults) = faults::timing(record, &proof.occurrence, &candidates);
     let mut others = faults::steps(record, &proof, &candidates);
     if !others.is_empty() && proof.steps.iter().any(|step| step.time_ns.is_none() && !step.wrong) {
-        proof
-            .notes
-            .insert(0, "Rows without a time may have come before or after a fault.".to_owned());
+        let note = "Some rows have no recorded time, so their order with the faults is unknown.";
+        proof.notes.insert(0, note.to_owned());
     }
     if candidates.named.is_empty() && !candidates.all.is_empty() {
         proof.notes.insert(0, "Any of these faults may be the cause, or none of them.".to_owned());

@@ -149,10 +149,17 @@ impl Stamped {
             // In logfmt it has a name: `ts=2027-01-03T05:44:55Z`.
             let named = word.split_once('=').filter(|(_, value)| value.contains('T'));
             let word = named.map_or(word, |(_, value)| value.trim_matches('"'));
-            word.contains(['.', ':', '-'])
+            (word.contains(['.', ':', '-']) || word.matches('/').count() == 2)
                 && word.chars().all(|c| c.is_ascii_digit() || "-+:.,/TZ[]".contains(c))
         };
         let mut rest = self.line.trim();
+        // The name of the program may come first: `[store] 2027/01/03`.
+        if let Some((_, after)) = rest.strip_prefix('[').and_then(|it| it.split_once("] "))
+            && after.split_once(' ').is_some_and(|(word, _)| word.len() >= 10 && is_time(word))
+            && !rest[..rest.len() - after.len()].contains(char::is_uppercase)
+        {
+            rest = after;
+        }
         while let Some((_, after)) = rest.split_once(' ').filter(|(word, _)| is_time(word)) {
             rest = after.trim_start();
         }
@@ -168,6 +175,7 @@ mod tests {
     fn only_a_timestamp_is_removed_from_a_line() {
         for time in [
             "2027-01-03 05:44:55.345",
+            "[store] 2027/01/03 05:44:55.345",
             "ts=2027-01-03T05:44:55.345Z",
             "time=\"2027-01-03T05:44:55Z\"",
         ] {

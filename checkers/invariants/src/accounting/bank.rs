@@ -301,9 +301,8 @@ impl Expected {
                 let slowest = transfers
                     .filter(fits)
                     .max_by_key(|op| (op.status() == Status::Info, op.latency()));
-                lines.extend(
-                    slowest.map(|op| marks::related(op, "a guess: the sum is off by this amount")),
-                );
+                let label = "perhaps only half applied: the sum is off by as much";
+                lines.extend(slowest.map(|op| marks::related(op, label)));
                 break;
             }
         }

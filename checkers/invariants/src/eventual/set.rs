@@ -126,7 +126,16 @@ pub(super) fn judge(
                     let marks = history.iter().rev().filter(took).take(1).flat_map(|removal| {
                         key.marks(*removal, read.op, &|read| !has(read), [&labels[0], &labels[1]])
                     });
-                    (ops.collect(), because, explain.into_iter().chain(marks).collect())
+                    let has_tags = history.iter().any(|op| removes(*op) && tags(*op).is_some());
+                    let legend = has_tags.then(|| {
+                        "an addition returns its tag, and a removal the tags that it removed"
+                            .to_owned()
+                    });
+                    (
+                        ops.collect(),
+                        because,
+                        explain.into_iter().chain(legend).chain(marks).collect(),
+                    )
                 });
             }
         }

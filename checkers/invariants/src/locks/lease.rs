@@ -287,10 +287,12 @@ impl<'h> LockHolds<'_, 'h> {
                         describe(other.acquire),
                         other.acquire.res_time().unwrap_or_default(),
                     );
-                    marks::labelled(
-                        self.anomaly(&[hold.acquire, other.acquire], because),
-                        "the lock is still held",
-                    )
+                    let mut anomaly = self.anomaly(&[hold.acquire, other.acquire], because);
+                    let earlier = other.acquire.res_time().unwrap_or_default();
+                    anomaly
+                        .explain
+                        .push(marks::related(other.acquire, format!("granted at {earlier}")));
+                    marks::labelled(anomaly, format!("granted at {since}, while it is still held"))
                 });
             }
             if holders.len() == MAX_HOLDERS {

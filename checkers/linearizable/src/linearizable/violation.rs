@@ -410,7 +410,7 @@ fn anomaly(
     if let Some(label) = pattern.label {
         let wrong = rows[0].op(object.history);
         explain.push(marks::wrong(wrong, label));
-        explain.extend(last_right(object, wrong).map(|op| marks::right(op, "")));
+        explain.extend(last_right(object, wrong).map(|item| marks::right(object.op(item), "")));
     }
     if rows.len() > MAX_LISTED_OPS {
         explain.push(format!("only {MAX_LISTED_OPS} of {} operations are listed", rows.len()));
@@ -427,12 +427,13 @@ fn anomaly(
 }
 
 /// The last operation on a register before this one that had another value.
-fn last_right<'h>(object: &Object<'h>, wrong: Op<'_>) -> Option<Op<'h>> {
+fn last_right<'o>(object: &'o Object<'_>, wrong: Op<'_>) -> Option<&'o Item> {
     let value = object.needs(items_of(object, &[wrong.into()]).first()?)?;
     let differs =
         |item: &&Item| object.leaves(item).or(object.needs(item)).is_some_and(|it| it != value);
-    let ops = object.items.iter().filter(differs).map(|item| object.op(item));
-    ops.filter(|op| op.is_ok() && op.res_rank() < wrong.inv_rank()).max_by_key(|op| op.inv_rank())
+    let precedes =
+        |item: &&Item| object.op(item).is_ok() && object.op(item).res_rank() < wrong.inv_rank();
+    object.items.iter().filter(differs).filter(precedes).max_by_key(|it| object.op(it).inv_rank())
 }
 
 /// The explanation when no known anomaly matches. `states` are the possible states before.

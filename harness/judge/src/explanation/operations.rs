@@ -119,11 +119,17 @@ impl Focus {
     /// Of a long list, the elements in focus and the last ones.
     fn words(&self, value: &Value) -> String {
         if let Some(map) = value.map().filter(|_| self.has_labels) {
-            let entries: Vec<_> = map
+            // Beside the list that a label is about, a text is only an identifier.
+            let has_list = map.values().any(|it| it.list().is_some());
+            let is_shown =
+                |it: &Value| !has_list || it.str().is_none() || self.elements.contains(it);
+            let mut entries: Vec<_> = map
                 .iter()
+                .filter(|(_, it)| is_shown(it))
                 .take(MAX_VALUE)
                 .map(|(name, it)| format!("{}: {}", inert::brief(name, MAX_VALUE), self.words(it)))
                 .collect();
+            entries.extend((entries.len() < map.len()).then(|| "…".to_owned()));
             let all = Some(entries.join(", ")).filter(|all| all.len() <= MAX_VALUE);
             return format!("{{{}}}", all.as_deref().unwrap_or("…"));
         }
@@ -159,8 +165,14 @@ pub(super) fn words(op: Op<'_>, focus: &Focus) -> String {
         (Status::Info, _) => format!("outcome unknown ({reason})"),
     };
     if parts.is_empty() {
-        let given = op.key().into_iter().chain(Some(op.arg()).filter(|it| !it.is_nil()));
-        let given: String = given.map(|it| format!(" {}", value(&it))).collect();
+        let arg = Some(op.arg()).filter(|it| !it.is_nil()).map(|it| format!(" {}", value(&it)));
+        let arg = arg.unwrap_or_default();
+        let given = match op.key() {
+            // A number alone would look like a further argument.
+            Some(key) if key.int().is_some() => format!("{arg} on key {key}"),
+            Some(key) => format!(" {}{arg}", value(&key)),
+            None => arg,
+        };
         return format!("{}{given} → {outcome}", inert::brief(op.f(), 40));
     }
     if parts.iter().any(|(_, key, _)| keys.contains(key)) {

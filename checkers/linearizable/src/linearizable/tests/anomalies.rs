@@ -108,6 +108,14 @@ fn stale_read() {
 }
 
 #[test]
+fn a_label_also_names_the_value_of_the_last_right_write() {
+    let write = [(1100, call(5, "write", 9)), (1101, ok(5, ()))];
+    let read = [(1207, call(4, "read", ())), (1208, ok(4, 2))];
+    let marks = only(&stale([write, read].concat())).explain.join("\n");
+    assert!(marks.ends_with("label: 2 is older than 3 and 9\nmark: right | op: 4"), "{marks}");
+}
+
+#[test]
 fn lost_write() {
     let h = stale(vec![
         (1207, call(4, "read", ())),

@@ -36,11 +36,11 @@ use danso_vocab::{Figure, Value};
 use super::super::object::{Access, Item, Object, ValueIdx};
 use super::super::search::reduce::with_evidence;
 use super::super::unwritten::{Unwritten, Wording};
-use super::RecordedObject;
 use super::cycle::{self, ValueWriter};
 use super::pattern::Pattern;
 use super::unwritten::unwritten;
 use super::words::{self, answered, before, who, whose};
+use super::{RecordedObject, last_right};
 
 /// The pattern that the operation `stuck` completes, if any.
 pub(super) fn find(
@@ -332,12 +332,25 @@ impl<'c, 'h> RegisterCase<'c, 'h> {
             match (&self.element, self.object.leaves(later).or(self.object.needs(later))) {
                 (Some(element), _) if self.initial => Some(format!("misses {element}")),
                 (Some(element), _) => Some(format!("{element} had been removed")),
-                (None, new) => {
-                    new.map(|new| format!("{} is older than {}", self.v(), self.object.value(new)))
-                }
+                (None, new) => new.map(|new| {
+                    let (old, last) = (self.v(), self.last_written(later, new));
+                    format!(
+                        "{old} is older than {}{}",
+                        self.object.value(new),
+                        last.unwrap_or_default()
+                    )
+                }),
             };
         pattern.figure = self.cycle(later, &origin);
         pattern
+    }
+
+    /// ` and VALUE`, if the last right operation wrote that after `later` had ended with another.
+    fn last_written(&self, later: &Item, new: ValueIdx) -> Option<String> {
+        let last = last_right(self.object, self.object.op(&self.x))?;
+        let Some(Access::Writes(value)) = self.object.access(last) else { return None };
+        let is_newer = self.object.op(later).res_rank() < self.object.op(last).inv_rank();
+        (is_newer && value != new).then(|| format!(" and {}", self.object.value(value)))
     }
 
     /// Two compare-and-sets from one value that was written once.

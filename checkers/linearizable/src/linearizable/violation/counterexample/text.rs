@@ -136,17 +136,16 @@ impl Finder<'_, '_> {
             **state != last && !self.expected.holds_in(**state, self.x.class, machine)
         };
         let states = self.last_states.iter().take(16 * MAX_OTHER_STATES).filter(differs);
-        let states: Vec<&StateIdx> = states.take(MAX_OTHER_STATES + 1).collect();
-        let expected = |state: &&StateIdx| Expected::new(self.object, &self.x, **state, machine);
-        let named = states.iter().take(MAX_OTHER_STATES);
+        let expected = |state: &StateIdx| Expected::new(self.object, &self.x, *state, machine);
+        let named = states.take(MAX_OTHER_STATES);
         let mut results: Vec<Value> = named.map(expected).flat_map(|it| it.results).collect();
         results.retain(|result| !self.expected.results.contains(result));
         results.compact_sort();
         results.dedup();
-        let such_as = if states.len() > MAX_OTHER_STATES { "results such as " } else { "" };
+        // The search has not kept the states of all orders.
         match results.is_empty() {
             true => String::new(),
-            false => format!("; other orders allow {such_as}{}", alternatives(&results)),
+            false => format!("; other orders allow results such as {}", alternatives(&results)),
         }
     }
 

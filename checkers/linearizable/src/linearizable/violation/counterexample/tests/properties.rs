@@ -124,8 +124,8 @@ impl<'c> Case<'c> {
             }
         }
         let (sentence, others) =
-            sentence.split_once("; other orders allow ").unwrap_or((sentence, ""));
-        let others = others.trim_start_matches("results such as ").replace(" or ", ", ");
+            sentence.split_once("; other orders allow results such as ").unwrap_or((sentence, ""));
+        let others = others.replace(" or ", ", ");
         let mut others = others.split(", ").filter(|result| !result.is_empty());
         ensure(others.all(|result| self.would_explain(result)), "no order allows that")?;
         let (sentence, state) = sentence.rsplit_once(" the state ").ok_or("no state")?;
