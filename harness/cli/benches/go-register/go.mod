@@ -1,0 +1,7 @@
+module register
+
+go 1.22
+
+require app v0.0.0
+
+replace app => ../../../go
