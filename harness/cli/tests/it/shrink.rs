@@ -28,6 +28,22 @@ fn what_is_left_of_a_history_proves_the_same() {
     }
 }
 
+#[test]
+fn a_small_history_keeps_the_node_that_answered() {
+    let dir = tempfile::tempdir().unwrap();
+    let history = r#"{"format":1,"index":0,"time":0,"process":"nemesis","type":"info","f":"begin"}
+{"index":1,"time":1,"process":0,"type":"invoke","f":"write","value":1,"node":"n1"}
+{"index":2,"time":2,"process":0,"type":"ok","f":"write","value":1}
+{"index":3,"time":3,"process":0,"type":"invoke","f":"read","node":"n1"}
+{"index":4,"time":4,"process":0,"type":"ok","f":"read","value":null,"node":"n3"}
+"#;
+    std::fs::write(dir.path().join("h.jsonl"), history).unwrap();
+    danso(dir.path(), &["shrink", "h.jsonl", "--model", "register"]).exits(1).says("read at n3");
+    danso(dir.path(), &["check", "shrunk.jsonl", "--model", "register"])
+        .exits(1)
+        .says("read at n3");
+}
+
 /// A register with ten clients, one of which finally reads a value that was overwritten long ago.
 fn long(ops: u32) -> String {
     let mut lines = String::new();

@@ -1,11 +1,13 @@
 //! The operations that prove a violation, as a separate history.
 
+use std::collections::BTreeMap;
+
 use danso_checkers::AnyChecker;
 use danso_checkers::shrink::{
     Refusal, Restricted, Shrunk, Without, restrict, shrink, shrink_to_part,
 };
 use danso_vocab::codec::jsonl::{self, Tail, Writer};
-use danso_vocab::{Anomaly, Event, Finding, History, Op, Time, Verdict};
+use danso_vocab::{Anomaly, Event, Finding, History, Op, OpId, Time, Verdict};
 
 use crate::check::budget::Budget;
 use crate::check::checkers::within;
@@ -55,7 +57,7 @@ pub fn small(
     let is_recorded = |op: Op<'_>| op.res_index() != Some(op.id().0);
     let timed = part.history.end() != Time::ZERO
         && shrunk.rows.iter().all(|row| is_recorded(history.row(*row as usize)));
-    let (file, shift) = written(&part, timed)?;
+    let (file, shift) = written(history, &part, timed)?;
     let history = jsonl::read(&file, Tail::Strict).map_err(usage)?.history;
     // Shrinking may have used all the time, and its result is worth keeping.
     let finding = within(&budget.started(), |limits| checker.check(&history, limits));
@@ -150,12 +152,12 @@ fn one_of(ids: &[String]) -> String {
 }
 
 /// The file of a part; and the offset of its numbers, since its first line is the format.
-fn written(part: &Restricted, timed: bool) -> std::io::Result<(Vec<u8>, u32)> {
+fn written(whole: &History, part: &Restricted, timed: bool) -> std::io::Result<(Vec<u8>, u32)> {
     let first = part.events.first().map_or(0, |(index, ..)| *index);
     let numbered = part.events.last().is_some_and(|(index, ..)| *index > 0);
     let shift = u32::from(numbered && first == 0);
     let mut writer = Writer::new(Vec::new())?;
-    let mut ops = part.history.ops();
+    let (mut ops, mut answering) = (part.history.ops(), BTreeMap::new());
     for (at, (index, time, event)) in part.events.iter().enumerate() {
         if numbered {
             writer.skip_to(index + shift);
@@ -163,8 +165,17 @@ fn written(part: &Restricted, timed: bool) -> std::io::Result<(Vec<u8>, u32)> {
         // Without times, only the order of lines remains, and equal times would make everything
         // concurrent.
         let time = if timed { *time } else { Time(at as u64 + 1) };
-        let invoked = matches!(event, Event::Invoke { .. }).then(|| ops.next()).flatten();
-        writer.write_marked(time, event, invoked.map(Op::marks).unwrap_or_default())?;
+        match event {
+            Event::Invoke { process, .. } => {
+                let original = whole.op(OpId(*index)).filter(|_| numbered);
+                answering.insert(process, original.and_then(Op::answered_by));
+                writer.write_marked(time, event, ops.next().map(Op::marks).unwrap_or_default())?
+            }
+            Event::Complete { process, .. } => {
+                writer.write_answered(time, event, answering.remove(process).flatten())?
+            }
+            _ => writer.write(time, event)?,
+        };
     }
     Ok((std::mem::take(writer.sink()), shift))
 }
