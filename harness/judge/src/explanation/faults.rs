@@ -181,13 +181,14 @@ fn description(record: &Record<'_>, fault: &Window) -> String {
         details.push(format!("the last known leader{plural}"));
     }
     // The title suffices if its nodes are cut off from the others.
-    let own = format!("{} | ", fault.names.join(&fault.nodes, " "));
+    let own = fault.names.join(&fault.nodes, " ");
+    // The title says as much if there are two sides, and its nodes are one of them.
+    let is_implied = |sides: &str| {
+        let sides = Vec::from_iter(sides.split(" | "));
+        sides.len() == 2 && sides.contains(&&*own)
+    };
     let sides = fault.names.sides(args).filter(|_| !is_bridge(record, fault));
-    if let Some(sides) = sides.clone()
-        && sides.strip_prefix(&own).is_none_or(|rest| rest.contains('|'))
-    {
-        details.push(sides);
-    }
+    details.extend(sides.clone().filter(|sides| !is_implied(sides)));
     for (name, before) in TELLING_ARGS {
         if let Some(value) = args.get(name).and_then(Value::str).filter(|value| *value != "100%") {
             details.push(format!("{before}{}", inert::brief(rounded(value), 70)));
