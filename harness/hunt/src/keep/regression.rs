@@ -4,6 +4,12 @@
 //! another schedule is provoked at the calls of its diagram, or else shrunk by `danso shrink`. Either
 //! result may show the anomaly only by chance.
 //! The test then repeats its faults, until it has failed several times in a row.
+//!
+//! Suspects that show nothing alone are bisected. The search also tries the load without faults, and `journal`
+//! for `posix`, and then returns settings to their defaults. A fault at a point is always repeated, with the seed
+//! that chooses the surviving writes. If the budget has run out, the test has the faults of the original run,
+//! after three rounds of the likely cause. The hunt continues meanwhile, with at least half of the clusters. If
+//! a test is unreliable and a fault at a point shows the same anomaly later, that run gives a better one.
 
 mod earlier;
 mod isolate;

@@ -5,6 +5,17 @@
 //! result. Later runs return to a setup and make a chain of *experiments*: each provokes one
 //! situation, injects a fault at one point, and reveals the damage. A point that no survey reaches is
 //! tried in the schedule that first reached it.
+//!
+//! Each experiment waits until the nodes serve again and have acknowledged a few operations. The first
+//! occurrence of a point is tried first, then the second, then later ones; the first write to a new file is
+//! tried separately. Points that every operation passes are tried again in each test, because a stall that is
+//! harmless to registers may break leases. Where a cluster starts slowly, the load lasts three times as long
+//! as the start, up to six times its usual length. A single node gets twice its rate, up to 200 a second.
+//!
+//! After a crash, the leader and as many others as a majority can spare are killed, so that the restarted node
+//! is part of the only quorum. After a quorum change, that quorum consists of the nodes that were away. Then
+//! the node restarts a second time, as it does after a failed call. On a single node, and in a third of the
+//! other runs, that restart is a power failure, which shows what recovery has not synced.
 
 mod chains;
 mod priority;

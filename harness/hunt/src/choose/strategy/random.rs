@@ -1,6 +1,16 @@
 //! [`RandomSearch`]: schedules of timed faults. With guidance, they combine faults that were seldom
 //! combined. The more runs there were, the more schedules are derived from one that showed new
 //! coverage. If the failover time is not known, every second run loses its leader for long.
+//!
+//! A schedule that reaches new coverage joins the corpus. Mutations prefer schedules with rare coverage, and
+//! are seldom at first, when nearly every run adds some. Many systems fail over only after several seconds, and
+//! lose data only then; so a long outage isolates or kills the leader for more than half of the load, or pauses
+//! it until shortly before its clients time out. Without a known leader, it takes any node.
+//!
+//! Most of the CPU time of a run goes to operations that no fault affects. Many runs therefore use a half or a
+//! quarter of the test's rate, but at least 50 operations a second. Half of the `hold` faults hold one
+//! connection instead of a whole link. A third of the runs replace each object of a `[workload]` after four
+//! operations, unless it sets `ops-per-key`.
 
 mod mutate;
 mod novelty;

@@ -1,4 +1,18 @@
 //! [`ReplicaSearch`]: a rotating majority, long outages and restarts during them, and actions over slow links.
+//!
+//! **Rotating majority** needs a role with three nodes on this machine, none of them spared, and faults that
+//! may overlap. A minority is cut off, held, delayed, paused or killed. After 3 to 20 acknowledged operations it
+//! returns, and the nodes that have stayed longest leave. Only one node is in both majorities, so each has to
+//! lead in turn, and clients read what it has in memory. Some runs kill that node at one of its next ten syncs,
+//! cut links in one direction, or choose the minority at random.
+//!
+//! **Restarts while cut off.** A node restarts while its packets are dropped or its connections refused, and
+//! stays so for 3 s after it is ready. Every second run instead waits for twice the start of the cluster, since
+//! many nodes are never ready alone. With `schedule.failover`, the run begins with a longer outage of the
+//! leader. An even number of nodes is also split into halves.
+//!
+//! **Actions over slow links.** Each action is performed while the leader's links are slow in one direction.
+//! Up to 32 clients use one key at a time, unless the command line sets their number or `keys`.
 
 use std::cmp::Ordering;
 use std::time::Duration;
