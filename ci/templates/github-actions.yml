@@ -1,10 +1,13 @@
 # danso on GitHub Actions; `danso new ci github` writes this file to .github/workflows/danso.yml.
 #
-# Set the repository variable DANSO_PACKAGE to the URL of a wheel or .deb of danso, or to its path
-# in the repository. For a URL, also set DANSO_SHA256 to its checksum. Failures appear as
-# annotations and in the step's summary; junit.xml, the reports and the histories are kept as an
-# artifact. At night, and when started by hand, it hunts in shards: the artifact `report` then has
-# one page of all findings, and their new tests.
+# Set the repository variables DANSO_GIT to the URL of danso's repository, and DANSO_REVISION to the
+# full hash of a commit. The first job builds danso, and later ones find it in the cache. To avoid
+# that build, set DANSO_PACKAGE instead: the URL of a wheel or .deb of danso, or its path in the
+# repository. For a URL, also set DANSO_SHA256 to its checksum.
+#
+# Failures appear as annotations and in the step's summary; junit.xml, the reports and the histories
+# are kept as an artifact. At night, and when started by hand, it hunts in shards: the artifact
+# `report-1` then has one page of all findings, and their new tests.
 name: danso
 
 on:
@@ -18,6 +21,8 @@ permissions:
   contents: read
 
 env:
+  DANSO_GIT: ${{ vars.DANSO_GIT }}
+  DANSO_REVISION: ${{ vars.DANSO_REVISION }}
   DANSO_PACKAGE: ${{ vars.DANSO_PACKAGE }}
   DANSO_SHA256: ${{ vars.DANSO_SHA256 }}
   # A folder in which to find the test files, or a suite file.
@@ -30,7 +35,7 @@ env:
 jobs:
   danso:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 90
     strategy:
       fail-fast: false
       matrix:
@@ -41,23 +46,44 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       # Install or build your application here, for example with actions/setup-python.
+      - uses: actions/cache/restore@v4
+        id: build
+        if: env.DANSO_PACKAGE == ''
+        with:
+          path: ${{ runner.temp }}/danso
+          key: danso-build-ubuntu-24.04-${{ runner.arch }}-${{ env.DANSO_REVISION }}
       - name: Install danso
         run: &install |
-          package=${DANSO_PACKAGE:?set this variable to the URL or path of a wheel or .deb of danso}
           folder=$RUNNER_TEMP/danso
-          if [[ $package == *://* ]]; then
-            package=$folder/$(basename "${package%%\?*}")
-            curl --fail --silent --show-error --location --retry 3 --create-dirs --output "$package" "$DANSO_PACKAGE"
+          if [[ -z ${DANSO_PACKAGE:-} ]]; then
+            : "${DANSO_GIT:?set this variable and DANSO_REVISION, or else DANSO_PACKAGE}"
+            # A branch or a tag would move, while the cache stays.
+            [[ ${DANSO_REVISION:-} =~ ^[0-9a-f]{40}$ ]] || { echo "DANSO_REVISION must be the full hash of a commit" >&2; exit 1; }
+            if [[ ! -x $folder/usr/bin/danso ]]; then
+              cargo install --locked --no-track --git "$DANSO_GIT" --rev "$DANSO_REVISION" --root "$folder/usr" danso
+            fi
+          else
+            package=$DANSO_PACKAGE
+            if [[ $package == *://* ]]; then
+              package=$folder/$(basename "${package%%\?*}")
+              curl --fail --silent --show-error --location --retry 3 --create-dirs --output "$package" "$DANSO_PACKAGE"
+            fi
+            if [[ $DANSO_PACKAGE == *://* || -n ${DANSO_SHA256:-} ]]; then
+              echo "${DANSO_SHA256:?set this variable to the SHA-256 checksum of DANSO_PACKAGE}  $package" | sha256sum --check
+            fi
+            case $package in
+              *.whl) python3 -m pip install --quiet --no-index --target "$folder/usr" "$package" ;;
+              *.deb) dpkg-deb --extract "$package" "$folder" ;;
+              *) echo "DANSO_PACKAGE must name a .whl or .deb file" >&2; exit 1 ;;
+            esac
           fi
-          if [[ $DANSO_PACKAGE == *://* || -n ${DANSO_SHA256:-} ]]; then
-            echo "${DANSO_SHA256:?set this variable to the SHA-256 checksum of DANSO_PACKAGE}  $package" | sha256sum --check
-          fi
-          case $package in
-            *.whl) python3 -m pip install --quiet --no-index --target "$folder/usr" "$package" ;;
-            *.deb) dpkg-deb --extract "$package" "$folder" ;;
-            *) echo "DANSO_PACKAGE must name a .whl or .deb file" >&2; exit 1 ;;
-          esac
           echo "$folder/usr/bin" >> "$GITHUB_PATH"
+      # Saved now, since a failing test would prevent it at the end of the job.
+      - uses: actions/cache/save@v4
+        if: env.DANSO_PACKAGE == '' && steps.build.outputs.cache-hit != 'true'
+        with:
+          path: ${{ runner.temp }}/danso
+          key: ${{ steps.build.outputs.cache-primary-key }}
       # Nodes with a `user` must reach their files, but only its owner can enter the runner's home.
       - name: Let other users reach the workspace
         run: |
@@ -80,16 +106,42 @@ jobs:
           path: danso-corpus
           key: danso-corpus-${{ github.run_id }}
           restore-keys: danso-corpus-
+      # A repeated shard would draw another seed, and could pass. Artifacts do not outlast a
+      # repetition, so the cache keeps the results of a shard with a finding.
+      - uses: actions/cache/restore@v4
+        id: failed
+        if: env.HUNTS == 'true'
+        with:
+          path: |
+            danso-failed
+            danso-corpus
+            danso-suites
+          key: danso-failed-${{ github.run_id }}-${{ matrix.shard }}
       - name: Hunt
         if: env.HUNTS == 'true'
         run: |
+          if [ -e danso-failed ]; then
+            echo "An earlier attempt of this shard has a finding, so its results stay." >&2
+            exit 1
+          fi
+          status=0
           sudo --preserve-env env "PATH=$PATH" "LD_LIBRARY_PATH=${LD_LIBRARY_PATH:-}" \
-            danso suite "${NIGHTLY:-${SUITE:-.}}" --hunt "$BUDGET" --shard "$SHARD" --corpus danso-corpus
+            danso suite "${NIGHTLY:-${SUITE:-.}}" --hunt "$BUDGET" --shard "$SHARD" --corpus danso-corpus || status=$?
+          if [ "$status" = 1 ]; then touch danso-failed; fi
+          exit "$status"
       - name: Make the results readable
         if: always()
         run: |
           mkdir -p danso-suites danso-corpus
           sudo chown -R "$(id -u):$(id -g)" danso-suites danso-corpus
+      - uses: actions/cache/save@v4
+        if: always() && hashFiles('danso-failed') != '' && steps.failed.outputs.cache-hit != 'true'
+        with:
+          path: |
+            danso-failed
+            danso-corpus
+            danso-suites
+          key: danso-failed-${{ github.run_id }}-${{ matrix.shard }}
       - uses: actions/upload-artifact@v4
         if: always()
         with:
@@ -107,9 +159,14 @@ jobs:
     needs: danso
     if: ${{ !cancelled() && (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 15
+    timeout-minutes: 45
     steps:
       - uses: actions/checkout@v4
+      - uses: actions/cache/restore@v4
+        if: env.DANSO_PACKAGE == ''
+        with:
+          path: ${{ runner.temp }}/danso
+          key: danso-build-ubuntu-24.04-${{ runner.arch }}-${{ env.DANSO_REVISION }}
       - name: Install danso
         run: *install
       - uses: actions/download-artifact@v4
@@ -130,8 +187,7 @@ jobs:
       - uses: actions/upload-artifact@v4
         if: always()
         with:
-          name: report
-          overwrite: true
+          name: report-${{ github.run_attempt }}
           path: |
             danso-report/
             danso-shards/*/danso-suites/

@@ -1,12 +1,14 @@
 # danso on GitLab CI; `danso new ci gitlab` writes this file to .gitlab-ci.yml. You can also
 # include it in a pipeline.
 #
-# Set the CI/CD variable DANSO_PACKAGE to the URL of a wheel or .deb of danso, or to its path in
-# the repository. For a URL, also set DANSO_SHA256 to its checksum.
+# Set the CI/CD variables DANSO_GIT to the URL of danso's repository, and DANSO_REVISION to the full
+# hash of a commit. The first job builds danso, and later ones find it in the cache. To avoid that
+# build, set DANSO_PACKAGE instead: the URL of a wheel or .deb of danso, or its path in the
+# repository. For a URL, also set DANSO_SHA256 to its checksum.
 #
-# An unprivileged container cannot create networks, so danso puts proxies between the nodes;
-# `danso doctor` in the log lists the available faults. With `privileged = true` in the runner's
-# configuration all faults are available.
+# An unprivileged container cannot create networks, so danso puts proxies between the nodes, and
+# roles have no host names; `danso doctor` in the log lists the available faults. With
+# `privileged = true` in the runner's configuration all faults are available.
 variables:
   # A folder in which to find the test files, or a suite file.
   SUITE: "."
@@ -15,25 +17,43 @@ variables:
   BUDGET: 30m
 
 .danso:
-  # Any image that can run your application and has bash, curl, and pip or dpkg.
+  # Any image that can run your application and has bash. A build of danso needs a C compiler, and
+  # cargo or Debian's package rustup; a package needs curl, and pip or dpkg.
   image: python:3-trixie
   stage: test
+  timeout: 90m
+  cache:
+    - &build
+      key: danso-build-$DANSO_REVISION
+      paths: [.danso-build/]
+      when: always
   before_script:
     - |
-      package=${DANSO_PACKAGE:?set this variable to the URL or path of a wheel or .deb of danso}
-      folder=$(mktemp -d)
-      if [[ $package == *://* ]]; then
-        package=$folder/$(basename "${package%%\?*}")
-        curl --fail --silent --show-error --location --retry 3 --output "$package" "$DANSO_PACKAGE"
+      folder=$PWD/.danso-build
+      if [[ -z ${DANSO_PACKAGE:-} ]]; then
+        : "${DANSO_GIT:?set this variable and DANSO_REVISION, or else DANSO_PACKAGE}"
+        # A branch or a tag would move, while the cache stays.
+        [[ ${DANSO_REVISION:-} =~ ^[0-9a-f]{40}$ ]] || { echo "DANSO_REVISION must be the full hash of a commit" >&2; exit 1; }
+        if [[ ! -x $folder/usr/bin/danso ]]; then
+          command -v cargo || { apt-get update -q && apt-get install -qy rustup && rustup default stable; }
+          cargo install --locked --no-track --git "$DANSO_GIT" --rev "$DANSO_REVISION" --root "$folder/usr" danso
+        fi
+      else
+        folder=$(mktemp -d)
+        package=$DANSO_PACKAGE
+        if [[ $package == *://* ]]; then
+          package=$folder/$(basename "${package%%\?*}")
+          curl --fail --silent --show-error --location --retry 3 --create-dirs --output "$package" "$DANSO_PACKAGE"
+        fi
+        if [[ $DANSO_PACKAGE == *://* || -n ${DANSO_SHA256:-} ]]; then
+          echo "${DANSO_SHA256:?set this variable to the SHA-256 checksum of DANSO_PACKAGE}  $package" | sha256sum --check
+        fi
+        case $package in
+          *.whl) python3 -m pip install --quiet --no-index --target "$folder/usr" "$package" ;;
+          *.deb) dpkg-deb --extract "$package" "$folder" ;;
+          *) echo "DANSO_PACKAGE must name a .whl or .deb file" >&2; exit 1 ;;
+        esac
       fi
-      if [[ $DANSO_PACKAGE == *://* || -n ${DANSO_SHA256:-} ]]; then
-        echo "${DANSO_SHA256:?set this variable to the SHA-256 checksum of DANSO_PACKAGE}  $package" | sha256sum --check
-      fi
-      case $package in
-        *.whl) python3 -m pip install --quiet --no-index --target "$folder/usr" "$package" ;;
-        *.deb) dpkg-deb --extract "$package" "$folder" ;;
-        *) echo "DANSO_PACKAGE must name a .whl or .deb file" >&2; exit 1 ;;
-      esac
       chmod 755 "$folder"
       export PATH="$folder/usr/bin:$PATH"
     - danso doctor
@@ -42,13 +62,16 @@ variables:
     when: always
     paths:
       - danso-suites/*/*/
+    # The data of the nodes could exceed the limit of artifacts, which is 100 MB by default.
+    exclude:
+      - danso-suites/**/nodes/*/*/**/*
     reports:
       junit: junit.xml
 
+# This job has no `rules`, so it runs in the same pipelines as your other jobs. A rule that matches
+# merge requests would add a pipeline without those jobs, and only that one would decide the merge.
 danso:
   extends: .danso
-  rules:
-    - if: $CI_PIPELINE_SOURCE != "schedule"
   script:
     - danso suite "${SUITE:-.}" --junit junit.xml --retries 2
 
@@ -60,11 +83,26 @@ danso-nightly:
   # danso-report decides.
   allow_failure: true
   cache:
-    key: danso-corpus
-    paths: [danso-corpus/]
-    policy: pull
+    - *build
+    - key: danso-corpus
+      paths: [danso-corpus/]
+      policy: pull
+    # A repeated shard would draw another seed, and could pass, so a failed one keeps its results.
+    # With several runners, this needs a distributed cache.
+    - key: danso-failed-$CI_PIPELINE_ID-$CI_NODE_INDEX
+      paths: [danso-failed, danso-corpus/, danso-suites/]
+      when: on_failure
   script:
-    - danso suite "${NIGHTLY:-${SUITE:-.}}" --hunt "$BUDGET" --shard "${CI_NODE_INDEX:-1}/${CI_NODE_TOTAL:-1}" --corpus danso-corpus
+    - |
+      if [ -e danso-failed ]; then
+        echo "An earlier attempt of this shard has a finding, so its results stay." >&2
+        exit 1
+      fi
+      rm -rf danso-suites
+      status=0
+      danso suite "${NIGHTLY:-${SUITE:-.}}" --hunt "$BUDGET" --shard "${CI_NODE_INDEX:-1}/${CI_NODE_TOTAL:-1}" --corpus danso-corpus || status=$?
+      if [ "$status" = 1 ]; then touch danso-failed; fi
+      exit "$status"
   artifacts:
     paths:
       - danso-corpus/
@@ -77,10 +115,11 @@ danso-report:
   rules:
     - if: $CI_PIPELINE_SOURCE == "schedule"
   cache:
-    key: danso-corpus
-    paths: [danso-corpus/]
-    policy: push
-    when: always
+    - *build
+    - key: danso-corpus
+      paths: [danso-corpus/]
+      policy: push
+      when: always
   script:
     - danso report danso-suites --junit junit.xml
   artifacts:

@@ -23,6 +23,8 @@ spec:
   template:
     spec:
       restartPolicy: Never
+      # The group of the image's user, which may then write to the volumes.
+      securityContext: { fsGroup: 1000 }
       containers:
         - name: danso
           image: my-tests:1
@@ -30,20 +32,28 @@ spec:
           args:
             - |
               shard=$((JOB_COMPLETION_INDEX + 1))
-              rm -rf "/results/new/$shard"
               # The report judges the shard. A failure would only make Kubernetes repeat it.
               danso suite . --hunt "$BUDGET" --shard "$shard/$SHARDS" --corpus /results/corpus \
-                --out "/results/new/$shard" || echo "exit code $?"
+                --out /scratch/shard || echo "exit code $?"
+              mkdir -p /results/new
+              rm -rf "/results/new/$shard"
+              cp -R /scratch/shard "/results/new/$shard"
           env:
             - { name: SHARDS, value: "4" }
             - { name: BUDGET, value: 30m }
+          resources:
+            requests: { cpu: "2" }
           # Faults at calls and most others need privileges; `danso doctor` lists them.
           # securityContext: { privileged: true, runAsUser: 0 }
           volumeMounts:
             - { name: results, mountPath: /results }
+            - { name: scratch, mountPath: /scratch }
       volumes:
         - name: results
           persistentVolumeClaim: { claimName: danso }
+        # The nodes keep their data here. A shared volume is often NFS, whose syncs and locks differ.
+        - name: scratch
+          emptyDir: {}
 ---
 apiVersion: batch/v1
 kind: Job
@@ -55,6 +65,8 @@ spec:
   template:
     spec:
       restartPolicy: Never
+      # The group of the image's user, which may then write to the volumes.
+      securityContext: { fsGroup: 1000 }
       containers:
         - name: danso
           image: my-tests:1

@@ -79,7 +79,10 @@ impl Runner {
     fn run(&self, variables: &Yaml, package: &str, lines: &str) -> Ran {
         let mut script = String::new();
         for (name, value) in variables.as_hash().unwrap() {
-            script += &format!("export {}='{}'\n", name.as_str().unwrap(), value.as_str().unwrap());
+            // A variable of the repository that is not set is empty.
+            let value =
+                value.as_str().filter(|it| !it.starts_with("${{ vars.")).unwrap_or_default();
+            script += &format!("export {}='{value}'\n", name.as_str().unwrap());
         }
         script += &format!("export DANSO_SHA256='{}'\n", self.checksum);
         script += &format!("export DANSO_PACKAGE='{package}' BUDGET=12s\n{MACHINE}{lines}");
@@ -151,7 +154,7 @@ fn the_github_workflow_works_as_it_is() {
     assert_eq!(workflow["env"]["DANSO_PACKAGE"].as_str(), Some("${{ vars.DANSO_PACKAGE }}"));
     let _turn = turn();
     let mut runner = Runner::new(true);
-    runner.github("").exits(1).says("DANSO_PACKAGE: set this variable");
+    runner.github("").exits(1).says("DANSO_GIT: set this variable");
     runner.github("danso.tar.gz").exits(1).says("a .whl or .deb");
     let url = format!("file://{}?signature=1", runner.package("whl"));
     for (checksum, error) in [(String::new(), "DANSO_SHA256: set"), ("0".repeat(64), ".whl: ")] {
@@ -193,6 +196,40 @@ fn the_github_workflow_works_as_it_is() {
         .says("no .toml file has a [target] table");
 }
 
+#[test]
+fn a_revision_is_built_once() {
+    let runner = Runner::new(true);
+    let (github, gitlab) = (yaml("github-actions.yml"), yaml("gitlab-ci.yml"));
+    let mut steps = github["jobs"]["danso"]["steps"].as_vec().unwrap().iter();
+    let step = steps.find(|step| step["name"].as_str() == Some("Install danso")).unwrap();
+    let cargo = r#"cargo() { echo "cargo $*"; mkdir -p "${@: -2:1}/bin"; ln -s "$DANSO" "${@: -2:1}/bin"; }"#;
+    let hash = "0123456789".repeat(4);
+    for (variables, install) in [
+        (&github["env"], step["run"].as_str().unwrap()),
+        (&gitlab["variables"], gitlab[".danso"]["before_script"][0].as_str().unwrap()),
+    ] {
+        let run = |before: &str, revision: &str| {
+            let lines =
+                format!("DANSO_GIT=file:///danso DANSO_REVISION={revision}\n{before}\n{install}");
+            runner.run(variables, "", &lines)
+        };
+        run(cargo, "main").exits(1).says("full hash");
+        run(cargo, &hash).exits(0).says(&format!("--git file:///danso --rev {hash} --root /"));
+        // The machine's own `cargo` fails.
+        run("", &hash).exits(0);
+    }
+}
+
+#[test]
+fn the_gitlab_pipeline_adds_no_pipeline_to_merge_requests() {
+    let pipeline = yaml("gitlab-ci.yml");
+    assert!(pipeline["workflow"].is_badvalue() && pipeline["danso"]["rules"].is_badvalue());
+    let jobs = pipeline.as_hash().unwrap().values();
+    let rules = Vec::from_iter(jobs.filter_map(|job| job["rules"].as_vec()).flatten());
+    let conditions = Vec::from_iter(rules.iter().map(|rule| rule["if"].as_str().unwrap()));
+    assert_eq!(conditions, [r#"$CI_PIPELINE_SOURCE == "schedule""#; 2]);
+}
+
 /// Two shards hunt on machines of their own. Each leaves its artifact in `folder` of a third one.
 fn night(hunt: impl Fn(&Runner, u32) -> Ran, folder: &str) -> Runner {
     let merger = Runner::new(false);
@@ -209,6 +246,8 @@ fn night(hunt: impl Fn(&Runner, u32) -> Ran, folder: &str) -> Runner {
         )
         .exits(0);
         hunt(&runner, shard).exits(1).says("1 failed");
+        // The cache gives a repeated shard these files.
+        hunt(&runner, shard).exits(1).says("its results stay");
         let to = merger.repository().join(folder.replace("SHARD", &shard.to_string()));
         shell(
             &runner.repository(),
@@ -375,9 +414,9 @@ fn doctor(said: &str) -> BTreeMap<String, bool> {
     faults.collect()
 }
 
-/// The table in docs/start/installation.md: by fault, the fields for root, user namespaces and neither.
+/// The table in docs/reference/platforms.md: by fault, the fields for root, user namespaces and neither.
 fn table() -> BTreeMap<String, [String; 3]> {
-    let text = std::fs::read_to_string(project().join("docs/start/installation.md")).unwrap();
+    let text = std::fs::read_to_string(project().join("docs/reference/platforms.md")).unwrap();
     let (_, rows) = text.split_once("| faults | root | user namespaces | neither |\n").unwrap();
     let mut table = BTreeMap::new();
     for row in rows.lines().skip(1).take_while(|row| row.starts_with('|')) {
@@ -435,7 +474,7 @@ fn new_ci_writes_the_templates() {
     let dir = tempfile::tempdir().unwrap();
     let new = |service| danso(dir.path(), &["new", "ci", service]);
     let written = |path| std::fs::read_to_string(dir.path().join(path)).unwrap();
-    new("github").exits(0).says("DANSO_PACKAGE");
+    new("github").exits(0).says("DANSO_GIT");
     assert_eq!(written(".github/workflows/danso.yml"), template("github-actions.yml"));
     new("github").exits(254).says("exists already");
     new("gitlab").exits(0);

@@ -274,6 +274,7 @@ fn an_indexed_job_hunts_in_shards() {
                 "persistentVolumeClaim: { claimName: danso }",
                 &format!("hostPath: {{ path: {} }}", results.display()),
             )
+            .replace(r#"cpu: "2""#, "cpu: 100m")
             .replace("30m", "90s");
         std::fs::write(cluster.file("danso-job.yml"), &job).unwrap();
         for words in job.lines().filter_map(|line| line.strip_prefix("#     kubectl ")) {
