@@ -1,6 +1,7 @@
 //! `danso new`: writes working files for the user to edit.
 
 mod compose;
+mod example;
 mod languages;
 
 use std::fs::{File, OpenOptions};
@@ -57,6 +58,8 @@ pub(crate) enum Template {
     Workload,
     /// A pipeline that runs your test files; the name is github, gitlab or kubernetes.
     Ci,
+    /// An example of the manual, such as replicas or saga, in a folder of that name.
+    Example,
 }
 
 /// A file to write.
@@ -127,6 +130,7 @@ pub(crate) fn new(
         (Template::Store, None) => store(name)?,
         (Template::Workload, None) => workload(name)?,
         (Template::Ci, None) => pipeline(name)?,
+        (Template::Example, None) => example::write_example(name)?,
     }
     Ok(Exit::Valid)
 }
@@ -263,9 +267,7 @@ fn pipeline(service: &str) -> anyhow::Result<()> {
     }
     match service {
         "kubernetes" => println!("next: name your image in it, and follow its first lines"),
-        _ => println!(
-            "next: set the CI variable DANSO_PACKAGE to the URL or path of danso's wheel or .deb"
-        ),
+        _ => println!("next: set the CI variables DANSO_GIT and DANSO_REVISION; see danso help ci"),
     }
     Ok(())
 }

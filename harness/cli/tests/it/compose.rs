@@ -216,15 +216,6 @@ fn a_write_to_a_shared_mount_makes_the_run_unknown() {
     danso(dir, "run test.toml --seed 1").exits(0);
 }
 
-#[test]
-fn the_page_shows_the_example_as_it_is() {
-    let read = |path: &str| std::fs::read_to_string(project().join("docs").join(path)).unwrap();
-    for name in ["compose.yaml", "shop.toml"] {
-        let example = read(&format!("examples/compose/{name}"));
-        assert!(read("guides/containers.md").contains(&example), "{name}");
-    }
-}
-
 /// A copy of `docs/examples/compose`, with its images.
 fn shop() -> Option<TempDir> {
     let needs = "/usr/bin/python3 -c 'import psycopg2, redis'; ls /usr/lib/postgresql/*/bin/initdb";

@@ -121,14 +121,6 @@ fn drain_timeout_is_stored_under_its_former_name() {
 }
 
 #[test]
-fn the_manual_shows_the_seat_example_as_it_is() {
-    let read = |path: &str| std::fs::read_to_string(project().join("docs").join(path)).unwrap();
-    for file in ["examples/seats/seats.toml", "examples/seats/seat.py"] {
-        assert!(read("guides/writing-workloads.md").contains(&read(file)), "{file}");
-    }
-}
-
-#[test]
 #[ignore = "nightly"]
 fn the_seat_race_is_explained_and_the_correct_service_is_valid_for_ten_seeds() {
     let _turn = turn();

@@ -12,14 +12,47 @@ use crate::harness::project;
 
 #[test]
 fn the_first_test_file_is_shown_as_it_is() {
-    let document =
-        std::fs::read_to_string(project().join("docs/guides/testing-your-system.md")).unwrap();
     let example = std::fs::read_to_string(project().join("docs/examples/kv.toml")).unwrap();
-    assert!(document.contains(&example), "docs/examples/kv.toml is not shown as it is");
     assert!(example.lines().count() <= 30, "a newcomer's file is short");
     let readme = std::fs::read_to_string(project().join("README.md")).unwrap();
     assert!(readme.contains(&example), "the README does not show docs/examples/kv.toml");
     assert!(readme.split_whitespace().count() <= 1000, "the README is too long");
+}
+
+/// Fails unless the blocks of a guide with these beginnings have only lines of a file, without their comments.
+fn assert_excerpts(guide: &str, beginnings: &[&str], file: &str) {
+    let read = |path: &str| std::fs::read_to_string(project().join(path)).unwrap();
+    let (page, example) = (read(&format!("docs/guides/{guide}.md")), read(file));
+    let words =
+        |line: &str| Vec::from_iter(line.split(" # ").next().unwrap().split_whitespace()).join(" ");
+    let lines = Vec::from_iter(example.lines().map(words));
+    for beginning in beginnings {
+        let blocks = crate::tutorial::blocks(&page);
+        let (_, block) = blocks.iter().find(|(_, it)| it.starts_with(beginning)).expect(beginning);
+        for line in block.lines().map(|line| words(&line.replace("seats_", "STEM_"))) {
+            assert!(lines.contains(&line), "{guide}: {file} lacks `{line}`");
+        }
+    }
+}
+
+#[test]
+fn the_guides_show_parts_of_their_examples() {
+    let (target, app) = ("target.toml", "app/test.toml");
+    let template = |name| format!("harness/cli/src/commands/new/{name}");
+    assert_excerpts(
+        "testing-your-system",
+        &["[target]", "workload", "[client]"],
+        &template(target),
+    );
+    assert_excerpts("writing-workloads", &["[workload]", "[client]"], &template(app));
+    assert_excerpts(
+        "services",
+        &["[target]", "[client]", "[[fault]]"],
+        "docs/examples/services/services.toml",
+    );
+    assert_excerpts("containers", &["workload"], "docs/examples/compose/shop.toml");
+    assert_excerpts("sagas", &["[target]", "[client]"], "docs/examples/saga/trip.toml");
+    assert_excerpts("checks", &["[[check]]"], "docs/examples/checks/shop.toml");
 }
 
 #[test]

@@ -40,7 +40,8 @@ const EARLIER_TOPICS: &str = "\
     late-effects maelstrom mariadb minio models mongodb nats patroni postgres python rabbitmq \
     records redis replay-and-shrink reports sagas seaweedfs services settings ssh systems targets \
     temporal test-file tested testing-your-system traces tutorial valkey-cluster \
-    watches-and-leases writing-workloads zookeeper";
+    watches-and-leases writing-workloads zookeeper client-classes jobs known-bugs overview \
+    placeholders races requirements rust shards storage unknown";
 
 #[test]
 fn every_earlier_topic_shows_a_page() {
@@ -50,7 +51,7 @@ fn every_earlier_topic_shows_a_page() {
     }
     danso(&project(), &["help", "../start/concepts.md#outcomes"]).says("# Concepts");
     danso(&project(), &["help", "checking"]).says("# Checking recorded histories");
-    danso(&project(), &["help", "commands"]).says("# Placeholders and shell commands");
+    danso(&project(), &["help", "commands"]).says("# The strings of a test file");
 }
 
 #[test]

@@ -42,7 +42,7 @@ fn is_installed(name: &str) -> bool {
     std::env::split_paths(&paths).any(|dir| dir.join(name).exists())
 }
 
-/// A new folder with the files of `docs/guides/kubernetes.md`.
+/// A new folder with the files of `docs/reference/kubernetes.md`.
 fn examples() -> tempfile::TempDir {
     let dir = tempfile::tempdir().unwrap();
     for name in ["cluster.toml", "verify"] {
@@ -240,7 +240,7 @@ fn notes(cluster: &Cluster) -> Vec<String> {
 fn every_command_shown_works_on_pods() {
     let _turn = turn();
     let Some(cluster) = Cluster::new(&json!({})) else { return };
-    let text = std::fs::read_to_string(project().join("docs/guides/kubernetes.md")).unwrap();
+    let text = std::fs::read_to_string(project().join("docs/reference/kubernetes.md")).unwrap();
     let shown = commands(&text);
     assert!(shown.len() > 4);
     for command in shown {

@@ -176,7 +176,11 @@ fn options_of_built_in_models_are_rejected() {
 
 #[test]
 fn the_manual_shows_the_examples_as_they_are() {
-    let pages = ["docs/guides/models.md", "docs/reference/model-protocol.md"];
+    let pages = [
+        "docs/guides/models.md",
+        "docs/reference/python-classes.md",
+        "docs/reference/model-protocol.md",
+    ];
     let page = pages.map(|it| std::fs::read_to_string(project().join(it)).unwrap()).concat();
     for name in ["one_seat.py", "tickets.py", "stock.js"] {
         let example = project().join("docs/examples/models").join(name);

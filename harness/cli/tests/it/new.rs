@@ -153,3 +153,18 @@ fn a_hunt_of_each_untouched_template_is_valid() {
         danso(dir.path(), &["hunt", "mine.toml", "--budget", "1m", "--jobs", "1"]).exits(0);
     }
 }
+
+#[test]
+fn each_example_is_written_as_the_manual_has_it() {
+    let dir = tempfile::tempdir().unwrap();
+    let refusal = danso(dir.path(), &["new", "example", "none"]);
+    let (_, names) = refusal.exits(254).err.split_once("there are ").unwrap();
+    for name in names.trim().split(", ") {
+        danso(dir.path(), &["new", "example", name]).exits(0);
+        let original = crate::harness::project().join("docs/examples").join(name);
+        let compare = format!("diff -r -x __pycache__ {name} '{}'", original.display());
+        crate::harness::shell(dir.path(), &format!("{compare} && ! grep -r '\"[.][.]/' {name}"))
+            .exits(0);
+    }
+    danso(dir.path(), &["new", "example", "saga"]).exits(254).says("saga exists already");
+}

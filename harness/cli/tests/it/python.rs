@@ -35,7 +35,8 @@ fn the_documented_tests_pass_in_pytest_and_failures_show_the_anomaly() {
     require!(has_pytest, "pytest: install python3-pytest");
     let dir = tempfile::tempdir().unwrap();
     forwarding_packages(dir.path());
-    let page = std::fs::read_to_string(project().join("docs/guides/python.md")).unwrap();
+    let pages = ["docs/guides/python.md", "docs/reference/python-module.md"];
+    let page = pages.map(|it| std::fs::read_to_string(project().join(it)).unwrap()).concat();
     let examples = blocks(&page).into_iter().filter(|(language, _)| *language == "python");
     let examples: Vec<_> = examples.map(|(_, code)| code).collect();
     std::fs::write(dir.path().join("test_page.py"), examples.join("\n\n")).unwrap();

@@ -13,8 +13,7 @@ fn run(edits: &[(&str, &str)], args: &str) -> (Ran, TempDir) {
         assert!(page.contains(right), "{right}");
         page = page.replacen(right, wrong, 1);
     }
-    // The first block is the example of races.
-    for (_, script) in &blocks(&page)[1..4] {
+    for (_, script) in blocks(&page).iter().filter(|(_, it)| it.starts_with("cat >")).take(3) {
         shell(dir.path(), script).exits(0);
     }
     (briefly(dir.path(), &format!("$DANSO run bank.toml --seed 1 {args}")), dir)

@@ -25,7 +25,7 @@ args = { nodes = [\"n1\"], at = [\"200ms\"], for = \"35s\" }
 fn every_command_shown_works_on_hosts() {
     let _turn = hosts_turn();
     let Some(lab) = Lab::new(3) else { return };
-    let text = std::fs::read_to_string(project().join("docs/guides/ssh.md")).unwrap();
+    let text = std::fs::read_to_string(project().join("docs/reference/ssh.md")).unwrap();
     let shown = commands(&text);
     assert!(shown.len() > 3);
     for command in shown {
@@ -120,13 +120,16 @@ cas = { send = "POST /kv/{key}/cas", body = '{"old": {old|json}, "new": {new|jso
 fn every_fault_of_hosts_shows_inside_a_node() {
     let _turn = hosts_turn();
     let Some(lab) = Lab::new(3) else { return };
-    let page = std::fs::read_to_string(project().join("docs/guides/ssh.md")).unwrap();
+    let page = std::fs::read_to_string(project().join("docs/reference/ssh.md")).unwrap();
     let head = PROBE.replace("DANSO", DANSO);
     let tested = faults::on_hosts(lab.path(), &head, |test, seed| {
         lab.here(&format!("danso run {test} --seed {seed}"))
     });
     for kind in tested {
-        assert!(page.contains(&format!("`{kind}`")), "docs/guides/ssh.md does not mention {kind}");
+        assert!(
+            page.contains(&format!("`{kind}`")),
+            "docs/reference/ssh.md does not mention {kind}"
+        );
     }
     lab.is_clean();
 }

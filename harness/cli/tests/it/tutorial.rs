@@ -6,12 +6,8 @@ use crate::calls::has_switch;
 use crate::docs::{expected, run};
 use crate::harness::{Ran, project, turn};
 
-/// Every client begins with the same deposit, so one operation of each shows the bug.
-const SHORT: &str = "--faults none --time 2s --set load.timeout=30s --set workload.keys=1 \
-    --set workload.ops.deposit.value.id=1 --set workload.ops.balance.weight=0";
-
 /// The heading of the last chapter, which needs the network `switch`.
-const CALLS: &str = "\n## 8. ";
+const CALLS: &str = "\n## 9. ";
 
 /// The language and the text of each code block of a page.
 pub(crate) fn blocks(page: &str) -> Vec<(&str, &str)> {
@@ -29,7 +25,7 @@ fn the_whole_tutorial_works_as_it_is_written() {
     follow(false);
 }
 
-/// Runs the commands. `short` leaves out faults and the commands that repeat a run many times.
+/// Runs the commands. `short` leaves out the commands that repeat a run many times.
 fn follow(short: bool) {
     let page = std::fs::read_to_string(project().join("docs/start/tutorial.md")).unwrap();
     let mut end = page.len();
@@ -48,6 +44,12 @@ fn follow(short: bool) {
             }
             continue;
         }
+        if language == "toml" {
+            let files = glob::glob(dir.path().join("*/*.toml").to_str().unwrap()).unwrap();
+            let mut texts = files.map(|file| std::fs::read_to_string(file.unwrap()).unwrap());
+            assert!(texts.any(|it| it.trim_end() == text), "no example has this text:\n{text}");
+            continue;
+        }
         assert_eq!(language, "sh");
         last = None;
         let is_long = ["--schedule", "repeated-deposit.toml", "danso hunt"]
@@ -56,14 +58,7 @@ fn follow(short: bool) {
         if short && is_long {
             continue;
         }
-        let command = match text
-            .strip_prefix("danso run ")
-            .filter(|rest| short && rest.starts_with("bank.toml"))
-        {
-            Some(rest) => format!("danso run {SHORT} {rest}"),
-            None => text.to_owned(),
-        };
-        let ran = run(dir.path(), &command);
+        let ran = run(dir.path(), text);
         ran.exits(expected(text));
         last = Some(ran);
     }

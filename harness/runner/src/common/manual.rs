@@ -25,10 +25,12 @@ fn file(path: &str) -> Option<&'static str> {
 /// Former and other names of topics, each with the topic that it selects.
 const ALIASES: &[(&str, &str)] = &[
     ("checking", "histories"),
-    ("commands", "placeholders"),
+    ("commands", "syntax"),
     ("glossary", "concepts"),
     ("install", "installation"),
-    ("requirements", "installation"),
+    ("placeholders", "syntax"),
+    ("requirements", "platforms"),
+    ("shards", "suites"),
     ("track-record", "measurements"),
     ("workload", "writing-workloads"),
     ("workloads", "writing-workloads"),

@@ -1,4 +1,4 @@
-//! The rules of `docs/reference/placeholders.md`, in every place that takes a command.
+//! The rules of `docs/reference/syntax.md`, in every place that takes a command.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

@@ -183,8 +183,6 @@ fn compare_and_set_on_an_etag_finds_a_stale_cache() {
 #[test]
 fn the_examples_are_shown_as_they_are() {
     let docs = project().join("docs");
-    let example = read(docs.join("examples/services/services.toml"));
-    assert!(read(docs.join("guides/services.md")).contains(&example));
     let example = read(docs.join("examples/services/etag.toml"));
     let steps = &example[example.find("[[client.ops.cas").unwrap()..];
     assert!(read(docs.join("reference/clients.md")).contains(steps));

@@ -181,8 +181,10 @@ pub(super) fn works(page: &Path, runs: Runs) {
     let commands = selected(page, &text, runs);
     let _turn = commands.iter().any(|it| starts_runs(it) || starts_server(it)).then(turn);
     let dir = tempfile::tempdir().unwrap();
-    // As in a checkout, but with run folders of its own.
-    for folder in ["ci", "docs"] {
+    // The reader of these parts has only the binary. Others are as in a checkout.
+    let is_for_newcomers =
+        ["start", "guides"].iter().any(|it| page.parent().unwrap().ends_with(it));
+    for folder in ["ci", "docs"].into_iter().filter(|_| !is_for_newcomers) {
         let original = project().join(folder);
         // A hunt writes the test that it finds beside its own.
         if text.contains(&format!("danso hunt {folder}/")) {

@@ -21,11 +21,12 @@ fn installed(name: &str) -> Option<String> {
 
 fn examples_work(python: &str) {
     let dir = tempfile::tempdir().unwrap();
-    std::os::unix::fs::symlink(project().join("docs"), dir.path().join("docs")).unwrap();
+    run(dir.path(), "danso new example models").exits(0);
     let with_python =
         |command: &str| run(dir.path(), &format!("DANSO_PYTHON='{python}' {command}"));
+    let pages = ["docs/guides/models.md", "docs/reference/python-classes.md"];
     let mut shown =
-        commands(&std::fs::read_to_string(project().join("docs/guides/models.md")).unwrap());
+        commands(&pages.map(|it| std::fs::read_to_string(project().join(it)).unwrap()).concat());
     shown.retain(|command| command.contains(".py"));
     assert!(!shown.is_empty());
     for command in &shown {

@@ -128,10 +128,10 @@ fn a_file_that_cannot_be_read_is_named_with_the_fix() {
 #[test]
 fn the_page_shows_the_tables_as_they_are() {
     let read = |path: &str| std::fs::read_to_string(project().join(path)).unwrap();
-    let page = read("docs/guides/sagas.md");
+    let page = read("docs/guides/sagas.md") + &read("docs/reference/saga-table.md");
     let bundled = read("checkers/invariants/src/saga/orders.toml");
     for table in [example("trip.toml"), example("transfer.toml"), bundled] {
-        assert!(page.contains(&table), "docs/guides/sagas.md does not show\n{table}");
+        assert!(page.contains(&table), "the manual does not show\n{table}");
     }
 }
 

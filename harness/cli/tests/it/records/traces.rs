@@ -95,7 +95,7 @@ fn finds_the_planted_bugs(folder: &Path) {
 #[test]
 fn the_planted_bugs_are_found_in_every_format() {
     finds_the_planted_bugs(&recorded());
-    let page = std::fs::read_to_string(project().join("docs/guides/traces.md")).unwrap();
+    let page = std::fs::read_to_string(project().join("docs/reference/traces.md")).unwrap();
     assert!(page.contains(&temporal()));
 }
 
