@@ -2,7 +2,7 @@
 //!
 //! Its rows alone would prove less than the original, since other rows show how far an export
 //! reaches, and they could suggest more. So the first line also has what the original proves.
-//! `docs/guides/sagas.md` describes the format, which is stored.
+//! `docs/reference/saga-table.md` describes the format, which is stored.
 
 mod read;
 mod write;
