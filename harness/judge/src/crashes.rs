@@ -271,9 +271,12 @@ impl<'a> Run<'a> {
             .plan
             .is_some_and(|plan| ["process", "compose", "ssh"].contains(&&*plan.target.name));
         let has_failed_again = node.is_some_and(|node| {
- let next = self.nodes.ends(node, self.case.history.end()).find(|end| end.time > time);
- next.is_some_and(|end| matches!(end.what, NodeNote::Crashed(exit) if self.fails_again(node, end.time, exit)))
-});
+            let next = self.nodes.ends(node, self.case.history.end()).find(|end| end.time > time);
+            next.is_some_and(|end| match end.what {
+                NodeNote::Crashed(exit) => self.fails_again(node, end.time, exit),
+                _ => false,
+            })
+        });
         let because = match (is_start, can_restart) {
             (true, true) if has_failed_again => {
                 format!("node {name} did not start again: it {ended}; its next start failed too")

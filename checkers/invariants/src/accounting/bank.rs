@@ -130,7 +130,7 @@ impl Bank {
             judge_each(history, &["read", "transfer"], "there is no transfer and no read", judge);
         builder.finish(self.name(), |builder| {
             let snapshots = counted(builder.stat("snapshots"), "snapshot has", "snapshots have");
-let transfers = counted(builder.stat("transfers"), "transfer", "transfers");
+            let transfers = counted(builder.stat("transfers"), "transfer", "transfers");
             match self.total.is_some() {
                 true => format!(
                     "{snapshots} the total of the initial balances after {transfers}"

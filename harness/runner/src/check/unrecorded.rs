@@ -15,7 +15,7 @@ pub fn discount(history: &History, findings: Vec<Finding>) -> Vec<Finding> {
             return finding;
         }
         let found = finding.anomalies.len();
-let (checker, because) = (finding.checker.clone(), finding.reason.clone());
+        let (checker, because) = (finding.checker.clone(), finding.reason.clone());
         let certain = finding.anomalies.into_iter().filter(|a| !is_explained(a.key.as_ref()));
         let certain: Vec<_> = certain.collect();
         if certain.is_empty() {
