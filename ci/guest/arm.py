@@ -28,7 +28,7 @@ TESTS = {
     "points": ("cli", "it", "intercept::"),
     "disks": ("sandbox", "disk", ""),
     # One at a time, since an emulated processor that runs several drops packets.
-    "switch": ("sandbox", "network", r"--list | grep -Eo '(root_tun|rootless_veth)::\w+' | xargs -n1 $test --exact"),
+    "switch": ("sandbox", "network", r"--list | grep -Eo '(root_tun|rootless_veth)(::\w+)+' | xargs -n1 $test --exact"),
 }
 
 
