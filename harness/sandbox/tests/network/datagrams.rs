@@ -293,8 +293,16 @@ pub(crate) fn reordering(setup: Setup) {
         line.send(1000, 10);
         let arrivals = line.receive(QUIET);
         assert_eq!(arrivals.len(), 1000);
+        // On a slow machine they also take longer than the delay, so only the order shows them all.
+        let mut least = u64::MAX;
+        let overtaking = arrivals.iter().rev().filter(|a| {
+            least = least.min(a.number);
+            a.number > least
+        });
+        let overtaking = overtaking.count() as u64;
+        assert!((0.04..0.14).contains(&share(overtaking, 1000)), "{overtaking}");
         let early = arrivals.iter().filter(|a| a.took < delay.mean).count() as u64;
-        assert!((0.01..0.14).contains(&share(early, 1000)), "{early}");
+        assert!(share(early, 1000) < 0.14, "{early}");
         assert!(displaced(&numbers(&arrivals)) >= early, "from {first}");
         line.heals();
     });
