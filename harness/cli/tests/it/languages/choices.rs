@@ -72,11 +72,18 @@ fn a_run_whose_client_chooses_no_write_is_unknown() {
 }
 
 #[test]
-fn a_chosen_operation_must_succeed_and_a_constant_may_be_a_mistake() {
+fn a_chosen_operation_must_succeed() {
     with_uploads(|dir| {
         edit(dir, "client.py", "self.send(key, \"commit\"", "self.missing(key, \"commit\"");
+        run(dir, TEST).exits(2).says("no commit ever succeeded");
+    });
+}
+
+#[test]
+fn an_operation_that_is_never_called_and_a_constant_may_be_mistakes() {
+    with_uploads(|dir| {
         edit(dir, "uploads.toml", "[workload.ops]", "[workload.ops]\nunused = { weight = 0 }");
-        run(dir, TEST).exits(2).says("no commit ever succeeded").says("nothing calls unused");
+        run(dir, TEST).says("nothing calls unused");
         edit(dir, "uploads.toml", "unique = \"u\"", "uuid = true");
         run(dir, TEST).says("has { uuid = true }, which is sent as it is");
     });
