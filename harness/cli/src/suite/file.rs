@@ -6,7 +6,7 @@ use std::time::Duration;
 use danso_config::ConfigError;
 use danso_runner::common::error::usage;
 use danso_runner::plan::spec::places::Places;
-use danso_runner::plan::spec::{duration, text};
+use danso_runner::plan::spec::{duration, recognize, text};
 use serde::Deserialize;
 
 /// A suite file.
@@ -190,8 +190,17 @@ impl SuiteFile {
     /// # Errors
     /// If it cannot be read, or contains an invalid setting.
     pub(super) fn open(path: &Path) -> anyhow::Result<SuiteFile> {
-        let places = text::read(&path.to_string_lossy())?;
-        let file: SuiteToml = text::parse(&places)?;
+        let name = path.to_string_lossy();
+        let places = text::read(&name)?;
+        let file: SuiteToml = text::parse(&places).map_err(|error| {
+            if !recognize::is_test(&name) {
+                return error;
+            }
+            usage(format!(
+                "{error}; this seems to be a test file, not a suite: run it with `danso run`, or \
+                 give its folder to `danso suite`"
+            ))
+        })?;
         let folder = path.parent().unwrap_or(Path::new("")).to_owned();
         let read = SuiteFile { file, folder, places: Some(places) };
         read.check()?;

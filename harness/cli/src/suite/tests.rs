@@ -177,6 +177,13 @@ fn a_mistake_in_a_test_file_is_not_a_combination() {
 }
 
 #[test]
+fn a_test_file_is_not_taken_for_a_suite_with_a_mistake() {
+    refused("[target]\nkind = \"noop\"\n", &["s.toml:1:2", "a test file", "`danso run`"]);
+    let suite = planned(&[("s.toml", "seads = 3\n[[test]]\ntarget = \"noop\"\n")], |_| {});
+    assert!(!suite.map(|_| ()).unwrap_err().contains("test file"));
+}
+
+#[test]
 fn mistakes_name_file_line_and_column() {
     refused("[[test]]\ntarget = \"noop\"\nseads = 3\n", &["s.toml:3:1", "seads", "seeds"]);
     refused("[[tests]]\ntarget = \"noop\"\n", &["s.toml:1:3", "did you mean `test`?"]);

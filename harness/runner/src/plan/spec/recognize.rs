@@ -30,6 +30,11 @@ pub(crate) fn content(path: &str) -> anyhow::Result<Content> {
     content_within(path, MAX_FILES)
 }
 
+/// Whether the file at `path` can be read, and is meant as a test.
+pub fn is_test(path: &str) -> bool {
+    matches!(content(path), Ok(Content::Test { .. }))
+}
+
 /// Follows `extends` through at most `depth` files.
 fn content_within(path: &str, depth: usize) -> anyhow::Result<Content> {
     let text = text::read(path).map(|places| places.text).or_else(|error| {
