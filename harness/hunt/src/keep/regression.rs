@@ -160,7 +160,10 @@ impl Regression {
                 let plan = chain::prefix(&self.plan, &suspect.name, ROUNDS[0], round_time(suspect));
                 self.write(&plan, None, None, effort)?
             }
-            (Some(_), None) => self.reinforce(&self.plan, Reproducer::default(), effort)?,
+            (Some(_), None) => Reproducer {
+                is_whole: true,
+                ..self.reinforce(&self.plan, Reproducer::default(), effort)?
+            },
             (None, None) => {
                 let test = reproducer::shrink(
                     run,
@@ -175,7 +178,9 @@ impl Regression {
                     true => test,
                     false => {
                         let plan = test.file.as_deref().map(read).transpose()?;
-                        self.reinforce(plan.as_ref().unwrap_or(&self.plan), test, effort)?
+                        let is_whole = test.is_whole || plan.is_none();
+                        let plan = plan.as_ref().unwrap_or(&self.plan);
+                        Reproducer { is_whole, ..self.reinforce(plan, test, effort)? }
                     }
                 }
             }

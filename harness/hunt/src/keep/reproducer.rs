@@ -38,6 +38,8 @@ pub(crate) struct Reproducer {
     pub(crate) file: Option<PathBuf>,
     /// Whether that file is from before this hunt.
     pub(crate) is_old: bool,
+    /// Whether the test has all faults of the run that showed the anomaly.
+    pub(crate) is_whole: bool,
     /// The folder of a run of the test that has shown the anomaly.
     pub(crate) run: Option<PathBuf>,
     /// How often the anomaly recurred, or why there is no smaller test.
@@ -52,6 +54,15 @@ pub(crate) struct Reproducer {
     pub(crate) rate: Option<Frequency>,
     /// The names of the anomalies of the same run that it does not show: they may have another cause.
     pub(crate) unshown: BTreeSet<String>,
+}
+
+impl Reproducer {
+    /// How often the anomaly recurred, and whether that was with all faults of its run; or why there is
+    /// no test.
+    pub(crate) fn recurrence(&self) -> String {
+        let is_counted = self.file.is_some() && self.rate.is_some();
+        format!("{}{}", self.words, if self.is_whole && is_counted { "; not shrunk" } else { "" })
+    }
 }
 
 /// Where the test of an anomaly is written: in `folder`, with a name that is neither in use nor
@@ -134,11 +145,11 @@ fn smallest(test: &Path, summary: ShrinkSummary, output: &str) -> Reproducer {
     let file = [test.to_owned(), plan].into_iter().find(|file| file.is_file());
     let ShrinkSummary { rate, settings, is_whole, run } = summary;
     let words = match &file {
-        Some(_) => rate.map(|rate| format!("{rate}{}", if is_whole { "; not shrunk" } else { "" })),
+        Some(_) => rate.map(|rate| rate.to_string()),
         None => output.lines().map(str::trim).rfind(|line| !line.is_empty()).map(str::to_owned),
     };
     let words = words.unwrap_or_default();
-    Reproducer { file, run, words, settings, rate, ..Reproducer::default() }
+    Reproducer { file, is_whole, run, words, settings, rate, ..Reproducer::default() }
 }
 
 #[cfg(test)]
@@ -163,6 +174,9 @@ mod tests {
         assert_eq!(found.words, "2 of 3 runs (67 %; in the long run probably 21–94 %)");
         assert_eq!(found.rate, Some(Frequency { found: 2, of: 3 }));
         assert_eq!(found.file.as_ref(), Some(&test));
+        assert_eq!(found.recurrence(), found.words);
+        let whole = smallest(&test, ShrinkSummary { is_whole: true, ..summary() }, "");
+        assert_eq!(whole.recurrence(), format!("{}; not shrunk", found.words));
         assert_eq!(
             free_file(dir.path(), "stale-read", &[], None),
             dir.path().join("stale-read-2.toml")

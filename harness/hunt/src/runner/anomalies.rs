@@ -293,6 +293,7 @@ impl HuntState<'_> {
             &smallest.unshown,
         );
         let folder = smallest.run.as_deref().map(|run| self.relative(run));
+        let recurs = smallest.recurrence();
         let found = &mut self.found[i];
         if found.test.is_some() && smallest.file.is_none() {
             // Another run has not led to a better test.
@@ -303,7 +304,7 @@ impl HuntState<'_> {
                 symptoms::explained(run, &found.anomalies.iter().cloned().collect_set())?;
             *found = Found { reason, diagram, explanation, folder, history: None, ..found.clone() };
         }
-        found.recurs = smallest.words;
+        found.recurs = recurs;
         found.settings = smallest.settings.or(found.settings.take());
         if smallest.rate.is_some_and(|rate| rate.found > 0) {
             let cause = smallest.cause.map(|(cause, plan)| {
