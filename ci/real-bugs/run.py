@@ -6,7 +6,8 @@
 The steps:
     kept    the test in this folder shows the bug often enough in 10 runs
     hunt    `danso hunt SYSTEM` shows the bug with two of three seeds, and the test that the first of
-            them writes shows it often enough in 10 runs. Prints the times and these counts
+            them writes shows it often enough in 10 runs. Prints the times and these counts. A hunt
+            that ends at another bug with the same anomaly is replaced, up to three times
     fixed   one hunt of a fixed version does not show the bug
 
 The versions are installed first. $DANSO is the binary (target/release/danso). Hunts and failed steps
@@ -33,6 +34,8 @@ OUT = Path("danso-hunts/real-bugs").absolute()
 STEPS = ["kept", "hunt", "fixed"]
 REPLAYS = 10
 SEEDS, SEEDS_NEEDED = 3, 2
+# How many hunts are replaced because another bug has ended them.
+MAX_REPLACED = 3
 # The version that the distribution has.
 PACKAGED = "packaged"
 
@@ -66,9 +69,17 @@ class Bug:
 
     def found_by(self, hunt: Document) -> list[Document]:
         """The findings of a hunt that show it, the earliest first."""
-        every = (found for group in hunt["found"] for found in [group, *group["related"]])
-        kept = (found for found in every if found["folder"])
+        kept = (found for found in findings_of(hunt) if found["folder"])
         return [found for found in kept if self.shows_in(Path(hunt["folder"], found["folder"]))]
+
+    def is_named_by(self, hunt: Document) -> bool:
+        """Whether a hunt has an anomaly with one of its names, at which `--until` ends."""
+        symptoms = (symptom for found in findings_of(hunt) for symptom in found["anomalies"])
+        return any(symptom.split(": ")[0] in self.anomalies.split(",") for symptom in symptoms)
+
+
+def findings_of(hunt: Document) -> list[Document]:
+    return [found for group in hunt["found"] for found in [group, *group["related"]]]
 
 
 def read_bugs() -> list[Bug]:
@@ -124,12 +135,16 @@ def hunt(bug: Bug, first_seed: int, budget: str) -> bool:
     """Hunts with one seed after the other, until the result is certain."""
     seconds: list[str] = []
     tests: list[Path] = []
-    hunts = 0
+    hunts = replaced = 0
     while len(seconds) < SEEDS_NEEDED and hunts - len(seconds) <= SEEDS - SEEDS_NEEDED:
-        options = [f"--seed={first_seed + hunts}", f"--budget={budget}", f"--until={bug.anomalies}"]
+        options = [f"--seed={first_seed + hunts + replaced}", f"--budget={budget}", f"--until={bug.anomalies}"]
         result = danso_hunt(bug.system, bug.affected, *options)
-        hunts += 1
         findings = bug.found_by(result)
+        if not findings and bug.is_named_by(result) and replaced < MAX_REPLACED:
+            replaced += 1
+            print(f"{'':7}{bug.name:16} another bug has ended the hunt {result['folder']}", flush=True)
+            continue
+        hunts += 1
         seconds += [f"{found['after_ms'] / 1000:.0f}" for found in findings[:1]]
         tests += [Path(result["folder"], found["test"]) for found in findings if found["test"]]
     is_found = report(len(seconds) >= SEEDS_NEEDED, bug, f"{len(seconds)} of {hunts} hunts show it")
