@@ -57,20 +57,17 @@ class Bug:
     def system(self) -> str:
         return self.name.split("-")[0]
 
+    def is_symptom(self, anomaly: Document) -> bool:
+        text = "\n".join([anomaly["because"], *anomaly["explain"]])
+        return anomaly["name"] in self.anomalies.split(",") and re.search(self.text, text) is not None
+
     def shows_in(self, run: Path) -> bool:
         """Whether an anomaly of this run folder is its symptom."""
-        results = json.loads((run / "results.json").read_text())
-        return any(
-            re.search(self.text, "\n".join([anomaly["because"], *anomaly["explain"]]))
-            for checker in results["checkers"]
-            for anomaly in checker["anomalies"]
-            if anomaly["name"] in self.anomalies.split(",")
-        )
+        return any(map(self.is_symptom, anomalies_of(run)))
 
     def found_by(self, hunt: Document) -> list[Document]:
         """The findings of a hunt that show it, the earliest first."""
-        kept = (found for found in findings_of(hunt) if found["folder"])
-        return [found for found in kept if self.shows_in(Path(hunt["folder"], found["folder"]))]
+        return [found for found, run in kept_runs(hunt) if any(map(self.is_symptom, own_anomalies(found, run)))]
 
     def is_named_by(self, hunt: Document) -> bool:
         """Whether a hunt has an anomaly with one of its names, at which `--until` ends."""
@@ -80,6 +77,24 @@ class Bug:
 
 def findings_of(hunt: Document) -> list[Document]:
     return [found for group in hunt["found"] for found in [group, *group["related"]]]
+
+
+def kept_runs(hunt: Document) -> list[tuple[Document, Path]]:
+    """The findings that have a run folder, each with that folder."""
+    return [(found, Path(hunt["folder"], found["folder"])) for found in findings_of(hunt) if found["folder"]]
+
+
+def anomalies_of(run: Path) -> list[Document]:
+    results = json.loads((run / "results.json").read_text())
+    return [anomaly for checker in results["checkers"] for anomaly in checker["anomalies"]]
+
+
+def own_anomalies(found: Document, run: Path) -> list[Document]:
+    """The time and the test of a crash are those of its message alone, even if its run has other crashes."""
+    anomalies, explanation = anomalies_of(run), found.get("explanation")
+    if explanation and explanation["name"] == "node-crashed":
+        return [anomalies[explanation["anomaly"]]]
+    return anomalies
 
 
 def read_bugs() -> list[Bug]:
@@ -157,7 +172,7 @@ def hunt(bug: Bug, first_seed: int, budget: str) -> bool:
 def fixed(bug: Bug, seed: int, budget: str) -> bool:
     result = danso_hunt(bug.system, bug.fixed, f"--seed={seed}", f"--budget={budget}", "--shrink=0s")
     # A hunt that tested nothing does not show that the bug is fixed.
-    passed = not bug.found_by(result) and result["verdict"] != "unknown"
+    passed = not any(bug.shows_in(run) for _, run in kept_runs(result)) and result["verdict"] != "unknown"
     return report(passed, bug, f"the hunt of {bug.fixed} is {result['verdict']}: {result['reason']}")
 
 
