@@ -54,7 +54,7 @@ def main() -> None:
             script += f"(cd harness/{package} && test={quoted[test]} && $test {arguments}) || failed=1\n"
         else:
             script += f"{quoted['danso']} suite ci/guest/arm --jobs 1 || failed=1\n"
-    sources = guest.call("git", "ls-files", "-z", "ci/guest", "ci/testing", "docs/examples", "harness")
+    sources = guest.call("git", "ls-files", "-z", "ci/guest", "ci/crates/testing", "docs/examples", "harness")
     files = [ROOT / name for name in sources.split("\0") if name]
     files += programs.values()
     if "running 0 tests" in guest.run("aarch64", PACKAGES, files, script + "exit $failed", minutes=120, show=True):

@@ -1,5 +1,5 @@
 //! Entry points for fuzzers: each passes any bytes to a parser, and panics only if that has a bug.
-//! The readers of histories have theirs in `ci/fuzz`.
+//! The readers of histories have theirs in `ci/crates/fuzz`.
 
 use crate::codec::{self, json};
 use crate::{Rng, Timestamp};

@@ -1,5 +1,5 @@
-//! Entry points for `ci/fuzz`, one for each hand-written protocol or parser. Whatever the input is,
-//! none may panic, run without end or allocate without bound.
+//! Entry points for `ci/crates/fuzz`, one for each hand-written protocol or parser. Whatever the
+//! input is, none may panic, run without end or allocate without bound.
 
 use danso_vocab::Value;
 
@@ -94,9 +94,9 @@ mod tests {
 
     use super::*;
 
-    /// The inputs that `ci/fuzz` starts with.
+    /// The inputs that `ci/crates/fuzz` starts with.
     fn corpus(name: &str) -> Vec<Vec<u8>> {
-        let folder = format!("{}/../../ci/fuzz/corpus/{name}", env!("CARGO_MANIFEST_DIR"));
+        let folder = format!("{}/../../ci/crates/fuzz/corpus/{name}", env!("CARGO_MANIFEST_DIR"));
         let mut files: Vec<_> =
             std::fs::read_dir(folder).unwrap().map(|f| f.unwrap().path()).collect();
         files.retain(|file| file.file_name().unwrap().to_string_lossy().starts_with("seed-"));

@@ -16,7 +16,7 @@ const RECORDED: [&str; 8] = [
 ];
 
 fn seed(name: impl std::fmt::Display) -> Vec<u8> {
-    std::fs::read(danso_testing::root().join(format!("ci/fuzz/corpus/calls/seed-{name}")))
+    std::fs::read(danso_testing::root().join(format!("ci/crates/fuzz/corpus/calls/seed-{name}")))
         .expect("a seed")
 }
 

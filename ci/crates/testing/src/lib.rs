@@ -17,7 +17,7 @@ pub use skip::{Requirement, skip};
 /// The root of the repository.
 pub fn root() -> PathBuf {
     let manifest = Path::new(env!("CARGO_MANIFEST_DIR"));
-    manifest.ancestors().nth(2).expect("this crate is two folders below the root").to_owned()
+    manifest.ancestors().nth(3).expect("this crate is three folders below the root").to_owned()
 }
 
 /// Whether tests run at full length, as in `ci/nightly`. A test that only runs there is

@@ -212,7 +212,7 @@ fn sources(krate: &str) -> Vec<Source> {
 }
 
 fn all_sources(krate: &str) -> Vec<Source> {
-    let src = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../../harness/{krate}/src"));
+    let src = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../../../harness/{krate}/src"));
     let (mut folders, mut sources) = (vec![src.clone()], Vec::new());
     while let Some(folder) = folders.pop() {
         for entry in std::fs::read_dir(folder).unwrap() {

@@ -132,7 +132,7 @@ const FILE_LINES: usize = 600;
 const NODE_LINES: usize = 400;
 
 fn root() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").canonicalize().unwrap()
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..").canonicalize().unwrap()
 }
 
 fn metadata() -> Metadata {
@@ -241,7 +241,7 @@ const BANNED: &[(&str, &str)] = &[
 #[test]
 fn what_is_banned_stays_out() {
     for (path, text) in sources() {
-        if path.ends_with("ci/tidy/tests/tidy.rs") {
+        if path.ends_with("ci/crates/tidy/tests/tidy.rs") {
             continue;
         }
         for (banned, why) in BANNED {
@@ -253,7 +253,7 @@ fn what_is_banned_stays_out() {
 #[test]
 fn every_unsafe_block_says_why_it_is_sound() {
     for (path, text) in sources() {
-        if path.ends_with("ci/tidy/tests/tidy.rs") {
+        if path.ends_with("ci/crates/tidy/tests/tidy.rs") {
             continue;
         }
         let lines: Vec<&str> = text.lines().collect();
@@ -283,7 +283,7 @@ fn only_the_command_line_prints() {
             || test
             || relative.starts_with("harness/cli")
             || relative.starts_with("targets")
-            || relative.starts_with("ci/browser")
+            || relative.starts_with("ci/crates/browser")
         {
             continue;
         }
@@ -298,7 +298,7 @@ fn only_the_command_line_prints() {
 /// outdated.
 #[test]
 fn the_fuzz_targets_lock_what_the_readers_need() {
-    let lock = std::fs::read_to_string(root().join("ci/fuzz/Cargo.lock")).unwrap();
+    let lock = std::fs::read_to_string(root().join("ci/crates/fuzz/Cargo.lock")).unwrap();
     let (_, vocab) = lock.split_once("name = \"danso-vocab\"").unwrap();
     let (locked, _) = vocab.split_once("]").unwrap();
     let metadata = metadata();
@@ -312,6 +312,6 @@ fn the_fuzz_targets_lock_what_the_readers_need() {
         .collect();
     assert!(
         missing.is_empty(),
-        "run `cargo update --workspace` in ci/fuzz: {missing:?} are missing from its lock file"
+        "run `cargo update --workspace` in ci/crates/fuzz: {missing:?} are missing from its lock file"
     );
 }

@@ -6,7 +6,7 @@
 
 use crate::log;
 
-const ALLOWED: &str = include_str!("../../allowed-skips");
+const ALLOWED: &str = include_str!("../../../allowed-skips");
 
 /// States what a test requires: a `bool` that must be true, or an `Option`, whose value is returned.
 /// Otherwise the test is skipped. The text names what is missing, then how to provide it.

@@ -38,7 +38,7 @@ type Graph = BTreeMap<Vec<String>, BTreeSet<Vec<String>>>;
 #[test]
 fn modules_do_not_import_each_other_in_cycles() {
     for krate in CRATES {
-        let src = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(krate).join("src");
+        let src = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..").join(krate).join("src");
         let mut texts = BTreeMap::new();
         collect(&src, &[], &mut texts);
         let graph = graph(&texts);

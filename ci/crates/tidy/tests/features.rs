@@ -28,5 +28,5 @@ fn tests_enable_no_further_features_in_the_dependencies_of_the_binary() {
     let tested = crates("--workspace --edges normal,dev");
     let differing = tested.symmetric_difference(&built).filter(|it| names.contains(&it.0));
     let differing = Vec::from_iter(differing);
-    assert!(differing.is_empty(), "enable these in ci/features/Cargo.toml: {differing:#?}");
+    assert!(differing.is_empty(), "enable these in ci/crates/features/Cargo.toml: {differing:#?}");
 }

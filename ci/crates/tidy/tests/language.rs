@@ -16,7 +16,7 @@ const IN_TEXTS: usize = 0;
 const IN_CODE: usize = 10;
 
 fn root() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").canonicalize().unwrap()
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..").canonicalize().unwrap()
 }
 
 /// The project's files with this extension, and their text.
@@ -83,7 +83,7 @@ fn texts_for_users_have_no_more_banned_words() {
 #[test]
 fn names_and_comments_have_no_more_banned_words() {
     let mut found = Vec::new();
-    for (name, text) in files("rs").iter().filter(|(name, _)| !name.starts_with("ci/tidy")) {
+    for (name, text) in files("rs").iter().filter(|(name, _)| !name.starts_with("ci/crates/tidy")) {
         for piece in pieces(text).iter().filter(|piece| piece.kind != Kind::Text) {
             let words = banned(BANNED, &piece.text).into_iter();
             found.extend(words.map(|word| format!("{name}:{}: {word}", piece.line)));
