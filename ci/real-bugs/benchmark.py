@@ -81,7 +81,7 @@ def read_cases() -> list[Case]:
         rows = csv.DictReader(file, delimiter="\t", quoting=csv.QUOTE_NONE)
         cases = [read_case(row) for row in rows]
     cases += [Case(f"systems/{bug.name}", ".", bug.system, NONE, bug.anomalies, bug) for bug in read_bugs()]
-    for canary in sorted((ROOT / "ci" / "canary").glob("*/*.toml")):
+    for canary in sorted((ROOT / "targets" / "bundled").glob("*/*.toml")):
         target, bug = canary.parent.name, canary.stem
         cases.append(Case(f"planted/{target}/{bug}", ".", f"{target} --bug {bug}", target))
     return cases

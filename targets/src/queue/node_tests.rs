@@ -1,5 +1,5 @@
 //! Tests a single node with the requests that curl would send: the commands of
-//! `ci/canary/queue/README.md`.
+//! `targets/bundled/queue/README.md`.
 
 use std::net::TcpListener;
 use std::time::Duration;

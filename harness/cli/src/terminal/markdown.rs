@@ -251,7 +251,7 @@ mod tests {
         let shown = "  see faults, the manual (danso help ci) and it <https://x.y>, not [this]\n";
         assert_eq!(plain(links, 100), shown);
         assert_eq!(
-            plain("[record](../ci/canary/README.md)\n![report](report.png)", 100),
+            plain("[record](../targets/bundled/README.md)\n![report](report.png)", 100),
             "  record\n"
         );
     }

@@ -1,11 +1,12 @@
 //! Every planted bug is found with its named anomaly, and the same system without the bug is valid.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::Command;
 
 use crate::harness::{DANSO, Ran, counted, danso, install, project, shell, turn};
 
-/// A planted bug, `ci/canary/TARGET/BUG.toml`, or an unmodified system, `ci/modes/NAME.toml`.
+/// A file in `targets/bundled`: a planted bug, `TARGET/BUG.toml`, or an unmodified system,
+/// `TARGET/modes/NAME.toml`, which is named `modes/NAME`.
 pub(crate) struct Canary {
     pub(crate) name: String,
     pub(crate) path: PathBuf,
@@ -13,24 +14,19 @@ pub(crate) struct Canary {
 
 /// All of them, by name.
 pub(crate) fn files() -> Vec<Canary> {
-    let entries = |dir: &Path| {
-        let mut found: Vec<_> =
-            std::fs::read_dir(dir).unwrap().map(|e| e.unwrap().path()).collect();
-        found.sort();
-        found
+    let matching = |pattern: &str| {
+        let pattern = project().join("targets/bundled").join(pattern);
+        let paths: Vec<_> =
+            glob::glob(pattern.to_str().unwrap()).unwrap().map(Result::unwrap).collect();
+        assert!(!paths.is_empty(), "no file matches {}", pattern.display());
+        paths
     };
-    let folder = project().join("ci/canary");
-    let targets = entries(&folder).into_iter().filter(|p| p.is_dir());
-    let modes = project().join("ci/modes");
-    let files = targets.chain([modes]).flat_map(|target| entries(&target));
-    let tests = files.filter(|p| p.extension().is_some_and(|e| e == "toml"));
-    let named = tests.map(|path| {
-        let ci = project().join("ci");
-        let name = path.strip_prefix(&folder).or_else(|_| path.strip_prefix(ci));
-        let name = name.unwrap().with_extension("");
-        Canary { name: name.to_string_lossy().into_owned(), path }
-    });
-    named.collect()
+    let named = |path: PathBuf| {
+        let folder = path.parent().unwrap().file_name().unwrap();
+        let name = format!("{}/{}", folder.display(), path.file_stem().unwrap().display());
+        Canary { name, path }
+    };
+    ["*/*.toml", "*/modes/*.toml"].into_iter().flat_map(matching).map(named).collect()
 }
 
 #[test]
@@ -47,7 +43,7 @@ fn every_bug_has_a_canary() {
         }
         if let Some(bug) = line.trim().strip_prefix("--bug ") {
             let name = format!("{target}/{}", bug.split_whitespace().next().unwrap());
-            assert!(canaries.contains(&name), "{name} has no ci/canary/{name}.toml");
+            assert!(canaries.contains(&name), "{name} has no targets/bundled/{name}.toml");
             bugs += 1;
         }
     }
@@ -64,7 +60,7 @@ fn every_expected_anomaly_is_one_that_a_checker_can_find() {
 
 fn is_found(canary: &str) {
     let _turn = turn();
-    let mut command = Command::new(project().join("ci/canary/run"));
+    let mut command = Command::new(project().join("ci/runner/canaries"));
     command.args(["--quick", "--no-twins", canary]);
     Ran::new(&command.env("DANSO", DANSO).output().unwrap()).exits(0);
 }
@@ -97,7 +93,7 @@ canaries! {
 #[test]
 fn a_twin_keeps_the_expectations_of_its_file() {
     let (_turn, dir) = (turn(), tempfile::tempdir().unwrap());
-    let canary = project().join("ci/canary/raft-kv/stale-read.toml");
+    let canary = project().join("targets/bundled/raft-kv/stale-read.toml");
     let args = ["run", canary.to_str().unwrap(), "--bug=none", "--faults=none", "--time=200ms"];
     counted(dir.path(), 200, &args).exits(0).says("expected    not met: ");
 }
@@ -113,7 +109,7 @@ fn a_missed_bug_is_retried_and_listed_but_an_error_fails() {
     install(&dir.path().join("script"), &dir.path().join("danso"));
     let run = |first: u8| {
         let variables = format!("FIRST={first} TMPDIR={0} DANSO={0}/danso", dir.path().display());
-        let canary = "ci/canary/run --quick --no-twins raft-kv/stale-read";
+        let canary = "ci/runner/canaries --quick --no-twins raft-kv/stale-read";
         shell(&project(), &format!(". ci/count-skips; {variables} {canary}"))
     };
     run(0).exits(0).says("retried: 1\n  canary raft-kv/stale-read: attempt 1 of 6: seed 1: exit 0");

@@ -64,7 +64,7 @@ fn every_planted_bug_is_listed_with_the_anomalies_of_its_canary() {
         if target == "modes" {
             continue;
         }
-        let readme = format!("ci/canary/{target}/README.md");
+        let readme = format!("targets/bundled/{target}/README.md");
         assert!(manual.contains(&readme), "docs/systems/targets.md does not link to {readme}");
         let page = std::fs::read_to_string(project().join(&readme)).unwrap();
         let row = page.lines().find(|line| line.starts_with(&format!("| `{bug}` |")));
@@ -102,8 +102,8 @@ fn every_link_leads_to_a_file_and_a_heading() {
 fn documents() -> impl Iterator<Item = PathBuf> {
     let patterns = [
         "docs/**/*.md",
-        "ci/canary/*.md",
-        "ci/canary/*/README.md",
+        "targets/bundled/*.md",
+        "targets/bundled/*/README.md",
         "targets/external/README.md",
         "targets/external/*/README.md",
     ];

@@ -5,7 +5,7 @@ use crate::harness::{counted, danso, finds_bug, latest, project, results, turn};
 #[test]
 fn a_violation_ends_the_load_and_the_report_is_complete() {
     let _turn = turn();
-    let canary = project().join("ci/canary/raft-kv/stale-read.toml");
+    let canary = project().join("targets/bundled/raft-kv/stale-read.toml");
     let canary = canary.to_str().unwrap();
     let dir = tempfile::tempdir().unwrap();
     let args = ["run", canary, "--time", "60s", "--check-live", "--seed"];

@@ -19,7 +19,7 @@ fn run(dir: &Path, args: &[&str], code: i32) -> PathBuf {
 
 /// The report of a run in which this canary's bug shows: not every run shows it.
 fn invalid(dir: &Path, canary: &str) -> PathBuf {
-    let canary = project().join("ci/canary").join(canary).display().to_string();
+    let canary = project().join("targets/bundled").join(canary).display().to_string();
     finds_bug(5, |seed| danso(dir, &["run", &canary, "--seed", seed]));
     latest(dir).join("report.html")
 }

@@ -44,9 +44,13 @@ fn assert_visible(browser: &Browser, report: &Path) {
 /// Runs a canary, tests both screens, and returns its explanation.
 fn explained(canary: &str) -> serde_json::Value {
     let (_turn, dir) = (turn(), tempfile::tempdir().unwrap());
-    std::os::unix::fs::symlink(project().join("ci"), dir.path().join("ci")).unwrap();
+    std::os::unix::fs::symlink(project().join("targets"), dir.path().join("targets")).unwrap();
     let ran = finds_bug(5, |seed| {
-        on_terminal(dir.path(), "NO_COLOR=1", &format!("run ci/canary/{canary}.toml --seed {seed}"))
+        on_terminal(
+            dir.path(),
+            "NO_COLOR=1",
+            &format!("run targets/bundled/{canary}.toml --seed {seed}"),
+        )
     });
     assert_fits(&ran, "✗", 24);
     let run = latest(dir.path());

@@ -112,7 +112,7 @@ fn what_cannot_be_shrunk_is_refused_with_the_reason() {
 fn a_planted_bug_becomes_a_small_test() {
     let _turn = turn();
     let dir = tempfile::tempdir().unwrap();
-    let canary = project().join("ci/canary/raft-kv/stale-read.toml");
+    let canary = project().join("targets/bundled/raft-kv/stale-read.toml");
     finds_bug(3, |seed| danso(dir.path(), &["run", canary.to_str().unwrap(), "--seed", seed]));
     let run = latest(dir.path()).display().to_string();
     // The history of a run folder, which determines the model automatically.

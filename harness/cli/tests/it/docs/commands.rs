@@ -184,7 +184,7 @@ pub(super) fn works(page: &Path, runs: Runs) {
     // The reader of these parts has only the binary. Others are as in a checkout.
     let is_for_newcomers =
         ["start", "guides"].iter().any(|it| page.parent().unwrap().ends_with(it));
-    for folder in ["ci", "docs"].into_iter().filter(|_| !is_for_newcomers) {
+    for folder in ["ci", "docs", "targets"].into_iter().filter(|_| !is_for_newcomers) {
         let original = project().join(folder);
         // A hunt writes the test that it finds beside its own.
         if text.contains(&format!("danso hunt {folder}/")) {

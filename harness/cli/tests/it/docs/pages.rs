@@ -1,4 +1,4 @@
-//! One test for each page of the manual or of `ci/canary` that shows commands.
+//! One test for each page of the manual or of `targets/bundled` that shows commands.
 
 use std::path::{Path, PathBuf};
 
@@ -65,8 +65,8 @@ pages! {
     watches_and_leases: Nightly,
     writing_workloads: Nightly,
 
-    // The pages in `ci/canary`.
-    canary: Always,
+    // The pages in `targets/bundled`.
+    bundled: Always,
     batch: Always,
     cache: Always,
     crdt: Always,

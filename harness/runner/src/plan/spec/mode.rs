@@ -71,7 +71,7 @@ mod tests {
 
     #[test]
     fn the_mode_of_a_bug_is_that_of_its_canary() {
-        let canaries = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../ci/canary");
+        let canaries = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../targets/bundled");
         for target in TARGETS {
             for bug in target.bugs {
                 let path = canaries.join(target.name).join(format!("{}.toml", bug.name));

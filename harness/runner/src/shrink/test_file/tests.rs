@@ -112,7 +112,7 @@ fn partitions_are_identified_by_their_links() {
 #[test]
 fn canaries_can_be_written_down_and_what_cannot_is_refused() {
     let dir = tempfile::tempdir().unwrap();
-    let canaries = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../ci/canary");
+    let canaries = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../targets/bundled");
     let written = |canary: &str| {
         let file = canaries.join(canary).with_extension("toml");
         let plan = plan(dir.path(), &std::fs::read_to_string(file).unwrap());
