@@ -25,7 +25,7 @@ fn shrunk(history: &History, model: &str) -> usize {
 }
 
 fn example(name: &str) -> History {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../ci/examples");
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/examples/histories");
     read(std::fs::File::open(folder.join(name)).unwrap(), &Options::default()).unwrap().history
 }
 

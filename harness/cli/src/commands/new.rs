@@ -37,9 +37,9 @@ const CRATE_MANIFEST: &str = include_str!("new/crate/manifest.toml");
 const CRATE_TEST: &str = include_str!("new/crate/test.rs");
 const CRATE_TEST_FILE: &str = include_str!("new/crate/test.toml");
 const CRATE_SERVER: &str = include_str!("new/crate/sum_server.py");
-const GITHUB: &str = include_str!("../../../../ci/templates/github-actions.yml");
-const KUBERNETES: &str = include_str!("../../../../ci/templates/kubernetes-job.yml");
-const GITLAB: &str = include_str!("../../../../ci/templates/gitlab-ci.yml");
+const GITHUB: &str = include_str!("../../templates/github-actions.yml");
+const KUBERNETES: &str = include_str!("../../templates/kubernetes-job.yml");
+const GITLAB: &str = include_str!("../../templates/gitlab-ci.yml");
 
 /// What `new` writes.
 #[derive(Clone, Copy, ValueEnum)]

@@ -12,7 +12,7 @@ use crate::package::{INSTALLERS, forwarding_packages, has_installers};
 use crate::privileges::{confined, unprivileged};
 
 fn template(name: &str) -> String {
-    std::fs::read_to_string(project().join("ci/templates").join(name)).unwrap()
+    std::fs::read_to_string(project().join("harness/cli/templates").join(name)).unwrap()
 }
 
 fn yaml(name: &str) -> Yaml {

@@ -11,7 +11,7 @@ use crate::harness::{danso, project};
 #[test]
 fn the_levels_that_hold_are_reported_with_a_counterexample() {
     let dir = tempfile::tempdir().unwrap();
-    let file = project().join("ci/examples/replicas.jsonl");
+    let file = project().join("docs/examples/histories/replicas.jsonl");
     let file = file.to_str().unwrap();
     let check = |more: &[&str]| danso(dir.path(), &[&["check", file, "--model"], more].concat());
     check(&["register", "--consistency", "all"])

@@ -12,18 +12,24 @@ use crate::harness::{danso, project};
 #[test]
 fn files_of_applications_are_decided() {
     let check = |args: &[&str]| danso(&project(), &[&["check"], args].concat());
-    check(&["ci/examples/requests.jsonl", "--model", "register"]).exits(1).says("stale-read");
-    check(&["ci/examples/requests.csv", "--model", "cas-register"]).exits(0).says("4 operations");
-    check(&["ci/examples/porcupine.json", "--model", "kv"]).exits(0).says("nanoseconds");
+    check(&["docs/examples/histories/requests.jsonl", "--model", "register"])
+        .exits(1)
+        .says("stale-read");
+    check(&["docs/examples/histories/requests.csv", "--model", "cas-register"])
+        .exits(0)
+        .says("4 operations");
+    check(&["docs/examples/histories/porcupine.json", "--model", "kv"])
+        .exits(0)
+        .says("nanoseconds");
 }
 
 #[test]
 fn several_files_are_one_history() {
     let dir = tempfile::tempdir().unwrap();
     let proof = dir.path().join("proof.json");
-    let (proof, etcd) = (proof.to_str().unwrap(), "ci/examples/etcd");
-    let one = "ci/examples/etcd/client-1/operations.json";
-    let two = "ci/examples/etcd/client-2/operations.json";
+    let (proof, etcd) = (proof.to_str().unwrap(), "docs/examples/histories/etcd");
+    let one = "docs/examples/histories/etcd/client-1/operations.json";
+    let two = "docs/examples/histories/etcd/client-2/operations.json";
     let model = ["--model", "cas-register"];
     let run = |args: &[&str]| danso(&project(), args);
     // Each client on its own reads values that it never wrote.

@@ -123,7 +123,11 @@ fn a_missing_fsync_is_a_lost_write_after_a_power_failure() {
 #[test]
 fn only_a_terminal_gets_colours() {
     let dir = tempfile::tempdir().unwrap();
-    std::fs::copy(project().join("ci/examples/stale-read.edn"), dir.path().join("h.edn")).unwrap();
+    std::fs::copy(
+        project().join("docs/examples/histories/stale-read.edn"),
+        dir.path().join("h.edn"),
+    )
+    .unwrap();
     let check = "check h.edn --model cas-register";
     let has_colour = |ran: Ran| ran.exits(1).says("Stale read").out.contains('\x1b');
     assert!(has_colour(on_terminal(dir.path(), "", check)));

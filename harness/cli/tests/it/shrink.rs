@@ -6,7 +6,7 @@ use std::fmt::Write;
 use crate::harness::{conclusive, danso, finds_bug, latest, project, results, turn};
 
 fn example(name: &str) -> String {
-    project().join("ci/examples").join(name).to_string_lossy().into_owned()
+    project().join("docs/examples/histories").join(name).to_string_lossy().into_owned()
 }
 
 #[test]

@@ -241,7 +241,7 @@ fn expected_anomalies_must_be_known() {
 #[test]
 fn isolation_levels_are_required_by_flag_or_parameter() {
     let check = |more: &[&str]| {
-        let usual = ["check", "ci/examples/write-skew.edn", "--model", "list-append"];
+        let usual = ["check", "docs/examples/histories/write-skew.edn", "--model", "list-append"];
         danso(&project(), &[&usual, more].concat())
     };
     let border = "Ruled out: repeatable-read (G2-item), and every stronger level.";
@@ -372,9 +372,9 @@ fn histories_from_anywhere_are_judged_or_refused_with_their_place() {
 #[test]
 fn histories_of_transactions_lead_to_their_model() {
     let check = |args: &[&str]| danso(&project(), &[&["check"], args].concat());
-    let txns = "ci/examples/write-skew.edn";
+    let txns = "docs/examples/histories/write-skew.edn";
     check(&[txns]).exits(254).says("--model is missing: add --model list-append");
-    check(&["ci/examples/stale-read.edn"]).exits(254).says("register, cas-register");
+    check(&["docs/examples/histories/stale-read.edn"]).exits(254).says("register, cas-register");
     // The command line of elle-cli.
     let elle = ["--consistency-models", "snapshot-isolation", "--cycle-search-timeout", "1000"];
     let elle = [&[txns, "--model", "list-append", "--verbose", "--directory", "out"], &elle[..]];
@@ -388,10 +388,10 @@ fn histories_of_transactions_lead_to_their_model() {
     let folder = store.path().to_string_lossy().into_owned();
     let report = |path| danso(&project(), &["report", path]);
     report("nowhere").exits(254).says("No such file");
-    report(txns).exits(254).says("danso check ci/examples/write-skew.edn --report");
+    report(txns).exits(254).says("danso check docs/examples/histories/write-skew.edn --report");
     check(&[&folder, "--model", "list-append"]).exits(1).says("history.edn");
     report(&folder).exits(254).says("not a run folder").says("did you mean").says("history.edn");
-    check(&["ci/examples", "--model", "list-append"]).exits(254).says("--merge");
+    check(&["docs/examples/histories", "--model", "list-append"]).exits(254).says("--merge");
 }
 
 #[test]
@@ -417,32 +417,47 @@ fn accounts_are_checked_by_name() {
         all.extend(args);
         danso(&project(), &all)
     };
-    check("ci/examples/set-replicas.jsonl", &["--model", "set"])
+    check("docs/examples/histories/set-replicas.jsonl", &["--model", "set"])
         .exits(1)
         .says("the final read of n3")
         .says("lost-element")
         .says("divergence");
-    check("ci/examples/set-full.edn", &["--model", "set-full"])
+    check("docs/examples/histories/set-full.edn", &["--model", "set-full"])
         .exits(1)
         .says("duplicate-element")
         .says("add of 3 (#6) was acknowledged");
     // The initial balance is unknown, and two snapshots disagree.
-    check("ci/examples/bank.edn", &["--model", "bank"]).exits(1).says("wrong-total");
+    check("docs/examples/histories/bank.edn", &["--model", "bank"]).exits(1).says("wrong-total");
     let total = ["--model", "bank", "--initial", r#"{"0": 10, "1": 10}"#];
-    check("ci/examples/bank.edn", &total).exits(1).says("p1's read (#1)").says("add up to 16");
-    check("ci/examples/bank.edn", &["--model", "lin-bank", "--initial", r#"{"0": 10, "1": 10}"#])
-        .exits(1);
-    check("ci/examples/long-fork.edn", &["--model", "long-fork"]).exits(1).says("long-fork");
-    let leased = |lease| check("ci/examples/lock.jsonl", &["--model", "lock", "--initial", lease]);
+    check("docs/examples/histories/bank.edn", &total)
+        .exits(1)
+        .says("p1's read (#1)")
+        .says("add up to 16");
+    check(
+        "docs/examples/histories/bank.edn",
+        &["--model", "lin-bank", "--initial", r#"{"0": 10, "1": 10}"#],
+    )
+    .exits(1);
+    check("docs/examples/histories/long-fork.edn", &["--model", "long-fork"])
+        .exits(1)
+        .says("long-fork");
+    let leased = |lease| {
+        check("docs/examples/histories/lock.jsonl", &["--model", "lock", "--initial", lease])
+    };
     leased("10000000").exits(1).says("stale-holder-accepted");
     leased("12000000").exits(1).says("two-holders").says("stale-holder-accepted");
-    check("ci/examples/queue.jsonl", &["--model", "set"]).exits(2).says("unknown operations");
+    check("docs/examples/histories/queue.jsonl", &["--model", "set"])
+        .exits(2)
+        .says("unknown operations");
 }
 
 #[test]
 fn a_closed_pipe_is_not_a_defect() {
     let dir = tempfile::tempdir().unwrap();
-    let check = format!("{DANSO} check {}", project().join("ci/examples/queue.jsonl").display());
+    let check = format!(
+        "{DANSO} check {}",
+        project().join("docs/examples/histories/queue.jsonl").display()
+    );
     // The reader has ended before danso starts.
     let said =
         shell(dir.path(), &format!("exec 3> >(true); wait $!; {check} --model queue >&3 || exit"));
@@ -453,7 +468,10 @@ fn a_closed_pipe_is_not_a_defect() {
 #[test]
 fn output_that_cannot_be_written_is_reported_and_not_a_verdict() {
     let dir = tempfile::tempdir().unwrap();
-    let check = format!("{DANSO} check {}", project().join("ci/examples/queue.jsonl").display());
+    let check = format!(
+        "{DANSO} check {}",
+        project().join("docs/examples/histories/queue.jsonl").display()
+    );
     let said = shell(dir.path(), &format!("{check} --model queue > /dev/full"));
     assert_eq!(said.code, Some(255), "{}", said.err);
     assert!(said.err.contains("free some space"), "{}", said.err);

@@ -32,7 +32,7 @@ fn the_calls_of_a_watcher_go_to_the_nodes_that_it_chooses() {
 fn recorded_histories_are_checked_and_shrunk() {
     let dir = tempfile::tempdir().unwrap();
     for (model, anomaly, left) in [("watch", "missing-event", 4), ("lease", "early-expiry", 4)] {
-        let file = project().join(format!("ci/examples/{model}.jsonl"));
+        let file = project().join(format!("docs/examples/histories/{model}.jsonl"));
         let args = [file.to_str().unwrap(), "--model", model];
         danso(dir.path(), &[&["check"], &args[..]].concat()).exits(1).says(anomaly);
         let shrink = [&["shrink"], &args[..], &["--out", "small.jsonl"]].concat();

@@ -271,19 +271,20 @@ fn an_indexed_job_hunts_in_shards() {
             "faults = 'kill,pause'\nload = { time = '4s', rate = 30 }\ntarget.kind = 'raft-kv'\n";
         std::fs::write(results.join("tests/kv.toml"), test).unwrap();
         // This cluster has one image, which lacks /tmp, and no storage class.
-        let job = std::fs::read_to_string(project().join("ci/templates/kubernetes-job.yml"))
-            .unwrap()
-            .replace(
-                "image: my-tests:1",
-                "image: localhost/node:1\n          workingDir: /results/tests",
-            )
-            .replace("- |\n", "- |\n              mkdir -p /tmp\n")
-            .replace(
-                "persistentVolumeClaim: { claimName: danso }",
-                &format!("hostPath: {{ path: {} }}", results.display()),
-            )
-            .replace(r#"cpu: "2""#, "cpu: 100m")
-            .replace("30m", "90s");
+        let job =
+            std::fs::read_to_string(project().join("harness/cli/templates/kubernetes-job.yml"))
+                .unwrap()
+                .replace(
+                    "image: my-tests:1",
+                    "image: localhost/node:1\n          workingDir: /results/tests",
+                )
+                .replace("- |\n", "- |\n              mkdir -p /tmp\n")
+                .replace(
+                    "persistentVolumeClaim: { claimName: danso }",
+                    &format!("hostPath: {{ path: {} }}", results.display()),
+                )
+                .replace(r#"cpu: "2""#, "cpu: 100m")
+                .replace("30m", "90s");
         std::fs::write(cluster.file("danso-job.yml"), &job).unwrap();
         for words in job.lines().filter_map(|line| line.strip_prefix("#     kubectl ")) {
             let ran = cluster.admin(words);

@@ -1,7 +1,7 @@
 # danso and Python in a container. DANSO_PACKAGE is the URL of a wheel or .deb of danso, or its
 # path in the build context. For a URL, also set DANSO_SHA256 to its checksum:
 #
-#     docker build --build-arg DANSO_PACKAGE=dist/danso_VERSION_amd64.deb -f ci/templates/Dockerfile -t danso .
+#     docker build --build-arg DANSO_PACKAGE=dist/danso_VERSION_amd64.deb -f harness/cli/templates/Dockerfile -t danso .
 #     docker run --rm danso
 #     docker run --rm -v "$PWD:/work" danso run my-app.toml
 #
