@@ -1,6 +1,6 @@
 """Runs danso's tests, each in a process of its own.
 
-  ci/test               the short suite of ci/short-suite.toml, with the build of `cargo run`
+  ci/test               the short suite of ci/runner/short-suite.toml, with the build of `cargo run`
   ci/test --full        all tests and all their random cases, with optimized checkers, and Clippy
   ci/test hunt:: sagas  the tests whose names contain one of these texts, with clusters or without
 
@@ -79,7 +79,7 @@ def parse_arguments() -> argparse.Namespace:
 def main() -> int:
     arguments = parse_arguments()
     found = TOOLS + build(ROOT, "test" if arguments.full else "dev")
-    short = ShortSuite(ROOT / "ci/short-suite.toml", [test for test in found if not test.is_nightly])
+    short = ShortSuite(ROOT / "ci/runner/short-suite.toml", [test for test in found if not test.is_nightly])
     patterns = [f"*{text}*" for text in arguments.texts or [""]]
     named = matching([test for test in found if not test.is_nightly], patterns)
     tests = [test for test in found if test.name in named]

@@ -1,4 +1,4 @@
-"""Which tests `ci/test` runs without `--full`, as `ci/short-suite.toml` says."""
+"""Which tests `ci/test` runs without `--full`, as `ci/runner/short-suite.toml` says."""
 
 from fnmatch import fnmatchcase
 from pathlib import Path

@@ -27,7 +27,7 @@ command = ["/bin/sh", "-c", "echo started"]
 
 fn main() -> ExitCode {
     let dir = tempfile::tempdir().unwrap();
-    let build = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../ci/images/build");
+    let build = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../ci/machines/images/build");
     assert!(Command::new(build).arg(dir.path()).args(IMAGES).status().unwrap().success());
     let mut tests = vec![TEST.to_owned()];
     tests.extend(IMAGES.map(|image| format!("{TEST}image = '{image}.tar'")));

@@ -21,7 +21,7 @@ const BUDGET: Duration = Duration::from_secs(600);
 /// The clusters of these systems that two processors can run.
 const JOBS: usize = 3;
 
-/// A bug of `ci/real-bugs`, and whether an experiment in a run of some plan shows it.
+/// A bug of `ci/measure/real-bugs`, and whether an experiment in a run of some plan shows it.
 type Bug = (&'static str, fn(&Experiment, &Plan) -> bool);
 
 fn is_at(experiment: &Experiment, call: &str, file: &str) -> bool {
@@ -170,7 +170,7 @@ fn recorded(system: &str) -> Option<(TestOptions, String)> {
         danso_testing::skip(&format!("{system} with crash points: {why}"));
         return None;
     }
-    let file = danso_testing::root().join(format!("ci/real-bugs/sites/{system}.tsv"));
+    let file = danso_testing::root().join(format!("ci/measure/real-bugs/sites/{system}.tsv"));
     Some((options, std::fs::read_to_string(file).unwrap()))
 }
 

@@ -1,4 +1,4 @@
-//! The logs of skips, retries and deferrals, which `ci/runner` or `ci/count-skips` creates and reads.
+//! The logs of skips, retries and deferrals, which `ci/runner` or `ci/runner/count-skips` creates and reads.
 
 use std::fs::OpenOptions;
 use std::io::Write;

@@ -36,7 +36,7 @@ mod tests {
     /// Runs [`example`] as `ci/nightly` does. Returns whether it passed, and the list of retries.
     fn run_example(failures: u32) -> (bool, String) {
         let output = Command::new("bash")
-            .args(["-ec", ". ci/count-skips; \"$0\" --exact retry::tests::example"])
+            .args(["-ec", ". ci/runner/count-skips; \"$0\" --exact retry::tests::example"])
             .arg(std::env::current_exe().unwrap())
             .env("EXAMPLE_FAILURES", failures.to_string())
             .current_dir(crate::root())

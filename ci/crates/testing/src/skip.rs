@@ -2,11 +2,11 @@
 //!
 //! Rust's test harness has no way to skip a running test, so a skip is printed, appended to the file
 //! that `DANSO_SKIP_LOG` names, and counted by `ci/test`. With `DANSO_NO_SKIPS=1` it fails the test,
-//! unless `ci/allowed-skips` lists the requirement.
+//! unless `ci/runner/allowed-skips` lists the requirement.
 
 use crate::log;
 
-const ALLOWED: &str = include_str!("../../../allowed-skips");
+const ALLOWED: &str = include_str!("../../../runner/allowed-skips");
 
 /// States what a test requires: a `bool` that must be true, or an `Option`, whose value is returned.
 /// Otherwise the test is skipped. The text names what is missing, then how to provide it.
@@ -65,7 +65,7 @@ pub fn skip(missing: &str) {
     let is_strict = std::env::var_os("DANSO_NO_SKIPS").is_some_and(|value| value == "1");
     assert!(
         !is_strict || is_listed(ALLOWED, &missing),
-        "this test requires {missing}\nDANSO_NO_SKIPS=1 allows only the skips in ci/allowed-skips"
+        "this test requires {missing}\nDANSO_NO_SKIPS=1 allows only the skips in ci/runner/allowed-skips"
     );
     let test = log::test_name();
     log::show(&format!("skipped {test}: requires {missing}"));

@@ -110,7 +110,7 @@ fn a_missed_bug_is_retried_and_listed_but_an_error_fails() {
     let run = |first: u8| {
         let variables = format!("FIRST={first} TMPDIR={0} DANSO={0}/danso", dir.path().display());
         let canary = "ci/runner/canaries --quick --no-twins raft-kv/stale-read";
-        shell(&project(), &format!(". ci/count-skips; {variables} {canary}"))
+        shell(&project(), &format!(". ci/runner/count-skips; {variables} {canary}"))
     };
     run(0).exits(0).says("retried: 1\n  canary raft-kv/stale-read: attempt 1 of 6: seed 1: exit 0");
     run(255).exits(1).says("FAILED");

@@ -1,5 +1,5 @@
 //! Targets of kind `compose`, with the real Compose. `compose/docker` stands in for the engine, and
-//! has images of `ci/images/build`.
+//! has images of `ci/machines/images/build`.
 
 use std::path::{Path, PathBuf};
 
@@ -76,7 +76,8 @@ fn with_engine(build: &str) -> Option<TempDir> {
     for name in ["docker", "podman"] {
         install(&project().join("harness/cli/tests/it/compose/docker"), &bin.join(name));
     }
-    shell(&bin, &format!("PATH={}:$PATH; {build}", project().join("ci/images").display())).exits(0);
+    shell(&bin, &format!("PATH={}:$PATH; {build}", project().join("ci/machines/images").display()))
+        .exits(0);
     Some(dir)
 }
 
@@ -131,7 +132,7 @@ fn what_cannot_run_is_rejected_before_anything_starts() {
     write(dir, "compose.yaml", "{ name: app, services: { store: { build: . } } }");
     danso(dir, "run test.toml").exits(254).says("app-store").says("pull or build the image first");
     let save = "import recipes as r; r.save(r.Path('bin/s6.tar'), r.base(), {'Cmd': ['/init']})";
-    let recipes = project().join("ci/images");
+    let recipes = project().join("ci/machines/images");
     shell(dir, &format!("PYTHONPATH={} python3 -Bc \"{save}\"", recipes.display())).exits(0);
     let s6 = "--set target.services.store.image=s6 --set target.services.store.job=false";
     danso(dir, &format!("run test.toml {s6}")).exits(254).says("image s6").says("need pid 1");

@@ -1,4 +1,4 @@
-//! Nodes that run from container images, which `ci/images/build` makes.
+//! Nodes that run from container images, which `ci/machines/images/build` makes.
 
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::Path;
@@ -78,7 +78,7 @@ fn with_images(names: &str) -> Option<TempDir> {
         return None;
     }
     std::fs::set_permissions(dir.path(), PermissionsExt::from_mode(0o777)).unwrap();
-    let build = project().join("ci/images/build");
+    let build = project().join("ci/machines/images/build");
     let script = format!("{} . {names}; mkdir bin; echo 65534:200000:65536 >ids", build.display());
     shell(dir.path(), &script).exits(0);
     install(Path::new(DANSO), &dir.path().join("bin/danso"));

@@ -52,9 +52,9 @@ fn plans_that_name_what_there_is_not_are_refused() {
     assert!(!dir.path().join("danso-runs").exists(), "nothing has started");
 }
 
-/// The tests in `ci/regressions`.
+/// The tests in `ci/suites/regressions`.
 fn corpus() -> Vec<PathBuf> {
-    let entries = std::fs::read_dir(project().join("ci/regressions")).unwrap();
+    let entries = std::fs::read_dir(project().join("ci/suites/regressions")).unwrap();
     let mut tests: Vec<_> = entries.map(|entry| entry.unwrap().path()).collect();
     tests.retain(|path| path.extension().is_some_and(|extension| extension == "toml"));
     tests.sort();

@@ -318,8 +318,8 @@ fn an_interrupted_suite_ends_its_runs_and_says_what_was_not_run() {
 
 #[test]
 fn the_suites_of_the_project_can_be_run() {
-    for entry in std::fs::read_dir(project().join("ci/suites")).unwrap() {
-        let path = entry.unwrap().path();
+    for entry in glob::glob(project().join("ci/suites/*.toml").to_str().unwrap()).unwrap() {
+        let path = entry.unwrap();
         let said = danso(&project(), &["suite", path.to_str().unwrap(), "--list"]);
         if !said.lacks_fault() {
             said.exits(0).says(" tests, seed ");

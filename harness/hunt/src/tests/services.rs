@@ -28,9 +28,10 @@ fn hunt(seed: u64, budget: Duration) -> Option<(BTreeSet<String>, u32)> {
     std::fs::write(&test, TEST).unwrap();
     let system = HuntedSystem::new(&TestOptions { test, ..TestOptions::default() }).unwrap();
     danso_testing::require!(system.calls_unavailable().is_none(), "the network switch");
-    let recorded =
-        std::fs::read_to_string(danso_testing::root().join("ci/real-bugs/sites/pg-boss.tsv"))
-            .unwrap();
+    let recorded = std::fs::read_to_string(
+        danso_testing::root().join("ci/measure/real-bugs/sites/pg-boss.tsv"),
+    )
+    .unwrap();
     let mut search = PlanSearch::new(system, Corpus::default(), true, seed, budget);
     let (mut left, mut kinds, mut shown) = (budget, BTreeSet::new(), 0);
     while left > LEAST_TIME {

@@ -51,7 +51,7 @@ fn waits_follow_the_clock(program: &[String]) {
 }
 
 fn probe(compiler: &str, name: &str, milliseconds: &str) -> Option<Vec<String>> {
-    let source = danso_testing::root().join("ci/guest/probe.c").display().to_string();
+    let source = danso_testing::root().join("ci/machines/guest/probe.c").display().to_string();
     let program = built(compiler, name, &source, &["-pthread"], &[]).filter(|_| can())?;
     Some([program, words(&["once", milliseconds])].concat())
 }

@@ -1,4 +1,4 @@
-//! A real API server, kubelet and container runtime, started by `ci/kubernetes/cluster-up`. danso has
+//! A real API server, kubelet and container runtime, started by `ci/machines/kubernetes/cluster-up`. danso has
 //! only the role that its documentation lists. There is no Chaos Mesh: one test does its part.
 //!
 //! The cluster is Kubernetes 1.34 with containerd, on one machine. It needs cgroup v1, which hosted
@@ -28,7 +28,7 @@ const NODE: &str = "danso node raft-kv --id $((${HOSTNAME##*-} + 1)) --listen 0.
 const KILL: (&str, &str) = ("kill", "nodes=['n1'], at=['1s'], for='1s'");
 
 fn cluster_up() -> Command {
-    Command::new(project().join("ci/kubernetes/cluster-up"))
+    Command::new(project().join("ci/machines/kubernetes/cluster-up"))
 }
 
 /// Runs a test on a new cluster. One of them is enough load for a machine.

@@ -29,7 +29,7 @@ impl Observation {
         }
     }
 
-    /// The same after a `start` of nodes of these services, with the calls of `ci/real-bugs/sites/pg-boss.tsv`.
+    /// The same after a `start` of nodes of these services, with the calls of `ci/measure/real-bugs/sites/pg-boss.tsv`.
     pub(crate) fn with_calls(mut self, recorded: &str, services: &[&str], start: Duration) -> Self {
         self.load = (self.load.0 + start, self.load.1 + start);
         self.services = services.iter().map(ToString::to_string).collect();

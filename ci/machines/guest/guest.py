@@ -9,7 +9,7 @@ import tempfile
 from dataclasses import dataclass
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
+ROOT = Path(__file__).resolve().parents[3]
 CACHE = ROOT / "target" / "guest"
 SUITE = "bookworm"
 BASE = ["busybox-static", "kmod", "base-files", "bash", "dash", "coreutils", "util-linux", "mount", "python3"]

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Cross-compiles danso for aarch64, and tests it in an emulated machine.
 
-    ci/guest/arm.py [clocks] [points] [disks] [switch] [runs]     # all by default
+    ci/machines/guest/arm.py [clocks] [points] [disks] [switch] [runs]     # all by default
 
 `ci/nightly arm` installs what it needs. Nothing else has been tried on aarch64: neither pages of 16 or 64 KiB, nor the
 preloaded clock library, nor the preconfigured systems. The workflow `aarch64`, for real hardware, has not run yet.
@@ -53,8 +53,8 @@ def main() -> None:
             package, test, arguments = TESTS[part]
             script += f"(cd harness/{package} && test={quoted[test]} && $test {arguments}) || failed=1\n"
         else:
-            script += f"{quoted['danso']} suite ci/guest/arm --jobs 1 || failed=1\n"
-    sources = guest.call("git", "ls-files", "-z", "ci/guest", "ci/crates/testing", "docs/examples", "harness")
+            script += f"{quoted['danso']} suite ci/machines/guest/arm --jobs 1 || failed=1\n"
+    sources = guest.call("git", "ls-files", "-z", "ci/machines/guest", "ci/crates/testing", "docs/examples", "harness")
     files = [ROOT / name for name in sources.split("\0") if name]
     files += programs.values()
     if "running 0 tests" in guest.run("aarch64", PACKAGES, files, script + "exit $failed", minutes=120, show=True):

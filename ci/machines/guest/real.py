@@ -88,5 +88,5 @@ FAULTS = {
 
 if __name__ == "__main__":
     if f"{MARK}=1" not in Path("/proc/cmdline").read_text().split():
-        sys.exit("this is not a guest: run ci/guest/compare.py")
+        sys.exit("this is not a guest: run ci/machines/guest/compare.py")
     FAULTS[sys.argv[1]](*sys.argv[1:3])

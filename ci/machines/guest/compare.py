@@ -98,11 +98,11 @@ def agree(one: float | str | None, other: float | str | None) -> bool:
 
 def main() -> None:
     guest.CACHE.mkdir(parents=True, exist_ok=True)
-    guest.call("cc", "-O2", "-static", "-pthread", "-o", PROBE, "ci/guest/probe.c")
+    guest.call("cc", "-O2", "-static", "-pthread", "-o", PROBE, "ci/machines/guest/probe.c")
     script = f"""set -e; for fault in {" ".join(real.FAULTS)}; do
-        python3 ci/guest/real.py $fault target/guest/probe >output; echo fault:; cat output; done"""
+        python3 ci/machines/guest/real.py $fault target/guest/probe >output; echo fault:; cat output; done"""
     print("real faults, in a guest", flush=True)
-    files = [PROBE, *ROOT.glob("ci/guest/*.py")]
+    files = [PROBE, *ROOT.glob("ci/machines/guest/*.py")]
     output = guest.run(os.uname().machine, ["iproute2", "nftables"], files, script, minutes=15, show=False)
     found = []
     for fault, printed in zip(real.FAULTS, output.split("fault:")[1:], strict=True):

@@ -1,6 +1,6 @@
 """Hunts every known bug within its budget, and counts those that are found.
 
-    ci/hunts benchmark [--twins] [--work FOLDER] [GROUP | GROUP/CASE]...
+    ci/measure/hunts benchmark [--twins] [--work FOLDER] [GROUP | GROUP/CASE]...
 
 A case is found if its first seed finds it, or else both of the next two. Each hunt adds a line to
 hunts.tsv in the work folder and is not repeated while that line exists.

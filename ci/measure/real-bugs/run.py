@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Checks that danso still finds the published bugs of real systems that bugs.tsv lists.
 
-    ci/real-bugs/run.py [--steps kept,hunt,fixed] [--seed N] [--budget 10m] [SYSTEM | BUG]...
+    ci/measure/real-bugs/run.py [--steps kept,hunt,fixed] [--seed N] [--budget 10m] [SYSTEM | BUG]...
 
 The steps:
     kept    the test in this folder shows the bug often enough in 10 runs
@@ -28,7 +28,7 @@ from pathlib import Path
 from typing import Any
 
 HERE = Path(__file__).resolve().parent
-ROOT = HERE.parent.parent
+ROOT = HERE.parents[2]
 DANSO = os.environ.get("DANSO", str(ROOT / "target" / "release" / "danso"))
 OUT = Path("danso-hunts/real-bugs").absolute()
 STEPS = ["kept", "hunt", "fixed"]

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Measures whether headlines name the faults that planted bugs need, and how fast their plans shrink.
 
-    ci/faults/headlines.py [FIRST-SEED]
+    ci/measure/headlines.py [FIRST-SEED]
 
 Each bug of needs.toml runs under the default faults, with further seeds until it shows.
 $DANSO is the binary (target/release/danso).

@@ -125,7 +125,7 @@ def shop() -> Image:
             top.tree(package)
         else:
             top.copy(package.with_suffix(".py"))
-    top.text("/app/app.py", (Path(__file__).parents[2] / "docs/examples/compose/app.py").read_text())
+    top.text("/app/app.py", (Path(__file__).parents[3] / "docs/examples/compose/app.py").read_text())
     own = {"WorkingDir": "/app", "User": "999", "ExposedPorts": {"8080/tcp": {}}, "Cmd": ["python3", "app.py"]}
     return [*lower, top], {**settings, **own}
 
