@@ -1,4 +1,5 @@
-//! The logs of skips, retries and deferrals, which `ci/runner` or `ci/runner/count-skips` creates and reads.
+//! The logs of skips, retries and deferrals, which `main.py` or `count-skips` of `ci/runner`
+//! creates and reads.
 
 use std::fs::OpenOptions;
 use std::io::Write;

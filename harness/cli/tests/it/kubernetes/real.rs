@@ -1,5 +1,6 @@
-//! A real API server, kubelet and container runtime, started by `ci/machines/kubernetes/cluster-up`. danso has
-//! only the role that its documentation lists. There is no Chaos Mesh: one test does its part.
+//! A real API server, kubelet and container runtime, started by `ci/machines/kubernetes/cluster-up`.
+//! danso has only the role that its documentation lists. There is no Chaos Mesh: one test does
+//! its part.
 //!
 //! The cluster is Kubernetes 1.34 with containerd, on one machine. It needs cgroup v1, which hosted
 //! runners lack, so the scheduled workflow does not run these tests.
