@@ -7,6 +7,9 @@
 //! Unlike those of other workloads, the workers of a [`Run`] share what they have sent and received.
 //! Two clients must send the same idempotency key, or cancel the same booking, at the same time to
 //! show a race, and the closing operations must know which keys were used.
+//!
+//! If the server chooses ids, `names.rs` maps the drawn keys to them. `creation.rs` checks these ids,
+//! and removes the creations from the history that the model gets.
 
 mod closing;
 mod config;

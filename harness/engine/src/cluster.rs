@@ -1,4 +1,13 @@
 //! [`Cluster`]: a running target.
+//!
+//! Some of its modules observe the nodes for the judge, or for faults:
+//!
+//! | module | what it does |
+//! | --- | --- |
+//! | `stuck` | distinguishes a node that does not recover from a slow one |
+//! | `writes` | decides whether a fault can reach the data of a node |
+//! | `half_open` | watches the peers of a node whose power has failed |
+//! | `versions` | selects the version of a node at each start |
 
 mod acknowledged;
 mod bypass;

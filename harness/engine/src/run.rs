@@ -5,6 +5,7 @@
 //! | `phases` | the order of the phases; starting, healing and stopping the cluster |
 //! | `stages` | the first start of nodes and jobs, and its faults |
 //! | `workers` | the load and the closing operations |
+//! | `first_operations` | delays the schedule until a user's own operations have had answers |
 //! | `driver` | pairs of operations, in place of the load |
 //! | `interpreter`, `resilience` | workers that drive clients from generators, and their retries |
 //! | `observe`, `collect` | what a run keeps on its own: states of nodes, leaders, clocks, log files |
@@ -13,6 +14,15 @@
 //! | `commands` | reviews the placeholders of the user's commands before anything starts |
 //! | `recovery` | tests that operations work again after the last fault |
 //! | `remote` | what a run creates and removes on other machines |
+//!
+//! Client programs start once all nodes serve and their disks are synced. With `--check-live`, the
+//! caller checks the history during the run and ends the load at the first violation; nothing else
+//! changes. The pods of a Kubernetes cluster are not started here: its `Platform` observes them, and
+//! injects all faults.
+//!
+//! Each round of final reads is a note, from which `danso_record::notes::late` derives how the wait
+//! ended, both for the run and for the judge. The results of checks, lines of logs and assertions
+//! become notes too. Of the operations of `recovery`, only the counts are recorded.
 
 mod collect;
 mod commands;

@@ -1,5 +1,16 @@
 //! Carries out a plan's injections, records their effects, and heals them: at the end of their
 //! window, or at once when the load ends.
+//!
+//! | module | what it does |
+//! | --- | --- |
+//! | `point` | waits for the call at which an injection begins, and holds it until the fault is in force |
+//! | `sequence` | orders the injections that follow others, by their events |
+//! | `first_start` | injects faults into the process that serves in the first start of a node |
+//! | `timetable` | postpones generated faults while nodes start |
+//!
+//! Each injection writes its undo record, acts, and is recorded. At the end of its window it heals,
+//! and records its observed effect. `danso_vocab::stored::Trigger` reads what it waits for from its
+//! arguments, so that plans keep their released types.
 
 mod first_start;
 mod point;

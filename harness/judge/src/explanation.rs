@@ -3,6 +3,15 @@
 //!
 //! With its explanation, a result should fit a terminal of 24 rows and 80 columns, and that of a
 //! valid run 10 rows. Many kinds of anomalies and long warnings add rows.
+//!
+//! Each row is an `ExplanationStep`, which `explanation/` of `danso_reports` draws.
+//!
+//! | module | makes the rows of |
+//! | --- | --- |
+//! | `proof` | operations, sagas, crashes and calls |
+//! | `faults` | faults |
+//! | `logs` | the output of nodes |
+//! | `trial` | two operations that overlap in a run of pairs |
 
 mod faults;
 mod logs;

@@ -18,6 +18,15 @@
 //! | [`internal`], `helper` | helper processes that danso starts from its own binary |
 //! | `procfs`, `sockets`, `caps` | the descendants, states, sockets and capabilities of processes |
 //! | [`task`] | starts tasks and threads |
+//!
+//! Faults behave as they do on real hosts. The nightly tests compare them with real faults in QEMU,
+//! and run them on aarch64.
+//!
+//! | behaviour | where |
+//! | --- | --- |
+//! | timed waits follow a changed clock | `clock/waits.rs` |
+//! | a power failure sends no FIN | `lose_connections` of each network backend |
+//! | no traffic bypasses the proxies unnoticed | `network/bypass.rs` |
 
 mod caps;
 pub mod clock;

@@ -15,6 +15,9 @@
 //! | `state`, `arm` | controller | the table of points; arms and held calls |
 //! | `requests`, `request_table`, `attribution`, `call_log` | controller | the calls between nodes, which the network reports |
 //! | `probe` | controller | whether this machine supports it |
+//!
+//! A supervisor installs one filter for points, clock faults, `sync` and `connect`, and only if the
+//! run needs it.
 
 mod arm;
 mod attribution;

@@ -14,6 +14,15 @@
 //!
 //! Supervisors are children of one long-lived thread, and the kernel sends them a signal when it
 //! ends, so no node outlives the controller, however the controller ends.
+//!
+//! The mount namespace of a node, with overlays for its temporary files, comes from
+//! `danso internal tmp`. Commands for that node enter it too.
+//!
+//! A supervisor kills all processes of its node, by PID namespace or by descent. Network namespaces
+//! are referenced only by descriptors, and control groups have a clean-up process. The parent of each
+//! command of the user is `danso internal reaper`, which kills its descendants when the controller
+//! disconnects, except what `heal` starts on an external system. On other hosts, a shell at the end of
+//! danso's connection does this, monitored by a second one.
 
 pub mod access;
 pub mod cgroup;

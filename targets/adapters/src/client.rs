@@ -2,6 +2,15 @@
 //!
 //! To add one: a file here with its [`ClientKind`], a line in [`CLIENTS`], a table of its outcomes in its
 //! own documentation.
+//!
+//! | feature of an application's client | where |
+//! | --- | --- |
+//! | a Python class | `python.rs` embeds `_client.py` of the Python module. Before the load, `Client::prepare` compares the class with the calls of the workload; `Client::continue_as` keeps it after an `info` |
+//! | choosing the next operation | `command/choice.rs` waits for the answer to `Client::choose` |
+//! | cookies and logins | `http/session.rs`, for each worker |
+//! | the `[client]` of a bundled target | `bundled.rs` of this crate |
+//!
+//! A wrapper of a `Client` must forward `prepare`, `continue_as` and `choose`.
 
 mod addresses;
 pub(crate) mod amqp;

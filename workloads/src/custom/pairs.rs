@@ -7,6 +7,16 @@
 //! The two clients use different nodes if their role has several. Without `creates`, each scenario
 //! gets a new key. Pairs leave out operations of weight 0. The serial runs stay in the history, so a
 //! later check needs neither the application nor its client.
+//!
+//! | stage | where |
+//! | --- | --- |
+//! | choosing | this module decides which scenario comes next, and which to repeat; `cases.rs` combines the arguments, and `holds.rs` orders the holds |
+//! | performing | `run/driver.rs` of `danso_engine` has two workers, and holds a call. Each object gets a note (`danso_vocab::scenario`) |
+//! | judging | `pairs` of `danso_checkers` makes a model of each pair's serial scenarios; `pairs.rs` of `danso_judge` requires all pairs |
+//! | explanation | `calls/trial.rs` and `explanation/trial.rs` of `danso_judge` |
+//!
+//! This module acts through `danso_vocab::driver::Driver`, so its tests use a simulated service. A run
+//! whose scenarios have no `clock` keeps the rules of its release.
 
 mod cases;
 mod holds;

@@ -14,6 +14,8 @@
 //!
 //! With `weights` there are no sequences: each series picks from all kinds in these proportions. A
 //! seed must give the same schedule in later versions, unless the changelog says otherwise.
+//!
+//! `declared.rs` draws the administrative actions and the upgrades of a test.
 
 mod declared;
 pub(super) mod required;

@@ -2,6 +2,9 @@
 //!
 //! A worker's process is retired after an `info`, since that operation may still take effect; a
 //! new process with new clients takes its place. Only a client that asks for it is kept.
+//!
+//! With a rate, `slots.rs` draws the start times. `choice.rs` asks a client that chooses its own
+//! operations.
 
 mod choice;
 mod closing;

@@ -1,5 +1,16 @@
 //! [`Requests`]: the calls between nodes as points. The switch reports each message, and those that
 //! an arm waits for are held.
+//!
+//! A call is a point of its caller, so it shares the triggers, the tables and the corpus of other
+//! points. It passes through these stages:
+//!
+//! | stage | where |
+//! | --- | --- |
+//! | decoding | `network/switch/flow.rs` orders the bytes of a connection for a `Decoder` of `danso_protocols`, only if the run has points |
+//! | counting, holding | this module is the switch's `CallObserver`; `attribution.rs` finds the operation, and `call_log.rs` writes the record |
+//! | faults | `nemesis/message.rs` of `danso_engine` decides what becomes of a `HeldMessage`; `stall` and `kill` use the same trigger |
+//! | hunting | `choose/strategy/calls/` of `danso_hunt` chooses the calls and actions of a run, and repeats those of an anomaly for its test |
+//! | explanation | `check/calls.rs` of `danso_runner` reads the log, `calls/` of `danso_judge` selects the calls of an anomaly, and `calls/` of `danso_reports` draws them |
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;

@@ -2,6 +2,9 @@
 //!
 //! Containers share a mount if they have the same source, or if one has a part of the other's
 //! folder. The jobs in a service's `depends_on` do not count as readers of its writes.
+//!
+//! `container/shared.rs` of `danso_sandbox` finds the writes to these mounts, and `shared_mounts.rs` of
+//! `danso_judge` then makes the run `unknown`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
