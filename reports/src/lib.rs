@@ -44,7 +44,6 @@ mod plot;
 mod responses;
 mod saga;
 mod section;
-pub mod shard;
 mod staleness;
 pub mod suite;
 mod summary;

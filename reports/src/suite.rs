@@ -31,7 +31,7 @@ pub struct Suite {
     /// Whether an unknown counts as a success.
     pub unknown_passes: bool,
     /// Which part of the suite it is, if not the whole.
-    pub shard: Option<crate::shard::Shard>,
+    pub shard: Option<danso_record::shard::Shard>,
     /// Its tests, in the order of the file.
     pub tests: Vec<Test>,
 }

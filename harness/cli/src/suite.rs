@@ -17,7 +17,7 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use danso_engine::record::progress::Interrupt;
-use danso_reports::shard::Shard;
+use danso_record::shard::Shard;
 use danso_reports::suite::{Outcome, State, Suite, Test};
 use danso_runner::common::clock::now;
 use danso_runner::common::shell;

@@ -18,8 +18,8 @@ use std::time::Duration;
 
 use danso_engine::record::progress::Interrupt;
 use danso_engine::record::run_dir::RunDir;
-use danso_reports::hunt::{Found, Hunt, KnownBug};
-use danso_reports::shard::Shard;
+use danso_record::hunt::{Found, Hunt, KnownBug};
+use danso_record::shard::Shard;
 use danso_runner::common::clock::now;
 use danso_runner::common::error::usage;
 use danso_runner::common::files::folder_name;

@@ -14,7 +14,8 @@ use std::time::{Duration, Instant};
 
 use danso_engine::record::progress::Interrupt;
 use danso_engine::record::run_dir::RunDir;
-use danso_reports::hunt::{Condition, Found, Hunt, html, write};
+use danso_record::hunt::{Condition, Found, Hunt};
+use danso_reports::hunt::{html, write};
 use danso_runner::common::files::write_whole;
 use danso_runner::common::shell;
 use danso_vocab::stored::Promise;

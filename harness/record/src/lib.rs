@@ -11,6 +11,7 @@
 //! | Are two anomalies the same? | [`Symptom`] |
 //! | Which line says why a node ended? | [`fatal`] |
 //! | Which faults may belong to an anomaly? | [`suspects`] |
+//! | What has a hunt tried and found, and which part of it is this? | [`hunt`], [`shard`] |
 //!
 //! `danso_vocab` has released types of the same names, which cannot change. Only [`released`] converts
 //! to and from them. The crate performs no I/O and reads no clock.
@@ -21,12 +22,14 @@ pub mod catalog;
 pub mod evidence;
 pub mod explanation;
 pub mod fatal;
+pub mod hunt;
 pub mod inert;
 pub mod judgement;
 mod node_names;
 pub mod notes;
 mod record;
 pub mod released;
+pub mod shard;
 pub mod stat;
 pub mod suspects;
 mod symptom;

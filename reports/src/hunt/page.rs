@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
+use danso_record::hunt::{Found, Hunt, PairRuns};
 use danso_record::{Symptom, inert};
 use danso_vocab::Verdict;
 use danso_vocab::compact::CompactCollect;
 use maud::{Markup, html};
 
-use super::{Found, Hunt, calls, points};
+use super::{calls, points};
 use crate::index::{frame, link};
 use crate::layout::with_code;
 
@@ -109,7 +110,7 @@ fn overview(hunt: &Hunt) -> Markup {
     }
 }
 
-fn pair_row(hunt: &Hunt, runs: &super::PairRuns) -> (String, String) {
+fn pair_row(hunt: &Hunt, runs: &PairRuns) -> (String, String) {
     let test = if runs.test == hunt.name { String::new() } else { format!("{}: ", runs.test) };
     let result = match (&runs.anomaly, runs.completed) {
         (Some(anomaly), _) => anomaly.clone(),
@@ -307,7 +308,9 @@ fn seconds(time: Duration) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{FaultCoverage, Growth, Lifetimes, UnsyncedWrites, write};
+    use danso_record::hunt::{FaultCoverage, Growth, Lifetimes, UnsyncedWrites};
+
+    use super::super::write;
     use super::*;
 
     fn hunt() -> Hunt {

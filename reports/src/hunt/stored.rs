@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 
 use danso_record::Symptom;
 use danso_record::explanation::Explanation;
+use danso_record::hunt::{
+    Condition, CrashPoints, Found, Hunt, KnownBug, PairRuns, Undecided, UnsyncedWrites,
+};
 use danso_vocab::codec::FORMAT;
 use danso_vocab::compact::CompactCollect;
 use serde::{Deserialize, Serialize};
-
-use super::{Condition, CrashPoints, Found, Hunt, Undecided, UnsyncedWrites};
 
 #[derive(Serialize)]
 struct StoredHunt<'a> {
@@ -28,7 +29,7 @@ struct StoredHunt<'a> {
     faults: Vec<StoredFault<'a>>,
     crash_points: &'a CrashPoints,
     calls: &'a CrashPoints,
-    pairs: &'a [super::PairRuns],
+    pairs: &'a [PairRuns],
     excluded: &'a [String],
     failed_actions: &'a BTreeMap<String, String>,
     strategies_ms: BTreeMap<&'a str, u128>,
@@ -38,9 +39,9 @@ struct StoredHunt<'a> {
     undecided: &'a [Undecided],
     reproduce_doubt: Option<&'a str>,
     found: Vec<StoredFound<'a>>,
-    known: &'a [super::KnownBug],
+    known: &'a [KnownBug],
     #[serde(skip_serializing_if = "Option::is_none")]
-    shard: Option<crate::shard::Shard>,
+    shard: Option<danso_record::shard::Shard>,
 }
 
 #[derive(Serialize)]
@@ -187,8 +188,8 @@ pub struct HuntResult {
     pub reason: String,
     pub found: Vec<FoundResult>,
     #[serde(default)]
-    pub known: Vec<super::KnownBug>,
-    pub shard: Option<crate::shard::Shard>,
+    pub known: Vec<KnownBug>,
+    pub shard: Option<danso_record::shard::Shard>,
 }
 
 /// The same for a [`Found`].

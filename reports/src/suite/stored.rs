@@ -22,7 +22,7 @@ struct StoredSuite {
     cut_short: Option<String>,
     unknown_passes: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
-    shard: Option<crate::shard::Shard>,
+    shard: Option<danso_record::shard::Shard>,
     tests: Vec<StoredTest>,
 }
 

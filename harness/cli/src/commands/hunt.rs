@@ -44,7 +44,7 @@ pub(crate) struct HuntArgs {
     known: Vec<PathBuf>,
     /// Begin with part I of N of the experiments. `danso report` merges the results.
     #[arg(long, value_name = "I/N")]
-    shard: Option<danso_reports::shard::Shard>,
+    shard: Option<danso_record::shard::Shard>,
     /// How schedules are chosen.
     #[arg(long, value_enum, default_value = "coverage")]
     guide: Guide,

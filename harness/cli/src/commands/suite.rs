@@ -62,7 +62,7 @@ pub(crate) struct SuiteArgs {
     filter: Option<String>,
     /// Run part I of N of the tests, and of the experiments of each hunt. `danso report` merges the results.
     #[arg(long, value_name = "I/N")]
-    shard: Option<danso_reports::shard::Shard>,
+    shard: Option<danso_record::shard::Shard>,
     /// Hunt in the tests instead of running them, for this time in all. Regression tests that expect
     /// `invalid` are the known bugs.
     #[arg(long, value_name = "TIME", conflicts_with = "budget")]

@@ -29,7 +29,7 @@ pub(super) struct TestCase {
     /// The other options of a hunt.
     pub(super) corpus: Option<std::path::PathBuf>,
     pub(super) known: Vec<String>,
-    pub(super) shard: Option<danso_reports::shard::Shard>,
+    pub(super) shard: Option<danso_record::shard::Shard>,
     /// The duration of its load.
     pub(super) load: Duration,
     /// The kinds of faults that were drawn.

@@ -12,8 +12,9 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use danso_judge::system::listed;
+use danso_record::hunt::NEW_TESTS;
+use danso_record::shard::Shard;
 use danso_reports::hunt::{self, HuntResult};
-use danso_reports::shard::Shard;
 use danso_reports::suite::{self, Outcome, State, Suite, Test, Try};
 use danso_runner::common::error::usage;
 use danso_runner::common::files::{children, relative};
@@ -147,7 +148,7 @@ impl Shards {
     /// Creates the folder of the report, or clears that of an earlier one. Returns its canonical path.
     fn prepare(&self, out: &Path) -> anyhow::Result<PathBuf> {
         std::fs::create_dir_all(out)?;
-        let (tests, root) = (out.join(hunt::NEW_TESTS), out.canonicalize()?);
+        let (tests, root) = (out.join(NEW_TESTS), out.canonicalize()?);
         anyhow::ensure!(
             out.join(SOURCES).is_file() || children(out)?.is_empty(),
             "it has other files"

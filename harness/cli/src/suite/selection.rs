@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use danso_reports::shard::Shard;
+use danso_record::shard::Shard;
 use danso_runner::common::error::usage;
 use danso_runner::plan::folder::SkippedPath;
 use danso_runner::plan::options::TestOptions;

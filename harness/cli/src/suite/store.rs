@@ -27,7 +27,7 @@ impl SuiteStore {
     pub(super) fn create(
         out: &Path,
         name: &str,
-        shard: Option<danso_reports::shard::Shard>,
+        shard: Option<danso_record::shard::Shard>,
         junit: Option<PathBuf>,
     ) -> anyhow::Result<SuiteStore> {
         let stamp =

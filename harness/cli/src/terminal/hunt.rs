@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use danso_hunt::HuntObserver;
 use danso_record::Symptom;
-use danso_reports::hunt::{CrashPoints, Found, Hunt};
+use danso_record::hunt::{CrashPoints, Found, Hunt};
 use danso_reports::{Summary, inert_line};
 use danso_vocab::words::counted;
 

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use danso_reports::hunt::FaultCoverage;
+use danso_record::hunt::FaultCoverage;
 use danso_vocab::NodeId;
 use danso_vocab::compact::CompactCollect;
 

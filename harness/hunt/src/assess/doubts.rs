@@ -4,8 +4,8 @@
 use std::collections::{BTreeSet, VecDeque};
 
 use danso_record::anomaly::NO_RECOVERY;
+use danso_record::hunt::Found;
 use danso_record::judgement::Cause;
-use danso_reports::hunt::Found;
 use danso_vocab::Name;
 use danso_vocab::stored::Rules;
 

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use danso_engine::nemesis::Trigger;
 use danso_record::Judgement;
+use danso_record::hunt::Hunt;
 use danso_record::suspects::CRASHES;
-use danso_reports::hunt::Hunt;
 use danso_vocab::compact::CompactCollect;
 use danso_vocab::{Fault, NodeId, Plan};
 

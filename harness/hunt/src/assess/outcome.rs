@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use danso_engine::nemesis;
 use danso_judge::no_recovery;
 use danso_record::Judgement;
+use danso_record::hunt::{Hunt, Undecided};
 use danso_record::template::template;
-use danso_reports::hunt::{Hunt, Undecided};
 use danso_vocab::compact::CompactCollect;
 use danso_vocab::results::FaultReport;
 use danso_vocab::{Plan, Value, Verdict};
@@ -189,7 +189,7 @@ fn tested(
 
 #[cfg(test)]
 mod tests {
-    use danso_reports::hunt::{Found, Lifetimes};
+    use danso_record::hunt::{Found, Lifetimes};
 
     use super::*;
 

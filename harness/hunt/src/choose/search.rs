@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use anyhow::Context;
-use danso_reports::hunt::Hunt;
+use danso_record::hunt::Hunt;
 use danso_vocab::compact::CompactSort;
 use danso_vocab::{Plan, Rng, point};
 

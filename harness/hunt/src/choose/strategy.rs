@@ -10,7 +10,7 @@ pub(crate) mod replicas;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use danso_reports::hunt::Hunt;
+use danso_record::hunt::Hunt;
 use danso_vocab::scenario::PairReport;
 use danso_vocab::{Plan, Rng};
 

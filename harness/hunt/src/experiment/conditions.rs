@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use danso_engine::nemesis::is_at_first_start;
+use danso_record::hunt::Condition;
 use danso_record::notes::Injected;
-use danso_reports::hunt::Condition;
 use danso_runner::plan::spec::Exclusion;
 use danso_vocab::{Fault, Plan, Value};
 

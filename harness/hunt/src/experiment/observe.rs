@@ -9,10 +9,10 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use danso_engine::nemesis::Trigger;
+use danso_record::hunt::UnsyncedWrites;
 use danso_record::notes::{CrashState, FirstStart, NodeNote, Phase};
 use danso_record::timeline::{Faults, InjectedFault, Period};
 use danso_record::{Judgement, Timeline};
-use danso_reports::hunt::UnsyncedWrites;
 use danso_runner::plan::spec::Exclusion;
 use danso_vocab::compact::CompactSort;
 use danso_vocab::point::{CallKind, Effects, Point, PointRow, PointTable, Sample};

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use danso_record::Symptom;
 use danso_record::anomaly::CRASHED;
-use danso_reports::hunt::Found;
+use danso_record::hunt::Found;
 use danso_vocab::Plan;
 use danso_vocab::compact::CompactSort;
 use danso_vocab::point::Point;

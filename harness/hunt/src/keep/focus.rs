@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use danso_reports::shard::Shard;
+use danso_record::shard::Shard;
 use danso_vocab::Rng;
 use danso_vocab::point::Point;
 

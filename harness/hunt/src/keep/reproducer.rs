@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use danso_engine::record::progress::Interrupt;
-use danso_reports::hunt::UnsyncedWrites;
-use danso_reports::shard::Shard;
+use danso_record::hunt::UnsyncedWrites;
+use danso_record::shard::Shard;
 use danso_runner::run::child;
 use danso_runner::run::repeat::Frequency;
 use danso_runner::shrink::summary::ShrinkSummary;

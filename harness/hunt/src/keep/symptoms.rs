@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use danso_record::hunt::Found;
 use danso_record::{Anomaly, Judgement, Symptom};
-use danso_reports::hunt::Found;
 use danso_runner::run::stored;
 use danso_vocab::compact::CompactCollect;
 

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use danso_reports::hunt::{CrashPoint, PointExperiments};
+use danso_record::hunt::{CrashPoint, PointExperiments};
 use danso_vocab::Plan;
 use danso_vocab::compact::CompactSort;
 use danso_vocab::point::Point;

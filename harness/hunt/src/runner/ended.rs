@@ -2,9 +2,9 @@
 
 use std::path::Path;
 
+use danso_record::hunt::Growth;
 use danso_record::judgement::{Cause, Doubt};
 use danso_record::template::template;
-use danso_reports::hunt::Growth;
 use danso_runner::common::error::{ERROR_LABEL, usage};
 use danso_runner::run::repeat::anomalies;
 use danso_vocab::Verdict;

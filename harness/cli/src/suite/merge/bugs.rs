@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::path::{Component, Path, PathBuf};
 
 use anyhow::Context;
-use danso_reports::hunt::{FoundResult, HuntResult, KnownBug, NEW_TESTS};
+use danso_record::hunt::{KnownBug, NEW_TESTS};
+use danso_reports::hunt::{FoundResult, HuntResult};
 use danso_reports::suite::{Outcome, Test, Try};
 use danso_runner::common::shell;
 use danso_vocab::Verdict;

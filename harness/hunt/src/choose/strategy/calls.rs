@@ -11,7 +11,7 @@ mod choice;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use danso_reports::hunt::{CrashPoint, CrashPoints, Hunt};
+use danso_record::hunt::{CrashPoint, CrashPoints, Hunt};
 use danso_vocab::codec::call_row::CallRow;
 use danso_vocab::point::Point;
 use danso_vocab::{Injection, Plan, Rng, Schedule};

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use danso_reports::hunt::{Hunt, PairRuns};
-use danso_reports::shard::Shard;
+use danso_record::hunt::{Hunt, PairRuns};
+use danso_record::shard::Shard;
 use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::scenario::Pair;
 use danso_vocab::{Plan, Rng};

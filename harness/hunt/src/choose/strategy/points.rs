@@ -27,7 +27,7 @@ mod weight;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
-use danso_reports::hunt::{CrashPoint, CrashPoints, Hunt};
+use danso_record::hunt::{CrashPoint, CrashPoints, Hunt};
 use danso_vocab::compact::{CompactCollect, btree_set};
 use danso_vocab::point::{CallKind, Point};
 use danso_vocab::{Plan, Rng, Schedule};

@@ -9,8 +9,8 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use danso_record::anomaly::{CHECK_VIOLATED, NO_RECOVERY};
+use danso_record::hunt::UnsyncedWrites;
 use danso_record::{Anomaly, suspects};
-use danso_reports::hunt::UnsyncedWrites;
 use danso_vocab::codec::mark::MarkKind;
 use danso_vocab::compact::{CompactCollect, CompactSort, btree_set};
 use danso_vocab::{History, NodeId, Plan, Time};
