@@ -17,7 +17,17 @@ fn the_first_test_file_is_shown_as_it_is() {
     assert!(example.lines().count() <= 30, "a newcomer's file is short");
     let readme = std::fs::read_to_string(project().join("README.md")).unwrap();
     assert!(readme.contains(&example), "the README does not show docs/examples/kv.toml");
-    assert!(readme.split_whitespace().count() <= 1000, "the README is too long");
+}
+
+/// The number of words in a file of the repository, as `wc -w` counts them.
+fn word_count(path: &str) -> usize {
+    std::fs::read_to_string(project().join(path)).unwrap().split_whitespace().count()
+}
+
+#[test]
+fn the_readme_has_fewer_than_1000_words() {
+    let words = word_count("README.md");
+    assert!(words < 1000, "the README has {words} words: move details into the manual");
 }
 
 /// Fails unless the blocks of a guide with these beginnings have only lines of a file, without their comments.

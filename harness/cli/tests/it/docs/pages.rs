@@ -2,9 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
-use super::commands::{Runs, commands, expected, works};
+use super::commands::{Runs, commands, expected, run, works};
 use super::documents;
-use crate::harness::project;
+use crate::harness::{finds_bug, project, turn};
 
 macro_rules! pages {
     ($($name:ident: $runs:ident,)*) => {
@@ -30,6 +30,7 @@ pages! {
     consistency: Always,
     containers: Always,
     crash_points: Nightly,
+    eventual_consistency: Nightly,
     faults: Nightly,
     histories: Always,
     hunting: Nightly,
@@ -51,6 +52,7 @@ pages! {
     reports: Always,
     rust: Always,
     report_pages: Always,
+    saga_guarantees: Nightly,
     saga_table: Always,
     sagas: Always,
     services: Nightly,
@@ -90,6 +92,30 @@ const ELSEWHERE: &[&str] = &["kubernetes", "ssh", "tutorial"];
 #[test]
 fn readme() {
     works(&project().join("README.md"), Runs::Always);
+}
+
+/// The command that passes and the one that finds a planted bug, from a target's row in the README.
+fn core_commands(target: &str) -> (String, String) {
+    let readme = std::fs::read_to_string(project().join("README.md")).unwrap();
+    let start = format!("| `{target}` |");
+    let row = readme.lines().find(|line| line.starts_with(&start));
+    let row = row.unwrap_or_else(|| panic!("the README has no row for {target}"));
+    let prefix = format!("danso run {target} ");
+    let commands: Vec<&str> = row.split('`').filter(|code| code.starts_with(&prefix)).collect();
+    assert_eq!(commands.len(), 2, "{row}");
+    (commands[0].to_owned(), commands[1].to_owned())
+}
+
+#[test]
+fn the_readme_shows_each_core_target_pass_and_fail() {
+    let _turn = turn();
+    let dir = tempfile::tempdir().unwrap();
+    for target in ["raft-kv", "quorum-kv", "queue", "saga"] {
+        let (passing, failing) = core_commands(target);
+        run(dir.path(), &passing).exits(0);
+        // Each attempt has a random seed, as the reader's run does.
+        finds_bug(3, |_| run(dir.path(), &format!("{failing} # exit 1")));
+    }
 }
 
 #[test]
