@@ -21,7 +21,6 @@ use crate::staleness;
 
 pub(crate) use access::AccessStats;
 use access::Requests;
-pub(crate) use sentence::duration;
 
 /// The measurements of a run.
 #[derive(Clone, Debug, Default, PartialEq)]

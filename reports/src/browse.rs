@@ -18,8 +18,9 @@ use std::time::Duration;
 use danso_record::{AnomalyCount, Judgement, inert};
 use danso_vocab::Verdict;
 use danso_vocab::history::Counts;
-use danso_vocab::words::number;
+use danso_vocab::words::{number, stopwatch};
 use maud::{DOCTYPE, Markup, html};
+use strum::IntoStaticStr;
 
 use crate::label::percent;
 
@@ -35,7 +36,8 @@ pub const STYLE: &str = concat!(include_str!("page/style.css"), include_str!("br
 pub const SCRIPT: &str = include_str!("browse/browse.js");
 
 /// The state of a run.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 pub enum State {
     /// It is running.
     Running,
@@ -46,6 +48,7 @@ pub enum State {
     /// It was interrupted.
     Interrupted,
     /// The run ended without a verdict: its controller exited.
+    #[strum(serialize = "killed")]
     Dead,
     /// Its files cannot be read.
     Damaged,
@@ -77,15 +80,7 @@ impl State {
 
     /// The state as one word.
     pub fn word(self) -> &'static str {
-        match self {
-            State::Running => "running",
-            State::Invalid => "invalid",
-            State::Unknown => "unknown",
-            State::Interrupted => "interrupted",
-            State::Dead => "killed",
-            State::Damaged => "damaged",
-            State::Valid => "valid",
-        }
+        self.into()
     }
 
     /// A symbol that is distinct without colour.
@@ -152,7 +147,7 @@ impl Run {
     }
 
     fn lasted(&self) -> String {
-        self.lasted.map_or_else(|| "–".to_owned(), span)
+        self.lasted.map_or_else(|| "–".to_owned(), stopwatch)
     }
 }
 
@@ -215,15 +210,6 @@ fn encode(text: &str, plain: &str, out: &mut String) {
     }
 }
 
-/// A duration in readable form.
-fn span(duration: Duration) -> String {
-    match duration.as_secs() {
-        s @ 0..60 => format!("{s}.{} s", duration.subsec_millis() / 100),
-        s @ 60..3600 => format!("{} min {:02} s", s / 60, s % 60),
-        s => format!("{} h {:02} min", s / 3600, s % 3600 / 60),
-    }
-}
-
 /// A size in readable form.
 fn size(bytes: u64) -> String {
     let mut value = bytes as f64;
@@ -275,9 +261,9 @@ mod tests {
 
     #[test]
     fn figures_are_for_people() {
-        assert_eq!(span(Duration::from_millis(12_340)), "12.3 s");
-        assert_eq!(span(Duration::from_secs(62)), "1 min 02 s");
-        assert_eq!(span(Duration::from_secs(3720)), "1 h 02 min");
+        assert_eq!(stopwatch(Duration::from_millis(12_340)), "12.3 s");
+        assert_eq!(stopwatch(Duration::from_secs(62)), "1 min 02 s");
+        assert_eq!(stopwatch(Duration::from_secs(3720)), "1 h 02 min");
         assert_eq!([size(999), size(2048), size(5 << 30)], ["999 bytes", "2.0 KiB", "5.0 GiB"]);
     }
 }

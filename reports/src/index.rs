@@ -1,10 +1,10 @@
 //! index.html: one page about all reports of a suite, without a script.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use danso_record::inert;
 use danso_vocab::compact::CompactSort;
+use danso_vocab::words::seconds;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
 use crate::suite::{Outcome, State, Suite, Test};
@@ -297,10 +297,6 @@ fn sign(outcome: Outcome) -> &'static str {
     }
 }
 
-fn seconds(time: Duration) -> String {
-    format!("{:.1} s", time.as_secs_f64())
-}
-
 /// A path inside the suite's folder as a relative address.
 pub(crate) fn link(path: &str) -> String {
     let mut out = String::from("./");
@@ -319,6 +315,8 @@ pub(crate) fn link(path: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use super::*;
     use crate::suite::Try;
 

@@ -8,6 +8,7 @@ use std::time::Duration;
 use danso_record::explanation::Explanation;
 use danso_vocab::Verdict;
 use danso_vocab::compact::CompactSort;
+use strum::{EnumString, IntoStaticStr};
 
 pub use stored::{read, write};
 
@@ -97,10 +98,14 @@ pub struct Try {
 }
 
 /// The outcome of a test. Ordered: of several tries the worst counts.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, Hash, PartialOrd, Ord, EnumString, IntoStaticStr,
+)]
+#[strum(serialize_all = "kebab-case")]
 pub enum Outcome {
     /// It has not been run.
     #[default]
+    #[strum(serialize = "not run")]
     NotRun,
     /// It cannot be run here, or not with this target.
     Skipped,
@@ -130,15 +135,7 @@ impl Outcome {
 
     /// The word in files and on screen.
     pub fn word(self) -> &'static str {
-        match self {
-            Outcome::NotRun => "not run",
-            Outcome::Skipped => "skipped",
-            Outcome::Running => "running",
-            Outcome::Passed => "passed",
-            Outcome::Unknown => "unknown",
-            Outcome::Failed => "failed",
-            Outcome::Error => "error",
-        }
+        self.into()
     }
 
     /// Whether it has finished.

@@ -6,6 +6,7 @@ use danso_record::{Record, catalog, inert};
 use danso_vocab::Time;
 use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::time::human;
+use danso_vocab::words::counted;
 
 use crate::counts::op_stats;
 use crate::responses;
@@ -33,9 +34,8 @@ pub fn details(record: &Record<'_>) -> String {
     if let Some(plan) = record.plan {
         let (system, workload) =
             (inert::clip(plan.system(), 80), inert::clip(&plan.workload.name, 80));
-        let nodes = plan.target.nodes();
-        let plural = if nodes == 1 { "" } else { "s" };
-        out.field("run", format!("{workload} on {system}, {nodes} node{plural}"));
+        let nodes = counted(plan.target.nodes(), "node");
+        out.field("run", format!("{workload} on {system}, {nodes}"));
     }
     if let Some(seed) = judgement.seed {
         out.field("seed", seed);

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use danso_vocab::Op;
 use danso_vocab::compact::CompactSort;
 use danso_vocab::stored::ErrorCode;
+use danso_vocab::words::brief;
 
 /// The number of different errors that are quoted.
 const MAX_QUOTED: usize = 3;
@@ -41,10 +42,6 @@ pub(crate) fn quoted_counts<'e>(errors: impl Iterator<Item = (&'e str, u64)>) ->
 
 /// One error with its count, in one line.
 fn one(error: &str, count: u64) -> String {
-    let mut text = error.split_whitespace().collect::<Vec<_>>().join(" ");
-    if let Some((end, _)) = text.char_indices().nth(MAX_ERROR_CHARS) {
-        text.truncate(end);
-        text.push('…');
-    }
-    format!("{count} × {text}")
+    let text = error.split_whitespace().collect::<Vec<_>>().join(" ");
+    format!("{count} × {}", brief(text, MAX_ERROR_CHARS))
 }

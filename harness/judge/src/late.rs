@@ -1,14 +1,13 @@
 //! Whether what the final reads lack is lost or only late, and what came late. Checkers judge the
 //! last round of reads; the notes of the rounds show whether the system was still catching up.
 
-use std::time::Duration;
-
 use danso_checkers::late::{MISSING, PERMANENT};
 use danso_record::notes::Phase;
 use danso_record::notes::late::{Ending, Wait};
 use danso_record::{Anomaly, Evidence, Finding};
 use danso_vocab::Verdict;
 use danso_vocab::stored::{RunPlan, RunRule};
+use danso_vocab::words::{counted, seconds};
 use danso_workloads::{custom, late, standard_name};
 
 use crate::case::Case;
@@ -112,10 +111,8 @@ fn in_units(wait: &Wait, subject: &str, (prefix, unit): (&str, &str)) -> String 
     let setting = format!("expect.deadline = {:?}", wait.deadline);
     let first = wait.first_lacking().map(|round| round.backlog.clone()).unwrap_or_default();
     let last = wait.rounds.last().cloned().unwrap_or_default();
-    let effects =
-        |count: u64| format!("{prefix}{count} {unit}{}", if count == 1 { "" } else { "s" });
+    let effects = |count: u64| format!("{prefix}{}", counted(count, unit));
     let (before, left) = (first.missing, effects(last.backlog.missing));
-    let seconds = |time: Duration| format!("{:.1} s", time.as_secs_f64());
     match (wait.ending(), wait.last_progress()) {
         (Ending::Complete, _) => {
             let after = seconds(wait.agreeing().first().unwrap_or(&last).after());

@@ -22,6 +22,7 @@ use std::time::Duration;
 use danso_vocab::event::note;
 use danso_vocab::point::POINT_MISSED;
 use danso_vocab::{FaultId, Note, Value};
+use strum::IntoStaticStr;
 
 pub use self::connections::{BypassedProxies, HalfOpenConnection};
 pub use self::fault::{CrashState, FIRST_START, Healed, Injected, PointHit, PointMiss};
@@ -37,7 +38,8 @@ const FAULTS_SKIPPED: &str = "faults-skipped";
 const SHARED_WRITE: &str = "shared-write";
 
 /// A phase of a run.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 pub enum Phase {
     /// Clients run, and faults are injected.
     Load,
@@ -55,7 +57,7 @@ impl Phase {
 
     /// Its word in histories and on screen.
     pub fn word(self) -> &'static str {
-        ["load", "heal", "closing", "end"][self as usize]
+        self.into()
     }
 }
 

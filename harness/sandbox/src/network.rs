@@ -42,6 +42,7 @@ use std::{fmt, io};
 
 use danso_vocab::NodeId;
 use nix::unistd::Pid;
+use strum::IntoStaticStr;
 use tokio::runtime::Handle;
 
 pub use self::ability::{Ability, table, table_text};
@@ -124,7 +125,8 @@ impl LinkStats {
 }
 
 /// The implementation of the network.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 pub enum Backend {
     /// User-space packet switch between network namespaces.
     Switch,
@@ -141,13 +143,7 @@ pub enum Backend {
 impl Backend {
     /// The name on the command line and in reports.
     pub fn word(self) -> &'static str {
-        match self {
-            Backend::Switch => "switch",
-            Backend::Nft => "nft",
-            Backend::Proxy => "proxy",
-            Backend::None => "none",
-            Backend::Hosts => "hosts",
-        }
+        self.into()
     }
 }
 

@@ -3,6 +3,8 @@
 
 use std::fmt;
 
+use strum::IntoStaticStr;
+
 /// Packets that one end of a connection sent to the other at once, with the same fate.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Message {
@@ -30,7 +32,8 @@ pub struct Message {
 }
 
 /// The fate of a packet. Where several apply, the last in this list.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 pub enum Fate {
     /// It arrived as it was sent.
     Passed,
@@ -68,17 +71,7 @@ impl Fate {
 
     /// The word in files and reports.
     pub fn word(self) -> &'static str {
-        match self {
-            Fate::Passed => "passed",
-            Fate::Delayed => "delayed",
-            Fate::Held => "held",
-            Fate::Reordered => "reordered",
-            Fate::Doubled => "doubled",
-            Fate::Corrupted => "corrupted",
-            Fate::Reset => "reset",
-            Fate::Rejected => "rejected",
-            Fate::Dropped => "dropped",
-        }
+        self.into()
     }
 }
 

@@ -3,10 +3,13 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use strum::IntoStaticStr;
+
 use crate::{Figure, Name, OpId, Value};
 
 /// The verdict. Ordered, so that merging is `max`; unknown is never success.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, PartialOrd, Ord, IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 pub enum Verdict {
     /// The guarantee holds for this history.
     #[default]
@@ -20,11 +23,7 @@ pub enum Verdict {
 impl Verdict {
     /// The word in files and on screen.
     pub fn word(self) -> &'static str {
-        match self {
-            Verdict::Valid => "valid",
-            Verdict::Unknown => "unknown",
-            Verdict::Invalid => "invalid",
-        }
+        self.into()
     }
 
     /// The verdict that this word stands for.

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use danso_record::notes::Injected;
 use danso_record::{NodeNames, Window, inert};
 use danso_vocab::compact::CompactCollect;
+use danso_vocab::words::joined;
 use danso_vocab::{NodeId, Value};
 
 /// More nodes than this are counted, not listed.
@@ -71,14 +72,10 @@ pub(super) fn opening(
 
 /// `n1`, `n1 and n2`, `n1, n2 and n3`, `7 nodes`.
 pub(super) fn list(nodes: &[NodeId], names: &NodeNames) -> String {
-    match nodes {
-        [] => String::new(),
-        [one] => names.name(*one),
-        [first @ .., last] if nodes.len() <= MAX_LISTED_NODES => {
-            format!("{} and {}", names.join(first, ", "), names.name(*last))
-        }
-        _ => format!("{} nodes", nodes.len()),
+    if nodes.len() > MAX_LISTED_NODES {
+        return format!("{} nodes", nodes.len());
     }
+    joined(nodes.iter().map(|node| names.name(*node)), "and")
 }
 
 /// What the directed links in `cut` mean for the affected nodes.

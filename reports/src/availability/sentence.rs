@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use danso_vocab::words::{joined, seconds_or_millis};
+
 use super::access::Ability;
 use super::opening::Opening;
 use super::{ClientGroup, Span};
@@ -48,12 +50,12 @@ fn overlap(others: &[(String, Span)]) -> String {
     match others {
         [] => String::new(),
         [(name, span)] => {
-            let lasted = duration(Duration::from_nanos(span.stop - span.start));
+            let lasted = seconds_or_millis(Duration::from_nanos(span.stop - span.start));
             format!(" (for {lasted} together with {name})")
         }
-        [first @ .., (last, _)] if others.len() <= MAX_NAMED_FAULTS => {
-            let first: Vec<&str> = first.iter().map(|(name, _)| name.as_str()).collect();
-            format!(" (partly together with {} and {last})", first.join(", "))
+        _ if others.len() <= MAX_NAMED_FAULTS => {
+            let names = others.iter().map(|(name, _)| name);
+            format!(" (partly together with {})", joined(names, "and"))
         }
         _ => format!(" (partly together with {} other faults)", others.len()),
     }
@@ -93,8 +95,8 @@ impl Abilities {
     fn outage(&self) -> Option<String> {
         match self.reads?.common(self.writes?)? {
             Ability::Never => Some(String::new()),
-            Ability::After(time) => Some(format!(" for the first {}", duration(time))),
-            Ability::Until(time) => Some(format!(" after the first {}", duration(time))),
+            Ability::After(time) => Some(format!(" for the first {}", seconds_or_millis(time))),
+            Ability::Until(time) => Some(format!(" after the first {}", seconds_or_millis(time))),
             _ => None,
         }
     }
@@ -133,7 +135,7 @@ impl Abilities {
     fn with_age(&self, words: String) -> String {
         match self.oldest {
             None => words,
-            Some(age) => format!("{words}, and saw values up to {} old", duration(age)),
+            Some(age) => format!("{words}, and saw values up to {} old", seconds_or_millis(age)),
         }
     }
 }
@@ -142,20 +144,17 @@ fn clause(ability: Ability, verb: &str) -> String {
     match ability {
         Ability::Always => format!("could {verb}"),
         Ability::Never => format!("could not {verb}"),
-        Ability::After(time) => format!("could not {verb} for the first {}", duration(time)),
-        Ability::Until(time) => format!("could not {verb} after the first {}", duration(time)),
-        Ability::Paused(time) => format!("could {verb} with pauses of up to {}", duration(time)),
+        Ability::After(time) => {
+            format!("could not {verb} for the first {}", seconds_or_millis(time))
+        }
+        Ability::Until(time) => {
+            format!("could not {verb} after the first {}", seconds_or_millis(time))
+        }
+        Ability::Paused(time) => {
+            format!("could {verb} with pauses of up to {}", seconds_or_millis(time))
+        }
         Ability::Rarely(answered, all) => {
             format!("got an answer to only {answered} of {all} {verb}s")
         }
-    }
-}
-
-/// A duration as in speech: `3.2 s`, `40 ms`.
-pub(crate) fn duration(time: Duration) -> String {
-    match time.as_secs_f64() {
-        secs @ 0.9995.. => format!("{secs:.1} s"),
-        secs @ 0.0095.. => format!("{:.0} ms", secs * 1e3),
-        secs => format!("{:.1} ms", secs * 1e3),
     }
 }

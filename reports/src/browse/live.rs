@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use danso_record::inert;
 use danso_vocab::history::Counts;
-use danso_vocab::words::number;
+use danso_vocab::words::{number, stopwatch};
 use maud::{Markup, html};
 
-use super::{Run, address, page, run, share, span};
+use super::{Run, address, page, run, share};
 
 /// A run in progress.
 #[derive(Clone, Debug)]
@@ -65,7 +65,7 @@ pub fn live(about: &Live<'_>) -> String {
         other => other,
     };
     let facts = html! {
-        p .note { strong { (inert::clip(phase, 60)) } ", " (span(about.now)) " elapsed; the load lasts " (span(about.planned)) }
+        p .note { strong { (inert::clip(phase, 60)) } ", " (stopwatch(about.now)) " elapsed; the load lasts " (stopwatch(about.planned)) }
         progress max=(about.planned.as_millis().max(1)) value=(about.now.min(about.planned).as_millis()) aria-label="Progress of the load" {}
         @if let Some(behind) = about.behind { p .note { "Read so far: " (format!("{:.0} %", behind * 100.0)) " of the history" } }
     };
@@ -95,7 +95,7 @@ pub fn live(about: &Live<'_>) -> String {
             h2 #events { "Last events" }
             @if about.moments.is_empty() { p .none { "No events yet." } }
             ol .story {
-                @for moment in about.moments { li { time { (span(moment.at)) } (inert::clip(&moment.what, 300)) } }
+                @for moment in about.moments { li { time { (stopwatch(moment.at)) } (inert::clip(&moment.what, 300)) } }
             }
             p { a href=(address("/files/", &run.path)) { "Files so far" } " · " a href={ (address("/log/", &run.path)) "/danso.log" } { "danso.log" } }
         }

@@ -6,6 +6,7 @@ use danso_record::hunt::{Found, Hunt, PairRuns};
 use danso_record::{Symptom, inert};
 use danso_vocab::Verdict;
 use danso_vocab::compact::CompactCollect;
+use danso_vocab::words::seconds_or_minutes;
 use maud::{Markup, html};
 
 use super::{calls, points};
@@ -68,7 +69,7 @@ pub fn html(hunt: &Hunt) -> String {
             }
             section #strategies aria-labelledby="strategies-title" {
                 h2 #strategies-title { "Time by strategy" }
-                (crate::layout::pairs(&Vec::from_iter(hunt.strategies.iter().map(|(name, time)| (name.clone(), seconds(*time))))))
+                (crate::layout::pairs(&Vec::from_iter(hunt.strategies.iter().map(|(name, time)| (name.clone(), seconds_or_minutes(*time))))))
             }
             section #faults aria-labelledby="faults-title" {
                 h2 #faults-title { "Faults" }
@@ -144,7 +145,7 @@ fn head(hunt: &Hunt) -> Markup {
         ("Runs", hunt.lifetimes.total().to_string()),
         ("Crash points tried", format!("{} of {}", points.tried(), points.points.len())),
         ("Coverage points", hunt.behaviours().to_string()),
-        ("Duration", seconds(hunt.took)),
+        ("Duration", seconds_or_minutes(hunt.took)),
         ("Started", inert::clip(&hunt.started, 40)),
         ("Seed", hunt.seed.to_string()),
     ];
@@ -178,7 +179,7 @@ fn anomaly(found: &Found) -> Markup {
         article .card {
             h3 {
                 span .name { (inert::clip(names, 300)) }
-                small { "after " (seconds(found.after)) ", run " (found.lifetime) }
+                small { "after " (seconds_or_minutes(found.after)) ", run " (found.lifetime) }
             }
             @if let Some(explanation) = &found.explanation {
                 p .because { b { (explanation.headline) } }
@@ -234,7 +235,10 @@ fn growth(hunt: &Hunt) -> Markup {
     let last = match hunt.last_new() {
         Some(last) => {
             let since = hunt.took.saturating_sub(last);
-            format!("Coverage last grew {} before this page was written.", seconds(since))
+            format!(
+                "Coverage last grew {} before this page was written.",
+                seconds_or_minutes(since)
+            )
         }
         None => "This hunt added no coverage.".to_owned(),
     };
@@ -261,7 +265,7 @@ fn growth(hunt: &Hunt) -> Markup {
         svg viewBox=(format!("0 0 {WIDTH} {HEIGHT}")) width="100%" role="img" aria-label=(words) {
             path d=(path) fill="none" stroke="currentColor" stroke-width="2" {}
         }
-        p .none { "From the start to " (seconds(hunt.took)) }
+        p .none { "From the start to " (seconds_or_minutes(hunt.took)) }
     }
 }
 
@@ -296,13 +300,6 @@ fn faults(hunt: &Hunt) -> Markup {
                 }
             }
         }
-    }
-}
-
-fn seconds(time: Duration) -> String {
-    match time.as_secs() {
-        0..600 => format!("{:.1} s", time.as_secs_f64()),
-        long => format!("{} min", long / 60),
     }
 }
 

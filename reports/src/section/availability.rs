@@ -1,12 +1,10 @@
 //! What clients could do while faults were active.
 
 use danso_record::{Record, inert};
-use danso_vocab::words::number;
+use danso_vocab::words::{number, seconds_or_millis};
 use maud::{Markup, html};
 
-use crate::availability::{
-    AccessStats, Availability, ClientGroup, FaultAvailability, duration, measure,
-};
+use crate::availability::{AccessStats, Availability, ClientGroup, FaultAvailability, measure};
 use crate::label::percent;
 use crate::layout::scroller;
 use crate::link;
@@ -82,7 +80,7 @@ fn one(record: &Record<'_>, fault: &FaultAvailability) -> Markup {
             (link::span(record, window.start, window.stop, window.id.to_string())) " " (fault.sentence)
             @if !fault.nodes.is_empty() {
                 details {
-                    summary { "By node, " (duration(window.stop - window.start)) " from " (window.start) }
+                    summary { "By node, " (seconds_or_millis(window.stop - window.start)) " from " (window.start) }
                     (scroller(&format!("Availability during {}", window.id), &table))
                 }
             }
@@ -96,12 +94,12 @@ fn cells(group: &ClientGroup) -> Markup {
         total => html! { (percent(access.answered, total)) small { " of " (number(total)) } },
     };
     let time = |access: &AccessStats| match access.median {
-        Some(median) => duration(median),
+        Some(median) => seconds_or_millis(median),
         None => "–".to_owned(),
     };
     let pause = |access: &AccessStats| match access.total() {
         0 => "–".to_owned(),
-        _ => duration(access.pause),
+        _ => seconds_or_millis(access.pause),
     };
     let ClientGroup { reads, writes } = group;
     html! {
@@ -110,7 +108,7 @@ fn cells(group: &ClientGroup) -> Markup {
             @match (reads.dated, reads.stale) {
                 (0, _) => "–",
                 (_, 0) => "current",
-                (_, stale) => { (duration(reads.oldest)) small { " · " (number(stale)) " stale" } }
+                (_, stale) => { (seconds_or_millis(reads.oldest)) small { " · " (number(stale)) " stale" } }
             }
         }
         td .num { (share(writes)) } td .num { (time(writes)) } td .num { (pause(writes)) }

@@ -8,9 +8,10 @@ use danso_record::{AnomalyCount, Judgement, Record, inert};
 use danso_vocab::compact::CompactCollect;
 use danso_vocab::results::FaultReport;
 use danso_vocab::stored::Expectation;
-use danso_vocab::words::number;
+use danso_vocab::words::{counted, number};
 use danso_vocab::{Verdict, warning};
 use maud::{Markup, html};
+use strum::IntoStaticStr;
 
 use crate::counts::op_stats;
 use crate::fault_count::FaultCount;
@@ -22,7 +23,8 @@ const MAX_WARNINGS: usize = 10;
 
 /// The state in the banner: the verdict, unless the run was interrupted too early for a meaningful
 /// one.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 pub(crate) enum BannerState {
     Valid,
     Invalid,
@@ -53,12 +55,7 @@ impl BannerState {
     }
 
     pub(crate) fn word(self) -> &'static str {
-        match self {
-            BannerState::Valid => "valid",
-            BannerState::Invalid => "invalid",
-            BannerState::Unknown => "unknown",
-            BannerState::Interrupted => "interrupted",
-        }
+        self.into()
     }
 
     /// Outline and symbol: the state is recognizable without its colour.
@@ -226,11 +223,9 @@ fn facts(record: &Record<'_>) -> Vec<(&'static str, String, String)> {
         _ => format!(" {} ok", percent(all.counts.ok, total)),
     };
     if let Some(plan) = record.plan {
-        let nodes = plan.target.nodes();
-        let nodes = format!(" {nodes} node{}", if nodes == 1 { "" } else { "s" });
+        let nodes = format!(" {}", counted(plan.target.nodes(), "node"));
         facts.push(("Target", inert::clip(plan.system(), 80), nodes));
-        let workers = plan.load.workers();
-        let workers = format!(" {workers} client{}", if workers == 1 { "" } else { "s" });
+        let workers = format!(" {}", counted(plan.load.workers(), "client"));
         facts.push(("Workload", inert::clip(&plan.workload.name, 80), workers));
     }
     facts.push(("Operations", number(total), share));

@@ -6,6 +6,7 @@ use std::time::Duration;
 use danso_record::{NodeNames, Record, inert};
 use danso_vocab::stored::{ChosenSettings, OptionKind, RunOptions};
 use danso_vocab::time::human;
+use danso_vocab::words::counted;
 use danso_vocab::{Fault, Injection, Plan, Start, Value};
 use maud::{Markup, html};
 
@@ -71,10 +72,9 @@ fn plan_summary(plan: &Plan) -> Vec<(String, String)> {
         (
             "expected".to_owned(),
             format!(
-                "{}, at least {} successful operation{}, and a success rate of {:.0} % after healing",
+                "{}, at least {}, and a success rate of {:.0} % after healing",
                 plan.expect.verdict,
-                plan.expect.min_ops,
-                if plan.expect.min_ops == 1 { "" } else { "s" },
+                counted(plan.expect.min_ops, "successful operation"),
                 plan.expect.ok_rate * 100.0
             ),
         ),

@@ -174,8 +174,7 @@ fn load(test: StoredTest) -> Result<Test, String> {
 }
 
 fn outcome(word: &str) -> Result<Outcome, String> {
-    let found = Outcome::ALL.into_iter().find(|o| o.word() == word);
-    found.ok_or_else(|| format!("`{word}` is not an outcome of a test"))
+    word.parse().map_err(|_| format!("`{word}` is not an outcome of a test"))
 }
 
 fn millis(time: Duration) -> u64 {

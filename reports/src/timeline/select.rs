@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use danso_record::Anomaly;
 use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::{History, Op, Process, Status, Value};
+use strum::IntoStaticStr;
 
 /// The maximum number of operations in one timeline.
 const MAX_OPS: usize = 60;
@@ -20,7 +21,8 @@ const MAX_LANES: usize = 18;
 const MAX_PENDING_OPS: usize = 5;
 
 /// The role of an operation in the anomaly.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 pub(super) enum OpRole {
     /// It is not part of the anomaly, but close to it in time.
     Context,
@@ -32,11 +34,7 @@ pub(super) enum OpRole {
 
 impl OpRole {
     pub(super) fn word(self) -> &'static str {
-        match self {
-            OpRole::Context => "context",
-            OpRole::Evidence => "evidence",
-            OpRole::Anomaly => "anomaly",
-        }
+        self.into()
     }
 }
 

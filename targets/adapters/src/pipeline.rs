@@ -9,6 +9,7 @@ mod expected;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use danso_vocab::codec::json;
+use danso_vocab::words::brief;
 use danso_vocab::{Name, Outcome, Value};
 
 use self::expected::Expected;
@@ -275,11 +276,7 @@ pub(crate) fn at<'a, 'p>(
 
 /// The beginning of a value from an untrusted source.
 pub(crate) fn short(value: &Value) -> String {
-    let text = template::plain(value);
-    match text.char_indices().nth(60) {
-        Some((end, _)) => format!("`{}…`", &text[..end]),
-        None => format!("`{text}`"),
-    }
+    format!("`{}`", brief(template::plain(value), 60))
 }
 
 #[cfg(test)]

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use danso_reports::explanation::text::{COLUMNS, wrap};
 use danso_reports::suite::{Outcome, State, Suite, Test};
-use danso_vocab::words::counted;
+use danso_vocab::words::{counted, seconds};
 
 use super::plain_style;
 use crate::suite::{SuiteObserver, SuiteOptions};
@@ -87,7 +87,7 @@ impl SuiteObserver for SuiteScreen {
 pub(crate) fn line(test: &Test) -> String {
     let time = match test.tries.as_slice() {
         [] => String::new(),
-        _ => format!("{:.1} s", test.took().as_secs_f64()),
+        _ => seconds(test.took()),
     };
     let flaky = test.flakiness().map_or_else(String::new, |flaky| format!("  {flaky}:"));
     let reason = match test.outcome {
@@ -152,7 +152,7 @@ pub(crate) fn summary(suite: &Suite, root: &Path) {
     if let State::CutShort(why) = &suite.state {
         say!("cut short   {}", shown(why));
     }
-    say!("{} in {:.1} s", suite.counts(), suite.took.as_secs_f64());
+    say!("{} in {}", suite.counts(), seconds(suite.took));
 }
 
 /// On a terminal, lines break between words.

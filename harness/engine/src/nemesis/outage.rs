@@ -10,6 +10,7 @@ use danso_sandbox::network::{HalfOpen, Policy};
 use danso_sandbox::task;
 use danso_vocab::NodeId;
 use danso_vocab::compact::CompactSort;
+use danso_vocab::words::counted;
 
 use super::active::none_failed;
 use super::lifecycle::{Termination, all_down, bring_up, take_down};
@@ -155,17 +156,15 @@ pub(super) fn describe_loss(loss: &Loss) -> String {
     if loss.files + loss.changes == 0 {
         return "lost nothing".to_owned();
     }
-    let count =
-        |number: u64, noun: &str| format!("{number} {noun}{}", if number == 1 { "" } else { "s" });
-    let (pages, changes) = (count(loss.lost, "page"), count(loss.names, "change"));
+    let (pages, changes) = (counted(loss.lost, "page"), counted(loss.names, "change"));
     let mut words = format!("lost {pages} and {changes} to directories");
     if loss.torn > 0 {
-        words += &format!(", tore {}", count(loss.torn, "page"));
+        words += &format!(", tore {}", counted(loss.torn, "page"));
     }
     if loss.kept > 0 {
         words += &format!(", kept {} by chance", loss.kept);
     }
-    format!("{words} ({} of {})", count(loss.bytes, "byte"), count(loss.files, "file"))
+    format!("{words} ({} of {})", counted(loss.bytes, "byte"), counted(loss.files, "file"))
 }
 
 /// The effects of a rule, in words; `what` happened to each operation.

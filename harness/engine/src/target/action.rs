@@ -9,6 +9,7 @@ use std::time::Duration;
 use danso_sandbox::task::Fut;
 use danso_sandbox::task::lock;
 use danso_vocab::Value;
+use danso_vocab::words::counted;
 
 use crate::target::member::Member;
 use crate::target::script::CommandTemplate;
@@ -120,9 +121,9 @@ impl ActionLog {
         for (name, outcomes) in lock(&self.0).iter() {
             let Outcomes { succeeded, failures, last_error, undo_error, .. } = outcomes;
             if !succeeded && *failures > 0 {
-                let attempts = if *failures == 1 { "attempt" } else { "attempts" };
+                let attempts = counted(failures, "attempt");
                 warnings.push(format!(
-                    "the action {name} never succeeded in {failures} {attempts}, so it was not \
+                    "the action {name} never succeeded in {attempts}, so it was not \
                      tested; if no fault explains this error, correct [actions.{name}]: {last_error}"
                 ));
             }

@@ -7,7 +7,7 @@ use danso_record::timeline::Period;
 use danso_record::{Record, Window, inert};
 use danso_vocab::Value;
 use danso_vocab::compact::CompactCollect;
-use danso_vocab::words::counted;
+use danso_vocab::words::{counted, joined};
 
 use super::proof::Proof;
 
@@ -26,13 +26,10 @@ const TELLING_ARGS: [(&str, &str); 7] = [
 
 /// `n1, n2 and n3`
 pub(super) fn listed(names: &[String]) -> String {
-    match names {
-        [first @ .., _] if first.len() > 3 => {
-            format!("{} and {} more", first[..3].join(", "), names.len() - 3)
-        }
-        [first @ .., last] if !first.is_empty() => format!("{} and {last}", first.join(", ")),
-        _ => names.concat(),
+    if names.len() > 4 {
+        return format!("{} and {} more", names[..3].join(", "), names.len() - 3);
     }
+    joined(names, "and")
 }
 
 /// Whether the nodes of a partition are those that still reach both of its sides.

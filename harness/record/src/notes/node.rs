@@ -3,6 +3,7 @@
 use danso_vocab::event::note;
 use danso_vocab::point::VERSION;
 use danso_vocab::{Note, Value};
+use strum::IntoStaticStr;
 
 use super::text;
 
@@ -68,7 +69,8 @@ pub struct Stuck<'a> {
 }
 
 /// The state of the process of a node.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 pub enum NodeState {
     /// It runs.
     Up,
@@ -83,7 +85,7 @@ pub enum NodeState {
 impl NodeState {
     /// Its word in reports.
     pub fn word(self) -> &'static str {
-        ["up", "down", "crashed", "paused"][self as usize]
+        self.into()
     }
 }
 

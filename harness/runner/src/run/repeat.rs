@@ -12,6 +12,7 @@ use danso_record::Judgement;
 use danso_vocab::Plan;
 use danso_vocab::compact::CompactCollect;
 use danso_vocab::stored::RunPlan;
+use danso_vocab::words::counted;
 
 use crate::common::observer::{Activity, Observer};
 use crate::plan::closing;
@@ -155,12 +156,11 @@ impl fmt::Display for Frequency {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         let percent = |share: f64| (share * 100.0).round();
         let (low, high) = self.interval();
-        let runs = if self.of == 1 { "run" } else { "runs" };
         write!(
             out,
-            "{} of {} {runs} ({} %; in the long run probably {}–{} %)",
+            "{} of {} ({} %; in the long run probably {}–{} %)",
             self.found,
-            self.of,
+            counted(self.of, "run"),
             percent(self.share()),
             percent(low),
             percent(high)

@@ -7,6 +7,7 @@ use danso_checkers::shrink::{
     Refusal, Restricted, Shrunk, Without, restrict, shrink, shrink_to_part,
 };
 use danso_vocab::codec::jsonl::{self, Tail, Writer};
+use danso_vocab::words::joined;
 use danso_vocab::{Anomaly, Event, Finding, History, Op, OpId, Time, Verdict};
 
 use crate::check::budget::Budget;
@@ -145,8 +146,7 @@ impl ShrunkHistory {
 fn one_of(ids: &[String]) -> String {
     match ids {
         [] => "none".to_owned(),
-        [one] => one.clone(),
-        [start @ .., last] if start.len() < 6 => format!("{} or {last}", start.join(", ")),
+        few if few.len() <= 6 => joined(few, "or"),
         all => format!("any of {} ({}, …)", all.len(), all[..3].join(", ")),
     }
 }

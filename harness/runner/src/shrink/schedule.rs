@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use danso_engine::nemesis::{self, Trigger, after_ready, set_after_ready};
 use danso_record::explanation::Explanation;
+use danso_vocab::words::counted;
 use danso_vocab::{Injection, Plan, Schedule, Start, Time};
 
 use super::sequence;
@@ -51,7 +52,6 @@ pub enum Reductions {
 
 /// How a plan differs from the previous one, in a few words.
 pub fn described(plan: &Plan) -> String {
-    let of = |n: usize, what: &str| format!("{n} {what}{}", if n == 1 { "" } else { "s" });
     let all = &plan.schedule.injections;
 
     let injections = match all.len() {
@@ -61,7 +61,7 @@ pub fn described(plan: &Plan) -> String {
                 all.iter().map(|it| format!("{} for {:?}", it.fault.kind, rounded(it.lasts)));
             each.collect::<Vec<_>>().join(" + ")
         }
-        n => of(n, "fault"),
+        n => counted(n, "fault"),
     };
     let points = all.iter().filter_map(|injection| Trigger::from_fault(&injection.fault).point);
     let injections = match &points.collect::<Vec<_>>()[..] {
@@ -69,7 +69,7 @@ pub fn described(plan: &Plan) -> String {
         [at] => format!("{injections} at `{}` (nth {}, hold {:?})", at.point, at.nth, at.hold),
         _ => injections,
     };
-    let clients = of(plan.load.streams.len(), "client");
+    let clients = counted(plan.load.streams.len(), "client");
     format!("{injections}, {clients} for {:?}", rounded(plan.load.time))
 }
 

@@ -9,6 +9,7 @@ use danso_vocab::Rng;
 use glob::{MatchOptions, Pattern};
 use nix::errno::Errno;
 use serde::{Deserialize, Serialize};
+use strum::{EnumString, IntoStaticStr};
 
 use super::crash::MILLION;
 use crate::task::lock;
@@ -19,7 +20,20 @@ pub const MAX_DELAY: Duration = Duration::from_secs(2);
 const MAX_PLACES: usize = 32;
 
 /// An operation of a node on its disk.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(
+    Clone,
+    Copy,
+    Debug,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Serialize,
+    Deserialize,
+    EnumString,
+    IntoStaticStr,
+)]
+#[strum(serialize_all = "kebab-case")]
 pub enum Op {
     /// Opening a file.
     Open,
@@ -30,6 +44,7 @@ pub enum Op {
     /// Writing, or allocating space.
     Write,
     /// Making data durable: fsync, fdatasync, also of directories.
+    #[strum(serialize = "fsync")]
     Sync,
     /// Setting a file's size.
     Truncate,
@@ -57,22 +72,12 @@ impl Op {
 
     /// Its name in fault arguments.
     pub fn word(self) -> &'static str {
-        match self {
-            Op::Open => "open",
-            Op::Create => "create",
-            Op::Read => "read",
-            Op::Write => "write",
-            Op::Sync => "fsync",
-            Op::Truncate => "truncate",
-            Op::Remove => "remove",
-            Op::Rename => "rename",
-            Op::Change => "change",
-        }
+        self.into()
     }
 
     /// The operation with this name.
     pub fn named(word: &str) -> Option<Op> {
-        Op::ALL.into_iter().find(|op| op.word() == word)
+        word.parse().ok()
     }
 }
 

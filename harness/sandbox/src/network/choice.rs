@@ -4,10 +4,13 @@
 use std::fmt;
 use std::str::FromStr;
 
+use strum::IntoStaticStr;
+
 use super::NetworkError;
 
 /// The values of `--network`.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 pub enum Choice {
     /// The best that this machine supports: the switch, else nft, else the proxy.
     #[default]
@@ -33,14 +36,7 @@ impl Choice {
 
     /// The name on the command line.
     pub fn word(self) -> &'static str {
-        match self {
-            Choice::Auto => "auto",
-            Choice::Switch => "switch",
-            Choice::Nft => "nft",
-            Choice::Proxy => "proxy",
-            Choice::None => "none",
-            Choice::Hosts => "hosts",
-        }
+        self.into()
     }
 }
 

@@ -15,6 +15,7 @@ use std::process::{Command, Stdio};
 use std::sync::Mutex;
 
 use danso_vocab::NodeId;
+use strum::IntoStaticStr;
 
 use self::cleaner::CgroupCleaner;
 pub(crate) use self::cleaner::serve;
@@ -25,7 +26,8 @@ use crate::Unavailable;
 use crate::task::lock;
 
 /// What a group can limit.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 pub enum Controller {
     /// Processor time, in percent of one processor.
     Cpu,
@@ -36,10 +38,7 @@ pub enum Controller {
 impl Controller {
     /// The kernel's name for it.
     fn word(self) -> &'static str {
-        match self {
-            Controller::Cpu => "cpu",
-            Controller::Memory => "memory",
-        }
+        self.into()
     }
 }
 

@@ -6,6 +6,8 @@
 
 use std::collections::BTreeMap;
 
+use strum::IntoStaticStr;
+
 use super::{Claim, Fingerprint, Rejected};
 use crate::compact::CompactSort;
 use crate::{Finding, History, Limits, OpId, Value, Verdict};
@@ -85,7 +87,8 @@ pub struct Dependency {
 }
 
 /// Why one transaction comes after another.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 pub enum DependencyKind {
     /// It writes a later version.
     Ww,
@@ -96,6 +99,7 @@ pub enum DependencyKind {
     /// One process executed both, this one later.
     Process,
     /// It began after the other one had ended.
+    #[strum(serialize = "rt")]
     RealTime,
 }
 
@@ -111,13 +115,7 @@ impl DependencyKind {
 
     /// The word in certificates and figures.
     pub fn word(self) -> &'static str {
-        match self {
-            DependencyKind::Ww => "ww",
-            DependencyKind::Wr => "wr",
-            DependencyKind::Rw => "rw",
-            DependencyKind::Process => "process",
-            DependencyKind::RealTime => "rt",
-        }
+        self.into()
     }
 }
 

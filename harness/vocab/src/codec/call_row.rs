@@ -3,11 +3,14 @@
 
 use std::fmt;
 
+use strum::IntoStaticStr;
+
 use super::saga_row::{fields, write_fields};
 use crate::{Anomaly, FaultId, OpId, Time};
 
 /// What a row shows.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 #[non_exhaustive]
 pub enum RowKind {
     /// A request, or the invocation of an operation.
@@ -23,7 +26,7 @@ impl RowKind {
     const ALL: [RowKind; 3] = [RowKind::Request, RowKind::Reply, RowKind::Event];
 
     fn word(self) -> &'static str {
-        ["request", "reply", "event"][self as usize]
+        self.into()
     }
 }
 

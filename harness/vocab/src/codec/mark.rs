@@ -3,11 +3,14 @@
 
 use std::fmt;
 
+use strum::IntoStaticStr;
+
 use super::saga_row::{fields, write_fields};
 use crate::OpId;
 
 /// The part that an operation has in an anomaly.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 #[non_exhaustive]
 pub enum MarkKind {
     /// The last one that showed the key, the element or the total as it should be.
@@ -22,7 +25,7 @@ impl MarkKind {
     const ALL: [MarkKind; 3] = [MarkKind::Right, MarkKind::Wrong, MarkKind::Related];
 
     fn word(self) -> &'static str {
-        ["right", "wrong", "related"][self as usize]
+        self.into()
     }
 
     /// The line that marks this operation.

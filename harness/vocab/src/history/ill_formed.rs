@@ -1,7 +1,7 @@
 //! [`IllFormed`]: why events do not make a history.
 
 use super::OpId;
-use crate::{Process, Value};
+use crate::{Process, Value, words};
 
 /// Why events do not make a history. Codecs add file, line and column.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -86,9 +86,8 @@ pub enum IllFormed {
 /// A value, shortened to fit into a sentence.
 pub(crate) fn brief(value: &Value) -> String {
     const MAX_CHARS: usize = 60;
-    let text = value.str().map_or_else(|| value.to_string(), str::to_owned);
-    match text.char_indices().nth(MAX_CHARS) {
-        Some((end, _)) => format!("{}…", &text[..end]),
-        None => text,
+    match value.str() {
+        Some(text) => words::brief(text, MAX_CHARS),
+        None => words::brief(value, MAX_CHARS),
     }
 }

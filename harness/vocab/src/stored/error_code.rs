@@ -2,8 +2,11 @@
 
 use std::fmt;
 
+use strum::IntoStaticStr;
+
 /// The beginning of the error of an operation. A history stores `code` or `code: details`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 pub enum ErrorCode {
     /// The client cannot express the operation, and never sent it.
     Unsupported,
@@ -32,19 +35,7 @@ pub enum ErrorCode {
 impl ErrorCode {
     /// Its word in histories.
     pub fn word(self) -> &'static str {
-        match self {
-            ErrorCode::Unsupported => "unsupported",
-            ErrorCode::NoConnection => "no-connection",
-            ErrorCode::ClientDied => "client-died",
-            ErrorCode::Mismatch => "mismatch",
-            ErrorCode::Declined => "declined",
-            ErrorCode::Insufficient => "insufficient",
-            ErrorCode::BadResponse => "bad-response",
-            ErrorCode::ResponseTooLong => "response-too-long",
-            ErrorCode::Unrecordable => "unrecordable",
-            ErrorCode::AssertionFailed => "assertion-failed",
-            ErrorCode::LoadEnded => "load-ended",
-        }
+        self.into()
     }
 
     /// The stored error with this code.

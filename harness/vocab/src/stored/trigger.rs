@@ -7,6 +7,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use strum::{EnumString, IntoStaticStr};
+
 use crate::point::{Message, Point};
 use crate::{Fault, Nodes, Value};
 
@@ -106,7 +108,8 @@ pub enum When {
 }
 
 /// Nodes in relation to the source: the node that reached the point.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, EnumString, IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 pub enum Relative {
     /// The source.
     #[default]
@@ -143,23 +146,14 @@ impl When {
 }
 
 impl Relative {
-    const ALL: [Relative; 5] = [
-        Relative::Source,
-        Relative::Others,
-        Relative::QuorumPeers,
-        Relative::OutsideQuorum,
-        Relative::Callee,
-    ];
-
     /// Its selector in test files.
     pub fn word(self) -> &'static str {
-        ["source", "others", "quorum-peers", "outside-quorum", "callee"][self as usize]
+        self.into()
     }
 
     /// The one that this selector names, if any.
     pub fn from_selector(selector: Option<&Value>) -> Option<Relative> {
-        let word = selector?.str()?;
-        Relative::ALL.into_iter().find(|relative| relative.word() == word)
+        selector?.str()?.parse().ok()
     }
 }
 

@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use danso_vocab::compact::CompactCollect;
 use danso_vocab::history::Counts;
-use danso_vocab::words::number;
+use danso_vocab::words::{number, seconds_or_millis};
 
 use super::{Comparison, Measured, QUANTILES, Side};
-use crate::availability::{AccessStats, Availability, ClientGroup, duration};
+use crate::availability::{AccessStats, Availability, ClientGroup};
 use crate::fault_count::FaultCount;
 use crate::label::percent;
 
@@ -111,11 +111,11 @@ fn access(access: &AccessStats) -> Option<String> {
     let total = access.total();
     let mut words = (total > 0).then(|| percent(access.answered, total))?;
     if let Some(median) = access.median {
-        words += &format!(" in {}", duration(median));
+        words += &format!(" in {}", seconds_or_millis(median));
     }
-    words += &format!(", pause {}", duration(access.pause));
+    words += &format!(", pause {}", seconds_or_millis(access.pause));
     if access.stale > 0 {
-        words += &format!(", {} old", duration(access.oldest));
+        words += &format!(", {} old", seconds_or_millis(access.oldest));
     }
     Some(words)
 }

@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use danso_vocab::compact::CompactCollect;
 use danso_vocab::stored::OptionKind;
+use danso_vocab::words::stopwatch;
 use danso_vocab::{Plan, Start};
 
 use super::Comparison;
 use super::rows::ComparisonRow;
-use crate::browse::span;
 
 /// Whether the injections of the plans are compared.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -52,7 +52,7 @@ fn settings(plan: &Plan, injections: Injections) -> BTreeMap<String, String> {
     put("ip", if plan.ipv6 { "v6" } else { "v4" }.to_owned());
     put("load.processes", load.workers().to_string());
     put("load.rate", load.rate.map_or_else(|| "full speed".to_owned(), |r| r.to_string()));
-    put("load.time", span(load.time));
+    put("load.time", stopwatch(load.time));
     put("load.timeout", format!("{:?}", load.timeout));
     put("load.resilience", format!("{:?}", load.resilience));
     put("left out", plan.left_out.join("; "));
@@ -71,7 +71,7 @@ fn settings(plan: &Plan, injections: Injections) -> BTreeMap<String, String> {
         return out;
     }
     for injection in &plan.schedule.injections {
-        let (fault, lasts) = (&injection.fault, span(injection.lasts));
+        let (fault, lasts) = (&injection.fault, stopwatch(injection.lasts));
         let when = match &injection.start {
             Start::At(time) => format!("at {:.3} s", time.0 as f64 / 1e9),
             Start::OnLog { text, delay, .. } => format!("{delay:?} after a node logs {text:?}"),

@@ -8,6 +8,7 @@ use std::mem::discriminant;
 use danso_vocab::Value;
 use danso_vocab::codec::json;
 use danso_vocab::stored::ErrorCode;
+use danso_vocab::words::brief;
 
 use super::{Parse, ReadError, Values, literal};
 use crate::template::{Part, Template};
@@ -118,9 +119,6 @@ fn type_of(value: &Value) -> (&'static str, &'static str) {
 
 /// The beginning of a value, with quotes around text.
 fn shown(value: &Value) -> String {
-    let mut text = if value.is_nil() { "nil".to_owned() } else { json::to_string(value) };
-    if let Some((end, _)) = text.char_indices().nth(MAX_SHOWN_CHARS) {
-        text.replace_range(end.., "…");
-    }
-    text
+    let text = if value.is_nil() { "nil".to_owned() } else { json::to_string(value) };
+    brief(text, MAX_SHOWN_CHARS)
 }

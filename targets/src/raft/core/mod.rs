@@ -42,6 +42,7 @@ use std::sync::Arc;
 
 use danso_vocab::{NodeId, Rng};
 use serde::{Deserialize, Serialize};
+use strum::IntoStaticStr;
 
 use self::members::Members;
 use self::read::Reads;
@@ -102,7 +103,8 @@ impl<C, S> Default for Restored<C, S> {
 }
 
 /// The role of a node in its term.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 pub(crate) enum Role {
     Follower,
     /// Asking for pre-votes: could it win an election?
@@ -114,12 +116,7 @@ pub(crate) enum Role {
 impl Role {
     /// The name in logs and in `/status`.
     pub(crate) fn word(self) -> &'static str {
-        match self {
-            Role::Follower => "follower",
-            Role::PreCandidate => "pre-candidate",
-            Role::Candidate => "candidate",
-            Role::Leader => "leader",
-        }
+        self.into()
     }
 }
 

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use danso_record::notes::{Recorded, UnexpectedResponse};
 use danso_vocab::Note;
+use danso_vocab::words::brief;
 use reqwest::header::{HeaderMap, LOCATION};
 use reqwest::{Request, Response};
 
@@ -65,11 +66,7 @@ fn text(body: &[u8], secrets: &mut Credentials) -> String {
 }
 
 fn clean(text: &str, secrets: &Credentials) -> String {
-    let mut text = secrets.redact(text.trim());
-    if let Some((end, _)) = text.char_indices().nth(MAX_CHARS) {
-        text.replace_range(end.., "…");
-    }
-    text
+    brief(secrets.redact(text.trim()), MAX_CHARS)
 }
 
 impl Answered {

@@ -13,6 +13,7 @@
 
 use serde::Deserialize;
 use serde_json::Value as Json;
+use strum::IntoStaticStr;
 
 /// The beginning of every record.
 const START: &str = "{\"antithesis_";
@@ -45,7 +46,8 @@ enum AssertType {
 }
 
 /// The function of the SDK.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub(super) enum AssertionKind {
     Always,
     AlwaysOrUnreachable,
@@ -56,13 +58,7 @@ pub(super) enum AssertionKind {
 
 impl AssertionKind {
     pub(super) fn word(self) -> &'static str {
-        match self {
-            AssertionKind::Always => "always",
-            AssertionKind::AlwaysOrUnreachable => "always_or_unreachable",
-            AssertionKind::Sometimes => "sometimes",
-            AssertionKind::Reachable => "reachable",
-            AssertionKind::Unreachable => "unreachable",
-        }
+        self.into()
     }
 }
 
