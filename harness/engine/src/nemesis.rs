@@ -7,7 +7,6 @@
 mod action;
 mod active;
 mod after_ops;
-mod after_ready;
 mod aim;
 mod arg;
 mod arrange;
@@ -37,7 +36,6 @@ mod pause;
 mod power;
 mod quorum;
 mod request;
-mod required;
 mod resources;
 mod restarts;
 mod select;
@@ -53,6 +51,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use danso_record::fault::{AFTER_READY, FAILOVER};
+pub use danso_record::fault::{RequiredEffect, after_ready, expects_failover, set_after_ready};
 use danso_sandbox::network::{Link, Policy};
 use danso_vocab::stored::{args, trigger};
 use danso_vocab::{Fault, FaultId, Injection, NodeId, Rng, Schedule, Value};
@@ -61,7 +61,6 @@ pub use self::action::check_actions;
 use self::active::Inject;
 pub use self::active::{Active, Effect};
 pub use self::after_ops::after_ops;
-pub use self::after_ready::{after_ready, set_after_ready};
 pub use self::aim::aim;
 pub use self::arg::{Arg, ArgDefault, ArgKind};
 use self::args::Args;
@@ -77,7 +76,6 @@ pub use self::first_start::{FIRST_START, first_start, is_at_first_start, set_fir
 pub(crate) use self::power::has_silent_outage;
 pub(crate) use self::power::uses_posix;
 pub(crate) use self::request::selecting;
-pub use self::required::{RequiredEffect, expects_failover};
 pub use self::sequence::{drop_orphans, drop_unused_labels, link};
 pub(crate) use self::spare::{chosen_primaries, spared};
 pub use self::spare::{spare, spared_by};
@@ -479,8 +477,8 @@ pub fn draw(
     }
     let rate = Args(&request.args).share(timing::OK_RATE).map_err(invalid)?;
     let required = RequiredEffect::from_args(&request.args).map_err(invalid)?;
-    let failover = Args(&request.args).flag(required::FAILOVER).map_err(invalid)?;
-    let serves = Args(&request.args).duration(after_ready::AFTER_READY).map_err(invalid)?;
+    let failover = Args(&request.args).flag(FAILOVER).map_err(invalid)?;
+    let serves = Args(&request.args).duration(AFTER_READY).map_err(invalid)?;
     let instead = request.args.get(arrange::WITHOUT_LEADER);
     let pool = select::Pool::new(context.nodes, &context.capabilities.roles);
     let instead = instead.map(|name| pool.single(name)).transpose();
@@ -495,7 +493,7 @@ pub fn draw(
         required.store(&mut fault);
         after_ops::store(&request.args, &mut fault).map_err(invalid)?;
         if let (true, Value::Map(args)) = (failover, &mut fault.args) {
-            args.insert(required::FAILOVER.to_owned(), true.into());
+            args.insert(FAILOVER.to_owned(), true.into());
         }
         set_after_ready(&mut fault, serves);
         set_first_start(&mut fault, process);

@@ -22,6 +22,7 @@ pub mod catalog;
 pub mod evidence;
 pub mod explanation;
 pub mod fatal;
+pub mod fault;
 pub mod hunt;
 pub mod inert;
 pub mod judgement;

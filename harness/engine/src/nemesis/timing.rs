@@ -3,16 +3,15 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use danso_record::fault::{AFTER_READY, EFFECT, FAILOVER};
 use danso_vocab::point::Message;
 use danso_vocab::{Rng, Start, Time, Value};
 
 use super::after_ops::AFTER_OPS;
-use super::after_ready::AFTER_READY;
 use super::arg::{Arg, ArgKind};
 use super::args::duration;
 use super::arrange::WITHOUT_LEADER;
 use super::first_start::FIRST_START;
-use super::required::{EFFECT, FAILOVER};
 use super::select::{PRIMARY, SPARE};
 use super::trigger::{
     AFTER, ARMED_FOR, ENDS_LOAD, HOLD, LABEL, MAX_NTH, MESSAGE, NTH, ONCE_PER_OP, POINT,

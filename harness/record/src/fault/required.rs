@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use danso_vocab::{Fault, Value};
 
 /// The name of the argument.
-pub(super) const EFFECT: &str = "effect";
+pub const EFFECT: &str = "effect";
 
 /// The argument by which a fault has an effect only if the leader changes.
-pub(super) const FAILOVER: &str = "failover";
+pub const FAILOVER: &str = "failover";
 
 /// Whether a planned fault has an effect only if the leader changes.
 pub fn expects_failover(fault: &Fault) -> bool {
@@ -39,7 +39,7 @@ impl RequiredEffect {
     ///
     /// # Errors
     /// If it has another value: the valid ones.
-    pub(super) fn from_args(args: &BTreeMap<String, Value>) -> Result<RequiredEffect, String> {
+    pub fn from_args(args: &BTreeMap<String, Value>) -> Result<RequiredEffect, String> {
         let Some(value) = args.get(EFFECT) else { return Ok(RequiredEffect::Each) };
         let found = WORDS.iter().find(|(word, _)| value.str() == Some(word));
         found

@@ -2,12 +2,11 @@
 
 use std::time::Duration;
 
+use danso_vocab::stored::args::{self, Args};
 use danso_vocab::{Fault, Value};
 
-use super::args::{self, Args};
-
 /// The name of the argument.
-pub(super) const AFTER_READY: &str = "after-ready";
+pub const AFTER_READY: &str = "after-ready";
 
 /// How long restarted nodes must have been ready before this fault begins, if it waits for them.
 pub fn after_ready(fault: &Fault) -> Option<Duration> {
