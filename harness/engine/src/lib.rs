@@ -21,4 +21,4 @@ pub mod run;
 pub mod schedule;
 pub mod target;
 
-pub use run::{RunError, RunStats, Setup, is_transient, run};
+pub use run::{RunError, RunStats, Setup, run};

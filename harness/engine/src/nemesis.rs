@@ -1,8 +1,8 @@
 //! Nemeses: kinds of faults. Each draws its faults when a run is planned, injects them, proves that
 //! they took effect, and heals them.
 //!
-//! To add one: a file here, a line in [`NEMESES`], a test that observes its effect from inside a
-//! node. `pause.rs` shows a simple one.
+//! To add one: a file here, a line in [`NEMESES`], a line in [`fault_kind`] of `record`, and a test
+//! that observes its effect from inside a node. `pause.rs` shows a simple one.
 
 mod action;
 mod active;
@@ -51,8 +51,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use danso_record::fault::{AFTER_READY, FAILOVER};
-pub use danso_record::fault::{RequiredEffect, after_ready, expects_failover, set_after_ready};
+use danso_record::fault::{AFTER_READY, FAILOVER, OK_RATE};
+pub use danso_record::fault::{
+    RequiredEffect, after_ready, changes_members, expects_failover, first_start, is_action,
+    is_at_first_start, is_shutdown, label, ok_rate, require, set_after_ready,
+};
+use danso_record::fault_kind;
+pub use danso_record::fault_kind::is_outage;
 use danso_sandbox::network::{Link, Policy};
 use danso_vocab::stored::{args, trigger};
 use danso_vocab::{Fault, FaultId, Injection, NodeId, Rng, Schedule, Value};
@@ -66,13 +71,13 @@ pub use self::arg::{Arg, ArgDefault, ArgKind};
 use self::args::Args;
 pub use self::arrange::{LeftOut, arrange, without_leader};
 pub use self::auto::auto;
-pub use self::auto::required::{is_outage, load_for_failover};
+pub use self::auto::required::load_for_failover;
 use self::choices::Choices;
 pub(crate) use self::clock::changes_monotonic_clocks;
 pub(crate) use self::custom::{custom_commands, undo_entries};
 pub use self::custom::{fill_commands, heal_leftover};
 pub use self::error::DrawError;
-pub use self::first_start::{FIRST_START, first_start, is_at_first_start, set_first_start};
+pub use self::first_start::{FIRST_START, set_first_start};
 pub(crate) use self::power::has_silent_outage;
 pub(crate) use self::power::uses_posix;
 pub(crate) use self::request::selecting;
@@ -100,7 +105,6 @@ pub struct Nemesis {
     needs: fn(Args<'_>) -> Vec<Need>,
     impairs: fn(Args<'_>) -> Impairs,
     chosen_by_auto: bool,
-    may_crash_nodes: bool,
     /// The default of its argument `nodes`; `None` if `read` selects the nodes.
     nodes: Option<&'static str>,
     /// Reads its arguments; see [`choices`].
@@ -123,7 +127,6 @@ impl Nemesis {
             needs: |_| vec![Need::Processes],
             impairs: |_| Impairs::Nodes,
             chosen_by_auto: true,
-            may_crash_nodes: false,
             nodes: Some("one"),
             read,
         }
@@ -178,7 +181,7 @@ impl Nemesis {
 
     /// Whether the affected nodes may terminate on their own without this being a finding.
     pub fn may_crash_nodes(&self) -> bool {
-        self.may_crash_nodes
+        fault_kind::may_crash_nodes(self.kind)
     }
 
     /// What it needs from machine, network and target with these arguments, either requested or
@@ -380,19 +383,6 @@ pub fn declared_kinds(capabilities: &Capabilities) -> Vec<&'static str> {
     actions.into_iter().chain(upgrades).collect()
 }
 
-/// Whether this is an administrative action, which must be harmless.
-pub fn is_action(fault: &Fault) -> bool {
-    fault.kind == action::ACTION.kind
-}
-
-/// The name of a fault for users: as [`Fault::label`], but `action compact` for an action.
-pub fn label(fault: &Fault) -> String {
-    match fault.args.get("name").and_then(Value::str) {
-        Some(name) if is_action(fault) => format!("{} {name}", fault.kind),
-        _ => fault.label().to_owned(),
-    }
-}
-
 /// Whether any fault of `schedule` has this need.
 pub fn needed(schedule: &Schedule, need: Need) -> bool {
     needs_any(schedule, |it| *it == need)
@@ -475,7 +465,7 @@ pub fn draw(
     if let Some(lasts) = message::default_length(kind, &request.args) {
         windows.iter_mut().for_each(|window| window.1 = lasts);
     }
-    let rate = Args(&request.args).share(timing::OK_RATE).map_err(invalid)?;
+    let rate = Args(&request.args).share(OK_RATE).map_err(invalid)?;
     let required = RequiredEffect::from_args(&request.args).map_err(invalid)?;
     let failover = Args(&request.args).flag(FAILOVER).map_err(invalid)?;
     let serves = Args(&request.args).duration(AFTER_READY).map_err(invalid)?;
@@ -504,34 +494,6 @@ pub fn draw(
     }
     request::complete_times(&mut injections, &request.args);
     Ok(injections)
-}
-
-/// Requires that this share of the operations begun during `fault` succeed during it, unless it
-/// requires a share already or precedes the load.
-pub fn require(fault: &mut Fault, share: f64) {
-    if !is_at_first_start(fault)
-        && let Value::Map(args) = &mut fault.args
-    {
-        let percent = args::percent((share * 10_000.0).round() as u64);
-        args.entry(timing::OK_RATE.to_owned()).or_insert(percent);
-    }
-}
-
-/// The share of the operations begun during `fault` that must succeed during it, if any is
-/// required.
-pub fn ok_rate(fault: &Fault) -> Option<f64> {
-    Args(fault.args.map()?).share(timing::OK_RATE).ok()?
-}
-
-/// Whether the cluster may have other members after this fault, or members without their data.
-pub fn changes_members(fault: &Fault) -> bool {
-    ["membership", "byzantine", "custom"].contains(&&*fault.kind)
-        || fault.args.get("wipe") == Some(&true.into())
-}
-
-/// Whether this fault asks nodes to stop. It is recorded when they have, but in force from the request.
-pub fn is_shutdown(fault: &Fault) -> bool {
-    fault.kind == kill::STOP.kind
 }
 
 /// The error message for an unknown kind, with the list of known kinds.

@@ -49,6 +49,7 @@ use std::time::{Duration, Instant};
 
 use danso_record::notes::late::Backlog;
 use danso_record::notes::{Phase, RunNote};
+pub use danso_record::planned::CLOSING_TIMEOUT;
 use danso_sandbox::network::{Network, Party};
 use danso_sandbox::shell::Session;
 use danso_sandbox::task;
@@ -61,7 +62,6 @@ use self::first_operations::FirstOperations;
 use self::outages::FailedKeys;
 pub use self::recovery::max_overtime;
 use self::resilience::RetryPolicy;
-pub use self::resilience::is_transient;
 use crate::cluster::Cluster;
 use crate::cluster::inspect::Inspection;
 use crate::cluster::inspect::assertions::Assertions;
@@ -72,9 +72,6 @@ use crate::record::undo::UndoLog;
 use crate::schedule::LastFault;
 use crate::target::parts::TargetParts;
 use crate::target::{Connect, Member, Printed};
-
-/// The usual [`Setup::closing_timeout`].
-pub const CLOSING_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Creates the generator of a worker.
 pub type Generators = Box<dyn Fn(WorkerInfo) -> Box<dyn Generator> + Send + Sync>;

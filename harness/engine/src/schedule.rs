@@ -36,8 +36,6 @@ pub(crate) use self::first_start::FirstStartFaults;
 use self::resolve::{Source, resolve_nodes};
 pub(crate) use self::sequence::Sequences;
 pub(crate) use self::timetable::Timetable;
-pub use self::timetable::awaits_nodes;
-pub(crate) use self::timetable::is_generated;
 use crate::cluster::Cluster;
 use crate::nemesis::{self, Active, When};
 use crate::record::progress::Monitor;

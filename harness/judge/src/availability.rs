@@ -1,6 +1,7 @@
 //! The share of operations that must succeed, where a test requires one.
 
 use danso_record::anomaly::UNAVAILABLE;
+use danso_record::planned::required_availability;
 use danso_record::{Anomaly, Finding};
 use danso_vocab::stored::ErrorCode;
 use danso_vocab::{History, Plan, Status};
@@ -10,9 +11,7 @@ const MAX_SHOWN: usize = 10;
 
 /// Whether as many operations succeeded as `availability` requires; `None` if it is not set.
 pub(crate) fn judge(history: &History, plan: &Plan) -> Option<Finding> {
-    let wanted = danso_adapters::find(&plan.target.name)
-        .and_then(|_| plan.target.options.get("availability"))
-        .and_then(|given| danso_adapters::availability(given).ok())?;
+    let wanted = required_availability(plan)?;
     let sent =
         |reason: Option<&str>| !reason.is_some_and(|it| ErrorCode::Unsupported.is_code_of(it));
     let (mut all, mut ok, mut others) = (0_u64, 0_u64, Vec::new());

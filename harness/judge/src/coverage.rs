@@ -1,9 +1,8 @@
 //! Whether a run tested what it was meant to test. Any gap makes the verdict `unknown`, and is
 //! reported with the errors that clients received.
 
-use danso_engine::nemesis;
 use danso_record::notes::{NodeNote, Phase};
-use danso_record::{Finding, Timeline};
+use danso_record::{Finding, Timeline, fault};
 use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::stored::{RunPlan, RunRule};
 use danso_vocab::{History, Op, Time};
@@ -91,7 +90,7 @@ pub(crate) fn finding(case: Case<'_>, mut missing: Vec<String>) -> Finding {
 }
 
 fn crashes_first_start(plan: &RunPlan) -> bool {
-    plan.schedule.injections.iter().any(|it| nemesis::is_at_first_start(&it.fault))
+    plan.schedule.injections.iter().any(|it| fault::is_at_first_start(&it.fault))
 }
 
 /// Kinds of operations that succeeded so rarely that the verdict says little about them. That can
@@ -159,7 +158,7 @@ pub(crate) fn lost(timeline: &Timeline<'_>) -> Vec<String> {
 pub(crate) fn during_faults(case: Case<'_>, plan: &RunPlan) -> Vec<String> {
     let Case { history, timeline, faults, .. } = case;
     let missed = plan.schedule.injections.iter().zip(faults).filter_map(|(injection, fault)| {
-        let least = nemesis::ok_rate(&injection.fault).filter(|least| *least > 0.0)?;
+        let least = fault::ok_rate(&injection.fault).filter(|least| *least > 0.0)?;
         let (start, stop) = fault.start.zip(timeline.faults.get(fault.id)?.lifted())?;
         // An operation that succeeded only after healing is not evidence for the time before.
         let late = |op: &Op<'_>| op.is_ok() && op.res_time().is_some_and(|time| time > stop);

@@ -2,13 +2,12 @@
 
 use std::time::Duration;
 
-use danso_engine::nemesis;
 use danso_record::anomaly::{CRASHED, NOT_RECOVERED, NodeFailure};
 use danso_record::evidence::Source;
 use danso_record::notes::{Exit, NodeNote, Phase, Stuck};
 use danso_record::suspects::{self, CRASHES};
 use danso_record::timeline::{NodeEvent, Nodes};
-use danso_record::{Anomaly, Evidence, inert};
+use danso_record::{Anomaly, Evidence, fault, fault_kind, inert};
 use danso_vocab::compact::CompactSort;
 use danso_vocab::results::FaultReport;
 use danso_vocab::{FaultId, Injection, NodeId, Op, Time};
@@ -89,8 +88,7 @@ fn must_restart(injection: &Injection) -> bool {
 }
 
 fn may_crash_nodes(injection: &Injection) -> bool {
-    !must_restart(injection)
-        && nemesis::find(&injection.fault.kind).is_some_and(|nemesis| nemesis.may_crash_nodes())
+    !must_restart(injection) && fault_kind::may_crash_nodes(&injection.fault.kind)
 }
 
 impl<'a> Run<'a> {
@@ -336,7 +334,7 @@ impl<'a> Run<'a> {
     /// that it needs to start.
     fn must_recover(&self, node: NodeId, time: Time) -> bool {
         let changes_cluster = |fault: &Begun<'_>| {
-            nemesis::changes_members(&fault.injection.fault)
+            fault::changes_members(&fault.injection.fault)
                 || fault.report.nodes.contains(&node) && may_crash_nodes(fault.injection)
         };
         self.affecting(node, time).any(|fault| CRASHES.contains(&&*fault.injection.fault.kind))

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use danso_engine::nemesis::{RequiredEffect, expects_failover, is_action};
+use danso_record::fault::{RequiredEffect, expects_failover, is_action};
 use danso_vocab::compact::CompactCollect;
 use danso_vocab::results::FaultReport;
 use danso_vocab::stored::FaultStatus;

@@ -4,14 +4,14 @@ mod failover;
 
 use std::collections::BTreeSet;
 
-use danso_engine::nemesis::{self, Trigger};
-use danso_record::Timeline;
 use danso_record::notes::NodeNote;
 use danso_record::timeline::InjectedFault;
+use danso_record::{Timeline, fault};
 use danso_vocab::compact::CompactCollect;
 use danso_vocab::point::PointTable;
 use danso_vocab::results::FaultReport;
 use danso_vocab::stored::FaultStatus;
+use danso_vocab::stored::trigger::Trigger;
 use danso_vocab::{History, Injection, NodeId, Plan, Start, Time};
 
 use crate::points;
@@ -44,11 +44,11 @@ impl Run<'_> {
     fn report(&self, injection: &Injection) -> JudgedFault {
         let injected = self.timeline.faults.get(injection.id);
         // A node begins to shut down when it is asked to.
-        let is_shutdown = nemesis::is_shutdown(&injection.fault);
+        let is_shutdown = fault::is_shutdown(&injection.fault);
         let start = injected.map(|fault| if is_shutdown { fault.began() } else { fault.time });
         let report = FaultReport {
             id: injection.id,
-            kind: nemesis::label(&injection.fault).into(),
+            kind: fault::label(&injection.fault).into(),
             nodes: injected.map(|fault| fault.nodes.to_vec()).unwrap_or_default(),
             start,
             stop: injected.and_then(InjectedFault::healed),
@@ -58,7 +58,7 @@ impl Run<'_> {
                 .map(|(fault, start)| self.effect(fault, start))
                 .unwrap_or_default(),
         };
-        let mut fault = JudgedFault::new(report, nemesis::is_action(&injection.fault));
+        let mut fault = JudgedFault::new(report, fault::is_action(&injection.fault));
         if injected.is_none() {
             let (status, why) = self.why_not_injected(injection);
             fault.omit(status, &why);
@@ -104,7 +104,7 @@ impl Run<'_> {
         } else if let Some((_, why)) = faults.failed.get(&injection.id) {
             (FaultStatus::NeverBegan, why.to_string())
         } else if let Some(missed) = faults.missed.get(&injection.id) {
-            let why = match nemesis::first_start(&injection.fault) {
+            let why = match fault::first_start(&injection.fault) {
                 Some(process) => {
                     points::missed_at_first_start(missed, &trigger, process, self.history)
                 }

@@ -10,14 +10,14 @@
 #[cfg(test)]
 mod tests;
 
-use danso_engine::nemesis;
 use danso_record::anomaly::NO_RECOVERY;
 use danso_record::evidence::Source;
 use danso_record::notes::Recorded;
 use danso_record::notes::inspection::CheckResult;
 use danso_record::notes::late::{AGREEING_ROUNDS, Ending, Wait};
 use danso_record::notes::recovery::{Attempts, Kind, OutageRate, Recovery, Reliability};
-use danso_record::{Anomaly, Evidence, Finding};
+use danso_record::planned::check_name;
+use danso_record::{Anomaly, Evidence, Finding, fault, fault_kind};
 use danso_vocab::compact::CompactSort;
 use danso_vocab::stored::{Promise, Rules, RunPlan, RunRule};
 use danso_vocab::{Op, Value, Verdict};
@@ -153,8 +153,9 @@ fn excuse(faults: &[Begun<'_>], others: &[Finding]) -> Option<String> {
         if report.stop.is_none() {
             return Some(format!("fault {id} ({kind}) was not healed"));
         }
-        if nemesis::find(&fault.kind).is_none_or(|it| it.may_crash_nodes())
-            || nemesis::changes_members(fault)
+        if !fault_kind::is_known(&fault.kind)
+            || fault_kind::may_crash_nodes(&fault.kind)
+            || fault::changes_members(fault)
         {
             return Some(format!(
                 "after fault {id} ({kind}), a correct system may need an operator"
@@ -235,8 +236,7 @@ fn backlogs(case: Case<'_>, plan: &RunPlan, rules: Rules) -> Vec<Failure> {
         let wait = Wait::new(Some(result.check), rules.deadline, AGREEING_ROUNDS);
         let wait =
             wait.recorded(case.history).ok().filter(|wait| wait.ending() == Ending::Stalled)?;
-        let name =
-            danso_adapters::check::name(plan.inspection().checks.get(result.check)?, result.check);
+        let name = check_name(plan.inspection().checks.get(result.check)?, result.check);
         let (last, changed) = (wait.rounds.last()?, wait.last_progress().or(wait.first_lacking())?);
         let because = format!(
             "the pending work of the check `{name}` no longer moves: {} left at expect.deadline = {:?}, \

@@ -1,9 +1,10 @@
 //! Whether a run is valid for what it did, although its plan asked for more. A test asks for certain
 //! faults and pairs; a hunt asks for any, and leaves the others to later runs.
 
-use danso_engine::nemesis::{Trigger, is_action};
 use danso_record::Finding;
+use danso_record::fault::is_action;
 use danso_vocab::scenario::PairReport;
+use danso_vocab::stored::trigger::Trigger;
 use danso_vocab::stored::{FaultStatus, RunPlan};
 use danso_vocab::{Injection, Plan, Verdict};
 

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use danso_engine::nemesis::{Trigger, When};
 use danso_record::notes::{FirstStart, PointMiss};
 use danso_record::timeline::{InjectedFault, MissedFault};
 use danso_record::{Evidence, Finding, suspects};
 use danso_vocab::compact::CompactCollect;
 use danso_vocab::point::{Point, PointTable};
+use danso_vocab::stored::trigger::{Trigger, When};
 use danso_vocab::stored::{FaultStatus, RunPlan};
 use danso_vocab::words::times;
 use danso_vocab::{History, NodeId};

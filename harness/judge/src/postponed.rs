@@ -1,7 +1,7 @@
 //! Generated faults that waited for nodes to start until the load had no time left for them.
 
-use danso_engine::nemesis::{RequiredEffect, is_action};
 use danso_record::Timeline;
+use danso_record::fault::{RequiredEffect, is_action};
 use danso_vocab::compact::CompactCollect;
 use danso_vocab::stored::RunPlan;
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use danso_engine::target::refusal;
+use danso_record::errors::is_refusal;
 use danso_record::notes::recovery::{Attempts, Recovery, Reliability};
 use danso_vocab::stored::{Rules, RunPlan, RunRule};
 use danso_vocab::{FaultId, Op, Value};
@@ -49,7 +49,7 @@ pub(crate) fn duration(case: Case<'_>) -> Option<Duration> {
         match kinds.entry((op.f(), op.node())).or_insert((false, None)) {
             (_, Some(_)) => {}
             (_, first_ok) if op.is_ok() => *first_ok = op.res_time(),
-            (had_error, _) => *had_error |= !op.reason().is_some_and(refusal::has_code),
+            (had_error, _) => *had_error |= !op.reason().is_some_and(is_refusal),
         }
     }
     let mut kinds: Vec<_> = kinds.into_values().collect();

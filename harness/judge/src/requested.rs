@@ -1,6 +1,6 @@
 //! Whether a run had the faults that its test asks for. Its plan may have only a part of them.
 
-use danso_engine::nemesis::is_outage;
+use danso_record::fault_kind::is_outage;
 use danso_vocab::stored::{RequestedFaults, RunPlan};
 
 use crate::case::{Begun, Case};

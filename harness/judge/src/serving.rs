@@ -5,8 +5,9 @@
 
 use std::time::Duration;
 
-use danso_engine::schedule::awaits_nodes;
 use danso_record::Timeline;
+use danso_record::errors::is_transient;
+use danso_record::fault::awaits_nodes;
 use danso_record::notes::NodeNote;
 use danso_record::timeline::NodeEvent;
 use danso_vocab::{History, NodeId, Plan, Status, Time};
@@ -85,7 +86,7 @@ pub(crate) fn mean_time(
     }
     for op in history.ops().take_while(|op| op.inv_time() < load.1) {
         let may_be_refusal = op.status() == Status::Fail
-            && !op.reason().is_some_and(danso_engine::is_transient)
+            && !op.reason().is_some_and(is_transient)
             && !ops.iter().any(|spec| spec.reads && spec.f == op.f());
         if !may_be_refusal {
             let node = op.node();

@@ -1,8 +1,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use danso_engine::nemesis::RequiredEffect;
 use danso_record::Anomaly;
+use danso_record::fault::RequiredEffect;
 use danso_vocab::event::note;
 use danso_vocab::plan::{Expect, LoadPlan, TargetPlan, WorkloadPlan};
 use danso_vocab::results::FaultReport;
@@ -220,7 +220,7 @@ fn closing_operations_may_take_several_tries() {
 fn a_share_of_operations_can_be_required_during_faults() {
     let run = |during: &[Outcome], rate: f64| {
         let mut plan = plan(vec![Start::At(Time(1))]);
-        danso_engine::nemesis::require(&mut plan.schedule.injections[0].fault, rate);
+        danso_record::fault::require(&mut plan.schedule.injections[0].fault, rate);
         let mut events = with_fault(0, true);
         let process = Process(0);
         let calls = during.iter().flat_map(|outcome| {

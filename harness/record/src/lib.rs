@@ -3,6 +3,9 @@
 //!
 //! | question | answer |
 //! | --- | --- |
+//! | What does a planned fault do, and require of the system? | [`fault`], [`fault_kind`] |
+//! | What else does a plan require? | [`planned`] |
+//! | Is an error a refusal? Is it transient? | [`errors`] |
 //! | What does a note of the history say? | [`notes`] |
 //! | When was a fault in force, a node up or a phase running? Which node led? | [`Timeline`] |
 //! | How did the wait for late effects end? | [`notes::late`] |
@@ -19,15 +22,18 @@
 pub mod anomaly;
 mod anomaly_count;
 pub mod catalog;
+pub mod errors;
 pub mod evidence;
 pub mod explanation;
 pub mod fatal;
 pub mod fault;
+pub mod fault_kind;
 pub mod hunt;
 pub mod inert;
 pub mod judgement;
 mod node_names;
 pub mod notes;
+pub mod planned;
 mod record;
 pub mod released;
 pub mod shard;

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use danso_config::TimeSpan;
 use danso_engine::cluster::inspect::{Check, CheckAction};
+use danso_record::planned::check_name;
 use danso_vocab::Value;
 use danso_vocab::time::parse_duration;
 use schemars::JsonSchema;
@@ -62,21 +63,10 @@ pub struct CheckConfig {
     repeat: bool,
 }
 
-/// The name of the check at this position of a plan, from 0.
-pub fn name(table: &Value, position: usize) -> String {
-    let given = table.get("name").and_then(Value::str);
-    given.map_or_else(|| format!("check {}", position + 1), str::to_owned)
-}
-
 /// How long a check of a plan may take.
 pub fn timeout(table: &Value) -> Duration {
     let given = table.get("timeout").and_then(Value::str).and_then(|t| parse_duration(t).ok());
     given.unwrap_or(DEFAULT_TIMEOUT)
-}
-
-/// Whether a check of a plan is repeated until it holds.
-pub fn repeats(table: &Value) -> bool {
-    table.get("repeat").and_then(Value::bool) == Some(true)
 }
 
 /// Builds the checks of a test. `settings` are the options of its target, with `dir`.
@@ -88,7 +78,7 @@ pub fn build(tables: &[Value], settings: &Settings, nodes: u16) -> Result<Vec<Ch
     settings.insert("nodes".to_owned(), Value::Int(nodes.into()));
     let mut names = BTreeSet::new();
     let check = |(position, table): (usize, &Value)| {
-        let name = name(table, position);
+        let name = check_name(table, position);
         let check = match names.insert(name.clone()) {
             true => build_one(name, table, &settings),
             false => {

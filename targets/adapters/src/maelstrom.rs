@@ -37,6 +37,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use danso_config::TimeSpan;
+use danso_record::planned;
 use danso_vocab::Value;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::Deserialize;
@@ -199,13 +200,7 @@ fn warnings(settings: &Settings, format: MessageFormat) -> Vec<String> {
 /// # Errors
 /// If it is invalid.
 pub fn availability(given: &Value) -> Result<f64, ConfigError> {
-    let share = match given {
-        Value::Str(word) if word == "total" => Some(1.0),
-        Value::Str(text) => text.trim().parse::<f64>().ok(),
-        Value::Int(int) => Some(*int as f64),
-        _ => None,
-    };
-    share.filter(|share| (0.0..=1.0).contains(share)).ok_or_else(|| {
+    planned::availability(given).ok_or_else(|| {
         ConfigError::new(format!(
             "invalid availability {given}: expected \"total\", or a share such as \"0.95\""
         ))

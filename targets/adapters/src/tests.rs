@@ -155,3 +155,9 @@ fn a_key_that_depends_on_another_warns_without_it() {
         assert!(matches!(&warnings[..], [only] if only.starts_with(&expected)), "{warnings:?}");
     }
 }
+
+#[test]
+fn the_record_lists_each_kind() {
+    let kinds: Vec<&str> = KINDS.iter().map(|kind| kind.name).collect();
+    assert_eq!(kinds, danso_record::planned::TARGET_KINDS);
+}

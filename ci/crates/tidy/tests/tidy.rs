@@ -48,17 +48,7 @@ const IMPORTS: &[(&str, &[&str])] = &[
         ],
     ),
     ("danso-reports", &["danso-vocab", "danso-record"]),
-    (
-        "danso-judge",
-        &[
-            "danso-vocab",
-            "danso-record",
-            "danso-engine",
-            "danso-checkers",
-            "danso-workloads",
-            "danso-adapters",
-        ],
-    ),
+    ("danso-judge", &["danso-vocab", "danso-record", "danso-checkers", "danso-workloads"]),
     (
         "danso-runner",
         &[
@@ -124,6 +114,7 @@ const PURE: &[&str] = &[
     "danso-checkers",
     "danso-workloads",
     "danso-reports",
+    "danso-judge",
 ];
 
 /// The maximum number of lines of a source file. A table or a test may be long, a concept may not.

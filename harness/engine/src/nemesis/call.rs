@@ -107,7 +107,6 @@ pub(super) static FAIL_CALL: Nemesis = Nemesis {
         false => vec![Need::Points],
     },
     chosen_by_auto: false,
-    may_crash_nodes: true,
     ..Nemesis::new(
         "fail-call",
         "makes the call at a point fail; a node that then exits is started again",

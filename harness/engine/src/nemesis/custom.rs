@@ -30,7 +30,6 @@ pub(super) static CUSTOM: Nemesis = Nemesis {
     needs: |_| Vec::new(),
     // Only the user knows whether a correct system tolerates it.
     chosen_by_auto: false,
-    may_crash_nodes: true,
     nodes: None,
     ..Nemesis::new(
         "custom",

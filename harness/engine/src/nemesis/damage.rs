@@ -123,7 +123,6 @@ pub(super) const fn damaging(
     Nemesis {
         needs: |_| vec![Need::Here],
         chosen_by_auto: false,
-        may_crash_nodes: true,
         ..Nemesis::new(kind, about, args, read)
     }
 }

@@ -19,17 +19,7 @@ const KINDS: [&str; 2] = ["kill", "power-failure"];
 /// The arguments that need a load, or another fault.
 const EXCLUDED: [&str; 5] = ["every", AFTER, UNTIL, "ok-rate", "failover"];
 
-/// The process at whose first start this fault begins, if it does.
-pub fn first_start(fault: &Fault) -> Option<&str> {
-    fault.args.get(FIRST_START)?.str()
-}
-
-/// Whether this fault begins during the first start of a node, before the load.
-pub fn is_at_first_start(fault: &Fault) -> bool {
-    first_start(fault).is_some()
-}
-
-/// Sets or removes [`first_start`].
+/// Sets or removes [`first_start`](super::first_start()).
 pub fn set_first_start(fault: &mut Fault, process: Option<&str>) {
     if let Value::Map(args) = &mut fault.args {
         args.remove(FIRST_START);

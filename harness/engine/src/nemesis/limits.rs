@@ -23,7 +23,6 @@ const DEFAULT_FILE_SIZE: u64 = 1 << 20;
 /// No more files.
 pub(super) static FILES: Nemesis = Nemesis {
     needs: |_| vec![Need::Here],
-    may_crash_nodes: true,
     ..Nemesis::new(
         "limit-files",
         "limits how many files and connections nodes can open (EMFILE)",
@@ -45,7 +44,6 @@ pub(super) static FILES: Nemesis = Nemesis {
 /// No larger files.
 pub(super) static FILE_SIZE: Nemesis = Nemesis {
     needs: |_| vec![Need::Here],
-    may_crash_nodes: true,
     ..Nemesis::new(
         "limit-file-size",
         "limits how large files of nodes can grow (EFBIG, SIGXFSZ)",

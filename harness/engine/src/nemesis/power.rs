@@ -102,7 +102,6 @@ pub(super) static FSYNC_LIE: Nemesis = Nemesis {
     needs: |_| vec![Need::Processes, Need::Disk],
     // No system tolerates a disk that lies, unless other nodes have the lost data.
     chosen_by_auto: false,
-    may_crash_nodes: true,
     ..Nemesis::new(
         "fsync-lie",
         "makes disks acknowledge syncs they have not done; then the power fails",

@@ -51,7 +51,6 @@ pub(super) static MEMORY: Nemesis = Nemesis {
     needs: |_| vec![Need::Memory],
     // Memory that the kernel can reclaim is not missed: no effect would be observed.
     chosen_by_auto: false,
-    may_crash_nodes: true,
     ..Nemesis::new(
         "memory",
         "limits nodes to less memory than they use; the kernel may kill them",

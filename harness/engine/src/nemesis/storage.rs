@@ -124,7 +124,6 @@ pub(super) static FULL: Nemesis = failing(
 /// Delays.
 pub(super) static SLOW: Nemesis = Nemesis {
     chosen_by_auto: true,
-    may_crash_nodes: false,
     impairs: |_| Impairs::Nothing,
     ..failing(
         "disk-slow",
@@ -197,7 +196,6 @@ const fn failing(
     Nemesis {
         needs: |_| vec![Need::Processes, Need::Disk],
         chosen_by_auto: false,
-        may_crash_nodes: true,
         ..Nemesis::new(kind, about, args, read)
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use danso_record::fault::{AFTER_READY, EFFECT, FAILOVER};
+use danso_record::fault::{AFTER_READY, EFFECT, FAILOVER, OK_RATE};
 use danso_vocab::point::Message;
 use danso_vocab::{Rng, Start, Time, Value};
 
@@ -17,9 +17,6 @@ use super::trigger::{
     AFTER, ARMED_FOR, ENDS_LOAD, HOLD, LABEL, MAX_NTH, MESSAGE, NTH, ONCE_PER_OP, POINT,
     PRECEDED_BY, REACHED_BY, UNTIL, UNTIL_WHEN, WHEN, When,
 };
-
-/// The argument for the share of operations that must succeed during a fault.
-pub(super) const OK_RATE: &str = "ok-rate";
 
 /// The arguments of every fault: when it happens, what it spares, and what must still work then.
 pub const ARGS: &[Arg] = &[

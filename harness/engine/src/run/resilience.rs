@@ -10,31 +10,13 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use danso_record::errors::is_transient;
 use danso_vocab::plan::Resilience;
-use danso_vocab::stored::ErrorCode;
 use danso_vocab::{Call, NodeId, Outcome, Rng};
 use tokio::time::{Instant, sleep};
 
 use crate::target::Client;
 use crate::target::deadline;
-
-/// Errors that do not depend on the call itself: another attempt may succeed.
-const TRANSIENT_ERRORS: [&str; 9] = [
-    "no-response",
-    "connection-lost",
-    "timeout",
-    "overloaded",
-    "no-leader",
-    "not-leader",
-    "not-serving",
-    "stopping",
-    "unavailable",
-];
-
-/// Whether another attempt may succeed. A client may add why it has no connection.
-pub fn is_transient(reason: &str) -> bool {
-    TRANSIENT_ERRORS.contains(&reason) || ErrorCode::NoConnection.is_code_of(reason)
-}
 
 /// The rules for all clients of a run, and the state of each node that they share.
 #[derive(Debug)]

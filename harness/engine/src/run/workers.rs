@@ -5,6 +5,7 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
+use danso_record::fault::is_generated;
 use danso_record::notes::{Phase, RunNote};
 use danso_sandbox::network::Party;
 use danso_sandbox::task::{self, lock};
@@ -63,7 +64,7 @@ impl Controller {
             (worker, calls)
         };
         let mut workers: Vec<_> = workers.into_iter().map(with_calls).collect();
-        let may_wait = self.plan.schedule.injections.iter().all(schedule::is_generated);
+        let may_wait = self.plan.schedule.injections.iter().all(is_generated);
         let mut rehearsal = if may_wait { self.setup.rehearsal.as_ref() } else { None };
         if self.plan.follows(RunRule::WatchFirstOperations) {
             *lock(&self.first_operations) =

@@ -11,32 +11,16 @@
 
 use std::time::Duration;
 
+use danso_record::fault::{awaits_nodes, is_generated};
 use danso_record::notes::RunNote;
-use danso_vocab::{Event, Injection, Schedule, Start};
+use danso_vocab::{Event, Injection, Schedule};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
 
 use super::readiness::{POLL_INTERVAL, Readiness};
 use super::sequence::{MAX_EXTENSION, has_crashed};
 use super::{InjectionContext, until};
-use crate::nemesis::{self, RequiredEffect, Trigger, When};
-
-/// Whether any fault of this schedule waits for restarted nodes. Only then are these probed.
-pub fn awaits_nodes(schedule: &Schedule) -> bool {
-    schedule.injections.iter().any(|it| is_timed(it) && nemesis::after_ready(&it.fault).is_some())
-}
-
-/// Whether danso has drawn the time of an injection, so that it may begin later.
-pub(crate) fn is_generated(injection: &Injection) -> bool {
-    let fault = &injection.fault;
-    is_timed(injection)
-        && (nemesis::after_ready(fault).is_some()
-            || RequiredEffect::from_fault(fault) != RequiredEffect::Each)
-}
-
-fn is_timed(injection: &Injection) -> bool {
-    matches!(injection.start, Start::At(_)) && Trigger::from_fault(&injection.fault).is_timed()
-}
+use crate::nemesis::{self, When};
 
 /// See the [module](self).
 pub(crate) struct Timetable {

@@ -3,13 +3,11 @@
 
 use std::cell::Cell;
 
+use danso_record::errors::is_refusal;
 use danso_record::notes::recovery::ErrorClass;
 use danso_vocab::Outcome;
 use danso_vocab::stored::{ErrorCode, InspectionRequest};
 
-/// The codes of errors that are refusals in every client. Details may follow a colon.
-const REFUSALS: [ErrorCode; 3] =
-    [ErrorCode::Declined, ErrorCode::Mismatch, ErrorCode::Insufficient];
 /// The codes with which danso's clients say that no complete answer arrived.
 const UNANSWERED: [&str; 7] = [
     "timeout",
@@ -40,11 +38,6 @@ pub fn rule_out() {
     report(ErrorClass::Outage);
 }
 
-/// Whether the code of this error makes it a refusal.
-pub fn has_code(error: &str) -> bool {
-    REFUSALS.iter().any(|code| code.is_code_of(error))
-}
-
 /// Performs an operation. Returns its outcome, and the class of its error if it has one.
 pub(crate) async fn scope(
     test: &InspectionRequest,
@@ -68,7 +61,7 @@ fn classify(
     let of_client = [ErrorCode::AssertionFailed, ErrorCode::ClientDied, ErrorCode::LoadEnded];
     Some(match test.declares_refusal(error) {
         Some(true) => ErrorClass::Refusal,
-        _ if is_definite && (reported == ErrorClass::Refusal || has_code(error)) => {
+        _ if is_definite && (reported == ErrorClass::Refusal || is_refusal(error)) => {
             ErrorClass::Refusal
         }
         _ if of_client.iter().any(|code| code.is_code_of(error)) => ErrorClass::Unclear,

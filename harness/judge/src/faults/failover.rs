@@ -1,7 +1,7 @@
 //! A fault with `failover = true` has an effect only if another node becomes the leader.
 
-use danso_engine::nemesis::{expects_failover, is_action};
 use danso_record::Timeline;
+use danso_record::fault::{expects_failover, is_action};
 use danso_vocab::{NodeId, Nodes, Plan, Time};
 
 use crate::status::JudgedFault;
@@ -58,7 +58,7 @@ fn successor(
 
 #[cfg(test)]
 mod tests {
-    use danso_engine::nemesis::RequiredEffect;
+    use danso_record::fault::RequiredEffect;
     use danso_vocab::event::note;
     use danso_vocab::{Event, FaultId, Note, Start, Value, Verdict};
 

@@ -5,8 +5,8 @@
 
 use std::time::Duration;
 
-use danso_engine::run::CLOSING_TIMEOUT;
 use danso_record::notes::late::{AGREEING_ROUNDS, Wait};
+use danso_record::planned::CLOSING_TIMEOUT;
 use danso_vocab::stored::{RunPlan, RunRule};
 use danso_workloads::late::{self, Repetition};
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use danso_checkers::saga::SagaTable;
-use danso_engine::run::CLOSING_TIMEOUT;
+use danso_record::planned::CLOSING_TIMEOUT;
 use danso_vocab::Value;
 use danso_vocab::stored::{RunPlan, RunRule};
 use danso_workloads::saga::{DEADLINE, NAME, SEPARATES_ITEMS, SHARED_CLOCK, SHARED_DATA};

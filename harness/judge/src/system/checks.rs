@@ -7,6 +7,7 @@ use danso_record::evidence::Source;
 use danso_record::notes::inspection::CheckResult;
 use danso_record::notes::late::{AGREEING_ROUNDS, Ending, Wait};
 use danso_record::notes::{DamagedNote, Recorded};
+use danso_record::planned::{check_name, check_repeats};
 use danso_record::{Anomaly, Evidence};
 use danso_vocab::{History, Value};
 
@@ -25,15 +26,15 @@ pub(super) fn judge(
     let (mut anomalies, mut gaps, mut held) = (Vec::new(), Vec::new(), Vec::new());
     let mut facts = Vec::new();
     for (position, table) in tables.iter().enumerate() {
-        let name = danso_adapters::check::name(table, position);
+        let name = check_name(table, position);
         let Some((_, node, result)) = results.iter().find(|(.., r)| r.check == position) else {
             gaps.push(format!("the check `{name}` never ran"));
             continue;
         };
         let CheckResult { holds, why, output, errors, .. } = result;
         let wait = Wait::new(Some(position), deadline, AGREEING_ROUNDS).recorded(history)?;
-        let waited = danso_adapters::check::repeats(table)
-            .then(|| late::described(&wait, &format!("the check `{name}`")));
+        let waited =
+            check_repeats(table).then(|| late::described(&wait, &format!("the check `{name}`")));
         let is_decided = matches!(wait.ending(), Ending::Complete | Ending::Stalled);
         match holds {
             Some(_) if waited.is_some() && !is_decided => gaps.extend(waited),

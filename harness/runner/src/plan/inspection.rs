@@ -8,6 +8,7 @@ use danso_engine::cluster::inspect::{Inspection, LogPattern};
 use danso_engine::target::parts::TargetParts;
 use danso_record::anomaly::{ASSERTION_VIOLATED, CHECK_VIOLATED, LOG_MATCHED};
 use danso_record::notes::late::max_wait;
+use danso_record::planned::check_repeats;
 use danso_vocab::Value;
 use danso_vocab::stored::RunPlan;
 
@@ -20,7 +21,7 @@ pub(crate) fn max_time(plan: &RunPlan) -> Duration {
     let deadline = plan.rules().unwrap_or_default().deadline;
     let time = |check: &Value| {
         let once = danso_adapters::check::timeout(check);
-        if danso_adapters::check::repeats(check) { max_wait(deadline, once) } else { once }
+        if check_repeats(check) { max_wait(deadline, once) } else { once }
     };
     checks.iter().map(time).fold(Duration::ZERO, Duration::saturating_add)
 }

@@ -8,17 +8,13 @@
 
 use std::time::Duration;
 
+use danso_record::fault_kind::is_outage;
 use danso_vocab::{Injection, Rng};
 
 use super::super::Nemesis;
 use super::super::style::Style;
 use super::times::between;
-use super::{MAX_REDRAWS, Planner, SEQUENCE_KINDS, step};
-
-/// Whether a fault of this kind keeps its nodes from the others for as long as it lasts.
-pub fn is_outage(kind: &str) -> bool {
-    SEQUENCE_KINDS.contains(&kind) || ["stop", "hold"].contains(&kind)
-}
+use super::{MAX_REDRAWS, Planner, step};
 
 /// The load that has time for an outage that outlasts the failover, and for other faults after it.
 /// `None` if these kinds need no such outage.

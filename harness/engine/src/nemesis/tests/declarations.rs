@@ -169,3 +169,12 @@ fn messages_have_the_current_names() {
     assert!(error(&[("most", "x".into())]).starts_with("limit-files: max = "));
     assert!(error(&[("least", 5.into())]).contains("it has: nodes, max, for, "));
 }
+
+#[test]
+fn the_record_classifies_each_kind_once() {
+    let mut injected: Vec<&str> = NEMESES.iter().map(|nemesis| nemesis.kind()).collect();
+    let mut classified: Vec<&str> = fault_kind::all().collect();
+    injected.sort_unstable();
+    classified.sort_unstable();
+    assert_eq!(classified, injected);
+}
