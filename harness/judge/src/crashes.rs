@@ -84,7 +84,7 @@ fn output(Exit { stdout, stderr, .. }: Exit<'_>, is_start: bool) -> String {
 /// Whether this is a failed call after which the process may exit, but must be able to start again.
 fn must_restart(injection: &Injection) -> bool {
     let is_set = |name: &&str| injection.fault.args.get(name) == Some(&true.into());
-    injection.fault.kind == "fail-call" && ["short", "drop-pages"].iter().any(is_set)
+    injection.fault.kind == fault_kind::FAIL_CALL && ["short", "drop-pages"].iter().any(is_set)
 }
 
 fn may_crash_nodes(injection: &Injection) -> bool {
@@ -228,8 +228,9 @@ impl<'a> Run<'a> {
     /// The `fail-call` that explains why `node` ended at `time`: the process that got the error may
     /// exit at any later time, and may have left files from which it cannot start.
     fn failed_call(&self, node: NodeId, time: Time) -> Option<FaultId> {
-        let failed =
-            self.affecting(node, time).filter(|fault| fault.injection.fault.kind == "fail-call");
+        let failed = self
+            .affecting(node, time)
+            .filter(|fault| fault.injection.fault.kind == fault_kind::FAIL_CALL);
         let fault = failed.max_by_key(|fault| fault.report.start)?;
         let is_caller =
             !self.nodes.ends(node, time).any(|end| (fault.period.0..time).contains(&end.time));
@@ -348,7 +349,7 @@ impl<'a> Run<'a> {
             return None;
         }
         // It may be waiting for the others to reach its version.
-        if self.faults.iter().any(|fault| fault.injection.fault.kind == "upgrade") {
+        if self.faults.iter().any(|fault| fault.injection.fault.kind == fault_kind::UPGRADE) {
             return None;
         }
         let faults = self.describe_faults(node, time, true);

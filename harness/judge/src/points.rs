@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use danso_record::notes::{FirstStart, PointMiss};
 use danso_record::timeline::{InjectedFault, MissedFault};
-use danso_record::{Evidence, Finding, suspects};
+use danso_record::{Evidence, Finding, fault_kind, suspects};
 use danso_vocab::compact::CompactCollect;
 use danso_vocab::point::{Point, PointTable};
 use danso_vocab::stored::trigger::{Trigger, When};
@@ -30,16 +30,16 @@ pub(crate) fn began(fault: &InjectedFault<'_>) -> Option<String> {
         _ if hit.callee.is_some() => {
             format!("at the {} of `{point}` from {source}", hit.message?.word())
         }
-        ("fail-call", _) if fault.what.args.get("short") == Some(&true.into()) => {
+        (fault_kind::FAIL_CALL, _) if fault.what.args.get("short") == Some(&true.into()) => {
             format!("{source} got a short write from `{point}`")
         }
-        ("fail-call", _) => format!("{source} got an error from `{point}`"),
-        ("kill" | "crash-loop" | "kill-on-start" | "slow-start", true) => {
+        (fault_kind::FAIL_CALL, _) => format!("{source} got an error from `{point}`"),
+        (fault_kind::KILL | fault_kind::CRASH_LOOP | "kill-on-start" | "slow-start", true) => {
             format!("{source} killed before `{point}`")
         }
-        ("power-failure", true) => format!("{source} lost power before `{point}`"),
-        ("pause", true) => format!("{source} paused before `{point}`"),
-        ("stall", _) => format!("{source} stalled before `{point}`"),
+        (fault_kind::POWER_FAILURE, true) => format!("{source} lost power before `{point}`"),
+        (fault_kind::PAUSE, true) => format!("{source} paused before `{point}`"),
+        (fault_kind::STALL, _) => format!("{source} stalled before `{point}`"),
         _ => format!("injected while {source} was held before `{point}`"),
     };
     if fault.what.is_at_first_start() {

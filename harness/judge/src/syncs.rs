@@ -1,11 +1,11 @@
 //! Anomalies after a power failure of a node whose `sync` and `syncfs` could not be intercepted.
 
 use danso_record::notes::NodeNote;
-use danso_record::{Evidence, Finding, Timeline};
+use danso_record::{Evidence, Finding, Timeline, fault_kind};
 use danso_vocab::{NodeId, Verdict};
 
 /// The faults that discard unsynced data.
-const POWER_FAILURES: [&str; 2] = ["power-failure", "fsync-lie"];
+const POWER_FAILURES: [&str; 2] = [fault_kind::POWER_FAILURE, fault_kind::FSYNC_LIE];
 
 /// States that limit with each anomaly. If the node seems to make such calls, danso's disk may have
 /// caused the anomaly, and its finding becomes `unknown`.

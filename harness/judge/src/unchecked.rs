@@ -7,6 +7,7 @@
 
 use std::time::Duration;
 
+use danso_record::fault_kind;
 use danso_record::notes::Phase;
 use danso_record::notes::recovery::Recovery;
 use danso_vocab::stored::{ErrorCode, RunPlan, RunRule};
@@ -16,7 +17,8 @@ use super::case::Case;
 use super::errors::{quoted, quoted_counts};
 
 /// The faults that can close a client's connection within a response, or change its bytes.
-const CUTTING_FAULTS: [&str; 5] = ["reset", "http", "corrupt", "byzantine", "custom"];
+const CUTTING_FAULTS: [&str; 5] =
+    ["reset", "http", "corrupt", fault_kind::BYZANTINE, fault_kind::CUSTOM];
 /// The faults after which a node may return data that danso has changed.
 const FORGING_FAULTS: [&str; 3] = ["bit-flip", "truncate", "disk-corruption"];
 /// A client may notice a fault or the end of a node this long before it is recorded.
@@ -38,7 +40,7 @@ fn dropped<'a>(case: Case<'a>, plan: &RunPlan) -> (Vec<Op<'a>>, Vec<Op<'a>>) {
     let of_faults =
         case.begun().into_iter().filter_map(|fault| match &*fault.injection.fault.kind {
             kind if FORGING_FAULTS.contains(&kind) => Some((fault.period.0, case.history.end())),
-            "kill" => Some((fault.period.0, fault.period.0)),
+            fault_kind::KILL => Some((fault.period.0, fault.period.0)),
             kind => CUTTING_FAULTS.contains(&kind).then_some(fault.period),
         });
     let end = case.timeline.phase(Phase::End);

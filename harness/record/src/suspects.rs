@@ -10,6 +10,7 @@ use danso_vocab::results::FaultReport;
 use danso_vocab::{FaultId, History, NodeId, Time};
 
 use crate::anomaly::{Anomaly, CHECK_VIOLATED};
+use crate::fault_kind;
 use crate::record::Record;
 use crate::timeline::{InjectedFault, Period, Timeline};
 pub use crate::window::CRASHES;
@@ -25,7 +26,7 @@ const RECOVERY_TIME: Duration = Duration::from_secs(1);
 
 /// The faults under which nodes keep their state and usually reach each other, only more slowly.
 const MILD: [&str; 14] = [
-    "delay",
+    fault_kind::DELAY,
     "loss",
     "duplicate",
     "reorder",

@@ -8,20 +8,20 @@ use danso_vocab::results::FaultReport;
 use danso_vocab::{FaultId, NodeId, Time};
 
 pub(crate) use self::nemesis::from_nemesis;
-use crate::inert;
 use crate::node_names::NodeNames;
 use crate::timeline::{InjectedFault, Period};
+use crate::{fault_kind, inert};
 
 /// The faults after which a correct node starts with its own data.
 pub const CRASHES: [&str; 8] = [
-    "kill",
-    "stop",
-    "power-failure",
-    "crash-loop",
+    fault_kind::KILL,
+    fault_kind::STOP,
+    fault_kind::POWER_FAILURE,
+    fault_kind::CRASH_LOOP,
     "kill-on-start",
     "restart-rolling",
     "slow-start",
-    "upgrade",
+    fault_kind::UPGRADE,
 ];
 
 /// The period in which a fault was active.

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use danso_record::notes::Injected;
-use danso_record::{NodeNames, Window, inert};
+use danso_record::{NodeNames, Window, fault_kind, inert};
 use danso_vocab::compact::CompactCollect;
 use danso_vocab::words::joined;
 use danso_vocab::{NodeId, Value};
@@ -46,10 +46,10 @@ pub(super) fn opening(
     let cut = injected.and_then(|injected| injected.args.get("cut"));
     let state = match &*window.kind {
         _ if window.nodes.is_empty() => None,
-        "kill" | "stop" | "power-failure" => Some("down"),
-        "pause" => Some("paused"),
-        "crash-loop" | "kill-on-start" => Some("killed repeatedly"),
-        "partition" => match cut.map(|cut| cut_off(window, cut, members)) {
+        fault_kind::KILL | fault_kind::STOP | fault_kind::POWER_FAILURE => Some("down"),
+        fault_kind::PAUSE => Some("paused"),
+        fault_kind::CRASH_LOOP | "kill-on-start" => Some("killed repeatedly"),
+        fault_kind::PARTITION => match cut.map(|cut| cut_off(window, cut, members)) {
             Some(Cut::Apart) if one => Some("isolated"),
             Some(Cut::Apart) => Some("cut off from the other nodes"),
             Some(Cut::Clients) => Some("cut off from clients"),

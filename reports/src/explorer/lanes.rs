@@ -3,15 +3,14 @@
 
 use std::collections::BTreeMap;
 
-use danso_record::Record;
 use danso_record::notes::NodeState;
 use danso_record::timeline::NodeEvent;
+use danso_record::{Record, fault_kind};
 use danso_vocab::compact::CompactSort;
 use danso_vocab::{NodeId, Time};
 
 /// Kinds of faults whose windows show that nodes were down, if the history does not record that.
-const STOPPING_FAULTS: [&str; 3] = ["kill", "stop", "power-failure"];
-const PAUSE_FAULT: &str = "pause";
+const STOPPING_FAULTS: [&str; 3] = [fault_kind::KILL, fault_kind::STOP, fault_kind::POWER_FAILURE];
 
 /// The states of one node over time.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -68,7 +67,7 @@ fn changes(record: &Record<'_>) -> BTreeMap<NodeId, Vec<(Time, NodeState)>> {
     for window in &record.windows {
         let state = match &*window.kind {
             kind if !downs && STOPPING_FAULTS.contains(&kind) => NodeState::Down,
-            PAUSE_FAULT if !pauses => NodeState::Paused,
+            fault_kind::PAUSE if !pauses => NodeState::Paused,
             _ => continue,
         };
         for node in &window.nodes {

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use danso_record::fault_kind;
 use danso_vocab::compact::CompactSort;
 use danso_vocab::suggest::no_such;
 use danso_vocab::{NodeId, Rng, Value};
@@ -37,7 +38,7 @@ pub(super) static ACTION: Nemesis = Nemesis {
     chosen_by_auto: false,
     nodes: None,
     ..Nemesis::new(
-        "action",
+        fault_kind::ACTION,
         "performs an administrative action of the test file, which must be harmless",
         &[
             Arg::new("nodes", ArgKind::Selector, "the nodes to perform it on")

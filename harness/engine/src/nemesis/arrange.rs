@@ -4,6 +4,7 @@
 use std::fmt;
 use std::time::Duration;
 
+use danso_record::fault_kind;
 use danso_vocab::compact::CompactSort;
 use danso_vocab::{Fault, Injection, NodeId, Nodes, Schedule, Start, Time};
 
@@ -13,7 +14,7 @@ use crate::target::need::Need;
 
 /// Faults that correct systems tolerate only one at a time: a change of the members needs those that
 /// were there before. Only users may request them at the same time.
-const ONE_AT_A_TIME: &[&str] = &["membership", "upgrade"];
+const ONE_AT_A_TIME: &[&str] = &[fault_kind::MEMBERSHIP, fault_kind::UPGRADE];
 
 /// The pause between the end of a fault and the start of one that had to wait for it.
 const MIN_GAP: Duration = Duration::from_millis(100);

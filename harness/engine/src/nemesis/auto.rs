@@ -26,6 +26,7 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use danso_record::fault_kind;
 use danso_vocab::compact::{CompactSort, btree_map};
 use danso_vocab::{Fault, FaultId, Injection, NodeId, Nodes, Rng, Schedule, Start, Time, Value};
 
@@ -49,7 +50,8 @@ const MAX_REDRAWS: u32 = 8;
 /// A series ends when this many faults in a row have found no place.
 const MAX_MISSES: u32 = 10;
 /// The kinds that sequences consist of.
-const SEQUENCE_KINDS: [&str; 4] = ["partition", "kill", "pause", "power-failure"];
+const SEQUENCE_KINDS: [&str; 4] =
+    [fault_kind::PARTITION, fault_kind::KILL, fault_kind::PAUSE, fault_kind::POWER_FAILURE];
 
 /// Draws a schedule of these kinds. Without settings in `style`, up to two faults are in force at a
 /// time. It is empty if the load is too short for any.

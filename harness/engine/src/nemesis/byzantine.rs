@@ -4,6 +4,7 @@
 
 use std::sync::Arc;
 
+use danso_record::fault_kind;
 use danso_vocab::codec::json;
 use danso_vocab::{NodeId, Nodes, Value};
 
@@ -26,7 +27,7 @@ pub(super) static BYZANTINE: Nemesis = Nemesis {
     chosen_by_auto: false,
     nodes: None,
     ..Nemesis::new(
-        "byzantine",
+        fault_kind::BYZANTINE,
         "makes nodes malicious: they contradict themselves, repeat old messages or withhold some",
         &[
             NODES.computed("the last nodes: fewer than a third, at least one"),

@@ -8,6 +8,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use danso_record::fault_kind;
 use danso_sandbox::disk::{DiskFault, Op, Rule};
 use danso_sandbox::network::{Ability, Close};
 use danso_sandbox::points::{Hit, syncs_all_files};
@@ -59,7 +60,7 @@ pub(super) static STALL: Nemesis = Nemesis {
     needs: point_needs,
     chosen_by_auto: false,
     ..Nemesis::new(
-        "stall",
+        fault_kind::STALL,
         "holds the thread that reaches a point while the others continue, then lets it make its call",
         &[CALLERS, OUTLAST],
         |args| {
@@ -108,7 +109,7 @@ pub(super) static FAIL_CALL: Nemesis = Nemesis {
     },
     chosen_by_auto: false,
     ..Nemesis::new(
-        "fail-call",
+        fault_kind::FAIL_CALL,
         "makes the call at a point fail; a node that then exits is started again",
         &[CALLERS, ERRNO, DROP_PAGES, SHORT],
         |args| {
@@ -246,12 +247,12 @@ impl Nemesis {
             return Ok(active);
         }
         let is_affected = nodes.contains(&source);
-        let stops = self.kind == "stop" || fault.args.get("how") == Some(&"stop".into());
+        let stops = self.kind == fault_kind::STOP || fault.args.get("how") == Some(&"stop".into());
         let kills_later = ["crash-loop", "kill-on-start", "restart-rolling"].contains(&self.kind);
         if !is_affected || !(stops || kills_later) {
             let active = inject(cluster.clone(), nodes).await?;
             // The kernel would complete the call of a paused process.
-            let hit = hit.filter(|_| is_affected && self.kind == "pause");
+            let hit = hit.filter(|_| is_affected && self.kind == fault_kind::PAUSE);
             return Ok(Active::new(active.nodes.clone(), active.detail.clone(), async move {
                 drop(hit);
                 active.heal().await

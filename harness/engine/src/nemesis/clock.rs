@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use danso_record::fault_kind;
 use danso_sandbox::clock::inside::ClockReadings;
 use danso_sandbox::clock::{Layer, Skew};
 use danso_sandbox::task;
@@ -29,7 +30,7 @@ pub(super) static CLOCK: Nemesis = Nemesis {
         _ => Impairs::Nothing,
     },
     ..Nemesis::new(
-        "clock",
+        fault_kind::CLOCK,
         "changes the clocks of nodes, not the host's",
         &[
             NODES,

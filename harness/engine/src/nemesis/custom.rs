@@ -7,6 +7,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use danso_record::fault_kind;
 use danso_sandbox::shell::{Background, Command};
 use danso_vocab::time::parse_duration;
 use danso_vocab::{Fault, NodeId, Nodes, Value};
@@ -32,7 +33,7 @@ pub(super) static CUSTOM: Nemesis = Nemesis {
     chosen_by_auto: false,
     nodes: None,
     ..Nemesis::new(
-        "custom",
+        fault_kind::CUSTOM,
         "runs the user's own commands to inject and to heal",
         &[
             Arg::new("nodes", ArgKind::Selector, "the nodes in $DANSO_NODES, or \"none\"")

@@ -7,6 +7,7 @@
 
 use std::collections::BTreeMap;
 
+use danso_record::fault_kind;
 pub use danso_record::notes::FIRST_START;
 use danso_vocab::point::{CallKind, Point};
 use danso_vocab::{Fault, Nodes, Value};
@@ -15,7 +16,7 @@ use super::select::ONE_PRIMARY;
 use super::trigger::{AFTER, POINT, REACHED_BY, Relative, UNTIL};
 
 /// The faults that take it.
-const KINDS: [&str; 2] = ["kill", "power-failure"];
+const KINDS: [&str; 2] = [fault_kind::KILL, fault_kind::POWER_FAILURE];
 /// The arguments that need a load, or another fault.
 const EXCLUDED: [&str; 5] = ["every", AFTER, UNTIL, "ok-rate", "failover"];
 

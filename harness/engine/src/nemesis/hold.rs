@@ -6,6 +6,7 @@
 //! sends at the same moment. With a direction, acknowledgements in that direction wait too. A new
 //! connection that replaces the held one is not held.
 
+use danso_record::fault_kind;
 use danso_sandbox::network::{Ability, Block, ConnectionFilter, HeldConnection, Policy};
 use danso_vocab::words::counted;
 use danso_vocab::{NodeId, Value};
@@ -34,7 +35,7 @@ pub(super) static HOLD: Nemesis = Nemesis {
         [Need::Link(ability)].into_iter().chain(one_way).collect()
     },
     ..Nemesis::new(
-        "hold",
+        fault_kind::HOLD,
         "holds traffic back and releases all of it, in order, at the end",
         &[
             NODES,

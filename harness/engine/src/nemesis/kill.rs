@@ -4,6 +4,7 @@
 
 use std::sync::Arc;
 
+use danso_record::fault_kind;
 use danso_vocab::{NodeId, Value};
 
 use super::active::{Active, Effect, Inject, inject, on_data};
@@ -29,7 +30,7 @@ const WIPE: Arg = Arg::new("wipe", ArgKind::Boolean, "empty their disks while th
 pub(super) static KILL: Nemesis = Nemesis {
     needs,
     ..Nemesis::new(
-        "kill",
+        fault_kind::KILL,
         "kills nodes (SIGKILL) and starts them again with the same data",
         &[NODES, RESTART, WIPE],
         |args| read(args, |_| Ok(Termination::Kill)),
@@ -40,7 +41,7 @@ pub(super) static KILL: Nemesis = Nemesis {
 pub(super) static STOP: Nemesis = Nemesis {
     needs,
     ..Nemesis::new(
-        "stop",
+        fault_kind::STOP,
         "asks nodes to stop (SIGTERM) and starts them again with the same data",
         &[
             NODES,

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use danso_record::fault_kind;
 use danso_vocab::stored::RunRule;
 use danso_vocab::{NodeId, Value};
 
@@ -25,7 +26,7 @@ pub(super) static MEMBERSHIP: Nemesis = Nemesis {
         needs
     },
     ..Nemesis::new(
-        "membership",
+        fault_kind::MEMBERSHIP,
         "removes nodes from the cluster and adds them again, or replaces them with empty ones",
         &[NODES, Arg::new("mode", ArgKind::Word(&MODES), "leave: the node joins again when the fault heals; replace: it joins with an empty disk").aliases(&["change"]).computed("random").example(r#""leave""#)],
         |args| {

@@ -4,6 +4,7 @@
 
 use std::time::Duration;
 
+use danso_record::fault_kind;
 use danso_sandbox::network::{Ability, Chance, Delay, Distribution, Http, HttpFault, Policy};
 use danso_vocab::{Rng, Value};
 
@@ -38,7 +39,7 @@ pub(super) static DELAY: Nemesis = Nemesis {
     needs: |args| changing(args, Ability::Delay),
     impairs: |_| Impairs::Nothing,
     ..Nemesis::new(
-        "delay",
+        fault_kind::DELAY,
         "delays traffic: a mean, jitter and its distribution",
         &[
             NODES,

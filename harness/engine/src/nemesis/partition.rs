@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use danso_record::fault_kind;
 use danso_sandbox::network::{Ability, Block, Link, Party, Policy};
 use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::{NodeId, Nodes, Value};
@@ -32,7 +33,7 @@ pub(super) static PARTITION: Nemesis = Nemesis {
     impairs: |_| Impairs::Links,
     nodes: None,
     ..Nemesis::new(
-        "partition",
+        fault_kind::PARTITION,
         "cuts links between nodes, both directions or one",
         &[
             Arg::new("shape", ArgKind::Word(SHAPES), "which links are cut")

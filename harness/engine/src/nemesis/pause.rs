@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use danso_record::fault_kind;
 use danso_vocab::{NodeId, Value};
 
 use super::active::{Active, Effect, inject, none_failed};
@@ -11,7 +12,7 @@ use crate::cluster::{Cluster, Hold};
 
 /// See the [module](self).
 pub(super) static PAUSE: Nemesis = Nemesis::new(
-    "pause",
+    fault_kind::PAUSE,
     "pauses all processes of nodes (SIGSTOP) and resumes them",
     &[NODES],
     |_| inject(pause),

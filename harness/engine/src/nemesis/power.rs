@@ -9,6 +9,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use danso_record::fault_kind;
 use danso_record::notes::CrashState;
 use danso_sandbox::disk::{
     Aftermath, Crash, CrashModel, DiskFault, DiskKind, Keep, Op, Rule, Subset,
@@ -65,7 +66,7 @@ pub(super) static POWER_FAILURE: Nemesis = Nemesis {
         vec![Need::Processes, disk]
     },
     ..Nemesis::new(
-        "power-failure",
+        fault_kind::POWER_FAILURE,
         "cuts nodes off, kills them and discards what their disks had not synced",
         &[
             NODES,
@@ -103,7 +104,7 @@ pub(super) static FSYNC_LIE: Nemesis = Nemesis {
     // No system tolerates a disk that lies, unless other nodes have the lost data.
     chosen_by_auto: false,
     ..Nemesis::new(
-        "fsync-lie",
+        fault_kind::FSYNC_LIE,
         "makes disks acknowledge syncs they have not done; then the power fails",
         &[
             NODES,

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use danso_record::fault_kind;
 use danso_vocab::words::times;
 use danso_vocab::{NodeId, Value};
 
@@ -51,7 +52,7 @@ pub(super) static ROLLING: Nemesis = Nemesis {
 
 /// Kills nodes repeatedly.
 pub(super) static CRASH_LOOP: Nemesis = Nemesis::new(
-    "crash-loop",
+    fault_kind::CRASH_LOOP,
     "kills nodes repeatedly and restarts them at once",
     &[
         NODES,

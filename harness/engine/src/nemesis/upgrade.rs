@@ -4,6 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use danso_record::fault_kind;
 use danso_vocab::suggest::no_such;
 use danso_vocab::{NodeId, Value};
 use futures_util::future::join_all;
@@ -33,7 +34,7 @@ pub(super) static UPGRADE: Nemesis = Nemesis {
     chosen_by_auto: false,
     nodes: Some("all"),
     ..Nemesis::new(
-        "upgrade",
+        fault_kind::UPGRADE,
         "restarts nodes with another version of their program",
         &[
             Arg { default: ArgDefault::Value(r#""all""#), ..NODES },

@@ -5,6 +5,7 @@
 
 use std::time::Duration;
 
+use danso_record::fault_kind;
 use danso_record::notes::{PointHit, PointMiss, RunNote};
 use danso_sandbox::points::{Arm, Armed, Hit, RequestFilter, can_fail};
 use danso_vocab::point::{PEER, Point};
@@ -186,7 +187,7 @@ fn request_filter(fault: &Fault, at: &AtPoint) -> RequestFilter {
 async fn next_hit(armed: &mut Armed, fault: &Fault) -> Hit {
     loop {
         let hit = armed.hit().await;
-        if fault.kind != "fail-call" || can_fail(&hit.point) {
+        if fault.kind != fault_kind::FAIL_CALL || can_fail(&hit.point) {
             return hit;
         }
     }

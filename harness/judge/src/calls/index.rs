@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use danso_record::notes::Injected;
 use danso_record::timeline::InjectedFault;
-use danso_record::{Record, Timeline};
+use danso_record::{Record, Timeline, fault_kind};
 use danso_vocab::compact::CompactCollect;
 use danso_vocab::point::{LoggedCall, Message};
 use danso_vocab::{FaultId, History, NodeId, Op, OpId, Time};
@@ -37,10 +37,12 @@ impl CallFault<'_> {
     pub(super) fn hold(&self, call: &LoggedCall) -> Option<(Time, Time)> {
         let end = |time: Option<Time>| time.unwrap_or(Time(u64::MAX));
         match self.what.kind {
-            "stall" if self.is_at_reply() => {
+            fault_kind::STALL if self.is_at_reply() => {
                 Some((call.replied.unwrap_or(self.time), end(self.healed)))
             }
-            "stall" | "deliver-late" => Some((call.sent, end(call.delivered.or(self.healed)))),
+            fault_kind::STALL | "deliver-late" => {
+                Some((call.sent, end(call.delivered.or(self.healed))))
+            }
             _ => None,
         }
     }

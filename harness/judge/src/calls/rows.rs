@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use danso_record::evidence::{CLIENTS, STATUS};
-use danso_record::{Record, inert, serving_node, suspects};
+use danso_record::{Record, fault_kind, inert, serving_node, suspects};
 use danso_vocab::codec::call_row::{CallRow, RowKind};
 use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::point::LoggedCall;
@@ -241,7 +241,7 @@ fn faulted(
                 mark(answered(at(&request, time), &call), &remark)
             }));
         }
-        "stall" => {
+        fault_kind::STALL => {
             rows.push(held(message.clone(), &format!("the {word} is held")));
             rows.extend(if fault.is_at_reply() {
                 fault.healed.map(|time| mark(at(&reply, time), &late(&reply, time)))
@@ -249,9 +249,10 @@ fn faulted(
                 call.delivered.map(|time| mark(arrival(time), &late(&request, time)))
             });
         }
-        "kill" | "power-failure" => {
+        fault_kind::KILL | fault_kind::POWER_FAILURE => {
             rows.push(lost(message.clone(), &format!("the {word} is dropped")));
-            let text = if fault.what.kind == "kill" { "is killed" } else { "loses power" };
+            let text =
+                if fault.what.kind == fault_kind::KILL { "is killed" } else { "loses power" };
             rows.extend(events(text, &format!("while that {word} is held")));
         }
         _ => {

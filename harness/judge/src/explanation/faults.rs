@@ -1,6 +1,10 @@
 //! How a proof lies in time among the faults. Times show no cause, so the words are "during" and "after".
 
 use danso_record::explanation::{ExplanationStep, StepKind};
+use danso_record::fault_kind::{
+    ACTION, CLOCK, CRASH_LOOP, DELAY, KILL, MEMBERSHIP, PARTITION, PAUSE, POWER_FAILURE, STALL,
+    STOP, UPGRADE,
+};
 use danso_record::notes::CrashState;
 use danso_record::suspects::{Candidates, Occurrence};
 use danso_record::timeline::Period;
@@ -56,21 +60,19 @@ fn title(record: &Record<'_>, fault: &Window) -> String {
     }
     let mode = args(record, fault).get("mode").and_then(Value::str).unwrap_or_default();
     let (noun, preposition) = match (&*kind, mode) {
-        ("partition", _) if is_all => ("partition", "among"),
-        (
-            "partition" | "kill" | "pause" | "stop" | "stall" | "power-failure" | "crash-loop"
-            | "upgrade",
-            _,
-        ) => (&*kind.replace('-', " "), "of"),
+        (PARTITION, _) if is_all => ("partition", "among"),
+        (PARTITION | KILL | PAUSE | STOP | STALL | POWER_FAILURE | CRASH_LOOP | UPGRADE, _) => {
+            (&*kind.replace('-', " "), "of")
+        }
         ("restart-rolling", _) => ("rolling restart", "of"),
         ("slow-start", _) => ("kill and late restart", "of"),
         ("kill-on-start", _) => ("kill during the start", "of"),
         ("flap", _) => ("repeated partition", "of"),
-        ("membership", _) => ("removal from the cluster", "of"),
-        ("clock", "freeze") => ("frozen clock", "at"),
-        ("clock", "drift" | "slew") => ("drifting clock", "at"),
-        ("clock", "bump" | "jump-back" | "strobe") => ("clock jump", "at"),
-        ("delay" | "loss", _) => (&*format!("packet {kind}"), "at"),
+        (MEMBERSHIP, _) => ("removal from the cluster", "of"),
+        (CLOCK, "freeze") => ("frozen clock", "at"),
+        (CLOCK, "drift" | "slew") => ("drifting clock", "at"),
+        (CLOCK, "bump" | "jump-back" | "strobe") => ("clock jump", "at"),
+        (DELAY | "loss", _) => (&*format!("packet {kind}"), "at"),
         ("reorder", _) => ("reordering of packets", "at"),
         ("duplicate", _) => ("duplication of packets", "at"),
         ("corrupt", _) => ("corruption of packets", "at"),
@@ -80,7 +82,7 @@ fn title(record: &Record<'_>, fault: &Window) -> String {
         ("limit-file-size", _) => ("limit on file sizes", "at"),
         ("limit-files", _) => ("limit on open files", "at"),
         ("disk-slow", _) => ("slow disk", "at"),
-        ("action", _) => ("action", "at"),
+        (ACTION, _) => ("action", "at"),
         _ => (&*format!("{kind} fault"), "at"),
     };
     if nodes.is_empty() { noun.to_owned() } else { format!("{noun} {preposition} {nodes}") }
@@ -194,8 +196,8 @@ fn description(record: &Record<'_>, fault: &Window) -> String {
     details.extend((!fault.remark.is_empty()).then(|| fault.remark.clone()));
     if fault.healed {
         let word = match &*fault.kind {
-            "kill" | "stop" | "power-failure" => "restarted at",
-            "partition" if sides.is_some() => "cut off until",
+            KILL | STOP | POWER_FAILURE => "restarted at",
+            PARTITION if sides.is_some() => "cut off until",
             _ => "until",
         };
         details.push(format!("{word} {}", fault.stop));

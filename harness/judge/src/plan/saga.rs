@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use danso_checkers::saga::SagaTable;
+use danso_record::fault_kind;
 use danso_record::planned::CLOSING_TIMEOUT;
 use danso_vocab::Value;
 use danso_vocab::stored::{RunPlan, RunRule};
@@ -15,9 +16,6 @@ const LOCAL_KINDS: [&str; 2] = ["process", "compose"];
 /// The kinds of targets that run before the test, and keep their data.
 pub const RUNNING_KINDS: [&str; 2] = ["external", "kubernetes"];
 
-/// The kind of fault that changes clocks.
-const CLOCK_FAULT: &str = "clock";
-
 /// How many calls may time out in the last round of the closing phase.
 const MAX_TIMEOUTS: u32 = 20;
 
@@ -27,8 +25,8 @@ pub fn params(plan: &RunPlan) -> BTreeMap<String, Value> {
     let mut params = plan.workload.params.clone();
     if plan.workload.name == NAME {
         let mut faults = plan.schedule.injections.iter().map(|injection| &injection.fault);
-        let is_shared =
-            LOCAL_KINDS.contains(&&*plan.target.name) && faults.all(|f| f.kind != CLOCK_FAULT);
+        let is_shared = LOCAL_KINDS.contains(&&*plan.target.name)
+            && faults.all(|f| f.kind != fault_kind::CLOCK);
         params.insert(SHARED_CLOCK.to_owned(), is_shared.into());
         if let Some(rules) = plan.rules_with(RunRule::LateEffects) {
             params.insert(DEADLINE.to_owned(), format!("{}ms", rules.deadline.as_millis()).into());

@@ -3,9 +3,9 @@
 use danso_vocab::{FaultId, Time};
 
 use super::Window;
-use crate::inert;
 use crate::node_names::NodeNames;
 use crate::timeline::ListedEvent;
+use crate::{fault_kind, inert};
 
 /// The most faults that are in force at once. Histories without events that end faults have more.
 const MAX_OPEN: usize = 16;
@@ -21,10 +21,12 @@ enum Change<'n> {
 /// `start` restarts the nodes if the history has kills, and otherwise begins a fault without a name.
 fn change(name: &str, has_kills: bool) -> Change<'_> {
     match name.split_once(['-', '_']).unwrap_or((name, "")) {
-        ("start" | "restart", "" | "node" | "nodes" | "all") if has_kills => Change::Ends("kill"),
+        ("start" | "restart", "" | "node" | "nodes" | "all") if has_kills => {
+            Change::Ends(fault_kind::KILL)
+        }
         ("start", "") => Change::Begins("nemesis"),
         ("start", kind) => Change::Begins(kind),
-        ("resume", _) => Change::Ends("pause"),
+        ("resume", _) => Change::Ends(fault_kind::PAUSE),
         ("stop" | "heal" | "reset" | "recover" | "end", kind) => Change::Ends(kind),
         ("check", _) => Change::Nothing,
         _ => Change::Begins(name),

@@ -12,6 +12,7 @@ use std::time::Duration;
 use anyhow::Context;
 use danso_engine::nemesis;
 use danso_judge::plan::table_of;
+use danso_record::fault_kind;
 use danso_vocab::compact::{CompactCollect, CompactSort, btree_map};
 use danso_vocab::plan::{Expect, Resilience};
 use danso_vocab::stored::{ChosenSettings, InspectionRequest, Promise, Rules, RunOptions};
@@ -366,7 +367,7 @@ fn written_args(fault: &Fault) -> BTreeMap<String, Value> {
     let keeps_by_chance = text("keep") != Some("0%")
         || matches!(text("subset"), Some("prefix" | "suffix" | "one-lost"));
     let needless: &[&str] = match &*fault.kind {
-        "power-failure" if !keeps_by_chance => &["seed"],
+        fault_kind::POWER_FAILURE if !keeps_by_chance => &["seed"],
         "disk-slow" if text("share") == Some("100%") => &["seed"],
         // Plans store these, but they are always the same.
         "disk-full" | "read-only" => &["seed", "op", "share"],

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use danso_engine::nemesis::DISK_ERRORS;
 use danso_engine::target::platform::PlatformFault;
+use danso_record::fault_kind;
 use danso_sandbox::Unavailable;
 use danso_sandbox::network::{Block, Link, Party, Policy};
 use danso_vocab::compact::CompactCollect;
@@ -68,20 +69,28 @@ pub(super) fn mechanism(kind: &str, args: &Args) -> Result<Mechanism, Unavailabl
     };
     let is = |name: &str, value: bool| args.get(name) == Some(&value.into());
     match kind {
-        "kill" | "stop" if is("restart", false) => {
+        fault_kind::KILL | fault_kind::STOP if is("restart", false) => {
             not("restart", "Kubernetes always starts its pods again")
         }
-        "kill" | "stop" if is("wipe", true) => not("wipe", "danso deletes no volumes"),
-        "kill" => Ok(Mechanism::Kill),
-        "stop" if word("grace").is_some_and(|g| parse_duration(g) != Ok(GRACE)) => {
+        fault_kind::KILL | fault_kind::STOP if is("wipe", true) => {
+            not("wipe", "danso deletes no volumes")
+        }
+        fault_kind::KILL => Ok(Mechanism::Kill),
+        fault_kind::STOP if word("grace").is_some_and(|g| parse_duration(g) != Ok(GRACE)) => {
             not("grace", "the pod's own terminationGracePeriodSeconds applies")
         }
-        "stop" => Ok(Mechanism::Mesh(&POD)),
-        "pause" => Ok(Mechanism::Pause),
-        "partition" if !matches!(word("mode"), None | Some("drop")) => {
+        fault_kind::STOP => Ok(Mechanism::Mesh(&POD)),
+        fault_kind::PAUSE => Ok(Mechanism::Pause),
+        fault_kind::PARTITION if !matches!(word("mode"), None | Some("drop")) => {
             not("mode", "NetworkChaos only drops packets")
         }
-        "partition" | "delay" | "loss" | "duplicate" | "reorder" | "corrupt" | "bandwidth" => {
+        fault_kind::PARTITION
+        | fault_kind::DELAY
+        | "loss"
+        | "duplicate"
+        | "reorder"
+        | "corrupt"
+        | "bandwidth" => {
             let clients = |name: &&&str| {
                 let ends = args.get(**name).and_then(Value::list).unwrap_or_default();
                 let mut ends = ends.iter().filter_map(Value::list).flatten();
@@ -105,10 +114,10 @@ pub(super) fn mechanism(kind: &str, args: &Args) -> Result<Mechanism, Unavailabl
             }
             Ok(Mechanism::Mesh(&NETWORK))
         }
-        "clock" if !matches!(word("mode"), None | Some("bump" | "jump-back")) => {
+        fault_kind::CLOCK if !matches!(word("mode"), None | Some("bump" | "jump-back")) => {
             not("mode", "TimeChaos only adds a fixed offset (bump, jump-back)")
         }
-        "clock" => Ok(Mechanism::Mesh(&TIME)),
+        fault_kind::CLOCK => Ok(Mechanism::Mesh(&TIME)),
         "disk-error" | "disk-slow" | "read-only" if args.contains_key("count") => {
             not("count", "IOChaos does not count")
         }
@@ -169,9 +178,13 @@ pub(super) fn specs(fault: &PlatformFault, place: &PodContext) -> Result<Vec<Jso
     let PlatformFault { kind, args, nodes, links, policy, .. } = fault;
     let mut spec = place.select(nodes.iter().copied());
     let more = match kind.as_str() {
-        "kill" => json!({"action": "container-kill", "containerNames": [&place.container]}),
-        "stop" => json!({"action": "pod-failure"}),
-        "clock" => json!({"timeOffset": offset(args)?, "containerNames": [&place.container]}),
+        fault_kind::KILL => {
+            json!({"action": "container-kill", "containerNames": [&place.container]})
+        }
+        fault_kind::STOP => json!({"action": "pod-failure"}),
+        fault_kind::CLOCK => {
+            json!({"timeOffset": offset(args)?, "containerNames": [&place.container]})
+        }
         "cpu" => {
             let limit = place.cpu.ok_or_else(|| unlimited("cpu", "processor"))?;
             let percent = args.get("percent").and_then(Value::int).unwrap_or(5).max(1);

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use danso_engine::target::Fut;
 use danso_engine::target::platform::{ActiveFault, NodeObserver, Platform, PlatformFault};
+use danso_record::fault_kind;
 use danso_sandbox::Unavailable;
 use danso_sandbox::network::{Link, Policy};
 use danso_sandbox::task;
@@ -341,12 +342,16 @@ impl Platform for Pods {
     }
 
     fn left_out(&self, kind: &str) -> Option<String> {
-        let why = self.sender.get().filter(|_| kind == "kill")?.warning()?;
+        let why = self.sender.get().filter(|_| kind == fault_kind::KILL)?.warning()?;
         Some(format!("SIGKILL: {why}"))
     }
 
     fn overhead(&self, kind: &str) -> Duration {
-        if ["kill", "stop"].contains(&kind) { REPLACEMENT_OVERHEAD } else { OVERHEAD }
+        if [fault_kind::KILL, fault_kind::STOP].contains(&kind) {
+            REPLACEMENT_OVERHEAD
+        } else {
+            OVERHEAD
+        }
     }
 
     fn traces(&self) -> Value {

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use danso_engine::target::platform::{ActiveFault, PlatformFault};
+use danso_record::fault_kind;
 use danso_sandbox::network::{Link, Party};
 use danso_vocab::NodeId;
 use danso_vocab::compact::CompactCollect;
@@ -77,10 +78,12 @@ pub(super) async fn inject(
 fn limit(kind: &str, specs: &[Json]) -> Option<&'static str> {
     let has_syncs = |spec: &Json| items(spec, "/methods").contains(&"fsync".into());
     match kind {
-        "delay" | "loss" | "duplicate" | "reorder" | "corrupt" | "bandwidth" => {
+        fault_kind::DELAY | "loss" | "duplicate" | "reorder" | "corrupt" | "bandwidth" => {
             Some("packets sent to the address of a Service are not affected")
         }
-        "clock" => Some("no clock was read, and errors in child processes are not reported"),
+        fault_kind::CLOCK => {
+            Some("no clock was read, and errors in child processes are not reported")
+        }
         _ => specs.iter().any(has_syncs).then_some("syncs of directories are not affected"),
     }
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use danso_record::fault_kind;
 use danso_runner::common::toml::{fault_tables, table};
 use danso_vocab::Value;
 use toml_edit::DocumentMut;
@@ -68,7 +69,7 @@ pub(super) fn write(args: &MaelstromArgs) -> Result<TestFile, String> {
             ("at", ["0s"].into()),
             ("for", time),
         ]);
-        faults.push(("delay".to_owned(), args));
+        faults.push((fault_kind::DELAY.to_owned(), args));
     }
     faults.extend(nemesis(args, count, &mut notes));
     let workload = args.workload.as_str().into();
@@ -162,7 +163,7 @@ fn nemesis(args: &MaelstromArgs, count: u16, notes: &mut Vec<String>) -> Vec<(St
     let mut faults = Vec::new();
     let kinds = args.nemesis.iter().flat_map(|kinds| kinds.split(','));
     for kind in kinds.map(str::trim).filter(|kind| !kind.is_empty()) {
-        if kind == "partition" && count == 1 {
+        if kind == fault_kind::PARTITION && count == 1 {
             notes.push("--nemesis partition has no effect on a cluster of one node".to_owned());
             continue;
         }

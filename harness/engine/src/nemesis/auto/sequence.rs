@@ -4,6 +4,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use danso_record::fault_kind::{
+    CRASH_LOOP, DELAY, KILL, MEMBERSHIP, PARTITION, PAUSE, POWER_FAILURE,
+};
 use danso_vocab::compact::btree_map;
 use danso_vocab::{Fault, Injection, NodeId, Rng, Value};
 
@@ -97,17 +100,17 @@ impl Planner<'_> {
     ) -> Result<Vec<Injection>, String> {
         let (long, short) = (self.times.long, self.times.short);
         match sequence {
-            Sequence::IsolateLeader => self.one(&["partition"], "primaries", long, rng),
+            Sequence::IsolateLeader => self.one(&[PARTITION], "primaries", long, rng),
             Sequence::IsolateImpairedLeader => self.isolate_impaired_leader(rng),
             Sequence::LoseLeaders => self.lose_leaders(rng),
-            Sequence::LoseMajority => self.one(&["kill", "pause"], "majority", long, rng),
-            Sequence::RestartAll => self.one(&["kill", "power-failure"], "all", short, rng),
-            Sequence::Divide => match self.kind(&["partition"], rng) {
+            Sequence::LoseMajority => self.one(&[KILL, PAUSE], "majority", long, rng),
+            Sequence::RestartAll => self.one(&[KILL, POWER_FAILURE], "all", short, rng),
+            Sequence::Divide => match self.kind(&[PARTITION], rng) {
                 Some(partition) => self.any(partition, rng),
                 None => Ok(Vec::new()),
             },
             Sequence::ChangeMajority => self.change_majority(rng),
-            Sequence::RestartOthers => self.restart_others(&["kill", "partition"], rng),
+            Sequence::RestartOthers => self.restart_others(&[KILL, PARTITION], rng),
             Sequence::RestartDuringOperations => self.restart_during_operations(rng),
             Sequence::RestartBridge => self.restart_bridge(rng),
             Sequence::ChangeMembers => self.change_members(rng),
@@ -117,9 +120,9 @@ impl Planner<'_> {
     /// What the load ends with.
     pub(super) fn ending(&self, rng: &mut Rng) -> Result<Vec<Injection>, String> {
         let steps = match rng.below(4) {
-            0 | 1 => self.restart_others(&["partition"], rng)?,
-            2 => self.one(&["partition"], "primaries", self.times.long, rng)?,
-            _ => self.one(&["partition"], "one", self.times.long, rng)?,
+            0 | 1 => self.restart_others(&[PARTITION], rng)?,
+            2 => self.one(&[PARTITION], "primaries", self.times.long, rng)?,
+            _ => self.one(&[PARTITION], "one", self.times.long, rng)?,
         };
         match steps.is_empty() {
             true => self.sequence(Sequence::RestartAll, rng),
@@ -134,7 +137,7 @@ impl Planner<'_> {
         mut steps: Vec<Injection>,
         rng: &mut Rng,
     ) -> Result<Vec<Injection>, String> {
-        let delay = self.kind(&["delay"], rng).filter(|_| self.combines() && rng.chance(1, 2));
+        let delay = self.kind(&[DELAY], rng).filter(|_| self.combines() && rng.chance(1, 2));
         let (Some(delay), false) = (delay, steps.is_empty()) else { return Ok(steps) };
         let before = Duration::from_millis(rng.between(200, 400));
         for each in &mut steps {
@@ -153,7 +156,7 @@ impl Planner<'_> {
 
     fn isolate_impaired_leader(&self, rng: &mut Rng) -> Result<Vec<Injection>, String> {
         let added: Vec<_> = self.impairing().collect();
-        let (added, partition) = (rng.pick(&added).copied(), self.kind(&["partition"], rng));
+        let (added, partition) = (rng.pick(&added).copied(), self.kind(&[PARTITION], rng));
         let (Some((added, partition)), true) = (added.zip(partition), self.combines()) else {
             return Ok(Vec::new());
         };
@@ -171,7 +174,7 @@ impl Planner<'_> {
     }
 
     fn lose_leaders(&self, rng: &mut Rng) -> Result<Vec<Injection>, String> {
-        let kinds = ["kill", "pause", "power-failure"];
+        let kinds = [KILL, PAUSE, POWER_FAILURE];
         let count = if self.combines() { rng.between(1, LEADERS.into()) } else { 1 };
         let (mut steps, mut at, mut free) = (Vec::new(), Duration::ZERO, Duration::ZERO);
         for i in 0..count {
@@ -188,7 +191,7 @@ impl Planner<'_> {
     }
 
     fn change_majority(&self, rng: &mut Rng) -> Result<Vec<Injection>, String> {
-        let (partition, kill) = (self.kind(&["partition"], rng), self.kind(&["kill"], rng));
+        let (partition, kill) = (self.kind(&[PARTITION], rng), self.kind(&[KILL], rng));
         let (Some((partition, kill)), true) = (partition.zip(kill), self.combines()) else {
             return Ok(Vec::new());
         };
@@ -206,7 +209,7 @@ impl Planner<'_> {
 
     /// The first node is lost to a fault of one of these kinds.
     fn restart_others(&self, by: &[&str], rng: &mut Rng) -> Result<Vec<Injection>, String> {
-        let (lose, kill) = (self.kind(by, rng), self.kind(&["kill"], rng));
+        let (lose, kill) = (self.kind(by, rng), self.kind(&[KILL], rng));
         let (Some((lose, kill)), true) = (lose.zip(kill), self.combines()) else {
             return Ok(Vec::new());
         };
@@ -223,7 +226,7 @@ impl Planner<'_> {
     }
 
     fn restart_during_operations(&self, rng: &mut Rng) -> Result<Vec<Injection>, String> {
-        let (delay, kill) = (self.kind(&["delay"], rng), self.kind(&["kill"], rng));
+        let (delay, kill) = (self.kind(&[DELAY], rng), self.kind(&[KILL], rng));
         let (Some((delay, kill)), true) = (delay.zip(kill), self.combines()) else {
             return Ok(Vec::new());
         };
@@ -238,7 +241,7 @@ impl Planner<'_> {
     }
 
     fn restart_bridge(&self, rng: &mut Rng) -> Result<Vec<Injection>, String> {
-        let (partition, crash) = (self.kind(&["partition"], rng), self.kind(&["crash-loop"], rng));
+        let (partition, crash) = (self.kind(&[PARTITION], rng), self.kind(&[CRASH_LOOP], rng));
         let (Some((partition, crash)), true) = (partition.zip(crash), self.combines()) else {
             return Ok(Vec::new());
         };
@@ -261,9 +264,9 @@ impl Planner<'_> {
     }
 
     fn change_members(&self, rng: &mut Rng) -> Result<Vec<Injection>, String> {
-        let Some(membership) = self.kind(&["membership"], rng) else { return Ok(Vec::new()) };
+        let Some(membership) = self.kind(&[MEMBERSHIP], rng) else { return Ok(Vec::new()) };
         let lasts = between(rng, self.times.long);
-        let partition = self.kind(&["partition"], rng).filter(|_| self.combines());
+        let partition = self.kind(&[PARTITION], rng).filter(|_| self.combines());
         let Some(partition) = partition.filter(|_| rng.chance(2, 3)) else {
             return Ok(vec![step(
                 Duration::ZERO,

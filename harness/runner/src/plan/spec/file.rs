@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use danso_config::{ConfigError, TimeSpan};
 use danso_engine::nemesis::Request;
+use danso_record::fault_kind;
 use danso_vocab::Verdict;
 use danso_vocab::plan::Resilience;
 use danso_vocab::stored::{InspectionRequest, Promise, Rules};
@@ -124,7 +125,7 @@ impl Spec {
                 let place = vec!["faults".to_owned(), name.clone()];
                 let mut args = values(args).map_err(|error| error.within(&place))?;
                 args.entry("name".to_owned()).or_insert_with(|| name.as_str().into());
-                requests.push(Request { kind: "custom".to_owned(), args });
+                requests.push(Request { kind: fault_kind::CUSTOM.to_owned(), args });
                 self.requested.push(place);
             }
         }
