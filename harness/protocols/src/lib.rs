@@ -20,7 +20,7 @@ mod nats;
 mod postgres;
 mod protocol;
 mod redis;
-mod sql;
+pub mod sql;
 mod tls;
 mod values;
 

@@ -4,11 +4,14 @@
 //! `COMMIT` has the writes of its transaction. Every change of a schema or of privileges is `DDL`.
 
 mod general;
+pub mod keyword;
 mod mysql;
 mod steps;
 mod text;
 mod tokens;
 mod transaction;
+mod writes;
 
 pub(crate) use tokens::Dialect;
 pub(crate) use transaction::{Statement, Transactions};
+pub use writes::Writes;

@@ -47,7 +47,7 @@ pub fn mysql_greeting(data: &[u8]) {
 /// An SQL statement.
 #[cfg(any(feature = "mysql", feature = "postgres"))]
 pub fn sql(data: &[u8]) {
-    client::sql::writes::Writes::from_sql(&String::from_utf8_lossy(data));
+    danso_protocols::sql::Writes::from_sql(&String::from_utf8_lossy(data));
 }
 
 /// The output of a Maelstrom program.

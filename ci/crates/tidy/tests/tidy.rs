@@ -42,6 +42,7 @@ const IMPORTS: &[(&str, &[&str])] = &[
             "danso-vocab",
             "danso-record",
             "danso-config",
+            "danso-protocols",
             "danso-sandbox",
             "danso-engine",
             "danso-images",

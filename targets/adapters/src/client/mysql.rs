@@ -30,6 +30,7 @@
 //!
 //! Accounts can use `caching_sha2_password`, with or without TLS, or `mysql_native_password`.
 
+use danso_protocols::sql::keyword;
 use danso_vocab::Value;
 use danso_vocab::compact::{CompactCollect, CompactSort};
 use schemars::JsonSchema;
@@ -38,7 +39,7 @@ use self::connection::{Connection, Error};
 use self::warnings::Remains;
 use super::ClientKind;
 use super::query::DatabaseKind;
-use super::sql::{self, Database, Login, Session, SqlError, SqlResponse, keyword};
+use super::sql::{self, Database, Login, Session, SqlError, SqlResponse};
 use crate::template::plain;
 
 mod connection;

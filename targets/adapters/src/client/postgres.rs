@@ -31,6 +31,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
+use danso_protocols::sql::keyword;
 use danso_sandbox::task;
 use danso_vocab::Value;
 use futures_util::{StreamExt, pin_mut};
@@ -47,7 +48,7 @@ use self::metered::Metered;
 use self::pool::Pool;
 use super::ClientKind;
 use super::query::DatabaseKind;
-use super::sql::{self, Database, Login, Session, SqlError, SqlResponse, keyword};
+use super::sql::{self, Database, Login, Session, SqlError, SqlResponse};
 use crate::template::plain;
 use crate::tls::{Connector, Stream};
 

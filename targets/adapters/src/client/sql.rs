@@ -22,8 +22,6 @@
 //! | `session` | the interface of a database: statements and their errors |
 //! | `statement` | SQL with parameters, and the meaning of its results |
 //! | `transaction` | the statements of a transaction, also of one that consists of micro-operations |
-//! | `keyword` | the kind of a statement |
-//! | `writes` | whether a single statement may have changed something |
 //! | `login` | the choice of the node, and the settings and tables that a session starts with |
 //! | `rows` | single queries, for checks |
 //! | `worker` | a client, and the outcomes of its operations |
@@ -32,7 +30,6 @@
 
 #[cfg(test)]
 mod fake;
-pub(super) mod keyword;
 mod login;
 #[cfg(test)]
 #[cfg(all(feature = "mysql", feature = "postgres"))]
@@ -45,7 +42,6 @@ mod stand_in;
 mod statement;
 mod transaction;
 mod worker;
-pub(crate) mod writes;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};

@@ -7,10 +7,10 @@ mod tls;
 
 use std::sync::{Arc, Mutex};
 
+use danso_protocols::sql::keyword;
 use tokio::net::TcpListener;
 
 pub(super) use self::tls::Identity;
-use super::keyword;
 
 /// A server's response to a statement.
 #[derive(Clone, Debug)]

@@ -2,14 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use danso_protocols::sql::{Writes, keyword};
 use danso_vocab::compact::CompactCollect;
 use danso_vocab::{Call, Process, Value};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::keyword;
 use super::session::{Database, SqlResponse};
-use super::writes::Writes;
 use crate::ConfigError;
 use crate::client::op;
 use crate::pipeline::{Pipeline, ReadError, Values};

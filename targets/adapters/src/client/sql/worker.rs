@@ -8,7 +8,7 @@
 //! | an error before the commit of a transaction was sent, or an `expect` | `fail` if the server guarantees that it had no effect, else `info` |
 //! | an error or an `expect` of an operation that may have committed a part of itself, as a procedure can | `info`; `fail` if `fail` names the error |
 //! | an `expect` on a single statement that has changed rows and committed | `info` |
-//! | an `expect` on a single statement whose response does not show its changes (see `writes`) | `info`; `fail` if `fail` names `mismatch` |
+//! | an `expect` on a single statement whose response does not show its changes (see `Writes` of `danso_protocols`) | `info`; `fail` if `fail` names `mismatch` |
 //! | a success that may not be committed | `info` |
 //! | a session that breaks | `fail` if it could not have committed by then, else `info` |
 //! | success | `ok` with the values read |

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::io;
 
+use danso_protocols::sql::keyword;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use super::tls::Io;
 use super::{Reply, Session, StandIn};
-use crate::client::sql::keyword;
 
 /// The type `text`.
 const TEXT: u32 = 25;

@@ -5,7 +5,7 @@
 
 /// The first keyword of `sql` in capitals, after comments and opening parentheses. Empty if there
 /// is none, or if databases disagree on where a comment ends or whether it is one (`/*! … */`).
-pub(in crate::client) fn first(sql: &str) -> String {
+pub fn first(sql: &str) -> String {
     let mut rest = sql;
     loop {
         rest = rest.trim_start_matches(|c: char| c.is_whitespace() || c == '(' || c == ';');

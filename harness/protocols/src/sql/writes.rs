@@ -11,11 +11,11 @@ use super::keyword;
 
 /// The changes that a successful statement may have made.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Writes {
+pub struct Writes {
     /// The rows that it reports as affected.
-    pub(super) affected_rows: bool,
+    pub affected_rows: bool,
     /// Changes that its response does not show: those of a procedure, a function or a `WITH`.
-    pub(super) unreported: bool,
+    pub unreported: bool,
 }
 
 const READS: &[&str] = &["SELECT", "VALUES", "TABLE", "SHOW", "WITH"];
@@ -40,7 +40,8 @@ const READ_ONLY_CALLS: &str = "\
     TO_JSONB TRIM UNIX_TIMESTAMP UNNEST UPPER UTC_TIMESTAMP";
 
 impl Writes {
-    pub(crate) fn from_sql(sql: &str) -> Writes {
+    /// Reads the text of one statement, for any database.
+    pub fn from_sql(sql: &str) -> Writes {
         let first = keyword::first(sql);
         let affected_rows = CHANGES.contains(&first.as_str());
         let known = affected_rows || READS.contains(&first.as_str());
