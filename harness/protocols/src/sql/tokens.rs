@@ -95,7 +95,7 @@ fn remove_sign(tokens: &mut Vec<Token<'_>>) {
 }
 
 /// The kind and the length of the first token; whitespace and comments have no kind.
-fn scan(bytes: &[u8], dialect: Dialect) -> (Option<Kind>, usize) {
+pub(super) fn scan(bytes: &[u8], dialect: Dialect) -> (Option<Kind>, usize) {
     let value = |length| (Some(Kind::Value), length);
     match bytes {
         [] | [0..=b' ' | 0x7f, ..] => (None, 1),

@@ -8,6 +8,8 @@
 //! of tokens is enough to treat everything unfamiliar as a possible write.
 
 use super::keyword;
+use super::portable::{is_number, is_portable};
+use super::tokens::{Dialect, Kind, Token, tokens};
 
 /// The changes that a successful statement may have made.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -44,95 +46,47 @@ impl Writes {
     pub fn from_sql(sql: &str) -> Writes {
         let first = keyword::first(sql);
         let affected_rows = CHANGES.contains(&first.as_str());
-        let known = affected_rows || READS.contains(&first.as_str());
-        let Some(tokens) = tokens(sql).filter(|_| known) else {
+        if !affected_rows && !READS.contains(&first.as_str()) {
             return Writes { affected_rows, unreported: true };
-        };
-        let mut writes = Writes { affected_rows, unreported: false };
-        let token = |at: Option<usize>| at.and_then(|at| tokens.get(at)).map_or("", String::as_str);
-        for (at, word) in tokens.iter().enumerate() {
-            let (before, after) = (token(at.checked_sub(1)), token(Some(at + 1)));
-            let changes = CHANGES.contains(&word.as_str()) && after != "(";
+        }
+        let mut writes = Writes { affected_rows, unreported: !is_portable(sql) };
+        let tokens = tokens(sql, Dialect::default());
+        for (at, token) in tokens.iter().enumerate() {
+            let before = &tokens[..at];
+            let follows = |words: &[&str]| before.last().is_some_and(|last| last.is_any(words));
+            let has_arguments = tokens.get(at + 1).is_some_and(|next| next.is("("));
             // Not so in `FOR UPDATE`, `FOR NO KEY UPDATE` and `ON DUPLICATE KEY UPDATE`.
-            if changes && !matches!(before, "FOR" | "KEY") {
-                match depth(&tokens[..at]) {
-                    0 => writes.affected_rows = true,
-                    _ => writes.unreported = true,
+            if token.is_any(CHANGES) && !has_arguments && !follows(&["FOR", "KEY"]) {
+                let depth: isize = before.iter().map(Token::nesting).sum();
+                if depth > 0 {
+                    writes.unreported = true;
+                } else {
+                    writes.affected_rows = true;
                 }
             }
             // `SELECT … INTO` creates a table or a file, `NEXT VALUE FOR` advances a sequence.
-            let creates = word == "INTO" && !writes.affected_rows;
-            let advances = word == "NEXTVAL" || before == "NEXT" && word == "VALUE";
-            writes.unreported |= creates || advances || after == "(" && is_call(&tokens[..=at]);
+            let creates = token.is("INTO") && !writes.affected_rows;
+            let advances = token.is("NEXTVAL") || token.is("VALUE") && follows(&["NEXT"]);
+            writes.unreported |= creates || advances || has_arguments && is_call(token, before);
         }
         writes
     }
 }
 
-/// The number of parentheses and brackets that are open after these tokens.
-fn depth(tokens: &[String]) -> usize {
-    let count = |sign: &str| tokens.iter().filter(|token| *token == sign).count();
-    (count("(") + count("[")).saturating_sub(count(")") + count("]"))
-}
-
-/// Whether the last token, which a parenthesis follows, may name a function that writes.
-fn is_call(tokens: &[String]) -> bool {
-    let (name, mut before) = match tokens {
-        [before @ .., name] if name.starts_with(|c| is_in_word(c) || c == '"') => (name, before),
-        _ => return false,
-    };
-    let mut qualified = false;
+/// Whether `name`, which a parenthesis follows, may name a function that writes.
+fn is_call(name: &Token<'_>, mut before: &[Token<'_>]) -> bool {
+    // In MySQL a name may begin with a digit.
+    let may_be_name = name.kind == Kind::Word || is_number(name.source);
+    let mut is_qualified = false;
     while let [rest @ .., _, dot] = before
-        && dot == "."
+        && dot.is(".")
     {
-        (before, qualified) = (rest, true);
+        (before, is_qualified) = (rest, true);
     }
     // The columns of a table or of an alias.
-    let columns = matches!(before.last().map(String::as_str), Some("INTO" | "AS" | "WITH"));
-    !columns && (qualified || !READ_ONLY_CALLS.split(' ').any(|harmless| harmless == name))
-}
-
-fn is_in_word(c: char) -> bool {
-    c.is_alphanumeric() || c == '_' || c == '$'
-}
-
-/// The words of `sql` in capitals, and its signs, without comments. A string is `'`, a quoted name
-/// `"`. `None` if databases disagree on where a string or a comment ends.
-fn tokens(sql: &str) -> Option<Vec<String>> {
-    let (mut tokens, mut rest) = (Vec::new(), sql.trim_start());
-    while let Some(first) = rest.chars().next() {
-        let tail = &rest[first.len_utf8()..];
-        rest = match first {
-            '\'' | '"' | '`' => {
-                let (_, after) = tail.split_once(first).filter(|(text, _)| !text.contains('\\'))?;
-                tokens.push(if first == '\'' { "'" } else { "\"" }.to_owned());
-                after
-            }
-            '-' if tail.starts_with('-') => {
-                let comment = tail[1..].strip_prefix([' ', '\t'])?;
-                comment.split_once('\n').map_or("", |(_, after)| after)
-            }
-            '/' if tail.starts_with('*') => {
-                let (comment, after) = tail[1..].split_once("*/")?;
-                if comment.starts_with(['!', 'M']) || comment.contains("/*") {
-                    return None;
-                }
-                after
-            }
-            // A comment in MySQL, unless it is one of PostgreSQL's operators for JSON.
-            '#' if !tail.starts_with(['>', '-']) => return None,
-            // PostgreSQL's strings in dollar signs, as opposed to its parameters.
-            '$' if !tail.starts_with(|c: char| c.is_ascii_digit()) => return None,
-            _ => {
-                let word = rest.find(|c| !is_in_word(c)).unwrap_or(rest.len());
-                let (token, after) = rest.split_at(word.max(first.len_utf8()));
-                tokens.push(token.to_ascii_uppercase());
-                after
-            }
-        }
-        .trim_start();
-    }
-    Some(tokens)
+    let has_columns = before.last().is_some_and(|last| last.is_any(&["INTO", "AS", "WITH"]));
+    let is_read_only = !is_qualified && READ_ONLY_CALLS.split(' ').any(|known| name.is(known));
+    may_be_name && !has_columns && !is_read_only
 }
 
 #[cfg(test)]
@@ -162,6 +116,7 @@ mod tests {
                 "WITH a (v) AS (SELECT 1) SELECT replace('it''s', 'delete f(', '') FROM a",
                 "SELECT v #> '{a}' FROM kv -- f(1), update\n /* g(2) */ WHERE é = ?",
                 "(SELECT 1) UNION (SELECT 2)",
+                "SELECT -1.5e-3 * .5 * 2. -- a\r\n FROM kv WHERE v #- '{a}' = x'00'",
             ],
         );
     }
@@ -179,6 +134,15 @@ mod tests {
                 "WITH old AS (SELECT 1) INSERT INTO kv SELECT * FROM old",
             ],
         );
+    }
+
+    #[test]
+    fn a_change_reports_its_rows_even_if_the_rest_is_ambiguous() {
+        for sql in
+            ["UPDATE kv SET v = '\\n'", "WITH a AS (SELECT 1) UPDATE kv SET v = 1 -- \r, w = 2"]
+        {
+            assert_eq!(Writes::from_sql(sql), Writes { affected_rows: true, unreported: true });
+        }
     }
 
     #[test]
@@ -209,6 +173,13 @@ mod tests {
                 "SELECT 1 # it's\n, put(1) # it's",
                 "SELECT 1 --put(1)",
                 "SELECT 1 /*! , put(1) */",
+                "SELECT 1 /* /* */ ' */, put(1), ''",
+                "SELECT 1 -- a\r, put(1)",
+                "SELECT 1 -- a\r'\n, put(1) -- '",
+                "SELECT 1put(1)",
+                "SELECT 1a.count(1)",
+                "SELECT 1.into copy",
+                "SELECT 'open",
             ],
         );
     }
