@@ -19,7 +19,7 @@ use danso_runner::common::error::usage;
 use danso_runner::common::shell;
 use danso_vocab::stored::RunFacts;
 use danso_vocab::words::counted;
-use danso_vocab::{History, Op, Value, codec};
+use danso_vocab::{Finding, History, Op, Value, codec};
 use serde_json::json;
 
 use self::elle::ElleArgs;
@@ -164,7 +164,60 @@ fn check_one(
         None => (load::load_within(path, &options, budget)?, Vec::new()),
     };
     let is_open = selected.as_ref().is_some_and(SelectedChecker::lacks_initial);
-    if let Some(selected) = &mut selected {
+    apply_model_options(&mut loaded, selected.as_mut(), args)?;
+    let decide = |loaded: &Loaded| match (&selected, &loaded.plan) {
+        (Some(selected), _) => judge_by_model(loaded, selected, args.algorithm.into(), budget),
+        (None, Some(_)) => recheck_run(loaded, budget, Trust::from_flag(args.trust)),
+        (None, None) => {
+            Err(usage(format!("{}: {}", loaded.name, model::missing_model(&loaded.history))))
+        }
+    };
+    let verdict = |judgement: &Judgement| judgement.verdict;
+    let (judgement, took) = timed(|| match loaded.judgement_if_unread() {
+        Some(judgement) => Ok(judgement),
+        None if !saga.is_empty() => {
+            let (findings, _) = checkers::check(&loaded.history, &saga, budget);
+            Ok(judge_findings(&loaded, findings))
+        }
+        None => order::decide(&mut loaded, budget, verdict, decide),
+    });
+    let mut judgement = judgement?;
+    complete(&mut judgement, &loaded);
+    if is_open && loaded.plan.is_none() {
+        loaded.notices.extend(began_with(&loaded.history, &judgement));
+    }
+    // Files first: the reader of the output may stop at any line.
+    if let Some(file) = &args.report {
+        let html = record::html(&loaded, &judgement);
+        std::fs::write(file, html)
+            .map_err(|e| usage(format!("--report {}: {e}", file.display())))?;
+    }
+    let mut exit = Exit::from_verdict(judgement.verdict);
+    if let (Some(file), None) = (&args.certificate, &loaded.unread)
+        && !write_certificate(file, &loaded, selected, &judgement, budget)?
+    {
+        // A verdict that requires a proof must not pass without one.
+        exit = exit.max(Exit::Unknown);
+    }
+    let stored = released::write(&judgement);
+    if args.json {
+        loaded.notices.iter().for_each(|notice| say_on_stderr!("note: {}: {notice}", loaded.name));
+        if args.read.merge || args.histories.len() == 1 {
+            print!("{}", String::from_utf8_lossy(&stored));
+        }
+    } else {
+        print(&loaded, &judgement, took);
+    }
+    Ok((exit, stored))
+}
+
+/// Gives the selected model its initial value, or else the plan of a run its changed parameters.
+fn apply_model_options(
+    loaded: &mut Loaded,
+    selected: Option<&mut SelectedChecker>,
+    args: &CheckArgs,
+) -> anyhow::Result<()> {
+    if let Some(selected) = selected {
         selected.use_large_integers(&loaded.history);
         let notice = selected.apply_default_initial(loaded.format, &loaded.history);
         loaded.notices.extend(notice.map(str::to_owned));
@@ -180,89 +233,64 @@ fn check_one(
         }
         change_params(plan, &args.select.options())?;
     }
-    let decide = |loaded: &Loaded| match (&selected, &loaded.plan) {
-        (Some(selected), plan) => {
-            let mut checker = selected.checker()?;
-            checker.decide_by(args.algorithm.into());
-            let all = created::checkers(loaded, checker.into_checker())?;
-            let (mut findings, mut levels) = checkers::check(&loaded.history, &all, budget);
-            if !selected.is_program() {
-                uncompared::mark_built_in(&loaded.history, &all, &mut findings);
-            }
-            let before: Vec<_> = findings.iter().map(|finding| finding.verdict).collect();
-            let findings = unrecorded::discount(&loaded.history, findings);
-            let changed =
-                findings.iter().zip(before).filter(|(after, before)| after.verdict != *before);
-            changed.for_each(|(finding, _)| drop(levels.remove(&finding.checker)));
-            let judgement = danso_judge::judge(
-                &loaded.history,
-                plan.as_ref(),
-                &[],
-                released::from_findings(findings),
-                None,
-            );
-            Ok(Judgement { levels, ..judgement })
+    Ok(())
+}
+
+fn judge_by_model(
+    loaded: &Loaded,
+    selected: &SelectedChecker,
+    algorithm: Algorithm,
+    budget: &Budget,
+) -> anyhow::Result<Judgement> {
+    let mut checker = selected.checker()?;
+    checker.decide_by(algorithm);
+    let all = created::checkers(loaded, checker.into_checker())?;
+    let (mut findings, mut levels) = checkers::check(&loaded.history, &all, budget);
+    if !selected.is_program() {
+        uncompared::mark_built_in(&loaded.history, &all, &mut findings);
+    }
+    let verdicts: Vec<_> = findings.iter().map(|finding| finding.verdict).collect();
+    let findings = unrecorded::discount(&loaded.history, findings);
+    for (finding, former_verdict) in findings.iter().zip(verdicts) {
+        if finding.verdict != former_verdict {
+            levels.remove(&finding.checker);
         }
-        (None, Some(_)) => recheck_run(loaded, budget, Trust::from_flag(args.trust)),
-        (None, None) => {
-            Err(usage(format!("{}: {}", loaded.name, model::missing_model(&loaded.history))))
-        }
-    };
-    let verdict = |judgement: &Judgement| judgement.verdict;
-    let (judgement, took) = timed(|| match loaded.judgement_if_unread() {
-        Some(judgement) => Ok(judgement),
-        None if !saga.is_empty() => {
-            let (findings, _) = checkers::check(&loaded.history, &saga, budget);
-            Ok(danso_judge::judge(
-                &loaded.history,
-                loaded.plan.as_ref(),
-                &[],
-                released::from_findings(findings),
-                None,
-            ))
-        }
-        None => order::decide(&mut loaded, budget, verdict, decide),
-    });
-    let mut judgement = judgement?;
+    }
+    Ok(Judgement { levels, ..judge_findings(loaded, findings) })
+}
+
+fn judge_findings(loaded: &Loaded, findings: Vec<Finding>) -> Judgement {
+    let findings = released::from_findings(findings);
+    danso_judge::judge(&loaded.history, loaded.plan.as_ref(), &[], findings, None)
+}
+
+/// Adds the command line, the machine and the explanations.
+fn complete(judgement: &mut Judgement, loaded: &Loaded) {
     judgement.reproduce = shell::danso(&command_line());
     judgement.environment = record::machine();
     let time_zero = loaded.judgement.as_ref().and_then(|run| run.facts().time_zero);
     RunFacts { time_zero, ..RunFacts::default() }.store(&mut judgement.environment);
-    record::explain(&loaded, &mut judgement);
-    if is_open && loaded.plan.is_none() {
-        loaded.notices.extend(began_with(&loaded.history, &judgement));
+    record::explain(loaded, judgement);
+}
+
+/// Returns whether the verdict has a proof.
+fn write_certificate(
+    file: &Path,
+    loaded: &Loaded,
+    selected: Option<SelectedChecker>,
+    judgement: &Judgement,
+    budget: &Budget,
+) -> anyhow::Result<bool> {
+    let selected = match selected {
+        Some(selected) => selected,
+        None => certificate::model_of_run(loaded)?,
+    };
+    let written = certificate::write(file, loaded, &selected, judgement, budget)?;
+    match &written {
+        Ok(verdict) => say_on_stderr!("certificate: {} ({verdict})", file.display()),
+        Err(why) => say_on_stderr!("note: no certificate was written: {why}"),
     }
-    // Files first: the reader of the output may stop at any line.
-    if let Some(file) = &args.report {
-        let html = record::html(&loaded, &judgement);
-        std::fs::write(file, html)
-            .map_err(|e| usage(format!("--report {}: {e}", file.display())))?;
-    }
-    let mut exit = Exit::from_verdict(judgement.verdict);
-    if let (Some(file), None) = (&args.certificate, &loaded.unread) {
-        let selected = match selected {
-            Some(selected) => selected,
-            None => certificate::model_of_run(&loaded)?,
-        };
-        match certificate::write(file, &loaded, &selected, &judgement, budget)? {
-            Ok(verdict) => say_on_stderr!("certificate: {} ({verdict})", file.display()),
-            Err(why) => {
-                say_on_stderr!("note: no certificate was written: {why}");
-                // A verdict that requires a proof must not pass without one.
-                exit = exit.max(Exit::Unknown);
-            }
-        }
-    }
-    let stored = released::write(&judgement);
-    if args.json {
-        loaded.notices.iter().for_each(|notice| say_on_stderr!("note: {}: {notice}", loaded.name));
-        if args.read.merge || args.histories.len() == 1 {
-            print!("{}", String::from_utf8_lossy(&stored));
-        }
-    } else {
-        print(&loaded, &judgement, took);
-    }
-    Ok((exit, stored))
+    Ok(written.is_ok())
 }
 
 /// A hint where the anomaly is a read of a value from before the first operation, unless the anomaly

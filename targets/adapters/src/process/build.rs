@@ -10,7 +10,7 @@ use danso_engine::target::script::{CommandTemplate, Place};
 use danso_vocab::Value;
 use nix::sys::signal::Signal;
 
-use super::config::{ListNodes, ProcessConfig, Restart, RoleConfig, StopConfig};
+use super::config::{JobConfig, ListNodes, ProcessConfig, Restart, RoleConfig, StopConfig};
 use super::file::FileTemplate;
 use super::image::ImageSpec;
 use super::{ProcessTarget, READY_TIMEOUT, RoleSpec, order, requires, servers, unused, versions};
@@ -92,10 +92,72 @@ fn describe(
     let (dir, _) = split_settings(settings);
     let names: Vec<String> = table.lists.keys().cloned().collect();
     let known = |name: &str| roster.knows(name, &names);
-    let single = |name: &str| roster.knows(name, &[]);
-    let template = |text: &str, at: &str| {
-        CommandTemplate::line(text, &known).map_err(|e| ConfigError::new(e).at(at))
+    let lists = node_lists(&table, &roster)?;
+    let common = common_role(&table);
+    // An error in a common setting is reported at its own place, not at the first role's.
+    probe(common.primary.as_ref(), settings, &known).map_err(|m| m.at("primary"))?;
+    let stop = stop_policy(&common.stop, StopPolicy::default())?;
+    let recipes: Vec<RoleSpec> = match table.role.as_slice() {
+        [] => vec![recipe(&common, &common, stop, settings, &known)?],
+        roles => roles
+            .iter()
+            .enumerate()
+            .map(|(i, role)| {
+                recipe(role, &common, stop, settings, &known)
+                    .map_err(|m| m.at(&i.to_string()).at("role"))
+            })
+            .collect::<Result<_, _>>()?,
     };
+    ensure_published_once(&recipes)?;
+    let (levels, job_levels) = order::levels(&table)?;
+    let job = |(i, stage): (usize, usize)| {
+        let job = &table.job[i];
+        let spec = job_recipe(job.clone(), &common, stop, settings, &known);
+        Ok((job.name.clone(), stage, spec.map_err(|error| error.at(&i.to_string()).at("job"))?))
+    };
+    let jobs = job_levels.into_iter().map(job).collect::<Result<_, ConfigError>>()?;
+    let hooks = hooks(&table, &known).map_err(|error| error.at("hooks"))?;
+    let first_ports = recipes.iter().map(|recipe| recipe.ports[0]).collect();
+    let seeds = settings.get(SEEDS).and_then(Value::list).unwrap_or_default().iter();
+    let seeds = seeds.filter_map(Value::int).map(i64::cast_unsigned).collect();
+    let has_primary = recipes.iter().any(|recipe| recipe.primary.is_some());
+    let mut target = ProcessTarget {
+        actions: actions::build(settings, &known, has_primary)?,
+        requires: requires::build(&table.requires, &dir)?,
+        versions: Vec::new(),
+        warnings: Vec::new(),
+        ports: distinct_ports(&recipes),
+        order: table.start,
+        levels,
+        jobs,
+        has_roles: !table.role.is_empty(),
+        setup: commands(table.setup.as_slice(), &known).map_err(|error| error.at("setup"))?,
+        teardown: commands(table.teardown.as_slice(), &known)
+            .map_err(|error| error.at("teardown"))?,
+        hooks,
+        private_tmp: table.private_tmp.unwrap_or(true),
+        names: Arc::new(Names { dir, roster: roster.clone(), first_ports, seeds, lists }),
+        recipes,
+        protocol,
+        clients_of,
+    };
+    let roles = if table.role.is_empty() { std::slice::from_ref(&common) } else { &table.role[..] };
+    target.versions = versions::build(
+        &target,
+        table.version.as_deref(),
+        &table.upgrade,
+        (roles, common.command.as_ref()),
+        &|role| recipe(role, &common, stop, settings, &known),
+    )?;
+    Ok(target)
+}
+
+/// The lists of nodes that templates can name.
+fn node_lists(
+    table: &ProcessConfig,
+    roster: &Roles,
+) -> Result<BTreeMap<String, names::List>, ConfigError> {
+    let single = |name: &str| roster.knows(name, &[]);
     let mut lists = BTreeMap::new();
     for (name, list) in &table.lists {
         let each = Template::new(&list.each, &single);
@@ -110,7 +172,12 @@ fn describe(
         let (others, role) = (list.nodes == ListNodes::Others, role.transpose()?);
         lists.insert(name.clone(), names::List { each, others, join, role });
     }
-    let common = RoleConfig {
+    Ok(lists)
+}
+
+/// The settings of `[target]` that roles inherit.
+fn common_role(table: &ProcessConfig) -> RoleConfig {
+    RoleConfig {
         command: table.command.clone(),
         env: table.env.clone(),
         workdir: table.workdir.clone(),
@@ -132,21 +199,10 @@ fn describe(
         unset_env: table.unset_env.clone(),
         healthcheck: table.healthcheck.clone(),
         ..RoleConfig::default()
-    };
-    // An error in a common setting is reported at its own place, not at the first role's.
-    probe(common.primary.as_ref(), settings, &known).map_err(|m| m.at("primary"))?;
-    let stop = stop_policy(&common.stop, StopPolicy::default())?;
-    let recipes: Vec<RoleSpec> = match table.role.as_slice() {
-        [] => vec![recipe(&common, &common, stop, settings, &known)?],
-        roles => roles
-            .iter()
-            .enumerate()
-            .map(|(i, role)| {
-                recipe(role, &common, stop, settings, &known)
-                    .map_err(|m| m.at(&i.to_string()).at("role"))
-            })
-            .collect::<Result<_, _>>()?,
-    };
+    }
+}
+
+fn ensure_published_once(recipes: &[RoleSpec]) -> Result<(), ConfigError> {
     let mut published = BTreeSet::new();
     for (i, recipe) in recipes.iter().enumerate() {
         if let Some((port, _)) = recipe.published.iter().find(|(port, _)| !published.insert(*port))
@@ -155,87 +211,75 @@ fn describe(
             return Err(ConfigError::new(why).at("publish").at(&i.to_string()).at("role"));
         }
     }
-    let (levels, job_levels) = order::levels(&table)?;
-    let job = |(i, stage): (usize, usize)| {
-        let job = table.job[i].clone();
-        let at = |error: ConfigError| error.at(&i.to_string()).at("job");
-        let mut inherited = RoleConfig::default();
-        if job.image.is_none() {
-            if job.command.as_ref().is_none_or(Vec::is_empty) {
-                return Err(at(ConfigError::new("a job needs `command` or `image`: add one")));
-            }
-            // The `workdir` of an image is not a folder of this machine.
-            let workdir = common.workdir.as_deref().filter(|_| common.image.is_none());
-            inherited.workdir = Some(workdir.unwrap_or("{dir}").to_owned());
-            inherited.env.clone_from(&common.env);
-        }
-        let role = RoleConfig {
-            image: job.image,
-            command: job.command,
-            args: job.args,
-            env: job.env,
-            workdir: job.workdir,
-            user: job.user,
-            mounts: job.mounts,
-            tmpfs: job.tmpfs,
-            unset_env: job.unset_env,
-            ..RoleConfig::default()
-        };
-        let spec = recipe(&role, &inherited, stop, settings, &known);
-        Ok((job.name, stage, spec.map_err(at)?))
-    };
-    let jobs = job_levels.into_iter().map(job).collect::<Result<_, ConfigError>>()?;
-    let commands = |list: &[String], at: &str| -> Result<Vec<CommandTemplate>, ConfigError> {
-        let read =
-            |(i, text): (usize, &String)| template(text, &i.to_string()).map_err(|m| m.at(at));
-        list.iter().enumerate().map(read).collect()
-    };
-    let hook = |(name, text): (&String, &String)| {
-        let known = HOOKS.into_iter().find(|known| known == name);
-        let known =
-            known.ok_or_else(|| ConfigError::new(no_such("hook", name, &HOOKS)).at(name))?;
-        Ok((known, template(text, name)?))
-    };
-    let hooks = table.hooks.iter().map(hook).collect::<Result<Vec<_>, ConfigError>>();
-    let hooks = hooks.map_err(|m| m.at("hooks"))?;
+    Ok(())
+}
+
+/// The ports of all roles, in the order of their first use.
+fn distinct_ports(recipes: &[RoleSpec]) -> Vec<u16> {
     let mut ports = Vec::new();
     for port in recipes.iter().flat_map(|recipe| &recipe.ports) {
         if !ports.contains(port) {
             ports.push(*port);
         }
     }
-    let first_ports = recipes.iter().map(|recipe| recipe.ports[0]).collect();
-    let seeds = settings.get(SEEDS).and_then(Value::list).unwrap_or_default().iter();
-    let seeds = seeds.filter_map(Value::int).map(i64::cast_unsigned).collect();
-    let has_primary = recipes.iter().any(|recipe| recipe.primary.is_some());
-    let mut target = ProcessTarget {
-        actions: actions::build(settings, &known, has_primary)?,
-        requires: requires::build(&table.requires, &dir)?,
-        versions: Vec::new(),
-        warnings: Vec::new(),
-        ports,
-        order: table.start,
-        levels,
-        jobs,
-        has_roles: !table.role.is_empty(),
-        setup: commands(table.setup.as_slice(), "setup")?,
-        teardown: commands(table.teardown.as_slice(), "teardown")?,
-        hooks,
-        private_tmp: table.private_tmp.unwrap_or(true),
-        names: Arc::new(Names { dir, roster: roster.clone(), first_ports, seeds, lists }),
-        recipes,
-        protocol,
-        clients_of,
+    ports
+}
+
+fn commands(
+    lines: &[String],
+    known: &dyn Fn(&str) -> Result<(), String>,
+) -> Result<Vec<CommandTemplate>, ConfigError> {
+    let command = |(i, line): (usize, &String)| {
+        CommandTemplate::line(line, known).map_err(|why| ConfigError::new(why).at(&i.to_string()))
     };
-    let roles = if table.role.is_empty() { std::slice::from_ref(&common) } else { &table.role[..] };
-    target.versions = versions::build(
-        &target,
-        table.version.as_deref(),
-        &table.upgrade,
-        (roles, common.command.as_ref()),
-        &|role| recipe(role, &common, stop, settings, &known),
-    )?;
-    Ok(target)
+    lines.iter().enumerate().map(command).collect()
+}
+
+fn hooks(
+    table: &ProcessConfig,
+    known: &dyn Fn(&str) -> Result<(), String>,
+) -> Result<Vec<(&'static str, CommandTemplate)>, ConfigError> {
+    let mut hooks = Vec::new();
+    for (name, line) in &table.hooks {
+        let error = |why: String| ConfigError::new(why).at(name);
+        let hook = HOOKS.into_iter().find(|hook| hook == name);
+        let hook = hook.ok_or_else(|| error(no_such("hook", name, &HOOKS)))?;
+        hooks.push((hook, CommandTemplate::line(line, known).map_err(error)?));
+    }
+    Ok(hooks)
+}
+
+/// A job without an image inherits the folder and the environment of `common`.
+fn job_recipe(
+    job: JobConfig,
+    common: &RoleConfig,
+    stop: StopPolicy,
+    settings: &Settings,
+    known: &dyn Fn(&str) -> Result<(), String>,
+) -> Result<RoleSpec, ConfigError> {
+    let mut inherited = RoleConfig::default();
+    if job.image.is_none() {
+        if job.command.as_ref().is_none_or(Vec::is_empty) {
+            return Err(ConfigError::new("a job needs `command` or `image`: add one"));
+        }
+        // The `workdir` of an image is not a folder of this machine.
+        let workdir = common.workdir.as_deref().filter(|_| common.image.is_none());
+        inherited.workdir = Some(workdir.unwrap_or("{dir}").to_owned());
+        inherited.env.clone_from(&common.env);
+    }
+    let role = RoleConfig {
+        image: job.image,
+        command: job.command,
+        args: job.args,
+        env: job.env,
+        workdir: job.workdir,
+        user: job.user,
+        mounts: job.mounts,
+        tmpfs: job.tmpfs,
+        unset_env: job.unset_env,
+        ..RoleConfig::default()
+    };
+    recipe(&role, &inherited, stop, settings, known)
 }
 
 fn recipe(
