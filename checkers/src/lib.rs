@@ -42,9 +42,10 @@ pub mod ties;
 
 pub use danso_checkers_common::late;
 pub use danso_invariants::{
-    accounting, delivery, eventual, hash_chain, kafka, lease, locks, saga, watch,
+    accounting, delivery, eventual, hash_chain, kafka, lease, locks, watch,
 };
 pub use danso_linearizable::{linearizable, shrink, verify};
+pub use danso_saga as saga;
 pub use registry::{AnyChecker, CHECKERS, CheckerSpec, find};
 
 /// Sequential specifications, and the checkers of linearizability for them.

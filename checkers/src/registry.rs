@@ -7,11 +7,10 @@ use std::collections::BTreeMap;
 use std::ops::Deref;
 
 use danso_checkers_common::spec::{self, Spec};
-use danso_invariants::{
-    accounting, delivery, eventual, hash_chain, kafka, lease, locks, saga, watch,
-};
+use danso_invariants::{accounting, delivery, eventual, hash_chain, kafka, lease, locks, watch};
 use danso_linearizable::linearizable::{Algorithm, Linearizability};
 use danso_linearizable::models;
+use danso_saga as saga;
 use danso_vocab::compact::CompactCollect;
 use danso_vocab::{Checker, ParamError, ParamSpec, Params, Value};
 

@@ -1,4 +1,4 @@
-//! Whether sets, queues, banks, sagas, locks, leases, watches and replicas keep what they promise:
+//! Whether sets, queues, banks, locks, leases, watches and replicas keep what they promise:
 //! what was acknowledged is compared with what is read, without an order of all operations.
 
 pub mod accounting;
@@ -10,7 +10,6 @@ pub mod kafka;
 pub mod lease;
 pub mod locks;
 mod running_max;
-pub mod saga;
 #[cfg(test)]
 mod testing;
 pub mod watch;

@@ -15,6 +15,7 @@ const CRATES: &[&str] = &[
     "checkers/invariants",
     "checkers/isolation",
     "checkers/linearizable",
+    "checkers/saga",
     "harness/cli",
     "harness/config",
     "harness/engine",

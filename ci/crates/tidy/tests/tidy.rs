@@ -18,11 +18,9 @@ const IMPORTS: &[(&str, &[&str])] = &[
     ("danso-engine", &["danso-vocab", "danso-record", "danso-sandbox"]),
     ("danso-checkers-common", &["danso-vocab"]),
     ("danso-linearizable", &["danso-vocab", "danso-checkers-common"]),
-    (
-        "danso-invariants",
-        &["danso-vocab", "danso-config", "danso-checkers-common", "danso-linearizable"],
-    ),
+    ("danso-invariants", &["danso-vocab", "danso-checkers-common", "danso-linearizable"]),
     ("danso-isolation", &["danso-vocab", "danso-checkers-common"]),
+    ("danso-saga", &["danso-vocab", "danso-config", "danso-checkers-common"]),
     (
         "danso-checkers",
         &[
@@ -31,6 +29,7 @@ const IMPORTS: &[(&str, &[&str])] = &[
             "danso-linearizable",
             "danso-invariants",
             "danso-isolation",
+            "danso-saga",
         ],
     ),
     ("danso-workloads", &["danso-vocab", "danso-config", "danso-checkers"]),

@@ -129,7 +129,7 @@ fn a_file_that_cannot_be_read_is_named_with_the_fix() {
 fn the_page_shows_the_tables_as_they_are() {
     let read = |path: &str| std::fs::read_to_string(project().join(path)).unwrap();
     let page = read("docs/guides/sagas.md") + &read("docs/reference/saga-table.md");
-    let bundled = read("checkers/invariants/src/saga/orders.toml");
+    let bundled = read("checkers/saga/src/table/orders.toml");
     for table in [example("trip.toml"), example("transfer.toml"), bundled] {
         assert!(page.contains(&table), "the manual does not show\n{table}");
     }
