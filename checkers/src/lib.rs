@@ -41,9 +41,8 @@ mod tests;
 pub mod ties;
 
 pub use danso_checkers_common::late;
-pub use danso_invariants::{
-    accounting, delivery, eventual, hash_chain, kafka, lease, locks, watch,
-};
+pub use danso_eventual::{self as eventual, eventual};
+pub use danso_invariants::{accounting, delivery, hash_chain, kafka, lease, locks, watch};
 pub use danso_linearizable::{linearizable, shrink, verify};
 pub use danso_saga as saga;
 pub use registry::{AnyChecker, CHECKERS, CheckerSpec, find};

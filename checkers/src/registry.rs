@@ -7,7 +7,8 @@ use std::collections::BTreeMap;
 use std::ops::Deref;
 
 use danso_checkers_common::spec::{self, Spec};
-use danso_invariants::{accounting, delivery, eventual, hash_chain, kafka, lease, locks, watch};
+use danso_eventual as eventual;
+use danso_invariants::{accounting, delivery, hash_chain, kafka, lease, locks, watch};
 use danso_linearizable::linearizable::{Algorithm, Linearizability};
 use danso_linearizable::models;
 use danso_saga as saga;

@@ -1,10 +1,9 @@
-//! Whether sets, queues, banks, locks, leases, watches and replicas keep what they promise:
-//! what was acknowledged is compared with what is read, without an order of all operations.
+//! Whether sets, queues, banks, locks, leases, watches and logs keep what they promise: what was
+//! acknowledged is compared with what is read, without an order of all operations.
 
 pub mod accounting;
 mod backtrack;
 pub mod delivery;
-pub mod eventual;
 pub mod hash_chain;
 pub mod kafka;
 pub mod lease;
@@ -15,4 +14,3 @@ mod testing;
 pub mod watch;
 
 pub use delivery::delivery;
-pub use eventual::eventual;

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::hash::Hash;
 
 use danso_checkers_common::testing::{Shape, history, show};
-use danso_linearizable::shrink::{restrict, shrink_any};
+use danso_linearizable::testing::shrinks_faithfully;
 use danso_testing::assert_coverage;
 use danso_testing::random::{cases, seed};
 use danso_vocab::{Checker, Event, History, Limits, Op, Rng, Time, Verdict};
@@ -95,28 +95,6 @@ pub(crate) fn without(
     let dropped = whole.ops().filter(|op| is_dropped(*op));
     let dropped: FxHashSet<_> = dropped.flat_map(|op| [Some(op.id().0), op.res_index()]).collect();
     (0..).zip(events).filter(|(at, _)| !dropped.contains(&Some(*at))).map(|it| it.1).collect()
-}
-
-/// If a history is invalid, its shrunk form has only anomalies of the whole, in the same words.
-/// Returns whether it has fewer operations.
-fn shrinks_faithfully(checker: &dyn Checker, history: &History) -> bool {
-    let whole = checker.check(history, &Limits::default());
-    if whole.verdict != Verdict::Invalid {
-        return false;
-    }
-    let shrunk = shrink_any(history, checker, &Limits::default());
-    let shrunk = shrunk.unwrap_or_else(|why| panic!("{why:?}\n{}", show(history)));
-    let part = restrict(history, &shrunk.rows, shrunk.upto).unwrap().history;
-    let found = checker.check(&part, &Limits::default()).anomalies;
-    assert!(!found.is_empty(), "{}", show(history));
-    for anomaly in found.iter().chain([&shrunk.anomaly]) {
-        let is_true = whole
-            .anomalies
-            .iter()
-            .any(|it| (&it.name, &it.because) == (&anomaly.name, &anomaly.because));
-        assert!(is_true, "{}\n{}", anomaly.because, show(history));
-    }
-    part.len() < history.len()
 }
 
 /// As [`shrinks_faithfully`], for random histories, of which some must become smaller.

@@ -37,6 +37,9 @@ mod alphabet;
 pub mod linearizable;
 pub mod models;
 pub mod shrink;
+#[cfg(feature = "testing")]
+#[allow(clippy::unwrap_used, reason = "only tests use it")]
+pub mod testing;
 pub mod verify;
 
 pub use linearizable::linearizable;

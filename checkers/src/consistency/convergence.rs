@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use danso_checkers_common::known::is_blank;
 use danso_checkers_common::late::MISSING;
+use danso_eventual::{self as eventual, eventual};
 use danso_invariants::delivery::{Guarantee, delivery};
-use danso_invariants::eventual::{self, eventual};
 use danso_isolation::explain;
 use danso_vocab::compact::CompactCollect;
 use danso_vocab::{Checker, Finding, History, Limits, NodeId, Op, Status, Value, Verdict};

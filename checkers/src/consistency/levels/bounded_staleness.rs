@@ -9,7 +9,7 @@
 use std::borrow::Cow;
 use std::time::Duration;
 
-use danso_invariants::eventual::{Object, eventual};
+use danso_eventual::{Object, eventual};
 use danso_vocab::time::human;
 use danso_vocab::{
     Anomaly, Call, Checker, Event, History, HistoryBuilder, Limits, OpId, Outcome, Process,

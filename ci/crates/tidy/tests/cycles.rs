@@ -12,6 +12,7 @@ use danso_tidy::imports::paths;
 const CRATES: &[&str] = &[
     "checkers",
     "checkers/common",
+    "checkers/eventual",
     "checkers/invariants",
     "checkers/isolation",
     "checkers/linearizable",

@@ -21,6 +21,7 @@ const IMPORTS: &[(&str, &[&str])] = &[
     ("danso-invariants", &["danso-vocab", "danso-checkers-common", "danso-linearizable"]),
     ("danso-isolation", &["danso-vocab", "danso-checkers-common"]),
     ("danso-saga", &["danso-vocab", "danso-config", "danso-checkers-common"]),
+    ("danso-eventual", &["danso-vocab", "danso-checkers-common", "danso-linearizable"]),
     (
         "danso-checkers",
         &[
@@ -30,6 +31,7 @@ const IMPORTS: &[(&str, &[&str])] = &[
             "danso-invariants",
             "danso-isolation",
             "danso-saga",
+            "danso-eventual",
         ],
     ),
     ("danso-workloads", &["danso-vocab", "danso-config", "danso-checkers"]),
@@ -100,7 +102,7 @@ const IMPORTS: &[(&str, &[&str])] = &[
         ],
     ),
     ("danso-browser", &["danso-testing"]),
-    ("danso-features", &["danso", "danso-adapters", "danso-checkers-common"]),
+    ("danso-features", &["danso", "danso-adapters", "danso-checkers-common", "danso-linearizable"]),
     ("danso-testing", &[]),
     ("danso-tidy", &[]),
 ];

@@ -3,12 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use danso_checkers_common::truth;
+use danso_linearizable::testing::shrinks_faithfully;
+use danso_testing::assert_coverage;
 use danso_testing::random::{cases, seed};
 use danso_vocab::{Checker, History, Limits, Op, Rng, Status, Value, Verdict};
 
 use super::simulate;
-use crate::eventual::{Object, eventual};
-use crate::testing::all_shrink_faithfully;
+use crate::{Object, eventual};
 
 /// Maximum number of pairs of a removal and an addition whose order is open.
 const PAIRS: usize = 10;
@@ -246,7 +247,11 @@ fn has_sources<'h>(
 #[test]
 fn shrinking_adds_no_anomaly() {
     for object in [Object::LastWriteRegister, Object::PnCounter, Object::OrSet] {
-        all_shrink_faithfully(&eventual(object, Value::Nil), |rng| simulate::history(object, rng));
+        let checker = eventual(object, Value::Nil);
+        let mut rng = Rng::new(seed(5));
+        let histories = (0..cases(150)).map(|_| simulate::history(object, &mut rng));
+        let smaller = histories.filter(|history| shrinks_faithfully(&checker, history)).count();
+        assert_coverage!(smaller > 5, "{}: {smaller}", checker.name());
     }
 }
 

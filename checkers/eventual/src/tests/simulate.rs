@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use danso_checkers_common::testing::{self, Shape};
 use danso_vocab::{Call, Event, History, NodeId, Outcome, Process, Rng, Time, Value};
 
-use crate::eventual::Object;
+use crate::Object;
 
 /// One update with the metadata of the replicas.
 struct Update {
