@@ -30,7 +30,6 @@
 //! [`Model`]: danso_vocab::Model
 //! [`Proof`]: danso_vocab::certificate::Proof
 
-pub mod consistency;
 pub mod list_append;
 pub mod pairs;
 pub mod registry;
@@ -52,6 +51,11 @@ pub mod models {
     #[allow(deprecated, reason = "programs written for the first release name them")]
     pub use crate::released::{MODELS, ModelSpec, model as find};
     pub use danso_linearizable::models::*;
+}
+
+/// Consistency levels of single operations: which of them a history allows.
+pub mod consistency {
+    pub use danso_consistency::Consistency;
 }
 
 /// Transactional isolation: which levels a history of transactions allows.

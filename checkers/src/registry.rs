@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::ops::Deref;
 
 use danso_checkers_common::spec::{self, Spec};
+use danso_consistency::{self as consistency, Requirement};
 use danso_eventual as eventual;
 use danso_invariants::{accounting, delivery, hash_chain, kafka, lease, locks, watch};
 use danso_linearizable::linearizable::{Algorithm, Linearizability};
@@ -14,8 +15,6 @@ use danso_linearizable::models;
 use danso_saga as saga;
 use danso_vocab::compact::CompactCollect;
 use danso_vocab::{Checker, ParamError, ParamSpec, Params, Value};
-
-use crate::consistency::{self, Requirement};
 
 /// A checker that can be selected by name.
 pub struct CheckerSpec {

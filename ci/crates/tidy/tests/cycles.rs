@@ -12,6 +12,7 @@ use danso_tidy::imports::paths;
 const CRATES: &[&str] = &[
     "checkers",
     "checkers/common",
+    "checkers/consistency",
     "checkers/eventual",
     "checkers/invariants",
     "checkers/isolation",

@@ -23,6 +23,17 @@ const IMPORTS: &[(&str, &[&str])] = &[
     ("danso-saga", &["danso-vocab", "danso-config", "danso-checkers-common"]),
     ("danso-eventual", &["danso-vocab", "danso-checkers-common", "danso-linearizable"]),
     (
+        "danso-consistency",
+        &[
+            "danso-vocab",
+            "danso-checkers-common",
+            "danso-linearizable",
+            "danso-eventual",
+            "danso-invariants",
+            "danso-isolation",
+        ],
+    ),
+    (
         "danso-checkers",
         &[
             "danso-vocab",
@@ -32,6 +43,7 @@ const IMPORTS: &[(&str, &[&str])] = &[
             "danso-isolation",
             "danso-saga",
             "danso-eventual",
+            "danso-consistency",
         ],
     ),
     ("danso-workloads", &["danso-vocab", "danso-config", "danso-checkers"]),
