@@ -8,6 +8,7 @@ mod logs;
 mod tests;
 
 use danso_record::Finding;
+use danso_record::stat::COMPARED;
 use danso_vocab::stored::{RunPlan, RunRule};
 use danso_workloads::custom;
 
@@ -16,8 +17,6 @@ use crate::examined::Examined;
 
 /// The names of the findings.
 pub(crate) const NAMES: [&str; 3] = [checks::NAME, logs::NAME, assertions::NAME];
-/// The statistic of a checker that has compared no result. Its value is 0.
-pub const COMPARED: &str = "results-compared";
 /// The maximum number of names in a list.
 const MAX_LISTED: usize = 8;
 

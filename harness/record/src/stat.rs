@@ -23,3 +23,5 @@ pub const AFTER_LOAD: &str = "faults-after-the-load";
 
 /// Of a checker of eventual consistency: 1 if the initial state of its model explains every read.
 pub const ONLY_INITIAL_STATE: &str = "only-initial-state";
+/// The statistic of a checker that has compared no result. Its value is 0.
+pub const COMPARED: &str = "results-compared";

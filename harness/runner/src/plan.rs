@@ -7,7 +7,6 @@ pub mod embedded;
 pub mod folder;
 pub mod inspection;
 pub mod lookup;
-pub(crate) mod model_program;
 pub mod options;
 pub mod parts;
 pub mod planner;

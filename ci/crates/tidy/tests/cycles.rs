@@ -24,6 +24,7 @@ const CRATES: &[&str] = &[
     "harness/hunt",
     "harness/images",
     "harness/judge",
+    "harness/programs",
     "harness/protocols",
     "harness/record",
     "harness/runner",

@@ -112,7 +112,7 @@ fn forbidden_names_are_found_however_they_are_written() {
 #[test]
 fn only_the_top_layers_parse_arguments_and_print() {
     let mut problems = Vec::new();
-    let sources = ["judge", "runner", "hunt", "cli"].into_iter().flat_map(sources);
+    let sources = ["judge", "programs", "runner", "hunt", "cli"].into_iter().flat_map(sources);
     for source in sources.filter(|source| !source.path.ends_with("tests.rs")) {
         let code = code(product(&source.text));
         let words: BTreeSet<&str> = code.split(|c| !is_in_name(c) && c != '!').collect();
@@ -139,9 +139,7 @@ fn only_the_record_reads_notes_and_explain() {
     let mut problems = Vec::new();
     for krate in ["judge", "runner", "hunt", "cli", "../reports"] {
         for Source { path, text, .. } in all_sources(krate) {
-            // A model that is a program is a checker, and returns the released types.
-            if path.ends_with("tests.rs") || krate == "runner" && path.starts_with("check/program")
-            {
+            if path.ends_with("tests.rs") {
                 continue;
             }
             let mut found = untyped_reads(product(&text));

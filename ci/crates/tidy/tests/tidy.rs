@@ -64,6 +64,18 @@ const IMPORTS: &[(&str, &[&str])] = &[
     ("danso-reports", &["danso-vocab", "danso-record"]),
     ("danso-judge", &["danso-vocab", "danso-record", "danso-checkers", "danso-workloads"]),
     (
+        "danso-programs",
+        &[
+            "danso-vocab",
+            "danso-record",
+            "danso-sandbox",
+            "danso-engine",
+            "danso-checkers",
+            "danso-adapters",
+            "danso-reports",
+        ],
+    ),
+    (
         "danso-runner",
         &[
             "danso-vocab",
@@ -77,6 +89,7 @@ const IMPORTS: &[(&str, &[&str])] = &[
             "danso-adapters",
             "danso-reports",
             "danso-judge",
+            "danso-programs",
         ],
     ),
     (

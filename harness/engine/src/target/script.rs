@@ -26,7 +26,7 @@ use danso_vocab::Value;
 use self::fill::Draft;
 pub use self::programs::is_shell;
 use self::quoting::{Context, Quoting};
-pub use self::quoting::{is_inert, quote};
+pub use self::quoting::{is_inert, quote, quote_words};
 pub use self::spelling::is_of_node;
 use crate::target::secret;
 use crate::target::template::{self, Known, OPEN_BRACE, Part, Template, Values};

@@ -3,15 +3,16 @@
 use std::collections::BTreeMap;
 
 use danso_checkers::{AnyChecker, CHECKERS, CheckerSpec, find};
+use danso_programs::ProgramChecker;
+use danso_programs::model_program::ModelProgram;
 use danso_vocab::codec::history::Format;
 use danso_vocab::stored::RunPlan;
 use danso_vocab::suggest::no_such;
 use danso_vocab::{History, Op, ParamError, Params, Plan, Value, codec};
 use danso_workloads::custom;
 
-use crate::check::program::{ProgramChecker, Trust};
+use crate::check::program::{self, Trust};
 use crate::common::error::usage;
-use crate::plan::model_program::ModelProgram;
 use crate::plan::parts::{stored_workload, validate_params};
 use crate::plan::workload::RunWorkload;
 
@@ -108,7 +109,7 @@ impl ModelOptions {
             set.map_err(|why| usage(format!("{}: {why}", self.flag(&param))))?;
         }
         let checker = ProgramChecker::new(program, Trust::Granted);
-        checker.start()?;
+        checker.start().map_err(usage)?;
         Ok(SelectedChecker::from_program(checker, name.to_owned()))
     }
 
@@ -185,7 +186,7 @@ impl SelectedChecker {
         workload: &RunWorkload,
         params: &Params,
     ) -> anyhow::Result<Option<SelectedChecker>> {
-        if let Some(checker) = ProgramChecker::from_workload(workload, params, Trust::Granted)? {
+        if let Some(checker) = program::checker(workload, params, Trust::Granted)? {
             let name = checker.program().option();
             return Ok(Some(SelectedChecker::from_program(checker, name)));
         }
@@ -234,7 +235,7 @@ impl SelectedChecker {
                 spec.checker(&self.params).map_err(|error| usage(format!("{}: {error}", spec.name)))
             }
             Source::Program(checker, _) => {
-                checker.load()?;
+                checker.load().map_err(usage)?;
                 Ok(AnyChecker::Object(Box::new(checker.clone())))
             }
         }

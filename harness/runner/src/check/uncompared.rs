@@ -3,17 +3,10 @@
 
 use std::collections::BTreeSet;
 
-use danso_judge::system::COMPARED;
+use danso_record::stat::COMPARED;
 use danso_vocab::{
     Call, Checker, Event, Finding, History, Limits, Op, Outcome, Process, Time, Verdict,
 };
-
-/// Records that the checker of a finding has compared nothing.
-pub(crate) fn mark(finding: &mut Finding) {
-    if finding.verdict == Verdict::Valid {
-        finding.stats.insert(COMPARED.into(), 0);
-    }
-}
 
 /// Marks the findings of those built-in `checkers` that have compared nothing.
 pub fn mark_built_in(history: &History, checkers: &[Box<dyn Checker>], findings: &mut [Finding]) {
@@ -24,7 +17,7 @@ pub fn mark_built_in(history: &History, checkers: &[Box<dyn Checker>], findings:
             && ops.peek().is_some()
             && ops.all(|op| is_ignored(op, &**checker))
         {
-            mark(finding);
+            finding.stats.insert(COMPARED.into(), 0);
         }
     }
 }

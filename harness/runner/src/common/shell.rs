@@ -1,17 +1,6 @@
 //! Command lines that users can paste into a shell.
 
-/// Quotes arguments so that a shell reads them back the same.
-pub fn quote<'a>(words: impl IntoIterator<Item = &'a str>) -> String {
-    let quoted = |word: &str| {
-        let plain = |c: char| c.is_ascii_alphanumeric() || "-_./=,:@%+".contains(c);
-        if !word.is_empty() && word.chars().all(plain) {
-            word.to_owned()
-        } else {
-            danso_engine::target::script::quote(word)
-        }
-    };
-    words.into_iter().map(quoted).collect::<Vec<_>>().join(" ")
-}
+pub use danso_engine::target::script::quote_words as quote;
 
 /// The command that runs danso with these arguments.
 pub fn danso(args: &[String]) -> String {

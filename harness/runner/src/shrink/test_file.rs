@@ -12,6 +12,7 @@ use std::time::Duration;
 use anyhow::Context;
 use danso_engine::nemesis;
 use danso_judge::plan::table_of;
+use danso_programs::model_program;
 use danso_record::fault_kind;
 use danso_vocab::compact::{CompactCollect, CompactSort, btree_map};
 use danso_vocab::plan::{Expect, Resilience};
@@ -20,8 +21,8 @@ use danso_vocab::{Fault, Injection, Nodes, Plan, Start, Value, Verdict};
 use toml_edit::{DocumentMut, Item, Table};
 
 use crate::common::toml;
+use crate::plan::planner;
 use crate::plan::spec::Spec;
-use crate::plan::{model_program, planner};
 
 /// More faults than this keep their default arguments, since each removal draws all faults again.
 const MAX_TRIMMED_FAULTS: usize = 40;

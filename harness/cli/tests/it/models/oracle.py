@@ -18,7 +18,7 @@ from pathlib import Path
 import rest
 import unusual
 
-sys.path.append(str(Path(__file__).parents[4] / "runner/src/check/program"))
+sys.path.append(str(Path(__file__).parents[4] / "programs/src"))
 from driver.ids.hooks import Hooks  # noqa: E402
 from driver.ids.searches import Summaries, exhaustive  # noqa: E402
 from driver.ids.solver import Solver  # noqa: E402

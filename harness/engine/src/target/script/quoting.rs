@@ -44,6 +44,15 @@ pub fn quote(word: &str) -> String {
     format!("'{}'", word.replace('\'', r"'\''"))
 }
 
+/// Quotes arguments so that a shell reads them back the same.
+pub fn quote_words<'a>(words: impl IntoIterator<Item = &'a str>) -> String {
+    let quoted = |word: &str| {
+        let plain = |c: char| c.is_ascii_alphanumeric() || "-_./=,:@%+".contains(c);
+        if !word.is_empty() && word.chars().all(plain) { word.to_owned() } else { quote(word) }
+    };
+    words.into_iter().map(quoted).collect::<Vec<_>>().join(" ")
+}
+
 impl Quoting {
     /// The text that is read as `value` here, if there is one.
     fn escape(self, value: &str) -> Option<String> {

@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use danso_config::ConfigError;
+use danso_programs::model_program;
 use danso_vocab::codec::json;
 use danso_vocab::suggest::similar;
 use danso_vocab::{Params, Value};
 use danso_workloads::custom::{self, Creation, Definition};
 
-use crate::plan::model_program;
 use crate::plan::spec::Faults;
 use crate::plan::spec::{ErrorSubject, Spec};
 use crate::plan::workload::RunWorkload;

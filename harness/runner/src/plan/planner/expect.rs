@@ -4,15 +4,13 @@ use std::collections::BTreeMap;
 
 use danso_checkers::linearizable::{ANOMALIES, OTHER_ANOMALIES};
 use danso_checkers::{CHECKERS, isolation};
+use danso_programs::WRONG_FINAL_STATE;
 use danso_record::anomaly::{CRASHED, NO_RECOVERY, NOT_RECOVERED, UNAVAILABLE};
 use danso_vocab::plan::Expect;
 use danso_vocab::{Checker, Params, Verdict, Workload};
 
 use crate::plan::inspection;
 use crate::plan::spec::no_such;
-
-/// The anomaly of final reads that no order of the writes explains.
-pub(crate) const WRONG_FINAL_STATE: &str = "wrong-final-state";
 
 /// Replaces other names of the expected anomalies by those in results.
 ///

@@ -23,11 +23,12 @@ use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Name, Op, Verdict}
 
 use self::object::{Object, Orders};
 use self::replay::{Replay, ask, next_states};
-use super::session::{Answer, Failure};
-use super::steps::lock;
-use super::{MODEL_ERRORS, ProgramChecker, Trust, compares_none, message};
-use crate::check::uncompared;
-use crate::plan::planner::expect::WRONG_FINAL_STATE;
+use crate::session::{Answer, Failure};
+use crate::steps::lock;
+use crate::{MODEL_ERRORS, ProgramChecker, Trust, compares_none, mark_uncompared, message};
+
+/// The anomaly of final reads that no order of the writes explains.
+pub const WRONG_FINAL_STATE: &str = "wrong-final-state";
 
 const NAME: &str = "consistency";
 /// The time for a first search of any order, which decides keys with few writes.
@@ -39,14 +40,16 @@ const SUSPECT_TIME: Duration = Duration::from_secs(8);
 const MAX_CHARS: usize = 200;
 const MAX_SHOWN: usize = 12;
 
-/// See the [module](self).
-pub(crate) struct Convergence {
-    pub(super) model: ProgramChecker,
-    pub(super) has_real_time: bool,
+/// Decides whether the final reads of a history follow from some order of its writes.
+pub struct Convergence {
+    /// The model of the replicated object.
+    pub model: ProgramChecker,
+    /// Whether the order of the writes must agree with real time.
+    pub has_real_time: bool,
     /// Whether it only tells a run to read again. It then counts a key as missing that is hard to decide.
-    pub(super) is_measuring: bool,
+    pub is_measuring: bool,
     /// Whether it looks for replicas that differ and for refused writes before it searches.
-    pub(super) replays: bool,
+    pub replays: bool,
 }
 
 /// One check.
@@ -313,7 +316,7 @@ impl Checker for Convergence {
             ),
         };
         if is_void {
-            uncompared::mark(&mut finding);
+            mark_uncompared(&mut finding);
         } else if is_initial {
             finding = finding.stat(ONLY_INITIAL_STATE, 1);
         }

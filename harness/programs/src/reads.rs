@@ -6,7 +6,7 @@
 use danso_checkers::shrink::restrict;
 use danso_vocab::{Anomaly, Event, History, Op, Outcome, Process, Status};
 
-use super::session::{Answer, Call, Failure, Given, Question, Session, StateId};
+use crate::session::{Answer, Call, Failure, Given, Question, Session, StateId};
 
 /// The number of changes by reads whose effect on results is tested before a run.
 const MAX_TESTED: usize = 8;

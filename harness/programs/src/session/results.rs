@@ -7,20 +7,20 @@ use std::sync::Arc;
 
 use danso_vocab::{History, Op, Value};
 
-use super::super::protocol::{Expected, Line, UNCOMPARED};
 use super::{Answer, Failure, Given, Question, Session, clip};
+use crate::protocol::{Expected, Line, UNCOMPARED};
 
 /// The number of steps of each operation that are tried again with an unknown result.
 const MAX_RETRIED: usize = 50;
 
 impl Session {
     /// Whether the program has greeted with an initial state.
-    pub(in super::super) fn takes_results(&self) -> bool {
+    pub(crate) fn takes_results(&self) -> bool {
         self.greeting.as_ref().is_some_and(|greeting| greeting.init.is_some())
     }
 
     /// What a question says about this result; nothing to any other program.
-    pub(in super::super) fn given(&mut self, seen: Option<&Value>) -> Given {
+    pub(crate) fn given(&mut self, seen: Option<&Value>) -> Given {
         let seen = seen.filter(|it| self.takes_results() && it.str() != Some(UNCOMPARED));
         seen.map_or(Given::Nothing, |it| Given::Value(self.value(it)))
     }
@@ -60,7 +60,7 @@ impl Session {
     }
 
     /// Whether the program allows this call twice in a row, with a result that no system gives.
-    pub(in super::super) fn ignores_result(&mut self, op: Op<'_>) -> Result<bool, Failure> {
+    pub(crate) fn ignores_result(&mut self, op: Op<'_>) -> Result<bool, Failure> {
         let (call, result) =
             (self.call(op.f(), &op.arg()), self.given(Some(&"danso:no result".into())));
         let mut state = 0;
@@ -74,10 +74,7 @@ impl Session {
 
     /// Fails if a step is possible with its result, but not with an unknown one. Such a model would
     /// refute a correct history in which a reply was lost.
-    pub(in super::super) fn require_unknown_results(
-        &mut self,
-        history: &History,
-    ) -> Result<(), Failure> {
+    pub(crate) fn require_unknown_results(&mut self, history: &History) -> Result<(), Failure> {
         for (f, _) in history.counts().into_iter().filter(|(_, counts)| counts.info > 0) {
             let f = self.names.id(f);
             let changing = self.memo.iter().filter(|(question, answer)| {

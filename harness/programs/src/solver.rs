@@ -7,9 +7,9 @@ use danso_checkers::linearizable::ANY_VALUE;
 use danso_vocab::compact::CompactCollect;
 use danso_vocab::{History, Op, Status, Value};
 
-use super::protocol::{Expected, Line};
-use super::replay::{self, Placed, Refusal};
-use super::session::{Answer, Edge, Failure, Question, Session};
+use crate::protocol::{Expected, Line};
+use crate::replay::{self, Placed, Refusal};
+use crate::session::{Answer, Edge, Failure, Question, Session};
 
 /// The number of results of each form that show the driver what an operation returns.
 const SAMPLES: usize = 3;

@@ -8,7 +8,7 @@ use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::{Op, OpId, Value};
 
 use super::object::Object;
-use crate::check::program::session::{Answer, Failure, Given, Question, Session, StateId};
+use crate::session::{Answer, Failure, Given, Question, Session, StateId};
 
 /// A replica that refuses a write is taken to have the initial state, or one of so many before that write.
 const MAX_LAG: usize = 32;

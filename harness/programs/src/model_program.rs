@@ -5,24 +5,22 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use danso_adapters::python::split_class;
-use danso_engine::target::script::{self, CommandTemplate, Place};
+use danso_engine::target::script::{self, CommandTemplate, Place, quote_words};
 use danso_vocab::compact::CompactCollect;
 use danso_vocab::suggest::no_such;
 use danso_vocab::time::parse_duration;
 use danso_vocab::{Value, codec};
 use nix::unistd::{AccessFlags, access};
 
-use crate::common::shell;
-
 /// The time that a model has for one step, unless the user sets another.
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A model in another process.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct ModelProgram {
-    pub kind: ProgramKind,
+pub struct ModelProgram {
+    pub(crate) kind: ProgramKind,
     /// The time for one step.
-    pub timeout: Duration,
+    pub(crate) timeout: Duration,
 }
 
 /// How danso reaches a model.
@@ -42,7 +40,7 @@ impl ModelProgram {
     ///
     /// # Errors
     /// If it is neither, or its file does not exist.
-    pub(crate) fn new(given: &Value, dir: &Path) -> Result<Option<ModelProgram>, String> {
+    pub fn new(given: &Value, dir: &Path) -> Result<Option<ModelProgram>, String> {
         let program = ModelProgram::parse(given, dir)?;
         if let Some(ModelProgram { kind: ProgramKind::Class { file, .. }, .. }) = &program
             && !file.is_file()
@@ -56,7 +54,7 @@ impl ModelProgram {
     ///
     /// # Errors
     /// As [`ModelProgram::new`].
-    pub(crate) fn from_option(text: &str) -> Result<Option<ModelProgram>, String> {
+    pub fn from_option(text: &str) -> Result<Option<ModelProgram>, String> {
         let given = match text.starts_with('[') {
             true => {
                 codec::json::from_str(text).map_err(|e| format!("{e}; write a list as JSON"))?
@@ -70,7 +68,7 @@ impl ModelProgram {
     ///
     /// # Errors
     /// If the plan is damaged.
-    pub(crate) fn from_stored(stored: &Value) -> Result<Option<ModelProgram>, String> {
+    pub fn from_stored(stored: &Value) -> Result<Option<ModelProgram>, String> {
         stored.map().map_or(Ok(None), |_| ModelProgram::parse(stored, Path::new("/")))
     }
 
@@ -120,7 +118,7 @@ impl ModelProgram {
     ///
     /// # Errors
     /// If it is not a positive duration.
-    pub(crate) fn set_timeout(&mut self, text: &str) -> Result<(), String> {
+    pub fn set_timeout(&mut self, text: &str) -> Result<(), String> {
         self.timeout = parse_duration(text).map_err(|why| format!("timeout: {why}"))?;
         match self.timeout.is_zero() {
             true => Err("timeout: it must be more than 0, as in 30s".to_owned()),
@@ -154,26 +152,26 @@ impl ModelProgram {
     }
 
     /// The value of `--model` that selects this program in any folder.
-    pub(crate) fn option(&self) -> String {
+    pub fn option(&self) -> String {
         match &self.kind {
             ProgramKind::Class { file, name } if name.is_empty() => file.display().to_string(),
             ProgramKind::Class { file, name } => format!("{}:{name}", file.display()),
             ProgramKind::Command { dir, .. } => {
-                format!("cd {} && {}", shell::quote([&*dir.to_string_lossy()]), self.label())
+                format!("cd {} && {}", quote_words([&*dir.to_string_lossy()]), self.label())
             }
             ProgramKind::Socket(path) => format!("socket:{}", path.display()),
         }
     }
 
     /// A short name for messages.
-    pub(crate) fn label(&self) -> String {
+    pub fn label(&self) -> String {
         match &self.kind {
             ProgramKind::Class { file, .. } | ProgramKind::Socket(file) => {
                 file.file_name().unwrap_or_default().display().to_string()
             }
             ProgramKind::Command { words, .. } => match words.as_slice() {
                 [sh, c, script] if sh == "sh" && c == "-c" => script.clone(),
-                _ => shell::quote(words.iter().map(String::as_str)),
+                _ => quote_words(words.iter().map(String::as_str)),
             },
         }
     }
@@ -232,12 +230,12 @@ fn command(given: &Value, dir: PathBuf) -> Result<ProgramKind, String> {
 ///
 /// # Errors
 /// As [`ModelProgram::new`].
-pub(crate) fn resolve(given: &Value, dir: &str) -> Result<Option<Value>, String> {
+pub fn resolve(given: &Value, dir: &str) -> Result<Option<Value>, String> {
     Ok(ModelProgram::new(given, Path::new(dir))?.map(|program| Value::Map(program.table(None))))
 }
 
 /// The `model` of a test file in `dir` for what a plan stores. Paths stay absolute if `dir` is empty.
-pub(crate) fn as_written(stored: &Value, dir: &str) -> Value {
+pub fn as_written(stored: &Value, dir: &str) -> Value {
     let Ok(Some(program)) = ModelProgram::from_stored(stored) else { return stored.clone() };
     let table = program.table(Some(Path::new(dir)).filter(|_| !dir.is_empty()));
     // A name with spaces could be a command.

@@ -31,7 +31,7 @@ impl Paths {
 
 impl Session {
     /// The steps by which a state was first reached.
-    pub(in super::super) fn path_to(&self, state: StateId) -> Vec<Edge> {
+    pub(crate) fn path_to(&self, state: StateId) -> Vec<Edge> {
         let origin =
             |state: StateId| self.paths.origins.get(state as usize)?[0].filter(|_| state > 0);
         let backwards = std::iter::successors(origin(state), |edge| origin(edge.question.state));
@@ -41,14 +41,14 @@ impl Session {
     }
 
     /// Paths to a state with other last steps than that.
-    pub(in super::super) fn detours_to(&self, state: StateId) -> impl Iterator<Item = Vec<Edge>> {
+    pub(crate) fn detours_to(&self, state: StateId) -> impl Iterator<Item = Vec<Edge>> {
         let origins = self.paths.origins.get(state as usize).into_iter().flatten().flatten();
         let others = origins.skip(usize::from(state > 0));
         others.map(|edge| [self.path_to(edge.question.state), vec![*edge]].concat())
     }
 
     /// True only once for each question.
-    pub(in super::super) fn is_first_replay(&mut self, question: Question) -> bool {
+    pub(crate) fn is_first_replay(&mut self, question: Question) -> bool {
         self.paths.replayed.insert(question)
     }
 }

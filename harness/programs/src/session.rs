@@ -18,9 +18,9 @@ use danso_vocab::suggest::no_such;
 use danso_vocab::{Stop, Value, codec};
 use fnv::FnvHashMap;
 
-use super::process::{Process, Silence, resident_bytes};
-use super::protocol::{self, Driver, Expected, Greeting, Line};
-use crate::plan::model_program::{ModelProgram, ProgramKind};
+use crate::model_program::{ModelProgram, ProgramKind};
+use crate::process::{Process, Silence, resident_bytes};
+use crate::protocol::{self, Driver, Expected, Greeting, Line};
 
 /// The time for the first line, in multiples of the time for a step: the program may be compiled first.
 const STARTUP_FACTOR: u32 = 6;

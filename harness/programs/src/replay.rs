@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 use danso_vocab::compact::btree_map;
 use danso_vocab::{Anomaly, History, Op, Status, Value};
 
-use super::protocol::{Expected, Line};
-use super::session::{Answer, Edge, Failure, Given, Question, Session, StateId};
+use crate::protocol::{Expected, Line};
+use crate::session::{Answer, Edge, Failure, Given, Question, Session, StateId};
 
 /// The number of steps in one request.
 const CHUNK: usize = 256;

@@ -14,9 +14,9 @@ use danso_checkers::shrink::{Restricted, restrict};
 use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::{Anomaly, Finding, History, Limits, Op, Status, UnknownCause, Value, Verdict};
 
-use super::session::Failure;
-use super::steps::{Bias, Doubt, Guesses, Notes, Shared, Steps, lock};
-use super::{guesses, replay};
+use crate::session::Failure;
+use crate::steps::{Bias, Doubt, Guesses, Notes, Shared, Steps, lock};
+use crate::{guesses, replay};
 
 /// The name of the checker.
 pub(super) const NAME: &str = "linearizable";

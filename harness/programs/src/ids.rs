@@ -21,11 +21,11 @@ use danso_checkers::shrink::{Restricted, restrict, shrink_any};
 use danso_vocab::compact::{CompactCollect, btree_set};
 use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, Progress, Status, Verdict};
 
-use super::decide::{Decision, INSEPARABLE, NAME, needs_guess, original};
-use super::guesses;
-use super::session::Failure;
-use super::solver::{self, Closest, Solved, Solver};
-use super::steps::{Doubt, lock};
+use crate::decide::{Decision, INSEPARABLE, NAME, needs_guess, original};
+use crate::guesses;
+use crate::session::Failure;
+use crate::solver::{self, Closest, Solved, Solver};
+use crate::steps::{Doubt, lock};
 
 const FIRST_TURN: Duration = Duration::from_millis(500);
 

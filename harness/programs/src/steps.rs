@@ -12,8 +12,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use danso_vocab::{Model, Ret, Stop, Value};
 
-use super::protocol::Expected;
-use super::session::{Answer, Call, Failure, Given, Question, Session, StateId};
+use crate::protocol::Expected;
+use crate::session::{Answer, Call, Failure, Given, Question, Session, StateId};
 
 /// The number of states that guessed results may lead to at one point of an order.
 const MAX_GUESSED_STATES: usize = 10_000;

@@ -6,7 +6,7 @@ use super::{Answer, Question, Session};
 
 impl Session {
     /// A warning if the program may have taken a state for the initial one.
-    pub(in super::super) fn warning_of_zero(&self) -> Option<String> {
+    pub(crate) fn warning_of_zero(&self) -> Option<String> {
         let numbers_states =
             self.greeting.as_ref().is_some_and(|it| it.describes || it.driver.is_some());
         let step = self.step(self.return_to_zero.filter(|_| !numbers_states)?);
@@ -18,7 +18,7 @@ impl Session {
     }
 
     /// Notes which operations return objects or lists. A part of the history may not show that.
-    pub(in super::super) fn learn_forms(&mut self, history: &History) {
+    pub(crate) fn learn_forms(&mut self, history: &History) {
         for op in history.ops().filter(|op| op.is_ok()) {
             let is_composite = op.ret().is_some_and(|it| it.list().is_some() || it.map().is_some());
             *self.is_composite.entry(self.names.id(op.f())).or_default() |= is_composite;
@@ -27,12 +27,7 @@ impl Session {
 
     /// Whether one placeholder can stand for the lost result of a step with this answer. If the operation
     /// has never returned anything, the program must have stored the placeholder as it is.
-    pub(in super::super) fn is_scalar(
-        &self,
-        question: Question,
-        answer: &Answer,
-        placeholder: &str,
-    ) -> bool {
+    pub(crate) fn is_scalar(&self, question: Question, answer: &Answer, placeholder: &str) -> bool {
         let is_stored =
             |next| next == question.state || self.states.text(next).contains(placeholder);
         match self.is_composite.get(&question.call.f) {

@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use fnv::{FnvHashMap, FnvHashSet};
 
-use super::super::protocol::{Expected, Line};
 use super::{Answer, Call, Failure, Given, Question, Session};
+use crate::protocol::{Expected, Line};
 
 /// The number of questions that are sent at a time, and of those about one state. The driver checks
 /// its time between two states.
@@ -27,7 +27,7 @@ pub(super) struct Batches {
 impl Session {
     /// Adds the answers to these questions to the memo, where that is faster than asking each.
     /// Questions about the same state should be adjacent. The next [`Session::ask`] reports a failure.
-    pub(in super::super) fn ask_all(&mut self, questions: &[Question]) {
+    pub(crate) fn ask_all(&mut self, questions: &[Question]) {
         if self.driver().is_none() && !self.takes_results() {
             return;
         }

@@ -13,8 +13,8 @@ use nix::fcntl::{FcntlArg, OFlag, fcntl};
 use nix::poll::{PollFd, PollFlags, poll};
 use nix::sys::signal::{Signal, kill};
 
-use super::output::Output;
-use crate::plan::model_program::ProgramKind;
+use crate::model_program::ProgramKind;
+use crate::output::Output;
 
 /// The paths and the contents of files in `driver/`.
 macro_rules! files {

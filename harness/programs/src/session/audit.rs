@@ -10,7 +10,7 @@ const MAX_REPEATED: usize = 2_000;
 
 impl Session {
     /// Repeats one in `share` of the new questions, the last first, and fails if an answer differs.
-    pub(in super::super) fn audit(&mut self, share: usize) -> Result<(), Failure> {
+    pub(crate) fn audit(&mut self, share: usize) -> Result<(), Failure> {
         let asked = std::mem::take(&mut self.unaudited);
         let wanted = (asked.len() / share).max(MIN_REPEATED.saturating_sub(self.repeated));
         let wanted = self.driver().map_or(wanted, |_| wanted.min(MAX_REPEATED));

@@ -7,8 +7,8 @@ use danso_checkers::linearizable::{ANY_VALUE, difference};
 use danso_vocab::compact::{CompactCollect, btree_set};
 use danso_vocab::{Anomaly, Finding, History, Op, Status, Value, Verdict};
 
-use super::super::decide::NAME;
-use super::super::solver::Closest;
+use crate::decide::NAME;
+use crate::solver::Closest;
 
 /// The number of operations or keys that a sentence names.
 const MAX_NAMED: usize = 6;

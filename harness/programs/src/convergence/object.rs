@@ -8,8 +8,8 @@ use danso_record::notes::late::Round;
 use danso_vocab::event::note;
 use danso_vocab::{Call, Event, History, Name, Op, OpId, Outcome, Process, Status, Time, Value};
 
-use crate::check::program::guesses::add_parts;
-use crate::check::program::protocol::UNCOMPARED;
+use crate::guesses::add_parts;
+use crate::protocol::UNCOMPARED;
 
 /// The orders of the writes that a history allows.
 #[derive(Clone, Copy)]
