@@ -5,6 +5,9 @@
 //! with slow and obvious ones on millions of random histories, and a verdict that can be verified
 //! cheaply is verified before it is returned.
 //!
+//! This crate has the registry and the checker of pairs. The other modules come from the crates in
+//! the folders beside `src`, which the rest of danso imports through this one.
+//!
 //! | module | decides |
 //! | --- | --- |
 //! | [`mod@linearizable`] | whether single objects are linearizable, for any [`Model`]: without search where that is possible |

@@ -1,5 +1,9 @@
 //! Consistency levels of single operations: which of them a history allows.
 //!
+//! A level, from a session guarantee such as read-your-writes to causal and sequential consistency,
+//! says which writes each read must show. A history is valid if it satisfies every required level.
+//! `docs/guarantees/consistency.md` defines them for users.
+//!
 //! | module | content |
 //! | --- | --- |
 //! | `levels` | the levels, each with its definition; their order and their names |
@@ -18,6 +22,10 @@
 //! | `convergence` | whether replicas converge |
 //! | `translate` | histories in the notation of another checker |
 //! | `counterexample`, `dependencies`, `explain` | the fewest operations that violate a level, their cycle, and its anomaly |
+//!
+//! **Tests.** The oracles are the literal definitions of the levels: `tests/oracle.rs` for registers,
+//! `tests/growing.rs` for logs, sets and counters, and `tests/replayed.rs` for other objects.
+//! `tests/stores.rs` simulates the protocols that provide the levels. `ci/test danso-consistency` runs them.
 
 mod analysis;
 mod arrival_order;

@@ -30,6 +30,20 @@
 //! Memory, in addition to the history: 8 bytes for every operation, and up to 95 for each operation
 //! of the key being checked (measured by the benchmark `eventual`) with 4 for each element of each
 //! distinct read of a set. Time: O(n log n).
+//!
+//! | module | content |
+//! | --- | --- |
+//! | `register`, `counter`, `set` | the rules for each type of object; `observed` has the removals of a set |
+//! | `key`, `elements` | the operations on one key, and their values |
+//! | `replicas`, `quiescence` | the replica of each read, and the time from which a key is quiet |
+//! | `final_reads`, `uncertain` | whether the final reads agree, given the updates of unknown outcome |
+//! | `staleness` | how long reads lag behind writes |
+//! | `report`, `format` | the finding and its sentences |
+//! | [`specs`] | the checkers by name, with their parameters |
+//!
+//! **Tests.** `tests/anomalies.rs` has a history for each anomaly. `tests/oracle.rs` compares the checker
+//! with an enumeration of all executions, on the random histories of `tests/simulate.rs`.
+//! `ci/test danso-eventual` runs them.
 
 mod counter;
 mod elements;

@@ -1,12 +1,12 @@
 //! Checks a saga that a [`SagaTable`] defines, from the rows in which services record its effects.
 //!
-//! **The evidence** is a run (`run.rs`) or files (`files.rs`). Both give a [`Log`]: a set of effects
-//! for each saga, and the outcomes that were reported. The order of rows means nothing, since a
-//! query need not sort them; only timestamps order effects (`clock.rs`). Journals (`journals.rs`) are
-//! a third kind, which also proves orders without timestamps.
+//! **The evidence** is a run (`run.rs`) or files (`exports/files.rs`). Both give a [`Log`]: a set of
+//! effects for each saga, and the outcomes that were reported. The order of rows means nothing, since a
+//! query need not sort them; only timestamps order effects (`effects/clock.rs`). Journals (`journals.rs`)
+//! are a third kind, which also proves orders without timestamps.
 //!
 //! **What is decided.** An effect that is repeated, forbidden or misplaced is an anomaly at once. One
-//! that is missing is an anomaly only if the evidence would show it (`case.rs`, `Coverage`); otherwise
+//! that is missing is an anomaly only if the evidence would show it ([`Coverage`]); otherwise
 //! the saga is still in progress, or the verdict is unknown. A compensation of a step that never
 //! happened is legal: a coordinator cannot know whether a step that timed out took effect.
 //!

@@ -2,15 +2,16 @@
 //!
 //! They stay in their columns. One saga after another is copied to a [`Log`] and judged like any
 //! other; `entries.rs` copies it, `proofs.rs` says what the journals prove about it, and
-//! `anomalies.rs` finds what only they can show.
+//! `anomalies.rs` finds what only they can show. The [crate](crate#journals) describes their format.
 
 mod anomalies;
+pub(crate) mod checker;
 pub(crate) mod definition;
 mod entries;
 mod entry;
-pub(crate) mod evidence;
-pub(crate) mod isolation;
-pub(crate) mod keys;
+mod evidence;
+mod isolation;
+mod keys;
 mod listing;
 mod pages;
 mod proofs;
@@ -45,23 +46,23 @@ const UNIT: i128 = 1_000_000_000;
 
 /// The results of all sagas in journals.
 #[derive(Default)]
-pub(crate) struct JournalTotals {
-    pub(crate) tally: AnomalyTally,
-    pub(crate) unchecked: Unchecked,
-    pub(crate) committed: u64,
-    pub(crate) aborted: u64,
+struct JournalTotals {
+    tally: AnomalyTally,
+    unchecked: Unchecked,
+    committed: u64,
+    aborted: u64,
     /// Sagas of which neither a commit nor an abort is known.
-    pub(crate) open: u64,
+    open: u64,
     /// Sagas that were read too early for missing effects to be judged, and the others with an outcome.
-    pub(crate) unsettled: u64,
-    pub(crate) settled: u64,
-    pub(crate) compensations: u64,
-    pub(crate) null_compensations: u64,
+    unsettled: u64,
+    settled: u64,
+    compensations: u64,
+    null_compensations: u64,
     /// Sagas in which the order of some steps is unknown, and that of some compensations.
-    pub(crate) unordered: [u64; 2],
+    unordered: [u64; 2],
 }
 
-pub(crate) struct Journals<'a> {
+struct Journals<'a> {
     history: &'a History,
     definition: &'a Definition,
     table: SagaTable,
@@ -75,7 +76,7 @@ pub(crate) struct Journals<'a> {
 }
 
 impl<'a> Journals<'a> {
-    pub(crate) fn new(
+    fn new(
         history: &'a History,
         definition: &'a Definition,
         evidence: &'a Evidence<'a>,
@@ -108,7 +109,7 @@ impl<'a> Journals<'a> {
     ///
     /// # Errors
     /// If it was stopped: how far it got.
-    pub(crate) fn judge(&self, limits: &Limits) -> Result<JournalTotals, String> {
+    fn judge(&self, limits: &Limits) -> Result<JournalTotals, String> {
         let (mut own, mut totals) = (JournalTotals::default(), Totals::default());
         let (mut log, mut effects) = (Log::default(), Vec::new());
         for saga in self.evidence.sagas.indices() {

@@ -1,7 +1,9 @@
-//! `ProgramChecker`: linearizability against a model in another process, a Python class or a command.
+//! Models that are programs: linearizability and eventual consistency against a model in another
+//! process, which is a Python class, a command or a socket.
 //!
 //! | module | content |
 //! | --- | --- |
+//! | [`model_program`] | the program, as users name it and as plans store it |
 //! | `process.rs`, `driver/` | the process, and the program in it that serves a Python class |
 //! | `protocol.rs` | its answers |
 //! | `session.rs` | its questions, their memo, and the test for purity |
@@ -11,12 +13,23 @@
 //! | `ids.rs`, `solver.rs` | such results for a Python class, by symbolic execution |
 //! | `replay.rs` | confirms a verdict on a Python object that is never copied |
 //! | `reads.rs` | a wrong `reads = true` |
-//! | `convergence.rs` | eventual consistency |
+//! | `convergence.rs` | eventual consistency, which it reduces to these checks |
+//!
+//! **A Python model.** `driver/` serves the class; a new file there needs an entry in `DRIVER` of
+//! `process.rs`. The search works on copies of states, so `replay.rs` confirms its verdict. `ids.rs` gives
+//! keys with unknown ids to `driver/ids/`, which executes the model symbolically: its summaries only
+//! refute, and its orders are replayed.
+//!
+//! **Models in other languages.** `session/results.rs` sends steps with their results, and `guesses.rs`
+//! serves the programs that list outcomes.
 //!
 //! The memory limit covers the search together with the program, and memory grows with the number of
 //! distinct states. In Python, containers of numbers, text and tuples are several times faster than
 //! containers of objects. There are no certificates, since `danso verify` would have to trust the
 //! program.
+//!
+//! **Tests.** They run the binary, so they are in `harness/cli/tests/it/models/`. There, `oracle.py`
+//! compares symbolic execution with brute force. `ci/test models::` runs them.
 
 mod convergence;
 mod decide;

@@ -17,24 +17,24 @@ use super::pages::{Page, Pages};
 
 index_types! {
 /// A saga, by first appearance.
-pub(crate) struct SagaIdx;
+pub(super) struct SagaIdx;
 /// An entry in the journal of a service. Those of one journal have consecutive indices.
-pub(crate) struct EffectIdx;
+pub(super) struct EffectIdx;
 /// A position in the journal of the decider.
-pub(crate) struct RecordIdx;
+pub(super) struct RecordIdx;
 /// The journal of a service, in the order of [`Definition::services`].
-pub(crate) struct JournalIdx;
+pub(super) struct JournalIdx;
 /// Something of which a service has an amount, such as an item or a customer's account.
-pub(crate) struct ObjectIdx;
+pub(super) struct ObjectIdx;
 }
 
 /// An amount that is missing, or not an integer.
-pub(crate) const NO_AMOUNT: i64 = i64::MIN;
+pub(super) const NO_AMOUNT: i64 = i64::MIN;
 
 /// The effect of a journal entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 #[repr(u8)]
-pub(crate) enum EffectKind {
+pub(super) enum EffectKind {
     /// T: the step was applied.
     Apply,
     /// C: the step was compensated.
@@ -47,40 +47,40 @@ pub(crate) enum EffectKind {
 
 /// Effects of all services, one service after another, in journal order.
 #[derive(Default)]
-pub(crate) struct Effects<'h> {
-    pub(crate) saga: IndexVec<EffectIdx, SagaIdx>,
-    pub(crate) step: IndexVec<EffectIdx, u8>,
-    pub(crate) act: IndexVec<EffectIdx, EffectKind>,
-    pub(crate) is_refusal: IndexVec<EffectIdx, bool>,
+pub(super) struct Effects<'h> {
+    pub(super) saga: IndexVec<EffectIdx, SagaIdx>,
+    pub(super) step: IndexVec<EffectIdx, u8>,
+    pub(super) act: IndexVec<EffectIdx, EffectKind>,
+    pub(super) is_refusal: IndexVec<EffectIdx, bool>,
     /// How many of the decider's records had been written when this effect was requested.
-    pub(crate) after: IndexVec<EffectIdx, u32>,
-    pub(crate) at: IndexVec<EffectIdx, Option<&'h Value>>,
+    pub(super) after: IndexVec<EffectIdx, u32>,
+    pub(super) at: IndexVec<EffectIdx, Option<&'h Value>>,
     /// None if the entry does not name it.
-    pub(crate) object: IndexVec<EffectIdx, OptionIdx<ObjectIdx>>,
+    pub(super) object: IndexVec<EffectIdx, OptionIdx<ObjectIdx>>,
     /// [`NO_AMOUNT`] if the entry has none.
-    pub(crate) measure: IndexVec<EffectIdx, i64>,
-    pub(crate) key: IndexVec<EffectIdx, Option<&'h Value>>,
+    pub(super) measure: IndexVec<EffectIdx, i64>,
+    pub(super) key: IndexVec<EffectIdx, Option<&'h Value>>,
     /// The read that first showed it.
-    pub(crate) row: IndexVec<EffectIdx, Row>,
+    pub(super) row: IndexVec<EffectIdx, Row>,
 }
 
 /// One service's part of the effects.
-pub(crate) struct Journal {
-    pub(crate) service: String,
+pub(super) struct Journal {
+    pub(super) service: String,
     /// Positions in [`Effects`].
-    pub(crate) range: std::ops::Range<EffectIdx>,
+    pub(super) range: std::ops::Range<EffectIdx>,
     /// The read that reached its end.
-    pub(crate) end: Option<Row>,
+    pub(super) end: Option<Row>,
 }
 
 impl Journal {
     /// Its effects, in its order.
-    pub(crate) fn effects(&self) -> impl DoubleEndedIterator<Item = EffectIdx> + use<> {
+    pub(super) fn effects(&self) -> impl DoubleEndedIterator<Item = EffectIdx> + use<> {
         self.effects_in(0..self.len())
     }
 
     /// The effects at these positions.
-    pub(crate) fn effects_in(
+    pub(super) fn effects_in(
         &self,
         positions: std::ops::Range<usize>,
     ) -> impl DoubleEndedIterator<Item = EffectIdx> + use<> {
@@ -89,29 +89,29 @@ impl Journal {
     }
 
     /// The position of an effect in this journal.
-    pub(crate) fn position(&self, effect: EffectIdx) -> u32 {
+    pub(super) fn position(&self, effect: EffectIdx) -> u32 {
         (effect - self.range.start).raw()
     }
 
-    pub(crate) fn len(&self) -> usize {
+    pub(super) fn len(&self) -> usize {
         (self.range.end - self.range.start).index()
     }
 }
 
 /// The decider's records, in journal order.
 #[derive(Default)]
-pub(crate) struct Decisions {
-    pub(crate) saga: IndexVec<RecordIdx, SagaIdx>,
-    pub(crate) record: IndexVec<RecordIdx, Record>,
-    pub(crate) row: IndexVec<RecordIdx, Row>,
-    pub(crate) end: Option<Row>,
+pub(super) struct Decisions {
+    pub(super) saga: IndexVec<RecordIdx, SagaIdx>,
+    pub(super) record: IndexVec<RecordIdx, Record>,
+    pub(super) row: IndexVec<RecordIdx, Row>,
+    pub(super) end: Option<Row>,
     /// Whether a client read the decider's journal.
-    pub(crate) asked: bool,
+    pub(super) asked: bool,
 }
 
 /// A record of the decider.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Record {
+pub(super) enum Record {
     Begin,
     Commit,
     Abort,
@@ -126,38 +126,38 @@ pub(crate) enum Record {
 
 /// The clients' view of a saga.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Order {
+pub(super) struct Order {
     /// The row of its first order; none if no client ordered it.
-    pub(crate) row: OptionIdx<Row>,
-    pub(crate) committed: bool,
+    pub(super) row: OptionIdx<Row>,
+    pub(super) committed: bool,
     /// It was aborted, or its only order failed, so that nothing happened.
-    pub(crate) aborted: bool,
+    pub(super) aborted: bool,
     /// The number of orders. If there are several, the failure of one does not decide the outcome.
     attempts: u32,
     failed: bool,
 }
 
 /// A service's state as a client read it.
-pub(crate) struct State<'h> {
-    pub(crate) service: &'h str,
-    pub(crate) value: &'h Value,
-    pub(crate) row: Row,
+pub(super) struct State<'h> {
+    pub(super) service: &'h str,
+    pub(super) value: &'h Value,
+    pub(super) row: Row,
 }
 
 /// All evidence in a history.
 #[derive(Default)]
-pub(crate) struct Evidence<'h> {
-    pub(crate) sagas: IndexVec<SagaIdx, &'h str>,
-    pub(crate) orders: IndexVec<SagaIdx, Order>,
-    pub(crate) objects: IndexVec<ObjectIdx, &'h str>,
-    pub(crate) effects: Effects<'h>,
-    pub(crate) journals: IndexVec<JournalIdx, Journal>,
-    pub(crate) decisions: Decisions,
-    pub(crate) states: Vec<State<'h>>,
+pub(super) struct Evidence<'h> {
+    pub(super) sagas: IndexVec<SagaIdx, &'h str>,
+    pub(super) orders: IndexVec<SagaIdx, Order>,
+    pub(super) objects: IndexVec<ObjectIdx, &'h str>,
+    pub(super) effects: Effects<'h>,
+    pub(super) journals: IndexVec<JournalIdx, Journal>,
+    pub(super) decisions: Decisions,
+    pub(super) states: Vec<State<'h>>,
     /// Descriptions of missing evidence.
-    pub(crate) missing: Vec<String>,
+    pub(super) missing: Vec<String>,
     /// Journals whose reads contradict each other: service, position and the two reads.
-    pub(crate) rewritten: Vec<(String, usize, Row, Row)>,
+    pub(super) rewritten: Vec<(String, usize, Row, Row)>,
     saga_ids: FxHashMap<&'h str, SagaIdx>,
     object_ids: FxHashMap<&'h str, ObjectIdx>,
 }
@@ -167,7 +167,7 @@ impl<'h> Evidence<'h> {
     ///
     /// # Errors
     /// If an order or an entry does not belong to this kind of saga; one line.
-    pub(crate) fn read(
+    pub(super) fn read(
         history: &'h History,
         definition: &'h Definition,
     ) -> Result<Evidence<'h>, CheckError> {
@@ -220,7 +220,7 @@ impl<'h> Evidence<'h> {
 
     /// Bytes of memory in addition to the history.
     #[cfg(test)]
-    pub(crate) fn bytes(&self) -> usize {
+    pub(super) fn bytes(&self) -> usize {
         let e = &self.effects;
         let columns = (e.saga.raw.capacity() + e.after.raw.capacity() + e.object.raw.capacity())
             * 4

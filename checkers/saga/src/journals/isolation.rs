@@ -14,7 +14,7 @@ use crate::judge::tally::AnomalyTally;
 
 /// Counts dirty reads in all journals: one scan of each. O(n·c) for n effects, c of them in effect
 /// on one object at the same time and compensated later.
-pub(crate) fn dirty_reads(
+pub(super) fn dirty_reads(
     history: &History,
     definition: &Definition,
     evidence: &Evidence<'_>,

@@ -9,7 +9,7 @@ use super::timestamps::Timestamps;
 
 /// Prints as the end of a sentence.
 #[derive(Default)]
-pub(crate) struct Unchecked {
+pub(super) struct Unchecked {
     orders: Option<String>,
     /// The fields that are missing, by the place that lacks them.
     fields: BTreeMap<String, BTreeSet<String>>,
@@ -19,7 +19,7 @@ pub(crate) struct Unchecked {
 
 impl Unchecked {
     /// Adds the sagas whose events have no known order.
-    pub(crate) fn orders(&mut self, [steps, compensations]: [u64; 2], timestamps: &Timestamps) {
+    pub(super) fn orders(&mut self, [steps, compensations]: [u64; 2], timestamps: &Timestamps) {
         let sagas = |count: u64| format!("{count} saga{}", if count == 1 { "" } else { "s" });
         let what = match (compensations, steps) {
             (0, 0) => return,
@@ -38,14 +38,14 @@ impl Unchecked {
     }
 
     /// Adds a field that a place lacks: `the state of payment`.
-    pub(crate) fn field(&mut self, place: &str, field: &str) {
+    pub(super) fn field(&mut self, place: &str, field: &str) {
         if self.fields.get(place).is_none_or(|fields| !fields.contains(field)) {
             self.fields.entry(place.to_owned()).or_default().insert(field.to_owned());
         }
     }
 
     /// Adds a service whose state no client read.
-    pub(crate) fn state(&mut self, service: &str) {
+    pub(super) fn state(&mut self, service: &str) {
         if !self.unread.iter().any(|known| known == service) {
             self.unread.push(service.to_owned());
         }
