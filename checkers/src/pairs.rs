@@ -40,7 +40,7 @@ pub use self::observation::{Observation, status};
 pub use self::orders::SerialOrders;
 pub use self::paths::general as general_path;
 pub use self::serial::Serial;
-pub use self::trial::{Assessment, Judgment, REPETITIONS};
+pub use self::trial::{Assessment, REPETITIONS, TrialResult};
 
 /// The name of the model, and of its checker.
 pub const NAME: &str = "serial";
@@ -147,7 +147,7 @@ impl Serial {
                     open.push(format!("undecided {}", pair_name(pair)));
                 }
             }
-            trials.extend(assessment.judgments.into_iter().zip(runs));
+            trials.extend(assessment.trial_results.into_iter().zip(runs));
         }
         anomalies.compact_sort_by_key(|it| (it.name != IMPOSSIBLE_STATE, it.ops.first().copied()));
         let undecided = doubts.len() as u64;
@@ -189,7 +189,7 @@ impl Serial {
     fn remarks(
         &self,
         orders: &SerialOrders<'_>,
-        trials: &[(Judgment, &Observation)],
+        trials: &[(TrialResult, &Observation)],
     ) -> Result<String, String> {
         if trials.is_empty() {
             return Err("no two operations were tried at the same time".to_owned());
@@ -221,7 +221,7 @@ impl Serial {
             ));
         }
         let errors: Vec<String> = trials.iter().filter_map(|(_, it)| it.error()).collect();
-        let allowed = trials.iter().filter(|(it, _)| *it == Judgment::Allowed).count();
+        let allowed = trials.iter().filter(|(it, _)| *it == TrialResult::Allowed).count();
         let remarks = [
             (!unseen.is_empty()).then_some(never),
             (trials[0].1.is_dated() && !orders.varying.is_empty())
@@ -257,18 +257,18 @@ fn conclude(
     trials: &[&Recorded],
     assessment: &Assessment,
 ) -> Result<Option<Anomaly>, String> {
-    let Assessment { judgments, worst, mismatches, doubt, .. } = assessment;
+    let Assessment { trial_results, worst, mismatches, doubt, .. } = assessment;
     let has_answer = |it: &&Recorded| {
         it.run.steps.iter().rev().take(2).any(|step| !matches!(step.reply, Reply::Unknown(..)))
     };
     // A status 500 that does not recur is an unknown outcome.
-    let is_rare_error = judgments[*worst] == Judgment::ServerError && *mismatches == 1;
-    let others = (0..trials.len()).filter(|at| at != worst).max_by_key(|at| &judgments[*at]);
+    let is_rare_error = trial_results[*worst] == TrialResult::ServerError && *mismatches == 1;
+    let others = (0..trials.len()).filter(|at| at != worst).max_by_key(|at| &trial_results[*at]);
     let worst = others.filter(|_| is_rare_error).unwrap_or(*worst);
-    match (&judgments[worst], trials[worst]) {
-        (Judgment::Undecided(why), _) => Err(why.clone()),
-        (judgment, worst) if judgment.is_mismatch() => {
-            let mut anomaly = anomaly(orders, worst, *judgment == Judgment::ImpossibleState);
+    match (&trial_results[worst], trials[worst]) {
+        (TrialResult::Undecided(why), _) => Err(why.clone()),
+        (trial_result, worst) if trial_result.is_mismatch() => {
+            let mut anomaly = anomaly(orders, worst, *trial_result == TrialResult::ImpossibleState);
             if let Some(doubt) = doubt {
                 return Err(format!(
                     "on key {}, {}; but {doubt}",
@@ -281,7 +281,7 @@ fn conclude(
                 trials.len()
             ));
             let steps = ["B", "A"].into_iter().zip(worst.run.steps.iter().rev());
-            for (name, step) in steps.filter(|_| *judgment != Judgment::ImpossibleState) {
+            for (name, step) in steps.filter(|_| *trial_result != TrialResult::ImpossibleState) {
                 let allow = format!("{}.allow = \"{IMPOSSIBLE_REPLY}\"", step.call.f);
                 if orders.is_new_error(step) {
                     anomaly.explain.push(format!(

@@ -29,7 +29,7 @@ use index_vec::{Idx, IndexVec};
 
 use self::definition::Definition;
 use self::entries::Entries;
-use self::evidence::{EffectIdx, Evidence, JournalIdx, RecordIdx, SagaIdx};
+use self::evidence::{EffectIdx, JournalIdx, RecordIdx, SagaEvidence, SagaIdx};
 use self::timestamps::Timestamps;
 use self::unchecked::Unchecked;
 use self::windows::Windows;
@@ -66,7 +66,7 @@ struct Journals<'a> {
     history: &'a History,
     definition: &'a Definition,
     table: SagaTable,
-    evidence: &'a Evidence<'a>,
+    evidence: &'a SagaEvidence<'a>,
     effects: Rows<EffectIdx, SagaIdx>,
     records: Rows<RecordIdx, SagaIdx>,
     windows: Windows,
@@ -79,7 +79,7 @@ impl<'a> Journals<'a> {
     fn new(
         history: &'a History,
         definition: &'a Definition,
-        evidence: &'a Evidence<'a>,
+        evidence: &'a SagaEvidence<'a>,
     ) -> Journals<'a> {
         let effects = by_saga(evidence.sagas.len(), &evidence.effects.saga);
         let records = by_saga(evidence.sagas.len(), &evidence.decisions.saga);

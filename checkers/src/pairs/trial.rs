@@ -36,7 +36,7 @@ fn chance(mismatches: usize, trials: usize, serial: usize) -> f64 {
 /// What the serial orders say about the trials of a pair.
 pub struct Assessment {
     /// One for each trial.
-    pub judgments: Vec<Judgment>,
+    pub trial_results: Vec<TrialResult>,
     /// The position of the first of the most serious trials.
     pub worst: usize,
     /// The number of trials that no order explains.
@@ -49,7 +49,7 @@ pub struct Assessment {
 
 /// What the serial orders say about a trial, from the least serious.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Judgment {
+pub enum TrialResult {
     /// One of them has its replies and its state.
     Explained,
     /// It has other replies, of operations that may have any.
@@ -64,10 +64,10 @@ pub enum Judgment {
     ImpossibleState,
 }
 
-impl Judgment {
+impl TrialResult {
     /// Whether no serial order explains the trial.
     pub fn is_mismatch(&self) -> bool {
-        *self >= Judgment::ServerError
+        *self >= TrialResult::ServerError
     }
 }
 
@@ -105,12 +105,12 @@ fn history(steps: usize) -> History {
 
 impl SerialOrders<'_> {
     /// Judges a trial. The operations in `allowed` may have impossible replies.
-    fn judge(&self, trial: &Observation, allowed: &BTreeSet<String>) -> Judgment {
+    fn judge(&self, trial: &Observation, allowed: &BTreeSet<String>) -> TrialResult {
         let is_damaged = trial.is_dated()
             && trial.unreadable().is_some()
             && self.runs.iter().all(|run| run.unreadable().is_none());
         if let Some(why) = trial.unread().filter(|_| !is_damaged).or_else(|| self.missing(trial)) {
-            return Judgment::Undecided(why);
+            return TrialResult::Undecided(why);
         }
         let errors = trial
             .steps
@@ -119,24 +119,30 @@ impl SerialOrders<'_> {
             .take(2)
             .filter(|step| trial.is_dated() && self.is_new_error(step));
         let of_error = |step: &Step| {
-            if allowed.contains(&*step.call.f) { Judgment::Allowed } else { Judgment::ServerError }
+            if allowed.contains(&*step.call.f) {
+                TrialResult::Allowed
+            } else {
+                TrialResult::ServerError
+            }
         };
-        let least = errors.map(of_error).max().unwrap_or(Judgment::Explained);
-        for judgment in [Judgment::Explained, Judgment::Allowed, Judgment::ImpossibleReply] {
-            let is_compared = |step: &Step| match judgment {
-                Judgment::Explained => true,
-                Judgment::Allowed => !allowed.contains(&*step.call.f),
+        let least = errors.map(of_error).max().unwrap_or(TrialResult::Explained);
+        for trial_result in
+            [TrialResult::Explained, TrialResult::Allowed, TrialResult::ImpossibleReply]
+        {
+            let is_compared = |step: &Step| match trial_result {
+                TrialResult::Explained => true,
+                TrialResult::Allowed => !allowed.contains(&*step.call.f),
                 _ => false,
             };
             let checker = linearizable(AnyOf(self.transitions(trial, &is_compared)));
             let finding = checker.check(&history(trial.steps.len()), &Limits::default());
             match finding.verdict {
-                Verdict::Valid => return judgment.max(least),
-                Verdict::Unknown => return Judgment::Undecided(finding.reason),
+                Verdict::Valid => return trial_result.max(least),
+                Verdict::Unknown => return TrialResult::Undecided(finding.reason),
                 Verdict::Invalid => {}
             }
         }
-        Judgment::ImpossibleState
+        TrialResult::ImpossibleState
     }
 
     /// A serial order that the trial needs, and that has not run twice.
@@ -165,12 +171,12 @@ impl SerialOrders<'_> {
         trials: &[&Observation],
         allowed: &BTreeSet<String>,
     ) -> Option<Assessment> {
-        let judgments: Vec<_> = trials.iter().map(|trial| self.judge(trial, allowed)).collect();
+        let trial_results: Vec<_> = trials.iter().map(|trial| self.judge(trial, allowed)).collect();
         let is_held =
             |at: usize| trials[at].scenario.trial.as_ref().is_some_and(|it| it.held.is_some());
-        let worst = (0..trials.len()).rev().max_by_key(|at| (&judgments[*at], is_held(*at)))?;
+        let worst = (0..trials.len()).rev().max_by_key(|at| (&trial_results[*at], is_held(*at)))?;
         let (trial, mismatches) =
-            (trials[worst], judgments.iter().filter(|it| it.is_mismatch()).count());
+            (trials[worst], trial_results.iter().filter(|it| it.is_mismatch()).count());
         let doubt = match () {
             () if mismatches == 0 => None,
             () if self.repetitions(trial) < REPETITIONS => {
@@ -180,17 +186,17 @@ impl SerialOrders<'_> {
                 "the serial runs refused {} even when it came first: turn off any rate limit",
                 step.call.f
             )),
-            () => {
-                (!self.is_significant(trials, &judgments, self.may_be_chance(trial))).then(|| {
+            () => (!self.is_significant(trials, &trial_results, self.may_be_chance(trial))).then(
+                || {
                     format!(
                         "only in {mismatches} of {} trials, so it may be a rare serial result",
                         trials.len()
                     )
-                })
-            }
+                },
+            ),
         };
         let needs_partial_orders = mismatches > 0 && self.candidates(trial).len() > 2;
-        Some(Assessment { judgments, worst, mismatches, doubt, needs_partial_orders })
+        Some(Assessment { trial_results, worst, mismatches, doubt, needs_partial_orders })
     }
 
     /// An accepted operation of a trial that the order which begins with it has refused so far, for a
@@ -224,10 +230,10 @@ impl SerialOrders<'_> {
     fn is_significant(
         &self,
         trials: &[&Observation],
-        judgments: &[Judgment],
+        trial_results: &[TrialResult],
         is_at_varying_paths: bool,
     ) -> bool {
-        let mismatches = judgments.iter().filter(|it| it.is_mismatch()).count();
+        let mismatches = trial_results.iter().filter(|it| it.is_mismatch()).count();
         if !trials[0].is_dated() {
             return mismatches
                 >= if is_at_varying_paths { MISMATCHES_AT_VARYING_PATHS } else { MISMATCHES };
@@ -239,7 +245,7 @@ impl SerialOrders<'_> {
             .count();
         let repeated = trials
             .iter()
-            .zip(judgments)
+            .zip(trial_results)
             .filter(|(it, _)| it.scenario.trial.as_ref().is_some_and(|it| it.is_repetition));
         let (again, repetitions) =
             (repeated.clone().filter(|(_, it)| it.is_mismatch()).count(), repeated.count());

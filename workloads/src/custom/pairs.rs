@@ -28,7 +28,7 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
-use danso_checkers::pairs::{Assessment, Judgment, REPETITIONS, SerialOrders};
+use danso_checkers::pairs::{Assessment, REPETITIONS, SerialOrders, TrialResult};
 use danso_vocab::driver::{Driver, SecondStart, TracedCall};
 use danso_vocab::point::Point;
 use danso_vocab::scenario::{Pair, PairReport, pair_name};
@@ -417,8 +417,9 @@ impl Pairs<'_> {
     }
 
     fn close(&mut self, mut work: PairWork, anomaly: Option<Assessment>) {
-        let has_impossible_state =
-            anomaly.as_ref().is_some_and(|it| it.judgments[it.worst] == Judgment::ImpossibleState);
+        let has_impossible_state = anomaly
+            .as_ref()
+            .is_some_and(|it| it.trial_results[it.worst] == TrialResult::ImpossibleState);
         let has_trials_left = work.extent == Extent::Writes && work.report.problem.is_none();
         if has_trials_left && !has_impossible_state {
             work.has_outdated_orders = true;

@@ -17,7 +17,7 @@ use danso_checkers_common::brief::brief;
 use danso_vocab::words::counted;
 use rustc_hash::FxHashSet;
 
-use self::attempts::{Attempts, Evidence};
+use self::attempts::{AttemptEvidence, Attempts};
 use self::marks::Marks;
 use self::owners::{Owner, Owners};
 use self::temporal::{Role, Workflows};
@@ -215,13 +215,13 @@ impl Spans {
         reports
     }
 
-    fn evidence(&self, span: &Pending, attempts: &Attempts<'_>) -> Vec<Evidence> {
+    fn evidence(&self, span: &Pending, attempts: &Attempts<'_>) -> Vec<AttemptEvidence> {
         let node = &self.tree.nodes[span.at];
         match (node.action, span.role) {
             (Some(action), _) => attempts.of(span.at, action),
             // The worker may have crashed, or may export its span later.
             (None, Role::Schedule(_)) if !self.workflows.answered.contains(&span.at) => {
-                vec![Evidence {
+                vec![AttemptEvidence {
                     attempt: Attempt::Failed,
                     uncertainty: Uncertainty::Timeout,
                     time: node.time,
@@ -233,7 +233,7 @@ impl Spans {
     }
 
     /// Each effect comes with whether its span handles several sagas.
-    fn add_effects(&self, effects: Vec<(SagaIdx, Evidence, &Draft, bool)>, log: &mut Log) {
+    fn add_effects(&self, effects: Vec<(SagaIdx, AttemptEvidence, &Draft, bool)>, log: &mut Log) {
         let (mut done, mut precise) = (FxHashSet::default(), FxHashSet::default());
         for (saga, evidence, draft, _) in &effects {
             if evidence.attempt == Attempt::Done && !evidence.is_confirmation {
@@ -241,8 +241,12 @@ impl Spans {
             }
             precise.extend(evidence.time.filter(|it| it.start % MILLISECOND != 0).map(|_| *saga));
         }
-        for (saga, Evidence { attempt, uncertainty, time, is_confirmation }, draft, is_batch) in
-            effects
+        for (
+            saga,
+            AttemptEvidence { attempt, uncertainty, time, is_confirmation },
+            draft,
+            is_batch,
+        ) in effects
         {
             if !is_confirmation || done.insert((saga, draft.subject())) {
                 let time = time.map(|time| unrounded(time, !precise.contains(&saga)));

@@ -7,7 +7,7 @@ use danso_checkers_common::spec::{Spec, whole};
 use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, ParamSpec, UnknownCause};
 
 use super::definition::Definition;
-use super::evidence::Evidence;
+use super::evidence::SagaEvidence;
 use super::{Journals, isolation, keys};
 use crate::judge::tally;
 
@@ -46,7 +46,7 @@ impl Checker for Sagas {
     }
 
     fn rejects(&self, history: &History, _: Op<'_>) -> Option<UnknownCause> {
-        Evidence::read(history, &self.definition).err()?.rejection()
+        SagaEvidence::read(history, &self.definition).err()?.rejection()
     }
 
     fn check(&self, history: &History, limits: &Limits) -> Finding {
@@ -60,7 +60,7 @@ impl Checker for Sagas {
         let known = KnownOps { names: &names, certain: &["journal-rewritten"], before: &[] };
         // An operation of another form ends the check with its own reason.
         let fit = |op: Op<'_>| if names.contains(&op.f()) { Fit::Known } else { Fit::other(op) };
-        known.check(history, fit, || match Evidence::read(history, &self.definition) {
+        known.check(history, fit, || match SagaEvidence::read(history, &self.definition) {
             Ok(evidence) => self.decide(history, &evidence, limits),
             Err(error) => Finding::unknown(self.name(), error),
         })
@@ -68,7 +68,7 @@ impl Checker for Sagas {
 }
 
 impl Sagas {
-    fn decide(&self, history: &History, evidence: &Evidence<'_>, limits: &Limits) -> Finding {
+    fn decide(&self, history: &History, evidence: &SagaEvidence<'_>, limits: &Limits) -> Finding {
         let (name, sagas) = (self.name(), evidence.sagas.len());
         let mut stats = match Journals::new(history, &self.definition, evidence).judge(limits) {
             Ok(stats) => stats,

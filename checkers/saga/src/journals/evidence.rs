@@ -146,7 +146,7 @@ pub(super) struct State<'h> {
 
 /// All evidence in a history.
 #[derive(Default)]
-pub(super) struct Evidence<'h> {
+pub(super) struct SagaEvidence<'h> {
     pub(super) sagas: IndexVec<SagaIdx, &'h str>,
     pub(super) orders: IndexVec<SagaIdx, Order>,
     pub(super) objects: IndexVec<ObjectIdx, &'h str>,
@@ -162,7 +162,7 @@ pub(super) struct Evidence<'h> {
     object_ids: FxHashMap<&'h str, ObjectIdx>,
 }
 
-impl<'h> Evidence<'h> {
+impl<'h> SagaEvidence<'h> {
     /// Reads a history. O(n) for n operations and entries, except for sorting the pages.
     ///
     /// # Errors
@@ -170,8 +170,8 @@ impl<'h> Evidence<'h> {
     pub(super) fn read(
         history: &'h History,
         definition: &'h Definition,
-    ) -> Result<Evidence<'h>, CheckError> {
-        let mut all = Evidence::default();
+    ) -> Result<SagaEvidence<'h>, CheckError> {
+        let mut all = SagaEvidence::default();
         let mut pages: FxHashMap<&'h str, Vec<Page<'h>>> = FxHashMap::default();
         let mut asked: Vec<&'h str> = Vec::new();
         for op in history.ops() {

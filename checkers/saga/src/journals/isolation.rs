@@ -9,7 +9,7 @@ use index_vec::{IndexVec, index_vec};
 use rustc_hash::FxHashSet;
 
 use super::definition::Definition;
-use super::evidence::{EffectIdx, EffectKind, Evidence, ObjectIdx, SagaIdx};
+use super::evidence::{EffectIdx, EffectKind, ObjectIdx, SagaEvidence, SagaIdx};
 use crate::judge::tally::AnomalyTally;
 
 /// Counts dirty reads in all journals: one scan of each. O(n·c) for n effects, c of them in effect
@@ -17,7 +17,7 @@ use crate::judge::tally::AnomalyTally;
 pub(super) fn dirty_reads(
     history: &History,
     definition: &Definition,
-    evidence: &Evidence<'_>,
+    evidence: &SagaEvidence<'_>,
     tally: &mut AnomalyTally,
 ) -> u64 {
     let effects = &evidence.effects;
@@ -64,7 +64,7 @@ pub(super) fn dirty_reads(
 
 fn report(
     history: &History,
-    evidence: &Evidence<'_>,
+    evidence: &SagaEvidence<'_>,
     step: &str,
     object: ObjectIdx,
     [reader, writer]: [EffectIdx; 2],

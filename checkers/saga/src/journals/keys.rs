@@ -4,12 +4,16 @@ use danso_checkers_common::finding::anomaly;
 use danso_vocab::{History, Value};
 use rustc_hash::FxHashMap;
 
-use super::evidence::{EffectIdx, EffectKind, Evidence};
+use super::evidence::{EffectIdx, EffectKind, SagaEvidence};
 use crate::judge::tally::AnomalyTally;
 
 /// Reports keys that two different effects share, so that a service may have mistaken one of them
 /// for a repetition of the other. O(n) expected, 24 bytes an effect.
-pub(super) fn reused_keys(history: &History, evidence: &Evidence<'_>, tally: &mut AnomalyTally) {
+pub(super) fn reused_keys(
+    history: &History,
+    evidence: &SagaEvidence<'_>,
+    tally: &mut AnomalyTally,
+) {
     let effects = &evidence.effects;
     let mut seen: FxHashMap<&Value, EffectIdx> = FxHashMap::default();
     let identity = |at: EffectIdx| (effects.saga[at], effects.step[at], effects.act[at]);

@@ -10,7 +10,7 @@
 use danso_vocab::{History, Value};
 use index_vec::IndexVec;
 
-use super::evidence::{EffectIdx, Evidence};
+use super::evidence::{EffectIdx, SagaEvidence};
 use super::windows::Windows;
 use crate::effects::moment::Moment;
 
@@ -41,7 +41,11 @@ pub(super) struct Timestamps {
 
 impl Timestamps {
     /// O(n) for n effects and records.
-    pub(super) fn new(history: &History, evidence: &Evidence<'_>, windows: &Windows) -> Timestamps {
+    pub(super) fn new(
+        history: &History,
+        evidence: &SagaEvidence<'_>,
+        windows: &Windows,
+    ) -> Timestamps {
         if evidence.effects.at.iter().all(Option::is_none) {
             return Timestamps::default();
         }
@@ -65,7 +69,7 @@ pub(crate) fn has_clock_faults(history: &History) -> bool {
 
 fn ticks(
     history: &History,
-    evidence: &Evidence<'_>,
+    evidence: &SagaEvidence<'_>,
     windows: &Windows,
 ) -> Result<IndexVec<EffectIdx, Option<i128>>, String> {
     if has_clock_faults(history) {

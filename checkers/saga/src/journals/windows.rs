@@ -13,7 +13,7 @@ use danso_checkers_common::index::{OptionIdx, indices};
 use danso_checkers_common::rows::Rows;
 use index_vec::{IndexVec, index_vec};
 
-use super::evidence::{EffectIdx, EffectKind, Effects, Evidence, Record, RecordIdx, SagaIdx};
+use super::evidence::{EffectIdx, EffectKind, Effects, Record, RecordIdx, SagaEvidence, SagaIdx};
 
 /// The windows of all effects.
 pub(super) struct Windows {
@@ -24,7 +24,7 @@ pub(super) struct Windows {
 impl Windows {
     /// O(n) for n effects and records.
     pub(super) fn new(
-        evidence: &Evidence<'_>,
+        evidence: &SagaEvidence<'_>,
         effects: &Rows<EffectIdx, SagaIdx>,
         records: &Rows<RecordIdx, SagaIdx>,
     ) -> Windows {

@@ -21,7 +21,7 @@ use crate::table::{Action, Export, SagaTable};
 
 /// One attempt of a step or compensation.
 #[derive(Clone, Copy)]
-pub(super) struct Evidence {
+pub(super) struct AttemptEvidence {
     pub(super) attempt: Attempt,
     pub(super) uncertainty: Uncertainty,
     pub(super) time: Option<Interval>,
@@ -130,7 +130,7 @@ impl<'a> Attempts<'a> {
     }
 
     /// The attempts that the span of an action adds to those of the spans inside it.
-    pub(super) fn of(&self, at: NodeIdx, action: Action) -> Vec<Evidence> {
+    pub(super) fn of(&self, at: NodeIdx, action: Action) -> Vec<AttemptEvidence> {
         let (marks, inside) = (self.tree.nodes[at].marks, self.inside[at]);
         let mut all = if inside.actions & bit(action) != 0 {
             self.around_same_action(at, action).into_iter().collect()
@@ -165,7 +165,7 @@ impl<'a> Attempts<'a> {
     }
 
     /// What a span proves alone.
-    fn own(&self, at: NodeIdx) -> Evidence {
+    fn own(&self, at: NodeIdx) -> AttemptEvidence {
         let (marks, time) = (self.tree.nodes[at].marks, self.tree.nodes[at].time);
         let lacks_proof = marks.declared.is_none() && !self.table.effect.done.is_empty();
         let attempt = match marks.attempt() {
@@ -174,11 +174,11 @@ impl<'a> Attempts<'a> {
         };
         let is_confirmation = attempt == Attempt::Done && marks.response == Some(Attempt::Refused);
         let uncertainty = Uncertainty::timeout_if(marks.has_timed_out);
-        Evidence { attempt, uncertainty, time, is_confirmation }
+        AttemptEvidence { attempt, uncertainty, time, is_confirmation }
     }
 
     /// A client that got no definite response has the attempts of its servers.
-    fn request(&self, at: NodeIdx) -> Vec<Evidence> {
+    fn request(&self, at: NodeIdx) -> Vec<AttemptEvidence> {
         let (nodes, own) = (&self.tree.nodes, self.own(at));
         let is_open = own.attempt == Attempt::Failed || nodes[at].marks.is_unset();
         let is_server = |it: &&NodeIdx| {
@@ -207,11 +207,11 @@ impl<'a> Attempts<'a> {
         })
     }
 
-    fn around_same_action(&self, at: NodeIdx, action: Action) -> Option<Evidence> {
+    fn around_same_action(&self, at: NodeIdx, action: Action) -> Option<AttemptEvidence> {
         let (node, own) = (&self.tree.nodes[at], self.own(at));
         let is_done_inside = self.inside[at].done & bit(action) != 0;
         if node.marks.declared == Some(Attempt::Done) {
-            return Some(Evidence { is_confirmation: true, ..own });
+            return Some(AttemptEvidence { is_confirmation: true, ..own });
         }
         // The span of the server may be missing for another attempt.
         let may_be_done = own.attempt == Attempt::Done && !node.marks.is_unset()
@@ -219,13 +219,15 @@ impl<'a> Attempts<'a> {
                 .requests(at)
                 .flat_map(|it| self.request(it))
                 .any(|it| it.attempt != Attempt::Refused);
-        (may_be_done && !is_done_inside).then_some(Evidence { attempt: Attempt::Failed, ..own })
+        (may_be_done && !is_done_inside)
+            .then_some(AttemptEvidence { attempt: Attempt::Failed, ..own })
     }
 
     /// A span that is not a request, but may contain the requests that perform its step.
-    fn around_requests(&self, at: NodeIdx, action: Action) -> Evidence {
+    fn around_requests(&self, at: NodeIdx, action: Action) -> AttemptEvidence {
         let (nodes, own) = (&self.tree.nodes, self.own(at));
-        let (marks, failed) = (nodes[at].marks, Evidence { attempt: Attempt::Failed, ..own });
+        let (marks, failed) =
+            (nodes[at].marks, AttemptEvidence { attempt: Attempt::Failed, ..own });
         let writes = self.requests(at).any(|it| !nodes[it].marks.is_read);
         let requests = self.requests(at).filter(|it| nodes[*it].marks.is_read != writes);
         let results: Vec<_> = requests
@@ -235,16 +237,24 @@ impl<'a> Attempts<'a> {
             .collect();
         if marks.declared.is_some() || results.is_empty() {
             let is_cut = marks.is_unset() && self.may_be_cut(at, action);
-            return if is_cut { Evidence { uncertainty: Uncertainty::Cut, ..failed } } else { own };
+            return if is_cut {
+                AttemptEvidence { uncertainty: Uncertainty::Cut, ..failed }
+            } else {
+                own
+            };
         }
         let uncertainty =
             results.iter().map(|(_, it)| it.uncertainty).fold(own.uncertainty, Ord::max);
-        let failed = Evidence { uncertainty, ..failed };
+        let failed = AttemptEvidence { uncertainty, ..failed };
         if results.iter().all(|(_, it)| it.attempt == Attempt::Refused) {
             // A query of a database or a message may be the effect.
             let has_other_parts = self.parts.of(at).iter().any(|it| !nodes[*it].marks.is_request);
             let is_refused = writes && !marks.is_ok && !has_other_parts;
-            return if is_refused { Evidence { attempt: Attempt::Refused, ..own } } else { failed };
+            return if is_refused {
+                AttemptEvidence { attempt: Attempt::Refused, ..own }
+            } else {
+                failed
+            };
         }
         let done: Vec<_> = results.iter().filter(|(_, it)| it.attempt == Attempt::Done).collect();
         let targets: FxHashSet<u64> = done.iter().map(|(request, _)| request.target).collect();
@@ -257,7 +267,7 @@ impl<'a> Attempts<'a> {
             }
             _ if is_done && !marks.has_error => {
                 let is_confirmation = done.iter().all(|(_, it)| it.is_confirmation);
-                Evidence { attempt: Attempt::Done, is_confirmation, ..own }
+                AttemptEvidence { attempt: Attempt::Done, is_confirmation, ..own }
             }
             _ => failed,
         }

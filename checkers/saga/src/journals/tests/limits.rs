@@ -5,7 +5,7 @@ use std::time::Duration;
 use danso_vocab::{Call, Event, History, Limits, Outcome, Value, Verdict};
 
 use super::story::{ClientOutcome, Story, entry};
-use crate::journals::evidence::Evidence;
+use crate::journals::evidence::SagaEvidence;
 use crate::{Definition, sagas};
 
 #[test]
@@ -89,7 +89,7 @@ fn a_million_entries() {
     let count = std::env::var("SAGAS").ok().and_then(|s| s.parse().ok()).unwrap_or(2_000);
     let history = many(count);
     let definition = Definition::orders(Duration::from_secs(1));
-    let evidence = Evidence::read(&history, &definition).unwrap();
+    let evidence = SagaEvidence::read(&history, &definition).unwrap();
     let entries = evidence.effects.saga.len() + evidence.decisions.saga.len();
     let bytes = evidence.bytes() / entries;
     println!("{count} sagas, {entries} entries, {bytes} bytes an entry");
