@@ -26,11 +26,11 @@ mod trial;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use danso_checkers_common::brief::{brief, joined};
+use danso_checkers_common::brief::brief;
 use danso_vocab::compact::{CompactCollect, CompactSort, btree_set};
 use danso_vocab::scenario::{Pair, Scenario, invoked_at, pair_name};
 use danso_vocab::stored::FieldRow;
-use danso_vocab::words::counted;
+use danso_vocab::words::{counted, joined};
 use danso_vocab::{
     Anomaly, Call, Checker, Finding, History, Limits, Op, OpId, Outcome, Status, Value,
 };

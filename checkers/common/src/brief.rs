@@ -2,7 +2,6 @@
 
 use std::fmt::Display;
 
-pub use danso_vocab::words::{counted_as as counted, joined};
 use danso_vocab::{Op, words};
 
 use crate::limits::CheckError;

@@ -8,11 +8,12 @@
 
 use std::collections::BTreeMap;
 
+use danso_vocab::words::joined;
 use danso_vocab::{
     Anomaly, Finding, History, IsolationLevels, Name, Op, OpId, Status, UnknownCause, Value,
 };
 
-use crate::brief::{brief, joined};
+use crate::brief::brief;
 
 /// Maximum number of operations named in a message.
 const MAX_NAMED: usize = 3;

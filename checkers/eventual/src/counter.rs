@@ -4,9 +4,9 @@
 //! It is solved by dynamic programming on a bit set, in O(u · r / 64) for u such additions whose sums
 //! have a range of r.
 
-use danso_checkers_common::brief::counted;
 use danso_checkers_common::marks;
 use danso_linearizable::models::counter;
+use danso_vocab::words::counted_as;
 use danso_vocab::{Op, OpId};
 use rustc_hash::FxHashSet;
 
@@ -187,9 +187,9 @@ fn explain(
         ),
     };
     let off = if state < sums.low {
-        format!(": {} missing", counted(sums.low - state, "is", "are"))
+        format!(": {} missing", counted_as(sums.low - state, "is", "are"))
     } else if state > sums.high {
-        format!(": {} too many", counted(state - sums.high, "is", "are"))
+        format!(": {} too many", counted_as(state - sums.high, "is", "are"))
     } else {
         ", but not into this".to_owned()
     };

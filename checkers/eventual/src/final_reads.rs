@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use danso_checkers_common::brief::joined;
 use danso_checkers_common::marks;
 use danso_linearizable::models::lin_set::{LinSet, SetWord};
 use danso_vocab::compact::CompactSort;
 use danso_vocab::time::human;
+use danso_vocab::words::joined;
 use danso_vocab::{Process, Time};
 use rustc_hash::{FxHashMap, FxHashSet};
 

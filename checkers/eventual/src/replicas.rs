@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use danso_checkers_common::brief::joined;
 use danso_vocab::compact::CompactCollect;
+use danso_vocab::words::joined;
 use danso_vocab::{History, NodeId, Op, Process, Status};
 
 /// A replica, as far as the history identifies it.

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use danso_checkers_common::brief::counted;
 use danso_checkers_common::finding::{FindingBuilder, anomaly};
 use danso_checkers_common::late::{MISSING, STATES};
 use danso_checkers_common::objects::{self, unanswered_note};
 use danso_vocab::time::human;
+use danso_vocab::words::counted_as;
 use danso_vocab::{Anomaly, Finding, Op, OpId, Value};
 
 use super::key::KeyHistory;
@@ -95,8 +95,8 @@ impl Findings {
                     "{subject} show all acknowledged updates of {}; not checked: whether {}, \
                      since the final reads differ by updates of unknown \
                      outcome{unanswered}",
-                    counted(self.keys, "key", "keys"),
-                    counted(self.undecided, "of these converges", "of these converge")
+                    counted_as(self.keys, "key", "keys"),
+                    counted_as(self.undecided, "of these converges", "of these converge")
                 );
             }
             let slowest = human(Duration::from_nanos(slowest[2]));

@@ -3,12 +3,12 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use danso_checkers_common::brief::counted;
 use danso_checkers_common::limits::CheckError;
 use danso_checkers_common::marks;
 use danso_checkers_common::numbering::stored;
 use danso_checkers_common::objects::{retyped, type_mismatch};
 use danso_linearizable::models::lin_set::{LinSet, SetWord};
+use danso_vocab::words::counted_as;
 use danso_vocab::{Op, OpId, Status, Value};
 use index_vec::{IndexVec, index_vec};
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -98,7 +98,7 @@ pub(super) fn judge(
                         name(),
                         of_key(key),
                         read.op.id(),
-                        counted(
+                        counted_as(
                             history.iter().filter(|op| !removes(**op)).count(),
                             "addition",
                             "additions"

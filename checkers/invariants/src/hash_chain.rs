@@ -15,13 +15,13 @@ mod tests;
 
 use std::borrow::Cow;
 
-use danso_checkers_common::brief::counted;
 use danso_checkers_common::finding::{FindingBuilder, anomaly};
 use danso_checkers_common::known::{Fit, KnownOps};
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::marks;
 use danso_checkers_common::objects::{Object, judge_each, of_key};
 use danso_checkers_common::spec::{Spec, whole};
+use danso_vocab::words::counted_as;
 use danso_vocab::{Checker, Finding, History, Limits, Op, Status, UnknownCause, Value};
 use rustc_hash::FxHashMap;
 
@@ -71,8 +71,8 @@ impl Checker for HashChain {
             builder.finish(self.name(), |builder| {
                 format!(
                     "{} on {} {}",
-                    counted(builder.stat("reads"), "read agrees", "reads agree"),
-                    counted(builder.stat("blocks"), "block, which has", "blocks, which have"),
+                    counted_as(builder.stat("reads"), "read agrees", "reads agree"),
+                    counted_as(builder.stat("blocks"), "block, which has", "blocks, which have"),
                     match builder.stat("spends") {
                         1 => "the only acknowledged spend".to_owned(),
                         spends => format!("all {spends} acknowledged spends"),

@@ -43,12 +43,12 @@ mod tests;
 
 use std::time::Duration;
 
-use danso_checkers_common::brief::counted;
 use danso_checkers_common::finding::{FindingBuilder, anomaly};
 use danso_checkers_common::known::{Fit, KnownOps};
 use danso_checkers_common::limits::{CheckError, check_memory};
 use danso_checkers_common::spec::{Spec, whole};
 use danso_vocab::event::note;
+use danso_vocab::words::counted_as;
 use danso_vocab::{
     Anomaly, Checker, Finding, History, Limits, Op, ParamSpec, Time, UnknownCause, Value,
 };
@@ -199,12 +199,12 @@ impl Kafka {
         builder.finish(self.name(), |builder| {
             let [sent, polls] = ["acknowledged", "polls"].map(|name| builder.stat(name));
             let unchecked = jepsen::unchecked(builder);
-            let sent = counted(
+            let sent = counted_as(
                 sent,
                 "acknowledged message kept its offset",
                 "acknowledged messages kept their offsets",
             );
-            format!("{sent} in {}{unchecked}", counted(polls, "poll", "polls"))
+            format!("{sent} in {}{unchecked}", counted_as(polls, "poll", "polls"))
         })
     }
 }

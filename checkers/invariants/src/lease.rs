@@ -28,12 +28,12 @@ mod tests;
 
 use std::time::Duration;
 
-use danso_checkers_common::brief::counted;
 use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::known::KnownOps;
 use danso_checkers_common::limits::CheckError;
 use danso_checkers_common::objects::objects;
 use danso_checkers_common::spec::{Spec, whole};
+use danso_vocab::words::counted_as;
 use danso_vocab::{Checker, Finding, History, Limits, Op, ParamSpec, Time, UnknownCause};
 
 use self::key::Key;
@@ -151,24 +151,24 @@ fn summary(builder: &FindingBuilder) -> String {
         ["leases", "renewals", "promised", "expired"].map(|name| builder.stat(name));
     let mut reason = format!(
         "{} while {} with {} had to be alive",
-        counted(promised, "read found its key", "reads found their keys"),
-        counted(leases, "lease", "leases"),
-        counted(renewals, "renewal", "renewals")
+        counted_as(promised, "read found its key", "reads found their keys"),
+        counted_as(leases, "lease", "leases"),
+        counted_as(renewals, "renewal", "renewals")
     );
     reason += &match expired {
         0 => "; expiry was not checked, since no key was seen to expire".to_owned(),
         _ => format!(
             ", and {} TTL",
-            counted(expired, "key expired after its", "keys expired after their")
+            counted_as(expired, "key expired after its", "keys expired after their")
         ),
     };
     if let lagging @ 1.. = builder.stat("renewed-after-revoke") {
-        let renewals = counted(lagging, "renewal", "renewals");
+        let renewals = counted_as(lagging, "renewal", "renewals");
         reason +=
             &format!("; tolerated: {renewals} within one TTL after a revocation on another node");
     }
     if let ambiguous @ 1.. = builder.stat("ambiguous") {
-        let ops = counted(ambiguous, "operation", "operations");
+        let ops = counted_as(ambiguous, "operation", "operations");
         reason += &format!("; not checked: {ops} whose id may mean several leases");
     }
     reason

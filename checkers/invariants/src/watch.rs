@@ -26,11 +26,11 @@ mod streams;
 #[cfg(test)]
 mod tests;
 
-use danso_checkers_common::brief::counted;
 use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::known::{Fit, KnownOps};
 use danso_checkers_common::limits::{CheckError, check_memory, poll_stop};
 use danso_checkers_common::spec::{Spec, whole};
+use danso_vocab::words::counted_as;
 use danso_vocab::{Checker, Finding, History, Limits, Op, UnknownCause};
 
 use self::changes::Changes;
@@ -165,16 +165,16 @@ fn summary(builder: &FindingBuilder) -> String {
         ["watches", "events", "changes", "compacted", "unwatched"].map(|name| builder.stat(name));
     let mut reason = format!(
         "{} delivered {} of {} in order, once and without gaps, and no revision decreased",
-        counted(watches, "watch", "watches"),
-        counted(events, "event", "events"),
-        counted(changes, "change", "changes")
+        counted_as(watches, "watch", "watches"),
+        counted_as(events, "event", "events"),
+        counted_as(changes, "change", "changes")
     );
     if refused > 0 {
         reason +=
-            &format!("; {} refused as compacted", counted(refused, "watch was", "watches were"));
+            &format!("; {} refused as compacted", counted_as(refused, "watch was", "watches were"));
     }
     if unwatched > 0 {
-        let changes = counted(unwatched, "change", "changes");
+        let changes = counted_as(unwatched, "change", "changes");
         reason += &format!("; not checked: {changes} that no watch reached");
     }
     reason

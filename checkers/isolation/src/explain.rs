@@ -1,10 +1,11 @@
 //! Anomalies as text and figures. Sentences call the transaction of operation `#5` `T5`, and label
 //! keys.
 
-use danso_checkers_common::brief::{brief, counted, joined};
+use danso_checkers_common::brief::brief;
 use danso_checkers_common::figure::{edge, vertex};
 use danso_checkers_common::finding;
 use danso_vocab::figure::{Edge, Graph};
+use danso_vocab::words::{counted_as, joined};
 use danso_vocab::{Anomaly, Figure, Op, Stop, Value};
 use rustc_hash::FxHashSet;
 
@@ -104,7 +105,10 @@ fn alternatives(
         }
     }
     if cycles.len() > MAX_CASES {
-        lines.push(format!("and {}", counted(cycles.len() - MAX_CASES, "more case", "more cases")));
+        lines.push(format!(
+            "and {}",
+            counted_as(cycles.len() - MAX_CASES, "more case", "more cases")
+        ));
     }
     let summaries = summaries.join("; ");
     let because =

@@ -11,10 +11,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use danso_checkers_common::assignment::{self, Assignment, Conflict, Variable};
-use danso_checkers_common::brief::{counted, joined};
 use danso_checkers_common::limits::CheckError;
 use danso_checkers_common::minimize::minimize;
 use danso_vocab::compact::CompactCollect;
+use danso_vocab::words::{counted_as, joined};
 use danso_vocab::{Anomaly, Limits};
 
 use crate::explain::{add_ops, anomaly};
@@ -291,7 +291,7 @@ impl<'s, 'h> WriterSearch<'s, 'h> {
         if cases.len() > MAX_CASES {
             anomaly.explain.push(format!(
                 "and {}",
-                counted(cases.len() - MAX_CASES, "more case", "more cases")
+                counted_as(cases.len() - MAX_CASES, "more case", "more cases")
             ));
         }
         let named = cases.iter().flat_map(|case| {

@@ -60,11 +60,12 @@ mod tests;
 use std::collections::BTreeMap;
 use std::marker::PhantomData;
 
-use danso_checkers_common::brief::{brief, joined};
+use danso_checkers_common::brief::brief;
 use danso_checkers_common::index::Row;
 use danso_checkers_common::objects::objects;
 use danso_vocab::certificate::Certifier;
 use danso_vocab::compact::CompactSort;
+use danso_vocab::words::joined;
 use danso_vocab::{
     Anomaly, Checker, Finding, History, Limits, LiveChecker, Model, Name, Op, OpId, UnknownCause,
 };

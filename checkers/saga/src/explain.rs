@@ -4,11 +4,11 @@ mod diagram;
 mod figure;
 pub(crate) mod picture;
 
-use danso_checkers_common::brief::{brief, joined};
+use danso_checkers_common::brief::brief;
 use danso_vocab::codec::saga_row::{RowResult, SagaRow};
 use danso_vocab::compact::CompactSort;
 use danso_vocab::figure::Graph;
-use danso_vocab::words::counted;
+use danso_vocab::words::{counted, joined};
 use danso_vocab::{Anomaly, Figure, OpId};
 
 use self::diagram::OUTCOME;

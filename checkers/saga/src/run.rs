@@ -16,9 +16,9 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use danso_checkers_common::brief::{brief, joined};
+use danso_checkers_common::brief::brief;
 use danso_vocab::event::note;
-use danso_vocab::words::counted;
+use danso_vocab::words::{counted, joined};
 use danso_vocab::{History, Op, OpId, Status, Time, Value};
 use rustc_hash::FxHashSet;
 

@@ -12,6 +12,7 @@ use std::time::Duration;
 use danso_vocab::Value;
 use schemars::JsonSchema;
 use serde::Deserialize;
+use strum::IntoStaticStr;
 
 use self::condition::Condition;
 pub(crate) use self::field::{Field, decimal, scalar, unwrapped};
@@ -58,7 +59,8 @@ pub(crate) enum Export {
 }
 
 /// The meaning of a word of `outcomes`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, JsonSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, JsonSchema, IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 #[serde(rename_all = "kebab-case")]
 #[schemars(inline, description = "")]
 pub(crate) enum Reported {
@@ -75,12 +77,7 @@ pub(crate) enum Reported {
 impl Reported {
     /// Its word in `outcomes`.
     pub(crate) fn word(self) -> &'static str {
-        match self {
-            Reported::Committed => "committed",
-            Reported::Aborted => "aborted",
-            Reported::Open => "open",
-            Reported::Ended => "ended",
-        }
+        self.into()
     }
 }
 

@@ -1,10 +1,10 @@
 //! Explanations of anomalies in replicas that must converge.
 
 use danso_vocab::compact::{CompactCollect, CompactSort};
+use danso_vocab::words::counted_as;
 use danso_vocab::{Op, Value};
 
 use super::{Claim, Said, elements, lives, precedes};
-use crate::brief::counted;
 
 /// The state that a read shows.
 fn state(read: &Op<'_>) -> Value {
@@ -52,8 +52,8 @@ fn sums(s: &Said<'_>) -> [i64; 3] {
 fn is_off(s: &Said<'_>) -> bool {
     let [acknowledged, low, high] = sums(s);
     let (state, off) = (state(&s.op("read")).int().unwrap(), s.text("off"));
-    let missing = format!("{high}: {} missing", counted(low - state, "is", "are"));
-    let many = format!("{high}: {} too many", counted(state - high, "is", "are"));
+    let missing = format!("{high}: {} missing", counted_as(low - state, "is", "are"));
+    let many = format!("{high}: {} too many", counted_as(state - high, "is", "are"));
     state == s.int("v")
         && acknowledged == s.int("sum")
         && (off == missing && state < low
@@ -156,8 +156,8 @@ pub const REPLICAS: &[Claim] = &[
         holds: |s| {
             let [acknowledged, low, high] = sums(s);
             let state = state(&s.op("read")).int().unwrap();
-            let missing = format!("{} missing", counted(low - state, "is", "are"));
-            let many = format!("{} too many", counted(state - high, "is", "are"));
+            let missing = format!("{} missing", counted_as(low - state, "is", "are"));
+            let many = format!("{} too many", counted_as(state - high, "is", "are"));
             acknowledged == s.int("sum")
                 && low == high
                 && state == s.int("v")

@@ -15,7 +15,6 @@ mod tests;
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
-use danso_checkers_common::brief::counted;
 use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::known::{self, Fit, KnownOps};
 use danso_checkers_common::limits::{CheckError, poll_stop};
@@ -24,6 +23,7 @@ use danso_checkers_common::numbering::stored;
 use danso_checkers_common::objects::{Object, judge_each, time_phrase};
 use danso_vocab::compact::CompactCollect;
 use danso_vocab::event::note;
+use danso_vocab::words::counted_as;
 use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, Status, UnknownCause, Value};
 use rustc_hash::FxHashMap;
 
@@ -129,8 +129,8 @@ impl Bank {
         let builder =
             judge_each(history, &["read", "transfer"], "there is no transfer and no read", judge);
         builder.finish(self.name(), |builder| {
-            let snapshots = counted(builder.stat("snapshots"), "snapshot has", "snapshots have");
-            let transfers = counted(builder.stat("transfers"), "transfer", "transfers");
+            let snapshots = counted_as(builder.stat("snapshots"), "snapshot has", "snapshots have");
+            let transfers = counted_as(builder.stat("transfers"), "transfer", "transfers");
             match self.total.is_some() {
                 true => format!(
                     "{snapshots} the total of the initial balances after {transfers}"

@@ -1,9 +1,9 @@
 //! [`Echo`]: every result equals its argument.
 
-use danso_checkers_common::brief::counted;
 use danso_checkers_common::finding::{FindingBuilder, anomaly};
 use danso_checkers_common::known::{Fit, KnownOps};
 use danso_checkers_common::limits::{CheckError, poll_stop};
+use danso_vocab::words::counted_as;
 use danso_vocab::{Checker, Finding, History, Limits, Op};
 
 /// `echo value -> value`. Anomaly: `wrong-echo`, a result that differs from its argument.
@@ -53,7 +53,7 @@ impl Echo {
         match builder.stat("answers") {
             0 => Err(CheckError::Input("no request was answered".to_owned())),
             n => Ok(builder.finish(self.name(), |_| {
-                counted(n, "answer repeats its request", "answers repeat their requests")
+                counted_as(n, "answer repeats its request", "answers repeat their requests")
             })),
         }
     }

@@ -16,7 +16,6 @@ mod tests;
 
 use std::borrow::Cow;
 
-use danso_checkers_common::brief::counted;
 use danso_checkers_common::finding::{FindingBuilder, anomaly};
 use danso_checkers_common::index::Row;
 use danso_checkers_common::known::{Fit, KnownOps};
@@ -24,6 +23,7 @@ use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::numbering::{Numbering, entry, stored};
 use danso_checkers_common::objects::describe;
 use danso_vocab::compact::CompactSort;
+use danso_vocab::words::counted_as;
 use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, Status, UnknownCause, Value};
 use rustc_hash::{FxHashMap, FxHashSet};
 
@@ -89,9 +89,9 @@ impl LongFork {
             let [reads, groups, writes] = ["reads", "groups", "writes"].map(|it| builder.stat(it));
             format!(
                 "{} of {} of keys saw {} in one order each",
-                counted(reads, "read", "reads"),
-                counted(groups, "group", "groups"),
-                counted(writes, "write", "writes")
+                counted_as(reads, "read", "reads"),
+                counted_as(groups, "group", "groups"),
+                counted_as(writes, "write", "writes")
             )
         })
     }

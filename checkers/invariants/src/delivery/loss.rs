@@ -1,12 +1,12 @@
 //! Messages that were acknowledged and never delivered.
 
-use danso_checkers_common::brief::counted;
 use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::index::Row;
 use danso_checkers_common::late::MISSING;
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::marks;
 use danso_checkers_common::objects::of_key;
+use danso_vocab::words::counted_as;
 use danso_vocab::{Limits, Op, Status};
 use index_vec::IndexVec;
 
@@ -159,7 +159,7 @@ fn judge(
         builder.undecided(|| format!(
             "{lost} acknowledged {messages}{} never came, but {} of unknown outcome may have taken {them}",
             name(drained_by),
-            counted(crashed, "dequeue", "dequeues"),
+            counted_as(crashed, "dequeue", "dequeues"),
         ));
         return;
     }
@@ -210,7 +210,7 @@ fn lost_message(
     if crashed > 0 {
         because += &format!(
             "; {lost} messages are missing, and only {} of unknown outcome may have taken one each",
-            counted(crashed, "dequeue", "dequeues")
+            counted_as(crashed, "dequeue", "dequeues")
         );
     }
     rows.extend(got);

@@ -28,10 +28,10 @@ mod parse;
 mod tests;
 mod visibility;
 
-use danso_checkers_common::brief::counted;
 use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::known::{Fit, KnownOps};
 use danso_checkers_common::limits::CheckError;
+use danso_vocab::words::counted_as;
 use danso_vocab::{History, Limits, Op, Time};
 
 use consumers::Consumers;
@@ -123,19 +123,19 @@ pub(super) fn unchecked(builder: &FindingBuilder) -> String {
             0 => {}
             n => parts.push(format!(
                 "{} messages {when}",
-                counted(n, "poll that skips or repeats", "polls that skip or repeat")
+                counted_as(n, "poll that skips or repeats", "polls that skip or repeat")
             )),
         }
     }
     match builder.stat("unknown-polls") {
         0 => {}
-        n => parts.push(format!("{} of unknown outcome", counted(n, "poll", "polls"))),
+        n => parts.push(format!("{} of unknown outcome", counted_as(n, "poll", "polls"))),
     }
     if let n @ 1.. = builder.stat("consumed-twice") {
         parts.push(format!(
             "{} that two committed transactions consumed; if transactions commit the offsets of \
              their polls, pass --param exactly-once=true",
-            counted(n, "message", "messages")
+            counted_as(n, "message", "messages")
         ));
     }
     if parts.is_empty() { String::new() } else { format!("; not checked: {}", parts.join("; ")) }

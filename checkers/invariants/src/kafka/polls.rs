@@ -1,10 +1,10 @@
 //! The messages that polls show, and those they skip.
 
-use danso_checkers_common::brief::counted;
 use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::objects::{retyped, type_mismatch};
 use danso_vocab::compact::CompactSort;
+use danso_vocab::words::counted_as;
 use danso_vocab::{History, Limits, Op, Status, Time, Value};
 use rustc_hash::FxHashMap;
 
@@ -207,7 +207,7 @@ fn unpolled(
     }
     if open > 0 {
         builder.undecided(|| {
-            let open = counted(open, "acknowledged message", "acknowledged messages");
+            let open = counted_as(open, "acknowledged message", "acknowledged messages");
             format!(
                 "no poll shows {open} of log {key}, and no final poll covers that part of the log"
             )

@@ -7,11 +7,12 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use danso_checkers_common::brief::{brief, joined};
+use danso_checkers_common::brief::brief;
 use danso_checkers_common::finding::anomaly;
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::objects::of_key;
 use danso_vocab::compact::btree_set;
+use danso_vocab::words::joined;
 use danso_vocab::{Anomaly, History, Limits, Op};
 use rustc_hash::FxHashSet;
 

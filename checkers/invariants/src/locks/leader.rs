@@ -6,12 +6,12 @@
 //! terms that one client observes never decrease; if reads are promised to be linearizable, this
 //! also holds for consecutive observations of different clients.
 
-use danso_checkers_common::brief::counted;
 use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::known::{Fit, KnownOps};
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::numbering::stored;
 use danso_checkers_common::objects::{Object, describe, judge_each};
+use danso_vocab::words::counted_as;
 use danso_vocab::{Checker, Finding, History, Limits, Op, Process, UnknownCause, Value};
 use rustc_hash::FxHashMap;
 
@@ -69,8 +69,8 @@ impl Checker for Leader {
             let [seen, terms] = ["observations", "terms"].map(|name| builder.stat(name));
             format!(
                 "{} of {} named one leader each",
-                counted(seen, "observation", "observations"),
-                counted(terms, "term", "terms")
+                counted_as(seen, "observation", "observations"),
+                counted_as(terms, "term", "terms")
             )
         });
         KNOWN.check(history, fit, || finding)

@@ -17,13 +17,13 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use danso_checkers_common::brief::counted;
 use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::known::{Fit, KnownOps};
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::marks;
 use danso_checkers_common::objects::{Object, describe, judge_each};
 use danso_vocab::compact::CompactSort;
+use danso_vocab::words::counted_as;
 use danso_vocab::{
     Anomaly, Checker, Finding, History, Limits, Op, Process, Status, Time, UnknownCause, Value,
 };
@@ -84,18 +84,18 @@ impl Checker for LeaseLock {
         let finding = builder.finish(self.name(), |builder| {
             let on = if locks > 1 { format!(" of {locks} locks") } else { String::new() };
             let [acquired, accepted] = ["acquired", "accepted"].map(|name| builder.stat(name));
-            let mut reason = format!("{}{on} never had two holders", counted(acquired, "acquisition", "acquisitions"));
+            let mut reason = format!("{}{on} never had two holders", counted_as(acquired, "acquisition", "acquisitions"));
             if accepted > 0 {
                 reason += &format!(
                     ", and the {} never had a smaller token than one before",
-                    counted(accepted, "accepted write", "accepted writes")
+                    counted_as(accepted, "accepted write", "accepted writes")
                 );
             }
             match builder.stat("without-token") {
                 0 => {}
                 n if n == acquired => reason += "; fencing tokens were not checked, since no acquire returned one",
                 n => {
-                    let some = counted(n, "acquisition", "acquisitions");
+                    let some = counted_as(n, "acquisition", "acquisitions");
                     reason += &format!("; fencing tokens were not checked for {some} that returned none");
                 }
             }

@@ -8,11 +8,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use danso_checkers_common::brief::joined;
 use danso_checkers_common::finding::anomaly;
 use danso_checkers_common::limits::{CheckError, check_time};
 use danso_checkers_common::objects::describe;
 use danso_vocab::compact::CompactCollect;
+use danso_vocab::words::joined;
 use danso_vocab::{Anomaly, Limits, Op, Value};
 use rustc_hash::{FxHashMap, FxHashSet};
 

@@ -18,10 +18,10 @@
 
 use std::iter::successors;
 
-use danso_checkers_common::brief::joined;
 use danso_checkers_common::index::OptionIdx;
 use danso_checkers_common::limits::CheckError;
 use danso_vocab::Status;
+use danso_vocab::words::joined;
 use index_vec::{IndexVec, index_vec};
 use rustc_hash::{FxHashMap, FxHashSet};
 

@@ -36,12 +36,13 @@ mod words;
 use std::time::Duration;
 
 use counterexample::Failure;
-use danso_checkers_common::brief::{brief, joined};
+use danso_checkers_common::brief::brief;
 use danso_checkers_common::index::Row;
 use danso_checkers_common::marks;
 use danso_checkers_common::minimize::minimize;
 use danso_vocab::codec::mark::{Mark, MarkKind};
 use danso_vocab::compact::CompactSort;
+use danso_vocab::words::joined;
 use danso_vocab::{Anomaly, History, Op, RegisterAccess, Ret, Status, Value};
 use expected::Expected;
 

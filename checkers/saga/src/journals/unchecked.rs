@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use danso_checkers_common::brief::joined;
+use danso_vocab::words::joined;
 
 use super::timestamps::Timestamps;
 

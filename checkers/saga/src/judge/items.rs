@@ -11,8 +11,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use danso_checkers_common::brief::{brief, joined};
+use danso_checkers_common::brief::brief;
 use danso_vocab::compact::CompactCollect;
+use danso_vocab::words::joined;
 
 use super::case::Case;
 use super::violation::Mark;

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use danso_checkers_common::brief::{brief, joined};
+use danso_checkers_common::brief::brief;
 use danso_vocab::Finding;
 use danso_vocab::compact::CompactSort;
-use danso_vocab::words::counted;
+use danso_vocab::words::{counted, joined};
 
 use crate::effects::log::Log;
 use crate::judge::tally::AnomalyTally;

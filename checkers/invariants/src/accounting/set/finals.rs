@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use danso_checkers_common::brief::{counted, joined};
 use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::late::MISSING;
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::marks;
 use danso_checkers_common::objects::{Object, time_phrase};
 use danso_vocab::compact::CompactSort;
+use danso_vocab::words::{counted_as, joined};
 use danso_vocab::{Anomaly, History, Limits, NodeId, Op, OpId};
 
 use super::super::elements::{Element, ElementIdx, ElementSet, Elements, loss_marks, shown};
@@ -258,7 +258,7 @@ impl<'h> FinalReads<'h> {
                 let (of, id, count) = (
                     object.of_key(),
                     last.read.id(),
-                    counted(unread.len(), "element was", "elements were"),
+                    counted_as(unread.len(), "element was", "elements were"),
                 );
                 format!(
                     "the last read{of} ({id}) began before {count} acknowledged \

@@ -7,9 +7,9 @@
 //! Kosaraju's algorithm finds the strongly connected components in reverse topological order, in
 //! O(transactions + messages polled).
 
-use danso_checkers_common::brief::joined;
 use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::limits::{CheckError, poll_stop};
+use danso_vocab::words::joined;
 use danso_vocab::{Limits, Op, Status, Value};
 use petgraph::algo::kosaraju_scc;
 use petgraph::graph::{DiGraph, NodeIndex};

@@ -6,8 +6,8 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use danso_checkers_common::brief::joined;
 use danso_vocab::Value;
+use danso_vocab::words::joined;
 
 /// The text that stands for any value inside an expected result. As the name of a field with that
 /// value, it stands for any further fields.

@@ -1,7 +1,8 @@
 //! [`Expected`]: the results that a model allows in place of the one that was observed.
 
-use danso_checkers_common::brief::{brief, joined};
+use danso_checkers_common::brief::brief;
 use danso_vocab::Value;
+use danso_vocab::words::joined;
 
 use super::super::object::stepper::StateIdx;
 use super::super::object::{ClassIdx, Item, Object};

@@ -1,10 +1,11 @@
 //! [`Orders`]: the possible orders of a few operations, each as long as possible.
 
-use danso_checkers_common::brief::{brief, joined};
+use danso_checkers_common::brief::brief;
 use danso_checkers_common::index::Row;
 use danso_vocab::OpId;
 use danso_vocab::compact::CompactSort;
 use danso_vocab::figure::{Figure, Order, OrderStep};
+use danso_vocab::words::joined;
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::super::object::stepper::StateIdx;

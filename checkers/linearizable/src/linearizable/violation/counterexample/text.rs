@@ -1,8 +1,9 @@
 //! The sentence, the lines and the figure of a counterexample.
 
-use danso_checkers_common::brief::{brief, joined};
+use danso_checkers_common::brief::brief;
 use danso_checkers_common::marks;
 use danso_vocab::compact::CompactSort;
+use danso_vocab::words::joined;
 use danso_vocab::{Anomaly, Value};
 use rustc_hash::FxHashSet;
 
