@@ -30,6 +30,12 @@ fn the_readme_has_fewer_than_1000_words() {
     assert!(words < 1000, "the README has {words} words: move details into the manual");
 }
 
+#[test]
+fn the_architecture_has_at_most_2500_words() {
+    let words = word_count("ARCHITECTURE.md");
+    assert!(words <= 2500, "ARCHITECTURE.md has {words} words: move details into their modules");
+}
+
 /// Fails unless the blocks of a guide with these beginnings have only lines of a file, without their comments.
 fn assert_excerpts(guide: &str, beginnings: &[&str], file: &str) {
     let read = |path: &str| std::fs::read_to_string(project().join(path)).unwrap();
