@@ -3,6 +3,7 @@
 
 pub mod exports;
 pub mod imports;
+pub mod released;
 pub mod source;
 pub mod wording;
 pub mod words;

@@ -5,6 +5,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use danso_tidy::released::is_released;
 use danso_tidy::source::{Kind, pieces, product};
 use danso_tidy::wording::searches;
 use danso_tidy::words::{BANNED, BANNED_IN_TEXTS, banned};
@@ -26,7 +27,7 @@ fn files(extension: &str) -> Vec<(String, String)> {
     let names = String::from_utf8(output.stdout).unwrap();
     let read =
         |name: &str| Some((name.to_owned(), std::fs::read_to_string(root().join(name)).ok()?));
-    let files: Vec<_> = names.lines().filter_map(read).collect();
+    let files: Vec<_> = names.lines().filter(|name| !is_released(name)).filter_map(read).collect();
     assert!(!files.is_empty(), "git lists no *.{extension} files");
     files
 }

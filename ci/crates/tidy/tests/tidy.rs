@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use cargo_metadata::{DependencyKind, Metadata, MetadataCommand, Package, PackageId};
+use danso_tidy::released::is_released;
 
 /// The allowed imports between crates, in the product (tests may import any crate of the
 /// workspace).
@@ -222,7 +223,7 @@ fn sources() -> Vec<(PathBuf, String)> {
             let is_built = name == "target" && folder.join("Cargo.toml").exists();
             if path.is_dir() && !is_built && name != "danso-runs" && !name.starts_with('.') {
                 todo.push(path);
-            } else if name.ends_with(".rs") {
+            } else if name.ends_with(".rs") && !is_released(&path.to_string_lossy()) {
                 let text = std::fs::read_to_string(&path).unwrap();
                 files.push((path, text));
             }

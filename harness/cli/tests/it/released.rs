@@ -11,6 +11,7 @@ use danso::vocab::{Event, Time};
 
 use crate::harness::{danso, project, results};
 
+mod apps;
 mod hunts;
 mod later;
 #[allow(deprecated, unused_imports, reason = "these names were released")]

@@ -1,4 +1,4 @@
-//! The shards, regression tests and merged corpus of d3d07adc, the first release that has them.
+//! The shards, regression tests and merged corpus of each release since d3d07adc.
 
 use std::path::Path;
 
@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::later::{copy, read_json};
 use crate::harness::{conclusive, danso, shell, turn};
 
-const RELEASE: &str = "d3d07adc";
+const RELEASES: [&str; 2] = ["d3d07adc", "1d9f9a9b"];
 
 /// The call at which both recorded shards found a new bug, and the test that the first one wrote.
 const CALL: &str = "shop -> bank POST /points";
@@ -15,28 +15,31 @@ const TEST_OF_CALL: &str = "nights/shop-check-violated.toml";
 
 #[test]
 fn stored_shards_are_merged() {
-    let dir = copy(RELEASE);
-    let dir = dir.path();
-    danso(dir, &["report", "shards"]).exits(1);
-    let suite = read_json(&dir.join("danso-report/suite.json"));
-    let tests = suite["tests"].as_array().unwrap();
-    let outcomes: Value = tests.iter().map(|it| json!([it["name"], it["outcome"]])).collect();
-    let finding = format!("shop: new: check-violated: nothing is booked twice ({CALL})");
-    let expected = json!([
-        ["a", "passed"],
-        ["c", "failed"],
-        ["b", "passed"],
-        [finding, "failed"],
-        ["shop: known: nights/known.toml", "skipped"]
-    ]);
-    assert_eq!(outcomes, expected);
-    for test in tests.iter().filter(|it| it["outcome"] == "failed") {
-        assert_eq!(test["tries"][0]["explanation"]["name"], "check-violated");
-    }
-    assert_eq!(shell(dir, "find danso-report/tests -type f -printf %P").out, TEST_OF_CALL);
+    for release in RELEASES {
+        println!("{release}");
+        let dir = copy(release);
+        let dir = dir.path();
+        danso(dir, &["report", "shards"]).exits(1);
+        let suite = read_json(&dir.join("danso-report/suite.json"));
+        let tests = suite["tests"].as_array().unwrap();
+        let outcomes: Value = tests.iter().map(|it| json!([it["name"], it["outcome"]])).collect();
+        let finding = format!("shop: new: check-violated: nothing is booked twice ({CALL})");
+        let expected = json!([
+            ["a", "passed"],
+            ["c", "failed"],
+            ["b", "passed"],
+            [finding, "failed"],
+            ["shop: known: nights/known.toml", "skipped"]
+        ]);
+        assert_eq!(outcomes, expected);
+        for test in tests.iter().filter(|it| it["outcome"] == "failed") {
+            assert_eq!(test["tries"][0]["explanation"]["name"], "check-violated");
+        }
+        assert_eq!(shell(dir, "find danso-report/tests -type f -printf %P").out, TEST_OF_CALL);
 
-    danso(dir, &["report", "shards/suite-2"]).exits(2).says("missing: `1/2`");
-    danso(dir, &["report", "shards/hunt-2"]).exits(1).says("missing: `1/2`");
+        danso(dir, &["report", "shards/suite-2"]).exits(2).says("missing: `1/2`");
+        danso(dir, &["report", "shards/hunt-2"]).exits(1).says("missing: `1/2`");
+    }
 }
 
 /// Makes the bug of a regression test a known one, which a hunt of `hunted` must reproduce and tolerate.
@@ -53,38 +56,48 @@ fn tolerate(dir: &Path, test: &str, hunted: &str, corpus: &str) {
 
 #[test]
 fn a_shrunk_test_shows_its_bug_and_passes_with_the_fix() {
-    let (_turn, dir, test) = (turn(), copy(RELEASE), "memory-shrunk.toml");
-    conclusive(|| danso(dir.path(), &["run", test, "--set", "target.env.MODE=durable"])).exits(0);
-    tolerate(dir.path(), test, "memory.toml", "new-corpus");
+    for release in RELEASES {
+        println!("{release}");
+        let (_turn, dir, test) = (turn(), copy(release), "memory-shrunk.toml");
+        conclusive(|| danso(dir.path(), &["run", test, "--set", "target.env.MODE=durable"]))
+            .exits(0);
+        tolerate(dir.path(), test, "memory.toml", "new-corpus");
+    }
 }
 
 #[test]
 fn the_test_of_a_pair_shows_its_bug_and_passes_with_the_fix() {
-    let (_turn, dir, test) = (turn(), copy(RELEASE), "account-deposit-deposit.toml");
-    danso(dir.path(), &["run", test, "--set", "target.env.MODE=lock"]).exits(0);
-    tolerate(dir.path(), test, "account.toml", "pairs-corpus");
+    for release in RELEASES {
+        println!("{release}");
+        let (_turn, dir, test) = (turn(), copy(release), "account-deposit-deposit.toml");
+        danso(dir.path(), &["run", test, "--set", "target.env.MODE=lock"]).exits(0);
+        tolerate(dir.path(), test, "account.toml", "pairs-corpus");
+    }
 }
 
 #[test]
 fn a_hunt_continues_with_the_test_and_the_merged_corpus_of_shards() {
-    let (_turn, dir) = (turn(), copy(RELEASE));
-    let dir = dir.path();
-    if danso(dir, &["plan", TEST_OF_CALL]).lacks_fault() {
-        return;
-    }
-    let paths = shell(dir, "ls merged-corpus/shop/hunt-*.json").out;
-    let indexes: Vec<_> = paths.lines().map(|path| read_json(&dir.join(path))).collect();
-    assert_eq!(indexes.len(), 2);
-    tolerate(dir, TEST_OF_CALL, "nights/shop.toml", "merged-corpus");
+    for release in RELEASES {
+        println!("{release}");
+        let (_turn, dir) = (turn(), copy(release));
+        let dir = dir.path();
+        if danso(dir, &["plan", TEST_OF_CALL]).lacks_fault() {
+            return;
+        }
+        let paths = shell(dir, "ls merged-corpus/shop/hunt-*.json").out;
+        let indexes: Vec<_> = paths.lines().map(|path| read_json(&dir.join(path))).collect();
+        assert_eq!(indexes.len(), 2);
+        tolerate(dir, TEST_OF_CALL, "nights/shop.toml", "merged-corpus");
 
-    let merged = read_json(&dir.join("merged-corpus/shop/corpus.json"));
-    let schedules = merged["schedules"].as_array().unwrap();
-    let experiments = |index: &Value| -> Vec<Value> {
-        let cells = index["crash_points"]["shop"][CALL]["cells"].as_array().unwrap();
-        cells.iter().map(|it| json!([it["action"], it["anomalies"]])).collect()
-    };
-    for index in &indexes {
-        assert!(schedules.iter().any(|it| it["hash"] == index["schedules"][0]["hash"]));
-        assert_eq!(experiments(&merged), experiments(index));
+        let merged = read_json(&dir.join("merged-corpus/shop/corpus.json"));
+        let schedules = merged["schedules"].as_array().unwrap();
+        let experiments = |index: &Value| -> Vec<Value> {
+            let cells = index["crash_points"]["shop"][CALL]["cells"].as_array().unwrap();
+            cells.iter().map(|it| json!([it["action"], it["anomalies"]])).collect()
+        };
+        for index in &indexes {
+            assert!(schedules.iter().any(|it| it["hash"] == index["schedules"][0]["hash"]));
+            assert_eq!(experiments(&merged), experiments(index));
+        }
     }
 }

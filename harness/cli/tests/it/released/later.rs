@@ -5,14 +5,15 @@ use std::time::Duration;
 
 use danso::Test;
 use danso::vocab::Verdict;
+use danso::vocab::codec::mark::{Mark, MarkKind};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::harness::{conclusive, counted, danso, project, results, shell, turn};
 
 /// The commits, and the numbers of their run folders.
-const RELEASES: [(&str, usize); 4] =
-    [("61b86b71", 10), ("35cfd464", 16), ("82139489", 20), ("d3d07adc", 30)];
+const RELEASES: [(&str, usize); 5] =
+    [("61b86b71", 10), ("35cfd464", 16), ("82139489", 20), ("d3d07adc", 30), ("1d9f9a9b", 35)];
 
 /// The call of the recorded shop.
 const CALL: &str = "shop -> payments POST /charges";
@@ -25,7 +26,8 @@ fn folder() -> PathBuf {
 pub(super) fn copy(release: &str) -> TempDir {
     let dir = tempfile::tempdir().unwrap();
     let copy = format!("cp -R '{}'/{{{release},system}}/* .", folder().display());
-    shell(dir.path(), &format!("{copy}; sed -i \"s,/tmp/example,$PWD,g\" */plan.json")).exits(0);
+    let relocate = r#"find . -name plan.json -exec sed -i "s,/tmp/example,$PWD,g" {} +"#;
+    shell(dir.path(), &format!("{copy}; {relocate}")).exits(0);
     dir
 }
 
@@ -52,6 +54,31 @@ fn exit_code(results: &Value) -> i32 {
     ["valid", "invalid", "unknown"].iter().position(|it| results["verdict"] == *it).unwrap() as i32
 }
 
+/// The stored judgement, without the wording of its doubts.
+fn doubts_and_evidence(results: &Value) -> Value {
+    let mut judgement = results["judgement"].clone();
+    for doubt in judgement["doubts"].as_array_mut().unwrap() {
+        *doubt = json!([doubt["rule"], doubt["cause"]]);
+    }
+    json!([judgement["doubts"], judgement["valid_as_performed"], judgement["anomalies"]])
+}
+
+/// Checks a stored run again, compares the results with the stored ones, and writes its report.
+pub(super) fn assert_keeps_verdict(dir: &Path, name: &str) {
+    let stored = results(&dir.join(name));
+    let checked = danso(dir, &["check", name, "--json", "--trust"]);
+    checked.exits(exit_code(&stored));
+    let checked: Value = serde_json::from_str(&checked.out).unwrap();
+    assert_eq!(judgement(&checked), judgement(&stored));
+    if stored.get("explanations").is_some() {
+        assert_eq!(explanations(&checked), explanations(&stored));
+    }
+    if stored.get("judgement").is_some() {
+        assert_eq!(doubts_and_evidence(&checked), doubts_and_evidence(&stored));
+    }
+    danso(dir, &["report", name]).exits(0);
+}
+
 #[test]
 fn run_folders_keep_their_verdicts() {
     for (release, count) in RELEASES {
@@ -61,15 +88,7 @@ fn run_folders_keep_their_verdicts() {
         assert_eq!(names.lines().count(), count);
         for name in names.lines() {
             println!("{release}/{name}");
-            let stored = results(&dir.join(name));
-            let checked = danso(dir, &["check", name, "--json", "--trust"]);
-            checked.exits(exit_code(&stored));
-            let checked: Value = serde_json::from_str(&checked.out).unwrap();
-            assert_eq!(judgement(&checked), judgement(&stored));
-            if stored.get("explanations").is_some() {
-                assert_eq!(explanations(&checked), explanations(&stored));
-            }
-            danso(dir, &["report", name]).exits(0);
+            assert_keeps_verdict(dir, name);
         }
         for name in ["append", "rate"] {
             danso(dir, &["verify", &format!("{name}/certificate.json"), name]).exits(0);
@@ -134,6 +153,19 @@ fn stored_plans_keep_their_operations_and_schedules() {
     replay("35cfd464", "kills");
     replay("82139489", "read-only");
     replay("d3d07adc", "read-only");
+    replay("1d9f9a9b", "read-only");
+}
+
+/// The calls of a test file's workload depend on timing, so `replay` cannot compare them.
+#[test]
+fn stored_plans_keep_their_own_clients() {
+    let (_turn, dir) = (turn(), copy("1d9f9a9b"));
+    for (name, operation) in [("bundled-client", "write"), ("choices", "chunk")] {
+        let out = format!("runs-of-{name}");
+        counted(dir.path(), 30, &["replay", name, "-n", "1", "--out", &out]).exits(0);
+        let search = format!(r#"grep -rq --include history.jsonl '"f":"{operation}"' {out}"#);
+        shell(dir.path(), &search).exits(0);
+    }
 }
 
 #[test]
@@ -165,7 +197,7 @@ fn a_hunt_continues_from_a_stored_corpus() {
 
 #[test]
 fn a_hunt_keeps_the_calls_of_a_stored_corpus() {
-    for release in ["82139489", "d3d07adc"] {
+    for release in ["82139489", "d3d07adc", "1d9f9a9b"] {
         let (_turn, dir) = (turn(), copy(release));
         let corpus = || read_json(&dir.path().join("calls-corpus/fixed/corpus.json"));
         let before = corpus();
@@ -215,6 +247,21 @@ fn stored_evidence_is_on_the_screen_and_in_the_report() {
 }
 
 #[test]
+fn stored_doubts_and_connections_are_on_the_screen_and_in_the_report() {
+    let dir = copy("1d9f9a9b");
+    for (name, evidence) in [
+        ("bypass", "bypasses the proxies"),
+        ("half-open", "still had a half-open connection"),
+        ("lost-with-doubt", "fsync journal"),
+    ] {
+        danso(dir.path(), &["check", name]).says(evidence);
+        danso(dir.path(), &["report", name]).exits(0);
+        let page = std::fs::read_to_string(dir.path().join(name).join("report.html")).unwrap();
+        assert!(page.contains(evidence), "the report of {name} lacks `{evidence}`");
+    }
+}
+
+#[test]
 fn a_plan_with_unknown_rules_is_rejected() {
     let dir = copy("82139489");
     let path = dir.path().join("rate/plan.json");
@@ -250,6 +297,7 @@ fn json_fields_keep_their_names_and_types() {
         include_str!("35cfd464/json-fields.tsv"),
         include_str!("82139489/json-fields.tsv"),
         include_str!("d3d07adc/json-fields.tsv"),
+        include_str!("1d9f9a9b/json-fields.tsv"),
     ];
     for line in added.into_iter().flat_map(str::lines) {
         let words: Vec<_> = line.split('\t').collect();
@@ -261,7 +309,7 @@ fn json_fields_keep_their_names_and_types() {
 #[test]
 fn a_python_program_works() {
     let path = format!("PYTHONPATH='{}'", project().join("harness/python").display());
-    for release in ["35cfd464", "82139489", "d3d07adc"] {
+    for release in ["35cfd464", "82139489", "d3d07adc", "1d9f9a9b"] {
         let (_turn, dir) = (turn(), copy(release));
         shell(dir.path(), &format!("{path} DANSO_BIN=$DANSO python3 -B program.py")).exits(0);
     }
@@ -286,4 +334,19 @@ fn a_rust_program_runs_pairs_of_operations() {
     let results = report.assert_finds("impossible-state").results();
     let mut lines = results.findings.iter().flat_map(|it| &it.anomalies).flat_map(|it| &it.explain);
     assert!(lines.any(|line| line.starts_with("field: look")));
+}
+
+#[test]
+fn a_rust_program_reads_the_marks_of_an_anomaly() {
+    let stored = std::fs::read(folder().join("1d9f9a9b/lost/results.json")).unwrap();
+    let results = danso::vocab::codec::results::read(&stored).unwrap();
+    let anomalies = results.findings.iter().flat_map(|finding| &finding.anomalies);
+    let mut kinds = Vec::new();
+    for line in anomalies.flat_map(|anomaly| &anomaly.explain) {
+        if let Some(mark) = Mark::from_line(line) {
+            assert_eq!(&mark.kind.line(mark.op, &mark.label), line);
+            kinds.push(mark.kind);
+        }
+    }
+    assert!(kinds.contains(&MarkKind::Wrong), "{kinds:?}");
 }

@@ -216,3 +216,13 @@ const _: fn() -> std::process::ExitCode = danso::main;
 // d3d07adc
 const _: fn(&str, &std::collections::BTreeMap<String, danso::vocab::Value>) -> bool =
     danso::workloads::late::forbids_duplicates;
+
+// 1d9f9a9b. `exports.txt` has all items of this release, with their types.
+const _: () = {
+    use danso::vocab::codec::mark::{Mark, MarkKind};
+    use danso::workloads::late::converges;
+    use danso::workloads::queue::{INFERS_ACK, leave_out};
+    use danso::workloads::saga::SEPARATES_ITEMS;
+};
+const _: fn(danso::checkers::delivery::Delivery) -> danso::checkers::delivery::Delivery =
+    |checker| checker.acknowledged_if_possible().without_dead_letters();
