@@ -1,7 +1,5 @@
 //! The third stage: what the runs say about the verdict of the hunt.
 
 pub(crate) mod attribution;
-pub(crate) mod combinations;
 pub(crate) mod doubts;
-pub(crate) mod named;
 pub(crate) mod outcome;

@@ -3,6 +3,7 @@
 //! With `--until NAME`, the tests of other anomalies are neither shrunk nor confirmed.
 
 mod anomalies;
+mod combinations;
 mod ended;
 mod known;
 mod recovery;
@@ -23,7 +24,6 @@ use danso_vocab::{Value, Verdict};
 
 use crate::assess::doubts::Doubts;
 use crate::assess::outcome::{self, ActionTallies, ModeTallies};
-use crate::assess::{combinations, named};
 use crate::choose::search::{LEAST_TIME, PlanSearch};
 use crate::keep::bugs::FoundBugs;
 use crate::keep::narrow::DoubtfulRun;
@@ -33,6 +33,7 @@ use crate::keep::store::CorpusStore;
 use crate::run::Launcher;
 use crate::run::initial_data::InitialData;
 use crate::run::sometimes::Sometimes;
+use crate::system::named;
 use crate::{HuntObserver, HuntOptions, PreparedHunt, tests_folder};
 
 /// How often the screen is refreshed.

@@ -4,6 +4,7 @@ pub(crate) mod custom;
 pub(crate) mod leader_outage;
 mod limits;
 pub(crate) mod mode;
+pub(crate) mod named;
 mod power;
 pub(crate) mod selection;
 

@@ -13,7 +13,7 @@ use danso_vocab::stored::RunOptions;
 use super::anomalies::InvalidRun;
 use super::recovery::{Unconfirmed, lacks_recovery};
 use super::{HuntState, remove, replay};
-use crate::assess::{named, outcome};
+use crate::assess::outcome;
 use crate::choose::required::Required;
 use crate::choose::strategy::EndedRun;
 use crate::experiment::purpose::Proposal;
@@ -22,6 +22,7 @@ use crate::keep::narrow::DoubtfulRun;
 use crate::keep::symptoms;
 use crate::run::verdict::RunVerdict;
 use crate::run::{HuntRun, RunOutcome};
+use crate::system::named;
 
 /// After this many failures, and no history, the hunt ends.
 const MAX_FAILED_RUNS: u32 = 3;

@@ -43,7 +43,7 @@ fn hunt(seed: u64, budget: Duration) -> Option<(BTreeSet<String>, u32)> {
             .find(|it| it.action == PointAction::HalfOpen && is_at(it, "worker", "WITH next"));
         let all = &plan.schedule.injections;
         let faults = &Vec::from_iter(
-            all.iter().map(|it| assess::named::name(&it.fault, &search.system.kinds)),
+            all.iter().map(|it| system::named::name(&it.fault, &search.system.kinds)),
         );
         let observed = &Observation::simulated(Vec::new(), all.len(), plan.load.time).with_calls(
             &recorded,
