@@ -144,6 +144,11 @@ impl Outcome {
     }
 }
 
+/// The name of a test without its seed: the name of its combination.
+pub fn without_seed(name: &str, seed: u64) -> &str {
+    name.strip_suffix(&format!("/seed-{seed}")).unwrap_or(name)
+}
+
 impl Test {
     /// That of the run which decides its outcome.
     pub fn explanation(&self) -> Option<&Explanation> {

@@ -9,6 +9,7 @@ mod experiment;
 mod keep;
 mod run;
 mod runner;
+pub mod shards;
 mod system;
 #[cfg(test)]
 mod tests;

@@ -4,9 +4,10 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::{Args, ValueEnum};
-use danso_reports::suite::{Outcome, State, Suite, Test};
+use danso_reports::suite::{Outcome, Suite, Test};
 use danso_runner::common::error::usage;
 use danso_runner::plan::spec::duration;
+use danso_runner::run::outcome::verdict_of_suite;
 use danso_vocab::words::counted;
 
 use crate::commands::exit::Exit;
@@ -200,20 +201,15 @@ fn list_as_json(planned: &PlannedSuite) -> anyhow::Result<()> {
 
 /// The exit of a suite.
 fn exit(suite: &Suite) -> Exit {
-    let worst = suite.tests.iter().map(|test| match test.outcome {
-        Outcome::Error => Exit::Internal,
-        Outcome::Failed => Exit::Invalid,
-        Outcome::Unknown if !suite.unknown_passes => Exit::Unknown,
-        _ => Exit::Valid,
-    });
-    let ran = suite.tests.iter().any(|test| test.outcome.is_over());
-    // A test that was not run has not passed.
-    let whole = ran && suite.state == State::Ended;
-    worst.max().unwrap_or(Exit::Unknown).max(if whole { Exit::Valid } else { Exit::Unknown })
+    if suite.count(Outcome::Error) > 0 {
+        return Exit::Internal;
+    }
+    Exit::from_verdict(verdict_of_suite(suite))
 }
 
 #[cfg(test)]
 mod tests {
+    use danso_reports::suite::State;
 
     use super::*;
 

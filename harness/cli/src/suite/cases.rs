@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use danso_reports::suite::without_seed;
 use danso_runner::common::shell;
 use danso_runner::plan::options::TestOptions;
 use danso_runner::plan::spec::is_test_file;
@@ -70,16 +71,11 @@ impl TestCase {
     /// This case with another seed.
     pub(super) fn with_seed(&self, seed: u64) -> TestCase {
         let mut case = self.clone();
-        case.name = format!("{}/seed-{seed}", stem(&case.name, case.seed));
+        case.name = format!("{}/seed-{seed}", without_seed(&case.name, case.seed));
         case.seed = seed;
         case.args.seed = Some(seed);
         case
     }
-}
-
-/// A test's name without its seed: the name of its combination.
-pub(super) fn stem(name: &str, seed: u64) -> &str {
-    name.strip_suffix(&format!("/seed-{seed}")).unwrap_or(name)
 }
 
 /// The seed drawn as number `i` from the suite's.

@@ -1,26 +1,17 @@
-//! [`Shards`]: the folders of suites and hunts, merged into one suite. Each bug of a hunt becomes a
-//! test, and so does each reason why the shards are not a whole.
-//!
-//! They are not a whole if one is missing, unfinished, unreadable or there twice, or if they began
-//! more than a day apart. They must also agree in their number, their tests and options, the
-//! version of danso, and the `--seed` of a suite. A shard without tests does not affect the result.
-
-mod bugs;
+//! [`Shards`]: the folders of suites and hunts. It reads them for [`MergedShards`], and writes the merged
+//! report.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::path::{Component, Path, PathBuf};
 
-use danso_judge::system::listed;
+use anyhow::Context;
+use danso_hunt::shards::{MergedShards, NewTest, ShardHunt, suite_of_hunt};
 use danso_record::hunt::NEW_TESTS;
-use danso_record::shard::Shard;
-use danso_reports::hunt::{self, HuntResult};
-use danso_reports::suite::{self, Outcome, State, Suite, Test, Try};
+use danso_reports::hunt;
+use danso_reports::suite::{self, Outcome, Suite, Test, Try};
 use danso_runner::common::error::usage;
 use danso_runner::common::files::{children, relative};
-use danso_vocab::{Timestamp, Verdict};
 
-use self::bugs::MergedBugs;
 use super::store;
 
 const SUITE: &str = "suite.json";
@@ -31,9 +22,6 @@ const SOURCES: &str = "shards.txt";
 
 /// How far below the named folders shards are found.
 const MAX_DEPTH: usize = 6;
-
-/// Shards that began further apart may have tested different code.
-const MAX_SPREAD: Duration = Duration::from_secs(24 * 3600);
 
 /// See the [module](self).
 pub(crate) struct Shards {
@@ -105,42 +93,20 @@ impl Shards {
         let root = self
             .prepare(out)
             .map_err(|e| usage(format!("--out {}: {e}; name a new folder", out.display())))?;
-        let mut all = Suite { reproduce, state: State::Ended, ..Suite::default() };
-        let (mut wholes, mut bugs) =
-            (BTreeMap::<(String, bool), Vec<Shard>>::new(), MergedBugs::default());
-        all.tests.extend(self.empty.iter().map(|it| {
-            doubt(
-                &it.to_string_lossy(),
-                "it has no suite and no hunt: is a shard missing?".to_owned(),
-            )
-        }));
-        let mut starts = BTreeMap::<_, BTreeSet<String>>::new();
+        let mut merged = MergedShards::default();
+        for folder in &self.empty {
+            let why = "it has no suite and no hunt: is a shard missing?";
+            merged.add_doubt(&folder.to_string_lossy(), why.to_owned());
+        }
         for folder in &self.folders {
             match read(folder) {
-                Ok(part) => {
-                    // The suite of a folder has the name of its checkout, which may differ.
-                    let same = wholes.iter().find(|(_, all)| {
-                        all.first()
-                            .zip(part.shard)
-                            .is_some_and(|(a, b)| a.fingerprint == b.fingerprint)
-                    });
-                    let key = same
-                        .map_or((part.name.clone(), part.file.is_some()), |(key, _)| key.clone());
-                    if part.shard.is_some() {
-                        starts.entry(key.clone()).or_default().insert(part.started.clone());
-                    }
-                    wholes.entry(key).or_default().extend(part.shard);
-                    add(&mut all, part, (folder, &root), &mut bugs);
-                }
-                Err(why) => all.tests.push(doubt(&folder.to_string_lossy(), why)),
+                Ok(part) => add(&mut merged, part, folder, &root),
+                Err(why) => merged.add_doubt(&folder.to_string_lossy(), why),
             }
         }
-        for (key @ (name, _), shards) in &wholes {
-            let why = mismatch(shards).or_else(|| spread(starts.get(key)?));
-            all.tests.extend(why.map(|why| doubt(&format!("the shards of {name}"), why)));
-        }
-        all.name = Vec::from_iter(wholes.into_keys().map(|(name, _)| name)).join(", ");
-        let new_tests = bugs.conclude(&mut all.tests, out)?;
+        let (all, written) = merged.conclude();
+        let all = Suite { reproduce, ..all };
+        let new_tests = copy_tests(&written, out).with_context(|| out.display().to_string())?;
         store::write(&all, out, junit)?;
         Ok(Merged { suite: all, new_tests })
     }
@@ -162,17 +128,6 @@ impl Shards {
     }
 }
 
-/// A test that keeps the report from passing.
-fn doubt(name: &str, reason: String) -> Test {
-    Test {
-        name: name.to_owned(),
-        target: "shards".to_owned(),
-        outcome: Outcome::Unknown,
-        reason,
-        ..Test::default()
-    }
-}
-
 fn parse<T>(file: &Path, read: fn(&[u8]) -> Result<T, String>) -> Result<T, String> {
     let parsed =
         std::fs::read(file).map_err(|error| error.to_string()).and_then(|bytes| read(&bytes));
@@ -184,118 +139,52 @@ fn read(folder: &Path) -> Result<Suite, String> {
     if folder.join(SUITE).is_file() {
         return parse(&folder.join(SUITE), suite::read);
     }
-    let HuntResult {
-        name, seed, reproduce, started, took_ms, over, verdict, reason, shard, ..
-    } = parse(&folder.join(HUNT), hunt::read)?;
-    let (verdict, took) = (Verdict::from_word(&verdict), Duration::from_millis(took_ms));
-    let outcome = match verdict {
-        Some(Verdict::Invalid) => Outcome::Failed,
-        _ if !over => Outcome::Running,
-        Some(Verdict::Valid) => Outcome::Passed,
-        _ => Outcome::Unknown,
-    };
-    let tried = Try {
-        explanation: None,
-        outcome,
-        reason: reason.clone(),
-        verdict,
-        anomalies: Vec::new(),
-        took,
-        folder: Some(".".to_owned()),
-    };
-    let test = Test {
-        name: name.clone(),
-        target: name.clone(),
-        faults: "hunt".to_owned(),
-        seed,
-        reproduce,
-        expected: Verdict::Valid.to_string(),
-        outcome,
-        reason,
-        tries: vec![tried],
-        ..Test::default()
-    };
-    let state = if over { State::Ended } else { State::Running };
-    Ok(Suite { name, seed, started, took, state, shard, tests: vec![test], ..Suite::default() })
+    parse(&folder.join(HUNT), hunt::read).map(suite_of_hunt)
 }
 
 /// Adds the suite in `folder` to the report in `root`.
-fn add(all: &mut Suite, part: Suite, (folder, root): (&Path, &Path), bugs: &mut MergedBugs) {
-    if all.started.is_empty() || part.started < all.started {
-        (all.started, all.seed) = (part.started, part.seed);
+fn add(merged: &mut MergedShards, mut part: Suite, folder: &Path, root: &Path) {
+    let mut hunts = BTreeMap::new();
+    for (position, test) in part.tests.iter_mut().enumerate() {
+        if let Some(hunt) = read_hunt(test, position, folder).transpose() {
+            hunts.insert(position, hunt);
+        }
+        for link in test.tries.iter_mut().filter_map(|tried| tried.folder.as_mut()) {
+            let path: PathBuf = relative(root, folder).join(&link).components().collect();
+            *link = path.to_string_lossy().into_owned();
+        }
     }
-    all.took = all.took.saturating_add(part.took);
-    let shard = part.shard.map(|it| format!(", shard {it}")).unwrap_or_default();
-    let has_run = part.tests.iter().any(|it| it.outcome.is_over())
-        || part.tests.iter().all(|it| it.outcome == Outcome::Skipped);
-    let unfinished = match part.state {
-        State::Ended => (!has_run).then(|| "it had no time for any test".to_owned()),
-        State::Running => Some("it is still running, or was killed".to_owned()),
-        State::CutShort(why) => Some(why),
-    };
-    all.tests.extend(unfinished.map(|why| {
-        doubt(&format!("the end of {}{shard}", part.name), format!("it did not finish: {why}"))
-    }));
-    for (i, mut test) in part.tests.into_iter().enumerate() {
-        if test.outcome == Outcome::Running && test.tries.is_empty() {
-            match unfinished_hunt(folder, i) {
-                Ok(tries) => test.tries = tries,
-                Err(why) => all.tests.push(doubt(&test.name, why)),
-            }
-        }
-        let own = test.decisive().and_then(|it| Some(folder.join(it.folder.as_ref()?)));
-        for path in test.tries.iter_mut().filter_map(|it| it.folder.as_mut()) {
-            *path = relative(root, folder)
-                .join(&path)
-                .components()
-                .collect::<PathBuf>()
-                .to_string_lossy()
-                .into_owned();
-        }
-        if test.outcome == Outcome::Unknown && part.unknown_passes {
-            test.outcome = Outcome::Skipped;
-        }
-        if let Some(own) = own.filter(|it| it.join(HUNT).is_file()) {
-            match parse(&own.join(HUNT), hunt::read).map(|hunt| bugs.add(&test, hunt, &own)) {
-                Ok(true) => continue,
-                Ok(false) => test.name += &shard,
-                Err(why) => all.tests.push(doubt(&test.name, why)),
-            }
-        }
-        all.tests.push(test);
-    }
+    merged.add(part, hunts);
 }
 
-/// Why these shards are not a whole.
-fn mismatch(shards: &[Shard]) -> Option<String> {
-    let first = shards.first()?;
-    if let Some(other) =
-        shards.iter().find(|it| (it.count, it.fingerprint) != (first.count, first.fingerprint))
-    {
-        return Some(format!(
-            "{first} and {other} do not match: give all shards the same tests, options, number of shards and version of danso"
-        ));
+/// The results of the test at this position of a suite, if it is a hunt. A test that did not
+/// finish gets the tries that it had stored.
+fn read_hunt(test: &mut Test, position: usize, suite: &Path) -> Result<Option<ShardHunt>, String> {
+    if test.outcome == Outcome::Running && test.tries.is_empty() {
+        test.tries = unfinished_hunt(suite, position)?;
     }
-    let mut seen = BTreeSet::new();
-    if let Some(twice) = shards.iter().find(|it| !seen.insert(it.index)) {
-        return Some(format!(
-            "{twice} is there more than once: name only the folders of one night"
-        ));
-    }
-    let missing: Vec<_> = (1..=first.count)
-        .filter(|it| !seen.contains(it))
-        .map(|index| Shard { index, ..*first }.to_string())
-        .collect();
-    (!missing.is_empty())
-        .then(|| format!("missing: {}; run each, and name its folder too", listed(&missing)))
+    let folder = test.decisive().and_then(|tried| Some(suite.join(tried.folder.as_ref()?)));
+    let Some(folder) = folder.filter(|folder| folder.join(HUNT).is_file()) else { return Ok(None) };
+    Ok(Some(ShardHunt { results: parse(&folder.join(HUNT), hunt::read)?, folder }))
 }
 
-/// Why shards that began at these times are not those of one night.
-fn spread(starts: &BTreeSet<String>) -> Option<String> {
-    let (first, last) = starts.first().zip(starts.last())?;
-    let time = |text| Some(Timestamp::read(text)?.0.since_1970());
-    (time(last)?.saturating_sub(time(first)?) > MAX_SPREAD)
-        .then(|| format!("they began at {first} and at {last}: name only the folders of one night"))
+/// Copies new tests into the report in `out`, at their paths in the repository. Returns the copies.
+fn copy_tests(tests: &[NewTest], out: &Path) -> std::io::Result<Vec<PathBuf>> {
+    let mut copies = Vec::new();
+    for NewTest { file, hunt_folder } in tests {
+        let name = Path::new(file.file_name().unwrap_or_default());
+        let is_inside = file
+            .components()
+            .all(|component| matches!(component, Component::Normal(_) | Component::CurDir));
+        let source = hunt_folder.join(NEW_TESTS).join(name);
+        let copy = out.join(NEW_TESTS).join(if is_inside { file.as_path() } else { name });
+        if source.is_file() && !source.is_symlink() && !copies.contains(&copy) {
+            std::fs::create_dir_all(copy.parent().unwrap_or(out))?;
+            std::fs::copy(source, &copy)?;
+            copies.push(copy);
+        }
+    }
+    Ok(copies)
 }
 
 /// What the hunt of the test with this index had stored when its suite was killed, if it is a hunt.

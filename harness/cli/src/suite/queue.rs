@@ -3,10 +3,10 @@
 use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
 
-use danso_reports::suite::{Suite, Try};
+use danso_reports::suite::{Suite, Try, without_seed};
 use std::collections::BTreeMap;
 
-use super::cases::{TestCase, drawn_seed, stem};
+use super::cases::{TestCase, drawn_seed};
 use super::policy::{Arm, Policy};
 
 /// The time of a run besides its load: starting, healing, closing operations, checking.
@@ -121,7 +121,7 @@ impl TestQueue {
 
 fn arm(case: &TestCase, previous: Option<&Suite>) -> Arm {
     let of_it = |test: &&danso_reports::suite::Test| {
-        stem(&test.name, test.seed) == stem(&case.name, case.seed)
+        without_seed(&test.name, test.seed) == without_seed(&case.name, case.seed)
     };
     let earlier = previous.into_iter().flat_map(|suite| &suite.tests).filter(of_it);
     let tries: Vec<_> = earlier.flat_map(|test| &test.tries).collect();

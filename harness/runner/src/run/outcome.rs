@@ -1,8 +1,8 @@
-//! Whether a run passes as a test.
+//! Whether a run passes as a test, and whether a suite of them does.
 
 use danso_judge::expectation::expectation;
 use danso_record::Judgement;
-use danso_reports::suite::Outcome;
+use danso_reports::suite::{Outcome, State, Suite};
 use danso_vocab::{Plan, Verdict};
 
 /// The anomalies found, each name once.
@@ -30,4 +30,17 @@ pub fn judged(plan: &Plan, judgement: &Judgement, cut: Option<&str>) -> (Outcome
         }
         (Err(why), ..) => (Outcome::Failed, format!("{why}: {reason}")),
     }
+}
+
+/// The verdict of the worst test of a suite. One that had no run to judge is `unknown`.
+pub fn verdict_of_suite(suite: &Suite) -> Verdict {
+    let verdicts = suite.tests.iter().map(|test| match test.outcome {
+        Outcome::Failed => Verdict::Invalid,
+        outcome if suite.is_bad(outcome) => Verdict::Unknown,
+        _ => Verdict::Valid,
+    });
+    // A test that was not run has not passed.
+    let is_complete =
+        suite.state == State::Ended && suite.tests.iter().any(|test| test.outcome.is_over());
+    verdicts.fold(if is_complete { Verdict::Valid } else { Verdict::Unknown }, Verdict::max)
 }

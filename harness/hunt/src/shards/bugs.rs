@@ -1,15 +1,30 @@
 //! [`MergedBugs`]: the new and the known bugs of all shards, each once.
 
 use std::collections::BTreeMap;
-use std::path::{Component, Path, PathBuf};
+use std::path::PathBuf;
 
-use anyhow::Context;
-use danso_record::hunt::{KnownBug, NEW_TESTS};
+use danso_record::hunt::KnownBug;
 use danso_reports::hunt::{FoundResult, HuntResult};
-use danso_reports::suite::{Outcome, Test, Try};
+use danso_reports::suite::{Outcome, Test, Try, without_seed};
 use danso_runner::common::shell;
 use danso_vocab::Verdict;
 use danso_vocab::compact::CompactSort;
+
+/// The stored results of a hunt.
+pub struct ShardHunt {
+    /// Its hunt.json.
+    pub results: HuntResult,
+    /// Where that is.
+    pub folder: PathBuf,
+}
+
+/// A test that a hunt has written.
+pub struct NewTest {
+    /// Its path where the hunt ran.
+    pub file: PathBuf,
+    /// The folder of that hunt, which has a copy.
+    pub hunt_folder: PathBuf,
+}
 
 /// See the [module](self).
 #[derive(Default)]
@@ -38,27 +53,10 @@ impl NewBug {
             }
     }
 
-    /// Copies its new tests into the report in `out`, at their paths in the repository.
-    fn copy_tests(&self, out: &Path, copies: &mut Vec<PathBuf>) -> std::io::Result<()> {
-        for test in [&self.found]
-            .into_iter()
-            .chain(&self.found.related)
-            .filter_map(|it| it.test.as_deref().map(Path::new))
-        {
-            let name = Path::new(test.file_name().unwrap_or_default());
-            let is_inside =
-                test.components().all(|it| matches!(it, Component::Normal(_) | Component::CurDir));
-            let (from, to) = (
-                self.folder.join(NEW_TESTS).join(name),
-                out.join(NEW_TESTS).join(if is_inside { test } else { name }),
-            );
-            if from.is_file() && !from.is_symlink() && !copies.contains(&to) {
-                std::fs::create_dir_all(to.parent().unwrap_or(out))?;
-                std::fs::copy(from, &to)?;
-                copies.push(to);
-            }
-        }
-        Ok(())
+    fn tests(&self) -> impl Iterator<Item = NewTest> {
+        let findings = [&self.found].into_iter().chain(&self.found.related);
+        let files = findings.filter_map(|found| found.test.as_ref());
+        files.map(|file| NewTest { file: file.into(), hunt_folder: self.folder.clone() })
     }
 
     fn into_test(self) -> Test {
@@ -85,12 +83,11 @@ impl NewBug {
 
 impl MergedBugs {
     /// Adds the hunt of a test. Returns whether its bugs take the place of that test.
-    pub(super) fn add(&mut self, test: &Test, hunt: HuntResult, folder: &Path) -> bool {
+    pub(super) fn add(&mut self, test: &Test, hunt: ShardHunt) -> bool {
+        let ShardHunt { results: hunt, folder } = hunt;
         // The shards may have drawn different seeds.
-        let mut test = Test {
-            name: crate::suite::cases::stem(&test.name, test.seed).to_owned(),
-            ..test.clone()
-        };
+        let mut test =
+            Test { name: without_seed(&test.name, test.seed).to_owned(), ..test.clone() };
         for bug in hunt.known {
             let (known, _) = self
                 .known
@@ -109,24 +106,17 @@ impl MergedBugs {
         self.new.extend(hunt.found.into_iter().filter(|_| has_new).map(|found| NewBug {
             found,
             hunt: test.clone(),
-            folder: folder.to_owned(),
+            folder: folder.clone(),
         }));
         has_new
     }
 
-    /// Adds a test for each bug. Returns the new test files, which it copies into `out`.
-    ///
-    /// # Errors
-    /// If one cannot be copied.
-    pub(super) fn conclude(
-        mut self,
-        tests: &mut Vec<Test>,
-        out: &Path,
-    ) -> anyhow::Result<Vec<PathBuf>> {
+    /// Adds a test for each bug. Returns the new test files.
+    pub(super) fn conclude(mut self, tests: &mut Vec<Test>) -> Vec<NewTest> {
         self.new.compact_sort_by_key(|NewBug { found, .. }| {
             (found.cause.is_none(), found.test.is_none(), found.recurs.is_empty())
         });
-        let (mut distinct, mut copies) = (Vec::<NewBug>::new(), Vec::new());
+        let mut distinct = Vec::<NewBug>::new();
         for bug in self.new {
             match distinct.iter_mut().find(|it| it.includes(&bug)) {
                 Some(same) => {
@@ -137,12 +127,10 @@ impl MergedBugs {
                     names.retain(|it| !same.found.anomalies.contains(it));
                     same.found.anomalies.extend(names);
                 }
-                None => {
-                    bug.copy_tests(out, &mut copies).with_context(|| out.display().to_string())?;
-                    distinct.push(bug);
-                }
+                None => distinct.push(bug),
             }
         }
+        let new_tests = distinct.iter().flat_map(NewBug::tests).collect();
         tests.extend(distinct.into_iter().map(NewBug::into_test));
         tests.extend(self.known.into_values().map(|(bug, hunt)| Test {
             name: format!("{}: {}: {}", hunt.name, bug.status(), bug.test),
@@ -154,6 +142,6 @@ impl MergedBugs {
             tries: Vec::new(),
             ..hunt
         }));
-        Ok(copies)
+        new_tests
     }
 }
