@@ -1,9 +1,10 @@
 //! The last stage: what outlasts a hunt, its corpus and the tests of its findings.
 
-pub(crate) mod bugs;
+pub(crate) mod configuration;
 pub(crate) mod corpus;
 pub(crate) mod focus;
 pub(crate) mod narrow;
+pub(crate) mod queue;
 pub(crate) mod recorded;
 pub(crate) mod regression;
 pub(crate) mod reproducer;

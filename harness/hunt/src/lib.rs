@@ -2,6 +2,31 @@
 //! few seconds each, with different faults and loads. Schedules that show new coverage are kept
 //! and changed, as a coverage-guided fuzzer does with its inputs. Other runs try every action
 //! at every point that the nodes reach.
+//!
+//! `runner/workers.rs` starts the runs, each a `danso run` of a plan in its own process. The engine
+//! is not involved: everything is read from run folders. The results are a [`Hunt`].
+//!
+//! | module | job |
+//! | --- | --- |
+//! | `system/` | has the tests and their settings, and draws plans |
+//! | `choose/` | `search.rs` asks the strategies for the runs in the queue of `required.rs`, such as those of the first pass, and then in the order that `scheduler.rs` derives from its table of shares |
+//! | `experiment/` | what the strategies share: `sequence.rs` turns an experiment into injections, and `observe.rs` reads what became of it |
+//! | `run/` | performs a run; `verdict.rs` counts it by its stored judgement |
+//! | `assess/` | decides the verdict, in pure code: findings, known bugs, doubts, and the faults that the test names |
+//! | `keep/` | the corpus, in which `tally.rs` counts what was tried; a test of each finding (`regression.rs`); the cause of a doubt (`narrow.rs`). `recorded.rs` reads regression tests as bugs, and `focus.rs` gives their points separate runs |
+//! | `runner/` | reports events to `assess/`, and performs its actions |
+//! | [`shards`] | merges the results of shards |
+//!
+//! | in `choose/strategy/` | proposes |
+//! | --- | --- |
+//! | `each_fault.rs` | a turn for each kind of fault at each role |
+//! | `random/` | a new schedule (`novelty.rs`), or a mutation of one that the corpus keeps for its coverage points |
+//! | `points/` | a survey, which provokes situations (`setup.rs`); a chain of the experiments that `priority.rs` values most; a replay |
+//! | `calls/` | faults at calls between services |
+//! | `pairs.rs` | the pairs of operations with the fewest runs |
+//! | `replicas.rs` | a rotating majority, restarts while cut off, or actions over slow links |
+//!
+//! `tests.rs` simulates the choice of runs, and `assess/tests/` the verdict.
 
 mod assess;
 mod choose;
@@ -19,7 +44,7 @@ use std::time::Duration;
 
 use danso_engine::record::progress::Interrupt;
 use danso_engine::record::run_dir::RunDir;
-use danso_record::hunt::{Found, Hunt, KnownBug};
+use danso_record::hunt::{Found, Hunt};
 use danso_record::shard::Shard;
 use danso_runner::common::clock::now;
 use danso_runner::common::error::usage;
@@ -117,15 +142,7 @@ impl PreparedHunt {
             })?;
         let excluded = (0..system.modes()).flat_map(|mode| system.spec(mode).exclusions());
         let excluded = conditions::described(&excluded.copied().collect_set());
-        let reported = |bug: &RecordedBug| KnownBug {
-            test: bug.file.to_string_lossy().into_owned(),
-            anomalies: bug.symptoms.iter().cloned().collect(),
-            cause: bug.cause.to_string(),
-            times: 0,
-            reason: "its test has not run".to_owned(),
-        };
         let hunt = Hunt {
-            known_bugs: known.iter().map(reported).collect(),
             shard: options
                 .shard
                 .map(|shard| shard.of(&[definition(&options.test), options.guided.to_string()])),
@@ -137,7 +154,6 @@ impl PreparedHunt {
             known: corpus.points.len(),
             roles: FaultRole::ALL.map(|role| role.word().to_owned()).into(),
             verdict: danso_vocab::Verdict::Unknown,
-            reason: "the hunt has not ended".to_owned(),
             ..Hunt::default()
         };
         let mut search = PlanSearch::new(system, corpus, options.guided, seed, options.budget);

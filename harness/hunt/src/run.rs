@@ -46,11 +46,16 @@ pub(crate) struct HuntRun {
     pub(crate) seen: Option<RunOutcome>,
 }
 
+impl HuntRun {
+    /// `None` if there is no history.
+    pub(crate) fn verdict(&self) -> Option<&RunVerdict> {
+        Some(&self.seen.as_ref()?.verdict)
+    }
+}
+
 /// What a run showed.
 pub(crate) struct RunOutcome {
     pub(crate) verdict: RunVerdict,
-    /// One sentence: the reason.
-    pub(crate) reason: String,
     pub(crate) observed: Coverage,
     pub(crate) points: Observation,
     pub(crate) sometimes: Sometimes,
@@ -129,11 +134,10 @@ fn seen(
     let observed = Coverage::new(&loaded.history, usize::from(nodes), &logs);
     let pairs = PairReport::from_history(&loaded.history).map_err(anyhow::Error::msg)?;
     let verdict = RunVerdict::new(judgement);
-    let reason = judgement.reason.clone();
     let sometimes = Sometimes::from_history(&loaded.history)?;
     let points = observation(&loaded.history, plan, judgement)?;
 
-    Ok(RunOutcome { verdict, reason, observed, points, sometimes, pairs })
+    Ok(RunOutcome { verdict, observed, points, sometimes, pairs })
 }
 
 /// What the history of a run says about its points and anomalies.

@@ -1,38 +1,34 @@
-//! Runs the runs of a hunt, several at once, and beside them makes a test of each new anomaly.
+//! Runs the runs of a hunt, several at once, and beside them makes a test of each new anomaly. It
+//! decides nothing about the verdict: `events` reports to the [`Assessor`], and `actions` performs what that returns.
 //!
 //! With `--until NAME`, the tests of other anomalies are neither shrunk nor confirmed.
 
-mod anomalies;
+mod actions;
 mod combinations;
-mod ended;
-mod known;
-mod recovery;
+mod events;
 mod workers;
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use danso_engine::record::progress::Interrupt;
 use danso_engine::record::run_dir::RunDir;
-use danso_record::hunt::{Condition, Found, Hunt};
+use danso_record::hunt::Hunt;
 use danso_reports::hunt::{html, write};
 use danso_runner::common::files::write_whole;
 use danso_runner::common::shell;
 use danso_vocab::stored::Promise;
-use danso_vocab::{Value, Verdict};
 
-use crate::assess::doubts::Doubts;
-use crate::assess::outcome::{self, ActionTallies, ModeTallies};
+use crate::assess::{Assessor, Event, Goal, Requirements, RunId, SearchEnd};
 use crate::choose::search::{LEAST_TIME, PlanSearch};
-use crate::keep::bugs::FoundBugs;
 use crate::keep::narrow::DoubtfulRun;
+use crate::keep::queue::TestQueue;
 use crate::keep::recorded::RecordedBug;
 use crate::keep::regression::Effort;
 use crate::keep::store::CorpusStore;
 use crate::run::Launcher;
 use crate::run::initial_data::InitialData;
-use crate::run::sometimes::Sometimes;
 use crate::system::named;
 use crate::{HuntObserver, HuntOptions, PreparedHunt, tests_folder};
 
@@ -53,14 +49,9 @@ pub(crate) fn run(
     let recorded =
         [known.clone(), RecordedBug::in_folder(&tests_folder(options, run_dir), &search.system)]
             .concat();
-    let modes = ModeTallies::new(search.system.mode_names());
-    let mut doubts = Doubts::default();
-    doubts.assumed = Some(search.system.spec(0).rules).filter(|it| it.promise == Promise::Hunt);
-    let untried = search.system.varied_settings();
     let initial_data = &InitialData::create(run_dir.root(), search.system.uses_servers())?;
     let mut state = HuntState {
-        untried_at_roles: named::at_all_roles(&search.system),
-        doubts,
+        assessor: Assessor::new(requirements(options, &search, &known)),
         options,
         run_dir,
         store,
@@ -71,32 +62,46 @@ pub(crate) fn run(
         known,
         recorded,
         launcher: Launcher { interrupt, initial_data },
-        unconfirmed: VecDeque::new(),
-        needed_clients: None,
+        tests: TestQueue::default(),
         doubtful: None,
-        proofs: known::Proofs::default(),
         efforts: 0,
         begun: 0,
-
-        untried,
-        modes,
-        sometimes: Sometimes::default(),
-        actions: ActionTallies::default(),
-        bugs: FoundBugs::default(),
-        found: Vec::new(),
+        runs_for_known_bugs: 0,
         has_leader: false,
-        goal: None,
         stop_runs: Interrupt::default(),
         warnings: BTreeSet::new(),
     };
     state.announce();
-    state.write()?;
-    state.reproduce_known()?;
+    state.submit(Event::Started)?;
+    // The tests of known bugs do not count against the budget.
     state.since = Instant::now();
     let searched = workers::search(&mut state);
     initial_data.remove()?;
     searched?;
-    state.finish(interrupt)
+    state.finish()
+}
+
+/// What the test and the options ask of a hunt.
+fn requirements(options: &HuntOptions, search: &PlanSearch, known: &[RecordedBug]) -> Requirements {
+    let system = &search.system;
+    let rules = system.spec(0).rules;
+    let known_test = |(position, bug): (usize, &RecordedBug)| {
+        events::known_test(position, bug, bug.plan.clone())
+    };
+    Requirements {
+        modes: system.mode_names(),
+        allowed_faults: system.kinds.clone(),
+        named_faults: system.named.clone(),
+        faults_at_roles: named::at_all_roles(system),
+        settings: system.varied_settings(),
+        pairs: search.pairs.all(),
+        has_only_pairs: search.pairs.is_only_strategy,
+        assumed_recovery: (rules.promise == Promise::Hunt).then_some(rules),
+        impossible_outage: system.unmet.clone(),
+        hidden_calls: system.hidden_calls(),
+        known_tests: known.iter().enumerate().map(known_test).collect(),
+        goal: Goal { is_any_anomaly: options.until_found, names: options.until.clone() },
+    }
 }
 
 /// The command that repeats the run in this folder.
@@ -115,32 +120,18 @@ struct HuntState<'a> {
     /// The bugs to tolerate, and all that had a test before this hunt.
     known: Vec<RecordedBug>,
     recorded: Vec<RecordedBug>,
-    proofs: known::Proofs,
+    assessor: Assessor,
     launcher: Launcher<'a>,
-    unconfirmed: VecDeque<recovery::Unconfirmed>,
-    /// Set if `no-recovery` has shown only with more clients than the test has.
-    needed_clients: Option<Condition>,
+    tests: TestQueue,
     /// The run that rules out `valid`, until the search for its cause begins.
     doubtful: Option<DoubtfulRun>,
     /// How often work on a test has begun.
     efforts: u32,
     since: Instant,
-    /// The number of runs that have started.
+    /// The number of runs that have started, apart from those for known bugs.
     begun: u32,
-
-    /// The values of settings that no valid run has had.
-    untried: BTreeSet<(String, Value)>,
-    untried_at_roles: BTreeSet<String>,
-    modes: ModeTallies,
-    doubts: Doubts,
-    sometimes: Sometimes,
-    actions: ActionTallies,
-    bugs: FoundBugs,
-    /// The anomalies before they are grouped.
-    found: Vec<Found>,
+    runs_for_known_bugs: u32,
     has_leader: bool,
-    /// The index of the anomaly at which the hunt is to end, once it is found.
-    goal: Option<usize>,
     /// Ends the runs of the search, but not those that make tests.
     stop_runs: Interrupt,
     /// The warnings that were printed, without their numbers: most runs have the same.
@@ -206,8 +197,8 @@ impl<'a> HuntState<'a> {
     /// The limits of the work on a test, if `clusters` run at once. Most of the time is left for
     /// other anomalies, unless the hunt has what it was to find.
     fn effort(&mut self, i: Option<usize>, clusters: usize) -> Effort<'a> {
-        let (left, waiting) = (self.left(), self.bugs.waiting() as u32);
-        let time = match self.goal {
+        let (left, waiting) = (self.left(), self.tests.waiting() as u32);
+        let time = match self.assessor.goal() {
             Some(goal) if Some(goal) == i => left,
             Some(_) => Duration::ZERO,
             None if !self.options.until.is_empty() && self.goes_on() => Duration::ZERO,
@@ -228,20 +219,20 @@ impl<'a> HuntState<'a> {
         }
     }
 
-    /// The number of the next run, and a folder for it. The name is short: the folders of
-    /// nodes are deep below it, and the path of a Unix socket has at most 107 bytes.
+    /// The number of the next run, and a folder for it.
     fn next(&mut self) -> (u32, PathBuf) {
         self.begun += 1;
-        (self.begun, self.folder_of(self.begun))
+        (self.begun, self.folder_of(RunId::Numbered(self.begun)))
     }
 
-    fn folder_of(&self, number: u32) -> PathBuf {
-        self.run_dir.root().join(number.to_string())
-    }
-
-    /// A run folder as the results name it.
-    fn relative(&self, folder: &Path) -> String {
-        folder.strip_prefix(self.run_dir.root()).unwrap_or(folder).to_string_lossy().into_owned()
+    /// The name is short: the folders of nodes are deep below it, and the path of a Unix socket has
+    /// at most 107 bytes.
+    fn folder_of(&self, run: RunId) -> PathBuf {
+        let name = match run {
+            RunId::ForKnownBug(number) => format!("k{number}"),
+            RunId::Numbered(_) | RunId::ForDoubt => run.number().to_string(),
+        };
+        self.run_dir.root().join(name)
     }
 
     fn tick(&mut self, running: usize, shrinking: usize) {
@@ -254,73 +245,29 @@ impl<'a> HuntState<'a> {
         self.observer.tick(&self.hunt, &doing);
     }
 
-    fn finish(mut self, interrupt: &Interrupt) -> anyhow::Result<Hunt> {
+    fn finish(mut self) -> anyhow::Result<Hunt> {
         self.hunt.took = self.since.elapsed();
         self.hunt.over = true;
-        self.search.report(&mut self.hunt);
-        self.doubts.lacks_pairs = self.search.pairs.has_incomplete();
-        let interrupted = interrupt.raised();
-        (self.hunt.verdict, self.hunt.reason) =
-            outcome::verdict(&self.hunt, &self.modes, &self.doubts, interrupted.as_deref());
-        if self.hunt.verdict == Verdict::Valid
-            && let Some(why) = self
-                .sometimes
-                .never_held()
-                .or(self.search.system.unmet.clone())
-                .or(named::lacking(&self.search.system, &self.hunt))
-        {
-            (self.hunt.verdict, self.hunt.reason) = (Verdict::Unknown, why);
-        }
-        if self.hunt.verdict == Verdict::Valid && !self.untried.is_empty() {
-            let all: Vec<_> =
-                self.untried.iter().map(|(name, it)| format!("{name} = {it}")).collect();
-            self.hunt.reason += &format!("; settings not tried yet: {}", all.join(", "));
-        }
-        self.write()?;
-        write_whole(
-            &self.run_dir.root().join("sites.tsv"),
-            self.search.enumeration.sites().as_bytes(),
-        )?;
+        self.submit(Event::SearchEnded(SearchEnd {
+            took: self.hunt.took,
+            start_time: self.search.system.start(),
+            load_time: self.search.system.load(),
+            lacks_pairs: self.search.pairs.has_incomplete(),
+        }))?;
+        let sites = self.search.enumeration.sites();
+        write_whole(&self.run_dir.root().join("sites.tsv"), sites.as_bytes())?;
         Ok(self.hunt)
     }
 
     /// Writes report.html and hunt.json: they are complete at any time.
     fn write(&mut self) -> anyhow::Result<()> {
-        self.hunt.found = self.bugs.grouped(&self.found, self.goal);
-        for found in self
-            .hunt
-            .found
-            .iter_mut()
-            .filter(|it| it.anomalies.iter().all(recovery::lacks_recovery))
-        {
-            found.needs.extend(self.needed_clients.clone());
-        }
-        if !self.hunt.found.iter().all(|found| self.doubts.is_only_assumed(found)) {
-            self.hunt.verdict = Verdict::Invalid;
-        }
+        self.assessor.report(&mut self.hunt);
+        self.search.report(&mut self.hunt);
         let tried = &self.search.corpus.combinations;
         self.hunt.faults = combinations::table(&self.search.system, tried, self.has_leader);
-        let untried = self
-            .search
-            .system
-            .kinds
-            .iter()
-            .filter(|kind| !self.hunt.tried_faults.contains_key(*kind));
-        self.hunt.untried_faults = untried.chain(&self.untried_at_roles).cloned().collect();
-        self.search.report(&mut self.hunt);
-        self.hunt.failed_actions = self.actions.never_succeeded();
+        (self.hunt.verdict, self.hunt.reason) = self.assessor.verdict(&self.hunt);
         let root = self.run_dir.root();
         write_whole(&root.join("report.html"), html(&self.hunt).as_bytes())?;
         write_whole(&root.join("hunt.json"), &write(&self.hunt))
-    }
-}
-
-/// Removes the folder of a run that is no longer needed.
-fn remove(folder: &Path) -> anyhow::Result<()> {
-    match std::fs::remove_dir_all(folder) {
-        Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
-            Err(anyhow::anyhow!("{}: cannot be removed: {error}", folder.display()))
-        }
-        _ => Ok(()),
     }
 }

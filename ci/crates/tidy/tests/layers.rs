@@ -49,6 +49,26 @@ const RESERVED: &[(&[&str], &[&str])] = &[
     ),
 ];
 
+/// The names through which the verdict of a hunt could reach a clock, a path or a process.
+const IMPURE_IN_HUNT: &[&str] = &[
+    "Instant",
+    "SystemTime",
+    "clock",
+    "thread",
+    "Path",
+    "PathBuf",
+    "fs",
+    "env",
+    "process",
+    "child",
+    "Interrupt",
+    "Launcher",
+    "RunDir",
+    "HuntedSystem",
+    "PlanSearch",
+    "RecordedBug",
+];
+
 /// The ways to scan notes or to parse `explain`.
 const UNTYPED_READS: &[&str] =
     &[".notes()", "History::notes", ".explain", "Row::from_line", "Row::from_anomaly"];
@@ -123,6 +143,18 @@ fn only_the_top_layers_parse_arguments_and_print() {
         }
     }
     assert!(problems.is_empty(), "{problems:#?}");
+}
+
+#[test]
+fn the_verdict_of_a_hunt_needs_no_clock_path_or_process() {
+    let mut sources = sources("hunt");
+    sources.retain(|source| source.module == "assess" && !source.path.starts_with("assess/tests"));
+    assert!(sources.len() > 10, "the verdict of a hunt is not where this test looks for it");
+    for Source { path, text, .. } in sources {
+        let code = code(product(&text));
+        let name = code.split(|c| !is_in_name(c)).find(|word| IMPURE_IN_HUNT.contains(word));
+        assert_eq!(name, None, "{}: let the runner put it into an event", path.display());
+    }
 }
 
 #[test]

@@ -30,8 +30,9 @@ use danso_vocab::point::{LoggedCall, Point};
 use danso_vocab::results::FaultReport;
 use danso_vocab::{History, Injection, OpId, Plan, Time};
 
+use super::requirements::KnownTest;
 use crate::experiment::site::{Experiment, PointAction};
-use crate::keep::recorded::{BugCause, RecordedBug};
+use crate::keep::recorded::BugCause;
 
 /// The faults that only delay a call, as any fault of its nodes or links may.
 const DELAYS: [&str; 3] = ["stall", "pause", "deliver-late"];
@@ -67,7 +68,7 @@ struct AffectedCall<'a> {
 
 impl<'a> AffectedCall<'a> {
     /// The kinds that did to it what the test of this bug does to its call.
-    fn like(&self, bug: &RecordedBug) -> impl Iterator<Item = &'a str> {
+    fn like(&self, bug: &KnownTest) -> impl Iterator<Item = &'a str> {
         let at_point = || bug.plan.schedule.injections.iter().filter(|it| point_of(it).is_some());
         let needs_delay = at_point().any(|it| DELAYS.contains(&&*it.fault.kind));
         let alike = self.faults.iter().filter(move |(kind, breaks)| {
@@ -76,7 +77,7 @@ impl<'a> AffectedCall<'a> {
         alike.map(|(kind, _)| *kind)
     }
 
-    fn is_like(&self, bug: &RecordedBug) -> bool {
+    fn is_like(&self, bug: &KnownTest) -> bool {
         self.is_aimed || self.call.is_cut || self.like(bug).next().is_some()
     }
 }
@@ -144,7 +145,7 @@ impl<'a> Exposure<'a> {
         &self,
         anomaly: &Anomaly,
         evidence: Option<&Experiment>,
-        bugs: &[&RecordedBug],
+        bugs: &[&KnownTest],
     ) -> Option<Attribution> {
         match &anomaly.pair {
             Some(_) if let Some(always) = with_cause(&BugCause::Faults(BTreeSet::new()), bugs) => {
@@ -165,7 +166,7 @@ impl<'a> Exposure<'a> {
     fn of_whole_run(
         &self,
         evidence: Option<&Experiment>,
-        bugs: &[&RecordedBug],
+        bugs: &[&KnownTest],
     ) -> Option<Attribution> {
         if let Some(without_faults) = with_cause(&BugCause::Faults(BTreeSet::new()), bugs) {
             return Some(without_faults);
@@ -202,7 +203,7 @@ impl<'a> Exposure<'a> {
         &self,
         anomaly: &Anomaly,
         evidence: Option<&Experiment>,
-        bugs: &[&RecordedBug],
+        bugs: &[&KnownTest],
     ) -> Option<Attribution> {
         let mut attribution = Attribution::default();
         let known_points = self.points.iter().filter(|point| position_of(point, bugs).is_some());
@@ -264,12 +265,12 @@ impl<'a> Exposure<'a> {
     }
 }
 
-fn with_cause(cause: &BugCause, bugs: &[&RecordedBug]) -> Option<Attribution> {
+fn with_cause(cause: &BugCause, bugs: &[&KnownTest]) -> Option<Attribution> {
     let position = bugs.iter().position(|bug| bug.cause == *cause)?;
     Some(Attribution { bugs: btree_set([position]), reruns: BTreeSet::new() })
 }
 
 /// The position of the bug that has this point.
-fn position_of(point: &Point, bugs: &[&RecordedBug]) -> Option<usize> {
+fn position_of(point: &Point, bugs: &[&KnownTest]) -> Option<usize> {
     bugs.iter().position(|bug| matches!(&bug.cause, BugCause::Point(own) if own.matches(point)))
 }

@@ -3,11 +3,8 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use danso_record::anomaly::NO_RECOVERY;
-use danso_record::hunt::Found;
 use danso_record::judgement::Cause;
 use danso_vocab::Name;
-use danso_vocab::stored::Rules;
 
 use crate::run::verdict::{RunVerdict, Tested};
 
@@ -16,8 +13,6 @@ use crate::run::verdict::{RunVerdict, Tested};
 pub(crate) struct Doubts {
     /// In a hunt of only pairs: what the checker of its first valid run said.
     pub(crate) of_pairs: Option<String>,
-    /// Whether a pair of this shard has not been completed.
-    pub(crate) lacks_pairs: bool,
     /// That of a valid run of pairs, or of one in which a fault took effect.
     pub(crate) tested: Option<Tested>,
     /// The number of runs that only missed their faults. They count neither way.
@@ -25,8 +20,6 @@ pub(crate) struct Doubts {
     /// Whether the hunt could inject faults at calls that write, and whether it has.
     pub(crate) has_writing_calls: bool,
     pub(crate) has_tried_writing_call: bool,
-    /// The rules of the test, if only the hunt assumes that the system recovers within the deadline.
-    pub(crate) assumed: Option<Rules>,
     /// The reason of the first run that rules out `valid`.
     lasting: Option<String>,
     /// What is known about its cause.
@@ -38,11 +31,6 @@ pub(crate) struct Doubts {
 }
 
 impl Doubts {
-    /// Whether these anomalies break no promise of the test.
-    pub(crate) fn is_only_assumed(&self, found: &Found) -> bool {
-        self.assumed.is_some() && found.anomalies.iter().all(|symptom| symptom.name == NO_RECOVERY)
-    }
-
     /// Whether `valid` still needs a fault at a call that writes.
     pub(crate) fn lacks_writing_call(&self) -> bool {
         self.has_writing_calls && !self.has_tried_writing_call

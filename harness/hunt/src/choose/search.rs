@@ -32,6 +32,7 @@ use crate::experiment::coverage::Coverage;
 use crate::experiment::purpose::Proposal;
 use crate::experiment::run_kind::{CallFaults, RunKind};
 use crate::keep::corpus::Corpus;
+use crate::keep::focus::PointSet;
 use crate::system::HuntedSystem;
 
 /// No run starts in less time than this, unless the verdict depends on it.
@@ -142,9 +143,7 @@ impl PlanSearch {
                 && is_at_points
                 && self.corpus.crash_points.focus.are_known_due(self.scheduler.runs(strategy))
             {
-                self.corpus.crash_points.focus.is_at_known = true;
-                run = self.ask(strategy, left)?;
-                self.corpus.crash_points.focus.is_at_known = false;
+                run = self.ask_at(PointSet::WithKnownBugs, strategy, left)?;
             }
             if run.is_none() {
                 run = self.ask(strategy, left)?;
@@ -321,11 +320,20 @@ impl PlanSearch {
 
     /// The next run of a kind; `None` if there is none now.
     fn ask(&mut self, kind: RunKind, time: Duration) -> anyhow::Result<Option<(Plan, Purpose)>> {
+        self.ask_at(PointSet::WithoutBugs, kind, time)
+    }
+
+    fn ask_at(
+        &mut self,
+        points: PointSet,
+        kind: RunKind,
+        time: Duration,
+    ) -> anyhow::Result<Option<(Plan, Purpose)>> {
         let rng = self.rng.split(&format!("points-{}", self.asked));
         let runs = self.scheduler.runs(kind);
         self.asked += 1;
         let (strategies, system, corpus) = self.strategies_mut();
-        let mut request = Request { kind, runs, time, system, corpus, rng };
+        let mut request = Request { kind, runs, time, points, system, corpus, rng };
         let run = strategies
             .into_iter()
             .find_map(|it| it.propose(&mut request).transpose())

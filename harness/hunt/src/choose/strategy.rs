@@ -18,6 +18,7 @@ use crate::choose::scheduler::Gain;
 use crate::experiment::run_kind::RunKind;
 use crate::experiment::{Observation, Purpose};
 use crate::keep::corpus::Corpus;
+use crate::keep::focus::PointSet;
 use crate::system::HuntedSystem;
 
 /// See the [module](self).
@@ -56,6 +57,8 @@ pub(crate) struct Request<'a> {
     pub(crate) runs: usize,
     /// The time for its load. A strategy may need more.
     pub(crate) time: Duration,
+    /// Only for the strategies at points and calls.
+    pub(crate) points: PointSet,
     pub(crate) system: &'a HuntedSystem,
     pub(crate) corpus: &'a mut Corpus,
     pub(crate) rng: Rng,

@@ -18,8 +18,13 @@ pub(crate) struct Focus {
     pub(crate) shard: Option<Shard>,
     /// Each with the faults that show its bug; `None` stands for all.
     known: BTreeSet<(Point, Option<CallFaults>)>,
-    /// Whether the run that is being planned is at these.
-    pub(crate) is_at_known: bool,
+}
+
+/// The points at which a run has its faults.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum PointSet {
+    WithoutBugs,
+    WithKnownBugs,
 }
 
 /// A hash that is the same in every hunt, on every machine and in later versions.
@@ -44,9 +49,9 @@ impl Focus {
             .any(|(own, with)| own.matches(point) && (with.is_none() || *with == faults))
     }
 
-    /// Whether a point belongs into the run that is being planned.
-    pub(crate) fn admits(&self, point: &Point, faults: Option<CallFaults>) -> bool {
-        self.is_known(point, faults) == self.is_at_known
+    /// The set to which a point belongs in a run of these faults.
+    pub(crate) fn set_of(&self, point: &Point, faults: Option<CallFaults>) -> PointSet {
+        if self.is_known(point, faults) { PointSet::WithKnownBugs } else { PointSet::WithoutBugs }
     }
 
     /// Whether the next run of a strategy with this many runs is at the known points.

@@ -16,9 +16,10 @@ use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::point::Point;
 use danso_vocab::scenario::{Pair, pair_name};
 use danso_vocab::stored::RunOptions;
-use danso_vocab::{Injection, Plan, Value, Verdict};
+use danso_vocab::{Injection, Plan, Verdict};
 
 use crate::experiment::sequence::POINT;
+use crate::keep::configuration::Configuration;
 use crate::system::HuntedSystem;
 
 /// What a test does to show its bug.
@@ -104,34 +105,6 @@ fn hunted_test(spec: &Spec, system: &HuntedSystem) -> Option<String> {
     extended.or_else(|| hunted().find(is_alike)).map(|it| it.name.clone())
 }
 
-/// What makes these two plans tests of different systems, if anything does. Their loads may differ.
-pub(crate) fn difference(one: &Plan, other: &Plan) -> Option<String> {
-    let [one, other] = [one, other].map(|plan| {
-        let RunOptions { target, settings, .. } = RunOptions::from_plan(plan);
-        let mut keys = Vec::from_iter(
-            settings.choice.into_iter().map(|(name, value)| (format!("settings.{name}"), value)),
-        );
-        for (name, mut value) in target {
-            if name == "dir"
-                && let Some(Ok(folder)) = value.str().map(std::fs::canonicalize)
-            {
-                value = Value::from(&*folder.to_string_lossy());
-            }
-            keys.push((name, value));
-        }
-        keys.extend([
-            ("kind".to_owned(), plan.target.name.as_str().into()),
-            ("nodes".to_owned(), Value::Int(plan.target.nodes().into())),
-            ("workload".to_owned(), plan.workload.name.as_str().into()),
-            ("load.client".to_owned(), format!("{:?}", plan.load.resilience).into()),
-        ]);
-        keys.retain(|(_, value)| !value.is_nil());
-        keys
-    });
-    let differing = one.iter().chain(&other).find(|key| !one.contains(key) || !other.contains(key));
-    differing.map(|(name, _)| name.clone())
-}
-
 impl RecordedBug {
     /// Its test for the system of this run. It has other settings than its first only if its own file lists them.
     ///
@@ -156,7 +129,8 @@ impl RecordedBug {
         let mut hunted = system.spec(system.mode_of(&self.plan).unwrap_or_default()).clone();
         hunted.pin(&RunOptions::from_plan(&self.plan).settings.choice);
         hunted.faults = Faults::Kinds(Vec::new());
-        Ok(difference(&self.plan, &planner::draw(&hunted, self.plan.seed)?))
+        let hunted = Configuration::from_plan(&planner::draw(&hunted, self.plan.seed)?);
+        Ok(Configuration::from_plan(&self.plan).difference(&hunted))
     }
 
     fn new(file: &Path, spec: &Spec, name: String) -> anyhow::Result<RecordedBug> {

@@ -28,6 +28,7 @@ use danso_runner::common::observer::Silent;
 use danso_runner::plan::planner;
 use danso_runner::plan::spec::Spec;
 use danso_runner::run::repeat::Frequency;
+use danso_runner::run::stored;
 use danso_runner::shrink::regression::{RegressionTest, Shown};
 use danso_runner::shrink::schedule::{Recurrence, Reductions, in_milliseconds, minimize};
 use danso_runner::shrink::settings::{Relevance, to_defaults};
@@ -361,8 +362,9 @@ impl Regression {
         });
         shown.symptoms.extend(of_checkers.cloned());
         let names = Vec::from_iter(self.names.iter().map(String::as_str)).join(", ");
+        let (_, judgement) = stored::judged(&run)?;
         let mut heading = vec![
-            format!("{names}: {}.", symptoms::explained(&run, &self.symptoms)?.reason),
+            format!("{names}: {}.", symptoms::explained(&judgement, &self.symptoms).reason),
             match rate {
                 Some(rate) => format!("Made by danso hunt. The anomaly then recurred in {rate}."),
                 None => "Made by danso hunt, which had no time left to confirm it.".to_owned(),

@@ -1,11 +1,9 @@
 //! The anomalies of one run, by their symptoms.
 
 use std::collections::BTreeSet;
-use std::path::Path;
 
 use danso_record::hunt::Found;
 use danso_record::{Anomaly, Judgement, Symptom};
-use danso_runner::run::stored;
 use danso_vocab::compact::CompactCollect;
 
 /// The [exact](Symptom::exact) symptoms of a run, which identify its anomalies within a hunt.
@@ -13,13 +11,14 @@ pub(crate) fn identities(judgement: &Judgement) -> BTreeSet<Symptom> {
     judgement.anomalies().map(Symptom::exact).collect_set()
 }
 
-/// The explanation of an anomaly with one of these symptoms in the folder of a run, with its sentence and
-/// its sequence diagram. The reason of the run may be about another one.
-///
-/// # Errors
-/// If the folder cannot be read.
-pub(crate) fn explained(run: &Path, symptoms: &BTreeSet<Symptom>) -> anyhow::Result<Found> {
-    let (_, judgement) = stored::judged(run)?;
+/// The names of these anomalies.
+pub(crate) fn names_of<'a>(identities: impl IntoIterator<Item = &'a Symptom>) -> BTreeSet<String> {
+    identities.into_iter().map(|identity| identity.name.clone()).collect_set()
+}
+
+/// The explanation of an anomaly of a run with one of these symptoms, with its sentence and its
+/// sequence diagram. The reason of the run may be about another one.
+pub(crate) fn explained(judgement: &Judgement, symptoms: &BTreeSet<Symptom>) -> Found {
     let all: Vec<_> = judgement.anomalies().collect();
     // The message of a crash may vary among the runs of a test.
     let is_exact = |anomaly: &&Anomaly| symptoms.contains(&Symptom::exact(anomaly));
@@ -36,12 +35,12 @@ pub(crate) fn explained(run: &Path, symptoms: &BTreeSet<Symptom>) -> anyhow::Res
         explanation.as_ref().map(|it| it.anomaly).or_else(|| (0..all.len()).find(is_wanted));
     let anomaly = position.map(|position| all[position]);
     let is_reason = position == Some(0) && (0..all.len()).all(|it| is_wanted(&it));
-    Ok(Found {
+    Found {
         reason: anomaly.filter(|_| !is_reason).map_or(&judgement.reason, |it| &it.because).clone(),
         diagram: anomaly.map(Anomaly::call_rows).unwrap_or_default(),
         explanation,
         ..Found::default()
-    })
+    }
 }
 
 /// Whether an anomaly with one of these names shares an operation or a key with one of the `others`.

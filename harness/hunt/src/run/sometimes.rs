@@ -11,7 +11,7 @@ use danso_vocab::compact::CompactCollect;
 
 /// For each message, whether the assertion has held.
 #[derive(Debug, Default)]
-pub(crate) struct Sometimes(BTreeMap<String, bool>);
+pub(crate) struct Sometimes(pub(crate) BTreeMap<String, bool>);
 
 impl Sometimes {
     /// The assertions of one run.
@@ -27,9 +27,9 @@ impl Sometimes {
     }
 
     /// Adds those of another run.
-    pub(crate) fn add(&mut self, other: Sometimes) {
-        for (message, held) in other.0 {
-            *self.0.entry(message).or_default() |= held;
+    pub(crate) fn add(&mut self, other: &Sometimes) {
+        for (message, held) in &other.0 {
+            *self.0.entry(message.clone()).or_default() |= held;
         }
     }
 
@@ -56,10 +56,10 @@ mod tests {
         let run = |a, b| Sometimes([("a".to_owned(), a), ("b".to_owned(), b)].into());
         let mut all = Sometimes::default();
         assert_eq!(all.never_held(), None);
-        all.add(run(true, false));
-        all.add(run(false, false));
+        all.add(&run(true, false));
+        all.add(&run(false, false));
         assert!(all.never_held().unwrap().contains("no run: `b`;"));
-        all.add(run(false, true));
+        all.add(&run(false, true));
         assert_eq!(all.never_held(), None);
     }
 }

@@ -4,6 +4,7 @@ use std::sync::mpsc::{self, Sender};
 use std::thread::Scope;
 
 use super::{HuntState, REFRESH_INTERVAL};
+use crate::assess::Event;
 use crate::keep::narrow::DoubtfulRun;
 use crate::keep::reproducer::Reproducer;
 use crate::run::jobs::JobLimiter;
@@ -67,15 +68,13 @@ impl<'scope> Workers<'scope, '_> {
     }
 
     fn start<'a: 'scope>(&mut self, state: &mut HuntState<'a>, limit: usize) -> anyhow::Result<()> {
-        while self.running == 0
-            && let Some(run) = state.unconfirmed.pop_front()
-        {
-            state.confirm(run)?;
+        if self.running == 0 && state.assessor.awaits_idle() {
+            state.submit(Event::Idle)?;
         }
         if state.launcher.interrupt.raised().is_some() {
             return Ok(());
         }
-        if state.unconfirmed.is_empty() {
+        if !state.assessor.awaits_idle() {
             self.start_reductions(state, limit);
         } else if self.reducing == 0 {
             // A run waits to be repeated alone. Beside a reduction, which can take minutes, the search goes on.
@@ -101,10 +100,12 @@ impl<'scope> Workers<'scope, '_> {
             false => limit,
         };
         while self.running < limit && self.reducing < most {
-            if let Some((i, regression)) = state.bugs.next(state.goal) {
+            if let Some((i, regression)) = state.tests.next(state.assessor.goal()) {
                 let effort = state.effort(Some(i), limit);
                 self.spawn(move || Ok(WorkerEvent::Shrunk(i, Box::new(regression.make(&effort)?))));
-            } else if let Some(mut run) = state.doubtful.take().filter(|_| state.found.is_empty()) {
+            } else if let Some(mut run) = state.doubtful.take()
+                && !state.assessor.has_findings()
+            {
                 let effort = state.effort(None, limit);
                 self.spawn(move || {
                     run.narrow(&effort).map(|()| WorkerEvent::Narrowed(Box::new(run)))
@@ -121,9 +122,9 @@ impl<'scope> Workers<'scope, '_> {
         self.reducing -=
             usize::from(matches!(event, WorkerEvent::Shrunk(..) | WorkerEvent::Narrowed(_)));
         match event {
-            WorkerEvent::Ended(number, run) => state.ended(number, *run),
-            WorkerEvent::Shrunk(i, smallest) => state.shrunk(i, *smallest),
-            WorkerEvent::Narrowed(run) => state.explain_doubt(&run),
+            WorkerEvent::Ended(number, run) => state.end_run(number, *run),
+            WorkerEvent::Shrunk(i, smallest) => state.end_test(i, *smallest),
+            WorkerEvent::Narrowed(mut run) => state.submit(state.doubt_explained(&mut run)?),
             WorkerEvent::Broken(error) => Err(error),
         }
     }

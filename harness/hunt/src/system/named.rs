@@ -1,11 +1,9 @@
 //! The faults of a hunt, by the names that its test has for them.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use danso_engine::nemesis::Trigger;
 use danso_record::Judgement;
-use danso_record::hunt::Hunt;
 use danso_record::suspects::CRASHES;
 use danso_vocab::compact::CompactCollect;
 use danso_vocab::{Fault, NodeId, Plan};
@@ -72,25 +70,4 @@ pub(crate) fn effective(system: &HuntedSystem, plan: &Plan, judgement: &Judgemen
         .filter(|(_, report)| report.took_effect())
         .map(|(injection, _)| name(&injection.fault, &system.kinds))
         .collect()
-}
-
-/// Why a hunt has not tried what its test asks for, if it has not.
-pub(crate) fn lacking(system: &HuntedSystem, hunt: &Hunt) -> Option<String> {
-    if let Some(why) = system.hidden_calls() {
-        return Some(format!(
-            "the calls between its roles could not have faults: {why}; to hunt without them, set hunt.exclude = [\"calls\"]"
-        ));
-    }
-    let kinds = system.named.iter().filter(|kind| !hunt.tried_faults.contains_key(*kind));
-    let kinds = Some(Vec::from_iter(kinds.cloned())).filter(|kinds| !kinds.is_empty())?;
-    // The run without faults, the first pass and its second attempt, and a restart for each kind.
-    let run = system.start() + system.load();
-    let needed = hunt.took.max(run)
-        + run * 2
-        + (system.start() + Duration::from_secs(1)) * kinds.len() as u32;
-    Some(format!(
-        "no {} took effect in a valid run, although the test names it: that needs about --budget {}s; if it cannot affect this system, remove it from the faults",
-        kinds.join(" or "),
-        needed.as_secs().next_multiple_of(10)
-    ))
 }

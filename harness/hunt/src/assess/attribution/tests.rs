@@ -1,5 +1,4 @@
 use danso_record::evidence::Source;
-use danso_runner::plan::spec::Spec;
 use danso_vocab::{Call, Event, NodeId, Process};
 
 use super::*;
@@ -51,9 +50,10 @@ fn reruns(
         points: experiments.chars().map(call).collect(),
         calls: calls.collect(),
     };
-    let bug = RecordedBug {
-        file: "known.toml".into(),
-        spec: Spec::from_file("raft-kv".as_ref()).unwrap(),
+    let bug = KnownTest {
+        bug: 0,
+        name: "known.toml".to_owned(),
+        configuration: Default::default(),
         plan: crate::keep::corpus::tests::plan("shop"),
         symptoms: BTreeSet::new(),
         cause,

@@ -26,6 +26,7 @@ use crate::experiment::run_kind::{CallFaults, RunKind};
 use crate::experiment::sequence::Sequencer;
 use crate::experiment::site::{PointAction, Situation};
 use crate::keep::corpus::Corpus;
+use crate::keep::focus::PointSet;
 use crate::keep::tally::{self, PointTally};
 use crate::system::{Clients, FixedSettings, HuntedSystem};
 
@@ -99,7 +100,10 @@ impl CallSearch {
 
     /// The calls of all tests at which these faults are due.
     fn due(&self, faults: CallFaults, tally: &PointTally) -> Vec<Call> {
-        self.sequencers.iter().flat_map(|(test, it)| calls(it, tally, test, faults)).collect()
+        let of_test = |(test, sequencer): (&String, _)| {
+            calls(sequencer, tally, test, faults, PointSet::WithoutBugs)
+        };
+        self.sequencers.iter().flat_map(of_test).collect()
     }
 
     /// Whether runs of this kind can have a fault at a call that writes.
@@ -148,6 +152,7 @@ impl CallSearch {
     fn plan(
         &self,
         (faults, number): (CallFaults, usize),
+        points: PointSet,
         system: &HuntedSystem,
         tally: &mut PointTally,
         left: Duration,
@@ -155,7 +160,9 @@ impl CallSearch {
     ) -> anyhow::Result<Option<(Plan, Purpose)>> {
         let has_calls = |mode: &usize| {
             let test = &system.spec(*mode).name;
-            self.sequencers.get(test).is_some_and(|it| !calls(it, tally, test, faults).is_empty())
+            self.sequencers
+                .get(test)
+                .is_some_and(|it| !calls(it, tally, test, faults, points).is_empty())
         };
         let modes: Vec<usize> = (0..system.modes()).filter(has_calls).collect();
         let Some(round) = number.checked_div(modes.len()) else { return Ok(None) };
@@ -176,8 +183,9 @@ impl CallSearch {
         let sequencer =
             Sequencer::new(&plan, system.spec(mode), system.kinds_of(mode, plan.target.nodes()))?;
         let scale = plan.load.time.div_duration_f64(LOAD.1).ceil() as usize;
-        let chains = choose(|it| calls(&sequencer, tally, &plan.name, it), faults, scale, rng);
-        let restarts = restarts(&sequencer, &calls(&sequencer, tally, &plan.name, faults), rng)?;
+        let due = |faults| calls(&sequencer, tally, &plan.name, faults, points);
+        let chains = choose(due, faults, scale, rng);
+        let restarts = restarts(&sequencer, &due(faults), rng)?;
         let (plan, purpose) = planned(&sequencer, plan, (faults, chains), restarts, rng)?;
         for (_, experiment) in &purpose.experiments {
             tally.cell(experiment, &plan).pending += 1;
@@ -221,8 +229,10 @@ impl CallSearch {
         let (mut plan, mut rng) = (plan.clone(), Rng::new(plan.seed).split("narrow"));
         plan.load.time = LOAD.1;
         let mut runs = Vec::new();
-        let suspects =
-            |it| calls(&sequencer, tally, &plan.name, it).into_iter().filter(is_suspect).collect();
+        let suspects = |faults| {
+            let due = calls(&sequencer, tally, &plan.name, faults, PointSet::WithoutBugs);
+            due.into_iter().filter(is_suspect).collect()
+        };
         for group in groups {
             let chains = choose(suspects, group, 1, &mut rng);
             runs.push(planned(&sequencer, plan.clone(), (group, chains), Vec::new(), &mut rng)?);
@@ -304,11 +314,12 @@ impl Strategy for CallSearch {
     }
 
     fn propose(&mut self, request: &mut Request<'_>) -> anyhow::Result<Option<(Plan, Purpose)>> {
-        let Request { kind: RunKind::Calls(faults), runs, time, system, corpus, rng } = request
+        let Request { kind: RunKind::Calls(faults), runs, time, points, system, corpus, rng } =
+            request
         else {
             return Ok(None);
         };
-        self.plan((*faults, *runs), system, &mut corpus.crash_points, *time, rng)
+        self.plan((*faults, *runs), *points, system, &mut corpus.crash_points, *time, rng)
     }
 
     fn learn(

@@ -1,5 +1,6 @@
 //! [`PairSearch`]: performs each pair of operations, those with the fewest runs first.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use danso_record::hunt::{Hunt, PairRuns};
@@ -105,16 +106,22 @@ impl PairSearch {
         Ok(Some(plan))
     }
 
-    fn entry(&mut self, plan: &Plan, pair: &Pair) -> Option<&mut Entry> {
-        self.entries.iter_mut().find(|it| it.runs.test == plan.name && it.runs.pair == *pair)
+    fn entry(&mut self, test: &str, pair: &Pair) -> Option<&mut Entry> {
+        self.entries.iter_mut().find(|it| it.runs.test == test && it.runs.pair == *pair)
     }
 
-    /// Records the anomaly of a pair. Returns whether it had none before.
-    pub(crate) fn add_anomaly(&mut self, plan: &Plan, pair: &Pair, name: &str) -> bool {
-        self.entry(plan, pair).is_some_and(|entry| {
+    /// All pairs, each with the name of its test.
+    pub(crate) fn all(&self) -> BTreeSet<(String, Pair)> {
+        let runs = self.entries.iter().map(|entry| &entry.runs);
+        runs.map(|runs| (runs.test.clone(), runs.pair.clone())).collect_set()
+    }
+
+    /// Records the anomaly of a pair.
+    pub(crate) fn add_anomaly(&mut self, test: &str, pair: &Pair, name: String) {
+        if let Some(entry) = self.entry(test, pair) {
             entry.runs.completed += 1;
-            entry.runs.anomaly.replace(name.to_owned()).is_none()
-        })
+            entry.runs.anomaly = Some(name);
+        }
     }
 }
 
@@ -148,7 +155,7 @@ impl Strategy for PairSearch {
     ) -> anyhow::Result<()> {
         self.running = self.running.saturating_sub(run.purpose.has_pairs().into());
         for report in run.pairs {
-            let Some(entry) = self.entry(run.plan, &report.pair) else { continue };
+            let Some(entry) = self.entry(&run.plan.name, &report.pair) else { continue };
             entry.runs.holds_left = match entry.attempts {
                 0 => report.holds_left,
                 _ if report.problem.is_some() => entry.runs.holds_left,

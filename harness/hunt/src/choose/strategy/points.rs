@@ -316,13 +316,13 @@ impl Strategy for Enumeration {
     }
 
     fn propose(&mut self, request: &mut Request<'_>) -> anyhow::Result<Option<(Plan, Purpose)>> {
-        let Request { kind, runs, time, system, corpus, rng } = request;
+        let Request { kind, runs, time, points, system, corpus, rng } = request;
         match *kind {
             RunKind::Survey => self.survey(system, corpus, *time, rng),
             RunKind::Points(kind) => {
-                self.chain((kind, *runs), system, &mut corpus.crash_points, *time, rng)
+                self.chain((kind, *runs, *points), system, &mut corpus.crash_points, *time, rng)
             }
-            RunKind::Replay => self.replay(system, corpus, rng),
+            RunKind::Replay => self.replay(*points, system, corpus, rng),
             _ => Ok(None),
         }
     }

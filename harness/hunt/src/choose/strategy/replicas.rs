@@ -212,7 +212,7 @@ impl Strategy for ReplicaSearch {
     }
 
     fn propose(&mut self, request: &mut Request<'_>) -> anyhow::Result<Option<(Plan, Purpose)>> {
-        let Request { kind, runs, time, system, corpus, rng } = request;
+        let Request { kind, runs, time, system, corpus, rng, .. } = request;
         let turn = Turn {
             number: *runs,
             values: Some(self.proposed).filter(|it| *it < SELECTED),

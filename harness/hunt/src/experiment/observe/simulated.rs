@@ -29,7 +29,12 @@ impl Observation {
         }
     }
 
-    /// The same after a `start` of nodes of these services, with the calls of `ci/measure/real-bugs/sites/pg-boss.tsv`.
+    /// Makes its first sequence the proven cause of the anomaly with this name.
+    pub(crate) fn connect_with_first_sequence(&mut self, anomaly: &str) {
+        self.drawn.insert(anomaly.to_owned(), (chain::name(0), true));
+    }
+
+    /// The same run after a `start` of nodes of these services, with the calls of `ci/measure/real-bugs/sites/pg-boss.tsv`.
     pub(crate) fn with_calls(mut self, recorded: &str, services: &[&str], start: Duration) -> Self {
         self.load = (self.load.0 + start, self.load.1 + start);
         self.services = services.iter().map(ToString::to_string).collect();

@@ -19,7 +19,7 @@ use danso_vocab::point::Point;
 use crate::experiment::run_kind::CallFaults;
 use crate::experiment::sequence::Sequencer;
 use crate::experiment::site::{Experiment, PointAction, Reach, Role, Site, Situation};
-use crate::keep::focus::identity;
+use crate::keep::focus::{PointSet, identity};
 use crate::keep::tally::{PointTally, Row};
 
 /// A call is frequent from this rate on, per minute.
@@ -144,6 +144,7 @@ pub(super) fn calls(
     tally: &PointTally,
     test: &str,
     faults: CallFaults,
+    points: PointSet,
 ) -> Vec<Call> {
     let call = |(service, name, row): (&str, &str, &Row)| {
         let facts = row.call.as_ref()?;
@@ -168,7 +169,7 @@ pub(super) fn calls(
     };
     let mut all: Vec<Call> = tally.calls().filter_map(call).collect();
     let is_admitted = |call: &Call| {
-        !call.actions.is_empty() && tally.focus.admits(&call.site.point, Some(faults))
+        !call.actions.is_empty() && tally.focus.set_of(&call.site.point, Some(faults)) == points
     };
     if all.iter().any(is_admitted) {
         all.retain(is_admitted);
@@ -310,7 +311,12 @@ mod tests {
                 (facts.has_effect, facts.is_answered) = (name != "GET /#", true);
                 facts.rates.insert(plan.name.clone(), rate);
             }
-            choose(|it| calls(&sequencer, tally, &plan.name, it), faults, 1, &mut Rng::new(1))
+            choose(
+                |it| calls(&sequencer, tally, &plan.name, it, PointSet::WithoutBugs),
+                faults,
+                1,
+                &mut Rng::new(1),
+            )
         };
         let mut tally = PointTally::default();
         choose(&mut tally).concat().iter().for_each(|(it, _)| count(tally.cell(it, &plan)));

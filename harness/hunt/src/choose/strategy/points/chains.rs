@@ -12,6 +12,7 @@ use crate::experiment::chain_kind::ChainKind;
 use crate::experiment::purpose::Purpose;
 use crate::experiment::sequence::ChainContext;
 use crate::experiment::site::{Experiment, PointAction, Site};
+use crate::keep::focus::PointSet;
 use crate::keep::tally::PointTally;
 use crate::system::HuntedSystem;
 
@@ -39,14 +40,14 @@ const LOW_VALUE: f64 = 0.25;
 const MAX_LOAD: Duration = Duration::from_secs(50);
 
 impl Enumeration {
-    /// The chain of this kind and number, whose load lasts at most `left`; `None` if there is
+    /// The chain of this kind and number at these points, whose load lasts at most `left`; `None` if there is
     /// nothing to try now.
     ///
     /// # Errors
     /// If no plan can be drawn.
     pub(crate) fn chain(
         &mut self,
-        which: (ChainKind, usize),
+        which: (ChainKind, usize, PointSet),
         system: &HuntedSystem,
         tally: &mut PointTally,
         left: Duration,
@@ -70,7 +71,7 @@ impl Enumeration {
     /// The most valuable experiment of all setups, with the index of its setup.
     fn first_experiment(
         &mut self,
-        (kind, number): (ChainKind, usize),
+        (kind, number, points): (ChainKind, usize, PointSet),
         tally: &PointTally,
         rng: &mut Rng,
     ) -> Option<(usize, Experiment)> {
@@ -86,7 +87,7 @@ impl Enumeration {
             let fits = |(_, setup): &(usize, &Setup)| !(needs_cluster && setup.is_single());
             let each = self.setups.iter().enumerate().filter(fits).filter_map(|(i, setup)| {
                 let actions = kind.actions(&setup.sequencer.actions);
-                let (value, first) = choose(setup, tally, (kind, aim), &actions, rng)?;
+                let (value, first) = choose(setup, tally, (kind, aim), points, &actions, rng)?;
                 let uses = self.uses.get(&class(setup)).copied().unwrap_or_default();
                 Some((value * setup.efficiency() / f64::from(uses + 1).sqrt(), value, i, first))
             });
@@ -103,7 +104,7 @@ impl Enumeration {
     /// The run that begins with this experiment.
     fn complete(
         &mut self,
-        (kind, number): (ChainKind, usize),
+        (kind, number, points): (ChainKind, usize, PointSet),
         (index, first): (usize, Experiment),
         system: &HuntedSystem,
         tally: &mut PointTally,
@@ -139,7 +140,7 @@ impl Enumeration {
         let context = ChainContext { points: tally.points(), has_disk, seed: rng.bits() };
         let (mut sequences, mut experiments, mut next) = (Vec::new(), Vec::new(), Some(first));
         for position in 0..length {
-            let mut best = |aim: Aim| choose(setup, tally, (kind, aim), &actions, rng);
+            let mut best = |aim: Aim| choose(setup, tally, (kind, aim), points, &actions, rng);
             let aim = match (position, AIMS[number % AIMS.len()]) {
                 // A short hunt of a cluster should at least try the rare points.
                 _ if number == 0 && !setup.is_single() => Aim::EverySite,
@@ -184,6 +185,7 @@ pub(super) fn choose(
     setup: &Setup,
     tally: &PointTally,
     (kind, aim): (ChainKind, Aim),
+    points: PointSet,
     actions: &[PointAction],
     rng: &mut Rng,
 ) -> Option<(f64, Experiment)> {
@@ -196,7 +198,9 @@ pub(super) fn choose(
         aim = Aim::NewPoint;
     }
     let factor = |site: &Site| match kind {
-        _ if !kind.covers(&site.situation) || !tally.focus.admits(&site.point, None) => 0.0,
+        _ if !kind.covers(&site.situation) || tally.focus.set_of(&site.point, None) != points => {
+            0.0
+        }
         ChainKind::NewPoints => setup.reliability(site) * setup.frequency(&site.point),
         _ => setup.reliability(site),
     };

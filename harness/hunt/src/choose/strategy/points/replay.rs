@@ -13,6 +13,7 @@ use crate::experiment::sequence::{ChainContext, Sequencer};
 use crate::experiment::site::{Experiment, PointAction, Reach, Role, Site, Situation};
 use crate::experiment::{chain, conditions};
 use crate::keep::corpus::Corpus;
+use crate::keep::focus::PointSet;
 use crate::system::HuntedSystem;
 
 /// The maximum of points in one run, and of runs for one point.
@@ -27,6 +28,7 @@ impl Enumeration {
     /// If no plan can be drawn.
     pub(crate) fn replay(
         &self,
+        point_set: PointSet,
         system: &HuntedSystem,
         corpus: &mut Corpus,
         rng: &mut Rng,
@@ -39,7 +41,7 @@ impl Enumeration {
             let tries = cells.map(|cell| (cell.tries() + cell.missed) as usize).sum::<usize>();
             let is_provoked = self.setups.iter().any(|setup| setup.provokes(service, &point));
             if is_provoked
-                || !corpus.crash_points.focus.admits(&point, None)
+                || corpus.crash_points.focus.set_of(&point, None) != point_set
                 || tries >= MAX_REPLAYS
             {
                 continue;

@@ -13,6 +13,7 @@ use super::priority::Aim;
 use super::*;
 use crate::experiment::sequence::ChainContext;
 use crate::experiment::site::{Role, Site};
+use crate::keep::focus::PointSet::WithoutBugs;
 
 const SINGLE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/examples/crash/store.toml");
 
@@ -123,9 +124,15 @@ fn rare_points_come_first_and_later_occurrences_follow() {
     .into();
     let (mut tally, mut rng) = (PointTally::default(), Rng::new(1));
     let mut next = |aim| {
-        let (_, next) =
-            choose(&setup, &tally, (ChainKind::Crashes, aim), &setup.sequencer.actions, &mut rng)
-                .unwrap();
+        let (_, next) = choose(
+            &setup,
+            &tally,
+            (ChainKind::Crashes, aim),
+            WithoutBugs,
+            &setup.sequencer.actions,
+            &mut rng,
+        )
+        .unwrap();
         tally.cell(&next, &setup.plan).injected += 1;
         next
     };
@@ -151,8 +158,15 @@ fn crashes_between_changes_of_files_come_before_those_in_a_temporary_file() {
     let (mut tally, mut rng) = (PointTally::default(), Rng::new(1));
     let mut next = || {
         let kill = [PointAction::Kill];
-        let (_, next) =
-            choose(&setup, &tally, (ChainKind::Crashes, Aim::EverySite), &kill, &mut rng).unwrap();
+        let (_, next) = choose(
+            &setup,
+            &tally,
+            (ChainKind::Crashes, Aim::EverySite),
+            WithoutBugs,
+            &kill,
+            &mut rng,
+        )
+        .unwrap();
         tally.cell(&next, &setup.plan).injected += 1;
         next.site.point.to_string()
     };
@@ -170,10 +184,17 @@ fn a_quorum_change_is_tried_at_a_point_that_other_situations_have_tried() {
     let site = site("create log", Situation::Load, Role::Leader);
     tally.cell(&Experiment::new(site, reach, action), &setup.plan).injected += 9;
     let first = |setup: &Setup| {
-        choose(setup, &tally, (ChainKind::Crashes, Aim::EverySite), &[action], &mut Rng::new(1))
-            .unwrap()
-            .1
-            .site
+        choose(
+            setup,
+            &tally,
+            (ChainKind::Crashes, Aim::EverySite),
+            WithoutBugs,
+            &[action],
+            &mut Rng::new(1),
+        )
+        .unwrap()
+        .1
+        .site
     };
     assert_eq!(first(&setup), changed);
     // Leases would not show the writes that are lost.
@@ -192,10 +213,17 @@ fn a_site_with_an_anomaly_is_still_tried_in_other_tests() {
     cell.injected += 1;
     cell.anomalies.insert("conflicting-revision".to_owned());
     let next = |setup: &Setup| {
-        choose(setup, &tally, (ChainKind::Crashes, Aim::EveryTest), &[action], &mut Rng::new(1))
-            .unwrap()
-            .1
-            .site
+        choose(
+            setup,
+            &tally,
+            (ChainKind::Crashes, Aim::EveryTest),
+            WithoutBugs,
+            &[action],
+            &mut Rng::new(1),
+        )
+        .unwrap()
+        .1
+        .site
     };
     assert_eq!(next(&setup), table);
     setup.plan.name = "another".to_owned();
@@ -280,7 +308,8 @@ fn first_choices(setup: &Setup, kind: ChainKind, count: usize) -> Vec<Experiment
     let (mut tally, mut rng) = (PointTally::default(), Rng::new(1));
     let actions = kind.actions(&PointAction::ALL);
     let next = || {
-        let (_, next) = choose(setup, &tally, (kind, Aim::EverySite), &actions, &mut rng)?;
+        let (_, next) =
+            choose(setup, &tally, (kind, Aim::EverySite), WithoutBugs, &actions, &mut rng)?;
         tally.cell(&next, &setup.plan).injected += 1;
         Some(next)
     };

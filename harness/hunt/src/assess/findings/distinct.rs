@@ -1,7 +1,6 @@
-//! [`FoundBugs`]: the distinct anomalies of a hunt, and the queue of those that need a test.
+//! [`DistinctAnomalies`]: which anomalies a hunt has seen before, and which have one cause.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::path::{Path, PathBuf};
+use std::collections::{BTreeMap, BTreeSet};
 
 use danso_record::Symptom;
 use danso_record::anomaly::CRASHED;
@@ -14,30 +13,17 @@ use danso_vocab::scenario::Pair;
 use crate::experiment::conditions::Conditions;
 use crate::experiment::run_kind::RunKind;
 use crate::experiment::site::Experiment;
-use crate::keep::regression::Regression;
-
-/// How many runs are made into a test of one anomaly, if the tests are not reliable.
-const MAX_ATTEMPTS: u32 = 3;
 
 /// The most bugs with one anomaly. A bug that needs no particular point would have one for each.
 const MAX_CAUSES: usize = 6;
 
-/// The state of each distinct anomaly.
+/// See the [module](self).
 #[derive(Default)]
-pub(crate) struct FoundBugs {
+pub(crate) struct DistinctAnomalies {
     /// The indices of each anomaly, by its identity and by whether the cluster has a single node: such
     /// a node runs other code. It has several if it was seen under different conditions.
     known: BTreeMap<(Symptom, bool), Vec<usize>>,
-    tests: Vec<TestState>,
-    queue: VecDeque<(usize, Regression)>,
-}
-
-struct TestState {
-    file: PathBuf,
-    origin: Origin,
-    attempts: u32,
-    /// Whether it is reliable, or work on it is queued or running.
-    is_settled: bool,
+    origins: Vec<Origin>,
 }
 
 /// What is known about the cause of an anomaly.
@@ -60,7 +46,7 @@ impl Origin {
     }
 }
 
-impl FoundBugs {
+impl DistinctAnomalies {
     /// The indices of the known anomalies of a run, and the identities of its new ones. One that
     /// was seen only under other conditions is new, or excluding those would hide it. So is one
     /// that was seen only at other points than the `suspects`, if there are any.
@@ -74,9 +60,9 @@ impl FoundBugs {
         let (mut known, mut new) = (BTreeSet::new(), Vec::new());
         for identity in identities {
             let all = self.known.get(&(identity.clone(), plan.target.nodes() == 1));
-            let applies = |i: &&usize| self.tests[**i].origin.conditions.is_subset(conditions);
+            let applies = |i: &&usize| self.origins[**i].conditions.is_subset(conditions);
             let all: Vec<&usize> = all.into_iter().flatten().filter(applies).collect();
-            let point = |i: &usize| self.tests[*i].origin.point();
+            let point = |i: &usize| self.origins[*i].point();
             let same = all.iter().rfind(|i| point(i).is_some_and(|it| suspects.contains(it)));
             let other = all
                 .iter()
@@ -89,35 +75,28 @@ impl FoundBugs {
         (known, new)
     }
 
-    /// Adds new anomalies of a run, whose test is to be `file`. Returns their index.
-    pub(crate) fn add(
-        &mut self,
-        identities: &[Symptom],
-        plan: &Plan,
-        file: PathBuf,
-        origin: Origin,
-    ) -> usize {
-        let (i, is_single) = (self.tests.len(), plan.target.nodes() == 1);
+    /// Adds new anomalies of a run, which get the next index.
+    pub(crate) fn add(&mut self, identities: &[Symptom], plan: &Plan, origin: Origin) {
+        let is_single = plan.target.nodes() == 1;
         for identity in identities {
-            self.known.entry((identity.clone(), is_single)).or_default().push(i);
+            self.known.entry((identity.clone(), is_single)).or_default().push(self.origins.len());
         }
-        self.tests.push(TestState { file, origin, attempts: 0, is_settled: false });
-        i
+        self.origins.push(origin);
     }
 
     /// Whether a trial of this pair has shown one.
     pub(crate) fn has_pair(&self, pair: &Pair) -> bool {
-        self.tests.iter().any(|test| test.origin.pair.as_ref() == Some(pair))
+        self.origins.iter().any(|origin| origin.pair.as_ref() == Some(pair))
     }
 
     pub(crate) fn origin(&mut self, i: usize) -> &mut Origin {
-        &mut self.tests[i].origin
+        &mut self.origins[i]
     }
 
     /// The anomalies, of which those with the same cause are one entry. `goal` keeps its own.
     pub(crate) fn grouped(&self, all: &[Found], goal: Option<usize>) -> Vec<Found> {
         let mut order: Vec<usize> = (0..all.len()).collect();
-        order.compact_sort_by_key(|i| (Some(*i) != goal, self.tests[*i].origin.conditions.len()));
+        order.compact_sort_by_key(|i| (Some(*i) != goal, self.origins[*i].conditions.len()));
         let mut groups = BTreeMap::<usize, Found>::new();
         for i in order {
             match groups.iter_mut().find(|(first, _)| self.has_cause_of(i, **first)) {
@@ -136,7 +115,7 @@ impl FoundBugs {
     /// Whether the same kind of fault at the same site causes both anomalies, the second
     /// accompanies the first, or it has turned out to be the first: at its point, or under needless conditions.
     fn has_cause_of(&self, second: usize, first: usize) -> bool {
-        let [a, b] = [first, second].map(|i| &self.tests[i].origin);
+        let [a, b] = [first, second].map(|i| &self.origins[i]);
         let causes = a.cause.as_ref().zip(b.cause.as_ref());
         let is_same =
             causes.is_some_and(|(a, b)| a.site == b.site && a.action.kind() == b.action.kind());
@@ -159,37 +138,11 @@ impl FoundBugs {
                         || b.cause.is_none() && a.conditions != b.conditions))
     }
 
-    /// The files of all tests, which may not exist yet.
-    pub(crate) fn files(&self) -> Vec<&Path> {
-        self.tests.iter().map(|test| &*test.file).collect()
-    }
-
-    /// Queues the work on the test of an anomaly, unless it needs none.
-    pub(crate) fn request(&mut self, i: usize, regression: impl FnOnce(PathBuf) -> Regression) {
-        let test = &mut self.tests[i];
-        if !test.is_settled && test.attempts < MAX_ATTEMPTS {
-            (test.attempts, test.is_settled) = (test.attempts + 1, true);
-            self.queue.push_back((i, regression(test.file.clone())));
-        }
-    }
-
-    /// The number of anomalies that wait for their test.
-    pub(crate) fn waiting(&self) -> usize {
-        self.queue.len()
-    }
-
-    /// The next one; `first` has priority.
-    pub(crate) fn next(&mut self, first: Option<usize>) -> Option<(usize, Regression)> {
-        let at = self.queue.iter().position(|(i, _)| Some(*i) == first);
-        self.queue.remove(at.unwrap_or(0))
-    }
-
-    /// The work on a test has ended. The anomalies that it does not show count as new again.
-    pub(crate) fn ended(&mut self, i: usize, is_reliable: bool, unshown: &BTreeSet<String>) {
-        for ((identity, _), indices) in self.known.iter_mut().filter(|_| is_reliable) {
+    /// The reliable test of a finding does not show these of its anomalies, so they count as new again.
+    pub(crate) fn forget(&mut self, i: usize, unshown: &BTreeSet<String>) {
+        for ((identity, _), indices) in &mut self.known {
             indices.retain(|own| *own != i || !unshown.contains(&identity.name));
         }
-        self.tests[i].is_settled = is_reliable;
     }
 }
 
@@ -211,7 +164,7 @@ mod tests {
 
     /// The numbers of the runs in each group, after runs with these anomalies.
     fn groups(runs: &[(&str, Origin)]) -> Vec<Vec<u32>> {
-        let (mut bugs, mut all) = (FoundBugs::default(), Vec::new());
+        let (mut bugs, mut all) = (DistinctAnomalies::default(), Vec::new());
         for (lifetime, (name, origin)) in (1..).zip(runs) {
             let (_, new) = bugs.recognize(
                 [name.to_string().into()].into(),
@@ -220,7 +173,7 @@ mod tests {
                 &origin.point().cloned().into_iter().collect(),
             );
             if !new.is_empty() {
-                bugs.add(&new, &plan("a"), PathBuf::new(), origin.clone());
+                bugs.add(&new, &plan("a"), origin.clone());
                 all.push(Found { lifetime, ..Found::default() });
             }
         }
