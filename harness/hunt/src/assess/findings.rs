@@ -144,15 +144,14 @@ impl Findings {
         let anomaly = run.judgement.anomalies().nth(explanation.anomaly);
         let Some(anomaly @ Anomaly { pair: Some(pair), .. }) = anomaly else { return };
         let name = anomaly.name.to_string();
-        if !self.close_pair(&run.plan, pair, &name, actions) {
+        let named = identities.iter().filter(|identity| identity.name == name);
+        let anomalies = Vec::from_iter(named.cloned());
+        let is_tolerated = anomalies.is_empty();
+        if is_tolerated || !self.close_pair(&run.plan, pair, &name, actions) {
             return;
         }
         let found = Found {
-            anomalies: identities
-                .iter()
-                .filter(|identity| identity.name == name)
-                .cloned()
-                .collect(),
+            anomalies,
             reason: explanation.because.clone(),
             cause: Some(pair_name(pair)),
             explanation: Some(explanation.clone()),

@@ -209,6 +209,14 @@ fn another_anomaly_of_the_pair_of_a_known_bug_is_a_new_finding() {
 }
 
 #[test]
+fn a_tolerated_anomaly_of_a_pair_is_no_finding_beside_a_new_one() {
+    let known = race("impossible-state", "buy");
+    let mut hunt = with_known_bug(plan(&[]), &known);
+    hunt.run(plan_of_pairs(), Outcome::invalid(&[&known, &race("impossible-reply", "refund")]));
+    assert_eq!(findings(&hunt.end()), ["impossible-reply"]);
+}
+
+#[test]
 fn no_number_of_valid_runs_outweighs_a_history_that_was_not_read() {
     let mut hunt = after_valid_runs(Requirements::default());
     hunt.run(plan(&["kill"]), Outcome::unknown(doubt("checkers", Cause::Evidence)));
