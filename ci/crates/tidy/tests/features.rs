@@ -7,8 +7,12 @@ use std::process::Command;
 
 /// The crates that Cargo builds for these arguments, except for macros, each with its features.
 fn crates(arguments: &str) -> BTreeSet<(String, String)> {
+    crates_and_macros(&format!("--edges no-proc-macro {arguments}"))
+}
+
+fn crates_and_macros(arguments: &str) -> BTreeSet<(String, String)> {
     let output = Command::new(env!("CARGO"))
-        .args("tree --locked --prefix none --format {p}|{f}| --edges no-proc-macro".split(' '))
+        .args("tree --locked --prefix none --format {p}|{f}|".split(' '))
         .args(arguments.split(' '))
         .output()
         .unwrap();
@@ -29,4 +33,18 @@ fn tests_enable_no_further_features_in_the_dependencies_of_the_binary() {
     let differing = tested.symmetric_difference(&built).filter(|it| names.contains(&it.0));
     let differing = Vec::from_iter(differing);
     assert!(differing.is_empty(), "enable these in ci/crates/features/Cargo.toml: {differing:#?}");
+}
+
+/// Cargo builds a crate once for macros and programs if its features are equal, but with other flags
+/// than for macros alone. A test that links such a crate therefore rebuilds every macro that uses it.
+#[test]
+fn tests_link_no_crate_that_the_binary_needs_only_for_macros() {
+    let all = crates_and_macros("-p danso-features --edges normal");
+    let linked = crates("-p danso-features --edges normal");
+    let tested = crates("--workspace --edges normal,dev");
+    let shared = Vec::from_iter(all.difference(&linked).filter(|used| tested.contains(used)));
+    assert!(
+        shared.is_empty(),
+        "give these other features, or let danso depend on them: {shared:#?}"
+    );
 }

@@ -169,7 +169,7 @@ impl<'a> Resolver<'a> {
             definition: Definition::new(module, &header),
             is_public: is_public(header.visibility),
             is_hidden: is_hidden(header.attributes),
-            is_private: *header.visibility == Visibility::Inherited,
+            is_private: matches!(header.visibility, Visibility::Inherited),
             is_item_hidden: is_hidden(header.attributes),
         })
     }
@@ -224,7 +224,7 @@ impl Binding {
         Self {
             is_public: self.is_public && is_public(&import.visibility),
             is_hidden: self.is_hidden || import.is_hidden,
-            is_private: import.visibility == Visibility::Inherited,
+            is_private: matches!(import.visibility, Visibility::Inherited),
             ..self
         }
     }

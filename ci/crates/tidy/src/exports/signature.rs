@@ -95,7 +95,7 @@ impl<'a> Scope<'a> {
         let mut scope = self.with_generics(&signature.generics);
         let (parameters, clause) = scope.write_generics(&signature.generics);
         let write_input = |input: &FnArg| match input {
-            FnArg::Receiver(receiver) if receiver.kind == ReceiverKind::Value => "self".to_owned(),
+            FnArg::Receiver(syn::Receiver { kind: ReceiverKind::Value, .. }) => "self".to_owned(),
             FnArg::Receiver(receiver) => scope.write(receiver, Self::visit_receiver_mut),
             FnArg::Typed(input) => scope.write_type(&input.ty),
         };
