@@ -8,8 +8,8 @@
 mod run;
 
 use danso_browser::Browser;
+use danso_import::jsonl::{self, Tail};
 use danso_record::Record;
-use danso_vocab::codec::jsonl::{self, Tail};
 
 const OPS: [u64; 2] = [20_000, 200_000];
 

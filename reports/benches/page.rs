@@ -9,8 +9,8 @@ mod run;
 
 use std::time::Instant;
 
+use danso_import::jsonl::{self, Tail};
 use danso_record::Record;
-use danso_vocab::codec::jsonl::{self, Tail};
 
 const EVENTS: [u64; 3] = [40_000, 400_000, 1_000_000];
 

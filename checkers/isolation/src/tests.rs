@@ -11,8 +11,8 @@ use std::collections::BTreeMap;
 use danso_checkers_common::limits::LimitExceeded;
 use danso_checkers_common::testing::{events_of, show};
 use danso_checkers_common::truth;
+use danso_import::history::{Options, read};
 use danso_testing::random::{cases, seed};
-use danso_vocab::codec::history::{Options, read};
 use danso_vocab::{
     Checker, Finding, History, IsolationLevel, IsolationLevels, LevelStatus, Limits, Rng, Stop,
     Time, Value, Verdict,

@@ -10,7 +10,7 @@ mod unused;
 use std::collections::BTreeMap;
 
 use danso_checkers_common::brief::brief;
-use danso_vocab::codec::history::words::plain;
+use danso_import::history::words::plain;
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use self::doubts::Review;

@@ -1,7 +1,7 @@
 //! Small histories as users record them, with operations of other names and clients that read once.
 
 use danso_checkers::find;
-use danso_vocab::codec::history::{Options, read};
+use danso_import::history::{Options, read};
 use danso_vocab::{Finding, Limits, Value, Verdict};
 
 fn check(history: &str, what: &str) -> Finding {

@@ -1,7 +1,7 @@
 //! Compares verdicts with those of Jepsen's own checkers, where histories with these are available.
 
+use danso_import::history::{Options, read};
 use danso_testing::histories;
-use danso_vocab::codec::history::{Options, read};
 use danso_vocab::{History, Limits, Value, Verdict};
 
 use danso_checkers::find;

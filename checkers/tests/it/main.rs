@@ -20,8 +20,8 @@ mod users_model;
 use std::path::Path;
 
 use danso_checkers::linearizable;
+use danso_import::history::{Options, read};
 use danso_vocab::certificate::Proof;
-use danso_vocab::codec::history::{Options, read};
 use danso_vocab::{History, Limits, Model, Value, Verdict};
 
 /// Reads a history, which may be compressed.

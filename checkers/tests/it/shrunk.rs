@@ -4,7 +4,7 @@ use std::path::Path;
 
 use danso_checkers::find;
 use danso_checkers::shrink::{restrict, shrink_any, shrink_to_part};
-use danso_vocab::codec::history::{Options, read};
+use danso_import::history::{Options, read};
 use danso_vocab::{Call, Event, History, Limits, Outcome, Process, Time, Value, Verdict};
 
 /// Shrinks a history and returns the number of operations left.

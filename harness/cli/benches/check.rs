@@ -18,7 +18,7 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use danso_checkers::find;
-use danso_vocab::codec::history::{FileFormat, Format, Options, ReadOptions, read, read_with};
+use danso_import::history::{FileFormat, Format, Options, ReadOptions, read, read_with};
 use danso_vocab::{History, Limits, Value};
 
 use lists::Store;

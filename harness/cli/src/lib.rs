@@ -39,12 +39,21 @@ pub mod vocab {
         NodeId, Nodes, Nondeterministic, Note, Op, OpId, OpSpec, Outcome, ParamError, ParamSpec,
         Params, Parts, Plan, Process, Progress, RegisterAccess, Results, Ret, Rng, Schedule, Start,
         Status, Step, Stop, Ties, Time, Timestamp, Unit, UnknownCause, Value, Verdict, Wording,
-        WorkerInfo, Workload, call, certificate, checker, codec, event, fault, figure, generator,
-        history, isolation, model, plan, point, results, rng, suggest, time, traffic, value,
-        verdict, warning, workload,
+        WorkerInfo, Workload, call, certificate, checker, event, fault, figure, generator, history,
+        isolation, model, plan, point, results, rng, suggest, time, traffic, value, verdict,
+        warning, workload,
     };
     #[doc(hidden)]
     pub use danso_vocab::{fuzz, live};
+
+    /// Stored formats, and the readers of histories.
+    pub mod codec {
+        pub use danso_import::{history, jsonl};
+        pub use danso_vocab::codec::{
+            FORMAT, ReadError, call_row, calls, certificate, json, mark, plan, results, saga_row,
+            traffic,
+        };
+    }
 }
 
 /// The checkers and models that decide whether a history keeps a guarantee.

@@ -4,18 +4,14 @@
 pub mod call_row;
 pub mod calls;
 pub mod certificate;
-mod digits;
-mod edn;
 mod field_row;
 mod figure;
-pub mod history;
 pub mod json;
 pub mod jsonl;
 pub mod mark;
-mod number;
+pub(crate) mod number;
 pub mod plan;
-mod prefix;
-mod quota;
+pub(crate) mod quota;
 pub mod results;
 pub mod saga_row;
 pub mod traffic;
@@ -36,7 +32,8 @@ pub struct ReadError {
 }
 
 impl ReadError {
-    fn json(error: &serde_json::Error) -> Self {
+    #[doc(hidden)]
+    pub fn json(error: &serde_json::Error) -> Self {
         let text = error.to_string();
         let end = text.rfind(" at line ").unwrap_or(text.len());
         ReadError {
@@ -46,7 +43,8 @@ impl ReadError {
         }
     }
 
-    fn whole(message: String) -> Self {
+    #[doc(hidden)]
+    pub fn whole(message: String) -> Self {
         ReadError { line: 1, column: 1, message }
     }
 }

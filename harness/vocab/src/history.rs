@@ -15,10 +15,10 @@
 
 mod adopt;
 mod alone;
-mod builder;
+pub(crate) mod builder;
 mod clockless;
-mod events;
-mod ill_formed;
+pub(crate) mod events;
+pub(crate) mod ill_formed;
 mod intern;
 pub(crate) mod ints;
 mod marks;
@@ -35,10 +35,8 @@ mod transactions;
 pub(crate) mod values;
 
 pub use builder::HistoryBuilder;
-pub(crate) use builder::{Begin, End, ShortEvent, ShortWord};
-pub(crate) use events::{EventBody, Moment, Part, Scattered};
+use builder::{Begin, End};
 pub use ill_formed::IllFormed;
-pub(crate) use ill_formed::brief;
 pub use intern::Interner;
 pub use marks::Marks;
 pub use rearrange::Wording;
@@ -133,13 +131,16 @@ pub struct History {
     /// Whether arguments were taken from completions.
     completed: bool,
     /// Whether arguments must stay as they were recorded.
-    pub(crate) is_verbatim: bool,
+    #[doc(hidden)]
+    pub is_verbatim: bool,
     /// See [`History::large_integers`].
-    pub(crate) large_integers: BTreeSet<String>,
+    #[doc(hidden)]
+    pub large_integers: BTreeSet<String>,
     /// See [`History::has_real_time`].
     clockless: bool,
     /// See [`History::initial`].
-    pub(crate) initial: Option<Value>,
+    #[doc(hidden)]
+    pub initial: Option<Value>,
 }
 
 impl History {
@@ -233,7 +234,7 @@ impl History {
 
     /// The integers beyond 64 bits that its file has only as numbers, and never as strings. Values
     /// have both as text. Empty unless it comes directly from a reader with
-    /// [`verbatim`](crate::codec::history::ReadOptions::verbatim).
+    /// `ReadOptions::verbatim`.
     pub fn large_integers(&self) -> &BTreeSet<String> {
         &self.large_integers
     }
@@ -353,7 +354,8 @@ impl<'h> Op<'h> {
     }
 
     /// The argument and the result while a file is read: the history keeps no copy of a pair.
-    pub(crate) fn while_reading(self) -> (Cow<'h, Value>, Option<Cow<'h, Value>>) {
+    #[doc(hidden)]
+    pub fn while_reading(self) -> (Cow<'h, Value>, Option<Cow<'h, Value>>) {
         if self.history.pair(self.history.rows[self.row].arg).is_none() {
             return (self.arg(), self.ret());
         }
@@ -362,7 +364,8 @@ impl<'h> Op<'h> {
     }
 
     /// Copies of the argument and, if it is known to have happened, of the result.
-    pub(crate) fn copies(self) -> (Value, Option<Value>) {
+    #[doc(hidden)]
+    pub fn copies(self) -> (Value, Option<Value>) {
         let (history, row) = (self.history, self.row);
         let ret = self.is_ok().then(|| history.values.copy(history.rows[row].ret));
         (history.values.copy(history.rows[row].arg), ret)

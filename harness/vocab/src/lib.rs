@@ -1,8 +1,8 @@
 //! The data types of danso: history, model, fault, plan, verdict and their parts.
 //!
-//! This crate defines the terms that users know, and nothing else: no async, no clock, no network,
-//! no global state. The only I/O is [`codec`], which reads from bytes and writes to any
-//! [`std::io::Write`].
+//! This crate defines the terms that users know, and danso's own formats: no async, no clock, no
+//! network, no global state. The only I/O is [`codec`], which reads from bytes and writes to any
+//! [`std::io::Write`]. The readers of histories are in the crate `danso-import`.
 //!
 //! | module | content |
 //! | --- | --- |
@@ -38,12 +38,16 @@ pub mod live;
 pub mod model;
 pub mod plan;
 pub mod point;
+#[doc(hidden)]
+pub mod reading;
 pub mod results;
 pub mod rng;
 #[doc(hidden)]
 pub mod scenario;
 #[doc(hidden)]
 pub mod stored;
+#[cfg(test)]
+mod strategies;
 pub mod suggest;
 pub mod time;
 mod timestamp;

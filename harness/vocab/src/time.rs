@@ -98,7 +98,8 @@ fn with_any_fractions(text: &str) -> Option<SignedDuration> {
 }
 
 /// Whether a comma may separate thousands as well as decimals: `1,500`, but not `0,500` or `1,5`.
-pub(crate) fn has_ambiguous_comma(text: &str) -> bool {
+#[doc(hidden)]
+pub fn has_ambiguous_comma(text: &str) -> bool {
     text.match_indices(',').any(|(at, _)| {
         let before = text[..at].trim_end_matches(|c: char| c.is_ascii_digit());
         let whole = &text[before.len()..at];
@@ -108,7 +109,8 @@ pub(crate) fn has_ambiguous_comma(text: &str) -> bool {
 }
 
 /// The number of digits that a text begins with.
-pub(crate) fn digits(text: &str) -> usize {
+#[doc(hidden)]
+pub fn digits(text: &str) -> usize {
     text.bytes().take_while(u8::is_ascii_digit).count()
 }
 

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use danso_browser::{Browser, Page};
-use danso_vocab::codec::jsonl::{self, Tail};
+use danso_import::jsonl::{self, Tail};
 use danso_vocab::{
     Anomaly, Finding, History, HistoryBuilder, NodeId, Op, Outcome, Process, Status, Time, Value,
 };

@@ -1,10 +1,11 @@
 //! The oracles agree with each other, with the simulated stores, and with recorded truth.
 
 use danso_checkers_common::testing::{Shape, show};
+use danso_import::history;
 use danso_testing::assert_coverage;
 use danso_testing::histories;
 use danso_testing::random::cases;
-use danso_vocab::codec::{history, json};
+use danso_vocab::codec::json;
 use danso_vocab::{History, Rng, Value};
 use ruzstd::decoding::StreamingDecoder;
 

@@ -6,10 +6,10 @@ mod views;
 use std::collections::{BTreeMap, BTreeSet};
 
 use danso_checkers_common::testing::{Shape, events, events_of, history, mutate, show};
+use danso_import::history::{Options, read};
 use danso_testing::assert_coverage;
 use danso_testing::histories;
 use danso_testing::random::{cases, seed};
-use danso_vocab::codec::history::{Options, read};
 use danso_vocab::{
     Call, Checker, Event, History, LevelStatus, Limits, Op, Outcome, Process, Rng, Status, Time,
     Value, Verdict,

@@ -1,10 +1,10 @@
 //! Proofs say what brute force says, and so does each changed proof that still holds.
 
 use danso_checkers_common::testing::{events_of, show};
+use danso_import::history::{Options, read};
 use danso_testing::assert_coverage;
 use danso_testing::random::cases;
 use danso_vocab::certificate::{Claim, DependencyKind, Rejected, TxnProof};
-use danso_vocab::codec::history::{Options, read};
 use danso_vocab::{Checker, History, Limits, OpId, Rng, Time, Verdict};
 
 use crate::oracle::stores::{StoreConfig, random};

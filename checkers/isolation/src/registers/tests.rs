@@ -1,10 +1,10 @@
 //! Every level of random histories, compared with brute force.
 
 use danso_checkers_common::testing::show;
+use danso_import::history::{Options, read};
 use danso_testing::assert_coverage;
 use danso_testing::histories;
 use danso_testing::random::cases;
-use danso_vocab::codec::history::{Options, read};
 use danso_vocab::{
     Call, Event, History, Limits, Outcome, Process, Rng, Stop, Time, Value, Verdict,
 };

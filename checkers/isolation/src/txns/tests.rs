@@ -1,4 +1,4 @@
-use danso_vocab::codec::history::{Options, read};
+use danso_import::history::{Options, read};
 
 use super::*;
 

@@ -6,8 +6,8 @@
 //! A timeout is Temporal's event for one; HTTP 408, 504 or an unassigned code such as 499;
 //! `DEADLINE_EXCEEDED` or `CANCELLED` of gRPC; or an error that names a timeout or a deadline.
 
-use danso_vocab::codec::history::field_kind::FieldKind;
-use danso_vocab::codec::history::{status, words};
+use danso_import::history::field_kind::FieldKind;
+use danso_import::history::{status, words};
 use danso_vocab::{Status, Value};
 
 use crate::table::condition::{ANY, is_blank, meets, mismatch};

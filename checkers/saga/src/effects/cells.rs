@@ -3,8 +3,8 @@
 use std::borrow::Cow;
 
 use danso_checkers_common::brief::brief;
+use danso_import::history::words;
 use danso_vocab::Value;
-use danso_vocab::codec::history::words;
 
 use crate::table::decimal;
 

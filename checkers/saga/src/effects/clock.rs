@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use danso_vocab::codec::history::TimeUnit;
+use danso_import::history::TimeUnit;
 use danso_vocab::time::human;
 use danso_vocab::{Timestamp, Value};
 

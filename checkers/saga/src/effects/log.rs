@@ -7,7 +7,7 @@ use danso_checkers_common::brief::brief;
 use danso_checkers_common::index::indices;
 use danso_checkers_common::index_types;
 use danso_checkers_common::rows::Rows;
-use danso_vocab::codec::history::words::plain;
+use danso_import::history::words::plain;
 use danso_vocab::words::joined;
 use danso_vocab::{OpId, Value};
 use index_vec::IndexVec;

@@ -1,7 +1,7 @@
 //! [`Moment`]: the timestamp of an effect on one scale, whatever its unit.
 
+use danso_import::history::{TimeUnit, WrittenTime, words};
 use danso_vocab::Value;
-use danso_vocab::codec::history::{TimeUnit, WrittenTime, words};
 
 use crate::table::scalar;
 

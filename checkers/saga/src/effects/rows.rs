@@ -6,8 +6,8 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
+use danso_import::history::split_row;
 use danso_vocab::Value;
-use danso_vocab::codec::history::split_row;
 use danso_vocab::codec::json;
 use danso_vocab::compact::CompactCollect;
 

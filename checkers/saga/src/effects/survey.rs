@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use danso_vocab::codec::history::field_kind::{FieldKind, Meaning};
-use danso_vocab::codec::history::words;
+use danso_import::history::field_kind::{FieldKind, Meaning};
+use danso_import::history::words;
 use danso_vocab::{Status, Value};
 
 use crate::effects::moment::Moment;

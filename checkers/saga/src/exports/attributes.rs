@@ -1,7 +1,7 @@
 //! [`Attributes`]: applies a table to spans and activities, whose sagas are not known when they are read.
 
+use danso_import::history::words::plain;
 use danso_vocab::Value;
-use danso_vocab::codec::history::words::plain;
 use danso_vocab::compact::CompactCollect;
 use rustc_hash::{FxHashMap, FxHashSet};
 

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use danso_checkers_common::brief::brief;
-use danso_vocab::codec::history::RowSink;
-use danso_vocab::codec::history::words::plain;
+use danso_import::history::RowSink;
+use danso_import::history::words::plain;
 use danso_vocab::history::IllFormed;
 use danso_vocab::words::{counted, joined};
 use danso_vocab::{History, Value};

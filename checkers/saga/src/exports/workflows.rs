@@ -10,8 +10,8 @@ mod run;
 
 use std::collections::BTreeMap;
 
+use danso_import::history::words;
 use danso_vocab::Value;
-use danso_vocab::codec::history::words;
 use danso_vocab::words::counted;
 use rustc_hash::{FxHashMap, FxHashSet};
 

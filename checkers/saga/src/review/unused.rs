@@ -2,10 +2,10 @@
 //! settings that would use them.
 
 use danso_checkers_common::brief::brief;
+use danso_import::history::field_kind::{FieldKind, Meaning};
+use danso_import::history::outcomes::{MIN_SETTING_ROWS, Suggestion, UnusedField};
+use danso_import::history::words;
 use danso_vocab::Status;
-use danso_vocab::codec::history::field_kind::{FieldKind, Meaning};
-use danso_vocab::codec::history::outcomes::{MIN_SETTING_ROWS, Suggestion, UnusedField};
-use danso_vocab::codec::history::words;
 use danso_vocab::compact::CompactSort;
 use danso_vocab::words::joined;
 use rustc_hash::{FxHashMap, FxHashSet};

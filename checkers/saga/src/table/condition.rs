@@ -2,14 +2,14 @@
 //!
 //! They ignore the letter case, and `true` also matches `t`, `yes` and `1`.
 
+use danso_import::history::words;
 use danso_vocab::Value;
-use danso_vocab::codec::history::words;
 use danso_vocab::codec::json;
 use danso_vocab::compact::CompactSort;
 
 use super::field::{Field, scalar};
 
-pub(crate) use danso_vocab::codec::history::field_kind::ANY;
+pub(crate) use danso_import::history::field_kind::ANY;
 
 /// For each field, the values of which a row must have one.
 pub(crate) type Condition = Vec<(Field, Vec<String>)>;

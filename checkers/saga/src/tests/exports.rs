@@ -1,6 +1,6 @@
 //! Rows as applications export them: statuses, unreadable cells, and ids in several spellings.
 
-use danso_vocab::codec::history::Decoded;
+use danso_import::history::Decoded;
 use danso_vocab::{Finding, Stop};
 
 use super::{EPOCH, Recorder, expect, finish, table, value};

@@ -1,5 +1,5 @@
 #![no_main]
 
-use danso_vocab::codec::history::FileFormat;
+use danso_import::history::FileFormat;
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| danso_fuzz::read(Some(FileFormat::Csv), bytes));

@@ -1,5 +1,5 @@
 #![no_main]
 
-use danso_vocab::codec::history::Format;
+use danso_import::history::Format;
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| danso_fuzz::read(Some(Format::Log.into()), bytes));

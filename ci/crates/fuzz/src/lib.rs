@@ -1,7 +1,7 @@
 //! Properties that hold for any bytes that are read as a history.
 
 use danso_vocab::History;
-use danso_vocab::codec::history::{FileFormat, ReadOptions, Tail, read_with};
+use danso_import::history::{FileFormat, ReadOptions, Tail, read_with};
 
 /// Reads bytes in a format, or in the detected one, and checks the result.
 ///

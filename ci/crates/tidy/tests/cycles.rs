@@ -23,6 +23,7 @@ const CRATES: &[&str] = &[
     "harness/engine",
     "harness/hunt",
     "harness/images",
+    "harness/import",
     "harness/judge",
     "harness/programs",
     "harness/protocols",

@@ -12,6 +12,7 @@ use danso_tidy::released::is_released;
 /// workspace).
 const IMPORTS: &[(&str, &[&str])] = &[
     ("danso-vocab", &[]),
+    ("danso-import", &["danso-vocab"]),
     ("danso-record", &["danso-vocab"]),
     ("danso-config", &["danso-vocab"]),
     ("danso-protocols", &["danso-vocab"]),
@@ -21,7 +22,7 @@ const IMPORTS: &[(&str, &[&str])] = &[
     ("danso-linearizable", &["danso-vocab", "danso-checkers-common"]),
     ("danso-invariants", &["danso-vocab", "danso-checkers-common", "danso-linearizable"]),
     ("danso-isolation", &["danso-vocab", "danso-checkers-common"]),
-    ("danso-saga", &["danso-vocab", "danso-config", "danso-checkers-common"]),
+    ("danso-saga", &["danso-vocab", "danso-import", "danso-config", "danso-checkers-common"]),
     ("danso-eventual", &["danso-vocab", "danso-checkers-common", "danso-linearizable"]),
     (
         "danso-consistency",
@@ -63,7 +64,10 @@ const IMPORTS: &[(&str, &[&str])] = &[
         ],
     ),
     ("danso-reports", &["danso-vocab", "danso-record"]),
-    ("danso-judge", &["danso-vocab", "danso-record", "danso-checkers", "danso-workloads"]),
+    (
+        "danso-judge",
+        &["danso-vocab", "danso-import", "danso-record", "danso-checkers", "danso-workloads"],
+    ),
     (
         "danso-programs",
         &[
@@ -80,6 +84,7 @@ const IMPORTS: &[(&str, &[&str])] = &[
         "danso-runner",
         &[
             "danso-vocab",
+            "danso-import",
             "danso-record",
             "danso-config",
             "danso-sandbox",
@@ -112,6 +117,7 @@ const IMPORTS: &[(&str, &[&str])] = &[
         "danso",
         &[
             "danso-vocab",
+            "danso-import",
             "danso-record",
             "danso-config",
             "danso-sandbox",
@@ -137,6 +143,7 @@ const IMPORTS: &[(&str, &[&str])] = &[
 const IMPURE: &[&str] = &["tokio", "reqwest", "hyper", "nix", "socket2", "mio", "axum", "rand"];
 const PURE: &[&str] = &[
     "danso-vocab",
+    "danso-import",
     "danso-record",
     "danso-protocols",
     "danso-checkers",
@@ -318,19 +325,21 @@ fn only_the_command_line_prints() {
 #[test]
 fn the_fuzz_targets_lock_what_the_readers_need() {
     let lock = std::fs::read_to_string(root().join("ci/crates/fuzz/Cargo.lock")).unwrap();
-    let (_, vocab) = lock.split_once("name = \"danso-vocab\"").unwrap();
-    let (locked, _) = vocab.split_once("]").unwrap();
     let metadata = metadata();
-    let needed = &ours(&metadata)["danso-vocab"].dependencies;
-    let needed = needed.iter().filter(|needed| needed.kind == DependencyKind::Normal);
-    let missing: Vec<_> = needed
-        .map(|needed| &needed.name)
-        .filter(|name| {
-            !locked.contains(&format!("\"{name}\"")) && !locked.contains(&format!("\"{name} "))
-        })
-        .collect();
-    assert!(
-        missing.is_empty(),
-        "run `cargo update --workspace` in ci/crates/fuzz: {missing:?} are missing from its lock file"
-    );
+    for krate in ["danso-vocab", "danso-import"] {
+        let (_, entry) = lock.split_once(&format!("name = \"{krate}\"")).unwrap();
+        let (locked, _) = entry.split_once("]").unwrap();
+        let needed = &ours(&metadata)[krate].dependencies;
+        let needed = needed.iter().filter(|needed| needed.kind == DependencyKind::Normal);
+        let missing: Vec<_> = needed
+            .map(|needed| &needed.name)
+            .filter(|name| {
+                !locked.contains(&format!("\"{name}\"")) && !locked.contains(&format!("\"{name} "))
+            })
+            .collect();
+        assert!(
+            missing.is_empty(),
+            "run `cargo update --workspace` in ci/crates/fuzz: {missing:?} are missing from its lock file"
+        );
+    }
 }

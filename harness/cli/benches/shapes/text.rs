@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use danso_vocab::codec::history::Format;
+use danso_import::history::Format;
 use danso_vocab::codec::jsonl::Writer;
 use danso_vocab::{Call, Event, History, Outcome, Rng, Status, Time};
 

@@ -184,7 +184,7 @@ fn flush_often(recorder: &Weak<Recorder>) {
 
 #[cfg(test)]
 mod tests {
-    use danso_vocab::codec::jsonl::{Tail, read};
+    use danso_import::jsonl::{Tail, read};
     use danso_vocab::{Call, Note, Outcome, Process};
 
     use super::*;

@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use danso_import::history::words;
 use danso_record::explanation::{ExplanationStep, StepKind};
 use danso_record::notes::NodeNote;
 use danso_record::timeline::NodeEvent;
 use danso_record::{Record, Stamped, inert};
-use danso_vocab::codec::history::words;
 use danso_vocab::{NodeId, Time};
 
 use super::proof::Proof;

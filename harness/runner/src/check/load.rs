@@ -10,9 +10,9 @@ mod merge;
 use std::path::{Path, PathBuf};
 
 use danso_engine::record::run_dir::RunDir;
+use danso_import::history::{self, Disorder, Format, Options, ReadOptions, Tail};
 use danso_record::judgement::{Cause, Doubt};
 use danso_record::{Finding, Judgement, released};
-use danso_vocab::codec::history::{self, Disorder, Format, Options, ReadOptions, Tail};
 use danso_vocab::codec::{self, ReadError};
 use danso_vocab::stored::is_failed_comparison;
 use danso_vocab::{History, Plan, Stop, Verdict};

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use danso_checkers::{AnyChecker, CHECKERS, CheckerSpec, find};
+use danso_import::history::Format;
 use danso_programs::ProgramChecker;
 use danso_programs::model_program::ModelProgram;
-use danso_vocab::codec::history::Format;
 use danso_vocab::stored::RunPlan;
 use danso_vocab::suggest::no_such;
 use danso_vocab::{History, Op, ParamError, Params, Plan, Value, codec};

@@ -2,7 +2,7 @@
 //! contradict each other, or timestamps are so coarse that many are equal.
 
 use danso_checkers::ties;
-use danso_vocab::codec::history::Disorder;
+use danso_import::history::Disorder;
 use danso_vocab::{History, Verdict};
 
 use crate::check::budget::Budget;

@@ -6,7 +6,7 @@ use danso_checkers::AnyChecker;
 use danso_checkers::shrink::{
     Refusal, Restricted, Shrunk, Without, restrict, shrink, shrink_to_part,
 };
-use danso_vocab::codec::jsonl::{self, Tail, Writer};
+use danso_import::jsonl::{self, Tail, Writer};
 use danso_vocab::words::joined;
 use danso_vocab::{Anomaly, Event, Finding, History, Op, OpId, Time, Verdict};
 

@@ -3,7 +3,7 @@
 //! A number that equals a 64-bit integer is read as that integer (`2.0` is `2`), any other as
 //! canonical text (`1.50` and `15e-1` are `"1.5"`).
 
-pub(super) mod parse;
+pub(crate) mod parse;
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;

@@ -8,34 +8,9 @@
 //!
 //! Everything except clients' operations has the process `nemesis`, as other readers expect. A
 //! completion repeats `f` and `key`; its `value` is the result, its `error` the reason.
+//!
+//! Its reader is that of all JSON lines, so it is in the crate `danso-import`.
 
 mod write;
 
-pub use super::history::Tail;
 pub use write::Writer;
-
-use super::ReadError;
-use super::history::{self, Format, Options};
-use crate::History;
-
-/// A history and the notices from reading it.
-#[derive(Debug)]
-pub struct Loaded {
-    /// The history.
-    pub history: History,
-    /// Bytes of a torn last line that were dropped.
-    pub torn_bytes: usize,
-}
-
-/// Reads a history of danso's own; [`history::read`] reads any.
-///
-/// # Errors
-/// The first line that is not an event or does not fit the ones before it, with the fix.
-pub fn read(bytes: &[u8], tail: Tail) -> Result<Loaded, ReadError> {
-    let (format, independent) = (Some(Format::Jsonl), Some(false));
-    let loaded = history::read(bytes, &Options { format, independent, tail, lenient: false })?;
-    Ok(Loaded { history: loaded.history, torn_bytes: loaded.torn_bytes })
-}
-
-#[cfg(test)]
-mod tests;

@@ -12,7 +12,8 @@ use crate::Value;
 const MAX_ZEROS: i128 = 32;
 
 /// The value of a decimal number with optional sign, fraction and exponent. `None` for other text.
-pub(super) fn decimal(text: &str) -> Option<Value> {
+#[doc(hidden)]
+pub fn decimal(text: &str) -> Option<Value> {
     let (sign, unsigned) = signed(text);
     let (mantissa, exponent) = unsigned.split_once(['e', 'E']).unwrap_or((unsigned, "0"));
     let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
@@ -29,7 +30,8 @@ pub(super) fn decimal(text: &str) -> Option<Value> {
 
 /// The value of a ratio of integers. One without a finite decimal notation is reduced: `1/3`. `None`
 /// for other text.
-pub(super) fn ratio(text: &str) -> Option<Value> {
+#[doc(hidden)]
+pub fn ratio(text: &str) -> Option<Value> {
     let (sign, unsigned) = signed(text);
     let (over, under) = unsigned.split_once('/')?;
     if !is_digits(over) || !is_digits(under) {
@@ -87,7 +89,9 @@ fn signed(text: &str) -> (&str, &str) {
     }
 }
 
-pub(super) fn is_digits(text: &str) -> bool {
+#[doc(hidden)]
+#[inline]
+pub fn is_digits(text: &str) -> bool {
     !text.is_empty() && text.bytes().all(|b| b.is_ascii_digit())
 }
 

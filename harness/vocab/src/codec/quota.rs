@@ -2,32 +2,39 @@
 //! of its text, so a limit on bytes is not enough.
 
 /// The values of one event that have been read.
-#[derive(Debug, Default)]
-pub(super) struct Quota {
+#[doc(hidden)]
+#[derive(Debug)]
+pub struct Quota {
     used: usize,
+    max: usize,
 }
 
 impl Quota {
     /// The greatest number of values. They take about 256 MiB, and readers hold a few copies.
-    pub(super) const MAX_VALUES: usize = if cfg!(test) { 200_000 } else { 8_000_000 };
+    pub const MAX_VALUES: usize = if cfg!(test) { 200_000 } else { 8_000_000 };
     /// A map takes as much memory as this many values, however few entries it has.
-    pub(super) const MAP_WEIGHT: usize = 16;
+    pub const MAP_WEIGHT: usize = 16;
+
+    /// A quota of `max` values, of which none are used.
+    #[inline]
+    pub fn new(max: usize) -> Quota {
+        Quota { used: 0, max }
+    }
 
     /// Counts more values.
     ///
     /// # Errors
     /// If there are too many then.
     #[inline]
-    pub(super) fn take(&mut self, values: usize) -> Result<(), String> {
+    pub fn take(&mut self, values: usize) -> Result<(), String> {
         self.used += values;
-        if self.used <= Quota::MAX_VALUES { Ok(()) } else { Err(Quota::exceeded()) }
+        if self.used <= self.max { Ok(()) } else { Err(Quota::exceeded(self.max)) }
     }
 
     #[cold]
-    fn exceeded() -> String {
+    fn exceeded(max: usize) -> String {
         format!(
-            "there are more than {} values in one event (a map counts as {}): split it, or record large values as text or as a hash",
-            Quota::MAX_VALUES,
+            "there are more than {max} values in one event (a map counts as {}): split it, or record large values as text or as a hash",
             Quota::MAP_WEIGHT
         )
     }

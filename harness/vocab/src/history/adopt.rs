@@ -69,7 +69,8 @@ impl History {
     /// Gives updates the values in their completions. Where that happens, updates of the same name
     /// without any value have an unknown one, not nil; this also holds where no update of that name
     /// has one. Returns how many values were taken and how many are unknown.
-    pub(crate) fn adopt(&mut self) -> (usize, usize) {
+    #[doc(hidden)]
+    pub fn adopt(&mut self) -> (usize, usize) {
         let updates: Vec<bool> = self.fs().map(|f| UPDATES.contains(&f)).collect();
         if self.is_verbatim || !updates.contains(&true) {
             return (0, 0);

@@ -2,7 +2,7 @@
 
 mod short;
 
-pub(crate) use short::{ShortEvent, ShortWord};
+pub use short::{ShortEvent, ShortWord};
 
 use super::events::Scattered;
 use super::open_ops::{OpenOps, ProcessState};
@@ -36,18 +36,20 @@ pub struct HistoryBuilder {
 }
 
 /// The invocation of an operation. `D` is its key and argument.
+#[doc(hidden)]
 #[derive(Clone)]
-pub(crate) struct Begin<'f, D> {
-    pub(crate) process: Process,
-    pub(crate) node: Option<NodeId>,
-    pub(crate) f: &'f str,
-    pub(crate) key: Option<D>,
-    pub(crate) arg: D,
+pub struct Begin<'f, D> {
+    pub process: Process,
+    pub node: Option<NodeId>,
+    pub f: &'f str,
+    pub key: Option<D>,
+    pub arg: D,
 }
 
 /// The completion of an operation. `D` is its result.
+#[doc(hidden)]
 #[derive(Clone)]
-pub(crate) enum End<'r, D> {
+pub enum End<'r, D> {
     Ok(D),
     Fail(&'r str),
     Info(&'r str),
@@ -67,12 +69,14 @@ impl HistoryBuilder {
 
     /// Values may be `[key value]` pairs. [`History::split_keys`] or [`History::intern_pairs`] must
     /// follow.
-    pub(crate) fn expect_pairs(&mut self) {
+    #[doc(hidden)]
+    pub fn expect_pairs(&mut self) {
         self.history.values.expects_pairs = true;
     }
 
     /// Whether a process can invoke an operation.
-    pub(crate) fn is_free(&self, process: Process) -> bool {
+    #[doc(hidden)]
+    pub fn is_free(&self, process: Process) -> bool {
         self.open_ops.get(process.0) == ProcessState::Free
     }
 
@@ -164,12 +168,9 @@ impl HistoryBuilder {
     }
 
     /// [`HistoryBuilder::invoke`] with values that may be borrowed.
+    #[doc(hidden)]
     #[inline(always)]
-    pub(crate) fn begin(
-        &mut self,
-        time: Time,
-        call: Begin<'_, Datum<'_, '_>>,
-    ) -> Result<OpId, IllFormed> {
+    pub fn begin(&mut self, time: Time, call: Begin<'_, Datum<'_, '_>>) -> Result<OpId, IllFormed> {
         let process = call.process;
         if let Some(scattered) = &mut self.scattered {
             scattered.add();
@@ -192,7 +193,8 @@ impl HistoryBuilder {
 
     /// [`HistoryBuilder::complete`] with a result that may be borrowed. `key`, if given, is
     /// compared with that of the open operation.
-    pub(crate) fn end(
+    #[doc(hidden)]
+    pub fn end(
         &mut self,
         time: Time,
         process: Process,
@@ -243,7 +245,8 @@ impl HistoryBuilder {
 
     /// Adds an operation of which the file has only the completion: it counts as invoked as early
     /// as its process allows. Its id is the index of its completion.
-    pub(crate) fn end_alone(
+    #[doc(hidden)]
+    pub fn end_alone(
         &mut self,
         time: Time,
         call: Begin<'_, Datum<'_, '_>>,
@@ -256,7 +259,8 @@ impl HistoryBuilder {
 
     /// Only collects events from now on: they cannot have happened in their order in the file.
     /// [`HistoryBuilder::into_scattered`] returns them.
-    pub(crate) fn scatter(&mut self) {
+    #[doc(hidden)]
+    pub fn scatter(&mut self) {
         self.order.untimed();
         let first = self.last_index.map_or(0, |last| last.saturating_add(1));
         self.scattered = Some(Scattered::from(first));
@@ -264,7 +268,8 @@ impl HistoryBuilder {
 
     /// The collected events: a history whose operations have an invocation or a completion, and
     /// that only [`History::moments`] and [`History::body`] can interpret.
-    pub(crate) fn into_scattered(mut self) -> (History, Scattered) {
+    #[doc(hidden)]
+    pub fn into_scattered(mut self) -> (History, Scattered) {
         let mut scattered = self.scattered.unwrap_or_default();
         // In another order these completions may belong to other invocations.
         for (row, invoked) in self.learned.into_iter().rev() {
@@ -275,7 +280,8 @@ impl HistoryBuilder {
     }
 
     /// Records what the open operation of `process` stores, if its invocation did not contain it.
-    pub(crate) fn learn(&mut self, process: Process, value: &Datum<'_, '_>) {
+    #[doc(hidden)]
+    pub fn learn(&mut self, process: Process, value: &Datum<'_, '_>) {
         let ProcessState::Open(row) = self.open_ops.get(process.0) else { return };
         if self.scattered.is_none()
             && let Some(arg) = self.history.completed(row as usize, value)
@@ -289,7 +295,8 @@ impl HistoryBuilder {
 
     /// Records the node that answers the open operation of `process`, unless its invocation names
     /// the same.
-    pub(crate) fn answered_by(&mut self, process: Process, node: NodeId) {
+    #[doc(hidden)]
+    pub fn answered_by(&mut self, process: Process, node: NodeId) {
         let ProcessState::Open(row) = self.open_ops.get(process.0) else { return };
         if self.scattered.is_none() && self.history.rows[row as usize].node != node.0 {
             self.history.answered_by.insert(self.history.events[row as usize].inv_index, node);
@@ -297,7 +304,8 @@ impl HistoryBuilder {
     }
 
     /// Gives a collected completion without a result the key and value that the file has for it.
-    pub(crate) fn describe_collected(&mut self, key: Option<Datum<'_, '_>>, value: Datum<'_, '_>) {
+    #[doc(hidden)]
+    pub fn describe_collected(&mut self, key: Option<Datum<'_, '_>>, value: Datum<'_, '_>) {
         let History { rows, values, .. } = &mut self.history;
         if let Some(row) = rows.get_mut(self.last_row).filter(|_| self.scattered.is_some()) {
             row.key = key.and_then(|key| values.intern(key)).unwrap_or(row.key);
@@ -306,18 +314,21 @@ impl HistoryBuilder {
     }
 
     /// Whether events are only collected; see [`HistoryBuilder::scatter`].
-    pub(crate) fn is_scattered(&self) -> bool {
+    #[doc(hidden)]
+    pub fn is_scattered(&self) -> bool {
         self.scattered.is_some()
     }
 
     /// Multiplies all timestamps so far.
-    pub(crate) fn rescale(&mut self, factor: u64) {
+    #[doc(hidden)]
+    pub fn rescale(&mut self, factor: u64) {
         self.history.retime(|time| time.saturating_mul(factor));
         self.order.rescale(factor);
     }
 
     /// Creates a process that no event names. [`HistoryBuilder::finish`] determines its id.
-    pub(crate) fn spare(&mut self) -> Process {
+    #[doc(hidden)]
+    pub fn spare(&mut self) -> Process {
         self.spares += 1;
         Process(u32::MAX - (self.spares - 1))
     }
@@ -420,6 +431,7 @@ impl HistoryBuilder {
         OpId(self.history.events[row as usize].inv_index)
     }
 
+    #[inline]
     fn next_index(&self) -> Result<u32, IllFormed> {
         match self.last_index {
             None => Ok(0),

@@ -7,18 +7,20 @@ use super::{Begin, End, History, HistoryBuilder, IllFormed, Marks, NONE, Status}
 use crate::{Note, Process, Time};
 
 /// An event of a history.
+#[doc(hidden)]
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Moment {
-    pub(crate) time: u64,
+pub struct Moment {
+    pub time: u64,
     /// Its place in the file.
-    pub(crate) index: u32,
+    pub index: u32,
     row: u32,
-    pub(crate) part: Part,
+    pub part: Part,
 }
 
 /// What part of an operation an event is.
+#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Part {
+pub enum Part {
     Begin,
     End,
     /// A completion without an invocation.
@@ -28,7 +30,8 @@ pub(crate) enum Part {
 }
 
 /// The content of an event.
-pub(crate) enum EventBody<'h> {
+#[doc(hidden)]
+pub enum EventBody<'h> {
     Begin(Begin<'h, Datum<'static, 'static>>),
     End(Begin<'h, Datum<'static, 'static>>, End<'h, Datum<'static, 'static>>),
     Alone(Begin<'h, Datum<'static, 'static>>, End<'h, Datum<'static, 'static>>),
@@ -36,8 +39,9 @@ pub(crate) enum EventBody<'h> {
 }
 
 /// The numbers in the file of events whose order is not yet determined.
+#[doc(hidden)]
 #[derive(Debug, Default)]
-pub(crate) struct Scattered {
+pub struct Scattered {
     /// The position of the first of them. Events before it have their own number as their position.
     first: u32,
     names: Vec<u32>,
@@ -59,7 +63,7 @@ impl Scattered {
     }
 
     /// The number in the file of the event at this position.
-    pub(crate) fn number(&self, place: u32) -> Option<u32> {
+    pub fn number(&self, place: u32) -> Option<u32> {
         let Some(at) = place.checked_sub(self.first) else { return Some(place) };
         self.names.get(at as usize).copied().filter(|name| *name != NONE)
     }
@@ -67,7 +71,8 @@ impl Scattered {
 
 impl History {
     /// All events, in the order of the file.
-    pub(crate) fn moments(&self) -> Vec<Moment> {
+    #[doc(hidden)]
+    pub fn moments(&self) -> Vec<Moment> {
         let mut moments = Vec::with_capacity(2 * self.len() + self.notes.len());
         for row in 0..self.len() {
             let at = row as u32;
@@ -93,7 +98,8 @@ impl History {
     }
 
     /// The content of the event at one of the [`History::moments`].
-    pub(crate) fn body(&self, moment: &Moment) -> EventBody<'_> {
+    #[doc(hidden)]
+    pub fn body(&self, moment: &Moment) -> EventBody<'_> {
         let row = moment.row as usize;
         if moment.part == Part::Note {
             return EventBody::Note(&self.notes[row].2);
@@ -127,7 +133,8 @@ impl History {
 
     /// The argument that a completion without a result contains. That of the invocation on an
     /// earlier line does not count, since the two may belong to different operations.
-    pub(crate) fn completion_arg(
+    #[doc(hidden)]
+    pub fn completion_arg(
         &self,
         moment: &Moment,
         scattered: &Scattered,
@@ -143,12 +150,14 @@ impl History {
     }
 
     /// The flags of the operation of one of the [`History::moments`].
-    pub(crate) fn marks(&self, moment: &Moment) -> Marks {
+    #[doc(hidden)]
+    pub fn marks(&self, moment: &Moment) -> Marks {
         if moment.part == Part::Note { Marks::NONE } else { self.rows[moment.row as usize].marks }
     }
 
     /// Puts events in the order of their timestamps.
-    pub(crate) fn sort_by_time(&self, moments: &mut [Moment]) {
+    #[doc(hidden)]
+    pub fn sort_by_time(&self, moments: &mut [Moment]) {
         moments.sort_by_key(|moment| moment.time);
         // A process that completes an operation and invokes the next within one tick of the clock
         // does both at the same time, and lines may have them in either order.
@@ -215,7 +224,8 @@ impl History {
     }
 
     /// Whether an operation begins while another is open that ends later.
-    pub(crate) fn overlaps(&self) -> bool {
+    #[doc(hidden)]
+    pub fn overlaps(&self) -> bool {
         let mut ended = 0;
         self.ops().any(|op| {
             let overlaps = op.res_rank() != History::NEVER && op.inv_rank() < ended;

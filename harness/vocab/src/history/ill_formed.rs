@@ -84,7 +84,8 @@ pub enum IllFormed {
 }
 
 /// A value, shortened to fit into a sentence.
-pub(crate) fn brief(value: &Value) -> String {
+#[doc(hidden)]
+pub fn brief(value: &Value) -> String {
     const MAX_CHARS: usize = 60;
     match value.str() {
         Some(text) => words::brief(text, MAX_CHARS),

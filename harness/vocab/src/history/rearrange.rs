@@ -89,7 +89,8 @@ impl History {
     }
 
     /// Changes all timestamps. Their order must stay the same.
-    pub(crate) fn retime(&mut self, to: impl Fn(u64) -> u64) {
+    #[doc(hidden)]
+    pub fn retime(&mut self, to: impl Fn(u64) -> u64) {
         for event in &mut self.events {
             event.inv_time = to(event.inv_time);
             if event.res_time != u64::MAX {
@@ -110,12 +111,14 @@ impl History {
     }
 
     /// The ids of the key and the value, if this is a pair of a file that is being read.
-    pub(crate) fn pair(&self, id: u32) -> Option<[u32; 2]> {
+    #[doc(hidden)]
+    pub fn pair(&self, id: u32) -> Option<[u32; 2]> {
         self.values.pair(id)
     }
 
     /// Makes the pairs of a file values like any other.
-    pub(crate) fn intern_pairs(&mut self) {
+    #[doc(hidden)]
+    pub fn intern_pairs(&mut self) {
         self.values.intern_pairs(self.rows.iter_mut().flat_map(|row| {
             let ret = (row.status == Status::Ok).then_some(&mut row.ret);
             [&mut row.key, &mut row.arg].into_iter().chain(ret)
@@ -124,7 +127,8 @@ impl History {
 
     /// Splits every argument and result `[key value]` into a key and a value. An operation whose
     /// argument is not a pair is unchanged, and so is such a result.
-    pub(crate) fn split_keys(&mut self) {
+    #[doc(hidden)]
+    pub fn split_keys(&mut self) {
         let mut values = Values::default();
         let (mut split, mut moved) = (FxHashMap::default(), FxHashMap::default());
         let old = &self.values;

@@ -8,8 +8,9 @@ use super::ints;
 use crate::Value;
 
 /// One step of a value written in pre-order: a list is followed by its elements.
+#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) enum Token<'a> {
+pub enum Token<'a> {
     Nil,
     Bool(bool),
     Int(i64),
@@ -29,11 +30,12 @@ pub(crate) enum Token<'a> {
 }
 
 /// A whole value as tokens; see [`Token`].
+#[doc(hidden)]
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Tokens<'t, 'a>(pub(crate) &'t [Token<'a>]);
+pub struct Tokens<'t, 'a>(pub &'t [Token<'a>]);
 
 impl<'t, 'a> Tokens<'t, 'a> {
-    pub(crate) const NIL: Tokens<'static, 'static> = Tokens(&[Token::Nil]);
+    pub const NIL: Tokens<'static, 'static> = Tokens(&[Token::Nil]);
 
     /// How many tokens the first value takes.
     pub(super) fn first(self) -> usize {
@@ -45,7 +47,7 @@ impl<'t, 'a> Tokens<'t, 'a> {
     }
 
     /// The two elements of a list of two.
-    pub(crate) fn pair(self) -> Option<(Datum<'t, 'a>, Datum<'t, 'a>)> {
+    pub fn pair(self) -> Option<(Datum<'t, 'a>, Datum<'t, 'a>)> {
         match self.0 {
             [Token::List { len: 2, .. }, rest @ ..] => {
                 let (a, b) = rest.split_at(Tokens(rest).first());
@@ -59,11 +61,11 @@ impl<'t, 'a> Tokens<'t, 'a> {
         }
     }
 
-    pub(crate) fn is_nil(self) -> bool {
+    pub fn is_nil(self) -> bool {
         matches!(self.0, [] | [Token::Nil | Token::Owned(Value::Nil)])
     }
 
-    pub(crate) fn int(self) -> Option<i64> {
+    pub fn int(self) -> Option<i64> {
         match self.0 {
             [Token::Int(int) | Token::Owned(Value::Int(int))] => Some(*int),
             _ => None,
@@ -71,7 +73,7 @@ impl<'t, 'a> Tokens<'t, 'a> {
     }
 
     /// The text, as long as the tokens live.
-    pub(crate) fn str(self) -> Option<&'t str> {
+    pub fn str(self) -> Option<&'t str> {
         match self.0 {
             [Token::Str(text)] => Some(text),
             [Token::Owned(Value::Str(text))] => Some(text),
@@ -80,7 +82,7 @@ impl<'t, 'a> Tokens<'t, 'a> {
     }
 
     /// The value, copied.
-    pub(crate) fn value(self) -> Value {
+    pub fn value(self) -> Value {
         let mut rest = self.0.iter();
         take(&mut rest)
     }
@@ -120,8 +122,9 @@ pub(super) fn flatten<'a>(value: &'a Value, out: &mut Vec<Token<'a>>) {
 }
 
 /// A value that is being added to a history.
+#[doc(hidden)]
 #[derive(Debug)]
-pub(crate) enum Datum<'t, 'a> {
+pub enum Datum<'t, 'a> {
     Lent(Tokens<'t, 'a>),
     Given(Value),
 }
@@ -138,14 +141,14 @@ impl Clone for Datum<'_, '_> {
 
 impl Datum<'_, '_> {
     /// The value, copied.
-    pub(crate) fn value(&self) -> Value {
+    pub fn value(&self) -> Value {
         match self {
             Datum::Lent(tokens) => tokens.value(),
             Datum::Given(value) => value.clone(),
         }
     }
 
-    pub(crate) fn is_nil(&self) -> bool {
+    pub fn is_nil(&self) -> bool {
         match self {
             Datum::Lent(tokens) => tokens.is_nil(),
             Datum::Given(value) => value.is_nil(),
@@ -231,8 +234,9 @@ fn same<'t, 'a: 't>(rest: &mut impl Iterator<Item = &'t Token<'a>>, value: &Valu
 
 /// Appends a token that is built in place. `Vec::push` would build it first and then copy it, in
 /// larger pieces than it was written, for which the processor has to wait.
+#[doc(hidden)]
 #[inline(always)]
-pub(crate) fn push<'a>(tokens: &mut Vec<Token<'a>>, make: impl FnOnce() -> Token<'a>) {
+pub fn push<'a>(tokens: &mut Vec<Token<'a>>, make: impl FnOnce() -> Token<'a>) {
     if tokens.len() < tokens.capacity() {
         tokens.push(make());
     } else {
@@ -241,14 +245,12 @@ pub(crate) fn push<'a>(tokens: &mut Vec<Token<'a>>, make: impl FnOnce() -> Token
 }
 
 /// Empties a buffer for tokens with another lifetime: it reuses the memory.
-pub(crate) fn recycle<'b>(mut tokens: Vec<Token<'_>>) -> Vec<Token<'b>> {
+#[doc(hidden)]
+pub fn recycle<'b>(mut tokens: Vec<Token<'_>>) -> Vec<Token<'b>> {
     tokens.clear();
     // There are no elements to map; collecting in place keeps the allocation.
     tokens.into_iter().map(|_| Token::Nil).collect()
 }
-
-#[cfg(test)]
-pub(crate) use tests::values;
 
 #[cfg(test)]
 mod tests {
@@ -257,28 +259,7 @@ mod tests {
     use std::hash::BuildHasher;
 
     use super::*;
-
-    /// Any value, not very deep, or a transaction.
-    pub(crate) fn values() -> impl Strategy<Value = Value> {
-        prop_oneof![4 => others(), 1 => super::super::transactions::strategy()]
-    }
-
-    fn others() -> impl Strategy<Value = Value> {
-        let leaf = prop_oneof![
-            Just(Value::Nil),
-            any::<bool>().prop_map(Value::Bool),
-            (-3i64..9).prop_map(Value::Int),
-            any::<i64>().prop_map(Value::Int),
-            "\\PC{0,4}".prop_map(Value::Str),
-            "[a-z\"\\\\\n\t ]{0,4}".prop_map(Value::Str),
-        ];
-        leaf.prop_recursive(3, 12, 4, |inner| {
-            prop_oneof![
-                proptest::collection::vec(inner.clone(), 0..4).prop_map(Value::List),
-                proptest::collection::btree_map("[a-z]{1,2}", inner, 0..3).prop_map(Value::Map),
-            ]
-        })
-    }
+    use crate::strategies::values;
 
     proptest! {
         #[test]

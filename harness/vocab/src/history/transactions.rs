@@ -22,8 +22,6 @@ use super::Interner;
 use super::plain::PlainValues;
 use super::token::{Token, Tokens};
 use crate::Value;
-#[cfg(test)]
-pub(crate) use tests::strategy;
 
 /// What the value of a micro-operation is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -16,8 +16,9 @@ use super::transactions::{self, MicroOps, Transactions};
 use crate::Value;
 
 /// The values of a history; see the [module](self).
+#[doc(hidden)]
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Values {
+pub struct Values {
     plain: PlainValues,
     transactions: Transactions,
     /// Most pairs are split when the file has been read, so only their elements are interned.
@@ -44,7 +45,7 @@ impl Values {
     /// The id of a value; `None` if there are too many. Equal values have the same
     /// [`Values::unique`] id.
     #[inline(always)]
-    pub(crate) fn intern(&mut self, datum: Datum<'_, '_>) -> Option<u32> {
+    pub fn intern(&mut self, datum: Datum<'_, '_>) -> Option<u32> {
         match datum {
             Datum::Lent(tokens) => match tokens.0 {
                 [Token::List { .. } | Token::Owned(_), ..] => self.long(tokens),
@@ -104,7 +105,7 @@ impl Values {
     /// # Panics
     /// If `id` does not come from this table.
     #[inline]
-    pub(crate) fn get(&self, id: u32) -> Cow<'_, Value> {
+    pub fn get(&self, id: u32) -> Cow<'_, Value> {
         match id {
             ..PAIRS | INLINE.. => self.plain.get(id),
             // If only integers are owned, callers need no code that drops the result.
@@ -140,7 +141,7 @@ impl Values {
     }
 
     /// A copy of the value with this `id`. Of a transaction, it is the only one.
-    pub(crate) fn copy(&self, id: u32) -> Value {
+    pub fn copy(&self, id: u32) -> Value {
         match (number(id), self.pair(id)) {
             (Some(number), _) => self.transactions.value(number, &self.plain),
             (_, Some(pair)) => Value::List(pair.map(|id| self.copy(id)).into()),
@@ -149,7 +150,7 @@ impl Values {
     }
 
     /// Whether this is the id of a transaction.
-    pub(crate) fn is_transaction(&self, id: u32) -> bool {
+    pub fn is_transaction(&self, id: u32) -> bool {
         number(id).is_some()
     }
 

@@ -6,7 +6,7 @@ mod oracle;
 
 use std::collections::BTreeSet;
 
-use danso_vocab::codec::history::{Options, read};
+use danso_import::history::{Options, read};
 use danso_vocab::{Checker, Finding, History, Limits, Verdict};
 
 use crate::kafka::Kafka;

@@ -1,7 +1,7 @@
 //! Compares verdicts with those of Elle on the histories of its own tests, where they are available.
 
+use danso_import::history::{Options, read};
 use danso_testing::histories;
-use danso_vocab::codec::history::{Options, read};
 use danso_vocab::{Checker, History, Limits, Verdict};
 
 use crate::ListAppend;

@@ -1,6 +1,6 @@
 //! Histories from user reports: the verdict was right, the reason was not.
 
-use danso_vocab::codec::history::{Options, read};
+use danso_import::history::{Options, read};
 use danso_vocab::{Anomaly, OpId};
 
 use super::*;

@@ -2,8 +2,8 @@
 
 use std::hash::BuildHasher;
 
+use danso_import::history::{status, words};
 use danso_vocab::Value;
-use danso_vocab::codec::history::{status, words};
 use rustc_hash::FxBuildHasher;
 
 use super::span::{SpanKind, TraceSpan};

@@ -3,8 +3,8 @@
 use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
+use danso_import::history::{FieldRole, FileFormat, Order, ReadOptions, TimeUnit};
 use danso_runner::check::load::LoadOptions;
-use danso_vocab::codec::history::{FieldRole, FileFormat, Order, ReadOptions, TimeUnit};
 
 /// How to read histories that danso did not record.
 #[derive(Args, Clone, Default)]

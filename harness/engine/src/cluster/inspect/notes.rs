@@ -16,7 +16,7 @@ pub(super) fn clipped(line: &str) -> String {
 pub(super) fn recorded(
     work: impl FnOnce(std::sync::Arc<crate::record::recorder::Recorder>),
 ) -> danso_vocab::History {
-    use danso_vocab::codec::jsonl::{Tail, read};
+    use danso_import::jsonl::{Tail, read};
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("history.jsonl");
     let recorder = crate::record::recorder::Recorder::create(&path, Default::default()).unwrap();

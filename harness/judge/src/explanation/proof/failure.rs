@@ -1,11 +1,11 @@
 //! The steps of a node that crashed or did not start: its start, its first fatal line, its last line,
 //! and its end.
 
+use danso_import::history::words::mentions_failure;
 use danso_record::anomaly::{CRASHED, NodeFailure};
 use danso_record::explanation::{ExplanationStep, StepKind};
 use danso_record::notes::NodeNote;
 use danso_record::{Anomaly, Record, Stamped, fatal, inert, serving_node, suspects};
-use danso_vocab::codec::history::words::mentions_failure;
 use danso_vocab::{NodeId, Time};
 
 use super::Proof;

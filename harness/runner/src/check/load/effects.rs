@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use danso_checkers::saga::{RecordedEffects, SagaTable, TableChecker};
+use danso_import::history::{self, Decoded, RowsEnd};
 use danso_vocab::codec::ReadError;
-use danso_vocab::codec::history::{self, Decoded, RowsEnd};
 use danso_vocab::stored::RunPlan;
 use danso_vocab::{History, Stop, Value};
 use danso_workloads::saga::{NAME, SHARED_CLOCK, SHARED_DATA};

@@ -7,7 +7,7 @@ use std::fs::File;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
-use danso_vocab::codec::history::{self, MergeError, ReadOptions, read_merged};
+use danso_import::history::{self, MergeError, ReadOptions, read_merged};
 use danso_vocab::compact::CompactSort;
 
 use super::place;

@@ -15,8 +15,9 @@ use crate::codec::quota::Quota;
 const MAX_DEPTH: u32 = 128;
 
 /// Why parsing stopped at [`Parser::at`].
+#[doc(hidden)]
 #[derive(Debug)]
-pub(crate) enum JsonError {
+pub enum JsonError {
     /// The text is not JSON.
     Syntax,
     /// It is rejected with this message.
@@ -25,7 +26,7 @@ pub(crate) enum JsonError {
 
 impl JsonError {
     /// The error of serde_json for the whole text if it has one, which is more precise; else a message.
-    pub(crate) fn explain(self, bytes: &[u8]) -> Result<serde_json::Error, String> {
+    pub fn explain(self, bytes: &[u8]) -> Result<serde_json::Error, String> {
         match self {
             JsonError::Other(message) => Err(message),
             JsonError::Syntax => match serde_json::from_slice::<IgnoredAny>(bytes) {
@@ -36,34 +37,34 @@ impl JsonError {
     }
 }
 
-pub(crate) type Parsed<T> = Result<T, JsonError>;
+#[doc(hidden)]
+pub type Parsed<T> = Result<T, JsonError>;
 
 /// A cursor over JSON.
-pub(crate) struct Parser<'a> {
+#[doc(hidden)]
+pub struct Parser<'a> {
     bytes: &'a [u8],
-    pub(crate) at: usize,
+    pub at: usize,
     depth: u32,
     quota: Quota,
     /// Whether strings that are not UTF-8 are read with replacement characters.
-    pub(crate) is_lossy: bool,
+    pub is_lossy: bool,
     /// Makes a value of the canonical text of a number that is not a 64-bit integer.
     pub(super) fraction: fn(String) -> Value,
 }
 
 impl<'a> Parser<'a> {
-    pub(crate) fn new(bytes: &'a [u8]) -> Self {
-        Parser {
-            bytes,
-            at: 0,
-            depth: 0,
-            quota: Quota::default(),
-            is_lossy: false,
-            fraction: Value::Str,
-        }
+    pub(super) fn new(bytes: &'a [u8]) -> Self {
+        Parser::with_quota(bytes, Quota::new(Quota::MAX_VALUES))
+    }
+
+    /// A cursor at the first byte, which reads as many values as `quota` allows.
+    pub fn with_quota(bytes: &'a [u8], quota: Quota) -> Self {
+        Parser { bytes, at: 0, depth: 0, quota, is_lossy: false, fraction: Value::Str }
     }
 
     /// Skips white space; returns the next byte.
-    pub(crate) fn peek(&mut self) -> Option<u8> {
+    pub fn peek(&mut self) -> Option<u8> {
         while let Some(b' ' | b'\t' | b'\n' | b'\r') = self.bytes.get(self.at) {
             self.at += 1;
         }
@@ -71,12 +72,12 @@ impl<'a> Parser<'a> {
     }
 
     /// Requires that nothing follows.
-    pub(crate) fn end(&mut self) -> Parsed<()> {
+    pub fn end(&mut self) -> Parsed<()> {
         self.peek().map_or(Ok(()), |_| Err(JsonError::Syntax))
     }
 
     /// Reads one value.
-    pub(crate) fn value(&mut self) -> Parsed<Value> {
+    pub fn value(&mut self) -> Parsed<Value> {
         self.quota.take(1).map_err(JsonError::Other)?;
         match self.peek().ok_or(JsonError::Syntax)? {
             b'n' => self.literal(b"null", Value::Nil),
@@ -108,7 +109,7 @@ impl<'a> Parser<'a> {
     }
 
     /// Reads the object at the cursor. `each` gets the names, and reads the values.
-    pub(crate) fn entries(
+    pub fn entries(
         &mut self,
         mut each: impl FnMut(&mut Self, Cow<'a, str>) -> Parsed<()>,
     ) -> Parsed<()> {
@@ -140,6 +141,7 @@ impl<'a> Parser<'a> {
         self.expect(close)
     }
 
+    #[inline]
     fn expect(&mut self, byte: u8) -> Parsed<()> {
         if self.peek() != Some(byte) {
             return Err(JsonError::Syntax);
@@ -157,7 +159,7 @@ impl<'a> Parser<'a> {
     }
 
     /// Reads the number at the cursor, as it is written.
-    pub(crate) fn number(&mut self) -> Parsed<&'a str> {
+    pub fn number(&mut self) -> Parsed<&'a str> {
         let start = self.at;
         self.skip(b"-");
         if !self.skip(b"0") {
@@ -267,7 +269,7 @@ mod tests {
 
         #[test]
         fn it_agrees_with_serde_json(
-            value in crate::history::token::values(),
+            value in crate::strategies::values(),
             edits in proptest::collection::vec((any::<usize>(), 0..19usize), 0..3),
         ) {
             let mut text: Vec<char> = to_string(&value).chars().collect();

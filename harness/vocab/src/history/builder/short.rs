@@ -12,12 +12,13 @@ use super::HistoryBuilder;
 use crate::Time;
 
 /// Text of one to eight ASCII characters, padded with zeros.
+#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct ShortWord(pub(crate) NonZeroU64);
+pub struct ShortWord(pub NonZeroU64);
 
 impl ShortWord {
     /// The result of `work` on the text.
-    pub(crate) fn read<T>(self, work: impl FnOnce(&str) -> T) -> T {
+    pub fn read<T>(self, work: impl FnOnce(&str) -> T) -> T {
         let bytes = self.0.get().to_le_bytes();
         let len = 8 - self.0.leading_zeros() as usize / 8;
         work(std::str::from_utf8(&bytes[..len]).unwrap_or_default())
@@ -25,18 +26,19 @@ impl ShortWord {
 }
 
 /// An invocation, or the completion of an operation that happened.
+#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct ShortEvent {
-    pub(crate) time: i64,
-    pub(crate) f: ShortWord,
-    pub(crate) key: Option<ShortWord>,
+pub struct ShortEvent {
+    pub time: i64,
+    pub f: ShortWord,
+    pub key: Option<ShortWord>,
     /// The argument or the result; `None` is nil.
-    pub(crate) value: Option<u32>,
-    pub(crate) index: u32,
-    pub(crate) process: u32,
+    pub value: Option<u32>,
+    pub index: u32,
+    pub process: u32,
     /// 0 if it is not known.
-    pub(crate) node: u16,
-    pub(crate) completes: bool,
+    pub node: u16,
+    pub completes: bool,
 }
 
 /// The ids of recent words, and of nil.
@@ -99,8 +101,9 @@ impl Recent {
 impl HistoryBuilder {
     /// Adds an event that follows from the ones before it. Returns false for any other, which
     /// changes nothing: [`HistoryBuilder::begin`] and [`HistoryBuilder::end`] give the reason.
+    #[doc(hidden)]
     #[inline]
-    pub(crate) fn add_short(&mut self, time: Time, event: &ShortEvent) -> bool {
+    pub fn add_short(&mut self, time: Time, event: &ShortEvent) -> bool {
         let follows = self.last_index.is_none_or(|last| last < event.index) && event.index != NONE;
         if !follows || self.scattered.is_some() {
             return false;
@@ -114,6 +117,7 @@ impl HistoryBuilder {
         }
     }
 
+    #[inline]
     fn begin_short(&mut self, time: Time, event: &ShortEvent) -> Option<()> {
         let row = u32::try_from(self.history.len()).ok().filter(|row| *row < NONE / 2)?;
         let h = &mut self.history;
@@ -133,6 +137,7 @@ impl HistoryBuilder {
         Some(())
     }
 
+    #[inline]
     fn end_short(&mut self, time: Time, row: u32, event: &ShortEvent) -> Option<()> {
         let h = &self.history;
         let (f, key) = (u32::from(h.rows[row as usize].f), h.rows[row as usize].key);
@@ -152,6 +157,7 @@ impl HistoryBuilder {
         Some(())
     }
 
+    #[inline]
     fn short_value(&mut self, value: Option<u32>) -> Option<u32> {
         if let Some(int) = value {
             return inline(i64::from(int));

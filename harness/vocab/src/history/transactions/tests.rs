@@ -4,61 +4,7 @@ use rustc_hash::FxHashSet;
 use super::*;
 use crate::history::token::Datum;
 use crate::history::values::Values;
-
-/// Lists of which many begin with each other, and some contradict each other.
-fn lists() -> impl Strategy<Value = Value> {
-    let element = prop_oneof![
-        8 => (0i64..2).prop_map(Value::Int),
-        1 => "[a-b]".prop_map(Value::Str),
-        1 => Just(Value::Nil),
-        1 => Just(Value::Int(-1)),
-        1 => Just(Value::from([1, 2])),
-    ];
-    prop_oneof![
-        4 => (0i64..9).prop_map(|length| Value::from((0..length).collect::<Vec<_>>())),
-        2 => proptest::collection::vec(element, 0..5).prop_map(Value::List),
-    ]
-}
-
-/// Transactions, and values that differ from one in some part.
-pub(crate) fn strategy() -> impl Strategy<Value = Value> {
-    let word = prop_oneof![
-        12 => proptest::sample::select(vec!["append", "w", "write", "r", "r", "r", "read"]),
-        1 => proptest::sample::select(vec!["", "a\"ppend", "poll"]),
-    ];
-    let key = prop_oneof![
-        6 => (0i64..3).prop_map(Value::Int),
-        1 => Just(Value::from("x")),
-        1 => Just(Value::Nil),
-        1 => lists(),
-    ];
-    let value = prop_oneof![
-        3 => lists(),
-        2 => (-1i64..3).prop_map(Value::Int),
-        1 => Just(Value::Nil),
-        1 => Just(Value::from_entries([("a", 1.into())])),
-        1 => Just(Value::from("1")),
-    ];
-    let version = prop_oneof![
-        6 => Just(Vec::new()),
-        2 => (0i64..3).prop_map(|version| vec![Value::Int(version)]),
-        1 => Just(vec![Value::Int(i64::MIN)]),
-        1 => Just(vec![Value::Nil]),
-        1 => Just(vec![Value::Int(1), Value::Int(2)]),
-    ];
-    let part = (word, key, value, version).prop_map(|(word, key, value, version)| {
-        Value::List([word.into(), key, value].into_iter().chain(version).collect())
-    });
-    let part = prop_oneof![
-        20 => part,
-        1 => Just(Value::from(["r", "x"])),
-        1 => Just(Value::from(["read", "x"])),
-        1 => Just(Value::from(["w", "x"])),
-        1 => Just(Value::List(Vec::new())),
-        1 => Just(Value::Int(1)),
-    ];
-    proptest::collection::vec(part, 0..4).prop_map(Value::List)
-}
+use crate::strategies::transactions;
 
 /// The definition: whether a value is stored as a transaction.
 fn is_transaction(value: &Value) -> bool {
@@ -123,7 +69,7 @@ fn owned(value: &Value) -> Vec<Token<'_>> {
 proptest! {
     #[test]
     fn transactions_are_the_values_they_were(
-        things in proptest::collection::vec((strategy(), 0u8..6), 0..30),
+        things in proptest::collection::vec((transactions(), 0u8..6), 0..30),
     ) {
         let mut values = Values::default();
         let mut ids = Vec::new();

@@ -1,7 +1,7 @@
 //! The file that `danso shrink` writes for a saga.
 
 use danso_checkers::saga::{EXCERPT_FIELD, SagaTable, TableChecker};
-use danso_vocab::codec::history::{Decoded, RowSink};
+use danso_import::history::{Decoded, RowSink};
 use danso_vocab::codec::{ReadError, json};
 use danso_vocab::{History, Value};
 

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use danso_import::history::ReadOptions;
 use danso_vocab::Value;
-use danso_vocab::codec::history::ReadOptions;
 
 use crate::common::error::usage;
 

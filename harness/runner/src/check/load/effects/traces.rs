@@ -11,9 +11,9 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use danso_checkers::saga::RecordedEffects;
+use danso_import::history::{Decoded, RowsEnd};
 use danso_vocab::Value;
 use danso_vocab::codec::ReadError;
-use danso_vocab::codec::history::{Decoded, RowsEnd};
 use danso_vocab::codec::json::FromJson;
 use serde::de::{self, DeserializeSeed, IgnoredAny, MapAccess, SeqAccess, Visitor};
 

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use danso_checkers::saga::{WorkflowEnd, WorkflowRun, WorkflowTask};
+use danso_import::history::words;
 use danso_vocab::Value;
-use danso_vocab::codec::history::words;
 use danso_vocab::codec::{ReadError, json};
 
 use super::detect::event_type;

@@ -3,8 +3,8 @@
 use std::cell::Cell;
 use std::io::{self, Read};
 
+use danso_import::history::Decoded;
 use danso_vocab::codec::ReadError;
-use danso_vocab::codec::history::Decoded;
 
 /// The number of bytes that are copied from the input at a time.
 const BLOCK: usize = 16 << 10;
