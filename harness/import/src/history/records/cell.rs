@@ -144,10 +144,7 @@ fn simple(raw: &str) -> Option<Token<'_>> {
 /// The beginning of text that may be long.
 pub(super) fn brief(text: &str) -> String {
     const MAX_SHOWN: usize = 60;
-    match text.char_indices().nth(MAX_SHOWN) {
-        None => text.to_owned(),
-        Some((end, _)) => format!("{}…", &text[..end]),
-    }
+    danso_vocab::words::brief(text, MAX_SHOWN)
 }
 
 #[cfg(test)]

@@ -44,7 +44,7 @@ pub(super) struct Flags(Vec<Flag>);
 
 /// What the otherwise successful operations of one name show.
 #[derive(Clone, Copy, Default)]
-struct Evidence {
+struct FlagCounts {
     trues: u64,
     falses: u64,
     /// Whether one has a result although its flag is false.
@@ -99,7 +99,7 @@ impl Flag {
         let names: Vec<String> = store.fs.iter().cloned().collect();
         let has_result =
             |store: &RecordStore, row: &Row| row.ret != nil && store.zero(row.ret).is_none();
-        let mut evidence = vec![Evidence::default(); names.len()];
+        let mut evidence = vec![FlagCounts::default(); names.len()];
         for (row, value) in store.rows[first..].iter().zip(&self.values) {
             let evidence = &mut evidence[row.f as usize];
             match value.filter(|_| row.status == Status::Ok) {
@@ -180,7 +180,7 @@ impl Flag {
     }
 
     /// By operation name: whether the flag is false only because it is not about that operation.
-    fn unset(&self, names: &[String], evidence: &[Evidence]) -> Vec<bool> {
+    fn unset(&self, names: &[String], evidence: &[FlagCounts]) -> Vec<bool> {
         let all = || names.iter().zip(evidence);
         let read = |name: &str| words::answers(name);
         let only_cas = all().any(|(name, seen)| name == "cas" && seen.trues + seen.falses > 0)
