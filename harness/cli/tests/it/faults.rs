@@ -1,5 +1,5 @@
-//! Injects every fault into every bundled target with nodes, and verifies its effect from inside a
-//! node: with the readings that `probe` prints.
+//! Injects every fault into `probe`, or into the bundled target that its row names, and verifies its
+//! effect from inside a node: with the readings that `probe` prints.
 
 mod readings;
 
