@@ -148,7 +148,8 @@ fn only_the_top_layers_parse_arguments_and_print() {
 #[test]
 fn the_verdict_of_a_hunt_needs_no_clock_path_or_process() {
     let mut sources = sources("hunt");
-    sources.retain(|source| source.module == "assess" && !source.path.starts_with("assess/tests"));
+    let is_test = |path: &Path| path.starts_with("assess/tests") || path.ends_with("tests.rs");
+    sources.retain(|source| source.module == "assess" && !is_test(&source.path));
     assert!(sources.len() > 10, "the verdict of a hunt is not where this test looks for it");
     for Source { path, text, .. } in sources {
         let code = code(product(&text));

@@ -114,7 +114,7 @@ impl Assessor {
         std::mem::take(&mut self.actions)
     }
 
-    /// Whether a run of the search that ends now says nothing, because it was told to stop.
+    /// Whether a run of the search that ends now says nothing, because it was stopped.
     pub(crate) fn is_cut_short(&self, has_anomalies: bool) -> bool {
         self.is_stopping() && !has_anomalies
     }

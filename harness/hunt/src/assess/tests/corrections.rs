@@ -209,7 +209,7 @@ fn another_anomaly_of_the_pair_of_a_known_bug_is_a_new_finding() {
 }
 
 #[test]
-fn a_tolerated_anomaly_of_a_pair_is_no_finding_beside_a_new_one() {
+fn a_tolerated_anomaly_of_a_pair_is_not_listed_beside_a_new_one() {
     let known = race("impossible-state", "buy");
     let mut hunt = with_known_bug(plan(&[]), &known);
     hunt.run(plan_of_pairs(), Outcome::invalid(&[&known, &race("impossible-reply", "refund")]));
