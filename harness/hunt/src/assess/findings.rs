@@ -292,7 +292,7 @@ impl Findings {
     }
 
     /// Adds what the work on the test of a finding has shown.
-    pub(super) fn add_test(&mut self, test: WrittenTest, actions: &mut Vec<Action>) {
+    pub(super) fn add_test(&mut self, mut test: WrittenTest, actions: &mut Vec<Action>) {
         let finding = test.finding;
         if test.is_reliable {
             self.distinct.forget(finding, &test.unshown);
@@ -303,6 +303,11 @@ impl Findings {
         }
         if test.has_recurred {
             self.set_cause(finding, test.cause, &test.unshown, actions);
+        } else if test.is_old && self.all[finding].trigger.is_some() {
+            // An earlier test may have another fault at the same point, so its run would
+            // contradict the trigger.
+            test.witness = None;
+            test.proof = None;
         }
         let found = &mut self.all[finding];
         if let Some((label, judgement)) = test.witness {

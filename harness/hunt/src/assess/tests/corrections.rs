@@ -17,7 +17,7 @@ use super::runs::{
     Outcome, TEST, WRITING_CALL, anomaly, crash, doubt, kinds, known_test, pair, plan,
     plan_of_pairs, violated_check,
 };
-use crate::assess::{Event, Requirements, SearchEnd, WrittenTest};
+use crate::assess::{Event, Requirements, RunLabel, SearchEnd, WrittenTest};
 
 /// A hunt that would be `valid` if it ended now, as far as its runs are concerned.
 fn after_valid_runs(requirements: Requirements) -> SimulatedHunt {
@@ -375,6 +375,23 @@ fn two_points_that_break_one_check_are_two_findings() {
     let found = hunt.end().found;
     let causes = Vec::from_iter(found.iter().map(|found| (found.cause.as_deref(), found.times)));
     assert_eq!(causes, [(Some("fsync log"), 2), (Some("rename snapshot"), 1)]);
+}
+
+#[test]
+fn an_earlier_test_does_not_replace_the_run_that_shows_the_trigger() {
+    let outcome = Outcome { has_evidence: true, ..Outcome::invalid(&[&violated_check("stock")]) };
+    let mut hunt = after_valid_runs(Requirements::default());
+    hunt.run(plan(&["kill at fsync log"]), outcome.clone());
+    let folder = hunt.results().found[0].folder.clone();
+    let judgement = outcome.judgement(&plan(&["power-failure at fsync log"]));
+    hunt.submit(Event::TestWritten(Box::new(WrittenTest {
+        name: Some("earlier.toml".to_owned()),
+        is_old: true,
+        witness: Some((RunLabel::default(), judgement)),
+        ..WrittenTest::default()
+    })));
+    let found = &hunt.end().found[0];
+    assert_eq!((&found.folder, found.test.as_deref()), (&folder, Some("earlier.toml")));
 }
 
 /// These results as one of two shards.
