@@ -73,8 +73,8 @@ struct World {
     bugs: Vec<Bug>,
     /// The doubts that its runs can have.
     doubts: Vec<Doubt>,
-    /// One of this many runs has a doubt, and the same for each other mishap.
-    calm: u64,
+    /// One of this many runs has a doubt. Failed runs and faults without effect are rarer.
+    runs_per_doubt: u64,
     has_writing_call: bool,
     has_assertion: bool,
 }
@@ -93,7 +93,7 @@ impl World {
         World {
             bugs: (0..one_of(rng, &[0, 0, 1, 1, 2, 3])).map(|_| Bug::random(rng)).collect(),
             doubts,
-            calm: one_of(rng, &[2, 5, 20]),
+            runs_per_doubt: one_of(rng, &[2, 5, 20]),
             has_writing_call: rng.chance(1, 5),
             has_assertion: rng.chance(1, 5),
         }
@@ -126,11 +126,11 @@ impl World {
     }
 
     fn outcome(&self, plan: &Plan, rng: &mut Rng) -> Outcome {
-        if rng.chance(1, self.calm * 4) {
+        if rng.chance(1, self.runs_per_doubt * 4) {
             return Outcome { has_no_history: true, ..Outcome::default() };
         }
         let mut outcome = Outcome {
-            has_no_effect: rng.chance(1, self.calm * 2),
+            has_no_effect: rng.chance(1, self.runs_per_doubt * 2),
             has_evidence: rng.chance(1, 2),
             has_writing_call: self.has_writing_call,
             assertion: self.has_assertion.then(|| rng.chance(1, 4)),
@@ -142,7 +142,7 @@ impl World {
                 outcome.anomalies.push(Anomaly { is_output_cut, ..bug.anomaly.clone() });
             }
         }
-        while outcome.doubts.len() < 2 && rng.chance(1, self.calm) {
+        while outcome.doubts.len() < 2 && rng.chance(1, self.runs_per_doubt) {
             outcome.doubts.push(one_of(rng, &self.doubts));
         }
         outcome
