@@ -5,7 +5,7 @@ use std::time::Duration;
 use crate::Value;
 
 /// The version that new plans record. Plans without one have version 1.
-const VERSION: i64 = 4;
+const VERSION: i64 = 5;
 
 /// A change to how plans run or are judged. Older plans do not follow it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -70,6 +70,12 @@ pub enum RunRule {
     DateScenarios,
     /// A run is `unknown` if it leaves all writes to its client, which chooses none.
     RequireChosenWrites,
+    /// Recovery is judged in each period without faults, and not only after the last fault.
+    JudgeQuietPeriods,
+    /// A generated scenario that restarts a node waits until operations work again.
+    AwaitRecovery,
+    /// A limit excuses an exit or a failure to recover only if a node has reached it.
+    RequireReachedLimit,
 }
 
 impl RunRule {
@@ -106,6 +112,7 @@ impl RunRule {
             | RunRule::JournalTruncations
             | RunRule::DateScenarios
             | RunRule::RequireChosenWrites => 4,
+            RunRule::JudgeQuietPeriods | RunRule::AwaitRecovery | RunRule::RequireReachedLimit => 5,
         }
     }
 }
