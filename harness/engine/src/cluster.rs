@@ -7,6 +7,7 @@
 //! | `stuck` | distinguishes a node that does not recover from a slow one |
 //! | `writes` | decides whether a fault can reach the data of a node |
 //! | `half_open` | watches the peers of a node whose power has failed |
+//! | `limits` | knows what the limits of resources excuse |
 //! | `versions` | selects the version of a node at each start |
 
 mod acknowledged;
@@ -18,6 +19,7 @@ mod half_open;
 pub mod inspect;
 mod jobs;
 mod leaders;
+mod limits;
 mod names;
 mod not_ready;
 mod points;
@@ -122,6 +124,7 @@ pub struct Cluster {
     starts: Mutex<BTreeMap<NodeId, Arc<RwLock<()>>>>,
     restarts: Mutex<Restarts>,
     services: Mutex<dependencies::Services>,
+    limit_uses: Mutex<limits::LimitUses>,
     writes: Mutex<Writes>,
     pub(crate) half_open: half_open::HalfOpenWatch,
     /// Only in runs with faults of the network `proxy`.
@@ -189,6 +192,7 @@ impl Cluster {
             holds: Mutex::default(),
             starts: Mutex::default(),
             restarts: Mutex::default(),
+            limit_uses: Mutex::default(),
             services: Mutex::default(),
             membership: Arc::default(),
             writes: Mutex::default(),

@@ -25,6 +25,7 @@ mod hold;
 mod idle;
 mod kill;
 mod lifecycle;
+mod limit_watch;
 mod limits;
 mod links;
 mod membership;

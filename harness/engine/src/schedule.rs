@@ -22,11 +22,13 @@ mod timetable;
 
 use std::sync::{Arc, Mutex};
 
-use danso_record::notes::{Healed, Injected, RunNote};
+use danso_record::fault_kind;
+use danso_record::notes::{Healed, Injected, LimitUse, NodeAtLimit, Recorded, RunNote};
 use danso_sandbox::points::Hit;
 use danso_sandbox::task::lock;
 use danso_vocab::compact::CompactCollect;
 use danso_vocab::event::note;
+use danso_vocab::stored::RunRule;
 use danso_vocab::{Event, Fault, FaultId, Injection, NodeId, Nodes, Schedule, Start, Time, Value};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -253,7 +255,9 @@ impl InjectionContext {
                 detail.extend(active.detail.map().cloned().unwrap_or_default());
                 let at_point = at_point.into_iter().flatten();
                 detail.extend(at_point.map(|(name, value)| (name.to_owned(), value)));
-                if nemesis.may_crash_nodes() {
+                if self.needs_evidence(injection) {
+                    self.cluster.limit_began(id);
+                } else if nemesis.may_crash_nodes() {
                     active.nodes.iter().for_each(|node| self.cluster.may_crash(*node));
                 }
                 // Operations may have failed, and nodes ended, before the injection was complete.
@@ -281,8 +285,9 @@ impl InjectionContext {
     async fn heal(&self, injection: &Injection, active: Active) {
         let nodes = active.nodes.clone();
         let begun = Instant::now();
-        match active.heal().await {
-            Ok(effect) => {
+        match active.heal_with_evidence().await {
+            Ok((effect, limited)) => {
+                self.record_limit(injection, &nodes, limited);
                 tracing::info!("{} healed: {}", injection.id, effect.words);
                 let healed = Healed {
                     took_effect: effect.observed,
@@ -297,6 +302,29 @@ impl InjectionContext {
             Err(reason) => self.record_failure(injection, &format!("healing failed: {reason}")),
         }
         self.monitor.fault(injection.id, None);
+    }
+
+    /// Whether this is a limit that excuses only the nodes that reach it, and their callers.
+    fn needs_evidence(&self, injection: &Injection) -> bool {
+        fault_kind::is_limit(&injection.fault.kind)
+            && self.cluster.follows(RunRule::RequireReachedLimit)
+    }
+
+    /// A platform does not report which nodes have reached a limit.
+    fn record_limit(
+        &self,
+        injection: &Injection,
+        nodes: &[NodeId],
+        limited: Option<Vec<NodeAtLimit>>,
+    ) {
+        if self.needs_evidence(injection) {
+            let limit = match limited {
+                Some(nodes) => LimitUse { fault: injection.id.0, nodes },
+                None => LimitUse::unobserved(injection.id, nodes),
+            };
+            self.recorder.record(&Event::Note(limit.note()));
+            self.cluster.limit_healed(injection.id, limit);
+        }
     }
 
     fn undone(&self, injection: &Injection) {

@@ -1,11 +1,12 @@
 //! [`Case`]: what the judge knows besides the findings of the checkers.
 
 use danso_record::anomaly::NO_RECOVERY;
-use danso_record::notes::Phase;
-use danso_record::{Anomaly, Timeline};
+use danso_record::excuse::{self, Excuse};
+use danso_record::notes::{LimitUse, Phase, Recorded};
+use danso_record::{Anomaly, Timeline, fault_kind};
 use danso_vocab::compact::CompactSort;
-use danso_vocab::stored::RunPlan;
-use danso_vocab::{History, Injection, Time};
+use danso_vocab::stored::{RunPlan, RunRule};
+use danso_vocab::{History, Injection, NodeId, Time};
 
 use super::status::JudgedFault;
 use crate::plan::Operation;
@@ -27,6 +28,15 @@ pub(crate) struct Begun<'a> {
     pub(crate) report: &'a JudgedFault,
     /// From the earliest known time of its injection until it had healed, or the history ends.
     pub(crate) period: (Time, Time),
+    /// Who reached it, if it is a limit that needs evidence.
+    pub(crate) limit: Option<LimitUse>,
+}
+
+impl Begun<'_> {
+    /// As [`excuse::for_recovery`].
+    pub(crate) fn excuses_recovery(&self, node: Option<NodeId>) -> Option<Excuse> {
+        excuse::for_recovery(&self.injection.fault, self.limit.as_ref(), node)
+    }
 }
 
 impl<'a> Case<'a> {
@@ -46,6 +56,18 @@ impl<'a> Case<'a> {
 
     /// The faults that began, in that order.
     pub(crate) fn begun(self) -> Vec<Begun<'a>> {
+        let needs_evidence =
+            self.plan.is_some_and(|plan| plan.rules_with(RunRule::RequireReachedLimit).is_some());
+        let limits = LimitUse::intact(self.history);
+        let limit_use = |injection: &Injection, report: &JudgedFault| {
+            if !needs_evidence || !fault_kind::is_limit(&injection.fault.kind) {
+                return None;
+            }
+            Some(match limits.iter().find(|(.., limit)| limit.fault == report.id.0) {
+                Some((.., limit)) => limit.clone(),
+                None => LimitUse::unobserved(report.id, &report.nodes),
+            })
+        };
         let planned = self.plan.into_iter().flat_map(|plan| &plan.schedule.injections);
         let begun = planned.zip(self.faults).filter_map(|(injection, report)| {
             let start = self.timeline.faults.get(report.id)?.began();
@@ -53,6 +75,7 @@ impl<'a> Case<'a> {
                 injection,
                 report,
                 period: (start, report.stop.unwrap_or(self.history.end())),
+                limit: limit_use(injection, report),
             })
         });
         let mut begun: Vec<_> = begun.collect();

@@ -1,9 +1,11 @@
 //! Nodes that terminated although no fault explains it, or that did not start again after a crash.
 
+use std::cmp::Reverse;
 use std::time::Duration;
 
 use danso_record::anomaly::{CRASHED, NOT_RECOVERED, NodeFailure};
 use danso_record::evidence::Source;
+use danso_record::excuse::{self, Excuse};
 use danso_record::notes::{Exit, NodeNote, Phase, Stuck};
 use danso_record::suspects::{self, CRASHES};
 use danso_record::timeline::{NodeEvent, Nodes};
@@ -87,18 +89,32 @@ fn must_restart(injection: &Injection) -> bool {
     injection.fault.kind == fault_kind::FAIL_CALL && ["short", "drop-pages"].iter().any(is_set)
 }
 
-fn may_crash_nodes(injection: &Injection) -> bool {
-    !must_restart(injection) && fault_kind::may_crash_nodes(&injection.fault.kind)
+fn excuses_exit(fault: &Begun<'_>, node: NodeId) -> Option<Excuse> {
+    if must_restart(fault.injection) {
+        return None;
+    }
+    excuse::for_exit(&fault.injection.fault, &fault.report.nodes, fault.limit.as_ref(), node)
+}
+
+/// The doubt about a failure that an unobserved limit may explain.
+fn unobserved_limit(failure: &str, FaultReport { id, kind, .. }: &FaultReport) -> Assessment {
+    Assessment::Gap(format!(
+        "{failure}, and danso could not observe whether a node had reached the limit of fault {id} \
+         ({kind}), which would allow that"
+    ))
 }
 
 impl<'a> Run<'a> {
     fn assess_crash(&self, crash: &NodeEvent<'_>, exit: Exit<'_>) -> Option<Assessment> {
         let node = crash.nodes.first().copied();
-        if let Some(FaultReport { id, kind, .. }) = self.excuse(crash) {
-            return Some(Assessment::Excused(format!(
-                "{} terminated with {}, which fault {id} ({kind}) allows",
-                node?, exit.status
-            )));
+        if let Some((fault @ FaultReport { id, kind, .. }, excuse)) = self.excuse(crash) {
+            let ended = format!("{} terminated with {}", node?, exit.status);
+            return Some(match excuse {
+                Excuse::Certain => {
+                    Assessment::Excused(format!("{ended}, which fault {id} ({kind}) allows"))
+                }
+                Excuse::Doubtful => unobserved_limit(&ended, fault),
+            });
         }
         if let Some(node) = node {
             if let Some(id) = self.failed_call(node, crash.time) {
@@ -147,6 +163,10 @@ impl<'a> Run<'a> {
         let node = *event.nodes.first()?;
         if !self.must_recover(node, event.time) || self.answers_again(node) {
             return None;
+        }
+        if let Some(fault) = self.faults.iter().find(|fault| excuses_exit(fault, node).is_some()) {
+            let failure = format!("{node} has not recovered from its crash");
+            return Some(unobserved_limit(&failure, fault.report));
         }
         match self.not_recovered(node, event.time) {
             Some(anomaly) => Some(Assessment::Anomaly(anomaly.into())),
@@ -198,15 +218,16 @@ impl<'a> Run<'a> {
             .filter(move |fault| fault.report.nodes.contains(&node) && fault.period.0 <= time)
     }
 
-    /// The fault that may have caused this crash.
-    fn excuse(&self, crash: &NodeEvent<'_>) -> Option<&'a FaultReport> {
-        let found = self.faults.iter().find(|fault| {
+    /// The fault that may have caused this crash: the first with the best excuse.
+    fn excuse(&self, crash: &NodeEvent<'_>) -> Option<(&'a FaultReport, Excuse)> {
+        let node = *crash.nodes.first()?;
+        let recent = self.faults.iter().filter(|fault| {
             let (began, healed) = fault.period;
-            may_crash_nodes(fault.injection)
-                && (began..=healed + AFTERMATH).contains(&crash.time)
-                && crash.nodes.iter().all(|node| fault.report.nodes.contains(node))
+            (began..=healed + AFTERMATH).contains(&crash.time)
         });
-        Some(found?.report)
+        let excuses =
+            recent.filter_map(|fault| Some((&fault.report.report, excuses_exit(fault, node)?)));
+        excuses.min_by_key(|(_, excuse)| Reverse(*excuse))
     }
 
     /// The fault that excuses a crash of `node` since which all its starts until `time` failed.
@@ -214,7 +235,7 @@ impl<'a> Run<'a> {
     fn lasting_excuse(&self, node: NodeId, time: Time) -> Option<&'a FaultReport> {
         for end in self.nodes.ends(node, time).rev() {
             if let NodeNote::Crashed(_) = end.what
-                && let Some(fault) = self.excuse(&end)
+                && let Some((fault, _)) = self.excuse(&end)
             {
                 return Some(fault);
             }
@@ -336,7 +357,7 @@ impl<'a> Run<'a> {
     fn must_recover(&self, node: NodeId, time: Time) -> bool {
         let changes_cluster = |fault: &Begun<'_>| {
             fault::changes_members(&fault.injection.fault)
-                || fault.report.nodes.contains(&node) && may_crash_nodes(fault.injection)
+                || excuses_exit(fault, node) == Some(Excuse::Certain)
         };
         self.affecting(node, time).any(|fault| CRASHES.contains(&&*fault.injection.fault.kind))
             && !self.faults.iter().any(changes_cluster)

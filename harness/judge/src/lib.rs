@@ -18,6 +18,7 @@ pub mod expectation;
 pub mod explanation;
 mod faults;
 mod late;
+mod limits;
 pub mod no_recovery;
 mod outcomes;
 mod overlap;

@@ -17,13 +17,13 @@ use danso_record::notes::inspection::CheckResult;
 use danso_record::notes::late::{AGREEING_ROUNDS, Ending, Wait};
 use danso_record::notes::recovery::{Attempts, Kind, OutageRate, Recovery, Reliability};
 use danso_record::planned::check_name;
-use danso_record::{Anomaly, Evidence, Finding, fault, fault_kind};
+use danso_record::{Anomaly, Evidence, Finding};
 use danso_vocab::compact::CompactSort;
 use danso_vocab::stored::{Promise, Rules, RunPlan, RunRule};
 use danso_vocab::{Op, Value, Verdict};
 
 use super::case::{Begun, Case};
-use super::{crashes, recovery};
+use super::{crashes, limits, recovery};
 
 /// The name of the finding.
 pub(crate) const NAME: &str = "recovery";
@@ -40,6 +40,12 @@ struct Failure {
     doubt: Option<&'static str>,
 }
 
+impl Failure {
+    fn or_doubt(self, doubt: Option<&'static str>) -> Failure {
+        Failure { doubt: self.doubt.or(doubt), ..self }
+    }
+}
+
 /// `None` if everything works. `others` are the findings so far.
 pub(crate) fn judge(case: Case<'_>, others: &[Finding]) -> Option<Finding> {
     let plan = case.plan?;
@@ -47,13 +53,16 @@ pub(crate) fn judge(case: Case<'_>, others: &[Finding]) -> Option<Finding> {
     let faults = case.begun();
     let recovery = Recovery::from_history(case.history).unwrap_or_default();
     let kinds = failing(case, &recovery).into_iter().map(|(kind, key, attempts)| {
-        if attempts.is_partial() {
+        let failure = if attempts.is_partial() {
             partial(rules, kind, key, attempts)
         } else {
             of_operation(case, &faults, rules, kind, key, attempts)
-        }
+        };
+        failure.or_doubt(limits::doubt(&faults, &limits::failing_nodes(case, kind, key)))
     });
-    let mut failures: Vec<_> = kinds.chain(backlogs(case, plan, rules)).collect();
+    let backlogs = backlogs(case, plan, rules).into_iter();
+    let backlogs = backlogs.map(|failure| failure.or_doubt(limits::doubt(&faults, &[])));
+    let mut failures: Vec<_> = kinds.chain(backlogs).collect();
     if failures.is_empty() {
         return None;
     }
@@ -148,15 +157,13 @@ fn excuse(faults: &[Begun<'_>], others: &[Finding]) -> Option<String> {
             "no fault was injected, so the cause is in the system or in the test".to_owned(),
         );
     }
-    for Begun { injection, report, .. } in faults {
-        let (id, kind, fault) = (report.id, &report.kind, &injection.fault);
+    for fault @ Begun { report, .. } in faults {
+        let (id, kind) = (report.id, &report.kind);
         if report.stop.is_none() {
             return Some(format!("fault {id} ({kind}) was not healed"));
         }
-        if !fault_kind::is_known(&fault.kind)
-            || fault_kind::may_crash_nodes(&fault.kind)
-            || fault::changes_members(fault)
-        {
+        // A limit with evidence excuses only some failures.
+        if fault.limit.is_none() && fault.excuses_recovery(None).is_some() {
             return Some(format!(
                 "after fault {id} ({kind}), a correct system may need an operator"
             ));

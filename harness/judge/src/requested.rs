@@ -10,7 +10,7 @@ pub(crate) fn missing(case: Case<'_>, plan: &RunPlan) -> Vec<String> {
     let mut missing: Vec<_> =
         unmet.iter().map(|why| format!("a requested fault was left out: {why}")).collect();
     if let Some(failover) = *failover {
-        let outlasts = |Begun { injection, report, period: (from, to) }: &Begun<'_>| {
+        let outlasts = |Begun { injection, report, period: (from, to), .. }: &Begun<'_>| {
             is_outage(&injection.fault.kind) && report.took_effect() && *to - *from > failover
         };
         if !case.begun().iter().any(outlasts) {

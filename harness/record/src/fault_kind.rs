@@ -106,6 +106,11 @@ pub fn may_crash_nodes(kind: &str) -> bool {
     MAY_CRASH_NODES.contains(&kind)
 }
 
+/// Whether a fault of this kind limits a resource, and so does nothing to a node that needs no more.
+pub fn is_limit(kind: &str) -> bool {
+    matches!(kind, "disk-full" | "limit-file-size" | "limit-files" | "memory")
+}
+
 /// Whether a fault of this kind separates its nodes from the others for as long as it lasts.
 pub fn is_outage(kind: &str) -> bool {
     matches!(kind, PARTITION | KILL | PAUSE | POWER_FAILURE | STOP | HOLD)

@@ -4,6 +4,7 @@
 //! | question | answer |
 //! | --- | --- |
 //! | What does a planned fault do, and require of the system? | [`fault`], [`fault_kind`] |
+//! | Does a fault excuse an exit, or a failure to recover? | [`excuse`] |
 //! | What else does a plan require? | [`planned`] |
 //! | Is an error a refusal? Is it transient? | [`errors`] |
 //! | What does a note of the history say? | [`notes`] |
@@ -24,6 +25,7 @@ mod anomaly_count;
 pub mod catalog;
 pub mod errors;
 pub mod evidence;
+pub mod excuse;
 pub mod explanation;
 pub mod fatal;
 pub mod fault;

@@ -280,6 +280,12 @@ pub trait Network: Send + Sync {
         false
     }
 
+    /// Whether the sender has ever opened a connection to the receiver, or sent it a datagram; `None`
+    /// if this network does not know.
+    fn has_connected(&self, _link: Link) -> Option<bool> {
+        None
+    }
+
     /// The traffic counters of the link.
     fn stats(&self, link: Link) -> LinkStats;
 

@@ -10,6 +10,7 @@
 //! | `exec` | runs a further program inside a node that has an image |
 //! | [`Isolation`] | how danso ensures that no process of a node is left |
 //! | [`LoweredLimits`] | limits of file descriptors and file sizes |
+//! | [`LimitWatch`] | whether a node reaches them |
 //! | [`cgroup`] | limits of processor time and memory |
 //!
 //! Supervisors are children of one long-lived thread, and the kernel sends them a signal when it
@@ -30,6 +31,7 @@ mod event;
 pub(crate) mod exec;
 mod isolation;
 mod launch_spec;
+mod limit_watch;
 mod limits;
 pub mod line_times;
 mod listening;
@@ -58,6 +60,7 @@ pub fn clean() -> Vec<Result<String, String>> {
 
 pub use isolation::{Isolation, probe};
 pub use launch_spec::{LaunchSpec, Limit, LimitedResource};
+pub use limit_watch::{LimitWatch, NewProcesses, Reach};
 pub use limits::{LoweredLimit, LoweredLimits, open_files};
 pub use listening::listening;
 pub use manager::ProcessManager;

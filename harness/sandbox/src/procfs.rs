@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::io;
+use std::path::Path;
 
 use nix::errno::Errno;
 use nix::sys::signal::{Signal, kill};
@@ -77,6 +78,18 @@ fn stat(pid: Pid) -> Option<Vec<String>> {
     // The name is in parentheses and may contain anything, parentheses included.
     let (_, rest) = stat.rsplit_once(") ")?;
     Some(rest.split_whitespace().map(str::to_owned).collect())
+}
+
+/// A field of /proc/PID/status.
+pub(crate) fn status(pid: Pid, field: &str) -> Option<String> {
+    status_field(Path::new(&format!("/proc/{pid}")), field)
+}
+
+/// A field of the status file in this folder of /proc.
+pub(crate) fn status_field(dir: &Path, field: &str) -> Option<String> {
+    let status = fs::read_to_string(dir.join("status")).ok()?;
+    let line = status.lines().find_map(|l| l.strip_prefix(field)?.strip_prefix(':'))?;
+    Some(line.trim().to_owned())
 }
 
 /// The state letter of a process: `R`, `S`, `T` (stopped), `Z`…

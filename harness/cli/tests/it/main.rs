@@ -40,6 +40,7 @@ mod lab;
 mod languages;
 mod late;
 mod library;
+mod limits;
 mod live;
 mod maelstrom;
 mod mistakes;

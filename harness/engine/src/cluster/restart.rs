@@ -194,7 +194,7 @@ impl Cluster {
     /// no node is left for clients.
     pub(crate) fn is_broken(&self) -> bool {
         let is_anomaly = |node| self.has_crashed(node) && !self.exits(node, |it| it.may_crash);
-        self.nodes().into_iter().any(is_anomaly)
+        !self.has_active_limit() && self.nodes().into_iter().any(is_anomaly)
             || self.homes().into_iter().all(|node| self.has_crashed(node))
     }
 

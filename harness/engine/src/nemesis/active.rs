@@ -16,8 +16,10 @@
 
 use std::sync::Arc;
 
+use danso_record::notes::NodeAtLimit;
 use danso_sandbox::task;
 use danso_vocab::{NodeId, Value};
+use futures_util::TryFutureExt;
 
 use crate::cluster::Cluster;
 use crate::target::Fut;
@@ -28,8 +30,11 @@ pub struct Active {
     pub nodes: Vec<NodeId>,
     /// What was injected, for the history.
     pub detail: Value,
-    heal: Fut<'static, Result<Effect, String>>,
+    heal: Fut<'static, Result<Healing, String>>,
 }
+
+/// The effect of a fault. For a limit that needs evidence, also the nodes that may have reached it.
+pub(crate) type Healing = (Effect, Option<Vec<NodeAtLimit>>);
 
 impl Active {
     /// A fault that `heal` ends. Nothing of it runs before that.
@@ -37,6 +42,15 @@ impl Active {
         nodes: Vec<NodeId>,
         detail: Value,
         heal: impl Future<Output = Result<Effect, String>> + Send + 'static,
+    ) -> Active {
+        Active::with_evidence(nodes, detail, heal.map_ok(|effect| (effect, None)))
+    }
+
+    /// The same for a fault that may be a limit.
+    pub(super) fn with_evidence(
+        nodes: Vec<NodeId>,
+        detail: Value,
+        heal: impl Future<Output = Result<Healing, String>> + Send + 'static,
     ) -> Active {
         Active { nodes, detail, heal: Box::pin(heal) }
     }
@@ -46,6 +60,11 @@ impl Active {
     /// # Errors
     /// One line: what could not be reverted.
     pub async fn heal(self) -> Result<Effect, String> {
+        Ok(self.heal.await?.0)
+    }
+
+    /// The same, with the evidence of a limit.
+    pub(crate) async fn heal_with_evidence(self) -> Result<Healing, String> {
         self.heal.await
     }
 }
@@ -106,10 +125,10 @@ pub(super) fn on_data(fault: Inject) -> Result<Inject, String> {
             }
         }
         let Active { nodes, detail, heal } = fault(cluster, nodes).await?;
-        Ok(Active::new(nodes, detail, async move {
-            let mut effect = heal.await?;
+        Ok(Active::with_evidence(nodes, detail, async move {
+            let (mut effect, limited) = heal.await?;
             effect.observed &= missed.is_empty();
-            Ok(effect.and(missed))
+            Ok((effect.and(missed), limited))
         }))
     })
 }

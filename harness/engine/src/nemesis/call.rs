@@ -253,10 +253,14 @@ impl Nemesis {
             let active = inject(cluster.clone(), nodes).await?;
             // The kernel would complete the call of a paused process.
             let hit = hit.filter(|_| is_affected && self.kind == fault_kind::PAUSE);
-            return Ok(Active::new(active.nodes.clone(), active.detail.clone(), async move {
-                drop(hit);
-                active.heal().await
-            }));
+            return Ok(Active::with_evidence(
+                active.nodes.clone(),
+                active.detail.clone(),
+                async move {
+                    drop(hit);
+                    active.heal_with_evidence().await
+                },
+            ));
         }
         let watched = cluster.clone();
         task::spawn(async move {

@@ -7,14 +7,15 @@ use std::os::unix::process::ExitStatusExt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use danso_sandbox::{process, task};
+use danso_sandbox::process::{self, Reach};
+use danso_sandbox::task;
 use danso_vocab::stored::RunRule;
 use danso_vocab::{NodeId, Value};
 use futures_util::future::join_all;
 use nix::sys::signal::Signal;
 use tokio::sync::watch;
 
-use super::active::{Active, Effect, Inject, inject};
+use super::active::{Active, Effect, Healing, Inject, inject};
 use crate::cluster::{Cluster, Hold};
 
 /// How long a node without a grace period of its own may take to stop.
@@ -139,6 +140,36 @@ pub(super) async fn restart_crashed(
         }
     }
     Ok(revived)
+}
+
+/// Ends a limit whose resource is available again: starts the nodes whose exit it excuses.
+///
+/// # Errors
+/// One line: which nodes cannot be started, and why.
+pub(super) async fn end_limit(
+    cluster: &Cluster,
+    effect: Effect,
+    reaches: &[(NodeId, Reach)],
+) -> Result<Healing, String> {
+    if !cluster.follows(RunRule::RequireReachedLimit) {
+        let nodes: Vec<_> = reaches.iter().map(|(node, _)| *node).collect();
+        return Ok((effect.and(restart_crashed(cluster, &nodes).await?), None));
+    }
+    let limited: Vec<_> = reaches
+        .iter()
+        .filter(|(_, reach)| *reach != Reach::NotReached)
+        .map(|(node, reach)| cluster.node_at_limit(*node, *reach == Reach::Reached))
+        .collect();
+    let mut excused = cluster.nodes();
+    excused.retain(|node| {
+        cluster.start_count(*node) > 0 && limited.iter().any(|it| it.allows_exit(*node))
+    });
+    Ok((effect.and(restart_crashed(cluster, &excused).await?), Some(limited)))
+}
+
+/// Whether a node reached a limit whose refusals are counted.
+pub(super) fn reach_from_count(refusals: u64) -> Reach {
+    if refusals > 0 { Reach::Reached } else { Reach::NotReached }
 }
 
 /// Those of `nodes` that a fault was to affect: all but those that another fault keeps down. The

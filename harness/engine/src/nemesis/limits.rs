@@ -3,16 +3,15 @@
 
 use std::sync::Arc;
 
-use danso_sandbox::process::{LimitedResource, LoweredLimit, open_files};
-use danso_sandbox::written::open_for_writing;
+use danso_sandbox::process::{LimitedResource, LoweredLimit, Reach, open_files};
 use danso_vocab::stored::FaultStatus;
 use danso_vocab::{NodeId, Value};
 
 use super::active::{Active, Effect, Inject, inject, none_failed};
 use super::arg::MAX_INTEGER;
 use super::choices::Choices;
-use super::lifecycle::restart_crashed;
-use super::outage::run_blocking;
+use super::lifecycle::end_limit;
+use super::limit_watch::{NodeLimit, Watcher};
 use super::{Arg, ArgKind, Nemesis, select::NODES};
 use crate::cluster::Cluster;
 use crate::target::need::Need;
@@ -73,14 +72,19 @@ async fn lower(
     resource: LimitedResource,
     max: Option<u64>,
 ) -> Result<Active, String> {
-    let (mut limits, mut seen, mut maxima) = (Vec::new(), Vec::new(), Vec::new());
+    let (mut limits, mut seen, mut watchers) = (Vec::new(), Vec::new(), Vec::new());
     for node in &nodes {
         let main = cluster.processes.pid(*node);
         let max = max.or_else(|| main.and_then(open_files)).unwrap_or(DEFAULT_FILE_SIZE);
-        match cluster.lowered_limits.lower(&cluster.processes, *node, resource, max) {
-            Ok((limit, soft)) => {
+        let limit = NodeLimit { cluster: cluster.clone(), node: *node, resource, max };
+        let lowered = Watcher::start(limit).await.and_then(|watcher| {
+            let lowered = cluster.lowered_limits.lower(&cluster.processes, *node, resource, max);
+            Ok((watcher, lowered.map_err(|error| error.to_string())?))
+        });
+        match lowered {
+            Ok((watcher, (limit, soft))) => {
                 limits.push(limit);
-                maxima.push((*node, max));
+                watchers.push((*node, watcher));
                 // If all processes had lower limits already, nothing was lowered.
                 if soft.iter().map(|(_, soft)| *soft).max() == Some(max) {
                     seen.push(format!("{node}: at most {max} in {} processes", soft.len()));
@@ -93,29 +97,20 @@ async fn lower(
         }
     }
     let detail = Value::from_entries([("limits", seen.clone().into())]);
-    Ok(Active::new(nodes.clone(), detail, async move {
-        let watched = cluster.clone();
-        let at_limit = move |(node, max)| is_at_limit(&watched, node, resource, max);
-        let reached = run_blocking(move || Ok(maxima.into_iter().any(at_limit))).await;
+    Ok(Active::with_evidence(nodes.clone(), detail, async move {
         restore(&cluster, &limits)?;
-        let restarted = restart_crashed(&cluster, &nodes).await?;
+        let mut reaches = Vec::new();
+        for (node, watcher) in watchers {
+            reaches.push((node, watcher.finish().await?));
+        }
         let mut effect = Effect::on(&nodes, &seen);
-        // The kernel does not count refused calls, so a limit may have been reached unnoticed.
-        if effect.observed && !reached? && restarted.is_empty() {
+        let reached = reaches.iter().filter(|(_, reach)| *reach == Reach::Reached);
+        let reached: Vec<_> = reached.map(|(node, _)| format!("{node} reached it")).collect();
+        if effect.observed && reached.is_empty() {
             effect.words = FaultStatus::Applied.effect(&effect.words);
         }
-        Ok(effect.and(restarted))
+        end_limit(&cluster, effect.and(reached), &reaches).await
     }))
-}
-
-/// Whether a process of `node` can open no more files, or has a file open that cannot grow.
-fn is_at_limit(cluster: &Cluster, node: NodeId, resource: LimitedResource, max: u64) -> bool {
-    cluster.processes.processes(node).into_iter().any(|pid| match resource {
-        LimitedResource::Files => open_files(pid) >= Some(max),
-        LimitedResource::FileSize => {
-            open_for_writing(pid).any(|(_, file)| file.is_file() && file.len() >= max)
-        }
-    })
 }
 
 fn restore(cluster: &Cluster, limits: &[LoweredLimit]) -> Result<(), String> {

@@ -10,7 +10,7 @@ use danso_vocab::words::times;
 use danso_vocab::{NodeId, Value};
 
 use super::active::{Active, Effect, inject, none_failed};
-use super::lifecycle::restart_crashed;
+use super::lifecycle::{end_limit, reach_from_count};
 use super::{Arg, ArgKind, Impairs, Nemesis, select::NODES};
 use crate::cluster::Cluster;
 use crate::target::need::Need;
@@ -105,17 +105,19 @@ async fn apply_limit(
     let unit = if controller == Controller::Cpu { "%" } else { " bytes" };
     let words = limits.iter().map(|l| format!("{}: {}{unit}", l.node, l.limit));
     let detail = Value::from_entries([("limits", words.collect::<Vec<_>>().into())]);
-    Ok(Active::new(nodes.clone(), detail, async move {
+    Ok(Active::with_evidence(nodes, detail, async move {
         let groups = self::groups(&cluster)?;
         let seen: Vec<_> = limits.iter().map(|l| groups.seen(l.node, controller)).collect();
         release(groups, &limits)?;
         let mut observed = true;
         let mut words = Vec::new();
+        let mut reaches = Vec::new();
         for (Limited { node, before, .. }, seen) in limits.iter().zip(seen) {
             let seen = seen.map_err(|e| e.to_string())?;
             let count = seen.times.saturating_sub(before.times);
             let killed = seen.killed.saturating_sub(before.killed);
             observed &= count + killed > 0;
+            reaches.push((*node, reach_from_count(count + killed)));
             words.push(match controller {
                 Controller::Cpu => format!("{node} was throttled {}", times(count)),
                 Controller::Memory => format!(
@@ -124,10 +126,11 @@ async fn apply_limit(
                 ),
             });
         }
-        if controller == Controller::Memory {
-            words.extend(restart_crashed(&cluster, &nodes).await?);
+        let effect = Effect { observed, words: words.join(", ") };
+        match controller {
+            Controller::Cpu => Ok((effect, None)),
+            Controller::Memory => end_limit(&cluster, effect, &reaches).await,
         }
-        Ok(Effect { observed, words: words.join(", ") })
     }))
 }
 

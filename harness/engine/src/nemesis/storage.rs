@@ -10,7 +10,7 @@ use danso_vocab::{NodeId, Rng, Value};
 use super::active::{Active, Effect, Inject, inject, none_failed};
 use super::arg::MAX_INTEGER;
 use super::choices::Choices;
-use super::lifecycle::restart_crashed;
+use super::lifecycle::{end_limit, reach_from_count, restart_crashed};
 use super::outage::{describe_rule_stats, run_blocking};
 use super::{Arg, ArgKind, Impairs, Nemesis, select::NODES};
 use crate::cluster::Cluster;
@@ -240,14 +240,20 @@ fn apply(rule: Rule, what: &'static str) -> Result<Inject, String> {
         let rng = Rng::new(rule.seed);
         let of = |node: NodeId| Rule { seed: rng.split(&node.to_string()).bits(), ..rule.clone() };
         let rules = add_rules(&cluster, &nodes, of).await?;
-        Ok(Active::new(nodes.clone(), Value::from_entries([]), async move {
+        Ok(Active::with_evidence(nodes.clone(), Value::from_entries([]), async move {
             let tallies = lift(&cluster, rules).await?;
             let observed = tallies.iter().any(|(_, rule_stats)| rule_stats.total() > 0);
             let words =
                 tallies.iter().map(|(n, t)| format!("{n}: {}", describe_rule_stats(t, what)));
             let words: Vec<_> = words.collect();
             let effect = Effect { observed, words: words.join("; ") };
-            Ok(effect.and(restart_crashed(&cluster, &nodes).await?))
+            if matches!(rule.fault, DiskFault::Full) {
+                let reach =
+                    |(node, stats): &(_, RuleStats)| (*node, reach_from_count(stats.total()));
+                return end_limit(&cluster, effect, &Vec::from_iter(tallies.iter().map(reach)))
+                    .await;
+            }
+            Ok((effect.and(restart_crashed(&cluster, &nodes).await?), None))
         }))
     })
 }

@@ -16,6 +16,7 @@ use nix::unistd::Pid;
 
 use super::arch::Registers;
 use super::error::PatchError;
+use crate::procfs::status_field;
 
 /// The directory of `pid` in /proc. `pid` is a process ID in the PID namespace of this process,
 /// which may differ from the one that /proc was mounted in.
@@ -38,13 +39,6 @@ pub(super) fn proc_dir(pid: Pid) -> Result<PathBuf, PatchError> {
         }
     }
     Err(PatchError::Gone(pid))
-}
-
-/// A field of a /proc status file.
-fn status_field(dir: &std::path::Path, field: &str) -> Option<String> {
-    let status = std::fs::read_to_string(dir.join("status")).ok()?;
-    let line = status.lines().find_map(|l| l.strip_prefix(field)?.strip_prefix(':'))?;
-    Some(line.trim().to_owned())
 }
 
 /// The process that a thread belongs to; the thread may be its only one.

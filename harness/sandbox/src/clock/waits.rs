@@ -152,7 +152,13 @@ impl Translator {
             }
         }
         let frame = Frame::new(call, row, timed, timeout, deadline)?;
-        let thread = Seized::after(listener, call)?;
+        let thread = match Seized::after(listener, call) {
+            // The watch of a limit may be tracing it, and a precaution is not worth a warning.
+            Err(error) if !is_changed && error.raw_os_error() == Some(libc::EPERM) => {
+                return listener.resume(call.id);
+            }
+            seized => seized?,
+        };
         let entered = frame.enter(&thread, entry, &self.page);
         if entered.as_ref().is_err_and(|error| error.raw_os_error() != Some(libc::ESRCH)) {
             // The call returns as if a signal had interrupted it.

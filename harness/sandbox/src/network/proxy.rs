@@ -136,6 +136,10 @@ impl Network for Proxy {
         self.connections.has_ever(port, to)
     }
 
+    fn has_connected(&self, link: Link) -> Option<bool> {
+        Some(self.connections.has_connected(link))
+    }
+
     fn stats(&self, link: Link) -> LinkStats {
         self.roster.link(link).map(|link| self.gates.stats(link)).unwrap_or_default()
     }

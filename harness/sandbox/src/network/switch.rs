@@ -330,6 +330,10 @@ impl Network for Switch {
         self.forwarder.observe_calls(self.roster.parties(), self.variant.wire.offset(), observer)
     }
 
+    fn has_connected(&self, link: Link) -> Option<bool> {
+        Some(self.roster.link(link).is_some_and(|link| self.table.has_connected(link)))
+    }
+
     fn stats(&self, link: Link) -> LinkStats {
         self.roster.link(link).map(|link| self.table.stats(link)).unwrap_or_default()
     }

@@ -6,7 +6,7 @@ use std::sync::Mutex;
 
 use tokio::sync::oneshot;
 
-use crate::network::{HalfOpen, Party};
+use crate::network::{HalfOpen, Link, Party};
 use crate::task::lock;
 
 /// The sockets of the party that has opened a connection and of the node, and how its relay learns the
@@ -18,6 +18,8 @@ type Carried = ([HalfOpen; 2], oneshot::Sender<usize>);
 pub(super) struct Connections {
     open: Mutex<BTreeMap<(u16, SocketAddr), Carried>>,
     ever: Mutex<BTreeSet<(u16, SocketAddr)>>,
+    /// The links over which any was opened.
+    links: Mutex<BTreeSet<Link>>,
 }
 
 fn key([_, node]: [HalfOpen; 2]) -> (u16, SocketAddr) {
@@ -28,6 +30,7 @@ impl Connections {
     pub(super) fn add(&self, ends: [HalfOpen; 2]) -> oneshot::Receiver<usize> {
         let (sender, receiver) = oneshot::channel();
         lock(&self.ever).insert(key(ends));
+        lock(&self.links).insert(Link { from: ends[0].party, to: ends[1].party });
         lock(&self.open).insert(key(ends), (ends, sender));
         receiver
     }
@@ -38,6 +41,10 @@ impl Connections {
 
     pub(super) fn has_ever(&self, port: u16, to: SocketAddr) -> bool {
         lock(&self.ever).contains(&(port, to))
+    }
+
+    pub(super) fn has_connected(&self, link: Link) -> bool {
+        lock(&self.links).contains(&link)
     }
 
     /// Makes the ends of a party vanish, and returns the other ones. The controller is never cut off.

@@ -321,6 +321,8 @@ impl Worker {
             self.gate.table.strays.fetch_add(1, Ordering::Relaxed);
             return;
         };
+        let link = from * self.gate.ports.len() + to;
+        self.gate.table.note_connection(link, &frame[self.offset..]);
         self.renew();
         if let Some(reset) = self.orphans.answer(from, to, frame, self.offset) {
             return self.gate.egress(from, to).answer(&reset);
@@ -328,8 +330,7 @@ impl Worker {
         if self.flows.as_mut().is_some_and(|flows| !flows.pass(from, to, frame)) {
             return self.send_for_flows();
         }
-        let clean = self.view.mode(from * self.gate.ports.len() + to) == Mode::Clean
-            && !self.connections.is_active();
+        let clean = self.view.mode(link) == Mode::Clean && !self.connections.is_active();
         let now = now.unwrap_or_else(|| if clean { 0 } else { super::now() });
         self.admit(from, to, now, frame, PacketMeta { since: now, ..PacketMeta::default() });
     }

@@ -1,9 +1,10 @@
 //! [`LinkTable`]: the policy and the counters of every directed link, shared between the threads
 //! that change them and the one that forwards.
 
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 
+use super::packet::{ACK, Layout, SYN, UDP};
 use crate::network::{Block, LinkStats, Policy};
 
 /// New policies of links.
@@ -27,6 +28,7 @@ struct Counter {
     passed: AtomicU64,
     stopped: AtomicU64,
     touched: AtomicU64,
+    has_connected: AtomicBool,
 }
 
 /// A summary of a link's policy.
@@ -125,6 +127,21 @@ impl LinkTable {
     /// Counts a packet that was affected in another way.
     pub(super) fn touched(&self, link: usize) {
         self.counters[link].touched.fetch_add(1, Ordering::Relaxed);
+    }
+
+    /// Notes an IP packet if it opens a connection, or is a datagram.
+    pub(super) fn note_connection(&self, link: usize, packet: &[u8]) {
+        let opens = |layout: Layout| {
+            layout.protocol == UDP || layout.is_tcp() && layout.flags(packet) & (SYN | ACK) == SYN
+        };
+        if !self.has_connected(link) && Layout::parse(packet).is_some_and(opens) {
+            self.counters[link].has_connected.store(true, Ordering::Relaxed);
+        }
+    }
+
+    /// Whether the link has had such a packet.
+    pub(super) fn has_connected(&self, link: usize) -> bool {
+        self.counters[link].has_connected.load(Ordering::Relaxed)
     }
 
     /// The traffic counters of the link.
