@@ -4,7 +4,8 @@
 
 A case is found if its first seed finds it, or else both of the next two. Each hunt adds a line to
 hunts.tsv in the work folder and is not repeated while that line exists.
-With --twins, the corrected versions are hunted instead, and none may be invalid.
+With --twins, the corrected versions are hunted instead, and none may be invalid. If a case has a `text`,
+its twin fails only with that bug.
 
 $DANSO is the binary (target/release/danso), and $DANSO_CASES the folder of the programs (../shared).
 Exit 1 if a group has too many misses.
@@ -23,13 +24,18 @@ from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
-from run import DANSO, HERE, ROOT, Bug, Document, environment, read_bugs
+from evidence import Document
+from run import DANSO, HERE, ROOT, Bug, environment, read_bugs
 
 SOURCES = Path(os.environ.get("DANSO_CASES", ROOT.parent / "shared"))
 NONE = "-"
 LINEARIZABILITY = (
     "stale-read,lost-write,lost-update,aborted-read,resurrected-value,divergent-offset,non-monotonic-read,"
     "thin-air,non-linearizable"
+)
+PREPARE_FRAMEWORKS = (
+    "systems/prepare curator 5.6.0 5.8.0 && systems/prepare jraft 1.3.14 1.3.15 && sagas/prepare watermill && "
+    "sagas/prepare dbos && python3 -m pip install -q --no-deps --target sagas/dbos/fixed dbos==2.24.0"
 )
 
 
@@ -50,6 +56,7 @@ GROUPS = {
     "storage": Group("1m", 0, "findings/storage"),
     "calls": Group("2m", 0, "findings/calls", "apps/prepare"),
     "replicated": Group("5m", 1, "audit/replicated", "./prepare tarantool mnesia jgroups"),
+    "frameworks": Group("5m", 1, "review", PREPARE_FRAMEWORKS),
     "systems": Group("10m"),
     "planted": Group("3m", 3),
 }
@@ -69,6 +76,12 @@ class Case:
     @property
     def group(self) -> str:
         return self.case.split("/")[0]
+
+    def corrected(self) -> "Case":
+        """Cases without a `text` share a twin that has the same test."""
+        if self.bug:
+            return Case(f"{self.case}-fixed", self.folder, self.twin, NONE, self.anomalies, self.bug)
+        return Case(f"{self.group}/{self.twin.split()[0]}", self.folder, self.twin)
 
 
 def read_case(row: dict[str, str]) -> Case:
@@ -165,7 +178,7 @@ def main() -> int:
         chosen = [case for case in every if f"{case.case}/".startswith(f"{name}/")]
         cases += chosen or parser.error(f"unknown case `{name}`; the groups are: {', '.join(GROUPS)}")
     if given.twins:
-        twins = (Case(f"{it.group}/{it.twin.split()[0]}", it.folder, it.twin) for it in cases)
+        twins = (case.corrected() for case in cases)
         cases = list({twin.case: twin for twin in twins if twin.arguments != NONE}.values())
     work.mkdir(parents=True, exist_ok=True)
     (work / "hunts.tsv").touch()

@@ -25,7 +25,8 @@ import sys
 from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
-from typing import Any
+
+from evidence import EVIDENCE, Document
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
@@ -38,8 +39,6 @@ SEEDS, SEEDS_NEEDED = 3, 2
 MAX_REPLACED = 3
 # The version that the distribution has.
 PACKAGED = "packaged"
-
-Document = dict[str, Any]
 
 
 @dataclass(frozen=True)
@@ -57,17 +56,23 @@ class Bug:
     def system(self) -> str:
         return self.name.split("-")[0]
 
-    def is_symptom(self, anomaly: Document) -> bool:
+    def is_symptom(self, run: Path, anomaly: Document) -> bool:
         text = "\n".join([anomaly["because"], *anomaly["explain"]])
-        return anomaly["name"] in self.anomalies.split(",") and re.search(self.text, text) is not None
+        if anomaly["name"] not in self.anomalies.split(",") or not re.search(self.text, text):
+            return False
+        return self.name not in EVIDENCE or EVIDENCE[self.name](run, anomaly)
 
     def shows_in(self, run: Path) -> bool:
         """Whether an anomaly of this run folder is its symptom."""
-        return any(map(self.is_symptom, anomalies_of(run)))
+        return any(self.is_symptom(run, anomaly) for anomaly in anomalies_of(run))
 
     def found_by(self, hunt: Document) -> list[Document]:
         """The findings of a hunt that show it, the earliest first."""
-        return [found for found, run in kept_runs(hunt) if any(map(self.is_symptom, own_anomalies(found, run)))]
+        return [
+            found
+            for found, run in kept_runs(hunt)
+            if any(self.is_symptom(run, anomaly) for anomaly in own_anomalies(found, run))
+        ]
 
     def is_named_by(self, hunt: Document) -> bool:
         """Whether a hunt has an anomaly with one of its names, at which `--until` ends."""
@@ -85,8 +90,10 @@ def kept_runs(hunt: Document) -> list[tuple[Document, Path]]:
 
 
 def anomalies_of(run: Path) -> list[Document]:
+    """Each has the fields of its checker, and those of its judgement."""
     results = json.loads((run / "results.json").read_text())
-    return [anomaly for checker in results["checkers"] for anomaly in checker["anomalies"]]
+    anomalies = [anomaly for checker in results["checkers"] for anomaly in checker["anomalies"]]
+    return [judged | anomaly for judged, anomaly in zip(results["judgement"]["anomalies"], anomalies, strict=True)]
 
 
 def own_anomalies(found: Document, run: Path) -> list[Document]:
