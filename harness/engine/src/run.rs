@@ -69,6 +69,7 @@ use crate::record::progress::{Interrupt, Monitor};
 use crate::record::recorder::{Observer, Recorder};
 use crate::record::run_dir::RunDir;
 use crate::record::undo::UndoLog;
+use crate::recovery::RecoveryWatch;
 use crate::schedule::LastFault;
 use crate::target::parts::TargetParts;
 use crate::target::{Connect, Member, Printed};
@@ -246,6 +247,7 @@ pub fn run(plan: &RunPlan, mut setup: Setup) -> Result<RunStats, RunError> {
     let undo = Arc::new(undo);
     let plan = plan.clone();
     let (set_up, last_fault) = (AtomicBool::new(false), LastFault::default());
+    let recovery_watch = Arc::new(RecoveryWatch::new(&plan, &cluster, recorder.clone()));
     let controller = Controller {
         plan,
         setup,
@@ -255,6 +257,7 @@ pub fn run(plan: &RunPlan, mut setup: Setup) -> Result<RunStats, RunError> {
         retry_policy,
         set_up,
         last_fault,
+        recovery_watch,
         healed: OnceLock::new(),
         checking: Mutex::default(),
         first_operations: Arc::default(),
@@ -303,6 +306,7 @@ struct Controller {
     /// Whether the target's setup was started.
     set_up: AtomicBool,
     last_fault: LastFault,
+    recovery_watch: Arc<RecoveryWatch>,
     healed: OnceLock<tokio::time::Instant>,
     /// How long danso has checked final reads since then.
     checking: Mutex<Duration>,

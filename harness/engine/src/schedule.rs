@@ -6,7 +6,7 @@
 //! | `point` | waits for the call at which an injection begins, and holds it until the fault is in force |
 //! | `sequence` | orders the injections that follow others, by their events |
 //! | `first_start` | injects faults into the process that serves in the first start of a node |
-//! | `timetable` | postpones generated faults while nodes start |
+//! | `timetable` | postpones generated faults while nodes start, and restarts while operations fail |
 //!
 //! Each injection writes its undo record, acts, and is recorded. At the end of its window it heals,
 //! and records its observed effect. `danso_vocab::stored::Trigger` reads what it waits for from its
@@ -43,6 +43,7 @@ use crate::nemesis::{self, Active, When};
 use crate::record::progress::Monitor;
 use crate::record::recorder::Recorder;
 use crate::record::undo::UndoLog;
+use crate::recovery::RecoveryWatch;
 use crate::target::platform::Platform;
 
 /// The fault that ended last, and when.
@@ -58,19 +59,24 @@ pub(crate) struct InjectionContext {
     pub(crate) sequences: Arc<Sequences>,
     pub(crate) timetable: Arc<Timetable>,
     pub(crate) last_fault: LastFault,
+    pub(crate) recovery_watch: Arc<RecoveryWatch>,
     /// The start of the load, time 0 of the schedule.
     pub(crate) start: Instant,
     /// Turns true when the load ends: heal now, start no more injections.
     pub(crate) over: watch::Receiver<bool>,
 }
 
-/// Carries out all injections; returns when each is healed, or cannot begin any more.
+/// Carries out all injections; returns when the load is over, and each is healed or cannot begin any more.
 pub(crate) async fn execute(schedule: Schedule, context: InjectionContext) {
     let mut injections = JoinSet::new();
     for (index, injection) in schedule.injections.into_iter().enumerate() {
         injections.spawn(execute_one(index, injection, context.clone()));
     }
-    context.timetable.run(&context).await;
+    let watching = async {
+        until(context.over.clone(), context.recovery_watch.watch_nodes(&context.cluster)).await;
+        context.recovery_watch.end_load();
+    };
+    tokio::join!(context.timetable.run(&context), watching);
     while let Some(ended) = injections.join_next().await {
         if let Err(error) = ended {
             tracing::error!(%error, "an injection panicked");
@@ -124,10 +130,12 @@ async fn carry_out<'a>(
     let Some(Some(log_source)) = until(over(), waiting).await else { return Ok(()) };
     let inherited = sequences.predecessor(step).and_then(|step| step.injected.get()?.0.clone());
     let mut source = log_source.map(|node| Arc::new(Source::new(node))).or(inherited);
-    let (mut hit, mut nodes) = (None, None);
+    let (mut hit, mut nodes, mut in_force) = (None, None, None);
+    let begin_fault = || context.recovery_watch.begin_fault(injection.id);
     if let Some(at) = &step.trigger.point {
         let Some(reached) = context.reach(index, injection, at).await? else { return Ok(()) };
         *running = Some(sequences.keep_running());
+        in_force = Some(begin_fault());
         if !at.hold.is_zero() && until(over(), sleep(at.hold)).await.is_none() {
             return Ok(());
         }
@@ -146,6 +154,7 @@ async fn carry_out<'a>(
         // The source has no such peers.
         return Ok(());
     }
+    let in_force = in_force.unwrap_or_else(begin_fault);
     let active = context.inject(injection, nodes, hit).await?;
     *running = step.has_follow_ups().then(|| sequences.keep_running());
     let source = source.or_else(|| Some(Arc::new(Source::new(*active.nodes.first()?))));
@@ -160,6 +169,7 @@ async fn carry_out<'a>(
         false => until(over(), sequences.end_of_fault(step, injection.lasts, cluster)).await,
     };
     context.heal(injection, active).await;
+    in_force.end(cluster.excuses_recovery(injection, None));
     *lock(&context.last_fault) = Some((injection.id, context.recorder.now()));
     step.reach(When::Healed);
     Ok(())

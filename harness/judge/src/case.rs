@@ -1,6 +1,5 @@
 //! [`Case`]: what the judge knows besides the findings of the checkers.
 
-use danso_record::anomaly::NO_RECOVERY;
 use danso_record::excuse::{self, Excuse};
 use danso_record::notes::{LimitUse, Phase, Recorded};
 use danso_record::{Anomaly, Timeline, fault_kind};
@@ -33,6 +32,11 @@ pub(crate) struct Begun<'a> {
 }
 
 impl Begun<'_> {
+    /// `F0 (kill)`
+    pub(crate) fn name(&self) -> String {
+        format!("{} ({})", self.report.id, self.report.kind)
+    }
+
     /// As [`excuse::for_recovery`].
     pub(crate) fn excuses_recovery(&self, node: Option<NodeId>) -> Option<Excuse> {
         excuse::for_recovery(&self.injection.fault, self.limit.as_ref(), node)
@@ -47,7 +51,7 @@ impl<'a> Case<'a> {
         let end = self.history.end();
         match (&anomaly.failure, last) {
             (Some(failure), _) => (failure.time, failure.time),
-            (None, Some(op)) if anomaly.name != NO_RECOVERY => {
+            (None, Some(op)) if !anomaly.is_final_outage() => {
                 (op.inv_time(), op.res_time().unwrap_or(end))
             }
             (None, _) => (self.timeline.phase(Phase::End).unwrap_or(end), end),

@@ -10,7 +10,7 @@ use danso_workloads::saga;
 
 use super::case::Case;
 use super::errors::quoted;
-use super::{closing, effects, postponed, recovery, unchecked};
+use super::{closing, effects, postponed, recovery, unaffected_roles, unchecked};
 use crate::plan::{Operation, asked_for, declared};
 
 /// The name of the finding.
@@ -79,8 +79,9 @@ pub(crate) fn finding(case: Case<'_>, mut missing: Vec<String>) -> Finding {
             format!("every kind of operation succeeded and {}", effects::summary(plan, faults))
         }
     }];
-    reasons.extend(postponed::remark(case.timeline));
+    reasons.extend(postponed::remark(case));
     if let Some(plan) = plan {
+        reasons.extend(unaffected_roles::remark(case, plan));
         reasons.extend(closing::remarks(case, plan));
         reasons.extend(unchecked::remarks(case, plan));
     }

@@ -14,8 +14,8 @@ use danso_vocab::stored::FaultStatus;
 use danso_vocab::stored::trigger::Trigger;
 use danso_vocab::{History, Injection, NodeId, Plan, Start, Time};
 
-use crate::points;
 use crate::status::JudgedFault;
+use crate::{points, postponed};
 
 /// The result of each planned injection, according to the history.
 pub(crate) fn reports(history: &History, timeline: &Timeline<'_>, plan: &Plan) -> Vec<JudgedFault> {
@@ -97,10 +97,7 @@ impl Run<'_> {
         let faults = &self.timeline.faults;
         let trigger = Trigger::from_fault(&injection.fault);
         if faults.skipped.contains(&injection.id) {
-            (
-                FaultStatus::Skipped,
-                "the load ended while faults waited for nodes to restart".to_owned(),
-            )
+            (FaultStatus::Skipped, postponed::effect(self.history).to_owned())
         } else if let Some((_, why)) = faults.failed.get(&injection.id) {
             (FaultStatus::NeverBegan, why.to_string())
         } else if let Some(missed) = faults.missed.get(&injection.id) {

@@ -39,6 +39,7 @@ mod status;
 mod syncs;
 pub mod system;
 mod tested;
+mod unaffected_roles;
 mod unchanged;
 mod unchecked;
 mod unsupported;

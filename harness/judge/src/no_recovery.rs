@@ -6,7 +6,11 @@
 //! a node, wipes one or changes the members. The same holds if the kind had stopped working before
 //! the first fault, if an error may be a refusal, or if only some keys fail of a kind that met
 //! outages before any fault. The anomaly names the first fault after the last success.
+//!
+//! `quiet_period.rs` applies the same rule to the periods of the load without faults.
 
+mod errors;
+mod quiet_period;
 #[cfg(test)]
 mod tests;
 
@@ -15,20 +19,19 @@ use danso_record::evidence::Source;
 use danso_record::notes::Recorded;
 use danso_record::notes::inspection::CheckResult;
 use danso_record::notes::late::{AGREEING_ROUNDS, Ending, Wait};
-use danso_record::notes::recovery::{Attempts, Kind, OutageRate, Recovery, Reliability};
+use danso_record::notes::recovery::{Attempts, Kind, OutageRate, Recovery, Reliability, describe};
 use danso_record::planned::check_name;
 use danso_record::{Anomaly, Evidence, Finding};
 use danso_vocab::compact::CompactSort;
 use danso_vocab::stored::{Promise, Rules, RunPlan, RunRule};
 use danso_vocab::{Op, Value, Verdict};
 
+use self::errors::Errors;
 use super::case::{Begun, Case};
 use super::{crashes, limits, recovery};
 
 /// The name of the finding.
 pub(crate) const NAME: &str = "recovery";
-/// A kind had stopped working without a fault if this many operations in a row had failed before any.
-const MAX_EARLIER_ERRORS: usize = 3;
 
 /// The most keys that are reported.
 const MAX_KEYS: usize = 3;
@@ -50,6 +53,17 @@ impl Failure {
 pub(crate) fn judge(case: Case<'_>, others: &[Finding]) -> Option<Finding> {
     let plan = case.plan?;
     let rules = plan.rules_with(RunRule::JudgeRecovery).filter(|_| case.interrupted.is_none())?;
+    let at_end = judge_end(case, plan, rules, others);
+    if at_end.as_ref().is_some_and(|finding| finding.verdict == Verdict::Invalid) {
+        return at_end;
+    }
+    match quiet_period::judge(case, rules, others) {
+        Some(earlier) if earlier.verdict == Verdict::Invalid => Some(earlier),
+        earlier => at_end.or(earlier),
+    }
+}
+
+fn judge_end(case: Case<'_>, plan: &RunPlan, rules: Rules, others: &[Finding]) -> Option<Finding> {
     let faults = case.begun();
     let recovery = Recovery::from_history(case.history).unwrap_or_default();
     let kinds = failing(case, &recovery).into_iter().map(|(kind, key, attempts)| {
@@ -62,13 +76,25 @@ pub(crate) fn judge(case: Case<'_>, others: &[Finding]) -> Option<Finding> {
     });
     let backlogs = backlogs(case, plan, rules).into_iter();
     let backlogs = backlogs.map(|failure| failure.or_doubt(limits::doubt(&faults, &[])));
-    let mut failures: Vec<_> = kinds.chain(backlogs).collect();
+    let is_down =
+        others.iter().any(|it| it.checker == crashes::NAME && it.verdict != Verdict::Valid);
+    let crash = is_down.then(|| "a node that crashed or did not start may be the cause".to_owned());
+    conclude(kinds.chain(backlogs).collect(), excuse(&faults).or(crash), rules, others)
+}
+
+/// The finding of these failures; `None` without any.
+fn conclude(
+    mut failures: Vec<Failure>,
+    excuse: Option<String>,
+    rules: Rules,
+    others: &[Finding],
+) -> Option<Finding> {
     if failures.is_empty() {
         return None;
     }
     let has_proof = failures.iter().any(|failure| failure.doubt.is_none());
     let is_invalid = others.iter().any(|finding| finding.verdict == Verdict::Invalid);
-    let why = match (excuse(&faults, others), rules.promise) {
+    let why = match (excuse, rules.promise) {
         (Some(excuse), _) => Some(excuse),
         (None, _) if !has_proof => failures[0].doubt.map(str::to_owned),
         (None, Promise::Test) => None,
@@ -117,19 +143,12 @@ fn is_chance(rate: OutageRate, attempts: &Attempts) -> bool {
     rate.share().powf(attempts.count() as f64) > 1e-4
 }
 
-/// An operation with its key and its node, in words.
-fn subject((f, node): &Kind, key: Option<&Value>) -> String {
-    let on = key.map(|key| format!(" on key {key}")).unwrap_or_default();
-    let at = node.map(|node| format!(" at {node}")).unwrap_or_default();
-    format!("{f}{on}{at}")
-}
-
 fn partial(rules: Rules, kind: &Kind, key: Option<&Value>, attempts: &Attempts) -> Failure {
     let Reliability { before, after, .. } = attempts.reliability.unwrap_or_default();
     let because = format!(
         "{} has recovered only in part within expect.deadline = {:?}: {} of {} attempts after healing \
          failed, but {} of {} before any fault{}",
-        subject(kind, key),
+        describe(&kind.0, kind.1, key),
         rules.deadline,
         after.outages,
         after.all,
@@ -150,8 +169,8 @@ pub fn advice(rules: Rules) -> String {
     )
 }
 
-/// Why a correct system need not have recovered in this run.
-fn excuse(faults: &[Begun<'_>], others: &[Finding]) -> Option<String> {
+/// Why a correct system need not have recovered after these faults.
+fn excuse(faults: &[Begun<'_>]) -> Option<String> {
     if faults.iter().all(|fault| fault.report.is_action) {
         return Some(
             "no fault was injected, so the cause is in the system or in the test".to_owned(),
@@ -169,63 +188,26 @@ fn excuse(faults: &[Begun<'_>], others: &[Finding]) -> Option<String> {
             ));
         }
     }
-    let is_down =
-        others.iter().any(|it| it.checker == crashes::NAME && it.verdict != Verdict::Valid);
-    is_down.then(|| "a node that crashed or did not start may be the cause".to_owned())
+    None
 }
 
 fn of_operation(
     case: Case<'_>,
     faults: &[Begun<'_>],
     rules: Rules,
-    kind @ (f, node): &Kind,
+    kind: &Kind,
     key: Option<&Value>,
     attempts: &Attempts,
 ) -> Failure {
-    let of_kind =
-        || case.history.ops().filter(|op| op.f() == f && (node.is_none() || op.node() == *node));
-    let ops = || of_kind().filter(|op| key.is_none() || op.key().as_deref() == key);
-    let last_ok = ops().filter(|op| op.is_ok()).last();
-    let since = last_ok.map(Op::inv_time);
-    // A key may have been used first during a fault.
-    let worked_until = since.or_else(|| ops().next().map(Op::inv_time));
-    let failed = || ops().filter(|op| Some(op.inv_time()) > since);
-    let precedes = |op: &Op<'_>, fault: Option<&Begun<'_>>| {
-        op.res_time().zip(fault).is_some_and(|(end, fault)| end < fault.period.0)
-    };
-    let doubt = if attempts.unclear > 0 {
-        Some(
-            "an error may be a refusal: list the refusals of the system in expect.refusals, or write [] for none",
-        )
-    } else if !attempts.fails_at_deadline() {
-        Some("too few operations ended after the deadline to tell")
-    } else if !of_kind().any(|op| op.is_ok() && precedes(&op, faults.last()))
-        || failed().filter(|op| precedes(op, faults.first())).count() >= MAX_EARLIER_ERRORS
-    {
-        Some("it did not work before the faults either")
-    } else if key.is_some() && attempts.reliability.is_some_and(|it| it.before.outages > 0) {
-        Some(
-            "it failed at times before the faults too: if that error is a refusal, list it in expect.refusals",
-        )
-    } else {
-        None
-    };
-    let name = |fault: &Begun<'_>| format!("{} ({})", fault.report.id, fault.report.kind);
-    let when =
-        match (faults.iter().find(|fault| Some(fault.period.1) > worked_until), faults.last()) {
-            (Some(next), _) => name(next),
-            (None, Some(last)) => {
-                format!("{}, after {}", worked_until.unwrap_or_default(), name(last))
-            }
-            (None, None) => worked_until.unwrap_or_default().to_string(),
-        };
-    let subject = subject(kind, key);
+    let errors = Errors { history: case.history, kind, key, until: None };
     let because = format!(
-        "no {subject} has succeeded since {when}, nor within expect.deadline = {:?} after healing{}",
+        "no {} has succeeded since {}, nor within expect.deadline = {:?} after healing{}",
+        errors.subject(),
+        errors.since(faults),
         rules.deadline,
         recovery::errors(attempts)
     );
-    let ops = failed().take(1).chain(last_ok).map(Op::id).collect();
+    let ops = errors.first().into_iter().chain(errors.last_ok()).map(Op::id).collect();
     let legend = "the counted errors are those of the attempts after the closing operations";
     Failure {
         anomaly: Anomaly {
@@ -233,7 +215,7 @@ fn of_operation(
             key: key.cloned(),
             ..Anomaly::new(NO_RECOVERY, because, vec![Evidence::Text(legend.to_owned())])
         },
-        doubt,
+        doubt: errors.doubt(faults, attempts),
     }
 }
 

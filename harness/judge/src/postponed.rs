@@ -1,17 +1,52 @@
-//! Generated faults that waited for nodes to start until the load had no time left for them.
+//! Generated faults that were skipped, because they waited for nodes to start or for operations to work
+//! again until the load had no time left for them.
 
-use danso_record::Timeline;
 use danso_record::fault::{RequiredEffect, is_action};
+use danso_record::inert;
+use danso_record::notes::Recorded;
+use danso_record::notes::recovery::AwaitedOperation;
+use danso_vocab::History;
 use danso_vocab::compact::CompactCollect;
-use danso_vocab::stored::RunPlan;
+use danso_vocab::stored::{RunPlan, RunRule};
 
 use super::status::JudgedFault;
 use crate::case::Case;
 
-const ADVICE: &str = "raise load.time, and schedule.gap to the time that a node needs to restart";
+/// The most characters of an operation with its key that are shown.
+const MAX_OPERATION_CHARS: usize = 80;
+
+fn awaited(history: &History) -> Option<AwaitedOperation> {
+    AwaitedOperation::intact(history).pop().map(|(.., awaited)| awaited)
+}
+
+/// The effect of such a fault in its report.
+pub(crate) fn effect(history: &History) -> &'static str {
+    match awaited(history) {
+        Some(_) => "the load ended while faults waited for operations to work again",
+        None => "the load ended while faults waited for nodes to restart",
+    }
+}
+
+/// Why they were skipped, and what to do.
+fn cause(history: &History) -> String {
+    let Some(AwaitedOperation { operation, waited_ms }) = awaited(history) else {
+        return "nodes were restarting (raise load.time, and schedule.gap to the time that a node \
+                needs to restart)"
+            .to_owned();
+    };
+    format!(
+        "restarts waited {:.1} s for operations to work again, longest for {} (if the system needs \
+         that long, raise expect.deadline)",
+        waited_ms as f64 / 1_000.0,
+        inert::brief(operation, MAX_OPERATION_CHARS)
+    )
+}
 
 /// The kinds of which the test requires one that was skipped.
-pub(crate) fn missing(Case { timeline, faults, .. }: Case<'_>, plan: &RunPlan) -> Vec<String> {
+pub(crate) fn missing(
+    Case { history, timeline, faults, .. }: Case<'_>,
+    plan: &RunPlan,
+) -> Vec<String> {
     let skipped = &timeline.faults.skipped;
     let planned = plan.schedule.injections.iter().zip(faults);
     let required =
@@ -26,13 +61,23 @@ pub(crate) fn missing(Case { timeline, faults, .. }: Case<'_>, plan: &RunPlan) -
             }
         });
     let kinds = required.map(|(_, fault)| &fault.kind).collect_set();
-    let words = |kind| format!("{kind} was skipped because nodes were restarting ({ADVICE})");
-    kinds.into_iter().map(words).collect()
+    kinds.into_iter().map(|kind| format!("{kind} was skipped because {}", cause(history))).collect()
 }
 
 /// What the reason of a valid run says about them.
-pub(crate) fn remark(timeline: &Timeline<'_>) -> Option<String> {
-    let count = timeline.faults.skipped.len();
+pub(crate) fn remark(Case { history, timeline, faults, plan, .. }: Case<'_>) -> Option<String> {
+    let skipped = &timeline.faults.skipped;
+    let count = skipped.len();
+    if count == 0 {
+        return None;
+    }
     let verb = if count == 1 { "was" } else { "were" };
-    (count > 0).then(|| format!("{count} {verb} skipped because nodes were restarting ({ADVICE})"))
+    let mut remark = format!("{count} {verb} skipped because {}", cause(history));
+    let was_injected = |kind: &str| faults.iter().any(|it| it.kind == kind && it.start.is_some());
+    let kinds = faults.iter().filter(|fault| skipped.contains(&fault.id)).map(|it| &*it.kind);
+    let left_out = Vec::from_iter(kinds.filter(|kind| !was_injected(kind)).collect_set());
+    if !left_out.is_empty() && plan.is_some_and(|plan| plan.follows(RunRule::AwaitRecovery)) {
+        remark += &format!(", so the run had no {}", left_out.join(", "));
+    }
+    Some(remark)
 }

@@ -67,17 +67,17 @@ pub(crate) fn duration(case: Case<'_>) -> Option<Duration> {
 
 /// The kinds of a valid run that did not succeed again, or only late.
 pub(crate) fn remarks(case: Case<'_>) -> Vec<String> {
-    let deadline = case
-        .plan
-        .and_then(|plan| plan.rules_with(RunRule::JudgeRecovery))
-        .map(|rules| rules.deadline);
+    let rules = case.plan.and_then(|plan| plan.rules_with(RunRule::JudgeRecovery));
+    let deadline = rules.map(|rules| rules.deadline);
+    let meaning = if rules.is_some_and(|rules| rules.include(RunRule::JudgeQuietPeriods)) {
+        "begins when all nodes are ready, and again when the load has ended"
+    } else {
+        "begins only when the load has ended and all nodes are ready"
+    };
     let slow = deadline.zip(duration(case)).filter(|(deadline, took)| took > deadline);
     let slow = slow.map(|(deadline, took)| {
-        format!(
-            "recovery took {:.1} s; expect.deadline = {deadline:?} begins only when the load has \
-             ended and all nodes are ready",
-            took.as_secs_f64()
-        )
+        let seconds = took.as_secs_f64();
+        format!("recovery took {seconds:.1} s; expect.deadline = {deadline:?} {meaning}")
     });
     let recovery = Recovery::from_history(case.history).unwrap_or_default();
     let since = since(recovery.after);

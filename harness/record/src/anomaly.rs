@@ -89,6 +89,12 @@ impl Anomaly {
         })
     }
 
+    /// Whether it is a failure to recover that lasted until the end of the run. One that ended earlier
+    /// marks its last error.
+    pub fn is_final_outage(&self) -> bool {
+        self.name == NO_RECOVERY && self.marks().next().is_none()
+    }
+
     /// The earliest operation that has a mark of this kind.
     pub fn marked<'h>(&self, kind: MarkKind, history: &'h History) -> Option<Op<'h>> {
         let marks = self.marks().filter(|mark| mark.kind == kind);

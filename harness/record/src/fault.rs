@@ -12,6 +12,7 @@ pub use self::after_ready::{AFTER_READY, after_ready, set_after_ready};
 pub use self::required::{EFFECT, FAILOVER, RequiredEffect, expects_failover};
 use crate::fault_kind;
 use crate::notes::FIRST_START;
+use crate::window::CRASHES;
 
 /// The argument for the share of operations that must succeed during a fault.
 pub const OK_RATE: &str = "ok-rate";
@@ -78,6 +79,21 @@ pub fn is_generated(injection: &Injection) -> bool {
     is_timed(injection)
         && (after_ready(fault).is_some()
             || RequiredEffect::from_fault(fault) != RequiredEffect::Each)
+}
+
+/// Whether this is the first fault of a generated scenario. If the scenario restarts a node, it waits
+/// until operations work again.
+pub fn begins_scenario(injection: &Injection) -> bool {
+    is_timed(injection)
+        && after_ready(&injection.fault).is_some()
+        && RequiredEffect::from_fault(&injection.fault) != RequiredEffect::Each
+}
+
+/// Whether a node may start again because of this fault, and so lose the damage of an earlier one.
+pub fn may_restart_nodes(fault: &Fault) -> bool {
+    CRASHES.contains(&&*fault.kind)
+        || fault_kind::may_crash_nodes(&fault.kind)
+        || changes_members(fault)
 }
 
 fn is_timed(injection: &Injection) -> bool {

@@ -90,7 +90,7 @@ pub enum RunNote<'a> {
     FaultFailed(&'a str),
     /// A fault never began, because no node reached its point.
     PointMissed(PointMiss<'a>),
-    /// These generated faults waited for nodes to start until the load had no time left.
+    /// These generated faults were skipped while they waited for nodes or for operations.
     FaultsSkipped(Vec<FaultId>),
 }
 

@@ -3,7 +3,10 @@
 
 use std::time::Duration;
 
+use danso_vocab::stored::{RunPlan, RunRule};
 use danso_vocab::{Plan, Value};
+
+use crate::fault;
 
 /// How long the closing operations usually may take.
 pub const CLOSING_TIMEOUT: Duration = Duration::from_secs(20);
@@ -11,6 +14,16 @@ pub const CLOSING_TIMEOUT: Duration = Duration::from_secs(20);
 /// The kinds of targets that a test file describes. A test of the adapters compares them with theirs.
 pub const TARGET_KINDS: [&str; 6] =
     ["process", "compose", "external", "ssh", "kubernetes", "maelstrom"];
+
+/// By how much the load may be extended while generated restarts wait for operations to work again.
+pub fn recovery_allowance(plan: &RunPlan) -> Duration {
+    match plan.rules_with(RunRule::AwaitRecovery) {
+        Some(rules) if plan.schedule.injections.iter().any(fault::begins_scenario) => {
+            rules.deadline
+        }
+        _ => Duration::ZERO,
+    }
+}
 
 /// The share of operations that must succeed, from 0 to 1, if the plan requires one.
 pub fn required_availability(plan: &Plan) -> Option<f64> {

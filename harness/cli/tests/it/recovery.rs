@@ -32,6 +32,67 @@ fn the_deadline_of_the_test_makes_it_an_anomaly() {
     shell(dir.path(), unpromised).exits(2).says("since F0 (kill)").says("set expect.deadline = ");
 }
 
+/// Two kills, of which the first is at 1 s.
+fn two_kills(second: &str, more: &str) -> String {
+    let kill = |at| {
+        format!("{{ kind = 'kill', args = {{ nodes = 'n1', at = '{at}', for = '100ms'{more} }} }}")
+    };
+    format!("fault=[{}, {}]", kill("1s"), kill(second))
+}
+
+/// The arguments that generated faults have.
+const GENERATED: &str = ", after-ready = '200ms', effect = 'optional'";
+
+#[test]
+fn a_later_restart_does_not_hide_a_missed_deadline() {
+    let (_turn, dir) = service();
+    let ran =
+        run(dir.path(), "dead-until-restart", &[PROMISE, "load.time=9s", &two_kills("8s", "")]);
+    ran.exits(1).says("no-recovery").says("since F0 (kill)").says("only after F1 (kill)");
+    danso(dir.path(), &["check", "danso-runs/latest"]).exits(1).says("only after F1 (kill)");
+}
+
+#[test]
+fn a_written_restart_is_not_delayed() {
+    let (_turn, dir) = service();
+    let kills = two_kills("2s", ", after-ready = '200ms'");
+    let ran = run(dir.path(), "dead-until-restart", &["load.time=4s", &kills]);
+    ran.exits(0).says("2 of 2 faults took effect");
+}
+
+#[test]
+fn a_generated_restart_waits_until_operations_work() {
+    let (_turn, dir) = service();
+    let kills = two_kills("2s", GENERATED);
+    let ran = run(dir.path(), "dead-until-restart", &[PROMISE, "load.time=4s", &kills]);
+    ran.exits(1).says("no-recovery").says("since F0 (kill)");
+    let results = shell(dir.path(), "cat danso-runs/latest/results.json");
+    results.says("faults waited for operations to work again");
+
+    // The breaker stays open for longer than the whole load was planned to last.
+    let ran = run(dir.path(), "breaker", &["load.time=3s", &kills]);
+    ran.exits(0).says("2 of 2 faults took effect");
+    let results = shell(dir.path(), "cat danso-runs/latest/results.json").out;
+    let results: serde_json::Value = serde_json::from_str(&results).unwrap();
+    let time = |fault: usize, field: &str| results["faults"][fault][field].as_u64().unwrap();
+    assert!(time(1, "start_ns") > time(0, "start_ns") + 4_000_000_000, "{}", results["faults"]);
+}
+
+#[test]
+fn a_valid_run_names_the_roles_without_a_named_fault() {
+    let (_turn, dir) = service();
+    let roles = "target.role=[{ name = 'web', nodes = 1 }, { name = 'idle', nodes = 1, command = ['sleep', '600'], ready = 'run true' }]";
+    let sets = [
+        roles,
+        "target.nodes=2",
+        "client.role=web",
+        "faults=kill",
+        "schedule.nodes=web",
+        "load.time=4s",
+    ];
+    run(dir.path(), "healthy", &sets).exits(0).says("idle had no kill");
+}
+
 #[test]
 fn each_node_must_recover() {
     let (_turn, dir) = service();

@@ -40,7 +40,8 @@ pub const ARGS: &[Arg] = &[
     Arg::new(
         AFTER_READY,
         ArgKind::Duration,
-        "without on, point or after: postpone it until restarted nodes have been ready for this long",
+        "without on, point or after: postpone it until restarted nodes have been ready for this long; \
+         with an `effect` other than each, a restart also waits for operations, as a generated one does",
     )
         .example(r#""1s""#),
     AFTER_OPS,

@@ -34,6 +34,7 @@ use self::slots::Slots;
 use crate::cluster::Cluster;
 use crate::record::progress::{Interrupt, Monitor};
 use crate::record::recorder::Recorder;
+use crate::recovery::{Completion, Invocation, RecoveryWatch};
 use crate::run::first_operations::FirstOperations;
 use crate::run::outages::{FailedKeys, Tally};
 use crate::run::resilience::RetryPolicy;
@@ -79,6 +80,7 @@ pub(crate) struct WorkerContext {
     /// The first operations of the load, while they are watched.
     pub(super) first_operations: Arc<Mutex<Option<FirstOperations>>>,
     pub(super) failed_keys: Arc<Mutex<FailedKeys>>,
+    pub(super) recovery_watch: Arc<RecoveryWatch>,
 }
 
 impl WorkerContext {
@@ -257,6 +259,7 @@ impl Worker {
             let (outcome, _) = self.invoke(&call, &mut calls, &pace).await;
             calls.generator.observe(&call, &outcome);
         }
+        self.context.recovery_watch.retire(self.index);
         self.load.get_or_insert(calls);
         self
     }
@@ -361,6 +364,8 @@ impl Worker {
         let requests = self.context.cluster.points.requests().cloned();
         requests.iter().for_each(|it| it.begin(values::operation(call, node, start, key_seed)));
         let kind = (call.f.clone(), self.fixed_node(call));
+        let invocation = Invocation { worker: self.index, call, node: kind.1, time: start };
+        self.context.recovery_watch.invoke(invocation);
         let is_watched = lock(&self.context.first_operations).is_some();
         let ((outcome, class), answer) = answer::scope(
             is_watched || self.rehearsed.is_some(),
@@ -375,6 +380,9 @@ impl Worker {
         let complete = Event::Complete { process, outcome: outcome.clone() };
         let end = self.context.recorder.record_answered(&complete, answered_by);
         self.context.monitor.count(&outcome);
+        self.context
+            .recovery_watch
+            .complete(invocation, Completion { outcome: &outcome, class, time: end });
         if let Some(last) = &mut self.rehearsed {
             *last = (start, answer);
         } else if is_watched && let Some(first) = &mut *lock(&self.context.first_operations) {

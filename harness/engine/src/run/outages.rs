@@ -2,12 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use danso_record::notes::recovery::{ErrorClass, IN_A_ROW, OutageRate};
+use danso_record::notes::recovery::{ErrorClass, IN_A_ROW, MAX_KEYS, OutageRate};
 use danso_vocab::compact::CompactSort;
 use danso_vocab::{Call, Name, NodeId, Time, Value};
-
-/// The most keys with an outage that are remembered.
-pub(super) const MAX_KEYS: usize = 10_000;
 
 /// What became of the recorded operations of one kind.
 #[derive(Clone, Copy, Default)]

@@ -23,8 +23,8 @@ use self::progress::{Progress, attempts};
 use super::outages::{KeyOutages, Tally};
 use super::workers::DRAIN_TIMEOUT;
 use super::{Controller, RunError};
-use crate::nemesis;
 use crate::record::recorder::Recorder;
+use crate::recovery::Peers;
 use crate::run::interpreter::{Attempt, Pace, Retries, Worker};
 
 /// A kind that generators do not call is given up after as many calls as contained this number of
@@ -209,18 +209,15 @@ impl Controller {
         }
     }
 
-    /// Whether `f` must work at this node: all nodes of its role served it before the first fault.
-    /// Otherwise that may depend on which of them leads.
+    /// Whether `f` must work at this node.
     fn must_serve(&self, f: &str, node: NodeId, tallies: &BTreeMap<Kind, Tally>) -> bool {
-        let (cluster, injections) = (&self.cluster, &self.plan.schedule.injections);
+        let cluster = &self.cluster;
         let has_served = |node: NodeId| {
             let first = tallies.get(&(f.to_owned(), Some(node))).and_then(|tally| tally.first_ok);
             first.zip(cluster.first_fault.get()).is_some_and(|(ok, fault)| ok < *fault)
         };
-        let role = cluster.roles.of(node);
-        cluster.nodes().into_iter().filter(|it| cluster.roles.of(*it) == role).all(has_served)
+        Peers::new(cluster, &self.plan.schedule).must_serve(node, has_served)
             && !cluster.has_crashed(node)
-            && !injections.iter().any(|it| nemesis::changes_members(&it.fault))
     }
 }
 

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use danso_record::fault::is_generated;
 use danso_record::notes::{Phase, RunNote};
+use danso_record::planned::recovery_allowance;
 use danso_sandbox::network::Party;
 use danso_sandbox::task::{self, lock};
 use danso_vocab::compact::CompactSort;
@@ -49,6 +50,7 @@ impl Controller {
             assertions: Arc::default(),
             first_operations: self.first_operations.clone(),
             failed_keys: self.failed_keys.clone(),
+            recovery_watch: self.recovery_watch.clone(),
         };
         (0..context.workers).map(|index| Worker::new(index, context.clone())).collect()
     }
@@ -161,7 +163,7 @@ impl Controller {
 
     /// Completes when the time of the load is over, and enough operations have succeeded.
     async fn end_of_load(&self, sequences: &Sequences) {
-        sequences.end_of_load(self.plan.load.time).await;
+        sequences.end_of_load(self.plan.load.time, recovery_allowance(&self.plan)).await;
         let counted = async {
             while self.setup.monitor.counts().ok < self.setup.load_ops {
                 tokio::time::sleep(COUNT_INTERVAL).await;
@@ -212,8 +214,9 @@ impl Controller {
             undo: self.undo.clone(),
             monitor: self.setup.monitor.clone(),
             sequences,
-            timetable: Arc::new(Timetable::new(&self.plan.schedule, self.plan.load.time)),
+            timetable: Arc::new(Timetable::new(&self.plan)),
             last_fault: self.last_fault.clone(),
+            recovery_watch: self.recovery_watch.clone(),
             start: Instant::now(),
             over,
         }

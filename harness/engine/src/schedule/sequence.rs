@@ -145,12 +145,16 @@ impl Sequences {
         &self.steps[index]
     }
 
-    /// Waits for the end of a load that is planned to last for `time`.
-    pub(crate) async fn end_of_load(&self, time: Duration) {
+    /// Waits for the end of a load that is planned to last for `time`, and has this `allowance` beyond
+    /// the usual extension.
+    pub(crate) async fn end_of_load(&self, time: Duration, allowance: Duration) {
         let (mut running, mut done) = (self.running.subscribe(), self.done.subscribe());
         let planned = async {
             sleep(time).await;
-            if timeout(MAX_EXTENSION, running.wait_for(|count| *count == 0)).await.is_err() {
+            if timeout(MAX_EXTENSION + allowance, running.wait_for(|count| *count == 0))
+                .await
+                .is_err()
+            {
                 tracing::warn!("the load ends although a sequence of faults is not finished");
             }
         };

@@ -6,7 +6,7 @@ mod failure;
 mod observations;
 mod saga;
 
-use danso_record::anomaly::{CHECK_VIOLATED, NO_RECOVERY};
+use danso_record::anomaly::CHECK_VIOLATED;
 use danso_record::evidence::MAX_SAGA_REMARKS;
 use danso_record::explanation::ExplanationStep;
 use danso_record::suspects::{self, Occurrence};
@@ -58,7 +58,7 @@ impl Proof {
         let rows = anomaly.saga_rows();
         if rows.is_empty() {
             proof.add_operations(record, anomaly, &ops, lost);
-            if is_check || anomaly.name == NO_RECOVERY || ops.is_empty() {
+            if is_check || anomaly.is_final_outage() || ops.is_empty() {
                 proof.add_end(record, anomaly, &ops);
             }
         } else {

@@ -1,6 +1,10 @@
+use std::time::Duration;
+
+use danso_record::Judgement;
+use danso_record::notes::recovery::QuietPeriod;
 use danso_vocab::event::note;
 use danso_vocab::stored::RunOptions;
-use danso_vocab::{Event, FaultId, NodeId, Note, Start, Time, Value};
+use danso_vocab::{Call, Event, FaultId, NodeId, Note, Outcome, Process, Start, Time, Value};
 
 use super::*;
 use crate::tests::{good, judged, plan};
@@ -43,5 +47,78 @@ fn only_all_conditions_together_make_it_an_anomaly() {
         };
         let results = judged(events, &plan);
         assert_eq!(results.verdict, expected, "{bits:08b}: {}", results.reason);
+    }
+}
+
+/// A write fails three times after the first of two faults, and works after the second.
+fn with_quiet_period(kinds: [&'static str; 2], promise: Promise, damage: bool) -> Judgement {
+    let mut plan = plan(vec![Start::At(Time::ZERO); 2]);
+    for (injection, kind) in plan.schedule.injections.iter_mut().zip(kinds) {
+        injection.fault.kind = kind.into();
+    }
+    let rules = Rules { promise, deadline: Duration::from_nanos(1), ..Rules::default() };
+    RunOptions::edit(&mut plan.target.options, |options| options.rules = Some(rules));
+    let fault = |id: u32| {
+        let heal = Note::new(note::HEAL, Value::from_entries([("bit", true.into())]));
+        let notes = [Note::new(kinds[id as usize], Value::Nil), heal];
+        notes.map(|note| Event::Note(note.nodes([NodeId(1)]).fault(FaultId(id))))
+    };
+    let write = |outcome| {
+        let process = Process(0);
+        let invoke = Event::Invoke { process, node: None, call: Call::new("write", ()) };
+        [invoke, Event::Complete { process, outcome }]
+    };
+
+    // Each event has its position as its time.
+    let mut events = good();
+    let ending = events.split_off(5);
+    events.extend(fault(0));
+    let ready = Time(events.len() as u64);
+    events.extend((0..3).flat_map(|_| write(Outcome::Fail("http-500".into()))));
+    let attempts = Attempts {
+        errors: [("http-500".to_owned(), 3)].into(),
+        late: 3,
+        last_late: Some(Time(events.len() as u64)),
+        ..Attempts::default()
+    };
+    let kinds = [(("write".to_owned(), None), attempts)].into();
+    let recovery = Recovery { after: Some(FaultId(0)), kinds, ..Recovery::default() };
+    let mut period = QuietPeriod { ready, recovery }.note();
+    if damage {
+        period.value = Value::Nil;
+    }
+    events.push(Event::Note(period));
+    events.extend(fault(1));
+    events.extend(write(Outcome::Ok(Value::Nil)));
+    events.extend(ending);
+    events.push(Event::Note(Recovery::default().note()));
+    judged(events, &plan)
+}
+
+#[test]
+fn a_missed_deadline_counts_although_a_later_fault_repairs_the_system() {
+    let judgement = with_quiet_period(["kill", "kill"], Promise::Test, false);
+    assert_eq!(judgement.verdict, Verdict::Invalid, "{}", judgement.reason);
+    assert!(judgement.reason.contains("no write had succeeded since F0 (kill)"));
+    let anomaly = judgement.anomalies().next().unwrap();
+    assert_eq!((anomaly.marks().count(), anomaly.is_final_outage()), (3, false));
+    assert!(anomaly.prose().any(|line| line.to_string().ends_with("only after F1 (kill).")));
+}
+
+#[test]
+fn only_earlier_faults_excuse_a_quiet_period() {
+    let verdict = |kinds| with_quiet_period(kinds, Promise::Test, false).verdict;
+    assert_eq!(verdict(["disk-error", "kill"]), Verdict::Unknown);
+    assert_eq!(verdict(["kill", "disk-error"]), Verdict::Invalid);
+}
+
+#[test]
+fn a_quiet_period_without_a_promise_or_with_a_damaged_note_is_unknown() {
+    for (promise, damage, reason) in
+        [(Promise::None, false, "set expect.deadline"), (Promise::Test, true, "cannot be read")]
+    {
+        let judgement = with_quiet_period(["kill", "kill"], promise, damage);
+        assert_eq!(judgement.verdict, Verdict::Unknown);
+        assert!(judgement.reason.contains(reason), "{}", judgement.reason);
     }
 }

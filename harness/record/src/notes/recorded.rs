@@ -50,6 +50,12 @@ pub struct DamagedNote {
     why: String,
 }
 
+impl DamagedNote {
+    pub(super) fn new(index: u32, why: &str) -> DamagedNote {
+        DamagedNote { index, why: why.to_owned() }
+    }
+}
+
 fn value(json: serde_json::Value) -> Value {
     use serde_json::Value as Json;
     match json {

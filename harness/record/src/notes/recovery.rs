@@ -2,8 +2,11 @@
 //!
 //! The operations that test this follow the final reads and the checks, which must not see their
 //! effects. So the history has only one note with their counts, and no checker judges their results.
+//! A [`QuietPeriod`] has the same counts for the recorded operations after an earlier fault.
 
+mod quiet_period;
 mod reliability;
+mod waiting;
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -12,7 +15,9 @@ use danso_vocab::compact::CompactSort;
 use danso_vocab::stored::ErrorCode;
 use danso_vocab::{FaultId, History, Name, NodeId, Note, Outcome, Time, Value};
 
+pub use self::quiet_period::QuietPeriod;
 pub use self::reliability::{IN_A_ROW, OutageRate, Reliability};
+pub use self::waiting::AwaitedOperation;
 
 /// The name of the note.
 const NOTE: &str = "recovery";
@@ -22,6 +27,8 @@ const ENOUGH_REFUSALS: u64 = 10;
 const ENOUGH_LATE_ERRORS: u64 = 3;
 /// The number of different errors of one kind that are kept.
 const MAX_ERRORS: usize = 20;
+/// The most keys with an outage that a run remembers.
+pub const MAX_KEYS: usize = 10_000;
 /// The most keys in the note.
 const MAX_NOTED_KEYS: usize = 100;
 
@@ -38,6 +45,13 @@ pub enum ErrorClass {
 
 /// A kind of operation, at one node or at any.
 pub type Kind = (String, Option<NodeId>);
+
+/// An operation with its key and its node, in words.
+pub fn describe(f: &str, node: Option<NodeId>, key: Option<&Value>) -> String {
+    let on = key.map(|key| format!(" on key {key}")).unwrap_or_default();
+    let at = node.map(|node| format!(" at {node}")).unwrap_or_default();
+    format!("{f}{on}{at}")
+}
 
 /// The operations of the recovery phase.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -63,6 +77,8 @@ pub struct Attempts {
     pub unclear: u64,
     /// How many of them began after the deadline.
     pub late: u64,
+    /// When the last of those ended.
+    pub last_late: Option<Time>,
     /// When the first one succeeded.
     pub first_ok: Option<Time>,
     /// `None` under rules by which one success suffices.
@@ -118,7 +134,10 @@ impl Attempts {
                 // An abandoned operation might have succeeded.
                 if !ErrorCode::LoadEnded.is_code_of(error) {
                     self.unclear += u64::from(class == Some(ErrorClass::Unclear));
-                    self.late += u64::from(is_late);
+                    if is_late {
+                        self.late += 1;
+                        self.last_late = Some(now);
+                    }
                 }
             }
         }
@@ -146,6 +165,7 @@ impl Attempts {
             ("errors", Value::List(errors.collect())),
             ("unclear", count(self.unclear)),
             ("late", count(self.late)),
+            ("last-late", self.last_late.map_or(Value::Nil, |time| count(time.0))),
             ("first-ok", self.first_ok.map_or(Value::Nil, |time| count(time.0))),
         ])
     }
@@ -163,6 +183,7 @@ impl Attempts {
             reliability: value.get("reliability").and_then(Reliability::from_value),
             unclear: optional("unclear").unwrap_or(0),
             late: optional("late").unwrap_or(0),
+            last_late: optional("last-late").map(Time),
             first_ok: optional("first-ok").map(Time),
             ok: count(value.get("ok")?)?,
             refused: count(value.get("refused")?)?,
@@ -189,6 +210,10 @@ impl Recovery {
 
     /// Its note.
     pub fn note(&self) -> Note {
+        Note::new(NOTE, self.to_value())
+    }
+
+    fn to_value(&self) -> Value {
         let mut all: Vec<_> = self.all().collect();
         // The keys with the strongest evidence are kept.
         all[self.kinds.len()..].compact_sort_by_key(|(.., it)| Reverse((it.late, it.count())));
@@ -196,16 +221,20 @@ impl Recovery {
         let kinds =
             all.into_iter().map(|(kind, key, attempts)| attempts.to_value(kind, key)).collect();
         let after = self.after.map_or(Value::Nil, |id| Value::Int(id.0.into()));
-        Note::new(NOTE, Value::from_entries([("after", after), ("kinds", Value::List(kinds))]))
+        Value::from_entries([("after", after), ("kinds", Value::List(kinds))])
     }
 
     /// That of a run; `None` if its note is missing or damaged.
     pub fn from_history(history: &History) -> Option<Recovery> {
         let (_, _, note) = history.notes().find(|(_, _, note)| note.f == NOTE)?;
-        let after = note.value.get("after").and_then(Value::int);
+        Recovery::from_value(&note.value)
+    }
+
+    fn from_value(value: &Value) -> Option<Recovery> {
+        let after = value.get("after").and_then(Value::int);
         let after = after.and_then(|id| id.try_into().ok()).map(FaultId);
         let mut recovery = Recovery { after, ..Recovery::default() };
-        for stored in note.value.get("kinds")?.list()? {
+        for stored in value.get("kinds")?.list()? {
             let (kind, attempts) = Attempts::from_value(stored)?;
             match stored.get("key").filter(|key| !key.is_nil()) {
                 Some(key) => recovery.keys.entry(kind).or_default().insert(key.clone(), attempts),

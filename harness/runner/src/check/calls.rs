@@ -4,7 +4,6 @@ use std::io::ErrorKind;
 
 use danso_engine::record::run_dir::RunDir;
 use danso_judge::calls;
-use danso_record::anomaly::NO_RECOVERY;
 use danso_record::{Anomaly, Evidence, Judgement};
 use danso_vocab::point::LoggedCall;
 use danso_vocab::{Verdict, codec};
@@ -35,7 +34,7 @@ pub(super) fn add_diagrams(loaded: &Loaded, judgement: &mut Judgement) {
     let waits = log.as_ref().map(|log| calls::waiting(&record, log)).unwrap_or_default();
     for (anomaly, rows) in judgement.anomalies_mut().zip(diagrams) {
         anomaly.evidence.extend(rows);
-        if anomaly.name == NO_RECOVERY {
+        if anomaly.is_final_outage() {
             anomaly.evidence.splice(..0, waits.iter().cloned().map(Evidence::Text));
         }
     }

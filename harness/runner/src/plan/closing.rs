@@ -7,6 +7,7 @@ use danso_engine::run::{CLOSING_TIMEOUT, max_overtime};
 use danso_judge::plan::closing::{can_watch, extra_round_time, wait};
 use danso_judge::plan::saga;
 use danso_record::notes::late::max_wait;
+use danso_record::planned::recovery_allowance;
 use danso_vocab::Value;
 use danso_vocab::stored::{Promise, RunPlan, RunRule};
 use danso_workloads::{late, queue};
@@ -48,7 +49,8 @@ pub(super) fn watch_time(plan: &RunPlan) -> Duration {
 }
 
 /// The time that a run of this plan may take after healing, beyond one usual round of closing
-/// operations: for late effects, for checks, and for operations to succeed again. Its pairs count too.
+/// operations: for late effects, for checks, and for operations to succeed again. Its pairs count too,
+/// and so does the time for which its restarts may wait.
 pub fn extra_time(plan: &RunPlan) -> Duration {
     let round = (CLOSING_TIMEOUT + extra_round_time(plan)).saturating_add(plan.load.timeout);
     let rounds = wait(plan).map(|wait| max_wait(wait.deadline, round));
@@ -64,6 +66,7 @@ pub fn extra_time(plan: &RunPlan) -> Duration {
         .chain(rounds)
         .chain(retries)
         .chain(overtime)
+        .chain([recovery_allowance(plan)])
         .chain(danso_judge::plan::pairs::max_time(plan))
         .fold(Duration::ZERO, Duration::saturating_add)
 }

@@ -12,6 +12,7 @@ MODE = os.environ.get("MODE", "")
 ELEMENTS = pathlib.Path(__file__).with_name("elements")
 STARTED = pathlib.Path("started")
 IS_RESTARTED = STARTED.exists()
+RESTARTS = len(STARTED.read_text()) + 1 if IS_RESTARTED else 0
 BEGAN = time.monotonic()
 
 
@@ -44,7 +45,8 @@ class Handler(BaseHTTPRequestHandler):
         if not IS_RESTARTED:
             return 200
         is_open = MODE == "breaker" and time.monotonic() < BEGAN + 4
-        return 503 if is_open or MODE == "dead" else by_mode.get(MODE, 200)
+        is_dead = MODE == "dead" or MODE == "dead-until-restart" and RESTARTS == 1
+        return 503 if is_open or is_dead else by_mode.get(MODE, 200)
 
     def respond(self, status, body):
         self.send_response(status)
@@ -55,7 +57,7 @@ class Handler(BaseHTTPRequestHandler):
 
 if not IS_RESTARTED:
     ELEMENTS.write_text("")
-    STARTED.touch()
 elif MODE == "redeliver":
     threading.Timer(6, lambda: add(elements()[0])).start()
+STARTED.write_text("." * RESTARTS)
 ThreadingHTTPServer((sys.argv[1], 7000), Handler).serve_forever()

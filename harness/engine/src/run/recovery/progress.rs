@@ -3,14 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use danso_record::notes::recovery::{
-    Attempts, ErrorClass, Kind, OutageRate, Recovery, Reliability,
+    Attempts, ErrorClass, Kind, MAX_KEYS, OutageRate, Recovery, Reliability,
 };
 use danso_vocab::compact::{CompactCollect, btree_set};
 use danso_vocab::stored::ErrorCode;
 use danso_vocab::{NodeId, Outcome, Time, Value};
 
 use crate::run::interpreter::Attempt;
-use crate::run::outages::MAX_KEYS;
 
 /// See the [module](self).
 #[derive(Default)]
