@@ -19,6 +19,8 @@ class Trigger(NamedTuple):
 
     kinds: str
     listed: Table
+    # A later restart, which repairs the damage and must not hide it.
+    repair: Table | None = None
 
 
 def outage(kind: str, lasts: str) -> Trigger:
@@ -40,6 +42,7 @@ TRIGGERS = {
     "hang": KILL,
     "garbage": KILL._replace(kinds="kill,pause"),
     "crash": KILL,
+    "never-reconnects": KILL._replace(repair={"kind": "kill", "args": {"nodes": "api", "at": "7s", "for": "100ms"}}),
     # It needs no fault.
     "lost-update": KILL,
 }
@@ -118,6 +121,8 @@ CONFLICTS = [
     # The bug would be the tolerated one, or its fault or its effect would be missing.
     ("bug=double-effect", "known=same-check,fixed"),
     ("faults=rolling", "bug=stale-read,split-brain,double-effect,resend,crash"),
+    # The restart would come before the deadline.
+    ("bug=never-reconnects", "faults=rolling deadline=default"),
     ("model=eventual", "bug=stale-read,split-brain"),
     ("bug=split-brain", "schedule=none,keep-quorum,at-once,lasts,storm"),
 ]
@@ -133,6 +138,8 @@ REGRESSIONS = [
     "bug=lost-write command=suite-hunt",
     "bug=locked-key keys=two",
     "bug=broken-pool",
+    "bug=never-reconnects",
+    "bug=never-reconnects faults=generated",
     "bug=lost-update model=serial",
     "bug=lost-write faults=rolling schedule=keep-quorum",
     "bug=split-brain faults=generated schedule=failover",

@@ -56,8 +56,12 @@ def tests(case: Case) -> dict[str, Table]:
         test["faults"] = "kill,reset"
     else:
         test["faults"] = trigger.kinds
+    if trigger.repair:
+        test = merged(test, {"load": {"time": "8s"}})
+        if case["faults"] == "listed":
+            test["fault"].append(trigger.repair)
     # Most bugs need a fault of the store, which a short load might not draw.
-    if case["faults"] == "generated" and case["bug"] not in ("none", "double-effect"):
+    elif case["faults"] == "generated" and case["bug"] not in ("none", "double-effect"):
         test = merged(test, {"schedule": {"nodes": "store"}})
     files = {"test.toml": test}
     if case["files"] == "extends":

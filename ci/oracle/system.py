@@ -117,6 +117,7 @@ class Api(Service):
         self.acknowledged: list[tuple[float, str, str]] = []
         self.spoiled = 0
         self.failing_since: float | None = None
+        self.store_up_since: float | None = None
 
     def call(self, op: str, key: str, value: str) -> str:
         with socket.create_connection(self.store, timeout=0.2) as link:
@@ -130,12 +131,24 @@ class Api(Service):
         return reply.split("\r\n")[-1].strip()
 
     def answer(self, op: str, key: str, value: str) -> tuple[int, str]:
+        if "never-reconnects" in BUGS and self.failing_since:
+            return (503, "never-reconnects") if self.is_store_back() else (502, "no answer")
         status, body = self.forward(op, key, value)
         if body == "true":
             # A second call that writes, and has no bug.
             with contextlib.suppress(OSError):
                 self.call("note", key, value)
         return status, body
+
+    def is_store_back(self) -> bool:
+        """Whether the store has been up for so long that the scenario of its outage is over."""
+        try:
+            socket.create_connection(self.store, timeout=0.2).close()
+        except OSError:
+            self.store_up_since = None
+            return False
+        self.store_up_since = self.store_up_since or time.monotonic()
+        return time.monotonic() > self.store_up_since + 1
 
     def forward(self, op: str, key: str, value: str) -> tuple[int, str]:
         began = time.monotonic()
@@ -156,7 +169,8 @@ class Api(Service):
                     append(REACHED, "crash")
                     os._exit(3)
                 continue
-            self.failing_since = None
+            if "never-reconnects" not in BUGS:
+                self.failing_since = None
             if body == "hang":
                 self.count(body)
                 threading.Event().wait()
