@@ -1,6 +1,7 @@
 //! Whole hunts in simulated time, on the sites and costs that real hunts have recorded. A bug counts as
 //! found at the end of the first run with an experiment that is known to show it.
 
+mod first_pass_calls;
 mod services;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -24,7 +24,7 @@ pub(crate) enum Topology {
 
 /// Each strategy, its name, and its share in each [`Topology`]. Of two that are equally due, the
 /// earlier one comes first.
-const TABLE: [(RunKind, &str, [u32; 3]); 23] = [
+const TABLE: [(RunKind, &str, [u32; 3]); 25] = [
     (RunKind::NoFaults, "no faults", [1, 1, 1]),
     (RunKind::Calls(CallFaults::Messages), "lost and late messages", [1, 1, 32]),
     (RunKind::Pairs, "pairs of operations", [24, 24, 24]),
@@ -34,6 +34,7 @@ const TABLE: [(RunKind, &str, [u32; 3]); 23] = [
     (RunKind::Calls(CallFaults::CalleeKills), "kills of callees", [1, 1, 16]),
     (RunKind::Calls(CallFaults::Retries), "failed retries", [1, 1, 16]),
     (RunKind::Calls(CallFaults::HalfOpen), "half-open connections", [1, 1, 16]),
+    (RunKind::Calls(CallFaults::Polls), "writes held during a poll", [1, 1, 8]),
     (RunKind::Random, "random schedules", [16, 32, 12]),
     (RunKind::Survey, "surveys of crash points", [16, 32, 10]),
     (RunKind::Points(ChainKind::Crashes), "crash points", [48, 96, 12]),
@@ -46,6 +47,7 @@ const TABLE: [(RunKind, &str, [u32; 3]); 23] = [
     (RunKind::Rotation, "rotating majority", [1, 24, 12]),
     (RunKind::Outages, "restarts while cut off", [1, 4, 2]),
     (RunKind::SlowActions, "actions over slow links", [1, 16, 6]),
+    (RunKind::Calls(CallFaults::AtKnownBugs), "calls of known bugs", [1, 1, 1]),
     (RunKind::Calls(CallFaults::Mixed), "other faults at calls", [1, 1, 1]),
     (RunKind::EachFault, "each fault once", [1, 1, 1]),
 ];

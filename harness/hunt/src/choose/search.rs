@@ -246,7 +246,7 @@ impl PlanSearch {
             RunKind::NoFaults => 0,
             RunKind::Calls(_) if self.topology() == Topology::Replicas => 5,
             RunKind::Outages => 4,
-            RunKind::Calls(CallFaults::Messages) => 1,
+            RunKind::Calls(CallFaults::Messages | CallFaults::AtKnownBugs) => 1,
             RunKind::EachFault
                 if !self.system.named.is_empty() && self.scheduler.runs(*kind) == 0 =>
             {
@@ -270,7 +270,9 @@ impl PlanSearch {
             // Several kinds of faults share these runs.
             RunKind::EachFault => left / 2,
             RunKind::Calls(CallFaults::Mixed) => left / 3,
-            RunKind::Calls(CallFaults::Messages) => share.max(left / 4).min(LONGEST_TURN),
+            RunKind::Calls(CallFaults::Messages | CallFaults::AtKnownBugs) => {
+                share.max(left / 4).min(LONGEST_TURN)
+            }
             _ => share.clamp(LEAST_TIME, LONGEST_TURN),
         }
     }

@@ -2,6 +2,7 @@
 //! situations, and what became of its experiments.
 
 mod cause;
+mod polls;
 #[cfg(test)]
 mod simulated;
 
@@ -350,7 +351,7 @@ impl Observation {
         let count = last.nth.saturating_sub(first.nth) + 1;
         let follows_change = row.point.call() != CallKind::Send
             && self.follows_change(row.node, (period.0, first.time));
-        Some(Reach { count, wait: first.time - period.0, is_frequent: false, follows_change })
+        Some(Reach { count, wait: first.time - period.0, follows_change, ..Reach::default() })
     }
 
     /// Whether the last recorded change of a node's files in a period added, replaced or removed a

@@ -33,6 +33,10 @@ pub(crate) enum CallFaults {
     CalleeKills,
     Retries,
     HalfOpen,
-    /// All but the first one after the other, in the first pass of a cluster that starts slowly.
+    /// All others but `Messages`, one after the other, in the first pass of a cluster that starts slowly.
     Mixed,
+    /// Writes that are held until their callee has been polled.
+    Polls,
+    /// All faults at the calls of known bugs, in the first pass. Another check may fail there.
+    AtKnownBugs,
 }

@@ -106,6 +106,8 @@ pub(crate) enum PointAction {
     /// A message is held until its caller reacts.
     OutlastRequest,
     OutlastReply,
+    /// A write is held until each periodic reader of its callee has called again.
+    OutlastPoll,
     DeliverLate,
     /// An end is killed before the callee has the request, or after it has replied.
     KillCallerBefore,
@@ -116,7 +118,7 @@ pub(crate) enum PointAction {
 
 impl PointAction {
     /// Those for calls between services, in the order in which they are tried.
-    pub(crate) const AT_CALLS: [PointAction; 15] = [
+    pub(crate) const AT_CALLS: [PointAction; 16] = [
         PointAction::ReplyReset,
         PointAction::DeliverLate,
         PointAction::HoldRequest,
@@ -126,6 +128,7 @@ impl PointAction {
         PointAction::CloseAfterReply,
         PointAction::OutlastReply,
         PointAction::OutlastRequest,
+        PointAction::OutlastPoll,
         PointAction::FailedRetries,
         PointAction::HalfOpen,
         PointAction::KillCallerBefore,
@@ -171,6 +174,7 @@ impl PointAction {
             PointAction::CloseAfterReply => ("close-after-reply", "close-after-reply"),
             PointAction::OutlastRequest => ("outlast-request", "stall"),
             PointAction::OutlastReply => ("outlast-reply", "stall"),
+            PointAction::OutlastPoll => ("outlast-poll", "stall"),
             PointAction::DeliverLate => ("deliver-late", "deliver-late"),
             PointAction::KillCallerBefore => ("kill-caller-before", "kill"),
             PointAction::KillCallerAfter => ("kill-caller-after", "kill"),
@@ -252,6 +256,8 @@ pub(crate) struct Reach {
     /// Whether the first occurrence directly follows a call that adds, replaces or removes a file
     /// that is not temporary. A crash then leaves a set of files that no earlier point leaves.
     pub(crate) follows_change: bool,
+    /// For a call, the longest period at which its callee is polled.
+    pub(crate) poll_period: Option<Duration>,
 }
 
 /// One action at one occurrence of a site.

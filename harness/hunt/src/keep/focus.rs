@@ -10,6 +10,7 @@ use danso_vocab::point::Point;
 use crate::experiment::run_kind::CallFaults;
 
 /// One of this many runs of a strategy is at the points of known bugs, where another check may fail.
+/// Their calls also have a run in the first pass.
 const KNOWN_PERIOD: usize = 8;
 
 /// See the [module](self).

@@ -1,6 +1,7 @@
 //! [`PointTally`]: all points that were reached, and what was tried at them. The corpus stores it.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use danso_record::hunt::{CrashPoint, PointExperiments};
 use danso_vocab::Plan;
@@ -56,6 +57,9 @@ pub(crate) struct CallFacts {
     pub(crate) during_start: bool,
     /// By the name of a test, how often the recent loads made it per minute.
     pub(crate) rates: BTreeMap<String, u64>,
+    /// If it writes, the longest period at which this hunt has seen its callee polled.
+    #[serde(skip)]
+    pub(crate) poll_period: Option<Duration>,
 }
 
 impl Row {

@@ -4,7 +4,8 @@
 //!
 //! A hunt is not `valid` before a call that writes has had a fault, so up to four runs at such
 //! calls come first. The action `failed-retries` loses the replies to two or three successive
-//! occurrences of a call, under many clients.
+//! occurrences of a call, under many clients. `outlast-poll` holds a write while later ones overtake it
+//! and are read, so that a reader with a cursor skips it.
 
 mod choice;
 
@@ -88,6 +89,9 @@ impl CallSearch {
         for ((service, point), (in_load, during_start)) in calls {
             let Some(facts) = tally.add_call(service, point, in_load > 0) else { continue };
             facts.has_effect |= observed.effects.writes.contains(point);
+            if facts.has_effect {
+                facts.poll_period = facts.poll_period.max(observed.poll_period(point));
+            }
             facts.is_answered |= observed.effects.answered.contains(point);
             facts.during_start |= during_start;
             self.are_between_roles |= in_load > 0
@@ -301,14 +305,14 @@ impl Strategy for CallSearch {
         let shares_cluster =
             system.start().max(Duration::from_secs(1)) * FEW_STARTS > system.budget;
         let is_in_pass = match faults {
-            CallFaults::Messages => true,
+            CallFaults::Messages | CallFaults::AtKnownBugs => true,
             // Among replicas, the faults of whole nodes say more.
             _ => self.are_between_roles && shares_cluster == (faults == CallFaults::Mixed),
         };
         match faults {
             _ if due.is_empty() => None,
             _ if is_in_pass && runs == 0 => Some(Gain::Required),
-            CallFaults::Mixed => None,
+            CallFaults::Mixed | CallFaults::AtKnownBugs => None,
             _ => Some(Gain::untried_if(due.iter().any(Call::has_untried))),
         }
     }

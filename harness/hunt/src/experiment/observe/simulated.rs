@@ -57,4 +57,20 @@ impl Observation {
         }
         self
     }
+
+    /// The same run, in which this service makes its calls with this period.
+    pub(crate) fn with_polls(mut self, service: &str, period: Duration) -> Self {
+        let start = self.load.0;
+        let sample = |nth: u32| Sample {
+            nth: nth.into(),
+            time: start + period * (nth - 1),
+            during_start: false,
+        };
+        for row in &mut self.requests {
+            if self.services[row.node.index()] == service {
+                row.samples = (1..=5).map(sample).collect();
+            }
+        }
+        self
+    }
 }

@@ -51,6 +51,11 @@ impl Sequencer {
                 hold.min((self.timeout / 2).max(HOLD))
             }
             PointAction::OutlastRequest | PointAction::OutlastReply => HOLD,
+            // A later write must overtake it before the poll. Its client must still get the reply,
+            // or the write may be lost without an anomaly.
+            PointAction::OutlastPoll => {
+                (hold + reach.poll_period.unwrap_or_default()).min(self.timeout * 4 / 5)
+            }
             _ => NO_OUTAGE,
         };
         let kills_caller = action.is_crash() && !action.kills_callee();

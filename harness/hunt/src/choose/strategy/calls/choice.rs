@@ -4,7 +4,7 @@
 //! tried. The frequent ones take turns in two chains. That a call is taken for a read only
 //! postpones some of its actions.
 //!
-//! Outlasted timeouts, failed retries and half-open connections have runs of their own. So do kills
+//! Outlasted timeouts and polls, failed retries and half-open connections have runs of their own. So do kills
 //! of callers, of callees and at rare calls: the restart of a caller would repair what that of its
 //! callee has broken. At first an operation gets at most one fault, because a second one can hide
 //! the effect of the first. Calls that only a start makes get only kills of the caller.
@@ -43,6 +43,7 @@ pub(super) type Chain = Vec<(Experiment, bool)>;
 fn group(action: PointAction) -> CallFaults {
     match action {
         PointAction::OutlastRequest | PointAction::OutlastReply => CallFaults::Timeouts,
+        PointAction::OutlastPoll => CallFaults::Polls,
         PointAction::FailedRetries => CallFaults::Retries,
         PointAction::HalfOpen => CallFaults::HalfOpen,
         _ if action.kills_callee() => CallFaults::CalleeKills,
@@ -56,6 +57,7 @@ pub(super) struct Call {
     pub(super) site: Site,
     pub(super) per_minute: u64,
     pub(super) has_effect: bool,
+    poll_period: Option<Duration>,
     /// Whether an experiment has waited for it in vain. It may need another fault to occur.
     was_missed: bool,
     /// Whether this shard is to try these faults at it. A call stays whole, since it may have its own chain.
@@ -84,6 +86,7 @@ pub(super) fn possible(sequencer: &Sequencer, point: &Point, row: &Row) -> Vec<P
     let is_possible = |action: &&PointAction| {
         let kills_caller = action.is_crash() && !action.kills_callee();
         (facts.is_answered || !action.is_at_reply())
+            && (facts.poll_period.is_some() || **action != PointAction::OutlastPoll)
             && (row.during_load || facts.during_start && kills_caller)
             && (may_kill_caller || !kills_caller)
             && (may_kill_callee || may_kill_caller && !action.kills_callee())
@@ -128,7 +131,7 @@ impl Call {
         let (action, attempts) = &mut self.actions[i];
         let is_frequent = self.per_minute >= FREQUENT;
         let wait = if is_frequent { WAIT.0 } else { WAIT.1 };
-        let reach = Reach { wait, is_frequent, ..Reach::default() };
+        let reach = Reach { wait, is_frequent, poll_period: self.poll_period, ..Reach::default() };
         let turn = *attempts as usize;
         *attempts += 1;
         let experiment = Experiment { turn, ..Experiment::new(self.site.clone(), reach, *action) };
@@ -153,6 +156,7 @@ pub(super) fn calls(
         let is_rare = row.during_load && per_minute < FREQUENT;
         actions.retain(|it| match faults {
             CallFaults::Mixed => group(*it) != CallFaults::Messages,
+            CallFaults::AtKnownBugs => true,
             _ if is_rare && it.is_crash() => faults == CallFaults::RareKills,
             _ => faults == group(*it),
         });
@@ -165,13 +169,23 @@ pub(super) fn calls(
         let site = Site { service: service.to_owned(), point, situation, role, opened_by: None };
         let was_missed = row.cells.iter().any(|cell| cell.missed > 0);
         let is_own = tally.focus.is_own(|| identity(&[name, &(faults as u8).to_string()]));
-        Some(Call { site, per_minute, has_effect: facts.has_effect, was_missed, is_own, actions })
+        Some(Call {
+            site,
+            per_minute,
+            has_effect: facts.has_effect,
+            poll_period: facts.poll_period,
+            was_missed,
+            is_own,
+            actions,
+        })
     };
     let mut all: Vec<Call> = tally.calls().filter_map(call).collect();
     let is_admitted = |call: &Call| {
         !call.actions.is_empty() && tally.focus.set_of(&call.site.point, Some(faults)) == points
     };
-    if all.iter().any(is_admitted) {
+    if faults == CallFaults::AtKnownBugs {
+        all.retain(|call| tally.focus.is_known(&call.site.point, None));
+    } else if all.iter().any(is_admitted) {
         all.retain(is_admitted);
     }
     let likely = all.iter().filter(|call| call.is_own && call.per_minute >= LIKELY);
@@ -199,6 +213,9 @@ pub(super) fn choose(
         return vec![one_of_each(calls(faults), rng)];
     }
     let own = calls(faults);
+    if faults == CallFaults::AtKnownBugs {
+        return own.into_iter().take(MAX_RARE * scale).map(each_action).collect();
+    }
     // A call such as a compensation occurs only after another one has failed.
     let needs_faults = faults == CallFaults::RareKills && own.iter().any(|call| call.was_missed);
     let mut all = chains(own, faults, scale, rng);
@@ -208,15 +225,24 @@ pub(super) fn choose(
     all
 }
 
+/// One experiment with each action at a call. Those whose effects last longest come last.
+fn each_action(call: Call) -> Chain {
+    let mut actions = call.actions.clone();
+    actions
+        .compact_sort_by_key(|(action, _)| (*action == PointAction::HalfOpen, action.is_crash()));
+    let take = |action| Call { actions: vec![action], site: call.site.clone(), ..call }.take();
+    actions.into_iter().filter_map(take).collect()
+}
+
 /// For each group of faults, an experiment at a call between each two roles. Those whose effects last
 /// longest come last.
 fn one_of_each(mut all: Vec<Call>, rng: &mut Rng) -> Chain {
-    use CallFaults::{CalleeKills, CallerKills, HalfOpen, Retries, Timeouts};
+    use CallFaults::{CalleeKills, CallerKills, HalfOpen, Polls, Retries, Timeouts};
     all.retain(|call| call.site.role != Role::Starting);
     rng.shuffle(&mut all);
     all.compact_sort_by_key(|call| (call.per_minute < FREQUENT, !call.is_own, !call.has_effect));
     let mut chain = Vec::new();
-    for faults in [CallerKills, CalleeKills, Retries, Timeouts, HalfOpen] {
+    for faults in [Polls, CallerKills, CalleeKills, Retries, Timeouts, HalfOpen] {
         let mut roles = BTreeSet::new();
         for call in &all {
             let mut actions = call.actions.clone();
@@ -268,7 +294,9 @@ fn chains(mut all: Vec<Call>, faults: CallFaults, scale: usize, rng: &mut Rng) -
     }
     let next = |_| frequent.iter_mut().min_by(|a, b| by_turn(a, b))?.take();
     // All clients use the key of a held call, so only one is held at a time.
-    let is_held = |it: PointAction| it.is_hold() || it == PointAction::OutlastReply;
+    let is_held = |it: PointAction| {
+        it.is_hold() || matches!(it, PointAction::OutlastReply | PointAction::OutlastPoll)
+    };
     let (held, others): (Chain, Chain) =
         (0..length).map_while(next).partition(|(it, _)| is_held(it.action));
     chains.extend([held, others].into_iter().filter(|chain| !chain.is_empty()));
@@ -348,7 +376,10 @@ mod tests {
         let runs = [Messages, Timeouts, CallerKills, Retries, HalfOpen].into_iter();
         let tried =
             runs.flat_map(|it| chains_after(it, |cell| cell.injected += 1, |_| {}).concat());
-        let possible = PointAction::AT_CALLS.iter().filter(|it| !it.kills_callee());
+        // Only writes are held during a poll.
+        let possible = PointAction::AT_CALLS
+            .iter()
+            .filter(|it| !it.kills_callee() && **it != PointAction::OutlastPoll);
         assert_eq!(tried.filter(|it| it.contains("GET")).count(), possible.count());
     }
 

@@ -18,7 +18,7 @@ impl Enumeration {
             let [overhead, pace] =
                 [setup.overhead, setup.pace(ChainKind::Crashes)].map(|it| it.as_millis());
             for (Site { service, point, situation, role, opened_by }, reach) in &setup.sites {
-                let Reach { count, wait, is_frequent, follows_change } = reach;
+                let Reach { count, wait, is_frequent, follows_change, .. } = reach;
                 let after = opened_by.as_ref().map(ToString::to_string).unwrap_or_default();
                 let names =
                     [service, &situation.to_string(), role.word(), &point.to_string(), &after];
@@ -65,6 +65,7 @@ mod tests {
                 wait,
                 is_frequent: row[11] == "true",
                 follows_change: row[12] == "true",
+                poll_period: None,
             },
         )
     }
