@@ -227,7 +227,8 @@ impl Findings {
         anomalies: Vec<Symptom>,
         earlier: &BTreeSet<usize>,
     ) -> (Found, Origin) {
-        let JudgedRun { judgement, purpose, observed, .. } = run;
+        let JudgedRun { judgement, purpose, .. } = run;
+        let observed = &run.observed.about(&anomalies);
         let names = names_of(&anomalies);
         let cause = purpose.evidence(observed, &names);
         let guess = if cause.is_none() && observed.is_dated(&names) {

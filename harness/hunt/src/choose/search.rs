@@ -246,7 +246,7 @@ impl PlanSearch {
             RunKind::NoFaults => 0,
             RunKind::Calls(_) if self.topology() == Topology::Replicas => 5,
             RunKind::Outages => 4,
-            RunKind::Calls(CallFaults::Messages | CallFaults::AtKnownBugs) => 1,
+            RunKind::Calls(CallFaults::Messages | CallFaults::Polls | CallFaults::AtKnownBugs) => 1,
             RunKind::EachFault
                 if !self.system.named.is_empty() && self.scheduler.runs(*kind) == 0 =>
             {

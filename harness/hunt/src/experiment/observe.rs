@@ -13,13 +13,13 @@ use danso_engine::nemesis::Trigger;
 use danso_record::hunt::UnsyncedWrites;
 use danso_record::notes::{CrashState, FirstStart, NodeNote, Phase};
 use danso_record::timeline::{Faults, InjectedFault, Period};
-use danso_record::{Judgement, Timeline};
+use danso_record::{Judgement, Symptom, Timeline};
 use danso_runner::plan::spec::Exclusion;
 use danso_vocab::compact::CompactSort;
 use danso_vocab::point::{CallKind, Effects, Point, PointRow, PointTable, Sample};
 use danso_vocab::{Fault, FaultId, History, NodeId, Plan, Time};
 
-use self::cause::Dating;
+use self::cause::{Dating, Traces};
 use super::sequence::{AGAIN, POINT, Sequencer};
 use crate::experiment::site::{Experiment, Reach, Role, Site, Situation};
 use crate::experiment::{chain, conditions};
@@ -53,6 +53,8 @@ pub(crate) struct Observation {
     anomalies: BTreeMap<String, Dating>,
     /// For those that have a diagram, the sequence of its fault, and whether that is evidence.
     drawn: BTreeMap<String, (String, bool)>,
+    /// Both for the first anomaly of each symptom that has a detail, such as the name of a check.
+    by_symptom: BTreeMap<Symptom, Traces>,
     conditions: Vec<(Time, Exclusion)>,
     /// The power failures that lost something.
     crash_states: Vec<(Time, UnsyncedWrites)>,
@@ -101,11 +103,14 @@ impl Observation {
         };
         seen.add_faults(&timeline.faults, plan);
         for anomaly in judgement.anomalies() {
-            if let Some(dating) = Dating::new(anomaly, history, heal) {
-                seen.anomalies.entry(anomaly.name.to_string()).or_insert(dating);
-            }
-            if let Some(drawn) = cause::in_diagram(anomaly, plan) {
-                seen.drawn.entry(anomaly.name.to_string()).or_insert(drawn);
+            let traces = Traces {
+                dating: Dating::new(anomaly, history, heal),
+                drawn: cause::in_diagram(anomaly, plan),
+            };
+            seen.add_traces(&anomaly.name, traces.clone());
+            let symptom = Symptom::exact(anomaly);
+            if symptom.detail.is_some() {
+                seen.by_symptom.entry(symptom).or_insert(traces);
             }
         }
         seen

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use danso_record::anomaly::{CHECK_VIOLATED, NO_RECOVERY};
 use danso_record::hunt::UnsyncedWrites;
-use danso_record::{Anomaly, suspects};
+use danso_record::{Anomaly, Symptom, suspects};
 use danso_vocab::codec::mark::MarkKind;
 use danso_vocab::compact::{CompactCollect, CompactSort, btree_set};
 use danso_vocab::{History, NodeId, Plan, Time};
@@ -77,7 +77,40 @@ pub(crate) fn in_diagram(anomaly: &Anomaly, plan: &Plan) -> Option<(String, bool
     Some((chain::sequence_of(&plan.schedule.injections.get(fault.0 as usize)?.fault)?, is_certain))
 }
 
+/// What one anomaly says about its cause.
+#[derive(Clone, Debug)]
+pub(super) struct Traces {
+    pub(super) dating: Option<Dating>,
+    /// As [`in_diagram`].
+    pub(super) drawn: Option<(String, bool)>,
+}
+
 impl Observation {
+    /// Adds those of an anomaly, unless an earlier one of that name has some.
+    pub(super) fn add_traces(&mut self, name: &str, traces: Traces) {
+        if let Some(dating) = traces.dating {
+            self.anomalies.entry(name.to_owned()).or_insert(dating);
+        }
+        if let Some(drawn) = traces.drawn {
+            self.drawn.entry(name.to_owned()).or_insert(drawn);
+        }
+    }
+
+    /// The same run, in which the names of these symptoms stand for no other anomalies. Two checks that
+    /// fail in one run may have different causes.
+    pub(crate) fn about(&self, symptoms: &[Symptom]) -> Observation {
+        let mut own = self.clone();
+        let known = || self.by_symptom.iter().filter(|(symptom, _)| symptoms.contains(symptom));
+        for (symptom, _) in known() {
+            own.anomalies.remove(&symptom.name);
+            own.drawn.remove(&symptom.name);
+        }
+        for (symptom, traces) in known() {
+            own.add_traces(&symptom.name, traces.clone());
+        }
+        own
+    }
+
     /// Whether something that happened at `time` can have caused one of these anomalies.
     fn may_cause(&self, time: Time, names: &BTreeSet<String>) -> bool {
         names.iter().any(|name| self.anomalies.get(name).is_none_or(|it| time < it.end()))

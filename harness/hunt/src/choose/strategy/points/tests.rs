@@ -414,4 +414,19 @@ fn a_fault_is_the_cause_only_if_no_other_one_can_be() {
     assert_eq!([cause(&[0, 1]), cause(&[1, 2])], ["1", "2"].map(|name| Some(name.to_owned())));
     // Both faults are possible; neither is in the period; a violated check has no operations.
     assert_eq!([cause(&[0, 2]), cause(&[2]), cause(&[])], [None, None, None]);
+
+    // Each of two checks has its own cause.
+    let check = |subject: &str, rows: [usize; 2]| Anomaly {
+        ops: rows.map(|row| history.row(row).id()).into(),
+        subject: Some(subject.to_owned()),
+        ..Anomaly::new("a", String::new(), Vec::new())
+    };
+    let checks = [check("known", [0, 1]), check("new", [1, 2])];
+    let findings = vec![Finding::invalid("checks", checks.to_vec())];
+    let judgement = Judgement { findings, ..Judgement::default() };
+    let observed = Observation::new(&history, &plan, &judgement, vec![String::new(); 3]);
+    for (check, cause) in checks.iter().zip(["1", "2"]) {
+        let own = observed.about(&[danso_record::Symptom::exact(check)]);
+        assert_eq!(own.cause(&["a".to_owned()].into()), Some(cause));
+    }
 }
