@@ -27,6 +27,7 @@ mod performed;
 pub mod plan;
 mod points;
 mod postponed;
+mod reason;
 mod recovery;
 mod renames;
 mod requested;
@@ -55,6 +56,8 @@ use danso_vocab::{History, Plan, Verdict};
 use self::case::Case;
 use self::examined::Examined;
 use self::plan::Operation;
+pub use self::reason::align_reason;
+use self::reason::reason;
 use self::rules::Ruling;
 
 /// Combines the findings of the checkers with the evidence of the run. `interrupted` comes from outside
@@ -151,19 +154,6 @@ fn add_pairs(history: &History, judgement: &mut Judgement) {
         let trial = anomaly.trial(&scenarios, history).and_then(|scenario| scenario.trial.as_ref());
         anomaly.pair = trial.map(|trial| trial.pair.clone());
     }
-}
-
-/// One violation suffices as the reason, and a counterexample or a crash explains more than a check
-/// or a line of a log. Otherwise every reason counts.
-fn reason(verdict: Verdict, findings: &[Finding]) -> String {
-    let decisive = findings.iter().filter(|finding| finding.verdict == verdict);
-    if verdict != Verdict::Invalid {
-        return decisive.map(|finding| finding.reason.as_str()).collect::<Vec<_>>().join("; ");
-    }
-    let clearest = decisive.max_by_key(|finding| {
-        (finding.checker != no_recovery::NAME, !system::NAMES.contains(&&*finding.checker))
-    });
-    clearest.map(|finding| finding.reason.clone()).unwrap_or_default()
 }
 
 /// What to do about an unknown verdict, in one line; `None` for other verdicts.

@@ -271,6 +271,9 @@ fn complete(judgement: &mut Judgement, loaded: &Loaded) {
     let time_zero = loaded.judgement.as_ref().and_then(|run| run.facts().time_zero);
     RunFacts { time_zero, ..RunFacts::default() }.store(&mut judgement.environment);
     record::explain(loaded, judgement);
+    if loaded.plan.is_some() {
+        danso_judge::align_reason(judgement);
+    }
 }
 
 /// Returns whether the verdict has a proof.

@@ -178,6 +178,7 @@ impl Launch<'_> {
         recorded.store(&mut judgement.environment);
         judgement.reproduce.clone_from(&self.reproduce);
         record::explain(&loaded, &mut judgement);
+        danso_judge::align_reason(&mut judgement);
         let stored = store(&run_dir, &loaded, &judgement);
         let torn = facts.is_none().then(|| judgement.interrupted.clone().unwrap_or_default());
         Ok(FinishedRun { run_dir, loaded, judgement, torn, stored })
