@@ -8,6 +8,7 @@
 //! | `known`, `attribution` | whether a known bug explains an anomaly |
 //! | `recovery` | whether `no-recovery` is a finding or a doubt |
 //! | `findings` | which anomalies are new, and which have one cause |
+//! | `side_runs` | which further anomalies of a rerun count |
 //! | `doubts`, `tallies` | what the runs have tested, and which doubts remain |
 //! | `verdict` | the table of the conditions of `valid` |
 //!
@@ -27,6 +28,7 @@ mod known;
 mod recovery;
 mod requirements;
 mod runs;
+mod side_runs;
 mod tallies;
 #[cfg(test)]
 mod tests;

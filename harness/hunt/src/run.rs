@@ -90,6 +90,24 @@ pub(crate) fn run(
     Ok(HuntRun { plan, purpose, ended, seen })
 }
 
+/// The run of a plan that has left this folder.
+///
+/// # Errors
+/// If its results cannot be read.
+pub(crate) fn read(folder: &Path, plan: Plan, purpose: Purpose) -> anyhow::Result<HuntRun> {
+    let (_, judgement) = danso_runner::run::stored::judged(folder)?;
+    let seen = Some(seen(folder, &plan, &judgement, false)?);
+    let ended = child::ChildResult {
+        code: None,
+        cut: None,
+        folder: Some(folder.to_owned()),
+        judgement: Some(judgement),
+        output: String::new(),
+        took: Duration::ZERO,
+    };
+    Ok(HuntRun { plan, purpose, ended, seen })
+}
+
 /// Runs a plan in its own process; with `live`, only until its first violation.
 ///
 /// # Errors

@@ -6,6 +6,7 @@
 mod actions;
 mod combinations;
 mod events;
+mod reductions;
 mod workers;
 
 use std::collections::BTreeSet;
@@ -25,7 +26,6 @@ use crate::choose::search::{LEAST_TIME, PlanSearch};
 use crate::keep::narrow::DoubtfulRun;
 use crate::keep::queue::TestQueue;
 use crate::keep::recorded::RecordedBug;
-use crate::keep::regression::Effort;
 use crate::keep::store::CorpusStore;
 use crate::run::Launcher;
 use crate::run::initial_data::InitialData;
@@ -192,31 +192,6 @@ impl<'a> HuntState<'a> {
         (is_first || self.left() > LEAST_TIME || self.search.required.decides_verdict())
             && !self.search.pairs.is_exhausted()
             && self.stop_runs.raised().is_none()
-    }
-
-    /// The limits of the work on a test, if `clusters` run at once. Most of the time is left for
-    /// other anomalies, unless the hunt has what it was to find.
-    fn effort(&mut self, i: Option<usize>, clusters: usize) -> Effort<'a> {
-        let (left, waiting) = (self.left(), self.tests.waiting() as u32);
-        let time = match self.assessor.goal() {
-            Some(goal) if Some(goal) == i => left,
-            Some(_) => Duration::ZERO,
-            None if !self.options.until.is_empty() && self.goes_on() => Duration::ZERO,
-            None if clusters == 1 && self.goes_on() => left / (2 + waiting),
-            None => left * 2 / (2 + waiting),
-        };
-        self.efforts += 1;
-        let (out, deadline) =
-            (self.run_dir.root().join(format!("s{}", self.efforts)), Instant::now() + time);
-        let budget = self.options.shrink.min(time / 3);
-        Effort {
-            out,
-            budget,
-            deadline,
-            launcher: self.launcher,
-            recorded: self.recorded.clone(),
-            witnesses: Default::default(),
-        }
     }
 
     /// The number of the next run, and a folder for it.

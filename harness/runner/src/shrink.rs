@@ -1,7 +1,8 @@
 //! Shrinks violations: to small histories, and to small tests that reproduce them.
 
-mod deadline;
+pub mod deadline;
 pub mod history;
+pub mod others;
 mod pairs;
 pub mod regression;
 pub mod rerun;
@@ -9,5 +10,6 @@ pub mod saga;
 pub mod schedule;
 pub mod sequence;
 pub mod settings;
+pub mod sought;
 pub mod summary;
 pub mod test_file;

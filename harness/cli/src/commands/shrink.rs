@@ -22,6 +22,7 @@ use danso_runner::plan::parts::stored_workload;
 use danso_runner::plan::spec::{Spec, duration};
 use danso_runner::shrink::history::{ShrunkHistory, small};
 use danso_runner::shrink::rerun::{self, RerunOptions};
+use danso_runner::shrink::summary::ShrinkRequest;
 use danso_vocab::certificate::Certifier;
 use danso_vocab::stored::RunPlan;
 use danso_vocab::words::counted;
@@ -96,6 +97,10 @@ struct RerunArgs {
     #[arg(long, value_name = "N", default_value_t = 5, requires = "schedule",
           value_parser = clap::value_parser!(u32).range(1..))]
     confirm: u32,
+    /// With --schedule: clusters that run at once. More than one saves time if runs mostly wait.
+    #[arg(long, value_name = "N", default_value_t = 1, requires = "schedule",
+          value_parser = clap::value_parser!(u32).range(1..))]
+    jobs: u32,
     /// With --schedule: time limit of the search, as in 5m; the confirmation follows.
     #[arg(long, value_name = "TIME", default_value = "5m", requires = "schedule")]
     budget: String,
@@ -103,7 +108,7 @@ struct RerunArgs {
     /// then takes at most two thirds of it.
     #[arg(long, value_name = "TIME", requires = "schedule")]
     time_limit: Option<String>,
-    /// With --schedule: keep only anomalies with these names. Default: any that the run has.
+    /// With --schedule: keep only anomalies with these names. Default: that of the headline.
     #[arg(long, value_name = "NAME", value_delimiter = ',', requires = "schedule")]
     anomaly: Vec<String>,
     /// With --schedule: the test file to write.
@@ -115,6 +120,9 @@ struct RerunArgs {
     /// With --schedule: the test file that the written one extends. Default: that of the run.
     #[arg(long, value_name = "FILE.toml", requires = "schedule")]
     extends: Option<PathBuf>,
+    /// What a hunt asks for.
+    #[arg(long, hide = true, requires = "schedule")]
+    request: Option<PathBuf>,
     /// Where a hunt reads the result.
     #[arg(long, hide = true, requires = "schedule")]
     summary: Option<PathBuf>,
@@ -127,12 +135,14 @@ fn shrink_plan(run: &Path, args: &RerunArgs) -> anyhow::Result<Exit> {
     let options = RerunOptions {
         tries: args.tries,
         confirm: args.confirm,
+        jobs: args.jobs,
         budget: duration("--budget", &args.budget).map_err(usage)?,
         time_limit: time_limit.transpose().map_err(usage)?,
         anomalies: args.anomaly.clone(),
         test: args.test.clone(),
         base: args.extends.clone(),
         runs: args.runs.clone(),
+        request: args.request.as_deref().map(ShrinkRequest::read).transpose()?,
         summary: args.summary.clone(),
     };
     rerun::shrink(run, &options, &signals::listen()?, &Terminal).map(Exit::from_verdict)

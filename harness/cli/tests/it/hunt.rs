@@ -1,5 +1,6 @@
 //! `danso hunt`: finds a planted bug, keeps its corpus, and leaves nothing behind.
 
+mod findings;
 mod nights;
 mod storage;
 

@@ -6,16 +6,18 @@
 use std::collections::{BTreeSet, VecDeque};
 use std::rc::Rc;
 
+use danso_record::Symptom;
 use danso_record::hunt::Hunt;
 use danso_record::judgement::{Cause, Doubt};
 use danso_vocab::Verdict;
 
-use super::events::{Action, Event, SearchEnd};
+use super::events::{Action, Event, SearchEnd, WrittenTest};
 use super::findings::Findings;
 use super::known::{KnownBugs, Question, Unexplained, keep_identities};
 use super::recovery::{Recovery, Unconfirmed, lacks_recovery};
 use super::requirements::{KnownTest, Requirements};
 use super::runs::{FailedRun, FinishedRun, JudgedRun};
+use super::side_runs::SideAnomalies;
 use super::tallies::Tallies;
 use super::verdict::{self, Account};
 use crate::experiment::Purpose;
@@ -36,6 +38,8 @@ enum Task {
     Count(FinishedRun),
     /// Adds the anomalies of a rerun, apart from `no-recovery`.
     AddAnomalies(Rc<JudgedRun>),
+    /// Adds those that a run has shown besides the one that it was made for.
+    AddSideAnomalies(SideAnomalies),
     /// The three steps that make `no-recovery` a finding.
     RepeatUnchanged(Unconfirmed),
     RepeatWithOwnClients(Unconfirmed),
@@ -104,7 +108,7 @@ impl Assessor {
                 self.tallies.runs.invalid += invalid_runs.len() as u32;
                 self.tasks.extend(invalid_runs.into_iter().map(Task::AddAnomalies));
             }
-            Event::TestWritten(test) => self.findings.add_test(*test, &mut self.actions),
+            Event::TestWritten(test) => self.add_test(*test),
             Event::Interrupted(reason) => {
                 self.interruption.get_or_insert(reason);
             }
@@ -194,6 +198,15 @@ impl Assessor {
                     }
                     Err(question) => self.postpone(task, question),
                 },
+                Task::AddSideAnomalies(mut side) => {
+                    side.anomalies.retain(|own| !self.findings.has_anomaly(|it| it == own));
+                    match self.tolerate_some(&side.run, &side.anomalies) {
+                        Ok(Unexplained { anomalies, .. }) => {
+                            self.add_side_anomalies(SideAnomalies { anomalies, ..side });
+                        }
+                        Err(question) => self.postpone(Task::AddSideAnomalies(side), question),
+                    }
+                }
                 Task::RepeatUnchanged(unconfirmed) => self.repeat_unchanged(unconfirmed),
                 Task::RepeatWithOwnClients(unconfirmed) => {
                     self.repeat_with_own_clients(unconfirmed);
@@ -203,9 +216,18 @@ impl Assessor {
         }
     }
 
-    fn tolerate(&mut self, run: &JudgedRun) -> Result<Unexplained, Question> {
+    fn tolerate(&mut self, run: &Rc<JudgedRun>) -> Result<Unexplained, Question> {
+        self.tolerate_some(run, &symptoms::identities(&run.judgement))
+    }
+
+    fn tolerate_some(
+        &mut self,
+        run: &Rc<JudgedRun>,
+        identities: &BTreeSet<Symptom>,
+    ) -> Result<Unexplained, Question> {
         let is_interrupted = self.interruption.is_some();
-        let unexplained = self.known.tolerate(run, is_interrupted, &mut self.actions)?;
+        let unexplained =
+            self.known.tolerate(run, identities, is_interrupted, &mut self.actions)?;
         for (bug, anomaly) in &unexplained.tolerated {
             self.count_known_bug(*bug, anomaly);
         }
@@ -355,7 +377,46 @@ impl Assessor {
             keep_identities(&mut anomalies, &unexpected);
             is_in_results = self.findings.add(run, anomalies, &mut self.actions);
         }
-        if !is_in_results {
+        let (anomalies, run) = (self.known.unattributed(question, run), Rc::clone(run));
+        if !anomalies.is_empty() {
+            let side = SideAnomalies { run, anomalies, finding: None, is_in_results };
+            self.tasks.push_back(Task::AddSideAnomalies(side));
+        } else if !is_in_results {
+            self.actions.push(Action::Discard(run.id));
+        }
+    }
+
+    fn add_test(&mut self, mut test: WrittenTest) {
+        let (finding, side_runs) = (test.finding, std::mem::take(&mut test.side_runs));
+        self.findings.add_test(test, &mut self.actions);
+        for (run, deadline) in side_runs {
+            let (side, mut doubtful) = SideAnomalies::of_test(finding, run, deadline);
+            doubtful.retain(|own| !self.findings.has_anomaly(|it| it == own));
+            self.actions.extend(doubtful.iter().map(|anomaly| {
+                Action::Say(format!(
+                    "note        `{anomaly}` occurred only with a shortened deadline, so it is not a finding"
+                ))
+            }));
+            self.tasks.push_back(Task::AddSideAnomalies(side));
+        }
+    }
+
+    /// Adds the anomalies of such a run that neither a finding has, nor a known bug explains.
+    fn add_side_anomalies(&mut self, side: SideAnomalies) {
+        let SideAnomalies { run, anomalies, finding, is_in_results } = side;
+        let (unrecovered, others): (BTreeSet<_>, BTreeSet<_>) =
+            anomalies.into_iter().partition(lacks_recovery);
+        let is_new = self.findings.add_side_run(&run, others, finding, &mut self.actions);
+        if is_new {
+            self.actions.push(Action::SettleVerdict);
+        }
+        let needs_repetition = !unrecovered.is_empty() && !self.awaits_idle();
+        if !is_in_results && (is_new || needs_repetition) {
+            self.tallies.add_run(Verdict::Invalid);
+        }
+        if needs_repetition {
+            self.recovery.wait(Unconfirmed::new(run, false));
+        } else if !is_in_results && !is_new {
             self.actions.push(Action::Discard(run.id));
         }
     }

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use danso_record::hunt::{Found, UnsyncedWrites};
 use danso_record::{Judgement, Symptom};
+use danso_runner::shrink::deadline::Deadline;
 use danso_vocab::point::Point;
 use danso_vocab::scenario::Pair;
 use danso_vocab::{Name, Plan};
@@ -68,6 +69,8 @@ pub(crate) struct WrittenTest {
     pub(crate) state: Option<(Conditions, Option<UnsyncedWrites>)>,
     /// The names of the anomalies of the finding that it does not show.
     pub(crate) unshown: BTreeSet<String>,
+    /// The runs of this work that have shown other anomalies, each with the deadline that it had.
+    pub(crate) side_runs: Vec<(Rc<JudgedRun>, Deadline)>,
 }
 
 /// The state of the search at its end.

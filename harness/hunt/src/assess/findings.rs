@@ -8,7 +8,7 @@ use std::rc::Rc;
 use danso_record::anomaly::CRASHED;
 use danso_record::explanation::Explanation;
 use danso_record::hunt::Found;
-use danso_record::{Anomaly, Symptom};
+use danso_record::{Anomaly, Judgement, Symptom};
 use danso_runner::common::shell;
 use danso_runner::plan::settings;
 use danso_runner::plan::spec::is_test_file;
@@ -114,6 +114,27 @@ impl Findings {
         self.all.len() > count_before
     }
 
+    /// Adds anomalies that no finding has. Their run may have been one for the test of a `finding`.
+    /// Returns whether there is a new finding.
+    pub(super) fn add_side_run(
+        &mut self,
+        run: &Rc<JudgedRun>,
+        anomalies: BTreeSet<Symptom>,
+        finding: Option<usize>,
+        actions: &mut Vec<Action>,
+    ) -> bool {
+        if anomalies.is_empty() {
+            return false;
+        }
+        if run.purpose.has_pairs() {
+            return self.add_run(run, anomalies, actions);
+        }
+        for group in by_likely_cause(run, anomalies).into_iter().filter(|it| !it.is_empty()) {
+            self.add_new(run, Vec::from_iter(group), &finding.into_iter().collect_set(), actions);
+        }
+        true
+    }
+
     /// Adds a finding for each pair that shows its first anomaly. Returns the anomalies that no
     /// finding of their pair covers. A known bug of the pair does not cover them.
     fn add_pairs(
@@ -173,14 +194,25 @@ impl Findings {
         let names = names_of(&anomalies);
         let conditions = run.observed.conditions(&names);
         let points = suspected_points(run, &names);
-        let (earlier, mut new) =
-            self.distinct.recognize(anomalies, &run.plan, &conditions, &points);
+        let (earlier, new) = self.distinct.recognize(anomalies, &run.plan, &conditions, &points);
         for finding in &earlier {
             self.count_again(*finding, run, &points, actions);
         }
         if new.is_empty() {
             return false;
         }
+        self.add_new(run, new, &earlier, actions);
+        true
+    }
+
+    /// Makes a finding of the new anomalies of a run, which may also have shown the `earlier` findings.
+    fn add_new(
+        &mut self,
+        run: &Rc<JudgedRun>,
+        mut new: Vec<Symptom>,
+        earlier: &BTreeSet<usize>,
+        actions: &mut Vec<Action>,
+    ) {
         let is_named = |identity: &Symptom| self.goal.names.contains(&identity.name);
         let is_assumed = self.assumes_recovery && new.iter().all(lacks_recovery);
         let is_goal = self.goal.is_any_anomaly && !is_assumed || new.iter().any(is_named);
@@ -193,9 +225,8 @@ impl Findings {
         if !new.iter().all(was_found) {
             new.retain(|identity| !was_found(identity));
         }
-        let (found, origin) = self.describe(run, new, &earlier);
+        let (found, origin) = self.describe(run, new, earlier);
         self.push(run, found, origin, is_goal, actions);
-        true
     }
 
     /// Counts another run with a finding, whose faults at these points may have caused it.
@@ -311,8 +342,9 @@ impl Findings {
             test.proof = None;
         }
         let found = &mut self.all[finding];
-        if let Some((label, judgement)) = test.witness {
-            let anomalies = found.anomalies.iter().cloned().collect_set();
+        if let Some((label, judgement)) = test.witness
+            && let Some(anomalies) = shown_again(found, &judgement)
+        {
             let explained = symptoms::explained(&judgement, &anomalies);
             found.reason = explained.reason;
             found.diagram = explained.diagram;
@@ -404,6 +436,15 @@ impl Findings {
         };
         self.all.iter().filter(is_same).find_map(|other| other.test.clone())
     }
+}
+
+/// The anomalies by which another run explains a finding: that of its headline if it shows that, or
+/// else any. `None` if it shows none of them.
+fn shown_again(found: &Found, judgement: &Judgement) -> Option<BTreeSet<Symptom>> {
+    let all = found.anomalies.iter().cloned().collect_set();
+    let mut of_headline = all.clone();
+    of_headline.retain(|it| found.explanation.as_ref().is_some_and(|own| own.name == it.name));
+    [of_headline, all].into_iter().find(|anomalies| symptoms::shows(judgement, anomalies))
 }
 
 /// Divides the anomalies of a run into groups that may each have one cause.

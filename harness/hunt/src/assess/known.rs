@@ -7,6 +7,7 @@
 mod plans;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
 
 use danso_judge::expectation::reached_points;
 use danso_judge::plan::pairs;
@@ -25,7 +26,6 @@ use crate::experiment::purpose::Proposal;
 use crate::experiment::run_kind::RunKind;
 use crate::keep::configuration::Configuration;
 use crate::keep::recorded::BugCause;
-use crate::keep::symptoms;
 use crate::run::verdict::RunVerdict;
 
 /// An anomaly that needs more reruns than these counts as new.
@@ -35,8 +35,8 @@ const MAX_RERUNS: usize = 12;
 pub(super) enum Question {
     /// Does this test show its bug?
     IsReproduced(Box<KnownTest>),
-    /// Which symptoms does this plan show? `difference` says how it was changed.
-    Symptoms { plan: Box<Plan>, difference: String },
+    /// Which symptoms does this plan show? `difference` says how it was changed from that of `run`.
+    Symptoms { plan: Box<Plan>, difference: String, run: Rc<JudgedRun> },
 }
 
 impl Question {
@@ -47,11 +47,13 @@ impl Question {
             Question::Symptoms { plan, .. } => &**plan,
         };
         let kind = if pairs::list(plan).is_some() { RunKind::Pairs } else { RunKind::Replay };
-        Proposal {
-            plan: plan.clone(),
-            live: false,
-            purpose: Purpose { kind, ..Purpose::default() },
-        }
+        let purpose = match self {
+            Question::Symptoms { run, .. } if run.purpose.has_experiments() => {
+                run.purpose.of_rerun(plan)
+            }
+            _ => Purpose { kind, ..Purpose::default() },
+        };
+        Proposal { plan: plan.clone(), live: false, purpose }
     }
 }
 
@@ -169,6 +171,15 @@ impl KnownBugs {
         unexpected
     }
 
+    /// The identities of the anomalies of a run for a question that look like known bugs, but may have
+    /// other causes. Those of the run that raised the question are decided with that run.
+    pub(super) fn unattributed(&self, question: &Question, run: &JudgedRun) -> BTreeSet<Symptom> {
+        let Question::Symptoms { run: original, .. } = question else { return BTreeSet::new() };
+        let decided = &listed_symptoms(&original.judgement) | &self.unexpected(question, run);
+        let others = run.judgement.anomalies().filter(|it| !decided.contains(&Symptom::new(it)));
+        others.map(Symptom::exact).collect_set()
+    }
+
     /// The symptoms with which a run answers a question; `None` if another run may do better. The
     /// error says why the run has no judgement.
     pub(super) fn shown(
@@ -210,17 +221,18 @@ impl KnownBugs {
         }
     }
 
-    /// Removes the anomalies of known bugs from a run.
+    /// Removes those of known bugs from these anomalies of a run.
     ///
     /// # Errors
     /// If a question must be answered first.
     pub(super) fn tolerate(
         &mut self,
-        run: &JudgedRun,
+        run: &Rc<JudgedRun>,
+        identities: &BTreeSet<Symptom>,
         is_interrupted: bool,
         actions: &mut Vec<Action>,
     ) -> Result<Unexplained, Question> {
-        let JudgedRun { plan, judgement, purpose, observed, history, calls, .. } = run;
+        let JudgedRun { plan, judgement, purpose, observed, history, calls, .. } = &**run;
         let mut unexplained = Unexplained {
             verdict: run.verdict(),
             anomalies: BTreeSet::new(),
@@ -229,13 +241,13 @@ impl KnownBugs {
         if !run.is_invalid() {
             return Ok(unexplained);
         }
-        unexplained.anomalies = symptoms::identities(judgement);
+        unexplained.anomalies.clone_from(identities);
         if self.tests.is_empty() {
             return Ok(unexplained);
         }
         let exposure = Exposure::new(history, plan, judgement, calls, purpose.injected(observed));
         let mut new = BTreeSet::new();
-        for anomaly in judgement.anomalies() {
+        for anomaly in judgement.anomalies().filter(|it| identities.contains(&Symptom::exact(it))) {
             let symptom = Symptom::new(anomaly);
             if new.contains(&symptom) {
                 continue;
@@ -263,7 +275,7 @@ impl KnownBugs {
     fn classify(
         &self,
         anomaly: &Anomaly,
-        run: &JudgedRun,
+        run: &Rc<JudgedRun>,
         exposure: &Exposure<'_>,
         is_interrupted: bool,
     ) -> Result<AnomalyKind, Question> {
@@ -316,7 +328,7 @@ impl KnownBugs {
         symptom: &Symptom,
         attribution: &Attribution,
         candidates: &[&KnownTest],
-        run: &JudgedRun,
+        run: &Rc<JudgedRun>,
         is_interrupted: bool,
     ) -> Result<Option<String>, Question> {
         if attribution.reruns.len() > MAX_RERUNS {
@@ -325,7 +337,8 @@ impl KnownBugs {
         for rerun in &attribution.reruns {
             let (plan, difference) = plans::planned(rerun, candidates, &run.plan);
             let Some((_, shown)) = self.reruns.iter().find(|(earlier, _)| *earlier == plan) else {
-                return Err(Question::Symptoms { plan: Box::new(plan), difference });
+                let (plan, run) = (Box::new(plan), Rc::clone(run));
+                return Err(Question::Symptoms { plan, difference, run });
             };
             match shown {
                 Some(shown) if !shown.contains(symptom) => {}

@@ -4,4 +4,5 @@ mod corrections;
 mod driver;
 mod properties;
 mod runs;
+mod side_runs;
 mod simulation;

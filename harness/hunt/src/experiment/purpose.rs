@@ -3,11 +3,13 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use danso_judge::plan::point_of;
 use danso_vocab::Plan;
 use danso_vocab::compact::CompactCollect;
 use danso_vocab::point::Point;
 
 use super::observe::Observation;
+use crate::experiment::chain;
 use crate::experiment::run_kind::RunKind;
 use crate::experiment::site::{Experiment, Situation};
 
@@ -52,6 +54,24 @@ impl Suspect {
 }
 
 impl Purpose {
+    /// That of a run with some of the faults of this one. Their sequences may have other names there.
+    pub(crate) fn of_rerun(&self, plan: &Plan) -> Purpose {
+        let mut experiments: Vec<(String, Experiment)> = Vec::new();
+        for injection in &plan.schedule.injections {
+            let point = point_of(injection).and_then(|point| point.parse::<Point>().ok());
+            let is_same = |(_, it): &&(String, Experiment)| {
+                point.as_ref() == Some(&it.site.point) && injection.fault.kind == it.action.kind()
+            };
+            if let Some((name, experiment)) = self.experiments.iter().find(is_same) {
+                let name = chain::sequence_of(&injection.fault).unwrap_or_else(|| name.clone());
+                if experiments.iter().all(|(earlier, _)| *earlier != name) {
+                    experiments.push((name, experiment.clone()));
+                }
+            }
+        }
+        Purpose { experiments, survey: None, ..self.clone() }
+    }
+
     /// Whether the run has a random schedule, from which others can be derived.
     pub(crate) fn is_random(&self) -> bool {
         self.kind == RunKind::Random

@@ -1,7 +1,8 @@
 //! [`TestQueue`]: the findings that wait for the work on their tests.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use crate::keep::regression::Regression;
 
@@ -14,6 +15,8 @@ pub(crate) struct TestQueue {
     /// One for each finding, in their order.
     tests: Vec<TestState>,
     queue: VecDeque<(usize, Regression)>,
+    /// The folders of the runs that have shown other anomalies meanwhile, by their numbers.
+    pub(crate) side_runs: BTreeMap<u32, PathBuf>,
 }
 
 struct TestState {
@@ -59,6 +62,11 @@ impl TestQueue {
     /// The number of findings that wait for their test.
     pub(crate) fn waiting(&self) -> usize {
         self.queue.len()
+    }
+
+    /// The time of the longest run of a finding that waits for its test.
+    pub(crate) fn longest_run(&self) -> Option<Duration> {
+        self.queue.iter().map(|(_, regression)| regression.run_time).max()
     }
 
     /// The next one; `first` has priority.

@@ -1,27 +1,29 @@
 //! [`Regression`]: makes a test of an anomaly that is small, and that fails reliably.
 //!
+//! The test must show the anomaly of the finding's headline. A single long outage is confirmed as it is.
 //! The anomaly of a chain is caused by one of its sequences, so the suspects are run alone; that of
 //! another schedule is provoked at the calls of its diagram, or else shrunk by `danso shrink`. Either
 //! result may show the anomaly only by chance.
 //! The test then repeats its faults, until it has failed several times in a row.
 //!
 //! Suspects that show nothing alone are bisected. The search also tries the load without faults, and `journal`
-//! for `posix`, and then returns settings to their defaults. A fault at a point is always repeated, with the seed
-//! that chooses the surviving writes. If the budget has run out, the test has the faults of the original run,
-//! after three rounds of the likely cause. The hunt continues meanwhile, with at least half of the clusters. If
-//! a test is unreliable and a fault at a point shows the same anomaly later, that run gives a better one.
+//! for `posix`, and then returns settings to their defaults. A fault at a file operation is always repeated, with the
+//! seed that chooses the surviving writes. If the search runs out of time, the test has the faults of the original run,
+//! after three rounds of the likely cause. If a test is unreliable and a fault at a point shows the same anomaly
+//! later, that run gives a better one.
 
 mod earlier;
 mod isolate;
 mod pairs;
+mod reruns;
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use danso_record::Symptom;
 use danso_record::anomaly::CRASHED;
+use danso_record::{Judgement, Symptom};
 use danso_runner::check::load;
 use danso_runner::common::files::children;
 use danso_runner::common::observer::Silent;
@@ -29,18 +31,24 @@ use danso_runner::plan::planner;
 use danso_runner::plan::spec::Spec;
 use danso_runner::run::repeat::Frequency;
 use danso_runner::run::stored;
+use danso_runner::shrink::deadline::{self, Deadline};
 use danso_runner::shrink::regression::{RegressionTest, Shown};
 use danso_runner::shrink::schedule::{Recurrence, Reductions, in_milliseconds, minimize};
 use danso_runner::shrink::settings::{Relevance, to_defaults};
+use danso_runner::shrink::sought::Sought;
+use danso_runner::shrink::summary::ShrinkRequest;
+use danso_vocab::compact::CompactCollect;
 use danso_vocab::stored::RunOptions;
 use danso_vocab::{Plan, codec};
 
+use self::isolate::is_at_file;
+use self::reruns::{Reruns, UNTRIED};
 use crate::experiment::site::PointAction;
-use crate::experiment::{Observation, Purpose, Suspect, chain, conditions};
+use crate::experiment::{Purpose, Suspect, chain, conditions};
 use crate::keep::recorded::RecordedBug;
-use crate::keep::reproducer::{self, CONFIRMATIONS, Reproducer};
+use crate::keep::reproducer::{self, CONFIRMATIONS, Reproducer, ShrinkLimits};
 use crate::keep::symptoms;
-use crate::run::{self, Launcher};
+use crate::run::Launcher;
 
 /// How often a test has its faults: at first, and if that is not enough.
 const ROUNDS: [u32; 2] = [3, 8];
@@ -51,12 +59,18 @@ const CHAIN_CONFIRMATIONS: u32 = 3;
 /// The least time for one round of a sequence.
 const MIN_ROUND: Duration = Duration::from_secs(10);
 
+/// A fault that lasts this long has outlasted timers of the system, and takes too long to vary.
+const LONG_OUTAGE: Duration = Duration::from_secs(10);
+
 /// An anomaly, and where its test is to be written.
 #[derive(Clone)]
 pub(crate) struct Regression {
     /// The folder of the run that showed it; `None` if another run has led to a test already.
     pub(crate) run: Option<PathBuf>,
     pub(crate) plan: Plan,
+    pub(crate) purpose: Purpose,
+    /// The least time of a run of that plan that shows it.
+    pub(crate) run_time: Duration,
     /// Whether its runs can end at the first violation.
     pub(crate) live: bool,
     /// Empty unless the plan is a chain.
@@ -67,6 +81,12 @@ pub(crate) struct Regression {
     pub(crate) names: BTreeSet<String>,
     /// The same with their checks.
     pub(crate) symptoms: BTreeSet<Symptom>,
+    /// The same as other runs show them.
+    pub(crate) anomalies: Sought,
+    /// Those of which the test must show one.
+    pub(crate) sought: Sought,
+    /// The identities of all anomalies of its run.
+    pub(crate) of_run: BTreeSet<Symptom>,
     pub(crate) test: PathBuf,
     /// The file that it extends.
     pub(crate) base: Option<PathBuf>,
@@ -78,20 +98,16 @@ pub(crate) struct Effort<'a> {
     pub(crate) out: PathBuf,
     /// The time to look for a smaller test.
     pub(crate) budget: Duration,
+    /// Only runs that confirm a test start after this.
+    pub(crate) search_end: Instant,
     /// No run starts after this.
     pub(crate) deadline: Instant,
+    /// How many runs may be in progress at once.
+    pub(crate) clusters: usize,
     pub(crate) launcher: Launcher<'a>,
     /// The tests from before this hunt.
     pub(crate) recorded: Vec<RecordedBug>,
-    pub(crate) witnesses: RefCell<Vec<Witness>>,
-}
-
-/// A plan with which the anomaly has recurred, and the folder of its first such run.
-#[derive(Clone)]
-pub(crate) struct Witness {
-    plan: Plan,
-    folder: PathBuf,
-    shown: Shown,
+    pub(crate) reruns: RefCell<Reruns>,
 }
 
 /// Whether a test has failed in every one of enough runs.
@@ -100,8 +116,24 @@ pub(crate) fn is_reliable(rate: Option<Frequency>) -> bool {
 }
 
 impl Effort<'_> {
-    fn witness(&self, plan: &Plan) -> Option<Witness> {
-        self.witnesses.borrow().iter().find(|it| it.plan == *plan).cloned()
+    /// How often a test must show its anomaly in a row. Parallel runs are slow ones, so they all begin
+    /// at once.
+    fn confirmations(&self) -> u32 {
+        match self.clusters {
+            1 => CONFIRMATIONS,
+            clusters => CHAIN_CONFIRMATIONS.max(clusters as u32),
+        }
+    }
+
+    fn shrink_limits(&self) -> ShrinkLimits<'_> {
+        ShrinkLimits {
+            out: &self.out,
+            budget: self.budget,
+            deadline: self.deadline,
+            clusters: self.clusters,
+            confirmations: self.confirmations(),
+            interrupt: self.launcher.interrupt,
+        }
     }
 
     pub(super) fn is_over(&self) -> bool {
@@ -116,7 +148,13 @@ impl Regression {
     /// If danso cannot start itself, or a file cannot be written.
     pub(crate) fn make(&self, effort: &Effort<'_>) -> anyhow::Result<Reproducer> {
         std::fs::create_dir_all(&effort.out)?;
+        if let Some(run) = &self.run {
+            let (_, judgement) = stored::judged(run)?;
+            effort.reruns.borrow_mut().short_deadline =
+                deadline::for_reruns(&self.plan, &load::load_run(run)?.history, &judgement)?;
+        }
         let mut test = self.earlier_or_new(effort)?;
+        test.side_runs = self.side_runs(effort)?;
         if let Some(run) = test.run.as_ref().or(self.run.as_ref())
             && danso_judge::plan::pairs::list(&self.plan).is_none()
         {
@@ -127,21 +165,22 @@ impl Regression {
                 effort.launcher.interrupt,
             )?;
         }
-        remove_except(
-            &effort.out.canonicalize()?,
-            test.run.as_deref().map(Path::canonicalize).transpose()?.as_deref(),
-        )?;
+        let kept = test.run.iter().chain(test.side_runs.iter().map(|run| &run.folder));
+        let kept = kept.map(|folder| folder.canonicalize()).collect::<Result<Vec<_>, _>>()?;
+        remove_except(&effort.out.canonicalize()?, &kept)?;
         Ok(test)
     }
 
     fn new_test(&self, effort: &Effort<'_>) -> anyhow::Result<Reproducer> {
-        let Effort { out, budget, deadline, launcher, .. } = effort;
         if let Some(list) = danso_judge::plan::pairs::list(&self.plan) {
             return self.test_of_pairs(&list.pairs, effort);
         }
         let Some(run) = &self.run else {
             return self.examine(self.isolate(effort)?.unwrap_or_default(), effort);
         };
+        if let Some(test) = self.test_of_outage(effort)? {
+            return Ok(test);
+        }
 
         // A fault at one call says more than one of a whole node.
         let [first, second] = match self.suspects.iter().any(|it| it.experiment.is_some()) {
@@ -154,39 +193,56 @@ impl Regression {
         };
         let test = match (self.suspects.first(), isolated) {
             (_, Some(test)) => test,
-            (Some(suspect), None) if effort.is_over() && suspect.is_proven_call() => {
-                self.write(&self.repeated(suspect), None, None, effort)?
-            }
-            (Some(suspect), None) if effort.is_over() => {
-                let plan = chain::prefix(&self.plan, &suspect.name, ROUNDS[0], round_time(suspect));
-                self.write(&plan, None, None, effort)?
-            }
-            (Some(_), None) => Reproducer {
+            (Some(suspect), None) if effort.is_search_over() => self.unshrunk(suspect, effort)?,
+            (Some(_), None) if self.suspects.iter().any(is_at_file) => Reproducer {
                 is_whole: true,
                 ..self.reinforce(&self.plan, Reproducer::default(), effort)?
             },
-            (None, None) => {
-                let test = reproducer::shrink(
-                    run,
-                    &self.names,
-                    (&self.test, self.base.as_deref()),
-                    out,
-                    *budget,
-                    *deadline,
-                    launcher.interrupt,
-                )?;
-                match is_reliable(test.rate) || effort.is_over() {
-                    true => test,
-                    false => {
-                        let plan = test.file.as_deref().map(read).transpose()?;
-                        let is_whole = test.is_whole || plan.is_none();
-                        let plan = plan.as_ref().unwrap_or(&self.plan);
-                        Reproducer { is_whole, ..self.reinforce(plan, test, effort)? }
-                    }
-                }
-            }
+            (_, None) => self.shrunk(run, effort)?,
         };
         self.examine(test, effort)
+    }
+
+    /// The test of a run whose only fault is a long outage, if that recurs.
+    fn test_of_outage(&self, effort: &Effort<'_>) -> anyhow::Result<Option<Reproducer>> {
+        let [outage] = &self.plan.schedule.injections[..] else { return Ok(None) };
+        if outage.lasts < LONG_OUTAGE || danso_judge::plan::point_of(outage).is_some() {
+            return Ok(None);
+        }
+        let plan = &in_milliseconds(&self.plan);
+        let rate = self.count(plan, UNTRIED, CHAIN_CONFIRMATIONS, effort)?;
+        if rate.found == 0 && !effort.is_search_over() {
+            return Ok(None);
+        }
+        self.write(plan, Some(rate), None, effort).map(Some)
+    }
+
+    /// The test of a chain for whose cause there was no time to search, beginning with the likely one.
+    fn unshrunk(&self, suspect: &Suspect, effort: &Effort<'_>) -> anyhow::Result<Reproducer> {
+        let plan = if suspect.is_proven_call() {
+            self.repeated(suspect)
+        } else {
+            chain::prefix(&self.plan, &suspect.name, ROUNDS[0], round_time(suspect))
+        };
+        let rate = self.count(&plan, UNTRIED, CHAIN_CONFIRMATIONS, effort)?;
+        let test = self.write(&plan, Some(rate), None, effort)?;
+        Ok(Reproducer { is_whole: !suspect.is_proven_call(), ..test })
+    }
+
+    /// The test that `danso shrink` makes of a run, with repeated faults if some of its runs pass.
+    fn shrunk(&self, run: &Path, effort: &Effort<'_>) -> anyhow::Result<Reproducer> {
+        let request =
+            ShrinkRequest { sought: self.sought.clone(), deadline: deadline::of_plan(&self.plan) };
+        let files = (&*self.test, self.base.as_deref());
+        let (test, others) = reproducer::shrink(run, &request, files, effort.shrink_limits())?;
+        effort.reruns.borrow_mut().others.0.extend(others.0);
+        if test.rate.is_some_and(|rate| rate.found == rate.of) || effort.is_over() {
+            return Ok(test);
+        }
+        let plan = test.file.as_deref().map(read).transpose()?;
+        let is_whole = test.is_whole || plan.is_none();
+        let plan = plan.as_ref().unwrap_or(&self.plan);
+        Ok(Reproducer { is_whole, ..self.reinforce(plan, test, effort)? })
     }
 
     /// Runs a test once more, if that tells which of several anomalies it shows, or under which
@@ -198,8 +254,8 @@ impl Regression {
         });
         let is_needed = (self.names.len() > 1 || has_state) && !effort.is_over();
         if let Some(file) = test.file.as_ref().filter(|_| is_needed) {
-            let (shown, observed) = self.shown(&read(file)?, false, effort)?;
-            let names = &shown & &self.names;
+            let rerun = self.run_once(&read(file)?, false, Deadline::Real, effort)?;
+            let (names, observed) = (&rerun.names & &self.names, rerun.observed);
             if !names.is_empty() {
                 test.state = Some((observed.conditions(&names), observed.writes(&names)));
                 test.unshown = &self.names - &names;
@@ -218,14 +274,15 @@ impl Regression {
     ) -> anyhow::Result<(Plan, Frequency, Relevance)> {
         let until = Instant::now() + effort.budget;
         let mut recurs = |plan: &Plan| match Instant::now() < until {
-            true => self.recurs(&chain::repeat(plan, rounds), effort),
+            true => self.probe(&chain::repeat(plan, rounds), effort),
             false => Ok(Recurrence::Over),
         };
         let (usual, relevance) = to_defaults(&round, &mut recurs)?;
         let smaller = minimize(&usual, None, Reductions::All, recurs)?;
         if smaller != round {
-            let once = Frequency { found: 1, of: 1 };
-            let again = self.confirm(&smaller, rounds, once, CHAIN_CONFIRMATIONS + 1, effort)?;
+            let known = effort.known_rate(&chain::repeat(&smaller, rounds));
+            let times = known.of + CHAIN_CONFIRMATIONS;
+            let again = self.confirm(&smaller, rounds, known, times, effort)?;
             if is_reliable(Some(again)) {
                 return Ok((smaller, again, relevance));
             }
@@ -245,9 +302,10 @@ impl Regression {
         let most = (MAX_LOAD.as_millis() / plan.load.time.as_millis().max(1)) as u32;
         let mut all = Vec::from(ROUNDS.map(|rounds| rounds.min(most).max(2)));
         all.dedup();
+        let mut missed = 0;
         for rounds in all {
-            let none = Frequency { found: 0, of: 0 };
-            let rate = self.confirm(plan, rounds, none, CONFIRMATIONS, effort)?;
+            let rate = self.confirm(plan, rounds, UNTRIED, effort.confirmations(), effort)?;
+            missed += rate.of;
             // Repetition cannot make the anomaly rarer, so one recurrence is reason enough.
             if rate.found > 0 {
                 test =
@@ -259,8 +317,7 @@ impl Regression {
         }
         match test.file {
             Some(_) => Ok(test),
-            None if effort.is_over() => self.write(plan, None, None, effort),
-            None => self.write(plan, Some(Frequency { found: 0, of: 2 }), None, effort),
+            None => self.write(plan, Some(Frequency { found: 0, of: missed }), None, effort),
         }
     }
 
@@ -276,70 +333,10 @@ impl Regression {
         self.count(&chain::repeat(round, rounds), rate, times, effort)
     }
 
-    /// The same for a whole plan.
-    fn count(
-        &self,
-        plan: &Plan,
-        mut rate: Frequency,
-        times: u32,
-        effort: &Effort<'_>,
-    ) -> anyhow::Result<Frequency> {
-        while rate.of < times && rate.of < rate.found + 2 {
-            match self.recurs(plan, effort)? {
-                Recurrence::Recurs => rate.found += 1,
-                Recurrence::Gone => {}
-                Recurrence::Over => break,
-            }
-            rate.of += 1;
-        }
-        Ok(rate)
-    }
-
-    /// Runs a plan once.
-    fn recurs(&self, plan: &Plan, effort: &Effort<'_>) -> anyhow::Result<Recurrence> {
-        if effort.is_over() {
-            return Ok(Recurrence::Over);
-        }
-        Ok(match self.shown(plan, self.live, effort)?.0.is_disjoint(&self.names) {
-            false => Recurrence::Recurs,
-            true if effort.launcher.interrupt.raised().is_some() => Recurrence::Over,
-            true => Recurrence::Gone,
-        })
-    }
-
-    /// The names of its anomalies in a run of a plan, and what else it showed.
-    fn shown(
-        &self,
-        plan: &Plan,
-        live: bool,
-        effort: &Effort<'_>,
-    ) -> anyhow::Result<(BTreeSet<String>, Observation)> {
-        let witnesses = &mut *effort.witnesses.borrow_mut();
-        let out = effort.out.join(witnesses.len().to_string());
-        let ended = run::run_plan(&unrecorded(plan), live, &out, effort.launcher)?;
-        let (mut names, mut observed) = (BTreeSet::new(), Observation::default());
-        if let (Some(judgement), Some(folder)) = (&ended.judgement, ended.folder) {
-            let history = load::load_run(&folder)?.history;
-            let shown = Shown::new(plan, judgement);
-            names.extend(
-                shown
-                    .symptoms
-                    .iter()
-                    .filter(|symptom| self.symptoms.contains(&symptom.without_message()))
-                    .map(|symptom| symptom.name.clone()),
-            );
-            observed = run::observation(&history, plan, judgement)?;
-            match witnesses.iter_mut().find(|it| it.plan == *plan) {
-                _ if names.is_empty() => {}
-                Some(witness) => witness.shown.add(shown),
-                None => {
-                    witnesses.push(Witness { plan: plan.clone(), folder, shown });
-                    return Ok((names, observed));
-                }
-            }
-        }
-        std::fs::remove_dir_all(&out)?;
-        Ok((names, observed))
+    /// What a run says about the sought anomaly.
+    fn reason(&self, judgement: &Judgement) -> String {
+        let sought = judgement.anomalies().filter(|anomaly| self.sought.includes(anomaly));
+        symptoms::explained(judgement, &sought.map(Symptom::exact).collect_set()).reason
     }
 
     fn write(
@@ -349,6 +346,7 @@ impl Regression {
         settings: Option<String>,
         effort: &Effort<'_>,
     ) -> anyhow::Result<Reproducer> {
+        let rate = rate.filter(|rate| rate.of > 0);
         let (run, mut shown) = match (effort.witness(plan), &self.run) {
             (Some(witness), _) => (witness.folder, witness.shown),
             (None, Some(run)) => (run.clone(), Shown::read(run)?),
@@ -364,7 +362,7 @@ impl Regression {
         let names = Vec::from_iter(self.names.iter().map(String::as_str)).join(", ");
         let (_, judgement) = stored::judged(&run)?;
         let mut heading = vec![
-            format!("{names}: {}.", symptoms::explained(&judgement, &self.symptoms).reason),
+            format!("{names}: {}.", self.reason(&judgement)),
             match rate {
                 Some(rate) => format!("Made by danso hunt. The anomaly then recurred in {rate}."),
                 None => "Made by danso hunt, which had no time left to confirm it.".to_owned(),
@@ -390,16 +388,17 @@ impl Regression {
     }
 }
 
-/// Removes a folder, apart from the run folder `kept` and the files on the way to it.
-fn remove_except(folder: &Path, kept: Option<&Path>) -> std::io::Result<()> {
-    match kept {
-        Some(kept) if kept == folder => Ok(()),
-        Some(run) if run.starts_with(folder) => children(folder)?
-            .iter()
-            .filter(|it| it.is_dir() && !it.is_symlink())
-            .try_for_each(|it| remove_except(it, kept)),
-        _ => std::fs::remove_dir_all(folder),
+/// Removes a folder, apart from the run folders `kept` and the files on the way to them.
+fn remove_except(folder: &Path, kept: &[PathBuf]) -> std::io::Result<()> {
+    if kept.iter().any(|run| run == folder) {
+        return Ok(());
     }
+    if !kept.iter().any(|run| run.starts_with(folder)) {
+        return std::fs::remove_dir_all(folder);
+    }
+    let entries = children(folder)?;
+    let mut folders = entries.iter().filter(|it| it.is_dir() && !it.is_symlink());
+    folders.try_for_each(|it| remove_except(it, kept))
 }
 
 /// The time limit of one round of a sequence.

@@ -10,9 +10,12 @@ use danso_record::hunt::UnsyncedWrites;
 use danso_record::shard::Shard;
 use danso_runner::run::child;
 use danso_runner::run::repeat::Frequency;
-use danso_runner::shrink::summary::ShrinkSummary;
+use danso_runner::shrink::deadline::Deadline;
+use danso_runner::shrink::others::OtherRuns;
+use danso_runner::shrink::summary::{ShrinkRequest, ShrinkSummary};
 use danso_vocab::Plan;
 
+use crate::experiment::Purpose;
 use crate::experiment::conditions::Conditions;
 use crate::experiment::site::Experiment;
 
@@ -54,6 +57,32 @@ pub(crate) struct Reproducer {
     pub(crate) rate: Option<Frequency>,
     /// The names of the anomalies of the same run that it does not show: they may have another cause.
     pub(crate) unshown: BTreeSet<String>,
+    /// The runs of this work that have shown other anomalies.
+    pub(crate) side_runs: Vec<SideRun>,
+}
+
+/// A run that has shown another anomaly than the one that it was made for.
+#[derive(Clone, Debug)]
+pub(crate) struct SideRun {
+    pub(crate) folder: PathBuf,
+    /// The deadline that it had.
+    pub(crate) deadline: Deadline,
+    /// Its plan, with the deadline of the test.
+    pub(crate) plan: Plan,
+    pub(crate) purpose: Purpose,
+}
+
+/// The limits of [`shrink`].
+pub(crate) struct ShrinkLimits<'a> {
+    /// A folder for this alone.
+    pub(crate) out: &'a Path,
+    /// The time of the search.
+    pub(crate) budget: Duration,
+    /// No run starts after this.
+    pub(crate) deadline: Instant,
+    pub(crate) clusters: usize,
+    pub(crate) confirmations: u32,
+    pub(crate) interrupt: &'a Interrupt,
 }
 
 impl Reproducer {
@@ -87,36 +116,38 @@ pub(crate) fn free_file(
 }
 
 /// Repeats a run with smaller and smaller plans, by `danso shrink --schedule`, and writes the
-/// smallest one that still shows one of `names` to `test`, which extends `base`.
-/// `out` is a folder for this alone. The
-/// search takes at most `budget`, and no run starts after `deadline`.
+/// smallest one that still shows the requested anomaly to `test`, which extends `base`. Also returns
+/// the runs with other anomalies.
 ///
 /// # Errors
 /// If danso cannot start itself, or `out` cannot be written.
 pub(crate) fn shrink(
     run: &Path,
-    names: &BTreeSet<String>,
+    request: &ShrinkRequest,
     (test, base): (&Path, Option<&Path>),
-    out: &Path,
-    budget: Duration,
-    deadline: Instant,
-    interrupt: &Interrupt,
-) -> anyhow::Result<Reproducer> {
+    limits: ShrinkLimits<'_>,
+) -> anyhow::Result<(Reproducer, OtherRuns)> {
+    let ShrinkLimits { out, budget, deadline, clusters, confirmations, interrupt } = limits;
     let left = || deadline.saturating_duration_since(Instant::now());
-    let kept = format!("--anomaly={}", Vec::from_iter(names.iter().cloned()).join(","));
-    let confirm = format!("--confirm={CONFIRMATIONS}");
+    let jobs = format!("--jobs={clusters}");
+    let confirm = format!("--confirm={confirmations}");
     let limit = format!("--time-limit={}ms", left().as_millis());
     let search = format!("--budget={}ms", budget.as_millis());
-    let flags = ["--schedule", "--tries", TRIES, &confirm, &kept, &search, &limit, "--test"];
+    let flags = ["--schedule", "--tries", TRIES, &confirm, &jobs, &search, &limit, "--test"];
     let words = [OsStr::new("shrink"), run.as_os_str()].into_iter().chain(flags.map(OsStr::new));
     let words = words.chain([test.as_os_str(), OsStr::new("--runs"), out.as_os_str()]);
     let (printed, summary) = (out.join("shrink.txt"), out.join("shrink.json"));
+    let request_file = out.join("request.json");
+    request.write(&request_file)?;
+    let words = words.chain([OsStr::new("--request"), request_file.as_os_str()]);
     let words = words.chain([OsStr::new("--summary"), summary.as_os_str()]);
     let words =
         words.chain(base.into_iter().flat_map(|it| [OsStr::new("--extends"), it.as_os_str()]));
     child::command(words, &printed, Some(left() + LAST_RUN_TIMEOUT), interrupt)?;
     let output = std::fs::read(&printed).unwrap_or_default();
-    Ok(smallest(test, ShrinkSummary::read(&summary)?, &String::from_utf8_lossy(&output)))
+    let mut summary = ShrinkSummary::read(&summary)?;
+    let others = std::mem::take(&mut summary.others);
+    Ok((smallest(test, summary, &String::from_utf8_lossy(&output)), others))
 }
 
 /// Writes the operations that prove the anomaly to a file in the run folder. Only some kinds of
@@ -143,7 +174,7 @@ pub(crate) fn shrink_history(
 fn smallest(test: &Path, summary: ShrinkSummary, output: &str) -> Reproducer {
     let plan = test.with_extension("json");
     let file = [test.to_owned(), plan].into_iter().find(|file| file.is_file());
-    let ShrinkSummary { rate, settings, is_whole, run } = summary;
+    let ShrinkSummary { rate, settings, is_whole, run, .. } = summary;
     let words = match &file {
         Some(_) => rate.map(|rate| rate.to_string()),
         None => output.lines().map(str::trim).rfind(|line| !line.is_empty()).map(str::to_owned),

@@ -2,8 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use danso_record::anomaly::CRASHED;
 use danso_record::hunt::Found;
 use danso_record::{Anomaly, Judgement, Symptom};
+use danso_runner::shrink::sought::{Sought, identity};
 use danso_vocab::compact::CompactCollect;
 
 /// The [exact](Symptom::exact) symptoms of a run, which identify its anomalies within a hunt.
@@ -16,25 +18,51 @@ pub(crate) fn names_of<'a>(identities: impl IntoIterator<Item = &'a Symptom>) ->
     identities.into_iter().map(|identity| identity.name.clone()).collect_set()
 }
 
+/// Whether an anomaly may be one with these identities, from another run.
+fn is_similar(anomaly: &Anomaly, identities: &BTreeSet<Symptom>) -> bool {
+    let own = identity(anomaly);
+    identities.contains(&own)
+        || own.detail.is_none() && identities.iter().any(|it| it.name == own.name)
+}
+
+/// Whether a run shows one of these anomalies of another run.
+pub(crate) fn shows(judgement: &Judgement, identities: &BTreeSet<Symptom>) -> bool {
+    judgement.anomalies().any(|anomaly| is_similar(anomaly, identities))
+}
+
+/// What a test of these anomalies of a run must show: that of their headline. A checker has several
+/// names for one bug, and a run that ends early shows only the first, so its other names count too.
+pub(crate) fn sought(judgement: &Judgement, identities: &BTreeSet<Symptom>) -> Sought {
+    let is_own = |anomaly: &&Anomaly| identities.contains(&Symptom::exact(anomaly));
+    let explained = judgement.explanations.iter().map(|explanation| explanation.anomaly);
+    let explained = explained.filter_map(|position| judgement.anomalies().nth(position));
+    let Some(headline) = explained.chain(judgement.anomalies()).find(is_own) else {
+        return Sought::default();
+    };
+    let is_of_checker = |anomaly: &Anomaly| anomaly.name != CRASHED && anomaly.subject.is_none();
+    let is_alike = |anomaly: &&Anomaly| is_of_checker(headline) && is_of_checker(anomaly);
+    let findings = judgement.findings.iter().filter(|it| it.anomalies.contains(headline));
+    let alike = findings.flat_map(|finding| &finding.anomalies).filter(is_own).filter(is_alike);
+    Sought::new(alike.chain([headline])).with_synonyms(judgement)
+}
+
 /// The explanation of an anomaly of a run with one of these symptoms, with its sentence and its
 /// sequence diagram. The reason of the run may be about another one.
 pub(crate) fn explained(judgement: &Judgement, symptoms: &BTreeSet<Symptom>) -> Found {
     let all: Vec<_> = judgement.anomalies().collect();
-    // The message of a crash may vary among the runs of a test.
     let is_exact = |anomaly: &&Anomaly| symptoms.contains(&Symptom::exact(anomaly));
-    let is_similar = |anomaly: &&Anomaly| {
-        symptoms.iter().any(|it| it.without_message() == Symptom::new(anomaly).without_message())
-    };
     let has_exact = all.iter().any(is_exact);
     let is_wanted = |position: &usize| {
-        all.get(*position).is_some_and(|it| if has_exact { is_exact(it) } else { is_similar(it) })
+        all.get(*position)
+            .is_some_and(|it| if has_exact { is_exact(it) } else { is_similar(it, symptoms) })
     };
     let explanation =
         judgement.explanations.iter().find(|explanation| is_wanted(&explanation.anomaly)).cloned();
     let position =
         explanation.as_ref().map(|it| it.anomaly).or_else(|| (0..all.len()).find(is_wanted));
     let anomaly = position.map(|position| all[position]);
-    let is_reason = position == Some(0) && (0..all.len()).all(|it| is_wanted(&it));
+    let headline = judgement.explanations.first().map_or(0, |explanation| explanation.anomaly);
+    let is_reason = position == Some(headline) && (0..all.len()).all(|it| is_wanted(&it));
     Found {
         reason: anomaly.filter(|_| !is_reason).map_or(&judgement.reason, |it| &it.because).clone(),
         diagram: anomaly.map(Anomaly::call_rows).unwrap_or_default(),

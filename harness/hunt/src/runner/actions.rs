@@ -1,5 +1,7 @@
 //! Submits events to the assessor, and performs the actions that it returns.
 
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
@@ -9,18 +11,21 @@ use danso_record::anomaly::NO_RECOVERY;
 use danso_record::hunt::{Found, NEW_TESTS};
 use danso_runner::common::error::usage;
 use danso_runner::common::files::folder_name;
+use danso_runner::shrink::deadline::{self, Deadline};
+use danso_runner::shrink::sought::{Sought, identity};
 use danso_vocab::Name;
-use danso_vocab::compact::CompactCollect;
+use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::scenario::Pair;
 
 use super::{HuntState, REFRESH_INTERVAL};
 use crate::assess::{Action, Event, JudgedRun, RunId};
 use crate::choose::required::Required;
 use crate::experiment::purpose::Proposal;
+use crate::experiment::{Suspect, chain};
 use crate::keep::narrow::DoubtfulRun;
 use crate::keep::regression::Regression;
 use crate::keep::reproducer::free_file;
-use crate::keep::symptoms::names_of;
+use crate::keep::symptoms::{self, names_of};
 use crate::{run, tests_folder};
 
 impl HuntState<'_> {
@@ -82,7 +87,10 @@ impl HuntState<'_> {
                 self.tests.end(finding, None, true);
             }
             Action::ExplainDoubt { rule, run } => self.explain_doubt(rule, &run)?,
-            Action::Discard(run) => remove(&self.folder_of(run))?,
+            Action::Discard(run) => {
+                let side_run = self.tests.side_runs.remove(&run.number());
+                remove(&side_run.unwrap_or_else(|| self.folder_of(run)))?;
+            }
             Action::Say(line) => self.observer.message(&line),
         }
         Ok(())
@@ -157,11 +165,23 @@ impl HuntState<'_> {
         let shows_live =
             |anomaly: &Symptom| anomaly.detail.is_none() && anomaly.name != NO_RECOVERY;
         let mode = system.mode_of(&run.plan);
+        let judgement = &run.judgement;
+        let identities = anomalies.iter().cloned().collect_set();
+        let own = judgement.anomalies().filter(|it| identities.contains(&Symptom::exact(it)));
+        let sought = symptoms::sought(judgement, &identities);
+        let mut immediate = deadline::certain_anomalies(judgement, Deadline::Shortened);
+        let waits = !immediate.any(|anomaly| sought.includes(anomaly));
+        let wait = deadline::of_plan(&run.plan).filter(|_| waits).unwrap_or_default();
         Regression {
             run: None,
             plan: run.plan.clone(),
+            purpose: run.purpose.clone(),
+            run_time: deadline::least_time(&run.plan, wait),
+            anomalies: Sought::new(own),
+            sought,
+            of_run: judgement.anomalies().map(identity).collect_set(),
             live: run.is_live && anomalies.iter().all(shows_live),
-            suspects: run.purpose.suspects(&run.observed, &names),
+            suspects: suspects(run, &names),
             at_calls: Vec::new(),
             names,
             symptoms: anomalies.iter().map(Symptom::without_message).collect_set(),
@@ -203,6 +223,22 @@ impl HuntState<'_> {
         }
         Ok(())
     }
+}
+
+/// The sequences that may have caused these anomalies, in the order in which they are run alone. If the
+/// history points to none, the longest fault comes first, because it has outlasted most timers.
+fn suspects(run: &JudgedRun, names: &BTreeSet<String>) -> Vec<Suspect> {
+    let mut suspects = run.purpose.suspects(&run.observed, names);
+    if !run.observed.is_dated(names) {
+        suspects.compact_sort_by_key(|suspect| {
+            let faults = run.plan.schedule.injections.iter();
+            let own =
+                faults.filter(|it| chain::sequence_of(&it.fault).as_ref() == Some(&suspect.name));
+            let was_missed = run.purpose.has_experiments() && suspect.experiment.is_none();
+            (!suspect.has_evidence, was_missed, Reverse(own.map(|it| it.lasts).max()))
+        });
+    }
+    suspects
 }
 
 /// Removes the folder of a run that is no longer needed.

@@ -22,9 +22,9 @@ use crate::keep::configuration::Configuration;
 use crate::keep::narrow::DoubtfulRun;
 use crate::keep::recorded::RecordedBug;
 use crate::keep::regression;
-use crate::keep::reproducer::Reproducer;
-use crate::run::HuntRun;
+use crate::keep::reproducer::{Reproducer, SideRun};
 use crate::run::verdict::RunVerdict;
+use crate::run::{self, HuntRun};
 use crate::system::named;
 
 /// The most runs whose warnings are printed.
@@ -183,6 +183,16 @@ impl HuntState<'_> {
             Some(folder) => Some((self.label(folder), stored::judged(folder)?.1)),
             None => None,
         };
+        let mut side_runs = Vec::new();
+        for SideRun { folder, deadline, plan, purpose } in test.side_runs.iter().cloned() {
+            let (number, _) = self.next();
+            let run = run::read(&folder, plan, purpose)?;
+            let run = self.finished(RunId::Numbered(number), run, false)?;
+            side_runs.extend(run.judged().map(|run| (Rc::clone(run), deadline)));
+            if test.run.as_ref() != Some(&folder) {
+                self.tests.side_runs.insert(number, folder);
+            }
+        }
         let text = |file: &Path| file.to_string_lossy().into_owned();
         let proof = test.history.as_ref();
         self.submit(Event::TestWritten(Box::new(WrittenTest {
@@ -198,6 +208,7 @@ impl HuntState<'_> {
             cause: test.cause,
             state: test.state,
             unshown: test.unshown,
+            side_runs,
         })))
     }
 }

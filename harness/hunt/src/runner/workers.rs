@@ -1,4 +1,4 @@
-//! The threads of a hunt. Each has one cluster at a time: for a run, or to reduce a finding or a doubt.
+//! The threads of a hunt. Each performs a run, or reduces a finding or a doubt.
 
 use std::sync::mpsc::{self, Sender};
 use std::thread::Scope;
@@ -6,6 +6,7 @@ use std::thread::Scope;
 use super::{HuntState, REFRESH_INTERVAL};
 use crate::assess::Event;
 use crate::keep::narrow::DoubtfulRun;
+use crate::keep::regression::Effort;
 use crate::keep::reproducer::Reproducer;
 use crate::run::jobs::JobLimiter;
 use crate::run::{self, HuntRun, Launcher};
@@ -14,8 +15,8 @@ use crate::run::{self, HuntRun, Launcher};
 enum WorkerEvent {
     /// A run is over; its number.
     Ended(u32, Box<HuntRun>),
-    /// The search for a smaller test is over; the number of the anomaly.
-    Shrunk(usize, Box<Reproducer>),
+    /// The search for a smaller test is over; the number of the anomaly, and of its clusters.
+    Shrunk(usize, usize, anyhow::Result<Box<Reproducer>>),
     /// The search for the cause of a doubt is over.
     Narrowed(Box<DoubtfulRun>),
     /// danso cannot go on: the reason.
@@ -80,7 +81,8 @@ impl<'scope> Workers<'scope, '_> {
             // A run waits to be repeated alone. Beside a reduction, which can take minutes, the search goes on.
             return Ok(());
         }
-        while self.running < limit && state.goes_on() {
+        let yields = state.yields_to_tests(self.reducing);
+        while self.running < limit && state.goes_on() && !yields {
             let (number, out) = state.next();
             let proposal = state.search.next_run(state.left())?;
             let (launcher, stop_runs) = (state.launcher, state.stop_runs.clone());
@@ -92,17 +94,22 @@ impl<'scope> Workers<'scope, '_> {
         Ok(())
     }
 
-    /// They wait for the first pass, and get half of the clusters while the search goes on.
+    /// See [`reductions`](super::reductions) for their share.
     fn start_reductions<'a: 'scope>(&mut self, state: &mut HuntState<'a>, limit: usize) {
-        let most = match state.goes_on() {
-            true if state.search.required.first_pass().next().is_some() => 0,
+        let is_in_first_pass = state.search.required.first_pass().next().is_some();
+        let most = match state.goes_on() && !state.yields_to_tests(self.reducing) {
+            true if is_in_first_pass && !state.is_test_due() => 0,
             true => (limit / 2).max(1),
             false => limit,
         };
         while self.running < limit && self.reducing < most {
             if let Some((i, regression)) = state.tests.next(state.assessor.goal()) {
-                let effort = state.effort(Some(i), limit);
-                self.spawn(move || Ok(WorkerEvent::Shrunk(i, Box::new(regression.make(&effort)?))));
+                let clusters = state.clusters_for_test(regression.run_time, self.running, limit);
+                let effort = Effort { clusters, ..state.effort(Some(i), limit) };
+                self.spawn(move || {
+                    Ok(WorkerEvent::Shrunk(i, clusters, regression.make(&effort).map(Box::new)))
+                });
+                self.running += clusters - 1;
             } else if let Some(mut run) = state.doubtful.take()
                 && !state.assessor.has_findings()
             {
@@ -123,7 +130,10 @@ impl<'scope> Workers<'scope, '_> {
             usize::from(matches!(event, WorkerEvent::Shrunk(..) | WorkerEvent::Narrowed(_)));
         match event {
             WorkerEvent::Ended(number, run) => state.end_run(number, *run),
-            WorkerEvent::Shrunk(i, smallest) => state.end_test(i, *smallest),
+            WorkerEvent::Shrunk(i, clusters, smallest) => {
+                self.running -= clusters - 1;
+                state.end_test(i, *smallest?)
+            }
             WorkerEvent::Narrowed(mut run) => state.submit(state.doubt_explained(&mut run)?),
             WorkerEvent::Broken(error) => Err(error),
         }

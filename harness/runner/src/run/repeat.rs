@@ -108,17 +108,26 @@ impl Repeat<'_> {
             }
             Ok(())
         };
-        std::thread::scope(|scope| {
-            let workers: Vec<_> =
-                (0..self.jobs.clamp(1, self.times.max(1))).map(|_| scope.spawn(worker)).collect();
-            workers.into_iter().try_for_each(|worker| {
-                let panicked = |_| Err(anyhow::anyhow!("a run panicked; please report this"));
-                worker.join().unwrap_or_else(panicked)
-            })
-        })?;
+        in_parallel(0..self.jobs.clamp(1, self.times.max(1)), |_| worker())?;
         let done = done.into_inner().unwrap_or_else(|poisoned| poisoned.into_inner());
         Ok(done.into_values().collect())
     }
+}
+
+/// Does this work for all items at once, each in its own thread. Returns the results in their order.
+///
+/// # Errors
+/// The first error, after all threads have ended.
+pub fn in_parallel<T: Send, R: Send>(
+    items: impl IntoIterator<Item = T>,
+    work: impl Fn(T) -> anyhow::Result<R> + Sync,
+) -> anyhow::Result<Vec<R>> {
+    std::thread::scope(|scope| {
+        let work = &work;
+        let threads = Vec::from_iter(items.into_iter().map(|item| scope.spawn(move || work(item))));
+        let panicked = |_| Err(anyhow::anyhow!("a run panicked; please report this"));
+        threads.into_iter().map(|thread| thread.join().unwrap_or_else(panicked)).collect()
+    })
 }
 
 /// A number of occurrences out of a number of runs.

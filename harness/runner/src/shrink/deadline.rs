@@ -1,17 +1,43 @@
-//! A shorter `expect.deadline` for the reruns of a search. Each rerun that loses data would
-//! otherwise wait for all of it. The confirmation has the deadline of the test.
+//! A shorter `expect.deadline` for the reruns of a search. Each rerun that loses data or does not
+//! recover would otherwise wait for all of it. A correct system may miss the shorter deadline too, so
+//! the confirmation has that of the test.
 
 use std::time::Duration;
 
+use danso_checkers::late::{MISSING, PERMANENT};
+use danso_record::anomaly::{CHECK_VIOLATED, NO_RECOVERY};
 use danso_record::notes::late::{AGREEING_ROUNDS, Ending, Round, Wait};
-use danso_vocab::History;
-use danso_vocab::stored::{Rules, RunPlan};
+use danso_record::{Anomaly, Judgement};
+use danso_vocab::stored::{RunOptions, RunPlan};
+use danso_vocab::{History, Plan};
+use serde::{Deserialize, Serialize};
+
+use super::sequence;
 
 /// The shortest deadline of a rerun.
 const MIN_DEADLINE: Duration = Duration::from_secs(3);
+/// A run that did not recover does not show how long a recovery takes, so its deadline is divided by this.
+const RECOVERY_DIVISOR: u32 = 4;
 
-/// The rules for reruns, if this run waited in vain: twice the time in which effects arrived.
-pub(super) fn for_reruns(plan: &RunPlan, history: &History) -> anyhow::Result<Option<Rules>> {
+/// Which deadline a rerun has.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Deadline {
+    /// That of the test.
+    Real,
+    /// That of [`for_reruns`].
+    Shortened,
+}
+
+/// The deadline for reruns, if this run waited in vain: twice the time in which effects arrived.
+///
+/// # Errors
+/// If the notes of its waits are damaged.
+pub fn for_reruns(
+    plan: &Plan,
+    history: &History,
+    judgement: &Judgement,
+) -> anyhow::Result<Option<Duration>> {
+    let plan = &RunPlan::new(plan);
     let Some(rules) = plan.rules() else { return Ok(None) };
     let checks = 0..plan.inspection().checks.len();
     let waits = checks.map(|check| Wait::new(Some(check), rules.deadline, AGREEING_ROUNDS));
@@ -19,11 +45,101 @@ pub(super) fn for_reruns(plan: &RunPlan, history: &History) -> anyhow::Result<Op
         waits.chain(danso_judge::plan::closing::wait(plan)).map(|wait| wait.recorded(history));
     let waits = waits.collect::<Result<Vec<_>, _>>()?;
     let arrived = waits.iter().filter_map(Wait::last_progress).map(Round::after).max();
-    let deadline = (2 * arrived.unwrap_or_default()).max(MIN_DEADLINE);
+    let mut deadline = (2 * arrived.unwrap_or_default()).max(MIN_DEADLINE);
     // A run with another anomaly stops waiting early, but a rerun without that one would not.
     let has_stalled = waits.iter().any(|wait| {
         wait.ending() == Ending::Stalled
             || wait.ending() == Ending::Early && !wait.rounds.is_empty()
     });
-    Ok((has_stalled && deadline < rules.deadline).then_some(Rules { deadline, ..rules }))
+    let lacks_recovery = judgement.anomalies().any(|anomaly| anomaly.name == NO_RECOVERY);
+    if lacks_recovery {
+        deadline = deadline.max(Duration::from_secs(rules.deadline.as_secs()) / RECOVERY_DIVISOR);
+    }
+    Ok(((has_stalled || lacks_recovery) && deadline < rules.deadline).then_some(deadline))
+}
+
+/// The deadline of a plan; `None` for those of the first release.
+pub fn of_plan(plan: &Plan) -> Option<Duration> {
+    Some(RunOptions::from_plan(plan).rules?.deadline)
+}
+
+/// The plan with this deadline, if one is given.
+pub fn with_deadline(plan: &Plan, deadline: Option<Duration>) -> Plan {
+    let mut plan = plan.clone();
+    if let Some(deadline) = deadline {
+        RunOptions::edit(&mut plan.target.options, |options| {
+            options.rules.iter_mut().for_each(|rules| rules.deadline = deadline);
+        });
+    }
+    plan
+}
+
+/// The anomalies of a run that it would also have had with the deadline of the test. After a shortened
+/// one, final reads and checks may only have come too early.
+pub fn certain_anomalies(
+    judgement: &Judgement,
+    deadline: Deadline,
+) -> impl Iterator<Item = &Anomaly> {
+    judgement.findings.iter().flat_map(move |finding| {
+        let has = |name: &str| finding.stats.get(name).is_some_and(|count| *count > 0);
+        let may_be_late = has(MISSING) && !has(PERMANENT);
+        finding.anomalies.iter().filter(move |anomaly| {
+            deadline == Deadline::Real
+                || !may_be_late && ![NO_RECOVERY, CHECK_VIOLATED].contains(&&*anomaly.name)
+        })
+    })
+}
+
+/// The least time of a run that waits this long at its end. A load that ends with the last fault has
+/// only an upper limit.
+pub fn least_time(plan: &Plan, wait: Duration) -> Duration {
+    let injections = &plan.schedule.injections;
+    let load = if sequence::has_events(injections) {
+        injections.iter().map(|injection| injection.lasts).sum::<Duration>().min(plan.load.time)
+    } else {
+        plan.load.time
+    };
+    load + wait
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::plan::planner;
+    use crate::plan::spec::Spec;
+    use crate::shrink::sought::tests::{anomaly, judgement};
+
+    #[test]
+    fn the_deadline_is_shortened_for_a_system_that_does_not_recover() {
+        let dir = tempfile::tempdir().unwrap();
+        let file = dir.path().join("t.toml");
+        std::fs::write(&file, "target.kind = 'raft-kv'").unwrap();
+        let plan = planner::draw(&Spec::from_file(&file).unwrap(), 1).unwrap();
+        let shortened = |name, seconds| {
+            let plan = with_deadline(&plan, Some(Duration::from_secs(seconds)));
+            let run = judgement("checker", &[&anomaly(name, &[])]);
+            for_reruns(&plan, &History::default(), &run).unwrap().map(|it| it.as_secs())
+        };
+        assert_eq!(shortened(NO_RECOVERY, 40), Some(10));
+        assert_eq!(shortened(NO_RECOVERY, 5), Some(3));
+        assert_eq!(shortened(NO_RECOVERY, 3), None);
+        assert_eq!(shortened("stale-read", 40), None);
+    }
+
+    #[test]
+    fn what_is_missing_at_a_shortened_deadline_may_be_late() {
+        let is_certain = |name, stats: &[&'static str], deadline| {
+            let mut run = judgement("checker", &[&anomaly(name, &[])]);
+            run.findings[0].stats.extend(stats.iter().map(|name| ((*name).into(), 1)));
+            certain_anomalies(&run, deadline).count() == 1
+        };
+        assert!(is_certain("stale-read", &[], Deadline::Shortened));
+        assert!(is_certain("lost-element", &[MISSING, PERMANENT], Deadline::Shortened));
+        for (name, stats) in
+            [("lost-element", &[MISSING][..]), (NO_RECOVERY, &[]), (CHECK_VIOLATED, &[])]
+        {
+            assert!(is_certain(name, stats, Deadline::Real));
+            assert!(!is_certain(name, stats, Deadline::Shortened));
+        }
+    }
 }

@@ -1,7 +1,8 @@
 //! Shrinks a plan by running it: the implementation of `danso shrink --schedule`.
 //!
-//! The search begins with the candidates of the explanation alone, and with no faults at all. It
-//! continues with the first of these plans that shows the anomaly, or else with the original one.
+//! It keeps the anomaly of the headline. The search begins with single faults, with the candidates of
+//! the explanation alone, and with no faults at all. It continues with the first of these plans that
+//! shows the anomaly, or else with the original one.
 //! It removes what began after the anomaly, removes faults, shortens the gaps and the load, and
 //! returns settings to their defaults. Shorter faults and fewer clients come last, because they
 //! make the anomaly rarer.
@@ -19,15 +20,19 @@ use std::time::{Duration, Instant};
 
 use danso_engine::record::progress::Interrupt;
 use danso_judge::plan::pairs;
-use danso_record::Judgement;
-use danso_vocab::stored::{Rules, RunOptions, RunPlan};
+use danso_record::explanation::Explanation;
+use danso_record::{Judgement, Symptom};
+use danso_vocab::stored::RunOptions;
 use danso_vocab::{Plan, Verdict};
 
 use self::runner::{Confirmed, Runner, SearchLimits, Shrunk};
 use super::deadline;
+use super::others::OtherRuns;
 use super::pairs::write_pairs;
 use super::regression::{RegressionTest, Shown};
 use super::schedule::{described, in_milliseconds};
+use super::sought::{Sought, identity};
+use super::summary::{ShrinkRequest, ShrinkSummary};
 use crate::check::{load, record};
 use crate::common::clock::now;
 use crate::common::error::usage;
@@ -43,11 +48,13 @@ pub struct RerunOptions {
     pub tries: u32,
     /// Runs of the smallest plan, which measure how often it shows the anomaly.
     pub confirm: u32,
+    /// Clusters that run at once.
+    pub jobs: u32,
     /// The time limit of the search; the confirmation follows.
     pub budget: Duration,
     /// The time after which no run starts.
     pub time_limit: Option<Duration>,
-    /// The names of the anomalies to keep; empty for all of the run.
+    /// The names of the anomalies to keep; empty for that of the headline.
     pub anomalies: Vec<String>,
     /// The test file to write.
     pub test: PathBuf,
@@ -55,7 +62,9 @@ pub struct RerunOptions {
     pub base: Option<PathBuf>,
     /// The parent of run folders.
     pub runs: PathBuf,
-    /// The file for the [`ShrinkSummary`](super::summary::ShrinkSummary).
+    /// What a hunt asks for, in place of `anomalies`.
+    pub request: Option<ShrinkRequest>,
+    /// The file for the [`ShrinkSummary`].
     pub summary: Option<PathBuf>,
 }
 
@@ -73,6 +82,7 @@ pub fn shrink(
     let limits = SearchLimits {
         began: Instant::now(),
         tries: options.tries,
+        jobs: options.jobs,
         budget: options.budget,
         time_limit: options.time_limit,
     };
@@ -80,6 +90,8 @@ pub fn shrink(
         return Err(usage(format!("--test {}: test files end in .toml", options.test.display())));
     }
     let (original, judgement) = stored::read(run)?;
+    let original =
+        deadline::with_deadline(&original, options.request.as_ref().and_then(|it| it.deadline));
     let mut judgement = judgement.ok_or_else(|| {
         let run = run.display();
         usage(format!("{run}: its result is unknown; `danso report {run}` checks it again"))
@@ -93,24 +105,23 @@ pub fn shrink(
         write_pairs(run, &original, &wanted, base, &options.test, observer)?;
         return Ok(Verdict::Invalid);
     }
-    let sought =
-        if options.anomalies.is_empty() { with_synonyms(&judgement) } else { wanted.clone() };
-    observer.message(&format!(
-        "to recur    {}",
-        sought.iter().map(String::as_str).collect::<Vec<_>>().join(" or ")
-    ));
-
-    let out = stored::repeats_folder(&options.runs, "shrink", &original);
-    let rerun_rules = prepare_reruns(run, &original, &mut judgement)?;
-    if let Some(rules) = rerun_rules {
-        observer.message(&format!("deadline    {:?} until the confirmation", rules.deadline));
+    let short_deadline = prepare_reruns(run, &original, &mut judgement)?;
+    let sought = sought_anomalies(&judgement, options);
+    observer.message(&format!("to recur    {}", sought.described()));
+    if let Some(deadline) = short_deadline {
+        observer.message(&format!("deadline    {deadline:?} until the confirmation"));
     }
-    let mut runner = Runner::new(limits, rerun_rules, &sought, &out, interrupt, observer);
+    let out = stored::repeats_folder(&options.runs, "shrink", &original);
+    let mut runner = Runner::new(limits, short_deadline, &sought, &out, interrupt, observer);
     let mut plan = in_milliseconds(&original);
     // Hunts record all points. A test needs only those of its faults, which are recorded anyway.
     RunOptions::edit(&mut plan.target.options, |options| options.records_points = false);
-    let explanation = judgement.explanations.iter().find(|it| wanted.contains(&it.name));
-    let Some((smallest, relevance)) = runner.smallest(&plan, explanation)? else {
+    let explanation = explanation_of(&judgement, &sought).cloned().unwrap_or_default();
+    let Some((smallest, relevance)) = runner.smallest(&plan, &explanation)? else {
+        mention_others(&runner.others, &judgement, observer);
+        if let Some(file) = &options.summary {
+            ShrinkSummary { others: runner.others, ..ShrinkSummary::default() }.write(file)?;
+        }
         observer.message(&format!(
             "the plan as it is did not show it again in {} runs: raise --tries, or see how often \
              it does with `danso replay {}`",
@@ -120,8 +131,10 @@ pub fn shrink(
         return Ok(Verdict::Unknown);
     };
     let confirmed = runner.confirm(smallest, options.confirm)?;
-    let subject = Subject { run, original: &original, wanted, sought: &sought, base };
     let shrunk = runner.conclude(run, plan, confirmed, relevance)?;
+    mention_others(&shrunk.summary.others, &judgement, observer);
+    let wanted = &wanted & &sought.names();
+    let subject = Subject { run, original: &original, wanted, sought: &sought, base };
     subject.write_test(shrunk, options, observer)?;
     Ok(Verdict::Invalid)
 }
@@ -145,21 +158,54 @@ fn wanted_anomalies(
     Ok(wanted)
 }
 
-/// Adds the explanations of a run to its judgement. Returns the rules of the search, if they are
-/// not those of the plan.
+/// What must recur: the anomalies that the options select, or else that of the headline.
+fn sought_anomalies(judgement: &Judgement, options: &RerunOptions) -> Sought {
+    if let Some(request) = &options.request {
+        return request.sought.clone();
+    }
+    let all = judgement.anomalies();
+    if !options.anomalies.is_empty() {
+        return Sought::new(all.filter(|it| options.anomalies.iter().any(|name| it.name == *name)));
+    }
+    let headline = judgement.explanations.first().map_or(0, |explanation| explanation.anomaly);
+    Sought::new(all.skip(headline).take(1)).with_synonyms(judgement)
+}
+
+/// The first explanation of a sought anomaly.
+fn explanation_of<'a>(judgement: &'a Judgement, sought: &Sought) -> Option<&'a Explanation> {
+    judgement.explanations.iter().find(|explanation| {
+        judgement.anomalies().nth(explanation.anomaly).is_some_and(|it| sought.includes(it))
+    })
+}
+
+/// Names the anomalies that reruns have shown, and that the original run lacks.
+fn mention_others(others: &OtherRuns, original: &Judgement, observer: &dyn Observer) {
+    let known = Vec::from_iter(original.anomalies().map(identity));
+    for run in &others.0 {
+        let new = Vec::from_iter(run.certain.iter().filter(|it| !known.contains(it)).cloned());
+        if !new.is_empty() {
+            let (symptoms, folder) = (Symptom::join(&new), run.folder.display());
+            observer.message(&format!("also found  {symptoms}, in {folder}"));
+        }
+    }
+}
+
+/// Adds the explanations of a run to its judgement. Returns the deadline of the search, if it is
+/// not that of the plan.
 fn prepare_reruns(
     run: &Path,
     original: &Plan,
     judgement: &mut Judgement,
-) -> anyhow::Result<Option<Rules>> {
+) -> anyhow::Result<Option<Duration>> {
     // The plan and the results suffice to shrink a run.
     let loaded = load::load_run(run).ok();
     // The run of an earlier release has no candidates.
     if let Some(loaded) = &loaded {
+        danso_judge::complete(&loaded.history, original, judgement);
         record::explain(loaded, judgement);
     }
     let history = loaded.map(|loaded| loaded.history).unwrap_or_default();
-    deadline::for_reruns(&RunPlan::new(original), &history)
+    deadline::for_reruns(original, &history, judgement)
 }
 
 /// The run that is shrunk.
@@ -168,8 +214,8 @@ struct Subject<'a> {
     original: &'a Plan,
     /// The anomalies to keep.
     wanted: BTreeSet<String>,
-    /// The names under which they count as recurring.
-    sought: &'a BTreeSet<String>,
+    /// What counts as their recurrence.
+    sought: &'a Sought,
     /// The file that its test extends.
     base: Option<&'a Path>,
 }
@@ -185,23 +231,20 @@ impl Subject<'_> {
         let Subject { run, original, mut wanted, sought, base } = self;
         let Shrunk { confirmed, witness, relevance, mut summary } = shrunk;
         let Confirmed { plan: small, rate, folder } = confirmed;
-        let explanations = match &folder {
-            Some(folder) => stored::judged(folder)?.1.explanations,
-            None => Vec::new(),
-        };
+        let (_, judgement) = stored::judged(&witness)?;
         if folder.is_some()
             && small.schedule.injections.is_empty()
             && !original.schedule.injections.is_empty()
         {
             observer.message("needs       no fault: the system also fails without any");
         }
-        if let Some(explanation) = explanations.iter().find(|it| sought.contains(&it.name)) {
+        if let Some(explanation) = explanation_of(&judgement, sought).filter(|_| folder.is_some()) {
             for line in &explanation.lines {
                 observer.message(line);
             }
             wanted.insert(explanation.name.clone());
         }
-        let shown = shown(&witness, sought);
+        let shown = shown(&judgement, sought);
         let report = witness.join("report.html");
         if report.exists() {
             observer.message(&format!("report      {}", report.display()));
@@ -216,34 +259,22 @@ impl Subject<'_> {
             observer.message(&format!("settings    {settings}"));
             heading.push(format!("Settings {settings}."));
         }
-        RegressionTest { wanted: sought, shown: &Shown::read(&witness)?, base, heading: &heading }
-            .write(small, &options.test, observer)?;
+        let (wanted, shown) = (&sought.names(), &Shown::read(&witness)?);
+        RegressionTest { wanted, shown, base, heading: &heading }.write(
+            small,
+            &options.test,
+            observer,
+        )?;
         Ok(())
     }
 }
 
-/// The names of the anomalies of a run, and those that the same violations can have in another run.
-fn with_synonyms(judgement: &Judgement) -> BTreeSet<String> {
-    /// An outdated value of a register gets its name from the operations that happen to see it.
-    const OUTDATED_VALUE: [&str; 5] =
-        ["stale-read", "lost-write", "resurrected-value", "non-monotonic-read", "lost-update"];
-    let mut names = anomalies(judgement);
-    let of_registers =
-        judgement.findings.iter().filter(|finding| finding.checker == "linearizable");
-    if of_registers.flat_map(|it| &it.anomalies).any(|it| OUTDATED_VALUE.contains(&&*it.name)) {
-        names.extend(OUTDATED_VALUE.map(str::to_owned));
-    }
-    names
-}
-
 /// The description of the anomaly in this run.
-fn shown(folder: &Path, wanted: &BTreeSet<String>) -> Option<String> {
-    let judgement: Judgement = stored::read(folder).ok()?.1?;
-    if anomalies(&judgement).is_subset(wanted) {
-        return Some(judgement.reason);
+fn shown(judgement: &Judgement, sought: &Sought) -> Option<String> {
+    if judgement.anomalies().all(|anomaly| sought.includes(anomaly)) {
+        return Some(judgement.reason.clone());
     }
-    let mut all = judgement.findings.into_iter().flat_map(|finding| finding.anomalies);
-    Some(all.find(|it| wanted.contains(&*it.name))?.because)
+    Some(judgement.anomalies().find(|anomaly| sought.includes(anomaly))?.because.clone())
 }
 
 fn heading(

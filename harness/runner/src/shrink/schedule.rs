@@ -5,10 +5,12 @@
 //! size; the other steps are greedy. The best plan so far has always shown the anomaly. A round takes
 //! a number of reruns that is about linear in the number of injections.
 
+use std::cmp::Reverse;
 use std::time::Duration;
 
 use danso_engine::nemesis::{self, Trigger, after_ready, set_after_ready};
 use danso_record::explanation::Explanation;
+use danso_vocab::compact::CompactSort;
 use danso_vocab::words::counted;
 use danso_vocab::{Injection, Plan, Schedule, Start, Time};
 
@@ -25,7 +27,7 @@ const MIN_LOAD: Duration = Duration::from_secs(1);
 const LEAD: Duration = Duration::from_secs(2);
 const MAX_GUESSED: usize = 5;
 /// So many faults are easy to understand.
-pub(super) const FEW_FAULTS: usize = 3;
+pub const FEW_FAULTS: usize = 3;
 
 /// Whether the anomaly recurred.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -115,32 +117,68 @@ pub fn minimize(
     }
 }
 
+/// A short plan with only the injections that have these ids. `shown` is when the anomaly showed.
+fn only(plan: &Plan, ids: &[u32], shown: Duration) -> Plan {
+    let all = &plan.schedule.injections;
+    let mut kept = all.clone();
+    // From the end, since follow-ups go with their fault.
+    for position in (0..all.len()).rev().filter(|at| !ids.contains(&all[*at].id.0)) {
+        if let Some(at) = kept.iter().position(|it| it.id == all[position].id) {
+            kept = sequence::without(&kept, at..at + 1);
+        }
+    }
+    if sequence::has_events(&kept) {
+        return with(plan, sequence::ending_load(&kept).unwrap_or(kept));
+    }
+    for i in 0..kept.len() {
+        let previous = kept[..i].iter().map(end).max().unwrap_or_default();
+        let gap = start(&kept[i]).saturating_sub(previous + LEAD);
+        kept[i..].iter_mut().for_each(|injection| earlier(injection, gap));
+    }
+    let last = kept.iter().map(end).max().unwrap_or(shown.min(2 * LEAD));
+    let mut guess = with(plan, kept);
+    guess.load.time = rounded(last + LEAD).min(plan.load.time);
+    guess
+}
+
+/// When the anomaly showed, or else the end of the load.
+fn shown_at(plan: &Plan, explanation: &Explanation) -> Duration {
+    explanation.first_wrong().map_or(plan.load.time, Time::since_start)
+}
+
+/// Whether a guess has fewer faults than the plan, and is worth a run.
+fn is_reduction(guess: &Plan, plan: &Plan) -> bool {
+    let (fewer, all) = (&guess.schedule.injections, &plan.schedule.injections);
+    // A point makes a race reliable that the load alone shows by chance.
+    let loses_points = sequence::has_point(all) && !sequence::has_point(fewer);
+    fewer.len() < all.len() && !loses_points
+}
+
+/// The plans with one of the faults that may have caused an anomaly: those that its explanation
+/// names, and then its other candidates. Among these, the longest fault comes first, because it has
+/// outlasted most timers of the system.
+pub fn single_faults(plan: &Plan, explanation: &Explanation) -> Vec<Plan> {
+    let shown = shown_at(plan, explanation);
+    let is_candidate = |injection: &&Injection| match &explanation.candidates[..] {
+        [] => start(injection) < shown,
+        candidates => candidates.contains(&injection.id.0),
+    };
+    let mut faults = Vec::from_iter(plan.schedule.injections.iter().filter(is_candidate));
+    faults.compact_sort_by_key(|it| (!explanation.faults.contains(&it.id.0), Reverse(it.lasts)));
+    let mut singles = Vec::new();
+    for single in faults.into_iter().map(|fault| only(plan, &[fault.id.0], shown)) {
+        let has_fault = !single.schedule.injections.is_empty();
+        if has_fault && is_reduction(&single, plan) && !singles.contains(&single) {
+            singles.push(single);
+        }
+    }
+    singles
+}
+
 /// Short plans that are worth trying before the whole one: with the faults that an explanation names,
 /// with more of its candidates, without any fault, and also with those just before the candidates.
 pub fn guesses(plan: &Plan, explanation: &Explanation) -> Vec<Plan> {
-    let all = &plan.schedule.injections;
-    let shown = explanation.first_wrong().map_or(plan.load.time, Time::since_start);
-    let only = |ids: &[u32]| {
-        let mut kept = all.clone();
-        // From the end, since follow-ups go with their fault.
-        for position in (0..all.len()).rev().filter(|at| !ids.contains(&all[*at].id.0)) {
-            if let Some(at) = kept.iter().position(|it| it.id == all[position].id) {
-                kept = sequence::without(&kept, at..at + 1);
-            }
-        }
-        if sequence::has_events(&kept) {
-            return with(plan, sequence::ending_load(&kept).unwrap_or(kept));
-        }
-        for i in 0..kept.len() {
-            let previous = kept[..i].iter().map(end).max().unwrap_or_default();
-            let gap = start(&kept[i]).saturating_sub(previous + LEAD);
-            kept[i..].iter_mut().for_each(|injection| earlier(injection, gap));
-        }
-        let last = kept.iter().map(end).max().unwrap_or(shown.min(2 * LEAD));
-        let mut guess = with(plan, kept);
-        guess.load.time = rounded(last + LEAD).min(plan.load.time);
-        guess
-    };
+    let shown = shown_at(plan, explanation);
     let candidates = &explanation.candidates[..explanation.candidates.len().min(MAX_GUESSED)];
     let up_to = |last: Option<&u32>, count: usize| {
         Vec::from_iter(last.into_iter().flat_map(|last| (0..=*last).rev().take(count)))
@@ -150,12 +188,9 @@ pub fn guesses(plan: &Plan, explanation: &Explanation) -> Vec<Plan> {
     let recent = up_to(candidates.iter().max(), MAX_GUESSED + 1);
     let mut guesses = Vec::new();
     let likely = &candidates[..candidates.len().min(FEW_FAULTS)];
-    for guess in [&explanation.faults, likely, candidates, &[], &earlier, &recent].map(only) {
-        // A point makes a race reliable that the load alone shows by chance.
-        let loses_points =
-            sequence::has_point(all) && !sequence::has_point(&guess.schedule.injections);
-        if guess.schedule.injections.len() < all.len() && !loses_points && !guesses.contains(&guess)
-        {
+    for ids in [&explanation.faults, likely, candidates, &[], &earlier, &recent] {
+        let guess = only(plan, ids, shown);
+        if is_reduction(&guess, plan) && !guesses.contains(&guess) {
             guesses.push(guess);
         }
     }
@@ -441,6 +476,23 @@ mod tests {
                 "6 faults, 10 clients for 20s"
             ]
         );
+    }
+
+    #[test]
+    fn single_faults_are_the_named_one_and_then_the_longest_candidates() {
+        let faults = [("kill", 100), ("pause", 900), ("partition", 2_500), ("loss", 2_900)];
+        let all = (0..).zip(faults).map(|(i, (kind, lasts))| injection(kind, 3_000 * i, lasts));
+        let whole = plan(all.collect());
+        let kinds = |faults: &[u32], candidates: &[u32]| {
+            let (faults, candidates) = (faults.to_vec(), candidates.to_vec());
+            let explanation = Explanation { faults, candidates, ..Explanation::default() };
+            let singles = single_faults(&whole, &explanation);
+            assert!(singles.iter().all(|it| it.schedule.injections.len() == 1));
+            Vec::from_iter(singles.iter().map(|it| &*it.schedule.injections[0].fault.kind))
+                .join(" ")
+        };
+        assert_eq!(kinds(&[], &[]), "loss partition pause kill");
+        assert_eq!(kinds(&[0], &[0, 1, 2]), "kill partition pause");
     }
 
     #[test]

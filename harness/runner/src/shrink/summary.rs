@@ -1,13 +1,38 @@
-//! [`ShrinkSummary`]: what `danso shrink --schedule` passes to the hunt that started it.
+//! What a hunt and the `danso shrink --schedule` that it has started pass to each other.
 
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use anyhow::Context;
 use serde::{Deserialize, Serialize};
 
+use super::others::OtherRuns;
+use super::sought::Sought;
 use crate::common::files::write_whole;
 use crate::run::repeat::Frequency;
+
+/// What a hunt asks for.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct ShrinkRequest {
+    /// What must recur.
+    pub sought: Sought,
+    /// The deadline of the test. The run may have had a shortened one.
+    pub deadline: Option<Duration>,
+}
+
+impl ShrinkRequest {
+    /// Writes it as JSON.
+    pub fn write(&self, file: &Path) -> anyhow::Result<()> {
+        write_whole(file, &serde_json::to_vec(self)?)
+    }
+
+    /// Reads it.
+    pub fn read(file: &Path) -> anyhow::Result<ShrinkRequest> {
+        let name = || file.display().to_string();
+        serde_json::from_slice(&std::fs::read(file).with_context(name)?).with_context(name)
+    }
+}
 
 /// What is known about the smallest test.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -20,6 +45,8 @@ pub struct ShrinkSummary {
     pub is_whole: bool,
     /// The run folder that its heading describes.
     pub run: Option<PathBuf>,
+    /// The reruns with other anomalies.
+    pub others: OtherRuns,
 }
 
 impl ShrinkSummary {

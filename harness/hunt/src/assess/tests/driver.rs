@@ -64,7 +64,7 @@ impl SimulatedHunt {
         hunt
     }
 
-    fn next_number(&mut self) -> u32 {
+    pub(super) fn next_number(&mut self) -> u32 {
         self.run_count += 1;
         self.run_count
     }

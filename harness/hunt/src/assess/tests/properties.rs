@@ -66,8 +66,11 @@ fn may_be_tolerated(hunt: &SimulatedHunt, run: &Run, anomaly: &Anomaly) -> bool 
     let symptom = Symptom::new(anomaly);
     let mut tests =
         hunt.requirements.known_tests.iter().filter(|test| test.symptoms.contains(&symptom));
-    // These runs are made to show the listed anomalies.
-    if let RunId::ForKnownBug(_) = run.id {
+    // The test of a known bug is run to show its anomalies. A rerun leaves those of its run to that run.
+    let is_test = hunt.requirements.known_tests.iter().any(|test| test.plan == run.plan);
+    let mut runs = hunt.searched.iter().chain(&hunt.reruns).filter(|other| other.id != run.id);
+    let is_repeated = runs.any(|other| other.plan.seed == run.plan.seed && shows(other, &symptom));
+    if matches!(run.id, RunId::ForKnownBug(_)) && (is_test || is_repeated) {
         return tests.next().is_some();
     }
     tests.any(|test| {

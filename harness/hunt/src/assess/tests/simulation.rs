@@ -4,6 +4,7 @@ use danso_record::Anomaly;
 use danso_record::anomaly::NO_RECOVERY;
 use danso_record::hunt::Hunt;
 use danso_record::judgement::{Cause, Doubt};
+use danso_runner::shrink::deadline::Deadline;
 use danso_vocab::stored::{Promise, Rules};
 use danso_vocab::{Plan, Rng};
 
@@ -233,7 +234,7 @@ fn step(hunt: &mut SimulatedHunt, world: &World, rng: &mut Rng) {
         explain_doubt(hunt, world, rng);
     } else if hunt.finding_count > 0 && rng.chance(1, 5) {
         let finding = rng.below(hunt.finding_count as u64) as usize;
-        hunt.submit(Event::TestWritten(Box::new(random_test(finding, rng))));
+        write_test(hunt, finding, world, rng);
     } else if rng.chance(1, 10) {
         hunt.submit(Event::Idle);
     } else if rng.chance(1, 100) {
@@ -243,6 +244,21 @@ fn step(hunt: &mut SimulatedHunt, world: &World, rng: &mut Rng) {
         let outcome = world.outcome(&plan, rng);
         hunt.run(plan, outcome);
     }
+}
+
+/// Ends the work on a test, in which a run may have shown other anomalies.
+fn write_test(hunt: &mut SimulatedHunt, finding: usize, world: &World, rng: &mut Rng) {
+    let mut test = random_test(finding, rng);
+    let plan = random_plan(rng);
+    let outcome = world.outcome(&plan, rng);
+    if !outcome.anomalies.is_empty() {
+        let id = RunId::Numbered(hunt.next_number());
+        let run = Run { id, purpose: purpose(&plan), plan, outcome };
+        let finished = run.finished(&hunt.requirements.known_tests);
+        test.side_runs.extend(finished.judged().map(|run| (run.clone(), Deadline::Real)));
+        hunt.reruns.push(run);
+    }
+    hunt.submit(Event::TestWritten(Box::new(test)));
 }
 
 /// Ends the search for the cause of a doubt, in which another run may have shown anomalies.

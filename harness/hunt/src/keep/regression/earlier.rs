@@ -1,7 +1,9 @@
 //! Keeps the test that an earlier hunt has written of the same bug, if it still shows it.
 
-use danso_runner::shrink::regression::Shown;
+use danso_record::Symptom;
+use danso_runner::run::stored;
 use danso_runner::shrink::schedule::Recurrence;
+use danso_vocab::compact::CompactCollect;
 
 use super::{Effort, Regression, read};
 use crate::keep::recorded::{BugCause, RecordedBug};
@@ -36,8 +38,9 @@ impl Regression {
         let Some(run) = self.run.as_ref().filter(|_| !effort.recorded.is_empty()) else {
             return Ok(None);
         };
-        let mut symptoms = Shown::read(run)?.symptoms;
-        symptoms.retain(|symptom| self.symptoms.contains(&symptom.without_message()));
+        let (_, judgement) = stored::judged(run)?;
+        let own = judgement.anomalies().filter(|anomaly| self.anomalies.includes(anomaly));
+        let symptoms = own.map(Symptom::new).collect_set();
         let is_vague = |it: &BugCause| matches!(it, BugCause::Faults(_) | BugCause::Undetermined);
         let is_same = |bug: &&RecordedBug| {
             // The test of a known bug that failed to explain the anomaly is that of another bug.

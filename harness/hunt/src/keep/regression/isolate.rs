@@ -3,12 +3,14 @@
 use std::time::Duration;
 
 use danso_runner::run::repeat::Frequency;
-use danso_runner::shrink::schedule::Recurrence;
+use danso_runner::shrink::deadline::Deadline;
+use danso_runner::shrink::schedule::{FEW_FAULTS, Recurrence};
 use danso_runner::shrink::sequence::without_points;
 use danso_runner::shrink::settings::Relevance;
 use danso_vocab::{Plan, Schedule};
 
-use super::{CHAIN_CONFIRMATIONS, Effort, ROUNDS, Regression, is_reliable, round_time};
+use super::reruns::UNTRIED;
+use super::{CHAIN_CONFIRMATIONS, Effort, MAX_LOAD, ROUNDS, Regression, is_reliable, round_time};
 use crate::experiment::site::{Experiment, PointAction, Reach, Role, Site, Situation};
 use crate::experiment::{AGAIN, Suspect, chain, conditions};
 use crate::keep::reproducer::Reproducer;
@@ -19,6 +21,14 @@ const LIKELY_SUSPECTS: usize = 3;
 const QUICK: Duration = Duration::from_secs(1);
 /// The rounds of a held call. A race that shows in one of five is then missed in one run of 200.
 const RACE_ROUNDS: u32 = 24;
+/// The time that all rounds of a sequence may take at first, and those of a race.
+const ROUNDS_TIME: Duration = Duration::from_secs(30);
+const RACE_TIME: Duration = Duration::from_secs(60);
+
+/// Whether it has a fault at a file operation.
+pub(super) fn is_at_file(suspect: &Suspect) -> bool {
+    suspect.experiment.as_ref().is_some_and(|it| !it.site.point.is_request())
+}
 
 /// Whether it holds a call that is frequent enough for many rounds.
 fn is_race(suspect: &Suspect) -> bool {
@@ -26,7 +36,20 @@ fn is_race(suspect: &Suspect) -> bool {
 }
 
 fn rounds(suspect: &Suspect) -> u32 {
-    if is_race(suspect) { RACE_ROUNDS } else { ROUNDS[usize::from(suspect.took <= QUICK)] }
+    if is_race(suspect) {
+        return fitting(RACE_ROUNDS, suspect, RACE_TIME);
+    }
+    fitting(ROUNDS[usize::from(suspect.took <= QUICK)], suspect, ROUNDS_TIME)
+}
+
+/// As many of these rounds as fit into this time, and at least one. Each round of a fault at a file
+/// operation lets other writes survive, so it keeps them all.
+fn fitting(rounds: u32, suspect: &Suspect, time: Duration) -> u32 {
+    if is_at_file(suspect) {
+        return rounds;
+    }
+    let most = time.as_millis() / suspect.took.as_millis().max(1);
+    rounds.min(u32::try_from(most).unwrap_or(u32::MAX)).max(1)
 }
 
 /// The round with only the power failure that followed the fault of a suspect, and its experiment.
@@ -41,11 +64,21 @@ fn second_fault(round: &Plan, suspect: &Suspect) -> Option<(Plan, Experiment)> {
 impl Regression {
     /// The test that repeats a sequence with which the anomaly recurs.
     pub(super) fn isolate(&self, effort: &Effort<'_>) -> anyhow::Result<Option<Reproducer>> {
-        let (likely, others) = self.suspects.split_at(self.suspects.len().min(LIKELY_SUSPECTS));
-        for suspect in likely {
-            if self.recurs_with(std::slice::from_ref(suspect), effort)? {
-                return self.test_of(suspect, effort);
+        let had_short_deadline = effort.has_short_deadline();
+        match self.search_suspects(effort)? {
+            None if had_short_deadline && !effort.has_short_deadline() => {
+                self.search_suspects(effort)
             }
+            test => Ok(test),
+        }
+    }
+
+    fn search_suspects(&self, effort: &Effort<'_>) -> anyhow::Result<Option<Reproducer>> {
+        let count = self.suspects.len().min(LIKELY_SUSPECTS * effort.clusters);
+        let (likely, others) = self.suspects.split_at(count);
+        let alone = Vec::from_iter(likely.iter().map(|suspect| self.repeated(suspect)));
+        if let Some(position) = self.first_recurring(&alone, effort)? {
+            return self.test_of(&likely[position], effort);
         }
         let mut rest = others;
         while !rest.is_empty() {
@@ -64,12 +97,12 @@ impl Regression {
         &self,
         effort: &Effort<'_>,
     ) -> anyhow::Result<Option<Reproducer>> {
-        for (plan, purpose) in self.at_calls.iter().take_while(|_| !effort.is_over()) {
-            let (shown, observed) = self.shown(plan, self.live, effort)?;
-            if shown.is_disjoint(&self.names) {
+        for (plan, purpose) in self.at_calls.iter().filter(|(plan, _)| effort.may_try(plan)) {
+            let rerun = self.run_once(plan, self.live, Deadline::Shortened, effort)?;
+            if !rerun.has_recurred {
                 continue;
             }
-            let mut suspects = purpose.suspects(&observed, &self.names);
+            let mut suspects = purpose.suspects(&rerun.observed, &self.names);
             suspects.truncate(LIKELY_SUSPECTS);
             let other = Regression { run: None, plan: plan.clone(), suspects, ..self.clone() };
             if let Some(test) = other.isolate(effort)? {
@@ -92,8 +125,35 @@ impl Regression {
 
     fn recurs_with(&self, suspects: &[Suspect], effort: &Effort<'_>) -> anyhow::Result<bool> {
         let rounds = if let [suspect] = suspects { rounds(suspect) } else { 1 };
-        Ok(self.recurs(&chain::repeat(&self.round(suspects), rounds), effort)?
-            == Recurrence::Recurs)
+        Ok(self.probe(&chain::repeat(&self.round(suspects), rounds), effort)? == Recurrence::Recurs)
+    }
+
+    /// The number of rounds for the test of a sequence, and how often the anomaly recurs with these.
+    /// A test with few faults is preferred if it fails every time.
+    fn confirm_rounds(
+        &self,
+        suspect: &Suspect,
+        round: &Plan,
+        rounds: u32,
+        effort: &Effort<'_>,
+    ) -> anyhow::Result<(u32, Frequency)> {
+        let few = (FEW_FAULTS / round.schedule.injections.len().max(1)).max(1) as u32;
+        if few < rounds && !is_at_file(suspect) {
+            let plan = chain::repeat(round, few);
+            let rate = self.count_until(1, &plan, UNTRIED, effort.confirmations(), effort)?;
+            if rate.found > 0 && (rate.found == rate.of || effort.is_over()) {
+                return Ok((few, rate));
+            }
+        }
+        let known = effort.known_rate(&chain::repeat(round, rounds));
+        let rate = self.confirm(round, rounds, known, CHAIN_CONFIRMATIONS, effort)?;
+        let more = if rounds < ROUNDS[1] { ROUNDS[1] } else { rounds * 2 };
+        let more = fitting(more, suspect, MAX_LOAD);
+        if rate.found == 0 || rate.found == rate.of || more <= rounds {
+            return Ok((rounds, rate));
+        }
+        let again = self.confirm(round, more, UNTRIED, CHAIN_CONFIRMATIONS, effort)?;
+        Ok(if again.found > 0 { (more, again) } else { (rounds, rate) })
     }
 
     /// The test of a sequence with which the anomaly has just recurred.
@@ -102,7 +162,7 @@ impl Regression {
         suspect: &Suspect,
         effort: &Effort<'_>,
     ) -> anyhow::Result<Option<Reproducer>> {
-        let (mut round, mut rounds) = (self.round(std::slice::from_ref(suspect)), rounds(suspect));
+        let (mut round, rounds) = (self.round(std::slice::from_ref(suspect)), rounds(suspect));
         let mut cause = suspect.experiment.clone();
         if let Some((alone, second)) = second_fault(&round, suspect)
             && self.recurs(&chain::repeat(&alone, rounds), effort)? == Recurrence::Recurs
@@ -127,12 +187,11 @@ impl Regression {
         {
             round = milder;
         }
-        let mut rate = self.confirm(&round, rounds, once, CHAIN_CONFIRMATIONS, effort)?;
-        if rate.found < rate.of && !effort.is_over() {
-            let none = Frequency { found: 0, of: 0 };
-            rounds = if rounds < ROUNDS[1] { ROUNDS[1] } else { rounds * 2 };
-            let again = self.confirm(&round, rounds, none, CHAIN_CONFIRMATIONS, effort)?;
-            rate = if again.of > 0 { again } else { rate };
+        let (rounds, mut rate) = self.confirm_rounds(suspect, &round, rounds, effort)?;
+        if rate.found == 0 {
+            // It has recurred only with the shortened deadline, so the search continues without that.
+            effort.reruns.borrow_mut().short_deadline = None;
+            return Ok(None);
         }
         if self.run.is_none() && !is_reliable(Some(rate)) {
             return Ok(None);

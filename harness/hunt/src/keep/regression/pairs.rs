@@ -1,10 +1,10 @@
 //! The test of an anomaly in a run of pairs.
 
 use danso_judge::plan::pairs::{self, REGRESSION_TIMES};
-use danso_runner::run::repeat::Frequency;
 use danso_runner::shrink::schedule::Recurrence;
 use danso_vocab::scenario::Pair;
 
+use super::reruns::UNTRIED;
 use super::{CHAIN_CONFIRMATIONS, Effort, Regression};
 use crate::keep::reproducer::Reproducer;
 
@@ -31,12 +31,12 @@ impl Regression {
         let runs = if pairs::is_serial(&self.plan) { 1 } else { CHAIN_CONFIRMATIONS };
         let confirmed = |times| {
             let plan = pairs::only(&self.plan, suspects, times);
-            anyhow::Ok((self.count(&plan, Frequency { found: 0, of: 0 }, runs, effort)?, plan))
+            anyhow::Ok((self.count(&plan, UNTRIED, runs, effort)?, plan))
         };
         let (rate, plan) = match confirmed(REGRESSION_TIMES)? {
             (rate, _) if rate.found < rate.of => confirmed(REGRESSION_TIMES * 10)?,
             reliable => reliable,
         };
-        self.write(&plan, Some(rate).filter(|it| it.of > 0), None, effort)
+        self.write(&plan, Some(rate), None, effort)
     }
 }

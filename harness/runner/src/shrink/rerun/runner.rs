@@ -1,27 +1,33 @@
 //! [`Runner`]: runs ever smaller plans, and confirms the smallest.
 
-use std::collections::BTreeSet;
+mod confirm;
+
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
-use danso_engine::nemesis::Trigger;
 use danso_engine::record::progress::Interrupt;
 use danso_record::Anomaly;
 use danso_record::explanation::Explanation;
 use danso_vocab::compact::CompactCollect;
-use danso_vocab::stored::{Rules, RunOptions};
 use danso_vocab::{History, Plan};
 
+pub(super) use self::confirm::{Confirmed, Shrunk};
 use crate::check::load;
-use crate::common::observer::Observer;
+use crate::common::observer::{Observer, Silent};
 use crate::plan::settings;
-use crate::run::repeat::{Attempt, Frequency, Repeat};
-use crate::run::stored;
-use crate::shrink::schedule::{FEW_FAULTS, Recurrence, Reductions, described, guesses, minimize};
+use crate::run::repeat::{Attempt, Repeat, in_parallel};
+use crate::shrink::deadline::{self, Deadline};
+use crate::shrink::others::OtherRuns;
+use crate::shrink::schedule::{
+    FEW_FAULTS, Recurrence, Reductions, described, guesses, minimize, single_faults,
+};
 use crate::shrink::sequence;
 use crate::shrink::settings::{Relevance, to_defaults};
-use crate::shrink::summary::ShrinkSummary;
+use crate::shrink::sought::Sought;
+
+/// For each cluster, so many single faults are tried before the first plan with several.
+const FIRST_SINGLE_FAULTS: usize = 3;
 
 /// How often and how long plans are run.
 #[derive(Clone, Copy)]
@@ -29,6 +35,8 @@ pub(super) struct SearchLimits {
     pub(super) began: Instant,
     /// Runs of each plan.
     pub(super) tries: u32,
+    /// Clusters that run at once.
+    pub(super) jobs: u32,
     /// The time limit of the search; the confirmation follows.
     pub(super) budget: Duration,
     /// The time after which no run starts.
@@ -42,14 +50,21 @@ impl SearchLimits {
         let latest = self.time_limit.map(|limit| self.began + limit * 2 / 3);
         latest.into_iter().fold(start + self.budget, Instant::min)
     }
+
+    /// Whether a run of this length ends within the time limit.
+    fn has_time(self, time: Duration) -> bool {
+        self.time_limit.is_none_or(|limit| self.began.elapsed() + time < limit)
+    }
 }
 
 /// Runs plans and looks for the anomaly.
 pub(super) struct Runner<'a> {
     limits: SearchLimits,
-    /// The rules of the search, if they are not those of the plan.
-    rerun_rules: Option<Rules>,
-    wanted: &'a BTreeSet<String>,
+    /// The deadline of the search, if it is not that of the test.
+    short_deadline: Option<Duration>,
+    /// How long a run with the deadline of the test waits in vain.
+    wait: Duration,
+    sought: &'a Sought,
     /// The number of runs in which the anomaly must recur.
     min_hits: u32,
     /// Whether a plan is given up if its first run lacks the anomaly. It may get another chance later.
@@ -61,27 +76,35 @@ pub(super) struct Runner<'a> {
     until: Instant,
     /// The plans that have been run, in their order.
     tried: Vec<Plan>,
-    /// The last run folder in which it recurred, and the anomalies found there.
-    recurred: Option<(PathBuf, BTreeSet<String>)>,
-    /// The plans with which it recurred, each smaller than the one before.
-    accepted: Vec<Plan>,
+    /// The last run folder of the search in which it recurred.
+    recurred: Option<PathBuf>,
+    /// The original plan, and those with which it recurred, each smaller than the one before. Each has
+    /// whether it would certainly have done so with the deadline of the test.
+    accepted: Vec<(Plan, bool)>,
+    /// Those for which that is not certain.
+    uncertain: Vec<Plan>,
+    /// The last plan of the search that has shown it in a run with the deadline of the test.
+    verified: Option<Confirmed>,
     /// The plans that failed their confirmation.
     too_rare: Vec<Plan>,
+    confirmations: u32,
+    pub(super) others: OtherRuns,
 }
 
 impl<'a> Runner<'a> {
     pub(super) fn new(
         limits: SearchLimits,
-        rerun_rules: Option<Rules>,
-        wanted: &'a BTreeSet<String>,
+        short_deadline: Option<Duration>,
+        sought: &'a Sought,
         out: &'a Path,
         interrupt: &'a Interrupt,
         observer: &'a dyn Observer,
     ) -> Runner<'a> {
         Runner {
             limits,
-            rerun_rules,
-            wanted,
+            short_deadline,
+            wait: Duration::ZERO,
+            sought,
             min_hits: limits.tries,
             needs_first_hit: false,
             out,
@@ -91,7 +114,11 @@ impl<'a> Runner<'a> {
             tried: Vec::new(),
             recurred: None,
             accepted: Vec::new(),
+            uncertain: Vec::new(),
+            verified: None,
             too_rare: Vec::new(),
+            confirmations: 0,
+            others: OtherRuns::default(),
         }
     }
 
@@ -100,16 +127,17 @@ impl<'a> Runner<'a> {
     pub(super) fn smallest(
         &mut self,
         plan: &Plan,
-        explanation: Option<&Explanation>,
+        explanation: &Explanation,
     ) -> anyhow::Result<Option<(Plan, Relevance)>> {
+        self.wait = self.short_deadline.and(deadline::of_plan(plan)).unwrap_or_default();
+        self.accepted.push((plan.clone(), true));
         let guess = self.guess(plan, explanation)?;
-        // Without the time to find out, the plan of the run is still a test.
-        if guess.is_none() && !self.begin(plan)? && !self.is_late() {
+        self.until = self.limits.search_end(Instant::now());
+        if guess.is_none() && self.begin(plan)? == Recurrence::Gone {
             return Ok(None);
         }
         self.until = self.limits.search_end(Instant::now());
-        let at =
-            self.recurred.as_ref().and_then(|(folder, names)| first_anomaly_time(folder, names));
+        let at = self.recurred.as_ref().and_then(|folder| first_anomaly_time(folder, self.sought));
         let (smallest, relevance) = match guess {
             Some(guess) if guess.schedule.injections.len() > FEW_FAULTS => {
                 let fewer =
@@ -123,41 +151,6 @@ impl<'a> Runner<'a> {
         Ok(Some((smallest, relevance)))
     }
 
-    /// Chooses the plan of the test: the confirmed one, or else `plan`, which is that of `run`.
-    pub(super) fn conclude(
-        self,
-        run: &Path,
-        plan: Plan,
-        mut confirmed: Confirmed,
-        mut relevance: Relevance,
-    ) -> anyhow::Result<Shrunk> {
-        let is_whole = confirmed.plan == plan;
-        let summary = ShrinkSummary { rate: confirmed.rate, settings: None, run: None, is_whole };
-        // What the reruns lacked may only have been late.
-        if self.rerun_rules.is_some() && confirmed.folder.is_none() {
-            self.observer
-                .message("no run with the whole deadline confirmed it: keeping the original plan");
-            relevance = Relevance::new(&plan);
-            confirmed = Confirmed { plan, rate: None, folder: Some(run.to_owned()) };
-        }
-        // If a single run is all the evidence, the faults that it did not reach played no part.
-        if is_whole && confirmed.rate.is_none_or(|rate| rate.of <= 1) {
-            remove_unreached_faults(
-                &mut confirmed.plan,
-                confirmed.folder.as_deref().unwrap_or(run),
-            )?;
-        }
-        relevance.disregard(&self.too_rare);
-        let last_recurrence = self.recurred.map(|(folder, _)| folder);
-        let witness =
-            confirmed.folder.clone().or(last_recurrence).unwrap_or_else(|| run.to_owned());
-        Ok(Shrunk { confirmed, witness, relevance, summary })
-    }
-
-    fn is_late(&self) -> bool {
-        self.limits.time_limit.is_some_and(|limit| self.limits.began.elapsed() >= limit)
-    }
-
     /// Why no further plan is tried.
     fn over(&self) -> Option<&'static str> {
         if self.interrupt.raised().is_some() {
@@ -166,34 +159,72 @@ impl<'a> Runner<'a> {
         (Instant::now() >= self.until).then_some("the budget is spent: the best so far")
     }
 
-    /// The first of the short plans that an explanation suggests with which the anomaly mostly recurs.
-    fn guess(
-        &mut self,
-        plan: &Plan,
-        explanation: Option<&Explanation>,
-    ) -> anyhow::Result<Option<Plan>> {
+    /// Whether the search may run this plan, so that the confirmation can still begin afterwards.
+    fn may_try(&self, plan: &Plan) -> bool {
+        let wait = self.short_deadline.unwrap_or(self.wait);
+        self.over().is_none() && self.limits.has_time(deadline::least_time(plan, wait))
+    }
+
+    /// The first short plan with which the anomaly mostly recurs: a single fault, or some of those
+    /// that its explanation suggests.
+    fn guess(&mut self, plan: &Plan, explanation: &Explanation) -> anyhow::Result<Option<Plan>> {
         self.min_hits = self.limits.tries / 2 + 1;
-        let all = explanation.map(|it| guesses(plan, it)).unwrap_or_default();
+        let jobs = self.limits.jobs as usize;
+        let singles = single_faults(plan, explanation);
+        let (first, last) = singles.split_at(singles.len().min(FIRST_SINGLE_FAULTS * jobs));
+        let suggested = guesses(plan, explanation);
+        let mut all = first.to_vec();
+        all.extend(suggested.iter().filter(|guess| !first.contains(guess)).cloned());
         // Each gets one run before any gets a second.
-        for guess in (0..self.limits.tries.div_ceil(2)).flat_map(|_| all.clone()) {
-            if self.quick_answer(&guess)? == Recurrence::Recurs {
-                // The confirmation may revert this step too.
-                self.accepted.insert(0, plan.clone());
-                return Ok(Some(guess));
+        all.extend((1..self.limits.tries.div_ceil(2)).flat_map(|_| suggested.clone()));
+        all.extend(last.iter().filter(|single| !suggested.contains(single)).cloned());
+        for batch in all.chunks(jobs) {
+            for guess in self.promising(batch)? {
+                if self.quick_answer(guess)? == Recurrence::Recurs {
+                    return Ok(Some(guess.clone()));
+                }
             }
         }
         Ok(None)
     }
 
-    /// Runs the plan unchanged; returns whether the anomaly recurs at all. Its frequency determines
-    /// the requirement for smaller plans: one that shows it by chance would mislead the search.
-    fn begin(&mut self, plan: &Plan) -> anyhow::Result<bool> {
-        if self.is_late() {
-            return Ok(false);
+    /// Runs several plans at once, and leaves out those that lack the anomaly.
+    fn promising<'p>(&mut self, plans: &'p [Plan]) -> anyhow::Result<Vec<&'p Plan>> {
+        let plans = Vec::from_iter(plans.iter().filter(|plan| self.may_try(plan)));
+        if plans.len() < 2 {
+            return Ok(plans);
+        }
+        let since = Instant::now();
+        let outs = Vec::from_iter((0..plans.len()).map(|later| self.folder(later)));
+        let (short_deadline, interrupt) = (self.short_deadline, self.interrupt);
+        let results = in_parallel(plans.iter().zip(&outs), |(plan, out)| {
+            let plan = &deadline::with_deadline(plan, short_deadline);
+            Repeat { plan, times: 1, jobs: 1, out, interrupt, observer: &Silent }
+                .run(|_| {}, |_| false)
+        })?;
+        let mut promising = Vec::new();
+        for ((plan, out), attempts) in plans.into_iter().zip(&outs).zip(results) {
+            self.report(plan, &attempts, since);
+            self.forget(out);
+            promising.extend(attempts.iter().any(|attempt| self.is_hit(attempt)).then_some(plan));
+        }
+        Ok(promising)
+    }
+
+    /// Runs the plan unchanged. The frequency of its anomaly determines the requirement for smaller
+    /// plans: one that shows it by chance would mislead the search.
+    fn begin(&mut self, plan: &Plan) -> anyhow::Result<Recurrence> {
+        if !self.may_try(plan) {
+            return Ok(Recurrence::Over);
         }
         let found = self.tried(plan, true)?;
         self.min_hits = found.clamp(1, self.limits.tries / 2 + 1);
-        Ok(found > 0)
+        Ok(match found {
+            // Without the time to find out, the plan of the run is still a test.
+            0 if self.is_late() => Recurrence::Over,
+            0 => Recurrence::Gone,
+            _ => Recurrence::Recurs,
+        })
     }
 
     /// The smallest plan, and which of its settings matter. These are tried as soon as runs are
@@ -228,76 +259,132 @@ impl<'a> Runner<'a> {
     }
 
     fn answer(&mut self, plan: &Plan) -> anyhow::Result<Recurrence> {
-        if self.over().is_some() {
+        if !self.may_try(plan) {
             return Ok(Recurrence::Over);
         }
-        let found = self.tried(plan, false)?;
-        Ok(match found >= self.min_hits {
-            true => Recurrence::Recurs,
-            false if self.interrupt.raised().is_some() || self.is_late() => Recurrence::Over,
-            false => Recurrence::Gone,
-        })
+        if self.tried(plan, false)? < self.min_hits {
+            let is_over = self.interrupt.raised().is_some() || self.is_late();
+            return Ok(if is_over { Recurrence::Over } else { Recurrence::Gone });
+        }
+        if self.needs_verification(plan) {
+            self.accepted.pop();
+            if !self.verify(plan)? {
+                return Ok(Recurrence::Gone);
+            }
+            self.accepted.push((plan.clone(), true));
+        }
+        Ok(Recurrence::Recurs)
+    }
+
+    /// Whether a plan that was just accepted is to run once with the deadline of the test. The choice of
+    /// the few faults matters most, and all later steps rely on it.
+    fn needs_verification(&self, plan: &Plan) -> bool {
+        let count = |plan: &Plan| plan.schedule.injections.len();
+        let before = self.verified.as_ref().map_or(&self.accepted[0].0, |it| &it.plan);
+        self.accepted.last().is_some_and(|(_, is_certain)| !is_certain)
+            && count(plan) <= FEW_FAULTS
+            && count(plan) < count(before)
+            && self.interrupt.raised().is_none()
+            && self.limits.has_time(Duration::ZERO)
+    }
+
+    /// Whether only the time of the confirmation is left.
+    fn is_late(&self) -> bool {
+        self.limits.time_limit.is_some_and(|limit| self.limits.began.elapsed() >= limit * 2 / 3)
+    }
+
+    /// The folder for the runs of the next plan, or of a later one.
+    fn folder(&self, later: usize) -> PathBuf {
+        self.out.join(format!("plan-{}", self.tried.len() + 1 + later))
+    }
+
+    fn repeat<'r>(&'r self, plan: &'r Plan, times: u32, out: &'r Path) -> Repeat<'r> {
+        let Runner { interrupt, observer, .. } = *self;
+        Repeat { plan, times, jobs: self.limits.jobs, out, interrupt, observer }
+    }
+
+    fn is_hit(&self, attempt: &Attempt) -> bool {
+        attempt.ended.judgement.as_ref().is_some_and(|it| self.sought.is_shown_by(it))
+    }
+
+    fn deadline(&self) -> Deadline {
+        if self.short_deadline.is_some() { Deadline::Shortened } else { Deadline::Real }
     }
 
     /// The number of tries of a plan in which the anomaly recurs: of `all`, or of as many as are
     /// needed to decide whether that is often enough.
     fn tried(&mut self, plan: &Plan, all: bool) -> anyhow::Result<u32> {
-        let out = self.out.join(format!("plan-{}", self.tried.len() + 1));
-        let (tries, interrupt) = (self.limits.tries, self.interrupt);
-        let mut rerun = plan.clone();
-        if let Some(rules) = self.rerun_rules {
-            RunOptions::edit(&mut rerun.target.options, |options| options.rules = Some(rules));
-        }
-        let repeat = Repeat {
-            plan: &rerun,
-            times: tries,
-            jobs: 1,
-            out: &out,
-            interrupt,
-            observer: self.observer,
-        };
+        let (out, tries) = (self.folder(0), self.limits.tries);
+        let rerun = deadline::with_deadline(plan, self.short_deadline);
         let since = Instant::now();
-        let found = |attempt: &Attempt| !attempt.anomalies().is_disjoint(self.wanted);
         let (hits, misses) = (AtomicU32::new(0), AtomicU32::new(0));
-        let attempts = repeat.run(
-            |_| {},
-            |attempt| {
-                let counted = if found(attempt) { &hits } else { &misses };
-                counted.fetch_add(1, Ordering::Relaxed);
-                let reported = hits.load(Ordering::Relaxed) >= self.min_hits
-                    || misses.load(Ordering::Relaxed) > tries - self.min_hits
-                    || self.needs_first_hit && hits.load(Ordering::Relaxed) == 0;
-                reported && !all || self.is_late()
-            },
-        )?;
-        let hit: Vec<&Attempt> = attempts.iter().filter(|attempt| found(attempt)).collect();
+        let is_decided = |attempt: &Attempt| {
+            let counted = if self.is_hit(attempt) { &hits } else { &misses };
+            counted.fetch_add(1, Ordering::Relaxed);
+            let hits = hits.load(Ordering::Relaxed);
+            let is_known = hits >= self.min_hits
+                || misses.load(Ordering::Relaxed) > tries - self.min_hits
+                || self.needs_first_hit && hits == 0;
+            // A plan that has shown the anomaly may use some of the time of the confirmation.
+            let is_late = if hits > 0 && !all {
+                !self.limits.has_time(attempt.ended.took)
+            } else {
+                self.is_late()
+            };
+            is_known && !all || is_late
+        };
+        let attempts = self.repeat(&rerun, tries, &out).run(|_| {}, is_decided)?;
+        self.report(plan, &attempts, since);
+        let hits = Vec::from_iter(attempts.iter().filter(|attempt| self.is_hit(attempt)));
+        let often = hits.len() as u32;
+        let folder = hits.first().and_then(|hit| hit.ended.folder.clone());
+        let Some(folder) = folder.filter(|_| often >= self.min_hits || all) else {
+            self.forget(&out);
+            return Ok(often);
+        };
+        if let Some(before) = self.recurred.replace(folder) {
+            self.forget(&before);
+        }
+        if !all {
+            let judgements = hits.iter().filter_map(|hit| hit.ended.judgement.as_ref());
+            let mut certain =
+                judgements.flat_map(|it| deadline::certain_anomalies(it, self.deadline()));
+            let is_certain = certain.any(|anomaly| self.sought.includes(anomaly));
+            self.uncertain.extend((!is_certain).then(|| plan.clone()));
+            self.accepted.push((plan.clone(), is_certain));
+        }
+        Ok(often)
+    }
+
+    /// Prints what the runs of a plan have shown, and keeps those with other anomalies.
+    fn report(&mut self, plan: &Plan, attempts: &[Attempt], since: Instant) {
         let (mut what, runs) = (described(plan), attempts.len());
         what.extend(settings::described(plan).map(|settings| format!(", {settings}")));
         let took = since.elapsed().as_secs_f64();
-        let names: BTreeSet<String> = hit.iter().flat_map(|hit| hit.anomalies()).collect_set();
-        let recurring: Vec<&str> = names.intersection(self.wanted).map(String::as_str).collect();
+        let judgements = attempts.iter().filter_map(|attempt| attempt.ended.judgement.as_ref());
+        let recurring =
+            judgements.flat_map(|it| it.anomalies()).filter(|it| self.sought.includes(it));
+        let names = Vec::from_iter(recurring.map(|anomaly| &*anomaly.name).collect_set());
         // A plan that cannot be run does not show the anomaly either; but if none can be run, the
         // user must be notified.
         let lost = attempts.iter().find(|attempt| attempt.ended.judgement.is_none());
         let why = lost.and_then(|attempt| attempt.ended.output.lines().last());
         let why = why.map_or_else(String::new, |why| format!("; {why}"));
-        let often = hit.len() as u32;
-        let word = if recurring.is_empty() { "gone".to_owned() } else { recurring.join(", ") };
+        let often = attempts.iter().filter(|attempt| self.is_hit(attempt)).count();
+        let word = if names.is_empty() { "gone".to_owned() } else { names.join(", ") };
         let again = if self.tried.contains(plan) { "again " } else { "" };
-        self.tried.push(plan.clone());
         self.observer
             .message(&format!("  {again}{what}: {word}, {often} of {runs} ({took:.1} s){why}"));
-        let folder = hit.first().and_then(|hit| hit.ended.folder.clone());
-        match folder.filter(|_| often >= self.min_hits || all) {
-            Some(folder) => {
-                if let Some((before, _)) = self.recurred.replace((folder, names)) {
-                    self.forget(&before);
-                }
-                self.accepted.push(plan.clone());
+        self.tried.push(plan.clone());
+        self.keep_others(attempts, self.deadline());
+    }
+
+    fn keep_others(&mut self, attempts: &[Attempt], deadline: Deadline) {
+        for Attempt { ended, .. } in attempts {
+            if let (Some(folder), Some(judgement)) = (&ended.folder, &ended.judgement) {
+                self.others.add(folder, judgement, deadline, self.sought);
             }
-            None => self.forget(&out),
         }
-        Ok(often)
     }
 
     /// Removes run folders that are no longer needed.
@@ -308,108 +395,19 @@ impl<'a> Runner<'a> {
         };
         // The folder of the plan they belong to.
         let plan = folder.ancestors().find(|above| above.parent() == Some(&out));
+        let plan = plan.filter(|plan| !self.others.has_run_in(plan));
         if let Some(Err(error)) = plan.map(std::fs::remove_dir_all) {
             self.observer
                 .notice(&format!("note: {}: {error}: remove it by hand", folder.display()));
         }
     }
-
-    /// How often the smallest plan shows the anomaly, and a run in which it did. If that is too
-    /// rare for a test, the last steps are reverted.
-    pub(super) fn confirm(&mut self, smallest: Plan, times: u32) -> anyhow::Result<Confirmed> {
-        let mut best = Confirmed { plan: smallest, rate: None, folder: None };
-        self.accepted.pop_if(|last| *last == best.plan);
-        let mut candidate = best.plan.clone();
-        for step in 0..=MAX_REVERTED_STEPS {
-            let Some((rate, folder)) = self.confirmed(&candidate, times, step)? else { break };
-            self.observer.message(&format!("recurs in   {rate}: {}", described(&candidate)));
-            if best.rate.is_none_or(|before| before.share() < rate.share()) {
-                best = Confirmed { plan: candidate.clone(), rate: Some(rate), folder };
-            }
-            if rate.found * 2 >= rate.of {
-                break;
-            }
-            self.too_rare.push(candidate);
-            let Some(before) = self.accepted.pop() else { break };
-            self.observer.message("that is too rare for a test: reverting the last step");
-            candidate = before;
-        }
-        Ok(best)
-    }
-
-    /// How often a plan shows the anomaly, and a run in which it did; `None` if interrupted or
-    /// out of time.
-    fn confirmed(
-        &self,
-        plan: &Plan,
-        times: u32,
-        step: usize,
-    ) -> anyhow::Result<Option<(Frequency, Option<PathBuf>)>> {
-        if self.interrupt.raised().is_some() || self.is_late() {
-            return Ok(None);
-        }
-        let out = self.out.join(format!("confirmed-{}", step + 1));
-        let repeat = Repeat {
-            plan,
-            times,
-            jobs: 1,
-            out: &out,
-            interrupt: self.interrupt,
-            observer: self.observer,
-        };
-        let found = |names: &BTreeSet<String>| !names.is_disjoint(self.wanted);
-        let shown = |attempt: &Attempt| {
-            let word = if found(&attempt.anomalies()) { "recurred" } else { "gone" };
-            self.observer
-                .message(&format!("  confirming, run {} of {times}: {word}", attempt.number));
-        };
-        let attempts = repeat.run(shown, |_| self.is_late())?;
-        let counted = attempts.iter().filter(|attempt| attempt.ended.judgement.is_some());
-        let hits = || attempts.iter().filter(|attempt| found(&attempt.anomalies()));
-        let rate = Frequency { found: hits().count() as u32, of: counted.count() as u32 };
-        Ok(Some((rate, hits().find_map(|attempt| attempt.ended.folder.clone()))))
-    }
-}
-
-/// A plan that has been tried often enough.
-pub(super) struct Confirmed {
-    pub(super) plan: Plan,
-    /// `None` if there was no time to count.
-    pub(super) rate: Option<Frequency>,
-    /// A run folder in which the anomaly recurred.
-    pub(super) folder: Option<PathBuf>,
-}
-
-/// The result of shrinking.
-pub(super) struct Shrunk {
-    pub(super) confirmed: Confirmed,
-    /// The run folder that best shows the anomaly.
-    pub(super) witness: PathBuf,
-    pub(super) relevance: Relevance,
-    pub(super) summary: ShrinkSummary,
-}
-
-/// The maximum number of steps that are reverted.
-const MAX_REVERTED_STEPS: usize = 5;
-
-/// Removes the faults that follow the last one that began in this run, if all have fixed times.
-fn remove_unreached_faults(plan: &mut Plan, run: &Path) -> anyhow::Result<()> {
-    let injections = &mut plan.schedule.injections;
-    if let (_, Some(judgement)) = stored::read(run)?
-        && let Some(last) = judgement.faults.iter().rposition(|fault| fault.start.is_some())
-        && injections.iter().all(|injection| Trigger::from_fault(&injection.fault).is_timed())
-    {
-        injections.truncate(last + 1);
-    }
-    Ok(())
 }
 
 /// When the first of the anomalies was complete, according to the history of a run.
-fn first_anomaly_time(folder: &Path, wanted: &BTreeSet<String>) -> Option<Duration> {
+fn first_anomaly_time(folder: &Path, sought: &Sought) -> Option<Duration> {
     let loaded = load::load_run(folder).ok()?;
     let judgement = loaded.judgement.as_ref()?;
-    let all = judgement.anomalies();
-    let named = all.filter(|anomaly| wanted.contains(&*anomaly.name));
+    let named = judgement.anomalies().filter(|anomaly| sought.includes(anomaly));
     named.filter_map(|anomaly| ended(anomaly, &loaded.history)).min()
 }
 
