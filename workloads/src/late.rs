@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use danso_vocab::time::parse_duration;
 use danso_vocab::{Params, Value};
 
 pub use crate::closing_round::Round;
@@ -44,6 +45,21 @@ pub fn bound(workload: &str) -> Option<(&'static str, Value)> {
         custom::NAME => Some(("settle", "0s".into())),
         _ => None,
     }
+}
+
+/// That parameter and its time, if these parameters have it and effects could be late without it.
+#[doc(hidden)]
+pub fn given_bound(
+    workload: &str,
+    params: &BTreeMap<String, Value>,
+) -> Option<(&'static str, Duration)> {
+    let (name, _) = repetition(workload, params).and(bound(workload))?;
+    let time = match params.get(name)? {
+        Value::Int(seconds) if name == "patience" => Duration::from_secs(seconds.unsigned_abs()),
+        Value::Int(millis) => Duration::from_millis(millis.unsigned_abs()),
+        text => parse_duration(text.str()?).ok()?,
+    };
+    Some((name, time))
 }
 
 /// `None` if the effects of a workload with these parameters must not be late.

@@ -3,4 +3,5 @@
 pub(crate) mod required;
 pub(crate) mod scheduler;
 pub(crate) mod search;
+pub(crate) mod single_outages;
 pub(crate) mod strategy;

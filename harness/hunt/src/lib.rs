@@ -9,9 +9,9 @@
 //! | module | job |
 //! | --- | --- |
 //! | `system/` | has the tests and their settings, and draws plans |
-//! | `choose/` | `search.rs` asks the strategies for the runs in the queue of `required.rs`, such as those of the first pass, and then in the order that `scheduler.rs` derives from its table of shares |
+//! | `choose/` | `search.rs` asks the strategies for the runs in the queue of `required.rs`, such as those of the first pass, and then in the order that `scheduler.rs` derives from its table of shares. `single_outages.rs` proposes the runs that wait beside these |
 //! | `experiment/` | what the strategies share: `sequence.rs` turns an experiment into injections, and `observe.rs` reads what became of it |
-//! | `run/` | performs a run; `verdict.rs` counts it by its stored judgement |
+//! | `run/` | performs a run; `jobs.rs` and `waiting.rs` decide how many at once; `verdict.rs` counts it by its stored judgement |
 //! | `assess/` | decides the verdict, in pure code: findings, known bugs, doubts, and the faults that the test names |
 //! | `keep/` | the corpus, in which `tally.rs` counts what was tried; a test of each finding (`regression.rs`); the cause of a doubt (`narrow.rs`). `recorded.rs` reads regression tests as bugs, and `focus.rs` gives their points separate runs |
 //! | `runner/` | reports events to `assess/`, and performs its actions |
@@ -25,6 +25,8 @@
 //! | `calls/` | faults at calls between services |
 //! | `pairs.rs` | the pairs of operations with the fewest runs |
 //! | `replicas.rs` | a rotating majority, restarts while cut off, or actions over slow links |
+//! | `slow_restarts.rs` | a restart with a slow disk |
+//! | `dependencies.rs` | a fault of a service while its caller recovers from a kill |
 //!
 //! `tests.rs` simulates the choice of runs, and `assess/tests/` the verdict.
 
@@ -157,6 +159,7 @@ impl PreparedHunt {
             ..Hunt::default()
         };
         let mut search = PlanSearch::new(system, corpus, options.guided, seed, options.budget);
+        search.add_single_outages()?;
         search.has_known_bugs = !known.is_empty();
         Ok(PreparedHunt { options, run_dir, search, store, hunt, known })
     }

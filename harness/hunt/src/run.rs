@@ -2,8 +2,10 @@
 
 pub(crate) mod initial_data;
 pub(crate) mod jobs;
+mod memory;
 pub(crate) mod sometimes;
 pub(crate) mod verdict;
+pub(crate) mod waiting;
 
 use std::path::Path;
 use std::time::Duration;

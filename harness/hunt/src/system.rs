@@ -5,6 +5,7 @@ pub(crate) mod leader_outage;
 mod limits;
 pub(crate) mod mode;
 pub(crate) mod named;
+pub(crate) mod outage;
 mod power;
 pub(crate) mod selection;
 

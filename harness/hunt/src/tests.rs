@@ -2,6 +2,7 @@
 //! found at the end of the first run with an experiment that is known to show it.
 
 mod first_pass_calls;
+mod recoveries;
 mod services;
 
 use std::collections::{BTreeMap, BTreeSet};

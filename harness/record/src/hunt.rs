@@ -2,6 +2,7 @@
 //! hunt.json.
 
 mod calls;
+mod outages;
 mod points;
 
 use std::collections::BTreeMap;
@@ -12,6 +13,7 @@ use danso_vocab::codec::call_row::CallRow;
 
 use crate::explanation::Explanation;
 use crate::{Symptom, inert};
+pub use outages::{OutageTarget, SingleOutage, SingleOutages};
 pub use points::{CrashPoint, CrashPoints, PointExperiments};
 
 /// The folder in which a hunt, or a merged report, keeps copies of the new tests.
@@ -62,6 +64,8 @@ pub struct Hunt {
     pub crash_points: CrashPoints,
     /// The same for the calls between services.
     pub calls: CrashPoints,
+    /// The outages that get a run without other faults.
+    pub outages: SingleOutages,
     /// The pairs of operations.
     pub pairs: Vec<PairRuns>,
     /// The values of `hunt.exclude` in its tests.
@@ -324,6 +328,7 @@ impl Hunt {
             ("actions at calls not tried yet", count(self.calls.untried_pairs())),
             ("not seen", self.calls.unavailable.iter().map(|_| "calls between services").collect()),
             ("faults not tried", self.untried_faults.join(", ")),
+            ("single outages not tried yet", self.outages.untried()),
             ("experiments not tried", self.untried_strategies.join(", ")),
             ("time for the rest", rest),
             ("excluded", self.excluded.join(", ")),

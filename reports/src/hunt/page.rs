@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use danso_record::hunt::{Found, Hunt, PairRuns};
+use danso_record::hunt::{Found, Hunt, PairRuns, SingleOutage};
 use danso_record::{Symptom, inert};
 use danso_vocab::Verdict;
 use danso_vocab::compact::CompactCollect;
@@ -58,6 +58,12 @@ pub fn html(hunt: &Hunt) -> String {
                     (crate::layout::pairs(&Vec::from_iter(hunt.pairs.iter().map(|it| pair_row(hunt, it)))))
                 }
             }
+            @if !hunt.outages.0.is_empty() {
+                section #outages aria-labelledby="outages-title" {
+                    h2 #outages-title { "Single outages" }
+                    (crate::layout::pairs(&Vec::from_iter(hunt.outages.by_target().map(outage_row))))
+                }
+            }
             (calls::section(&hunt.calls))
             section #points aria-labelledby="points-title" {
                 h2 #points-title { "Crash points" }
@@ -93,6 +99,7 @@ fn overview(hunt: &Hunt) -> Markup {
     };
     let tried = vec![
         ("faults", hunt.fault_counts()),
+        ("single outages", hunt.outages.tried()),
         ("crash points", share(hunt.crash_points.tried(), hunt.crash_points.points.len())),
         ("calls between services", share(hunt.calls.tried(), hunt.calls.points.len())),
         ("pairs of operations", share(hunt.completed_pairs(), hunt.pairs.len())),
@@ -109,6 +116,17 @@ fn overview(hunt: &Hunt) -> Markup {
             }
         }
     }
+}
+
+/// The lengths that were tried at one target, and the others.
+fn outage_row(outages: &[SingleOutage]) -> (String, String) {
+    let lists =
+        [("tried", true), ("not tried", false)].into_iter().filter_map(|(title, is_tried)| {
+            let listed = outages.iter().filter(|outage| outage.is_tried == is_tried);
+            let lengths = Vec::from_iter(listed.map(|outage| format!("{:?}", outage.length)));
+            (!lengths.is_empty()).then(|| format!("{title}: {}", lengths.join(", ")))
+        });
+    (outages[0].target.to_string(), Vec::from_iter(lists).join("; "))
 }
 
 fn pair_row(hunt: &Hunt, runs: &PairRuns) -> (String, String) {

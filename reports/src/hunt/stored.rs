@@ -29,6 +29,7 @@ struct StoredHunt<'a> {
     faults: Vec<StoredFault<'a>>,
     crash_points: &'a CrashPoints,
     calls: &'a CrashPoints,
+    outages: Vec<StoredOutage<'a>>,
     pairs: &'a [PairRuns],
     excluded: &'a [String],
     failed_actions: &'a BTreeMap<String, String>,
@@ -63,6 +64,15 @@ struct StoredFault<'a> {
     kind: &'a str,
     lifetimes: &'a [u32],
     possible: &'a [bool],
+}
+
+#[derive(Serialize)]
+struct StoredOutage<'a> {
+    kind: &'a str,
+    role: &'a str,
+    all_nodes: bool,
+    length_ms: u128,
+    tried: bool,
 }
 
 #[derive(Serialize)]
@@ -129,6 +139,13 @@ pub fn write(hunt: &Hunt) -> Vec<u8> {
         lifetimes: &f.lifetimes,
         possible: &f.possible,
     });
+    let outages = hunt.outages.0.iter().map(|outage| StoredOutage {
+        kind: &outage.target.kind,
+        role: &outage.target.role,
+        all_nodes: outage.target.all_nodes,
+        length_ms: outage.length.as_millis(),
+        tried: outage.is_tried,
+    });
     let stored = StoredHunt {
         format: FORMAT,
         name: &hunt.name,
@@ -151,6 +168,7 @@ pub fn write(hunt: &Hunt) -> Vec<u8> {
         faults: faults.collect(),
         crash_points: &hunt.crash_points,
         calls: &hunt.calls,
+        outages: outages.collect(),
         pairs: &hunt.pairs,
         excluded: &hunt.excluded,
         failed_actions: &hunt.failed_actions,

@@ -17,6 +17,8 @@ use crate::terminal::{escape, is_verbose, say};
 const LINE_INTERVAL: Duration = Duration::from_secs(30);
 /// The maximum number of characters of a reason.
 const MAX_REASON_CHARS: usize = 400;
+/// The same for the single outages that were tried. The report lists all.
+const MAX_OUTAGE_CHARS: usize = 200;
 /// How many combinations of faults and roles are named.
 const MAX_NAMED: usize = 6;
 /// How many crash points are listed, and how many characters of each.
@@ -156,6 +158,7 @@ fn add_briefly(hunt: &Hunt, summary: &mut Summary) {
             kinds => format!("{} faults of {kinds} kinds", hunt.tried_faults.values().sum::<u32>()),
         };
         summary.add("tested", &format!("{}; {faults}", tried(hunt)));
+        summary.add("outages", &inert_line(&hunt.outages.tried(), MAX_OUTAGE_CHARS));
         for runs in hunt.undecided.iter().take(2) {
             summary.add(
                 "unknown",
@@ -224,6 +227,10 @@ fn details(hunt: &Hunt, root: &Path) {
     }
     for (i, line) in hunt.calls.pair_summaries().iter().enumerate() {
         say!("{:<12}{}", if i == 0 { "calls" } else { "" }, inert_line(line, MAX_REASON_CHARS));
+    }
+    let outages = hunt.outages.tried();
+    if !outages.is_empty() {
+        say!("outages     {}", inert_line(&outages, MAX_REASON_CHARS));
     }
     say!("coverage    {} points", hunt.behaviours());
     let (tried, of) = hunt.combinations();

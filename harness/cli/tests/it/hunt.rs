@@ -2,6 +2,7 @@
 
 mod findings;
 mod nights;
+mod recoveries;
 mod storage;
 
 use std::collections::BTreeSet;

@@ -66,6 +66,11 @@ impl RequiredRuns {
             .filter_map(|run| if let Required::FirstPass(kind) = run { Some(*kind) } else { None })
     }
 
+    /// The kind of the next run, if that belongs to the first pass.
+    pub(crate) fn next_of_first_pass(&self) -> Option<RunKind> {
+        if let Some(Required::FirstPass(kind)) = self.queue.front() { Some(*kind) } else { None }
+    }
+
     pub(crate) fn set_first_pass(&mut self, kinds: Vec<RunKind>) {
         self.queue.retain(|run| !matches!(run, Required::FirstPass(_)));
         kinds.into_iter().for_each(|kind| self.push(Required::FirstPass(kind)));

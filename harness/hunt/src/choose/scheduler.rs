@@ -24,7 +24,7 @@ pub(crate) enum Topology {
 
 /// Each strategy, its name, and its share in each [`Topology`]. Of two that are equally due, the
 /// earlier one comes first.
-const TABLE: [(RunKind, &str, [u32; 3]); 25] = [
+const TABLE: [(RunKind, &str, [u32; 3]); 28] = [
     (RunKind::NoFaults, "no faults", [1, 1, 1]),
     (RunKind::Calls(CallFaults::Messages), "lost and late messages", [1, 1, 32]),
     (RunKind::Pairs, "pairs of operations", [24, 24, 24]),
@@ -47,6 +47,10 @@ const TABLE: [(RunKind, &str, [u32; 3]); 25] = [
     (RunKind::Rotation, "rotating majority", [1, 24, 12]),
     (RunKind::Outages, "restarts while cut off", [1, 4, 2]),
     (RunKind::SlowActions, "actions over slow links", [1, 16, 6]),
+    (RunKind::SlowRestart, "restarts with a slow disk", [3, 6, 2]),
+    (RunKind::DependencyFault, "faults of dependencies in a recovery", [1, 2, 8]),
+    // They run beside the others, and so never have a gain here.
+    (RunKind::SingleOutage, "single outages", [1, 1, 1]),
     (RunKind::Calls(CallFaults::AtKnownBugs), "calls of known bugs", [1, 1, 1]),
     (RunKind::Calls(CallFaults::Mixed), "other faults at calls", [1, 1, 1]),
     (RunKind::EachFault, "each fault once", [1, 1, 1]),
@@ -143,6 +147,18 @@ impl Scheduler {
     /// The time of the runs of these kinds that have ended.
     pub(crate) fn time(&self, is_counted: impl Fn(RunKind) -> bool) -> Duration {
         self.0.iter().filter(|(kind, _)| is_counted(**kind)).map(|(_, account)| account.time).sum()
+    }
+
+    /// Whether the runs of these kinds have had less than this share of the time. Single outages do
+    /// not count, since they take none from the others.
+    pub(crate) fn has_had_less(&self, share: f64, is_counted: impl Fn(RunKind) -> bool) -> bool {
+        let (mut own, mut all) = (Duration::ZERO, Duration::ZERO);
+        for (kind, account) in self.0.iter().filter(|(kind, _)| **kind != RunKind::SingleOutage) {
+            let time = account.time + USUAL_RUN * account.running;
+            all += time;
+            own += if is_counted(*kind) { time } else { Duration::ZERO };
+        }
+        own < all.mul_f64(share)
     }
 
     pub(crate) fn begin(&mut self, strategy: RunKind) {

@@ -3,8 +3,9 @@
 //!
 //! A hunt begins with a run without faults, which finds calls and points. Then the *first pass*
 //! gives every allowed kind of fault a short turn at each role, and one short run to each strategy
-//! for calls, pairs and replicas. Tests of findings wait for this pass, unless the hunt is to end
-//! at one. A very short budget has no room for the pass.
+//! for calls, pairs, replicas and recoveries. Tests of findings wait for this pass, unless the hunt is to end
+//! at one. A very short budget has no room for the pass. That of a replicated store is long, so crash
+//! points get a share of it. Single outages run beside all this.
 //!
 //! The same seed and corpus give the same first schedule. Later ones also depend on what the runs
 //! show. `--guide random` is a baseline: it draws every schedule anew, and tries no points or
@@ -20,14 +21,18 @@ use danso_vocab::{Plan, Rng, point};
 
 use crate::choose::required::{Required, RequiredRuns};
 use crate::choose::scheduler::{self, Gain, Scheduler, Topology};
+use crate::choose::single_outages::SingleOutages;
 use crate::choose::strategy::calls::CallSearch;
+use crate::choose::strategy::dependencies::DependencyFaults;
 use crate::choose::strategy::each_fault::EachFault;
 use crate::choose::strategy::pairs::PairSearch;
 use crate::choose::strategy::points::Enumeration;
 use crate::choose::strategy::random::RandomSearch;
 use crate::choose::strategy::replicas::ReplicaSearch;
+use crate::choose::strategy::slow_restarts::SlowRestarts;
 use crate::choose::strategy::{EndedRun, Request, Strategy};
 use crate::experiment::Purpose;
+use crate::experiment::chain_kind::ChainKind;
 use crate::experiment::coverage::Coverage;
 use crate::experiment::purpose::Proposal;
 use crate::experiment::run_kind::{CallFaults, RunKind};
@@ -39,6 +44,8 @@ use crate::system::HuntedSystem;
 pub(crate) const LEAST_TIME: Duration = Duration::from_secs(5);
 /// The longest load of one kind of faults in the first pass.
 const LONGEST_TURN: Duration = Duration::from_secs(14);
+/// The share of crash points in the first pass of a replicated store.
+const POINTS_IN_PASS: f64 = 0.25;
 
 /// The source of the plans of a hunt.
 pub(crate) struct PlanSearch {
@@ -50,6 +57,9 @@ pub(crate) struct PlanSearch {
     random: RandomSearch,
     each_fault: EachFault,
     replicas: ReplicaSearch,
+    slow_restarts: SlowRestarts,
+    dependencies: DependencyFaults,
+    single_outages: SingleOutages,
     guided: bool,
     rng: Rng,
     /// The number of times that a strategy was asked for a run.
@@ -88,6 +98,9 @@ impl PlanSearch {
             rng: Rng::new(seed).split(&format!("after-{}", corpus.runs)),
             each_fault: EachFault::new(&system, &mut Rng::new(seed).split("each-fault")),
             replicas: ReplicaSearch::default(),
+            slow_restarts: SlowRestarts::default(),
+            dependencies: DependencyFaults::default(),
+            single_outages: SingleOutages::default(),
             enumeration: Enumeration::new(&system, guided),
             pairs,
             calls: CallSearch::new(&system, guided),
@@ -104,14 +117,45 @@ impl PlanSearch {
         }
     }
 
+    /// Adds the single outages that the test allows.
+    ///
+    /// # Errors
+    /// If no plan can be drawn.
+    pub(crate) fn add_single_outages(&mut self) -> anyhow::Result<()> {
+        if self.guided && !self.pairs.is_only_strategy {
+            self.single_outages = SingleOutages::new(&self.system)?;
+        }
+        Ok(())
+    }
+
+    /// The next single outage that ends within `left`, and is planned to take at most `allowance`. None
+    /// begins before another run has shown that the cluster starts.
+    ///
+    /// # Errors
+    /// If no plan can be drawn.
+    pub(crate) fn next_single_outage(
+        &mut self,
+        left: Duration,
+        allowance: Duration,
+    ) -> anyhow::Result<Option<Proposal>> {
+        if self.system.start().is_zero() || !self.system.has_time_for_pass() {
+            return Ok(None);
+        }
+        let PlanSearch { single_outages, system, corpus, rng, .. } = self;
+        let run = single_outages.propose((left, allowance), system, corpus, rng)?;
+        let Some((plan, purpose)) = run else { return Ok(None) };
+        self.scheduler.begin(purpose.kind);
+        Ok(Some(Proposal { live: self.is_live(&plan), plan, purpose }))
+    }
+
     /// The next run; `left` is the rest of the budget.
     ///
     /// # Errors
     /// If none can be drawn.
     pub(crate) fn next_run(&mut self, left: Duration) -> anyhow::Result<Proposal> {
-        let mut run = None;
         let is_late = left <= LEAST_TIME && self.required.decides_verdict();
         self.update_first_pass();
+        let mut run = self.points_in_pass(left)?;
         while run.is_none()
             && let Some(required) = self.required.pop(is_late)
         {
@@ -165,6 +209,26 @@ impl PlanSearch {
         Ok(proposal)
     }
 
+    /// A survey or a chain of crash points, if these are behind their share of the first pass. The
+    /// turns of all faults still come before them, since the verdict may need those.
+    fn points_in_pass(&mut self, left: Duration) -> anyhow::Result<Option<(Plan, Purpose)>> {
+        let is_at_points = |kind| matches!(kind, RunKind::Survey | RunKind::Points(_));
+        let (chain, time) = (RunKind::Points(ChainKind::Crashes), left / 3);
+        // A survey alone tries no point.
+        let lacks_chain = self.scheduler.runs(chain) == 0;
+        let is_due = self.topology() == Topology::Replicas
+            && !self.corpus.crash_points.is_empty()
+            && time >= LONGEST_TURN
+            && self.required.next_of_first_pass().is_some_and(|kind| kind != RunKind::EachFault)
+            && (lacks_chain || self.scheduler.has_had_less(POINTS_IN_PASS, is_at_points));
+        if !is_due {
+            return Ok(None);
+        }
+        let has_survey = self.scheduler.runs(RunKind::Survey) > 0;
+        let kind = if has_survey { chain } else { RunKind::Survey };
+        if self.gain(kind).is_some() { self.ask(kind, time) } else { Ok(None) }
+    }
+
     /// Whether a run of this plan is to end at its first violation. One that is known would hide
     /// the others.
     pub(crate) fn is_live(&self, plan: &Plan) -> bool {
@@ -198,7 +262,7 @@ impl PlanSearch {
         }
     }
 
-    fn strategies(&self) -> [&dyn Strategy; 6] {
+    fn strategies(&self) -> [&dyn Strategy; 8] {
         [
             &self.random,
             &self.each_fault,
@@ -206,10 +270,12 @@ impl PlanSearch {
             &self.enumeration,
             &self.calls,
             &self.replicas,
+            &self.slow_restarts,
+            &self.dependencies,
         ]
     }
 
-    fn strategies_mut(&mut self) -> ([&mut dyn Strategy; 6], &HuntedSystem, &mut Corpus) {
+    fn strategies_mut(&mut self) -> ([&mut dyn Strategy; 8], &HuntedSystem, &mut Corpus) {
         let PlanSearch {
             random,
             each_fault,
@@ -217,11 +283,17 @@ impl PlanSearch {
             enumeration,
             calls,
             replicas,
+            slow_restarts,
+            dependencies,
             system,
             corpus,
             ..
         } = self;
-        ([random, each_fault, pairs, enumeration, calls, replicas], system, corpus)
+        (
+            [random, each_fault, pairs, enumeration, calls, replicas, slow_restarts, dependencies],
+            system,
+            corpus,
+        )
     }
 
     /// What the next run of a kind would gain, if this hunt has such runs.
@@ -245,7 +317,7 @@ impl PlanSearch {
         kinds.compact_sort_by_key(|kind| match kind {
             RunKind::NoFaults => 0,
             RunKind::Calls(_) if self.topology() == Topology::Replicas => 5,
-            RunKind::Outages => 4,
+            RunKind::Outages | RunKind::SlowRestart | RunKind::DependencyFault => 4,
             RunKind::Calls(CallFaults::Messages | CallFaults::Polls | CallFaults::AtKnownBugs) => 1,
             RunKind::EachFault
                 if !self.system.named.is_empty() && self.scheduler.runs(*kind) == 0 =>
@@ -312,12 +384,15 @@ impl PlanSearch {
             hunt.crash_points.tried(),
             hunt.crash_points.pending(),
         );
-        let all = self.scheduler.time(|_| true);
-        let run = all.checked_div(hunt.lifetimes.total()).unwrap_or(LEAST_TIME);
+        let all = self.scheduler.time(|kind| kind != RunKind::SingleOutage);
+        let outages = self.scheduler.runs(RunKind::SingleOutage) as u32;
+        let ended = hunt.lifetimes.total().saturating_sub(outages);
+        let run = all.checked_div(ended).unwrap_or(LEAST_TIME);
         let runs = self.required.first_pass().count().max(untried.len());
         let rest = at_calls.max(at_points) + run * runs as u32;
         // Several clusters may run at once.
         hunt.rest = rest.mul_f64(hunt.took.div_duration_f64(all).min(1.0));
+        self.single_outages.report(&self.system, hunt);
     }
 
     /// The next run of a kind; `None` if there is none now.
@@ -365,6 +440,7 @@ impl PlanSearch {
                 *known.entry(name.clone()).or_default() += u32::from(!purpose.has_experiments());
             }
         }
+        self.single_outages.learn(&run, &mut self.corpus);
         let (strategies, system, corpus) = self.strategies_mut();
         for strategy in strategies {
             strategy.learn(&EndedRun { anomalies: &caused, ..run }, system, corpus)?;

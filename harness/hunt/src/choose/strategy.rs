@@ -1,11 +1,13 @@
 //! [`Strategy`]: a source of runs. None knows another one, or its share of the time.
 
 pub(crate) mod calls;
+pub(crate) mod dependencies;
 pub(crate) mod each_fault;
 pub(crate) mod pairs;
 pub(crate) mod points;
 pub(crate) mod random;
 pub(crate) mod replicas;
+pub(crate) mod slow_restarts;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -82,7 +84,7 @@ pub(crate) struct EndedRun<'a> {
 impl EndedRun<'_> {
     /// Whether it says anything new about points and calls under load.
     fn has_new_load(&self) -> bool {
-        !self.purpose.has_pairs() && !self.purpose.is_repetition
+        self.purpose.outage.is_none() && !self.purpose.has_pairs() && !self.purpose.is_repetition
     }
 }
 

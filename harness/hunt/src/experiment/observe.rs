@@ -6,7 +6,7 @@ mod polls;
 #[cfg(test)]
 mod simulated;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use danso_engine::nemesis::Trigger;
@@ -220,6 +220,25 @@ impl Observation {
             call.1 |= row.during_start > 0;
         }
         calls
+    }
+
+    /// The same calls. If the first occurrence of one followed a restart in the role of its caller, it has
+    /// the time since the last such restart.
+    pub(crate) fn first_calls(&self) -> impl Iterator<Item = (&Point, Option<Duration>)> {
+        self.requests.iter().filter_map(|row| {
+            let first = row.samples.first()?.time;
+            let restart = self.starts.iter().rfind(|(time, node)| {
+                (self.load.0..=first).contains(time)
+                    && self.service_of(*node) == self.service_of(row.node)
+            });
+            Some((&row.point, restart.map(|(time, _)| first - *time)))
+        })
+    }
+
+    /// The services that have synced a file.
+    pub(crate) fn syncing_services(&self) -> BTreeSet<&str> {
+        let syncs = self.table.rows.iter().filter(|row| row.point.call() == CallKind::Fsync);
+        syncs.map(|row| self.service_of(row.node)).collect()
     }
 
     /// The coverage points of the load, each with the time of an occurrence since its beginning.

@@ -22,6 +22,8 @@ pub(crate) struct Purpose {
     pub(crate) survey: Option<Vec<Situation>>,
     /// The experiments, each with the name of its sequence.
     pub(crate) experiments: Vec<(String, Experiment)>,
+    /// The position of its single outage among all of the hunt.
+    pub(crate) outage: Option<usize>,
     pub(crate) kind: RunKind,
     /// Whether it repeats a run that was `unknown`.
     pub(crate) is_repetition: bool,
@@ -141,7 +143,13 @@ impl Purpose {
         let suspects = observed.suspects(anomalies).into_iter().filter(|_| {
             self.setup.is_some()
                 || self.is_at_calls()
-                || matches!(self.kind, RunKind::EachFault | RunKind::Outages)
+                || matches!(
+                    self.kind,
+                    RunKind::EachFault
+                        | RunKind::Outages
+                        | RunKind::SlowRestart
+                        | RunKind::DependencyFault
+                )
         });
         suspects.filter_map(suspect).collect()
     }

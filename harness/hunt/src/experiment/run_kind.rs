@@ -18,6 +18,12 @@ pub(crate) enum RunKind {
     /// Restarts of nodes that are cut off, and an outage that outlasts the failover.
     Outages,
     SlowActions,
+    /// One outage of one role, and no other fault.
+    SingleOutage,
+    /// A restart with a slow disk.
+    SlowRestart,
+    /// A fault of a service while its caller recovers from a kill.
+    DependencyFault,
     #[default]
     Random,
 }

@@ -8,6 +8,7 @@
 mod calls;
 mod fault;
 mod outages;
+mod recovery;
 mod replicas;
 mod request;
 
@@ -23,6 +24,7 @@ use danso_sandbox::network::{self, Choice};
 use danso_vocab::point::{CallKind, Point};
 use danso_vocab::{Injection, NodeId, Plan, Rng, Value};
 
+pub(crate) use self::recovery::{DependencyFault, RecoveryMoment};
 use self::request::FaultRequest;
 use super::actions;
 use crate::experiment::site::{Experiment, PointAction, Reach, Role, Site, Situation};
@@ -99,6 +101,8 @@ pub(crate) struct Sequencer {
     pub(crate) overlaps: bool,
     /// Whether it allows two faults of one node at the same time.
     combines: bool,
+    /// `schedule.keep-quorum`
+    needs_quorum: bool,
     /// The time to replace a leader, if it has been measured.
     pub(crate) failover: Option<Duration>,
     /// `schedule.failover`, which has precedence and no upper bound.
@@ -139,6 +143,7 @@ impl Sequencer {
                 && style.at_once.is_none_or(|most| most >= 3)
                 && style.exclusive.is_empty(),
             combines: style.at_once != Some(1) && style.exclusive.is_empty(),
+            needs_quorum: style.keep_quorum,
             failover: style.measured_failover,
             stated_failover: style.failover,
             timeout: plan.load.timeout,

@@ -31,6 +31,8 @@ pub(crate) struct Corpus {
     pub(crate) combinations: BTreeMap<Combination, u32>,
     /// The points that nodes reached, and what was tried at them.
     pub(crate) crash_points: PointTally,
+    /// The number of runs that have tried each single outage.
+    pub(crate) outages: BTreeMap<String, u32>,
     /// The schedules.
     pub(crate) kept: Vec<CorpusEntry>,
     /// The number of all runs.
@@ -75,6 +77,7 @@ impl Corpus {
     pub(crate) fn merge(&mut self, mut other: Corpus) {
         merge_counts(&mut self.points, other.points);
         merge_counts(&mut self.combinations, other.combinations);
+        merge_counts(&mut self.outages, other.outages);
         self.crash_points.merge(other.crash_points);
         self.runs = self.runs.max(other.runs);
         let known: BTreeSet<u64> = self.kept.iter().map(|it| it.hash).collect_set();

@@ -39,6 +39,8 @@ struct StoredCorpus {
     schedules: Vec<StoredSchedule>,
     #[serde(default)]
     crash_points: PointTally,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    outages: BTreeMap<String, u32>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -182,6 +184,7 @@ impl CorpusStore {
             points: stored.points,
             combinations: combinations.try_collect_map()?,
             crash_points: stored.crash_points,
+            outages: stored.outages,
             kept,
             runs: stored.runs,
         })
@@ -223,6 +226,7 @@ impl CorpusStore {
             faults: faults.collect(),
             schedules: schedules.collect(),
             crash_points: corpus.crash_points.with_earlier(),
+            outages: corpus.outages.clone(),
         };
         let mut bytes = serde_json::to_vec_pretty(&stored)?;
         bytes.push(b'\n');
@@ -242,6 +246,7 @@ mod tests {
         assert_eq!(corpus, Corpus::default());
         corpus.learn(&plan("x"), observed(&["a", "`b #`"]));
         corpus.learn(&plan("y"), observed(&["c"]));
+        corpus.outages.insert("kill of db for 2000ms".to_owned(), 1);
         store.write(&corpus).unwrap();
         corpus.kept.remove(0);
         corpus.kept[0].used = 7;

@@ -65,7 +65,13 @@ impl HuntedSystem {
         &self.modes[mode].sizes[0].kinds
     }
 
-    /// Those of the first mode, without the actions and upgrades that a hunt adds.
+    /// The position of the smallest number of nodes in the settings of the first mode.
+    pub(crate) fn smallest_size(&self) -> usize {
+        let sizes = self.spec(0).settings.get(NODES).map_or(&[][..], |setting| &setting.values);
+        (0..sizes.len()).min_by_key(|position| sizes[*position].int()).unwrap_or_default()
+    }
+
+    /// The kinds of faults of the first mode, without the actions and upgrades that a hunt adds.
     pub(crate) fn usual_faults(&self) -> Vec<String> {
         let ClusterSize { kinds, declared, .. } = &self.modes[0].sizes[0];
         kinds.iter().filter(|kind| !declared.contains(kind)).cloned().collect()

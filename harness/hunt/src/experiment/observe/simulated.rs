@@ -73,4 +73,15 @@ impl Observation {
         }
         self
     }
+
+    /// The same run, in which this node restarts and then makes a call that writes.
+    pub(crate) fn with_recovery_call(mut self, node: u16, call: &str) -> Self {
+        let (node, point) = (NodeId(node), call.parse::<Point>().unwrap());
+        let restart = self.load.0 + Duration::from_secs(1);
+        self.starts.push((restart, node));
+        self.effects.writes.insert(point.clone());
+        let samples = vec![Sample { nth: 1, time: restart + END_OF_LOAD, during_start: false }];
+        self.requests.push(PointRow { node, point, count: 1, during_start: 0, samples });
+        self
+    }
 }
