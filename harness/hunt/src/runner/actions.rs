@@ -1,7 +1,6 @@
 //! Submits events to the assessor, and performs the actions that it returns.
 
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
@@ -181,7 +180,7 @@ impl HuntState<'_> {
             sought,
             of_run: judgement.anomalies().map(identity).collect_set(),
             live: run.is_live && anomalies.iter().all(shows_live),
-            suspects: suspects(run, &names),
+            suspects: suspects(run, anomalies),
             at_calls: Vec::new(),
             names,
             symptoms: anomalies.iter().map(Symptom::without_message).collect_set(),
@@ -227,9 +226,11 @@ impl HuntState<'_> {
 
 /// The sequences that may have caused these anomalies, in the order in which they are run alone. If the
 /// history points to none, the longest fault comes first, because it has outlasted most timers.
-fn suspects(run: &JudgedRun, names: &BTreeSet<String>) -> Vec<Suspect> {
-    let mut suspects = run.purpose.suspects(&run.observed, names);
-    if !run.observed.is_dated(names) {
+fn suspects(run: &JudgedRun, anomalies: &[Symptom]) -> Vec<Suspect> {
+    let observed = run.observed.about(anomalies);
+    let names = names_of(anomalies);
+    let mut suspects = run.purpose.suspects(&observed, &names);
+    if !observed.is_dated(&names) {
         suspects.compact_sort_by_key(|suspect| {
             let faults = run.plan.schedule.injections.iter();
             let own =
