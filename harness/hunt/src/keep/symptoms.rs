@@ -2,10 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use danso_record::anomaly::CRASHED;
 use danso_record::hunt::Found;
 use danso_record::{Anomaly, Judgement, Symptom};
-use danso_runner::shrink::sought::{Sought, identity};
+use danso_runner::shrink::sought::{Sought, identity, is_of_checker};
 use danso_vocab::compact::CompactCollect;
 
 /// The [exact](Symptom::exact) symptoms of a run, which identify its anomalies within a hunt.
@@ -39,7 +38,6 @@ pub(crate) fn sought(judgement: &Judgement, identities: &BTreeSet<Symptom>) -> S
     let Some(headline) = explained.chain(judgement.anomalies()).find(is_own) else {
         return Sought::default();
     };
-    let is_of_checker = |anomaly: &Anomaly| anomaly.name != CRASHED && anomaly.subject.is_none();
     let is_alike = |anomaly: &&Anomaly| is_of_checker(headline) && is_of_checker(anomaly);
     let findings = judgement.findings.iter().filter(|it| it.anomalies.contains(headline));
     let alike = findings.flat_map(|finding| &finding.anomalies).filter(is_own).filter(is_alike);

@@ -112,7 +112,10 @@ pub fn shrink(
         observer.message(&format!("deadline    {deadline:?} until the confirmation"));
     }
     let out = stored::repeats_folder(&options.runs, "shrink", &original);
-    let mut runner = Runner::new(limits, short_deadline, &sought, &out, interrupt, observer);
+    let mut runner = Runner::new(limits, short_deadline, sought.clone(), &out, interrupt, observer);
+    if options.anomalies.is_empty() && options.request.is_none() {
+        runner.preferred = Some(Sought::headline(&judgement)).filter(|it| *it != sought);
+    }
     let mut plan = in_milliseconds(&original);
     // Hunts record all points. A test needs only those of its faults, which are recorded anyway.
     RunOptions::edit(&mut plan.target.options, |options| options.records_points = false);
@@ -130,6 +133,7 @@ pub fn shrink(
         ));
         return Ok(Verdict::Unknown);
     };
+    let sought = runner.sought.clone();
     let confirmed = runner.confirm(smallest, options.confirm)?;
     let shrunk = runner.conclude(run, plan, confirmed, relevance)?;
     mention_others(&shrunk.summary.others, &judgement, observer);
@@ -167,8 +171,7 @@ fn sought_anomalies(judgement: &Judgement, options: &RerunOptions) -> Sought {
     if !options.anomalies.is_empty() {
         return Sought::new(all.filter(|it| options.anomalies.iter().any(|name| it.name == *name)));
     }
-    let headline = judgement.explanations.first().map_or(0, |explanation| explanation.anomaly);
-    Sought::new(all.skip(headline).take(1)).with_synonyms(judgement)
+    Sought::headline_and_related(judgement)
 }
 
 /// The first explanation of a sought anomaly.

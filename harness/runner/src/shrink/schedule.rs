@@ -175,8 +175,9 @@ pub fn single_faults(plan: &Plan, explanation: &Explanation) -> Vec<Plan> {
     singles
 }
 
-/// Short plans that are worth trying before the whole one: with the faults that an explanation names,
-/// with more of its candidates, without any fault, and also with those just before the candidates.
+/// Short plans that are worth trying after the first single faults: with the candidates of an
+/// explanation, with the faults just before these, and without any fault. A plan that fails rules out its
+/// parts too, so those come late.
 pub fn guesses(plan: &Plan, explanation: &Explanation) -> Vec<Plan> {
     let shown = shown_at(plan, explanation);
     let candidates = &explanation.candidates[..explanation.candidates.len().min(MAX_GUESSED)];
@@ -188,7 +189,7 @@ pub fn guesses(plan: &Plan, explanation: &Explanation) -> Vec<Plan> {
     let recent = up_to(candidates.iter().max(), MAX_GUESSED + 1);
     let mut guesses = Vec::new();
     let likely = &candidates[..candidates.len().min(FEW_FAULTS)];
-    for ids in [&explanation.faults, likely, candidates, &[], &earlier, &recent] {
+    for ids in [likely, &earlier, &recent, candidates, &explanation.faults, &[]] {
         let guess = only(plan, ids, shown);
         if is_reduction(&guess, plan) && !guesses.contains(&guess) {
             guesses.push(guess);
@@ -460,7 +461,7 @@ mod tests {
     }
 
     #[test]
-    fn the_candidates_come_first_and_then_no_faults() {
+    fn the_candidates_come_first_and_then_earlier_faults() {
         let whole = in_milliseconds(&plan(
             (0..12).map(|i| injection("kill", 3_000 * i + 1_000, 1_000)).collect(),
         ));
@@ -469,11 +470,11 @@ mod tests {
         assert_eq!(
             guesses(&whole, &explanation).iter().map(described).collect::<Vec<_>>(),
             [
-                "kill for 1s, 10 clients for 5s",
                 "kill for 1s + kill for 1s, 10 clients for 8s",
-                "no faults, 10 clients for 6s",
                 "kill for 1s + kill for 1s + kill for 1s, 10 clients for 11s",
-                "6 faults, 10 clients for 20s"
+                "6 faults, 10 clients for 20s",
+                "kill for 1s, 10 clients for 5s",
+                "no faults, 10 clients for 6s",
             ]
         );
     }

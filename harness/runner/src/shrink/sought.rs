@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use danso_record::anomaly::CRASHED;
 use danso_record::{Anomaly, Judgement, Symptom};
 use danso_vocab::compact::CompactCollect;
 use serde::{Deserialize, Serialize};
@@ -18,6 +19,12 @@ pub fn identity(anomaly: &Anomaly) -> Symptom {
     if symptom.detail.is_some() || has_fatal_line { Symptom::exact(anomaly) } else { symptom }
 }
 
+/// Whether a checker may give the same violation another name in another run. A crash and a check of
+/// the test always stand for themselves.
+pub fn is_of_checker(anomaly: &Anomaly) -> bool {
+    anomaly.name != CRASHED && anomaly.subject.is_none()
+}
+
 /// Any one of them suffices.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Sought(BTreeSet<Symptom>);
@@ -26,6 +33,33 @@ impl Sought {
     /// Exactly these anomalies.
     pub fn new<'a>(anomalies: impl IntoIterator<Item = &'a Anomaly>) -> Sought {
         Sought(anomalies.into_iter().map(identity).collect_set())
+    }
+
+    /// The anomaly of the headline of a run.
+    pub(super) fn headline(judgement: &Judgement) -> Sought {
+        let headline = judgement.explanations.first().map_or(0, |explanation| explanation.anomaly);
+        Sought::new(judgement.anomalies().nth(headline)).with_synonyms(judgement)
+    }
+
+    /// The same, and the anomalies that its checker has found after the same faults. One loss can have
+    /// several such effects, and that of the headline may be the rarest.
+    pub(super) fn headline_and_related(judgement: &Judgement) -> Sought {
+        let findings = judgement.findings.iter().enumerate();
+        let all = findings.flat_map(|(at, it)| it.anomalies.iter().map(move |own| (at, own)));
+        let all = Vec::from_iter(all);
+        let mut explained = judgement.explanations.iter().filter_map(|explanation| {
+            let (finding, anomaly) = *all.get(explanation.anomaly)?;
+            Some((finding, anomaly, &explanation.candidates))
+        });
+        let mut sought = Sought::headline(judgement);
+        let Some((finding, headline, faults)) = explained.next() else { return sought };
+        for (other_finding, other, other_faults) in explained {
+            let has_same_faults = other_faults.iter().any(|fault| faults.contains(fault));
+            let is_alike =
+                other_finding == finding && is_of_checker(headline) && is_of_checker(other);
+            sought.0.extend((is_alike && has_same_faults).then(|| identity(other)));
+        }
+        sought
     }
 
     /// Adds the names that the same violations as in this run can have in another run.
@@ -65,8 +99,8 @@ impl Sought {
 #[cfg(test)]
 pub(super) mod tests {
     use danso_record::Finding;
-    use danso_record::anomaly::CRASHED;
     use danso_record::evidence::Source;
+    use danso_record::explanation::Explanation;
 
     use super::*;
 
@@ -89,6 +123,23 @@ pub(super) mod tests {
         let silent = Sought::new([&crash("listening")]);
         assert!(silent.includes(&crash("elected")));
         assert!(!silent.includes(&crash("fatal: the index is corrupt")));
+    }
+
+    #[test]
+    fn only_anomalies_of_the_same_checker_after_the_same_faults_are_related_to_the_headline() {
+        let [twice, lost, phantom, crash] =
+            ["duplicate-delivery", "lost-message", "unexpected-message", CRASHED]
+                .map(|name| anomaly(name, &[]));
+        let mut run = judgement("queue", &[&lost, &twice, &phantom]);
+        run.findings.push(Finding::invalid("crashes", vec![crash]));
+        let explanation = |(anomaly, fault)| Explanation {
+            anomaly,
+            candidates: vec![fault],
+            ..Explanation::default()
+        };
+        run.explanations = [(1, 7), (0, 7), (2, 3), (3, 7)].map(explanation).into();
+        assert_eq!(Sought::headline(&run), Sought::new([&twice]));
+        assert_eq!(Sought::headline_and_related(&run), Sought::new([&twice, &lost]));
     }
 
     #[test]

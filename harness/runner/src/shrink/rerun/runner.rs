@@ -27,7 +27,7 @@ use crate::shrink::settings::{Relevance, to_defaults};
 use crate::shrink::sought::Sought;
 
 /// For each cluster, so many single faults are tried before the first plan with several.
-const FIRST_SINGLE_FAULTS: usize = 3;
+const FIRST_SINGLE_FAULTS: usize = 2;
 
 /// How often and how long plans are run.
 #[derive(Clone, Copy)]
@@ -64,7 +64,9 @@ pub(super) struct Runner<'a> {
     short_deadline: Option<Duration>,
     /// How long a run with the deadline of the test waits in vain.
     wait: Duration,
-    sought: &'a Sought,
+    pub(super) sought: Sought,
+    /// Those of them that remain sought once a plan has shown them in all its recurrences.
+    pub(super) preferred: Option<Sought>,
     /// The number of runs in which the anomaly must recur.
     min_hits: u32,
     /// Whether a plan is given up if its first run lacks the anomaly. It may get another chance later.
@@ -95,7 +97,7 @@ impl<'a> Runner<'a> {
     pub(super) fn new(
         limits: SearchLimits,
         short_deadline: Option<Duration>,
-        sought: &'a Sought,
+        sought: Sought,
         out: &'a Path,
         interrupt: &'a Interrupt,
         observer: &'a dyn Observer,
@@ -105,6 +107,7 @@ impl<'a> Runner<'a> {
             short_deadline,
             wait: Duration::ZERO,
             sought,
+            preferred: None,
             min_hits: limits.tries,
             needs_first_hit: false,
             out,
@@ -137,7 +140,7 @@ impl<'a> Runner<'a> {
             return Ok(None);
         }
         self.until = self.limits.search_end(Instant::now());
-        let at = self.recurred.as_ref().and_then(|folder| first_anomaly_time(folder, self.sought));
+        let at = self.recurred.as_ref().and_then(|folder| first_anomaly_time(folder, &self.sought));
         let (smallest, relevance) = match guess {
             Some(guess) if guess.schedule.injections.len() > FEW_FAULTS => {
                 let fewer =
@@ -175,9 +178,9 @@ impl<'a> Runner<'a> {
         let suggested = guesses(plan, explanation);
         let mut all = first.to_vec();
         all.extend(suggested.iter().filter(|guess| !first.contains(guess)).cloned());
+        all.extend(last.iter().filter(|single| !suggested.contains(single)).cloned());
         // Each gets one run before any gets a second.
         all.extend((1..self.limits.tries.div_ceil(2)).flat_map(|_| suggested.clone()));
-        all.extend(last.iter().filter(|single| !suggested.contains(single)).cloned());
         for batch in all.chunks(jobs) {
             for guess in self.promising(batch)? {
                 if self.quick_answer(guess)? == Recurrence::Recurs {
@@ -217,7 +220,9 @@ impl<'a> Runner<'a> {
         if !self.may_try(plan) {
             return Ok(Recurrence::Over);
         }
-        let found = self.tried(plan, true)?;
+        let hits = self.tried(plan, true)?;
+        self.keep_recurrence(&hits);
+        let found = hits.len() as u32;
         self.min_hits = found.clamp(1, self.limits.tries / 2 + 1);
         Ok(match found {
             // Without the time to find out, the plan of the run is still a test.
@@ -262,30 +267,58 @@ impl<'a> Runner<'a> {
         if !self.may_try(plan) {
             return Ok(Recurrence::Over);
         }
-        if self.tried(plan, false)? < self.min_hits {
+        let out = self.folder(0);
+        let hits = self.tried(plan, false)?;
+        let is_certain = hits.iter().any(|hit| self.is_certain(hit));
+        let needs_verification = !is_certain && self.is_worth_verifying(plan);
+        if hits.is_empty() || hits.len() + usize::from(needs_verification) < self.min_hits as usize
+        {
+            self.forget(&out);
             let is_over = self.interrupt.raised().is_some() || self.is_late();
             return Ok(if is_over { Recurrence::Over } else { Recurrence::Gone });
         }
-        if self.needs_verification(plan) {
-            self.accepted.pop();
-            if !self.verify(plan)? {
-                return Ok(Recurrence::Gone);
-            }
-            self.accepted.push((plan.clone(), true));
+        if needs_verification && !self.verify(plan)? {
+            self.forget(&out);
+            return Ok(Recurrence::Gone);
         }
+        self.keep_recurrence(&hits);
+        let is_certain = is_certain || needs_verification;
+        self.uncertain.extend((!is_certain).then(|| plan.clone()));
+        self.accepted.push((plan.clone(), is_certain));
         Ok(Recurrence::Recurs)
     }
 
-    /// Whether a plan that was just accepted is to run once with the deadline of the test. The choice of
+    /// Whether a run of the search would have shown the anomaly with the deadline of the test too.
+    fn is_certain(&self, attempt: &Attempt) -> bool {
+        let judgement = attempt.ended.judgement.iter();
+        let mut certain = judgement.flat_map(|it| deadline::certain_anomalies(it, self.deadline()));
+        certain.any(|anomaly| self.sought.includes(anomaly))
+    }
+
+    /// Whether the last recurrence that a plan needs must have the deadline of the test. The choice of
     /// the few faults matters most, and all later steps rely on it.
-    fn needs_verification(&self, plan: &Plan) -> bool {
+    fn is_worth_verifying(&self, plan: &Plan) -> bool {
         let count = |plan: &Plan| plan.schedule.injections.len();
         let before = self.verified.as_ref().map_or(&self.accepted[0].0, |it| &it.plan);
-        self.accepted.last().is_some_and(|(_, is_certain)| !is_certain)
-            && count(plan) <= FEW_FAULTS
+        count(plan) <= FEW_FAULTS
             && count(plan) < count(before)
             && self.interrupt.raised().is_none()
             && self.limits.has_time(Duration::ZERO)
+    }
+
+    /// Keeps the first of the runs in which the anomaly has recurred with the latest plan.
+    fn keep_recurrence(&mut self, hits: &[Attempt]) {
+        let Some(folder) = hits.first().and_then(|hit| hit.ended.folder.clone()) else { return };
+        if let Some(before) = self.recurred.replace(folder) {
+            self.forget(&before);
+        }
+        let shows_all = |preferred: &mut Sought| {
+            hits.iter().flat_map(|hit| &hit.ended.judgement).all(|it| preferred.is_shown_by(it))
+        };
+        if let Some(preferred) = self.preferred.take_if(shows_all) {
+            self.observer.message(&format!("to recur    {} from now on", preferred.described()));
+            self.sought = preferred;
+        }
     }
 
     /// Whether only the time of the confirmation is left.
@@ -311,9 +344,9 @@ impl<'a> Runner<'a> {
         if self.short_deadline.is_some() { Deadline::Shortened } else { Deadline::Real }
     }
 
-    /// The number of tries of a plan in which the anomaly recurs: of `all`, or of as many as are
+    /// The tries of a plan in which the anomaly recurs: of `all`, or of as many as are
     /// needed to decide whether that is often enough.
-    fn tried(&mut self, plan: &Plan, all: bool) -> anyhow::Result<u32> {
+    fn tried(&mut self, plan: &Plan, all: bool) -> anyhow::Result<Vec<Attempt>> {
         let (out, tries) = (self.folder(0), self.limits.tries);
         let rerun = deadline::with_deadline(plan, self.short_deadline);
         let since = Instant::now();
@@ -322,7 +355,9 @@ impl<'a> Runner<'a> {
             let counted = if self.is_hit(attempt) { &hits } else { &misses };
             counted.fetch_add(1, Ordering::Relaxed);
             let hits = hits.load(Ordering::Relaxed);
-            let is_known = hits >= self.min_hits
+            let is_verified_next =
+                self.is_hit(attempt) && !self.is_certain(attempt) && self.is_worth_verifying(plan);
+            let is_known = hits + u32::from(is_verified_next) >= self.min_hits
                 || misses.load(Ordering::Relaxed) > tries - self.min_hits
                 || self.needs_first_hit && hits == 0;
             // A plan that has shown the anomaly may use some of the time of the confirmation.
@@ -333,27 +368,13 @@ impl<'a> Runner<'a> {
             };
             is_known && !all || is_late
         };
-        let attempts = self.repeat(&rerun, tries, &out).run(|_| {}, is_decided)?;
+        let mut attempts = self.repeat(&rerun, tries, &out).run(|_| {}, is_decided)?;
         self.report(plan, &attempts, since);
-        let hits = Vec::from_iter(attempts.iter().filter(|attempt| self.is_hit(attempt)));
-        let often = hits.len() as u32;
-        let folder = hits.first().and_then(|hit| hit.ended.folder.clone());
-        let Some(folder) = folder.filter(|_| often >= self.min_hits || all) else {
+        attempts.retain(|attempt| self.is_hit(attempt));
+        if attempts.is_empty() {
             self.forget(&out);
-            return Ok(often);
-        };
-        if let Some(before) = self.recurred.replace(folder) {
-            self.forget(&before);
         }
-        if !all {
-            let judgements = hits.iter().filter_map(|hit| hit.ended.judgement.as_ref());
-            let mut certain =
-                judgements.flat_map(|it| deadline::certain_anomalies(it, self.deadline()));
-            let is_certain = certain.any(|anomaly| self.sought.includes(anomaly));
-            self.uncertain.extend((!is_certain).then(|| plan.clone()));
-            self.accepted.push((plan.clone(), is_certain));
-        }
-        Ok(often)
+        Ok(attempts)
     }
 
     /// Prints what the runs of a plan have shown, and keeps those with other anomalies.
@@ -382,7 +403,7 @@ impl<'a> Runner<'a> {
     fn keep_others(&mut self, attempts: &[Attempt], deadline: Deadline) {
         for Attempt { ended, .. } in attempts {
             if let (Some(folder), Some(judgement)) = (&ended.folder, &ended.judgement) {
-                self.others.add(folder, judgement, deadline, self.sought);
+                self.others.add(folder, judgement, deadline, &self.sought);
             }
         }
     }

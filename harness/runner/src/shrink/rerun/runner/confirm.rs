@@ -53,7 +53,6 @@ impl Runner<'_> {
         }
         self.observer.message("deadline    that of the test from now on: it made a difference");
         self.short_deadline = None;
-        self.recurred = None;
         Ok(false)
     }
 
