@@ -1,5 +1,6 @@
 //! [`Findings`]: the anomalies of a hunt that no known bug explains, and what their tests have shown.
 
+mod answers;
 mod distinct;
 
 use std::collections::BTreeSet;
@@ -17,6 +18,7 @@ use danso_vocab::compact::{CompactCollect, btree_set};
 use danso_vocab::point::Point;
 use danso_vocab::scenario::{Pair, pair_name};
 
+use self::answers::CheckAnswers;
 use self::distinct::{DistinctAnomalies, Origin};
 use super::events::{Action, WrittenTest};
 use super::recovery::lacks_recovery;
@@ -194,7 +196,9 @@ impl Findings {
         let names = names_of(&anomalies);
         let conditions = run.observed.conditions(&names);
         let points = suspected_points(run, &names);
-        let (earlier, new) = self.distinct.recognize(anomalies, &run.plan, &conditions, &points);
+        let answers = CheckAnswers::new(&run.judgement, run.purpose.kind);
+        let (earlier, new) =
+            self.distinct.recognize(anomalies, &run.plan, &conditions, &points, &answers);
         for finding in &earlier {
             self.count_again(*finding, run, &points, actions);
         }
@@ -275,6 +279,7 @@ impl Findings {
             cause,
             accompanies,
             pair: None,
+            answers: CheckAnswers::new(judgement, purpose.kind),
             strategies: btree_set([purpose.kind]),
         };
         let explained = symptoms::explained(judgement, &anomalies.iter().cloned().collect_set());

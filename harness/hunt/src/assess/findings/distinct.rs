@@ -10,6 +10,7 @@ use danso_vocab::compact::CompactSort;
 use danso_vocab::point::Point;
 use danso_vocab::scenario::Pair;
 
+use super::answers::CheckAnswers;
 use crate::experiment::conditions::Conditions;
 use crate::experiment::run_kind::RunKind;
 use crate::experiment::site::Experiment;
@@ -36,6 +37,7 @@ pub(crate) struct Origin {
     pub(crate) accompanies: Option<usize>,
     /// The pair of operations whose trial showed it.
     pub(crate) pair: Option<Pair>,
+    pub(crate) answers: CheckAnswers,
     /// Those of the runs that have shown it.
     pub(crate) strategies: BTreeSet<RunKind>,
 }
@@ -49,18 +51,25 @@ impl Origin {
 impl DistinctAnomalies {
     /// The indices of the known anomalies of a run, and the identities of its new ones. One that
     /// was seen only under other conditions is new, or excluding those would hide it. So is one
-    /// that was seen only at other points than the `suspects`, if there are any.
+    /// that was seen only at other points than the `suspects`, if there are any, or only with
+    /// other `answers` of its check.
     pub(crate) fn recognize(
         &self,
         identities: BTreeSet<Symptom>,
         plan: &Plan,
         conditions: &Conditions,
         suspects: &BTreeSet<Point>,
+        answers: &CheckAnswers,
     ) -> (BTreeSet<usize>, Vec<Symptom>) {
         let (mut known, mut new) = (BTreeSet::new(), Vec::new());
         for identity in identities {
             let all = self.known.get(&(identity.clone(), plan.target.nodes() == 1));
-            let applies = |i: &&usize| self.origins[**i].conditions.is_subset(conditions);
+            let is_full = all.is_some_and(|all| all.len() >= MAX_CAUSES);
+            let applies = |i: &&usize| {
+                let origin = &self.origins[**i];
+                origin.conditions.is_subset(conditions)
+                    && (is_full || !origin.answers.differ_in(answers, &identity))
+            };
             let all: Vec<&usize> = all.into_iter().flatten().filter(applies).collect();
             let point = |i: &usize| self.origins[*i].point();
             let same = all.iter().rfind(|i| point(i).is_some_and(|it| suspects.contains(it)));
@@ -128,6 +137,7 @@ impl DistinctAnomalies {
                 .map(|((it, _), _)| it)
         };
         b.pair.is_none()
+            && !a.answers.differ(&b.answers)
             && crash(first).zip(crash(second)).is_none_or(|(a, b)| a == b)
             && a.conditions.is_subset(&b.conditions)
             && (is_same
@@ -148,6 +158,9 @@ impl DistinctAnomalies {
 
 #[cfg(test)]
 mod tests {
+    use danso_record::anomaly::CHECK_VIOLATED;
+    use danso_record::evidence::Source;
+    use danso_record::{Anomaly, Finding, Judgement};
     use danso_runner::plan::spec::Exclusion;
 
     use super::*;
@@ -171,6 +184,7 @@ mod tests {
                 &plan("a"),
                 &origin.conditions,
                 &origin.point().cloned().into_iter().collect(),
+                &origin.answers,
             );
             if !new.is_empty() {
                 bugs.add(&new, &plan("a"), origin.clone());
@@ -202,6 +216,20 @@ mod tests {
         let runs = [crash_at("write a"), stall, crash_at("write b"), Origin::default()]
             .map(|it| ("lost", it));
         assert_eq!(groups(&runs), [[1], [3]]);
+    }
+
+    #[test]
+    fn another_answer_of_a_check_after_a_single_outage_is_another_finding() {
+        let run = |(kind, line): (RunKind, &str)| {
+            let anomaly = Anomaly::new(CHECK_VIOLATED, String::new(), Vec::new());
+            let anomaly = Anomaly { evidence: Source::Stdout.lines(&[line]), ..anomaly };
+            let findings = vec![Finding::invalid("checks", vec![anomaly])];
+            let answers = CheckAnswers::new(&Judgement { findings, ..Judgement::default() }, kind);
+            (CHECK_VIOLATED, Origin { answers, ..Origin::default() })
+        };
+        let (random, outage) = (RunKind::Random, RunKind::SingleOutage);
+        let runs = [(random, "2"), (random, "0"), (outage, "3"), (outage, "0"), (outage, "0")];
+        assert_eq!(groups(&runs.map(run)), [[1], [4]]);
     }
 
     #[test]
