@@ -121,10 +121,13 @@ fn dependency_faults(set: &[&str]) -> Option<Vec<Vec<Option<String>>>> {
         let observed = Observation::simulated(Vec::new(), sequences, load);
         let observed =
             observed.with_calls(SHOP_CALLS, &["db", "partner", "shop"], Duration::from_secs(2));
-        match run.purpose.kind {
-            RunKind::DependencyFault => observed.with_recovery_call(3, RECOVERY_CALL),
-            _ => observed,
+        if run.purpose.kind != RunKind::DependencyFault {
+            return observed;
         }
+        // A finding names the call.
+        let is_at_call = format!("{:?}", run.plan.schedule).contains(RECOVERY_CALL);
+        assert_eq!(run.purpose.has_experiments(), is_at_call);
+        observed.with_recovery_call(3, RECOVERY_CALL)
     })?;
     let points = |plan: Plan| {
         let triggers = plan.schedule.injections.iter().map(|it| Trigger::from_fault(&it.fault));

@@ -12,10 +12,11 @@ use danso_vocab::compact::CompactSort;
 use danso_vocab::point::Point;
 use danso_vocab::{Plan, Schedule};
 
-use super::{EndedRun, Request, Strategy, plain};
+use super::{EndedRun, Request, Strategy};
 use crate::choose::scheduler::Gain;
 use crate::experiment::run_kind::RunKind;
 use crate::experiment::sequence::{DependencyFault, RecoveryMoment, Sequencer};
+use crate::experiment::site::{Experiment, PointAction, Reach, Role, Site, Situation};
 use crate::experiment::{Purpose, chain};
 use crate::keep::corpus::Corpus;
 use crate::keep::focus::identity;
@@ -27,6 +28,8 @@ const RECOVERY: Duration = Duration::from_secs(5);
 const LOAD: Duration = Duration::from_secs(12);
 /// The most runs at recovery calls in the first pass.
 const FIRST_PASS_CALLS: usize = 2;
+/// What a kill of the dependency at a recovery call counts as.
+const KILL: PointAction = PointAction::KillCalleeBefore;
 
 /// A caller, its dependency, and when that fails.
 type Case = (String, String, RecoveryMoment);
@@ -52,6 +55,19 @@ fn roles(call: &Point) -> Option<(&str, &str)> {
 
 fn is_at_call((.., moment): &Case) -> bool {
     matches!(moment, RecoveryMoment::Call(_))
+}
+
+/// The experiment by which a finding names the recovery call, and so differs from those at other calls.
+fn kill_at_call((caller, _, moment): &Case) -> Option<Experiment> {
+    let RecoveryMoment::Call(call) = moment else { return None };
+    let site = Site {
+        service: caller.clone(),
+        point: call.clone(),
+        situation: Situation::Restart,
+        role: Role::Starting,
+        opened_by: None,
+    };
+    Some(Experiment::new(site, Reach::default(), KILL))
 }
 
 impl DependencyFaults {
@@ -137,9 +153,12 @@ impl Strategy for DependencyFaults {
         let mut plan = system.draw_load(0, settings, Clients::Usual, rng)?;
         plan.load.rate = plan.load.rate.or(system.low_rate(0, rng));
         plan.load.time = LOAD;
+        let kills = sequence.last().is_some_and(|it| it.fault.kind == KILL.kind());
+        let at_call = kill_at_call(&case).filter(|_| kills);
+        let experiments = Vec::from_iter(at_call.map(|experiment| (chain::name(0), experiment)));
         plan.schedule = Schedule::new(chain::link(vec![sequence], chain::WARM_UP));
         self.attempts.insert(case, turn + 1);
-        Ok(Some(plain(plan)))
+        Ok(Some((plan, Purpose { experiments, ..Purpose::default() })))
     }
 
     fn learn(
