@@ -58,7 +58,9 @@ fn a_session_that_expires_is_found_with_a_single_outage() {
 fn a_recovery_that_drops_work_is_found_with_a_fault_of_its_database() {
     let _turn = turn();
     let Some(dir) = services("jobs.toml") else { return };
-    hunt(&dir, "jobs.toml --jobs 1 --set target.env.BUG=yes").exits(1).says("no job stays open");
+    hunt(&dir, "jobs.toml --budget 3m --jobs 1 --set target.env.BUG=yes")
+        .exits(1)
+        .says("no job stays open");
     hunt(&dir, "jobs.toml --budget 1m").exits(0);
     assert!(stored(dir.path())["strategies_ms"]["faults of dependencies in a recovery"].is_u64());
 }
