@@ -230,6 +230,7 @@ mod tests {
         let (random, outage) = (RunKind::Random, RunKind::SingleOutage);
         let runs = [(random, "2"), (random, "0"), (outage, "3"), (outage, "0"), (outage, "0")];
         assert_eq!(groups(&runs.map(run)), [[1], [4]]);
+        assert_eq!(groups(&[(random, "[a]"), (outage, "[a, b]")].map(run)), [[1]]);
     }
 
     #[test]
