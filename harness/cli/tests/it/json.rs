@@ -264,6 +264,7 @@ fn a_hunt_prints_what_it_found() {
     // This test has no faults, files, pairs or actions, and its only run has a verdict.
     let empty = [
         "faults[]",
+        "outages[]",
         "crash_points.points[]",
         "calls.points[]",
         "failed_actions.",

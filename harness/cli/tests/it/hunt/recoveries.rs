@@ -1,6 +1,6 @@
 //! Hunts find damage that a later restart would repair: that of a long outage, and of a disturbed recovery.
 
-use serde_json::Value;
+use serde_json::json;
 use tempfile::TempDir;
 
 use super::stored;
@@ -50,7 +50,9 @@ fn a_session_that_expires_is_found_with_a_single_outage() {
     let ran = hunt(&dir, "session.toml --budget 70s --jobs 5");
     ran.exits(0).says("s: kill of db").says("single outages not tried yet");
     let outages = stored(dir.path())["outages"].take();
-    assert_eq!([&outages[0]["tried"], &outages[5]["tried"]], [&Value::Bool(true), &false.into()]);
+    let longest = json!({"kind": "kill", "role": "db", "all_nodes": false, "length_ms": 60_000, "tried": false});
+    assert_eq!(outages[5], longest);
+    assert!(outages.as_array().unwrap().iter().any(|outage| outage["tried"] == true), "{outages}");
 }
 
 #[test]
