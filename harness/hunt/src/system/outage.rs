@@ -6,11 +6,11 @@ use danso_engine::nemesis::{self, DrawContext, Request};
 use danso_record::hunt::OutageTarget;
 use danso_record::planned::required_availability;
 use danso_runner::common::error::usage;
+use danso_runner::shrink::deadline::{SAGA_RECOVERY, saga_recovery};
 use danso_vocab::compact::btree_map;
 use danso_vocab::stored::{Rules, RunOptions};
-use danso_vocab::time::parse_duration;
 use danso_vocab::{Injection, NodeId, Plan, Rng, Schedule, Value};
-use danso_workloads::{late, saga};
+use danso_workloads::late;
 
 use super::{Clients, DEFAULT_RATE, FixedSettings, HuntedSystem};
 
@@ -27,8 +27,6 @@ const RATE_DIVISOR: u32 = 10;
 const LEAST_RATE: u32 = 20;
 /// A load into which every outage fits.
 const ANY_LOAD: Duration = Duration::from_secs(24 * 3_600);
-/// The key of `[saga]` that takes the place of the deadline.
-const SAGA_RECOVERY: &str = "recovery";
 
 /// See the [module](self).
 #[derive(Clone, Debug)]
@@ -181,12 +179,6 @@ fn time(time: Duration) -> Value {
 /// Whether a light load would have fewer operations than the test requires.
 fn needs_usual_load(plan: &Plan) -> bool {
     plan.expect.min_ops > 1
-}
-
-fn saga_recovery(plan: &Plan) -> Option<Duration> {
-    let given =
-        plan.workload.params.get(SAGA_RECOVERY).filter(|_| plan.workload.name == saga::NAME);
-    parse_duration(given?.str()?).ok()
 }
 
 /// The longest time that a test gives its system after healing.

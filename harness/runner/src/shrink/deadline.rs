@@ -1,6 +1,6 @@
 //! A shorter `expect.deadline` for the reruns of a search. Each rerun that loses data or does not
 //! recover would otherwise wait for all of it. A correct system may miss the shorter deadline too, so
-//! the confirmation has that of the test.
+//! the confirmation has that of the test. In a test of sagas, `saga.recovery` takes its place.
 
 use std::time::Duration;
 
@@ -9,7 +9,9 @@ use danso_record::anomaly::{CHECK_VIOLATED, NO_RECOVERY};
 use danso_record::notes::late::{AGREEING_ROUNDS, Ending, Round, Wait};
 use danso_record::{Anomaly, Judgement};
 use danso_vocab::stored::{RunOptions, RunPlan};
+use danso_vocab::time::parse_duration;
 use danso_vocab::{History, Plan};
+use danso_workloads::saga;
 use serde::{Deserialize, Serialize};
 
 use super::sequence;
@@ -18,6 +20,10 @@ use super::sequence;
 const MIN_DEADLINE: Duration = Duration::from_secs(3);
 /// A run that did not recover does not show how long a recovery takes, so its deadline is divided by this.
 const RECOVERY_DIVISOR: u32 = 4;
+/// The key of `[saga]` that says how long a saga may stay open.
+pub const SAGA_RECOVERY: &str = "recovery";
+/// The anomalies of a saga that is open for longer.
+const OPEN_SAGA: [&str; 2] = ["incomplete-saga", "missing-compensation"];
 
 /// Which deadline a rerun has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -37,6 +43,7 @@ pub fn for_reruns(
     history: &History,
     judgement: &Judgement,
 ) -> anyhow::Result<Option<Duration>> {
+    let Some(real) = of_plan(plan) else { return Ok(None) };
     let plan = &RunPlan::new(plan);
     let Some(rules) = plan.rules() else { return Ok(None) };
     let checks = 0..plan.inspection().checks.len();
@@ -51,22 +58,39 @@ pub fn for_reruns(
         wait.ending() == Ending::Stalled
             || wait.ending() == Ending::Early && !wait.rounds.is_empty()
     });
-    let lacks_recovery = judgement.anomalies().any(|anomaly| anomaly.name == NO_RECOVERY);
+    let has_open_saga = plan.workload.name == saga::NAME && judgement.anomalies().any(is_open_saga);
+    let lacks_recovery = has_open_saga || judgement.anomalies().any(|it| it.name == NO_RECOVERY);
     if lacks_recovery {
-        deadline = deadline.max(Duration::from_secs(rules.deadline.as_secs()) / RECOVERY_DIVISOR);
+        deadline = deadline.max(Duration::from_secs(real.as_secs()) / RECOVERY_DIVISOR);
     }
-    Ok(((has_stalled || lacks_recovery) && deadline < rules.deadline).then_some(deadline))
+    Ok(((has_stalled || lacks_recovery) && deadline < real).then_some(deadline))
+}
+
+fn is_open_saga(anomaly: &Anomaly) -> bool {
+    OPEN_SAGA.contains(&&*anomaly.name)
+}
+
+/// The `saga.recovery` of a plan, if it has one.
+pub fn saga_recovery(plan: &Plan) -> Option<Duration> {
+    let given =
+        plan.workload.params.get(SAGA_RECOVERY).filter(|_| plan.workload.name == saga::NAME);
+    parse_duration(given?.str()?).ok()
 }
 
 /// The deadline of a plan; `None` for those of the first release.
 pub fn of_plan(plan: &Plan) -> Option<Duration> {
-    Some(RunOptions::from_plan(plan).rules?.deadline)
+    let rules = RunOptions::from_plan(plan).rules?;
+    Some(saga_recovery(plan).unwrap_or(rules.deadline))
 }
 
 /// The plan with this deadline, if one is given.
 pub fn with_deadline(plan: &Plan, deadline: Option<Duration>) -> Plan {
     let mut plan = plan.clone();
-    if let Some(deadline) = deadline {
+    let Some(deadline) = deadline.filter(|it| Some(*it) != of_plan(&plan)) else { return plan };
+    if saga_recovery(&plan).is_some() {
+        let time = format!("{}ms", deadline.as_millis());
+        plan.workload.params.insert(SAGA_RECOVERY.to_owned(), time.into());
+    } else {
         RunOptions::edit(&mut plan.target.options, |options| {
             options.rules.iter_mut().for_each(|rules| rules.deadline = deadline);
         });
@@ -82,7 +106,8 @@ pub fn certain_anomalies(
 ) -> impl Iterator<Item = &Anomaly> {
     judgement.findings.iter().flat_map(move |finding| {
         let has = |name: &str| finding.stats.get(name).is_some_and(|count| *count > 0);
-        let may_be_late = has(MISSING) && !has(PERMANENT);
+        let may_be_late =
+            has(MISSING) && !has(PERMANENT) || finding.anomalies.iter().any(is_open_saga);
         finding.anomalies.iter().filter(move |anomaly| {
             deadline == Deadline::Real
                 || !may_be_late && ![NO_RECOVERY, CHECK_VIOLATED].contains(&&*anomaly.name)
@@ -127,6 +152,18 @@ mod tests {
     }
 
     #[test]
+    fn the_recovery_of_sagas_is_shortened_in_place_of_the_deadline() {
+        let file = danso_testing::root().join("docs/examples/saga/trip.toml");
+        let mut plan = planner::draw(&Spec::from_file(&file).unwrap(), 1).unwrap();
+        plan.workload.params.insert(SAGA_RECOVERY.to_owned(), "1m".into());
+        let run = judgement("saga", &[&anomaly(OPEN_SAGA[0], &[])]);
+        let short = with_deadline(&plan, for_reruns(&plan, &History::default(), &run).unwrap());
+        assert_eq!(saga_recovery(&short), Some(Duration::from_secs(15)));
+        assert_eq!(short.target, plan.target);
+        assert_eq!(with_deadline(&plan, of_plan(&plan)), plan);
+    }
+
+    #[test]
     fn what_is_missing_at_a_shortened_deadline_may_be_late() {
         let is_certain = |name, stats: &[&'static str], deadline| {
             let mut run = judgement("checker", &[&anomaly(name, &[])]);
@@ -135,9 +172,12 @@ mod tests {
         };
         assert!(is_certain("stale-read", &[], Deadline::Shortened));
         assert!(is_certain("lost-element", &[MISSING, PERMANENT], Deadline::Shortened));
-        for (name, stats) in
-            [("lost-element", &[MISSING][..]), (NO_RECOVERY, &[]), (CHECK_VIOLATED, &[])]
-        {
+        for (name, stats) in [
+            ("lost-element", &[MISSING][..]),
+            (NO_RECOVERY, &[]),
+            (OPEN_SAGA[0], &[]),
+            (CHECK_VIOLATED, &[]),
+        ] {
             assert!(is_certain(name, stats, Deadline::Real));
             assert!(!is_certain(name, stats, Deadline::Shortened));
         }
