@@ -1,5 +1,6 @@
 //! The last stage: what outlasts a hunt, its corpus and the tests of its findings.
 
+pub(crate) mod answers;
 pub(crate) mod configuration;
 pub(crate) mod corpus;
 pub(crate) mod focus;

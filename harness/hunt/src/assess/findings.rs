@@ -1,6 +1,5 @@
 //! [`Findings`]: the anomalies of a hunt that no known bug explains, and what their tests have shown.
 
-mod answers;
 mod distinct;
 
 use std::collections::BTreeSet;
@@ -18,7 +17,6 @@ use danso_vocab::compact::{CompactCollect, btree_set};
 use danso_vocab::point::Point;
 use danso_vocab::scenario::{Pair, pair_name};
 
-use self::answers::CheckAnswers;
 use self::distinct::{DistinctAnomalies, Origin};
 use super::events::{Action, WrittenTest};
 use super::recovery::lacks_recovery;
@@ -26,6 +24,7 @@ use super::requirements::{Goal, KnownTest, Requirements};
 use super::runs::JudgedRun;
 use crate::experiment::conditions;
 use crate::experiment::site::Experiment;
+use crate::keep::answers::CheckAnswers;
 use crate::keep::recorded::BugCause;
 use crate::keep::symptoms::{self, names_of};
 

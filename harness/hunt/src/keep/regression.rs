@@ -33,7 +33,9 @@ use danso_runner::run::repeat::Frequency;
 use danso_runner::run::stored;
 use danso_runner::shrink::deadline::{self, Deadline};
 use danso_runner::shrink::regression::{RegressionTest, Shown};
-use danso_runner::shrink::schedule::{Recurrence, Reductions, in_milliseconds, minimize};
+use danso_runner::shrink::schedule::{
+    FEW_FAULTS, Recurrence, Reductions, in_milliseconds, minimize,
+};
 use danso_runner::shrink::settings::{Relevance, to_defaults};
 use danso_runner::shrink::sought::Sought;
 use danso_runner::shrink::summary::ShrinkRequest;
@@ -45,6 +47,7 @@ use self::isolate::is_at_file;
 use self::reruns::{Reruns, UNTRIED};
 use crate::experiment::site::PointAction;
 use crate::experiment::{Purpose, Suspect, chain, conditions};
+use crate::keep::answers::CheckAnswers;
 use crate::keep::recorded::RecordedBug;
 use crate::keep::reproducer::{self, CONFIRMATIONS, Reproducer, ShrinkLimits};
 use crate::keep::symptoms;
@@ -85,6 +88,8 @@ pub(crate) struct Regression {
     pub(crate) anomalies: Sought,
     /// Those of which the test must show one.
     pub(crate) sought: Sought,
+    /// What the failed checks of its run have printed.
+    pub(crate) answers: CheckAnswers,
     /// The identities of all anomalies of its run.
     pub(crate) of_run: BTreeSet<Symptom>,
     pub(crate) test: PathBuf,
@@ -115,6 +120,13 @@ pub(crate) fn is_reliable(rate: Option<Frequency>) -> bool {
     rate.is_some_and(|rate| rate.found == rate.of && rate.of >= CHAIN_CONFIRMATIONS)
 }
 
+/// Whether a test needs no further rounds of its faults. If its runs are slow, a small test that fails
+/// in most of them is more useful than a longer one.
+fn fails_often_enough(rate: Frequency, is_slow: bool) -> bool {
+    let needed = if is_slow { rate.of / 2 + 1 } else { rate.of };
+    rate.found >= needed.max(1)
+}
+
 impl Effort<'_> {
     /// How often a test must show its anomaly in a row. Parallel runs are slow ones, so they all begin
     /// at once.
@@ -123,6 +135,10 @@ impl Effort<'_> {
             1 => CONFIRMATIONS,
             clusters => CHAIN_CONFIRMATIONS.max(clusters as u32),
         }
+    }
+
+    fn suffices(&self, rate: Frequency) -> bool {
+        fails_often_enough(rate, self.clusters > 1)
     }
 
     fn shrink_limits(&self) -> ShrinkLimits<'_> {
@@ -182,13 +198,15 @@ impl Regression {
             return Ok(test);
         }
 
-        // A fault at one call says more than one of a whole node.
-        let [first, second] = match self.suspects.iter().any(|it| it.experiment.is_some()) {
-            true => [Self::isolate, Self::isolate_at_calls],
-            false => [Self::isolate_at_calls, Self::isolate],
+        // A fault at one call says more than one of a whole node, unless the run had only a few.
+        let has_few = self.plan.schedule.injections.len() <= FEW_FAULTS;
+        let [first, second] = if has_few || self.suspects.iter().any(|it| it.experiment.is_some()) {
+            [Self::isolate, Self::isolate_at_calls]
+        } else {
+            [Self::isolate_at_calls, Self::isolate]
         };
         let isolated = match first(self, effort)? {
-            Some(test) if is_reliable(test.rate) => Some(test),
+            Some(test) if test.rate.is_some_and(|rate| effort.suffices(rate)) => Some(test),
             test => second(self, effort)?.or(test),
         };
         let test = match (self.suspects.first(), isolated) {
@@ -206,7 +224,8 @@ impl Regression {
     /// The test of a run whose only fault is a long outage, if that recurs.
     fn test_of_outage(&self, effort: &Effort<'_>) -> anyhow::Result<Option<Reproducer>> {
         let [outage] = &self.plan.schedule.injections[..] else { return Ok(None) };
-        if outage.lasts < LONG_OUTAGE || danso_judge::plan::point_of(outage).is_some() {
+        let is_long = outage.lasts >= LONG_OUTAGE || self.purpose.outage.is_some();
+        if !is_long || danso_judge::plan::point_of(outage).is_some() {
             return Ok(None);
         }
         let plan = &in_milliseconds(&self.plan);
@@ -236,7 +255,7 @@ impl Regression {
         let files = (&*self.test, self.base.as_deref());
         let (test, others) = reproducer::shrink(run, &request, files, effort.shrink_limits())?;
         effort.reruns.borrow_mut().others.0.extend(others.0);
-        if test.rate.is_some_and(|rate| rate.found == rate.of) || effort.is_over() {
+        if test.rate.is_some_and(|rate| effort.suffices(rate)) || effort.is_over() {
             return Ok(test);
         }
         let plan = test.file.as_deref().map(read).transpose()?;
@@ -420,4 +439,20 @@ fn read(file: &Path) -> anyhow::Result<Plan> {
     }
     let spec = Spec::from_file(file)?;
     planner::draw(&spec, spec.seed.unwrap_or_default())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_quick_test_must_always_fail_and_a_slow_one_mostly() {
+        let rates =
+            [(0, 0), (1, 3), (2, 4), (2, 3), (3, 3)].map(|(found, of)| Frequency { found, of });
+        assert_eq!(
+            rates.map(|it| fails_often_enough(it, false)),
+            [false, false, false, false, true]
+        );
+        assert_eq!(rates.map(|it| fails_often_enough(it, true)), [false, false, false, true, true]);
+    }
 }

@@ -21,6 +21,7 @@ use crate::assess::{Action, Event, JudgedRun, RunId};
 use crate::choose::required::Required;
 use crate::experiment::purpose::Proposal;
 use crate::experiment::{Suspect, chain};
+use crate::keep::answers::CheckAnswers;
 use crate::keep::narrow::DoubtfulRun;
 use crate::keep::regression::Regression;
 use crate::keep::reproducer::free_file;
@@ -178,6 +179,7 @@ impl HuntState<'_> {
             run_time: deadline::least_time(&run.plan, wait),
             anomalies: Sought::new(own),
             sought,
+            answers: CheckAnswers::new(judgement, run.purpose.kind),
             of_run: judgement.anomalies().map(identity).collect_set(),
             live: run.is_live && anomalies.iter().all(shows_live),
             suspects: suspects(run, anomalies),

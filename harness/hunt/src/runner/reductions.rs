@@ -18,6 +18,8 @@ const RUNS_PER_TEST: u32 = 5;
 const SLOW_RUN: Duration = Duration::from_secs(30);
 /// The number of such runs that confirm a test, all at once.
 const MIN_PARALLEL_RUNS: usize = 3;
+/// So many tests that are due are made at once, even if the machine is busy.
+const MIN_PARALLEL_TESTS: usize = 2;
 
 /// Whether a test must begin now, if the run of its finding takes this long.
 fn is_due(budget: Duration, left: Duration, run: Duration) -> bool {
@@ -36,6 +38,15 @@ impl<'a> HuntState<'a> {
     /// Whether a test that waits has no time to wait for the first pass.
     pub(super) fn is_test_due(&self) -> bool {
         self.tests.longest_run().is_some_and(|run| is_due(self.options.budget, self.left(), run))
+    }
+
+    /// Whether a test begins although no cluster is free for it. Otherwise the work on one finding could
+    /// take all the time of the next.
+    pub(super) fn may_exceed_limit(&self, reducing: usize, limit: usize) -> bool {
+        self.options.jobs.is_none()
+            && limit > 1
+            && reducing < MIN_PARALLEL_TESTS
+            && self.is_test_due()
     }
 
     /// Whether the search must leave the machine to the tests, of which `reducing` have begun.

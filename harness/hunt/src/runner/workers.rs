@@ -160,7 +160,9 @@ impl<'scope> Workers<'scope, '_> {
             true => (limit / 2).max(1),
             false => limit,
         };
-        while self.running < threads && self.reducing < most {
+        while self.running < threads && self.reducing < most
+            || state.may_exceed_limit(self.reducing, limit)
+        {
             if let Some((i, regression)) = state.tests.next(state.assessor.goal()) {
                 let clusters = state.clusters_for_test(regression.run_time, self.running, limit);
                 let effort = Effort { clusters, ..state.effort(Some(i), limit) };

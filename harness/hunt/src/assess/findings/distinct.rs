@@ -10,10 +10,10 @@ use danso_vocab::compact::CompactSort;
 use danso_vocab::point::Point;
 use danso_vocab::scenario::Pair;
 
-use super::answers::CheckAnswers;
 use crate::experiment::conditions::Conditions;
 use crate::experiment::run_kind::RunKind;
 use crate::experiment::site::Experiment;
+use crate::keep::answers::CheckAnswers;
 
 /// The most bugs with one anomaly. A bug that needs no particular point would have one for each.
 const MAX_CAUSES: usize = 6;

@@ -129,7 +129,7 @@ impl Regression {
     }
 
     /// The number of rounds for the test of a sequence, and how often the anomaly recurs with these.
-    /// A test with few faults is preferred if it fails every time.
+    /// A test with few faults is preferred if it fails often enough.
     fn confirm_rounds(
         &self,
         suspect: &Suspect,
@@ -141,7 +141,7 @@ impl Regression {
         if few < rounds && !is_at_file(suspect) {
             let plan = chain::repeat(round, few);
             let rate = self.count_until(1, &plan, UNTRIED, effort.confirmations(), effort)?;
-            if rate.found > 0 && (rate.found == rate.of || effort.is_over()) {
+            if effort.suffices(rate) || rate.found > 0 && effort.is_over() {
                 return Ok((few, rate));
             }
         }
@@ -149,7 +149,7 @@ impl Regression {
         let rate = self.confirm(round, rounds, known, CHAIN_CONFIRMATIONS, effort)?;
         let more = if rounds < ROUNDS[1] { ROUNDS[1] } else { rounds * 2 };
         let more = fitting(more, suspect, MAX_LOAD);
-        if rate.found == 0 || rate.found == rate.of || more <= rounds {
+        if rate.found == 0 || effort.suffices(rate) || more <= rounds {
             return Ok((rounds, rate));
         }
         let again = self.confirm(round, more, UNTRIED, CHAIN_CONFIRMATIONS, effort)?;
@@ -173,6 +173,7 @@ impl Regression {
         let (once, plain) =
             (Frequency { found: 1, of: 1 }, without_points(round.clone(), |_| true));
         if cause.as_ref().is_some_and(|it| it.site.situation == Situation::Restart)
+            && !plain.schedule.injections.is_empty()
             && self.recurs(&chain::repeat(&plain, rounds), effort)? == Recurrence::Recurs
         {
             let rate = self.confirm(&plain, rounds, once, CHAIN_CONFIRMATIONS, effort)?;

@@ -18,6 +18,7 @@ use danso_vocab::compact::CompactCollect;
 
 use super::{Effort, Regression, unrecorded};
 use crate::experiment::Observation;
+use crate::keep::answers::CheckAnswers;
 use crate::keep::reproducer::SideRun;
 use crate::run;
 
@@ -205,8 +206,9 @@ impl Regression {
             return Ok((Rerun::default(), false));
         };
         let own = judgement.anomalies().filter(|anomaly| self.anomalies.includes(anomaly));
+        let is_other_bug = self.answers.differ(&CheckAnswers::new(judgement, self.purpose.kind));
         let rerun = Rerun {
-            has_recurred: self.sought.is_shown_by(judgement),
+            has_recurred: self.sought.is_shown_by(judgement) && !is_other_bug,
             names: own.map(|anomaly| anomaly.name.to_string()).collect_set(),
             observed: run::observation(&load::load_run(&folder)?.history, plan, judgement)?,
         };
