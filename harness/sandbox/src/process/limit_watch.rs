@@ -9,6 +9,10 @@
 //! | file size | SIGXFSZ, which comes with each EFBIG of the limit, even if it is ignored or blocked | each signal is delayed |
 //! | descriptors | a system call returns EMFILE; needs Linux 5.3 | each call is delayed; at the start, waits may end with EINTR, as after a pause |
 
+mod calls;
+#[cfg(test)]
+mod tests;
+
 use std::collections::BTreeSet;
 use std::io;
 use std::os::unix::process::CommandExt;
@@ -22,14 +26,12 @@ use nix::errno::Errno;
 use nix::sys::ptrace::{self, Options};
 use nix::unistd::{Pid, gettid};
 
+use self::calls::{LISTEN, call_result, request, take_event, wait_for_event};
 use super::launch_spec::LimitedResource;
 use crate::{procfs, task};
 
 /// How long a thread may have another tracer, such as the supervisor that translates its waits.
 const ATTACH_TIMEOUT: Duration = Duration::from_millis(50);
-/// Requests that libc does not define on all platforms.
-const LISTEN: libc::c_uint = 0x4208;
-const GET_SYSCALL_INFO: libc::c_uint = 0x420e;
 /// The signal of a stop at a system call, with `PTRACE_O_TRACESYSGOOD`.
 const SYSCALL_STOP: i32 = libc::SIGTRAP | 0x80;
 
@@ -289,60 +291,3 @@ impl Tracer {
 fn status_pid(thread: Pid, field: &str) -> Option<Pid> {
     procfs::status(thread, field)?.parse().ok().map(Pid::from_raw)
 }
-
-/// Waits until a tracee or a child of this thread has stopped or ended, and returns its id.
-fn wait_for_event() -> io::Result<u32> {
-    let flags = libc::WEXITED | libc::WNOWAIT | libc::__WALL | libc::__WNOTHREAD;
-    loop {
-        // SAFETY: all zero is a valid `siginfo_t`, and the kernel fills in the status of a child.
-        let (result, pid) = unsafe {
-            let mut info: libc::siginfo_t = std::mem::zeroed();
-            (libc::waitid(libc::P_ALL, 0, &raw mut info, flags), info.si_pid())
-        };
-        match Errno::result(result) {
-            Ok(_) => return Ok(pid.cast_unsigned()),
-            Err(Errno::EINTR) => {}
-            Err(errno) => return Err(errno.into()),
-        }
-    }
-}
-
-/// A tracee of this thread that has stopped or ended, and its wait status, which nix cannot represent for
-/// real-time signals. `__WCLONE` leaves out the sentinel.
-fn take_event() -> Option<(Pid, i32)> {
-    let mut status = 0;
-    let flags = libc::WNOHANG | libc::__WCLONE | libc::__WNOTHREAD;
-    // SAFETY: the status is a live integer.
-    let pid = unsafe { libc::waitpid(-1, &raw mut status, flags) };
-    (pid > 0).then(|| (Pid::from_raw(pid), status))
-}
-
-/// The result of the call at which a thread has stopped; `None` at its entry.
-fn call_result(thread: Pid) -> nix::Result<Option<i64>> {
-    /// The beginning of `struct ptrace_syscall_info`.
-    #[derive(Default)]
-    #[repr(C)]
-    struct SyscallInfo {
-        op: u8,
-        _arch: u32,
-        _pointers: [u64; 2],
-        result: i64,
-    }
-    const EXIT: u8 = 2;
-    let mut info = SyscallInfo::default();
-    request(
-        GET_SYSCALL_INFO,
-        thread,
-        size_of::<SyscallInfo>(),
-        (&raw mut info).expose_provenance(),
-    )?;
-    Ok((info.op == EXIT).then_some(info.result))
-}
-
-fn request(request: libc::c_uint, thread: Pid, address: usize, data: usize) -> nix::Result<()> {
-    // SAFETY: the requests of this module take numbers, or a live buffer with its size.
-    Errno::result(unsafe { libc::ptrace(request as _, thread.as_raw(), address, data) }).map(drop)
-}
-
-#[cfg(test)]
-mod tests;
