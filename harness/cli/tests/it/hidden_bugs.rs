@@ -31,7 +31,7 @@ impl Services {
 
     /// Checks the last run as if an earlier release had planned it.
     fn check_under_version_3(&self) -> Ran {
-        self.shell(r#"sed -i 's/"version": 4/"version": 3/' danso-runs/latest/plan.json"#).exits(0);
+        self.shell(r#"sed -i 's/"version": 5/"version": 3/' danso-runs/latest/plan.json"#).exits(0);
         self.shell("$DANSO check danso-runs/latest --trust")
     }
 }
