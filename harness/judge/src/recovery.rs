@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use danso_record::errors::is_refusal;
-use danso_record::notes::recovery::{Attempts, Recovery, Reliability};
+use danso_record::notes::recovery::{Attempts, QuietPeriod, Recovery, Reliability};
 use danso_vocab::stored::{Rules, RunPlan, RunRule};
 use danso_vocab::{FaultId, Op, Value};
 
@@ -40,9 +40,13 @@ pub(crate) fn missing(Case { history, faults, .. }: Case<'_>, plan: &RunPlan) ->
 }
 
 /// The time from the end of the last fault until an operation had succeeded, and so had each kind at
-/// each node that first had errors. `None` without faults, or if the system did not recover.
+/// each node that first had errors. `None` without faults, or if the system did not recover,
+/// even after an earlier fault.
 pub(crate) fn duration(case: Case<'_>) -> Option<Duration> {
     let healed = case.faults.iter().filter_map(|fault| fault.stop).max()?;
+    if !QuietPeriod::all(case.history).is_ok_and(|periods| periods.is_empty()) {
+        return None;
+    }
     // For each kind and node: whether it had an error before its first success, and when that ended.
     let mut kinds = BTreeMap::new();
     for op in case.history.ops().filter(|op| op.inv_time() >= healed) {

@@ -1,7 +1,7 @@
 use std::time::Duration;
 
-use danso_record::Judgement;
 use danso_record::notes::recovery::QuietPeriod;
+use danso_record::{Judgement, stat};
 use danso_vocab::event::note;
 use danso_vocab::stored::RunOptions;
 use danso_vocab::{Call, Event, FaultId, NodeId, Note, Outcome, Process, Start, Time, Value};
@@ -100,6 +100,7 @@ fn a_missed_deadline_counts_although_a_later_fault_repairs_the_system() {
     let judgement = with_quiet_period(["kill", "kill"], Promise::Test, false);
     assert_eq!(judgement.verdict, Verdict::Invalid, "{}", judgement.reason);
     assert!(judgement.reason.contains("no write had succeeded since F0 (kill)"));
+    assert!(judgement.findings.iter().all(|it| !it.stats.contains_key(stat::RECOVERY_MS)));
     let anomaly = judgement.anomalies().next().unwrap();
     assert_eq!((anomaly.marks().count(), anomaly.is_final_outage()), (3, false));
     assert!(anomaly.prose().any(|line| line.to_string().ends_with("only after F1 (kill).")));
