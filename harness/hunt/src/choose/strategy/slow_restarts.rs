@@ -19,7 +19,7 @@ use crate::keep::corpus::Corpus;
 use crate::system::{Clients, FixedSettings, HuntedSystem};
 
 /// The time of a sync in successive rounds. It must be longer than a node needs to open its ports.
-const DELAYS_MS: [u64; 3] = [500, 100, 1_000];
+const DELAYS_MS: [u64; 3] = [500, 1_000, 100];
 /// The restart must begin within this load, and then extends it.
 const LOAD: Duration = Duration::from_secs(10);
 
@@ -86,7 +86,7 @@ impl Strategy for SlowRestarts {
         Some(if runs < services {
             Gain::Required
         } else {
-            Gain::untried_if(runs < self.all().len())
+            Gain::untried_if(runs < self.all().len() * DELAYS_MS.len())
         })
     }
 
