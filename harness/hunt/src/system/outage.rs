@@ -22,6 +22,8 @@ const LONGEST: Duration = Duration::from_secs(60);
 /// The load before an outage, and after it.
 const LOAD_BEFORE: Duration = Duration::from_secs(2);
 const LOAD_AFTER: Duration = Duration::from_secs(3);
+/// The most that is added to the former for a first election.
+const MAX_ELECTION: Duration = Duration::from_secs(10);
 /// A light load has this part of the usual rate, but at least this many operations a second.
 const RATE_DIVISOR: u32 = 10;
 const LEAST_RATE: u32 = 20;
@@ -96,11 +98,15 @@ impl HuntedSystem {
         self.draw_load(0, FixedSettings { size: Some(0), values: Some(0) }, Clients::Usual, rng)
     }
 
+    /// Zero if neither the test nor its target states one.
+    fn stated_failover(&self) -> anyhow::Result<Duration> {
+        let known = self.modes[0].sizes[0].capabilities.failure_timeout;
+        Ok(self.spec(0).style()?.failover.or(known).unwrap_or_default())
+    }
+
     /// They begin above the failover, and double.
     fn outage_lengths(&self) -> anyhow::Result<Vec<Duration>> {
-        let style = self.spec(0).style()?;
-        let known = self.modes[0].sizes[0].capabilities.failure_timeout;
-        let failover = style.failover.or(known).unwrap_or_default();
+        let (style, failover) = (self.spec(0).style()?, self.stated_failover()?);
         let above_failover = Duration::from_secs((failover * 5 / 4).as_secs() + 1).max(SHORTEST);
         let (first, mut last) = match style.lasts {
             Some((least, most)) => (above_failover.max(least), LONGEST.max(least).min(most)),
@@ -154,8 +160,10 @@ impl HuntedSystem {
     ) -> anyhow::Result<Vec<Injection>> {
         let size = &self.modes[0].sizes[0];
         let (all, own) = (NodeId::all(size.nodes), self.unspared_nodes(&target.role));
+        // Nodes may be ready before they have a leader, and only what has worked is tried again later.
+        let start = LOAD_BEFORE + (self.stated_failover()? * 2).min(MAX_ELECTION);
         let mut args =
-            btree_map([("at".to_owned(), time(LOAD_BEFORE)), ("for".to_owned(), time(length))]);
+            btree_map([("at".to_owned(), time(start)), ("for".to_owned(), time(length))]);
         let mut spared = size.spared.clone();
         if target.all_nodes || own.len() == 1 {
             let names = own.iter().map(|node| node.to_string().into());

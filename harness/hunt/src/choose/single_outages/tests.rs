@@ -108,7 +108,7 @@ fn an_outage_begins_only_if_its_verdict_is_due_within_the_budget() {
         runs.iter().map(|(_, plan)| plan.schedule.injections[0].lasts.as_secs()).max()
     };
     assert_eq!([30, 120, 300].map(|left| longest(left, 600)), [None, Some(16), Some(60)]);
-    assert_eq!(longest(300, 15), Some(8));
+    assert_eq!(longest(300, 25), Some(8));
 }
 
 #[test]
@@ -148,4 +148,11 @@ fn a_later_hunt_begins_with_the_outages_that_its_corpus_lacks() {
     let (new, _) = later.split_at(later.len() - earlier.len());
     assert!(!new.is_empty() && !earlier.is_empty());
     assert!(new.iter().all(|(name, _)| earlier.iter().all(|(tried, _)| tried != name)));
+}
+
+#[test]
+fn an_outage_leaves_time_for_the_first_election() {
+    let start = |set| system(&[set]).outages().unwrap()[0].injection.start.earliest().since_start();
+    assert_eq!(start("schedule.failover=2s"), Duration::from_secs(6));
+    assert_eq!(start("schedule.failover=80s"), Duration::from_secs(12));
 }
