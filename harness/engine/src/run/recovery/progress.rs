@@ -80,7 +80,7 @@ impl Progress {
         if !is_late && !self.is_done() {
             self.add_failed_key(attempt);
         }
-        self.idle_calls += u64::from(attempt.is_drawn);
+        self.idle_calls += u64::from(attempt.is_drawn && !self.is_elsewhere(attempt.node));
         for node in btree_set([None, attempt.node]) {
             let kind = (attempt.call.f.to_string(), node);
             let mut count = |attempts: &mut Attempts, key: Option<&Value>| {
@@ -110,6 +110,14 @@ impl Progress {
         }
     }
 
+    /// Whether some nodes have only errors, and this is none of them. Their workers pause after each
+    /// error, so the many calls at other nodes do not show that a kind is no longer called.
+    fn is_elsewhere(&self, node: Option<NodeId>) -> bool {
+        let failing = self.recovery.kinds.iter().filter(|(_, attempts)| attempts.has_only_errors());
+        let mut failing = failing.filter_map(|((_, at), _)| *at).peekable();
+        failing.peek().is_some() && failing.all(|at| Some(at) != node)
+    }
+
     fn add_failed_key(&mut self, Attempt { call, class, is_drawn, .. }: &Attempt<'_>) {
         if *is_drawn
             && *class == Some(ErrorClass::Outage)
@@ -131,4 +139,30 @@ pub(super) fn attempts(before: OutageRate, relapses: u64) -> Attempts {
 
 fn is_abandoned(outcome: &Outcome) -> bool {
     matches!(outcome, Outcome::Info(error) if ErrorCode::LoadEnded.is_code_of(error))
+}
+
+#[cfg(test)]
+mod tests {
+    use danso_vocab::Call;
+
+    use super::*;
+
+    #[test]
+    fn calls_at_a_healthy_node_do_not_end_the_wait_for_a_failing_one() {
+        let mut progress = Progress { max_idle_calls: 10, ..Progress::default() };
+        let kind = ("add".to_owned(), Some(NodeId(1)));
+        progress.recovery.kinds.insert(kind, attempts(OutageRate::default(), 0));
+        let (call, began) = (&Call::new("add", 1), tokio::time::Instant::now());
+        let (ok, error) = (Outcome::Ok(Value::Nil), Outcome::Fail("http-500".into()));
+        let attempt = |node: u16, outcome, class| {
+            let (worker, node) = (node.into(), Some(NodeId(node)));
+            Attempt { worker, call, is_drawn: true, node, began, outcome, class }
+        };
+        for _ in 0..3 {
+            assert!(!progress.is_conclusive());
+            progress.add(&attempt(1, &error, Some(ErrorClass::Outage)), true, Time::ZERO);
+            (0..20).for_each(|_| progress.add(&attempt(2, &ok, None), true, Time::ZERO));
+        }
+        assert!(progress.is_conclusive());
+    }
 }
