@@ -167,8 +167,10 @@ impl Drop for FaultInForce<'_> {
 
 impl RecoveryWatch {
     pub(crate) fn new(plan: &RunPlan, cluster: &Cluster, recorder: Arc<Recorder>) -> RecoveryWatch {
+        if plan.schedule.injections.is_empty() {
+            return RecoveryWatch { state: None, recorder };
+        }
         let rules = plan.rules_with(RunRule::JudgeQuietPeriods);
-        let rules = rules.filter(|_| !plan.schedule.injections.is_empty());
         let state =
             rules.map(|rules| State::new(rules.deadline, Peers::new(cluster, &plan.schedule)));
         RecoveryWatch { state: state.map(Mutex::new), recorder }

@@ -15,7 +15,7 @@ use danso_vocab::{Name, NodeId, Time, Value};
 
 use super::{Completion, Invocation, Peers};
 
-/// A kind or a key is no longer awaited after as many calls as usually contain this number of its own.
+/// A kind or a key is no longer awaited once the gap since its last call is this many times its mean gap.
 const EXPECTED_CALLS: u64 = 10;
 /// A key is awaited after this many outages in a row, which show that the load returns to it.
 const MIN_KEY_OUTAGES: u64 = 2;

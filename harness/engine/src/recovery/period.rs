@@ -161,7 +161,10 @@ impl Period {
 
     /// What has failed beyond the deadline, if anything has.
     pub(super) fn finish(self) -> Option<QuietPeriod> {
-        let ready = self.ready.filter(|_| self.is_overdue())?;
+        if !self.is_overdue() {
+            return None;
+        }
+        let ready = self.ready?;
         let mut recovery = Recovery { after: Some(self.after), ..Recovery::default() };
         for ((f, node, key), attempts) in self.overdue {
             let kind = (f.to_string(), node);

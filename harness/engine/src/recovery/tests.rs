@@ -135,7 +135,9 @@ fn a_key_is_awaited_while_the_load_returns_to_it() {
     load.call(&write(7), NODES[0], "xx");
     load.call(&write(8), NODES[0], ".....");
     assert_eq!(load.awaited().as_deref(), Some("write on key 7"));
-    (0..20).for_each(|_| load.all_work());
+    for _ in 0..20 {
+        load.all_work();
+    }
     assert_eq!(load.awaited(), None);
 }
 
@@ -143,7 +145,9 @@ fn a_key_is_awaited_while_the_load_returns_to_it() {
 fn the_keys_that_failed_while_a_node_started_are_not_awaited() {
     let mut load = Load::healed();
     load.call(&write(7), NODES[0], "xx");
-    (0..2).for_each(|_| load.all_work());
+    for _ in 0..2 {
+        load.all_work();
+    }
     assert_eq!(load.awaited(), None);
 }
 
@@ -154,7 +158,9 @@ fn a_kind_that_is_no_longer_called_is_awaited_only_while_it_is_pending() {
     load.fault();
     load.all_work();
     assert_eq!(load.awaited().as_deref(), Some("create"));
-    (0..20).for_each(|_| load.all_work());
+    for _ in 0..20 {
+        load.all_work();
+    }
     assert_eq!(load.awaited(), None);
     load.invoke(&Call::new("create", ()), NODES[0]);
     assert_eq!(load.awaited().as_deref(), Some("create"));

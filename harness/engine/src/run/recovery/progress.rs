@@ -111,7 +111,7 @@ impl Progress {
     }
 
     /// Whether some nodes have only errors, and this is none of them. Their workers pause after each
-    /// error, so the many calls at other nodes do not show that a kind is no longer called.
+    /// error, so calls at other nodes must not count as idle calls.
     fn is_elsewhere(&self, node: Option<NodeId>) -> bool {
         let failing = self.recovery.kinds.iter().filter(|(_, attempts)| attempts.has_only_errors());
         let mut failing = failing.filter_map(|((_, at), _)| *at).peekable();
@@ -161,7 +161,9 @@ mod tests {
         for _ in 0..3 {
             assert!(!progress.is_conclusive());
             progress.add(&attempt(1, &error, Some(ErrorClass::Outage)), true, Time::ZERO);
-            (0..20).for_each(|_| progress.add(&attempt(2, &ok, None), true, Time::ZERO));
+            for _ in 0..20 {
+                progress.add(&attempt(2, &ok, None), true, Time::ZERO);
+            }
         }
         assert!(progress.is_conclusive());
     }
