@@ -187,6 +187,20 @@ fn among_many_candidates_none_is_named() {
     assert_eq!(explanation.notes[0], "Any of these faults may be the cause, or none of them.");
 }
 
+#[test]
+fn a_read_that_ends_after_the_first_wrong_one_is_not_the_last_right_one() {
+    let mut script = Script::default();
+    script
+        .update(0, "add", 1)
+        .op((93, 107), 3, Call::new("read", ()), Outcome::Ok(list(&[1])))
+        .op((105, 106), 1, Call::new("read", ()), Outcome::Ok(list(&[1])))
+        .op((108, 109), 3, Call::new("read", ()), Outcome::Ok(list(&[])));
+    let explanations = script.explained("g-set").1;
+    let divergence = explanations.iter().find(|it| it.name == "divergence").unwrap();
+    let long_read = divergence.steps.iter().find(|step| step.label == "has 1").unwrap();
+    assert!(!long_read.right);
+}
+
 proptest! {
     #[test]
     fn the_order_the_nodes_and_the_faults_of_the_steps_are_those_of_the_history(

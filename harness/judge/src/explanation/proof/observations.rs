@@ -37,7 +37,8 @@ impl Proof {
         lost: Option<&LostAppend>,
     ) {
         let Some(wrong) = wrong_one(record, anomaly, ops) else { return };
-        let right = anomaly.marked(MarkKind::Right, record.history);
+        let is_in_time = |right: &Op<'_>| period(*right).1 <= period(wrong).1;
+        let right = anomaly.marked(MarkKind::Right, record.history).filter(is_in_time);
         let marks = |id: OpId| anomaly.marks().filter(move |mark| mark.op == id);
         let is_wrong =
             |id: OpId| id == wrong.id() || marks(id).any(|mark| mark.kind == MarkKind::Wrong);
