@@ -51,9 +51,9 @@ pub fn explain(record: &Record<'_>) -> Vec<Explanation> {
     let rehearsal = FailedRehearsal::from_history(record.history);
     let mut examples: Vec<_> =
         kinds(record.judgement).iter().filter_map(|kind| Example::new(record, kind)).collect();
-    // What fails without faults comes first.
-    examples.compact_sort_by_key(|example| {
-        (example.ambiguity > 0, example.lost.is_none(), example.just_ended > 0)
+    // What fails without faults comes first, and what cannot name a fault comes late.
+    examples.compact_sort_by_key(|it| {
+        (it.ambiguity > 0, it.lost.is_none(), it.has_too_many_candidates, it.just_ended > 0)
     });
     // One loss can have many names. The others keep their own, so that no headline is repeated.
     examples.iter_mut().filter(|it| it.lost.is_some()).skip(1).for_each(|it| it.lost = None);
@@ -137,28 +137,44 @@ struct Example<'a> {
     /// As in [`Candidates`].
     ambiguity: usize,
     just_ended: usize,
+    has_too_many_candidates: bool,
 }
 
 impl<'a> Example<'a> {
-    /// Prefers an anomaly before any fault; then a lost write, one with a fault at one of its calls, and
-    /// the one with the fewest candidates, counting the faults that had just ended.
+    /// Prefers an anomaly before any fault; then a lost write, one with a fault at one of its calls, one
+    /// that names faults which the others do not put in doubt, and the one with the fewest candidates,
+    /// counting the faults that had just ended.
     fn new(record: &Record<'_>, kind: &[Instance<'a>]) -> Option<Example<'a>> {
-        let example = |instance: &Instance<'a>| {
+        let mut cases = Vec::new();
+        for instance in kind.iter().take(MAX_INSTANCES) {
             let lost = operations::lost_append(record.history, instance.anomaly);
             let occurrence = Proof::new(record, instance.anomaly, lost.as_ref()).occurrence;
-            let Candidates { ambiguity, just_ended, .. } = Candidates::new(record, &occurrence);
-            let time = occurrence.wrong.filter(|_| ambiguity > 0);
-            let rank = (
+            let candidates = Candidates::new(record, &occurrence);
+            cases.push((*instance, lost, occurrence, candidates));
+        }
+        let best = (0..cases.len()).min_by_key(|at| {
+            let (_, lost, occurrence, candidates) = &cases[*at];
+            let Candidates { ambiguity, just_ended, .. } = *candidates;
+            (
                 ambiguity > 0,
                 lost.is_none(),
                 occurrence.direct.is_none(),
+                candidates.are_too_many(),
+                cases.iter().any(|(.., other)| candidates.are_doubtful_beside(other)),
                 ambiguity + just_ended,
                 just_ended,
-                time,
-            );
-            (rank, Example { instance: *instance, count: kind.len(), lost, ambiguity, just_ended })
-        };
-        Some(kind.iter().take(MAX_INSTANCES).map(example).min_by_key(|(rank, _)| *rank)?.1)
+                occurrence.wrong.filter(|_| ambiguity > 0),
+            )
+        })?;
+        let (instance, lost, _, candidates) = cases.swap_remove(best);
+        Some(Example {
+            instance,
+            count: kind.len(),
+            lost,
+            ambiguity: candidates.ambiguity,
+            just_ended: candidates.just_ended,
+            has_too_many_candidates: candidates.are_too_many(),
+        })
     }
 
     /// The beginning of its headline, and the definition of its name.

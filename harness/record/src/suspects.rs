@@ -221,6 +221,20 @@ impl<'r> Candidates<'r> {
         });
         Candidates { ambiguity: likely.len(), just_ended: just_ended.count(), named, all }
     }
+
+    /// Whether faults may be the cause, but none of them can be named.
+    pub fn are_too_many(&self) -> bool {
+        self.named.is_empty() && self.ambiguity > 0
+    }
+
+    /// Whether the named faults only slow the system, and a like anomaly with the candidates `other`
+    /// showed without a fault of their kinds. Then this one may be a late effect of an earlier fault.
+    pub fn are_doubtful_beside(&self, other: &Candidates<'_>) -> bool {
+        let is_needless = |fault: &&Window| {
+            severity(fault) == Severity::Slows && other.all.iter().all(|it| it.kind != fault.kind)
+        };
+        !self.named.is_empty() && !other.all.is_empty() && self.named.iter().all(is_needless)
+    }
 }
 
 /// The faults around all rows of a saga, the nearest to its `wrong` ones first. A missing row has no

@@ -152,6 +152,45 @@ fn the_instance_with_the_fewest_candidates_is_explained() {
 }
 
 #[test]
+fn a_mild_fault_is_named_only_if_no_case_showed_without_its_kind() {
+    let candidates = |second_fault| {
+        let mut script = Script::default();
+        for (key, written, read) in [(0, 10, 50), (1, 2060, 2090)] {
+            let (write, done) = (Call::new("write", 7).on(key), Outcome::Ok(Value::Nil));
+            script.op((written, written + 1), 1, write, done.clone());
+            script.op((read, read + 1), 1, Call::new("read", ()).on(key), done);
+        }
+        script.fault((20, 25), "kill", true).fault((30, 35), second_fault, true);
+        script.fault((2070, 2075), "reset", true);
+        script.explained("register").1.remove(0).candidates
+    };
+    assert_eq!(candidates("pause"), [0, 1]);
+    assert_eq!(candidates("reset"), [2]);
+}
+
+#[test]
+fn a_kind_of_anomaly_that_names_a_fault_comes_first() {
+    let names = |faults| {
+        let mut script = Script::default();
+        // The first key shows a wrong value long after its write, and the second at once.
+        let mut op = |at, f, key, arg: Value, result: Value| {
+            script.op((at, at + 1), 1, Call::new(f, arg).on(key), Outcome::Ok(result));
+        };
+        op(10, "write", 0, 1.into(), Value::Nil);
+        op(20, "read", 0, Value::Nil, 1.into());
+        op(1000, "read", 0, Value::Nil, 9.into());
+        op(3000, "write", 1, 1.into(), Value::Nil);
+        op(3100, "read", 1, Value::Nil, Value::Nil);
+        for at in (100..).step_by(10).take(faults).chain([3050]) {
+            script.fault((at, at + 5), "kill", true);
+        }
+        Vec::from_iter(script.explained("register").1.into_iter().map(|it| it.name))
+    };
+    assert_eq!(names(1), ["thin-air", "stale-read"]);
+    assert_eq!(names(10), ["stale-read", "thin-air"]);
+}
+
+#[test]
 fn a_row_says_what_its_fault_did() {
     let link = |from: &str, to: &str| Value::List(vec![from.into(), to.into()]);
     let cut = Value::List(vec![link("n2", "n3"), link("n3", "n2")]);
