@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use anyhow::Context;
 use danso_judge::plan::pairs;
@@ -170,8 +171,11 @@ impl HuntState<'_> {
         let own = judgement.anomalies().filter(|it| identities.contains(&Symptom::exact(it)));
         let sought = symptoms::sought(judgement, &identities);
         let mut immediate = deadline::certain_anomalies(judgement, Deadline::Shortened);
-        let waits = !immediate.any(|anomaly| sought.includes(anomaly));
-        let wait = deadline::of_plan(&run.plan).filter(|_| waits).unwrap_or_default();
+        let wait = if immediate.any(|anomaly| sought.includes(anomaly)) {
+            Duration::ZERO
+        } else {
+            deadline::of_plan(&run.plan).unwrap_or_default()
+        };
         Regression {
             run: None,
             plan: run.plan.clone(),

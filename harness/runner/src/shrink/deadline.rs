@@ -72,9 +72,10 @@ fn is_open_saga(anomaly: &Anomaly) -> bool {
 
 /// The `saga.recovery` of a plan, if it has one.
 pub fn saga_recovery(plan: &Plan) -> Option<Duration> {
-    let given =
-        plan.workload.params.get(SAGA_RECOVERY).filter(|_| plan.workload.name == saga::NAME);
-    parse_duration(given?.str()?).ok()
+    if plan.workload.name != saga::NAME {
+        return None;
+    }
+    parse_duration(plan.workload.params.get(SAGA_RECOVERY)?.str()?).ok()
 }
 
 /// The deadline of a plan; `None` for those of the first release.

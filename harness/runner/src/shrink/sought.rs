@@ -57,7 +57,9 @@ impl Sought {
             let has_same_faults = other_faults.iter().any(|fault| faults.contains(fault));
             let is_alike =
                 other_finding == finding && is_of_checker(headline) && is_of_checker(other);
-            sought.0.extend((is_alike && has_same_faults).then(|| identity(other)));
+            if is_alike && has_same_faults {
+                sought.0.insert(identity(other));
+            }
         }
         sought
     }

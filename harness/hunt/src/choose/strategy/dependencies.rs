@@ -154,7 +154,7 @@ impl Strategy for DependencyFaults {
         plan.load.rate = plan.load.rate.or(system.low_rate(0, rng));
         plan.load.time = LOAD;
         let kills = sequence.last().is_some_and(|it| it.fault.kind == KILL.kind());
-        let at_call = kill_at_call(&case).filter(|_| kills);
+        let at_call = if kills { kill_at_call(&case) } else { None };
         let experiments = Vec::from_iter(at_call.map(|experiment| (chain::name(0), experiment)));
         plan.schedule = Schedule::new(chain::link(vec![sequence], chain::WARM_UP));
         self.attempts.insert(case, turn + 1);

@@ -138,13 +138,13 @@ impl Sequencer {
         let DependencyFault { caller, callee, interrupted, moment, window, turn } = *experiment;
         let [callers, callees] = [caller, callee].map(|role| self.unspared(role));
         let kill = self.outage(FIRST, NO_OUTAGE).after_ops(CLUSTER_OPS);
-        let kill = match interrupted.filter(|_| self.kills_at_calls()) {
-            Some(call) => kill
+        let kill = match interrupted {
+            Some(call) if self.kills_at_calls() => kill
                 .with("point", call.to_string())
                 .with("message", "reply")
                 .with("reached-by", names(&callers))
                 .time("armed-for", CALL_WAIT),
-            None => kill.with("nodes", names(&callers[..1])),
+            _ => kill.with("nodes", names(&callers[..1])),
         };
         let mut steps = self.draw(vec![kill], &callers, rng)?;
 

@@ -174,7 +174,7 @@ impl Regression {
         effort: &Effort<'_>,
     ) -> anyhow::Result<Vec<Rerun>> {
         let reruns = &mut *effort.reruns.borrow_mut();
-        let short = reruns.short_deadline.filter(|_| deadline == Deadline::Shortened);
+        let short = if deadline == Deadline::Shortened { reruns.short_deadline } else { None };
         let deadline = if short.is_some() { Deadline::Shortened } else { Deadline::Real };
         let numbers = (reruns.count..).take(plans.len());
         let outs = Vec::from_iter(numbers.map(|number| effort.out.join(number.to_string())));

@@ -283,7 +283,9 @@ impl<'a> Runner<'a> {
         }
         self.keep_recurrence(&hits);
         let is_certain = is_certain || needs_verification;
-        self.uncertain.extend((!is_certain).then(|| plan.clone()));
+        if !is_certain {
+            self.uncertain.push(plan.clone());
+        }
         self.accepted.push((plan.clone(), is_certain));
         Ok(Recurrence::Recurs)
     }

@@ -167,8 +167,11 @@ impl Runner<'_> {
             )?;
         }
         relevance.disregard(&self.too_rare);
-        let witness = confirmed.folder.clone().or(last_recurrence.filter(|_| !is_whole));
-        let witness = witness.unwrap_or_else(|| run.to_owned());
+        let witness = match (&confirmed.folder, last_recurrence) {
+            (Some(folder), _) => folder.clone(),
+            (None, Some(folder)) if !is_whole => folder,
+            _ => run.to_owned(),
+        };
         let summary = ShrinkSummary {
             rate: confirmed.rate,
             is_whole,
