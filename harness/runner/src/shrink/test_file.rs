@@ -104,13 +104,27 @@ fn smallest(plan: &Plan, base: Option<&base::Base>, path: &Path) -> anyhow::Resu
     if base.is_some() {
         round_trip.leave_out_inherited(&mut file);
     }
-    round_trip.leave_out(&mut file, |file| &mut file.params);
-    round_trip.leave_out(&mut file, |file| &mut file.load);
+    round_trip.leave_out(&mut file, &[], |file| &mut file.params);
+    round_trip.leave_out(&mut file, &[], |file| &mut file.load);
     for i in 0..if file.faults.len() <= MAX_TRIMMED_FAULTS { file.faults.len() } else { 0 } {
-        round_trip.leave_out(&mut file, |file| &mut file.faults[i].1);
+        let kept = kept_args(&plan.schedule.injections[i], plan);
+        round_trip.leave_out(&mut file, kept, |file| &mut file.faults[i].1);
     }
     round_trip.leave_out_entry(&mut file, &|file| &mut file.target, &["options".to_owned()], 1);
     Ok(file)
+}
+
+/// The arguments of a fault that are written even if they could be left out. Its duration is worth
+/// reading. The seed may draw its nodes and the name of an action by chance, and another seed would not.
+fn kept_args(injection: &Injection, plan: &Plan) -> &'static [&'static str] {
+    match &injection.fault.nodes {
+        Nodes::These(nodes)
+            if !nodes.is_empty() && nodes.len() < usize::from(plan.target.nodes()) =>
+        {
+            &["for", "name", "nodes"]
+        }
+        _ => &["for", "name"],
+    }
 }
 
 /// Draws plans from the text to write.
@@ -163,15 +177,14 @@ impl RoundTrip<'_> {
         }
     }
 
-    /// Removes settings that equal the defaults.
+    /// Removes settings that equal the defaults, apart from those in `kept`.
     fn leave_out(
         &self,
         file: &mut TestFile,
+        kept: &[&str],
         table: impl Fn(&mut TestFile) -> &mut BTreeMap<String, Value>,
     ) {
-        // The duration of a fault is worth reading, even if it is the default. So is the name of an
-        // action, which the seed may draw by chance.
-        let is_optional = |name: &&String| !["for", "name"].contains(&name.as_str());
+        let is_optional = |name: &&String| !kept.contains(&name.as_str());
         let names: Vec<String> = table(file).keys().filter(is_optional).cloned().collect();
         for name in names {
             self.leave_out_entry(file, &table, &[name], 0);

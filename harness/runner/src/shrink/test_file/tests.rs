@@ -71,6 +71,20 @@ fn what_is_written_draws_to_the_same_plan() {
 }
 
 #[test]
+fn a_fault_keeps_its_node_even_if_the_seed_would_draw_it() {
+    let dir = tempfile::tempdir().unwrap();
+    for node in ["n1", "n2", "n3"] {
+        let test = format!(
+            "[target]\nkind = 'raft-kv'\nnodes = 3\n\
+             [[fault]]\nkind = 'kill'\nargs = {{ at = '1s', nodes = '{node}' }}\n"
+        );
+        let text =
+            write(&plan(dir.path(), &test), None, &dir.path().join("small.toml"), &[]).unwrap();
+        assert!(text.contains(&format!("nodes = [\"{node}\"]")), "{text}");
+    }
+}
+
+#[test]
 fn faults_of_disks_keep_their_seeds() {
     if let Err(unavailable) = danso_sandbox::disk::probe() {
         return danso_testing::skip(&format!("disk faults: {unavailable}"));
