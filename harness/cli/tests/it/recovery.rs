@@ -214,7 +214,10 @@ fn a_read_that_cannot_count_has_a_warning() {
 fn a_hunt_writes_a_test_that_promises_the_deadline() {
     let (_turn, dir) = service();
     let hunt = "$DANSO hunt set.toml --faults kill --jobs 1 --seed 1 --budget 1s --set target.env.MODE=read-only";
-    shell(dir.path(), hunt).exits(2).says("no-recovery").says("set expect.deadline = ");
+    let ran = shell(dir.path(), hunt);
+    ran.exits(2).says("no-recovery").says("set expect.deadline = ");
+    // The repetition has confirmed the test, although the budget was spent.
+    ran.says("even beyond the budget").says("set-no-recovery.toml: 1 of 1 run ");
     let test = std::fs::read_to_string(dir.path().join("set-no-recovery.toml")).unwrap();
     assert!(test.contains(r#"deadline = "30s""#), "{test}");
     danso(dir.path(), &["run", "set-no-recovery.toml", "--set", PROMISE])

@@ -51,6 +51,8 @@ pub(crate) struct WrittenTest {
     pub(crate) name: Option<String>,
     /// Whether it is from before this hunt.
     pub(crate) is_old: bool,
+    /// Whether it has all faults of the run that showed the finding.
+    pub(crate) is_whole: bool,
     /// Whether no further test is needed.
     pub(crate) is_reliable: bool,
     /// Whether any of its runs has shown the anomaly.

@@ -365,7 +365,7 @@ impl Findings {
         found.settings = test.settings.or(found.settings.take());
         found.history = test.proof.or(found.history.take());
         match test.name {
-            Some(name) => self.adopt_test(finding, name, test.is_old, actions),
+            Some(name) => self.adopt_test(finding, name, test.is_old, test.is_whole, actions),
             None => actions.push(Action::Say(format!("no test     {}", found.recurs))),
         }
     }
@@ -400,6 +400,7 @@ impl Findings {
         finding: usize,
         mut name: String,
         mut is_old: bool,
+        is_whole: bool,
         actions: &mut Vec<Action>,
     ) {
         if !is_old {
@@ -414,6 +415,7 @@ impl Findings {
         let found = &mut self.all[finding];
         let remark = match &*found.recurs {
             _ if is_old => "it exists already",
+            "" if is_whole => "no time was left to confirm it; not shrunk",
             "" => "no time was left to confirm it",
             recurs => recurs,
         };

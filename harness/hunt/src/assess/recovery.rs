@@ -10,11 +10,12 @@ use std::rc::Rc;
 use danso_record::anomaly::NO_RECOVERY;
 use danso_record::hunt::{Condition, Found};
 use danso_record::{Anomaly, Symptom};
+use danso_runner::shrink::deadline;
 use danso_vocab::Plan;
 
 use super::runs::{FinishedRun, JudgedRun};
-use crate::experiment::conditions;
 use crate::experiment::purpose::Proposal;
+use crate::experiment::{Purpose, conditions};
 
 pub(super) fn lacks_recovery(symptom: &Symptom) -> bool {
     symptom.name == NO_RECOVERY
@@ -40,10 +41,13 @@ impl Unconfirmed {
     /// The line that announces a repetition with this plan, and that run.
     pub(super) fn repetition(&self, plan: &Plan, difference: &str) -> (String, Proposal) {
         let number = self.run.id.number();
+        let wait = deadline::of_plan(plan).unwrap_or_default();
+        let seconds = deadline::least_time(plan, wait).as_secs();
         let announcement = format!(
-            "repeating   run {number} alone, {difference}: the system did not recover in it"
+            "repeating   run {number} alone, {difference}: the system did not recover in it; \
+             a recurrence takes at least {seconds} s, even beyond the budget"
         );
-        let purpose = self.run.purpose.clone();
+        let purpose = Purpose { confirms_no_recovery: true, ..self.run.purpose.clone() };
         (announcement, Proposal { plan: plan.clone(), live: false, purpose })
     }
 

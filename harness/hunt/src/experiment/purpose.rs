@@ -27,6 +27,8 @@ pub(crate) struct Purpose {
     pub(crate) kind: RunKind,
     /// Whether it repeats a run that was `unknown`.
     pub(crate) is_repetition: bool,
+    /// Whether it repeats a run in which the system did not recover.
+    pub(crate) confirms_no_recovery: bool,
 }
 
 /// The plan of a run.
@@ -71,7 +73,7 @@ impl Purpose {
                 }
             }
         }
-        Purpose { experiments, survey: None, ..self.clone() }
+        Purpose { experiments, survey: None, confirms_no_recovery: false, ..self.clone() }
     }
 
     /// Whether the run has a random schedule, from which others can be derived.

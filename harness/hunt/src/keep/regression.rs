@@ -44,7 +44,7 @@ use danso_vocab::stored::RunOptions;
 use danso_vocab::{Plan, codec};
 
 use self::isolate::is_at_file;
-use self::reruns::{Reruns, UNTRIED};
+use self::reruns::{ONCE, Reruns, UNTRIED};
 use crate::experiment::site::PointAction;
 use crate::experiment::{Purpose, Suspect, chain, conditions};
 use crate::keep::answers::CheckAnswers;
@@ -65,6 +65,10 @@ const MIN_ROUND: Duration = Duration::from_secs(10);
 /// A fault that lasts this long has outlasted timers of the system, and takes too long to vary.
 const LONG_OUTAGE: Duration = Duration::from_secs(10);
 
+/// The comment in the test of a single outage.
+const EXTENDED_DEADLINE: &str =
+    "Its deadline is longer by twice the outage, during which a correct system may back off.";
+
 /// An anomaly, and where its test is to be written.
 #[derive(Clone)]
 pub(crate) struct Regression {
@@ -72,6 +76,8 @@ pub(crate) struct Regression {
     pub(crate) run: Option<PathBuf>,
     pub(crate) plan: Plan,
     pub(crate) purpose: Purpose,
+    /// Whether that run was a repetition, and so has confirmed its plan once.
+    pub(crate) has_recurred: bool,
     /// The least time of a run of that plan that shows it.
     pub(crate) run_time: Duration,
     /// Whether its runs can end at the first violation.
@@ -198,8 +204,13 @@ impl Regression {
             return Ok(test);
         }
 
-        // A fault at one call says more than one of a whole node, unless the run had only a few.
         let has_few = self.plan.schedule.injections.len() <= FEW_FAULTS;
+        if self.has_recurred && effort.is_over() {
+            let test = self.write(&in_milliseconds(&self.plan), Some(ONCE), None, effort)?;
+            return Ok(Reproducer { is_whole: !has_few, ..test });
+        }
+
+        // A fault at one call says more than one of a whole node, unless the run had only a few.
         let [first, second] = if has_few || self.suspects.iter().any(|it| it.experiment.is_some()) {
             [Self::isolate, Self::isolate_at_calls]
         } else {
@@ -229,7 +240,8 @@ impl Regression {
             return Ok(None);
         }
         let plan = &in_milliseconds(&self.plan);
-        let rate = self.count(plan, UNTRIED, CHAIN_CONFIRMATIONS, effort)?;
+        let known = if self.has_recurred { ONCE } else { UNTRIED };
+        let rate = self.count(plan, known, CHAIN_CONFIRMATIONS, effort)?;
         if rate.found == 0 && !effort.is_search_over() {
             return Ok(None);
         }
@@ -387,6 +399,9 @@ impl Regression {
                 None => "Made by danso hunt, which had no time left to confirm it.".to_owned(),
             },
         ];
+        if self.purpose.outage.is_some() {
+            heading.push(EXTENDED_DEADLINE.to_owned());
+        }
         heading.extend(settings.iter().map(|line| format!("Settings {line}.")));
         let test = RegressionTest {
             wanted: &self.names,

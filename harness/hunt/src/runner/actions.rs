@@ -180,6 +180,7 @@ impl HuntState<'_> {
             run: None,
             plan: run.plan.clone(),
             purpose: run.purpose.clone(),
+            has_recurred: run.purpose.confirms_no_recovery && names.contains(NO_RECOVERY),
             run_time: deadline::least_time(&run.plan, wait),
             anomalies: Sought::new(own),
             sought,

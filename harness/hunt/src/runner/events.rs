@@ -199,6 +199,7 @@ impl HuntState<'_> {
             finding,
             name: test.file.as_deref().map(text),
             is_old: test.is_old,
+            is_whole: test.is_whole,
             is_reliable,
             has_recurred: test.rate.is_some_and(|rate| rate.found > 0),
             recurrence: test.recurrence(),

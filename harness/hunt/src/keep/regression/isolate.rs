@@ -9,7 +9,7 @@ use danso_runner::shrink::sequence::without_points;
 use danso_runner::shrink::settings::Relevance;
 use danso_vocab::{Plan, Schedule};
 
-use super::reruns::UNTRIED;
+use super::reruns::{ONCE, UNTRIED};
 use super::{CHAIN_CONFIRMATIONS, Effort, MAX_LOAD, ROUNDS, Regression, is_reliable, round_time};
 use crate::experiment::site::{Experiment, PointAction, Reach, Role, Site, Situation};
 use crate::experiment::{AGAIN, Suspect, chain, conditions};
@@ -170,13 +170,12 @@ impl Regression {
             (round, cause) = (alone, Some(second));
         }
         // The crash that provokes the point may be the cause.
-        let (once, plain) =
-            (Frequency { found: 1, of: 1 }, without_points(round.clone(), |_| true));
+        let plain = without_points(round.clone(), |_| true);
         if cause.as_ref().is_some_and(|it| it.site.situation == Situation::Restart)
             && !plain.schedule.injections.is_empty()
             && self.recurs(&chain::repeat(&plain, rounds), effort)? == Recurrence::Recurs
         {
-            let rate = self.confirm(&plain, rounds, once, CHAIN_CONFIRMATIONS, effort)?;
+            let rate = self.confirm(&plain, rounds, ONCE, CHAIN_CONFIRMATIONS, effort)?;
             if rate.found > 1 || rate.of == 1 {
                 (round, cause) = (plain, None);
             }

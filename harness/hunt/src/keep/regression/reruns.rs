@@ -24,6 +24,8 @@ use crate::run;
 
 /// No runs yet.
 pub(super) const UNTRIED: Frequency = Frequency { found: 0, of: 0 };
+/// One run, which has shown the anomaly.
+pub(super) const ONCE: Frequency = Frequency { found: 1, of: 1 };
 
 /// What the runs of one [`Effort`] have shown.
 #[derive(Default)]
@@ -60,7 +62,7 @@ impl Effort<'_> {
 
     /// One recurrence if this plan has had one with the deadline of the test.
     pub(super) fn known_rate(&self, plan: &Plan) -> Frequency {
-        if self.witness(plan).is_some() { Frequency { found: 1, of: 1 } } else { UNTRIED }
+        if self.witness(plan).is_some() { ONCE } else { UNTRIED }
     }
 
     pub(super) fn has_short_deadline(&self) -> bool {
