@@ -1,4 +1,5 @@
 //! A date is compared if it is a constant in the serial runs, or always as far from the time of its scenario.
+//! A time of day counts as the nearest date that has it.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, UNIX_EPOCH};
@@ -8,14 +9,17 @@ use danso_vocab::{Time, Timestamp};
 
 use super::observation::{Observation, Step};
 use super::pattern::Difference;
+use super::times::Moment;
 
 /// The coarsest resolution of the dates that are recognized, in seconds.
 const RESOLUTION: f64 = 1.0;
-const UNITS: [(f64, &str); 4] = [(86_400.0, "d"), (3_600.0, "h"), (60.0, "min"), (1.0, "s")];
+const DAY: f64 = 86_400.0;
+const UNITS: [(f64, &str); 4] = [(DAY, "d"), (3_600.0, "h"), (60.0, "min"), (1.0, "s")];
 
 /// A date in one scenario, in seconds.
 #[derive(Clone, Copy, Debug)]
 struct Date {
+    written: Moment,
     since_1970: f64,
     /// The bounds of its distance from the moment at which it was computed.
     distance: (f64, f64),
@@ -23,16 +27,30 @@ struct Date {
 }
 
 impl Date {
-    fn new(since_1970: f64, run: &Observation) -> Date {
+    fn new(written: Moment, run: &Observation) -> Date {
         let clock = run.scenario.clock.unwrap_or_default();
-        let time = since_1970 - clock.origin_ms as f64 / 1e3;
+        let origin = clock.origin_ms as f64 / 1e3;
+        let mut since_1970 = written.seconds;
+        if !written.has_date {
+            since_1970 += ((origin - written.seconds) / DAY).round() * DAY;
+        }
+        let time = since_1970 - origin;
         let distance =
             (time - run.ended.secs() - RESOLUTION, time - Time(clock.created).secs() + RESOLUTION);
-        Date { since_1970, distance, is_within_run: time >= -RESOLUTION && distance.0 <= 0.0 }
+        Date {
+            written,
+            since_1970,
+            distance,
+            is_within_run: time >= -RESOLUTION && distance.0 <= 0.0,
+        }
     }
 
-    /// `2027-01-02T03:04:05Z`.
+    /// `2027-01-02T03:04:05Z`, or `03:04:05`.
     fn absolute(&self) -> String {
+        if !self.written.has_date {
+            let seconds = self.written.seconds as u64;
+            return format!("{:02}:{:02}:{:02}", seconds / 3_600, seconds / 60 % 60, seconds % 60);
+        }
         let since = Duration::try_from_secs_f64(self.since_1970).unwrap_or_default();
         Timestamp::from(UNIX_EPOCH + since).to_string()
     }

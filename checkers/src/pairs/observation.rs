@@ -11,15 +11,15 @@ use regex::Captures;
 use super::paths::{self, leaves};
 use super::pattern::Pattern;
 use super::serial::Serial;
-use super::times::{self, TIME, TIMES};
+use super::times::{self, Moment, TIME, TIMES};
 
 /// An object whose read has failed this often in a row stays unreadable.
 const FAILED_READS: u32 = 3;
 /// The error of the client `http` for that status.
 const HTTP_500: &str = "http-500";
 
-/// The dates of a result in seconds since 1970, each with its path.
-type Dates = Vec<(String, f64)>;
+/// The dates of a result and its times of day, each with its path.
+type Dates = Vec<(String, Moment)>;
 
 /// The status of a result that is an HTTP response: `{status, body}` or `[status, body]`.
 pub fn status(result: &Value) -> Option<i64> {
@@ -194,13 +194,15 @@ impl Observation {
     }
 
     /// The sorted dates of each field, in the state and in the replies that count.
-    pub(super) fn dates(&self, counts: impl Fn(&Step) -> bool) -> BTreeMap<&str, Vec<f64>> {
+    pub(super) fn dates(&self, counts: impl Fn(&Step) -> bool) -> BTreeMap<&str, Vec<Moment>> {
         let replies = self.steps.iter().filter(|step| counts(step)).flat_map(|step| &step.dates);
-        let mut fields = BTreeMap::<&str, Vec<f64>>::new();
+        let mut fields = BTreeMap::<&str, Vec<Moment>>::new();
         for (path, date) in self.reads.values().flat_map(|it| &it.dates).chain(replies) {
             fields.entry(path).or_default().push(*date);
         }
-        fields.values_mut().for_each(|dates| dates.compact_sort_by(f64::total_cmp));
+        for dates in fields.values_mut() {
+            dates.compact_sort_by(|one, other| one.seconds.total_cmp(&other.seconds));
+        }
         fields
     }
 
@@ -295,7 +297,7 @@ impl Observation {
         paths::remove(&mut result, f, &self.ignored, &mut self.removed);
         if self.is_dated() {
             leaves(&result, f, &mut |path, value| {
-                dates.extend(times::dates(value).map(|date| (self.rename(path), date)))
+                dates.extend(times::moments(value).map(|date| (self.rename(path), date)))
             });
         }
         self.normalize(&result)

@@ -33,13 +33,35 @@ pub(super) fn is_time(value: &Value) -> bool {
     value.str().is_some_and(|text| text.contains(TIME)) || since_1970(value).is_some()
 }
 
-/// The dates in a number or a text, in seconds since 1970.
-pub(super) fn dates(value: &Value) -> impl Iterator<Item = f64> {
+/// A time in a result.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Moment {
+    /// Since 1970, or else since midnight.
+    pub(super) seconds: f64,
+    /// Without a date, it may also be a duration.
+    pub(super) has_date: bool,
+}
+
+/// The times in a number or a text.
+pub(super) fn moments(value: &Value) -> impl Iterator<Item = Moment> {
     let text = value.str().unwrap_or_default();
-    let written = TIMES.find_iter(text).filter_map(|found| {
+    let written = TIMES.captures_iter(text).filter_map(|found| {
+        if found[1].is_empty() {
+            return Some(Moment { seconds: since_midnight(&found[0])?, has_date: false });
+        }
         let without_weekday =
-            text[found.start()..].trim_start_matches(|c: char| !c.is_ascii_digit());
-        Some(Timestamp::read(without_weekday)?.0.since_1970().as_secs_f64())
+            text[found.get(0)?.start()..].trim_start_matches(|c: char| !c.is_ascii_digit());
+        let seconds = Timestamp::read(without_weekday)?.0.since_1970().as_secs_f64();
+        Some(Moment { seconds, has_date: true })
     });
-    written.chain(since_1970(value))
+    written.chain(since_1970(value).map(|seconds| Moment { seconds, has_date: true }))
+}
+
+/// The seconds of `09:30:00`.
+fn since_midnight(time: &str) -> Option<f64> {
+    let mut seconds = 0.0;
+    for part in time.split(':') {
+        seconds = seconds * 60.0 + part.parse::<f64>().ok()?;
+    }
+    Some(seconds)
 }
