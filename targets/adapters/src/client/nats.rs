@@ -15,6 +15,7 @@
 //! | the acknowledgement of a publish with its number in the stream | `ok` with that as `offset` |
 //! | a message; 404 or 408, there is none | `ok`; `ok` with nil |
 //! | the value of a register; 404, it was never written | `ok`; `ok` with nil |
+//! | 10071 or 10164 to a `cas`: the key has another revision than the one that was read | `fail` |
 //! | 503, no responders: the server has not forwarded the request | `fail` |
 //! | no connection; no stream or consumer could be created yet | `fail`: nothing was sent |
 //! | 409 to a `dequeue`: no message is delivered | `fail` |
@@ -241,7 +242,8 @@ impl Nats {
 impl ClientProtocol for Nats {
     fn supported_ops(&self) -> Option<Vec<String>> {
         let queue = ["enqueue", "dequeue", "ack", "nack", "drain", "dead-letters"];
-        let ops: &[&str] = if self.shared.reads.is_some() { &["read", "write"] } else { &queue };
+        let register = ["read", "write", "cas", "delete"];
+        let ops: &[&str] = if self.shared.reads.is_some() { &register } else { &queue };
         Some(ops.iter().map(|op| (*op).to_owned()).collect())
     }
 

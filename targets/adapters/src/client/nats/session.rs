@@ -68,10 +68,17 @@ pub(super) struct Response {
     pub(super) reply: String,
     /// The status that it has instead of a body, such as 503: no responders.
     pub(super) status: Option<u16>,
-    body: Vec<u8>,
+    /// The lines before its body.
+    head: String,
+    pub(super) body: Vec<u8>,
 }
 
 impl Response {
+    /// The value of a header.
+    pub(super) fn header(&self, name: &str) -> Option<&str> {
+        self.head.lines().find_map(|line| Some(line.strip_prefix(name)?.strip_prefix(':')?.trim()))
+    }
+
     /// The body.
     pub(super) fn value(&self) -> io::Result<Value> {
         let text = std::str::from_utf8(&self.body).map_err(|_| protocol_error("no UTF-8"))?;
@@ -128,13 +135,28 @@ impl Session {
 
     /// Sends this to a subject and waits for a response, up to the clients' `response-timeout`.
     pub(super) async fn request(&mut self, subject: &str, body: &str) -> io::Result<Response> {
+        self.request_with(subject, None, body).await
+    }
+
+    /// The same with a header, such as `KV-Operation: DEL`.
+    pub(super) async fn request_with(
+        &mut self,
+        subject: &str,
+        header: Option<&str>,
+        body: &str,
+    ) -> io::Result<Response> {
         self.requests += 1;
         let number = self.requests.to_string();
         let inbox = format!("{}.{number}", self.inbox);
-        let request = format!(
-            "SUB {inbox} {number}\r\nUNSUB {number} 1\r\nPUB {subject} {inbox} {}\r\n{body}\r\n",
-            body.len()
-        );
+        let message = match header {
+            None => format!("PUB {subject} {inbox} {}\r\n{body}", body.len()),
+            Some(header) => {
+                let head = format!("NATS/1.0\r\n{header}\r\n\r\n");
+                let length = head.len() + body.len();
+                format!("HPUB {subject} {inbox} {} {length}\r\n{head}{body}", head.len())
+            }
+        };
+        let request = format!("SUB {inbox} {number}\r\nUNSUB {number} 1\r\n{message}\r\n");
         self.socket.send(request.as_bytes()).await?;
         let response_timeout = self.response_timeout;
         let response = async {
@@ -177,10 +199,10 @@ impl Session {
             }
             let body = bytes.split_off(head);
             // `NATS/1.0 404 No Messages`, or only headers.
-            let first = String::from_utf8_lossy(&bytes);
-            let first = first.lines().next().unwrap_or_default();
+            let head = String::from_utf8_lossy(&bytes).into_owned();
+            let first = head.lines().next().unwrap_or_default();
             let status = first.split(' ').nth(1).and_then(|word| word.parse().ok());
-            return Ok((to.to_owned(), Response { reply: reply.to_owned(), status, body }));
+            return Ok((to.to_owned(), Response { reply: reply.to_owned(), status, head, body }));
         }
     }
 }

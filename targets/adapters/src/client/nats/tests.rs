@@ -210,3 +210,26 @@ async fn registers_are_read_from_any_replica_or_from_the_leader() {
     assert_eq!(perform("direct", "write", status(2, 503)).await, fail("no-responders"));
     assert_eq!(perform("direct", "write", line("UNSUB 2 1", "")).await, info("no-response"));
 }
+
+#[tokio::test]
+async fn a_compare_and_set_writes_only_the_revision_that_it_has_read() {
+    let cas = async |old: Value, data: &str, written: &[Line]| {
+        let settings = Value::from_entries([("replicas", 1.into()), ("reads", "leader".into())]);
+        let protocol = Nats::new(&settings, &Settings::new()).unwrap();
+        let stored = response(2, &format!(r#"{{"message":{{"seq":6,"data":"{data}"}}}}"#));
+        let lines = [&begun()[..3], &[stored], written].concat();
+        let call = Call::new("cas", Value::List(vec![old, 8.into()])).on("k0");
+        protocol.client(server(lines).await).invoke(&call).await
+    };
+    let answer = |body| {
+        [line(
+            "Nats-Expected-Last-Subject-Sequence: 6",
+            &format!("MSG _INBOX.x 3 {}\r\n{body}\r\n", str::len(body)),
+        )]
+    };
+    let (written, late) = (answer(r#"{"seq":9}"#), answer(r#"{"error":{"err_code":10071}}"#));
+    assert_eq!(cas(7.into(), "Nw==", &written).await, Outcome::Ok(Value::Nil));
+    assert_eq!(cas(Value::Nil, "", &written).await, Outcome::Ok(Value::Nil));
+    assert_eq!(cas(6.into(), "Nw==", &[]).await, fail("mismatch"));
+    assert_eq!(cas(7.into(), "Nw==", &late).await, fail("declined: another write came first"));
+}
