@@ -58,7 +58,7 @@ pub const WORKLOAD: Workload = Workload {
 const OPS: &[OpSpec] = &[
     OpSpec {
         f: "acquire",
-        about: "{owner ttl-ms}: take the lock until its lease expires: the fencing token, or nil",
+        about: "{owner ttl-ms}: take the lock: its fencing token, true without one, false if it is busy",
         reads: false,
     },
     OpSpec {
