@@ -159,11 +159,14 @@ pub fn read(input: impl Read, options: &Options) -> Result<Loaded, ReadError> {
 /// As [`read`].
 pub fn read_with(input: impl Read, options: &ReadOptions) -> Result<Loaded, ReadError> {
     let mut source = Source::open(input)?;
-    source.integers = options.verbatim.then(Default::default);
-    let mut loaded = match detect(&mut source, options)? {
+    source.numbers = options.verbatim.then(Default::default);
+    let mut is_native = false;
+    let file_format = detect(&mut source, options)?;
+    let mut loaded = match file_format {
         FileFormat::Events(format) => {
             let mut fields = Fields::new(&options.fields)?;
             let (mut loaded, native) = read_events(&mut source, format, options, &mut fields)?;
+            is_native = native;
             fields.finish()?;
             complete(&mut loaded.history, &mut loaded.notices, options, native);
             let least = loaded.history.ops().map(|op| op.inv_time().0).min().unwrap_or(0);
@@ -181,8 +184,8 @@ pub fn read_with(input: impl Read, options: &ReadOptions) -> Result<Loaded, Read
     if options.process_order && loaded.history.has_real_time() {
         loaded.history = loaded.history.without_real_time();
     }
-    if let Some(integers) = source.take_integers() {
-        loaded.history.large_integers = integers.finish(&mut loaded.notices);
+    if let Some(numbers) = source.take_numbers() {
+        numbers.finish(&mut loaded, &[file_format], is_native);
     }
     Ok(loaded)
 }

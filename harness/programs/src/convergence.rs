@@ -266,6 +266,7 @@ impl Checker for Convergence {
         if self.model.trust == Trust::Withheld {
             return Finding::unknown(NAME, self.model.check(history, limits).reason);
         }
+        self.model.add_spellings(history);
         let reads = self.model.connection.reads.get().map_or(&[][..], Vec::as_slice);
         let (mut objects, answers) = object::objects(history, reads);
         let unread = objects.extract_if(.., |object| object.reads.is_empty());

@@ -133,7 +133,7 @@ fn by_parts(
     });
     let mut parts: Vec<Part<'_>> = parts.collect();
     let limit = match take_turns(decision, &mut parts, &chosen) {
-        Ok(()) => "time was up",
+        Ok(()) | Err(Failure::Time) => "time was up",
         Err(Failure::Memory) => "the memory limit was reached",
         Err(failure) => return Err(failure),
     };

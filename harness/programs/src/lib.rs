@@ -52,6 +52,7 @@ use std::time::Duration;
 use danso_checkers::linearizable::{self, Algorithm, Linearizability, RemovalRules};
 use danso_engine::target::script::quote_words;
 use danso_record::stat::COMPARED;
+use danso_vocab::codec::spelling::Spellings;
 use danso_vocab::compact::CompactCollect;
 use danso_vocab::{
     Anomaly, Call, Checker, Finding, History, Limits, Model, Name, Op, OpId, Ret, Status, Stop,
@@ -114,6 +115,8 @@ struct Connection {
     name: OnceLock<&'static str>,
     /// The operations that the test file declares to be reads.
     reads: OnceLock<Vec<Name>>,
+    /// Those of all histories so far, for each new session.
+    spellings: Mutex<Spellings>,
 }
 
 impl ProgramChecker {
@@ -124,6 +127,7 @@ impl ProgramChecker {
             running: Mutex::default(),
             name: OnceLock::new(),
             reads: OnceLock::new(),
+            spellings: Mutex::default(),
         };
         ProgramChecker {
             connection: Arc::new(connection),
@@ -138,6 +142,11 @@ impl ProgramChecker {
     /// Names the operations that the test file declares to be reads. Only the first call counts.
     pub fn declare_reads(&self, reads: Vec<Name>) {
         self.connection.reads.get_or_init(|| reads);
+    }
+
+    /// Learns which numbers of a history were texts, also for the checks of its parts.
+    pub fn add_spellings(&self, history: &History) {
+        lock(&self.connection.spellings).extend(Spellings::of_history(history));
     }
 
     /// Its program.
@@ -178,6 +187,7 @@ impl ProgramChecker {
                 }))
             }
         };
+        lock(&shared).session.set_spellings(&lock(&self.connection.spellings));
         let mut result = work(&shared);
         while lock(&shared).session.restart() {
             lock(&shared).notes = Notes::default();
@@ -229,6 +239,7 @@ impl ProgramChecker {
         let (steps, states) = session.size();
         let mut finding = match decided {
             Err(Failure::Memory) => Finding::unknown(NAME, ""),
+            Err(Failure::Time) => Finding::unknown(NAME, "time was up"),
             decided => decided?,
         };
         if session.failure().is_none() {
@@ -268,6 +279,7 @@ impl ProgramChecker {
                  each, or fewer clients, keep only what results depend on in the state, or raise {flag}"
             );
         }
+        let finding = session.with_ambiguous_numbers(finding);
         Ok(finding.stat("model-steps", steps as u64).stat("model-states", states as u64))
     }
 
@@ -343,6 +355,7 @@ fn message(failure: Failure) -> String {
     match failure {
         Failure::Broken(message) => message,
         Failure::Memory => "the model needs more memory than the limit; raise --memory".to_owned(),
+        Failure::Time => "the model needs more time than the limit; raise --timeout".to_owned(),
         Failure::Restart => unreachable!("`with_session` begins again"),
     }
 }
@@ -390,6 +403,7 @@ impl Checker for ProgramChecker {
             );
             return Finding::unknown(NAME, why);
         }
+        self.add_spellings(history);
         let finding = self.with_session(|shared| self.decide(shared, history, limits));
         finding.unwrap_or_else(|failure| {
             Finding::unknown(NAME, message(failure)).stat(MODEL_ERRORS, 1)
@@ -434,6 +448,11 @@ impl ProgramChecker {
         declared: &[Name],
         calls: &[Call],
     ) -> Result<Vec<String>, ProgramError> {
+        for call in calls {
+            let known = &mut lock(&self.connection.spellings);
+            let own = known.of_argument(&call.arg);
+            known.extend(own);
+        }
         let rehearsal = |shared: &Arc<Mutex<Shared>>| {
             let session = &mut lock(shared).session;
             let lacking = |session: &Session| names.iter().find_map(|f| session.lacks(f));

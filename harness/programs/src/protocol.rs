@@ -2,7 +2,7 @@
 //!
 //! In results, `2.0` equals `2`, and a `Decimal` also matches its number as text.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use danso_vocab::compact::{CompactCollect, btree_map};
 use danso_vocab::{Value, codec};
@@ -372,23 +372,13 @@ fn text(value: Value) -> String {
     if let Value::Str(text) = value { text } else { value.to_string() }
 }
 
-/// An argument or a result as JSON.
-///
-/// A history has `9.99` and `"9.99"` as the same text. As text a price would silently compare and
-/// multiply wrongly, so it becomes a number, provided that it is the shortest form of a float.
-/// So does the text of these `integers`: those beyond 64 bits that the file has only without
-/// quotes. Runs and `danso shrink` write them as text.
-pub(super) fn argument(value: &Value, integers: &BTreeSet<String>) -> String {
-    fn with_numbers(value: &Value, integers: &BTreeSet<String>) -> Value {
-        let inner = |value| with_numbers(value, integers);
+/// An argument or a result as JSON. A history has `9.99` and `"9.99"` as the same text, and
+/// `is_number` says which is meant.
+pub(super) fn argument(value: &Value, is_number: &dyn Fn(&str) -> bool) -> String {
+    fn with_numbers(value: &Value, is_number: &dyn Fn(&str) -> bool) -> Value {
+        let inner = |value| with_numbers(value, is_number);
         match value {
-            Value::Str(text)
-                if integers.contains(text)
-                    || text.contains('.')
-                        && text.parse::<f64>().is_ok_and(|it| it.to_string() == *text) =>
-            {
-                Value::from_entries([(NUMBER, value.clone())])
-            }
+            Value::Str(text) if is_number(text) => Value::from_entries([(NUMBER, value.clone())]),
             Value::List(items) => Value::List(items.iter().map(inner).collect()),
             Value::Map(entries) => {
                 Value::Map(entries.iter().map(|(k, v)| (k.clone(), inner(v))).collect_map())
@@ -397,7 +387,7 @@ pub(super) fn argument(value: &Value, integers: &BTreeSet<String>) -> String {
         }
     }
 
-    json(&with_numbers(value, integers))
+    json(&with_numbers(value, is_number))
 }
 
 fn json(value: &Value) -> String {
@@ -484,7 +474,7 @@ mod tests {
             r#"[{"1.5": 9.990}, "1.10", "1.2.3", "7", 0.12345678901234567890123]"#,
         );
         let sent = r#"[{"1.5":9.99},"1.10","1.2.3","7","0.12345678901234567890123"]"#;
-        assert_eq!(argument(&value.unwrap(), &BTreeSet::new()), sent);
+        assert_eq!(argument(&value.unwrap(), &codec::spelling::is_usually_number), sent);
     }
 
     #[test]

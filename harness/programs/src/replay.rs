@@ -206,7 +206,7 @@ fn by_completion(
         let seen = op.ret().unwrap_or_default();
         let question = question(session, state, op, Some(&seen));
         let answer = match session.ask(question) {
-            Err(Failure::Memory) => break,
+            Err(Failure::Memory | Failure::Time) => break,
             answer => answer?,
         };
         let outcome = answer.outcomes().iter().position(|it| it.0.allows(&seen)).unwrap_or(0);

@@ -5,6 +5,7 @@
 
 mod audit;
 mod batch;
+mod numbers;
 mod paths;
 mod pitfalls;
 mod results;
@@ -13,6 +14,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use danso_vocab::codec::spelling::Spellings;
 use danso_vocab::compact::CompactCollect;
 use danso_vocab::suggest::no_such;
 use danso_vocab::{Stop, Value, codec};
@@ -25,7 +27,7 @@ use crate::protocol::{self, Driver, Expected, Greeting, Line};
 /// The time for the first line, in multiples of the time for a step: the program may be compiled first.
 const STARTUP_FACTOR: u32 = 6;
 
-/// How long danso still waits for an answer once the time of the check is up.
+/// How long danso still asks and waits for answers once the time of the check is up.
 const OVERTIME: Duration = Duration::from_secs(2);
 
 /// The time between two measurements of the memory.
@@ -92,6 +94,8 @@ pub(super) enum Failure {
     Broken(String),
     /// The states need more memory than the limit.
     Memory,
+    /// The time of the check is up, and so is its overtime.
+    Time,
     /// The model has used the order of a dict, which its states did not include, or has greeted with an
     /// initial state. The check must begin again, after [`Session::restart`].
     Restart,
@@ -140,6 +144,7 @@ pub(super) struct Session {
     value_ids: FnvHashMap<Value, u32>,
     values: Vec<String>,
     large_integers: BTreeSet<String>,
+    spellings: Spellings,
     memo: FnvHashMap<Question, Arc<Answer>>,
     /// The questions since the last audit.
     unaudited: Vec<Question>,
@@ -148,6 +153,8 @@ pub(super) struct Session {
     paths: paths::Paths,
     measured: Instant,
     stop: Stop,
+    /// When the session noticed that it was tripped.
+    stopped: Option<Instant>,
     /// The limit of the program's memory plus danso's, in bytes.
     memory: u64,
     is_full: bool,
@@ -178,6 +185,7 @@ impl Session {
             value_ids: FnvHashMap::default(),
             values: Vec::new(),
             large_integers: BTreeSet::new(),
+            spellings: Spellings::default(),
             memo: FnvHashMap::default(),
             unaudited: Vec::new(),
             repeated: 0,
@@ -185,6 +193,7 @@ impl Session {
             paths: paths::Paths::default(),
             measured: Instant::now(),
             stop: Stop::new(),
+            stopped: None,
             memory: u64::MAX,
             is_full: false,
             baseline: 0,
@@ -197,7 +206,7 @@ impl Session {
             return false;
         }
         (self.shown, self.memo, self.unaudited) = Default::default();
-        (self.batches, self.paths) = Default::default();
+        (self.batches, self.paths, self.value_ids) = Default::default();
         self.reset_states();
         true
     }
@@ -230,6 +239,12 @@ impl Session {
             self.baseline = resident_bytes("self");
         }
         (self.stop, self.memory) = (stop.clone(), memory.saturating_add(self.baseline));
+        self.stopped = None;
+    }
+
+    /// Whether no further question may be asked, however soon each is answered.
+    fn is_out_of_time(&mut self) -> bool {
+        self.stop.is_tripped() && self.stopped.get_or_insert_with(Instant::now).elapsed() > OVERTIME
     }
 
     /// Waits until a Python class is loaded. Other programs need not greet.
@@ -280,21 +295,13 @@ impl Session {
         Call { f: self.names.id(f), value: self.value(arg) }
     }
 
-    /// Sets the texts that the program receives as integers from now on.
-    pub(super) fn set_large_integers(&mut self, integers: &BTreeSet<String>) {
-        if self.large_integers != *integers {
-            self.large_integers.clone_from(integers);
-            self.value_ids.clear();
-        }
-    }
-
     /// The number of a value.
     pub(super) fn value(&mut self, value: &Value) -> u32 {
         if let Some(id) = self.value_ids.get(value) {
             return *id;
         }
         self.value_ids.insert(value.clone(), self.values.len() as u32);
-        self.values.push(protocol::argument(value, &self.large_integers));
+        self.values.push(self.json(value));
         self.values.len() as u32 - 1
     }
 
@@ -313,6 +320,9 @@ impl Session {
     pub(super) fn ask(&mut self, question: Question) -> Result<Arc<Answer>, Failure> {
         if let Some(answer) = self.memo.get(&question) {
             return Ok(answer.clone());
+        }
+        if self.is_out_of_time() {
+            return Err(Failure::Time);
         }
         self.check_memory()?;
         let answer = Arc::new(self.send(question)?);
@@ -337,11 +347,6 @@ impl Session {
             (self.is_full, self.measured) = (is_over(&self.process, self.memory), Instant::now());
         }
         if self.is_full { Err(Failure::Memory) } else { Ok(()) }
-    }
-
-    /// A value as the program receives it.
-    pub(super) fn json(&self, value: &Value) -> String {
-        protocol::argument(value, &self.large_integers)
     }
 
     /// A question as JSON, without the braces.

@@ -14,6 +14,8 @@ pub mod plan;
 pub(crate) mod quota;
 pub mod results;
 pub mod saga_row;
+#[doc(hidden)]
+pub mod spelling;
 pub mod traffic;
 
 /// The version of every format in this module.

@@ -114,6 +114,16 @@ impl Counts {
 
 const NONE: u32 = u32::MAX;
 
+/// The canonical texts of the fractions and large integers of a history, by how they were written.
+#[doc(hidden)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Spellings {
+    /// Those without quotes.
+    pub numbers: BTreeSet<String>,
+    /// Those in quotes.
+    pub texts: BTreeSet<String>,
+}
+
 /// A well-formed history; see the [module](self).
 #[derive(Clone, Debug, Default)]
 pub struct History {
@@ -136,6 +146,9 @@ pub struct History {
     /// See [`History::large_integers`].
     #[doc(hidden)]
     pub large_integers: BTreeSet<String>,
+    /// Those of its file, if it comes directly from a reader with `ReadOptions::verbatim`.
+    #[doc(hidden)]
+    pub spellings: Spellings,
     /// See [`History::has_real_time`].
     clockless: bool,
     /// See [`History::initial`].

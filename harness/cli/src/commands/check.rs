@@ -218,7 +218,7 @@ fn apply_model_options(
     args: &CheckArgs,
 ) -> anyhow::Result<()> {
     if let Some(selected) = selected {
-        selected.use_large_integers(&loaded.history);
+        selected.use_written_numbers(&loaded.history);
         let notice = selected.apply_default_initial(loaded.format, &loaded.history);
         loaded.notices.extend(notice.map(str::to_owned));
     } else if let Some(plan) = &mut loaded.plan {

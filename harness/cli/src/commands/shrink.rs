@@ -181,7 +181,7 @@ pub(crate) fn shrink(args: &ShrinkArgs) -> anyhow::Result<Exit> {
         loaded.history = history;
     }
     let mut selected = named.map_or_else(|| selected(&args.select.options(), &loaded), Ok)?;
-    selected.use_large_integers(&loaded.history);
+    selected.use_written_numbers(&loaded.history);
     let given = Some(args.select.options().words()).filter(|words| !words.is_empty());
     let model = [vec![selected.name()], given.unwrap_or_else(|| selected.words())].concat();
     loaded

@@ -100,13 +100,13 @@ pub fn read_merged<R: Read>(
 ) -> Result<Loaded, MergeError> {
     let mut collector = Collector::new(options).map_err(|error| MergeError { input: 0, error })?;
     let mut formats = Vec::new();
-    let mut integers = options.verbatim.then(Default::default);
+    let mut numbers = options.verbatim.then(Default::default);
     for (input, bytes) in inputs.into_iter().enumerate() {
         let failed = |error| MergeError { input, error };
         let mut source = Source::open(bytes).map_err(failed)?;
-        source.integers = integers;
+        source.numbers = numbers;
         formats.push(one(&mut source, &mut collector, options).map_err(failed)?);
-        integers = source.take_integers();
+        numbers = source.take_numbers();
     }
     let fault = |fault: LateError| MergeError { input: fault.source, error: fault.error() };
     let native = collector.native;
@@ -114,8 +114,8 @@ pub fn read_merged<R: Read>(
     let same = formats.iter().all(|format| *format == formats[0]);
     let format = formats.first().copied().filter(|_| same).unwrap_or(FileFormat::Records);
     let mut loaded = loaded(collected, format, options, native);
-    if let Some(integers) = integers {
-        loaded.history.large_integers = integers.finish(&mut loaded.notices);
+    if let Some(numbers) = numbers {
+        numbers.finish(&mut loaded, &formats, native);
     }
     Ok(loaded)
 }

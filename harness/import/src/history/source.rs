@@ -5,6 +5,7 @@ mod gzip;
 mod integers;
 mod next;
 mod numbered;
+mod numbers;
 mod returns;
 mod zstd;
 
@@ -14,8 +15,8 @@ use danso_vocab::Stop;
 use danso_vocab::codec::ReadError;
 
 use gzip::Gzip;
-pub(super) use integers::LargeIntegers;
 use next::Next;
+pub(super) use numbers::WrittenNumbers;
 use zstd::Zstd;
 
 /// Bytes read at a time. Tests read few at a time, so that blocks end at any position.
@@ -40,7 +41,7 @@ pub(super) struct Source<'r> {
     /// Tripped when reading must give up.
     pub(super) stop: Stop,
     /// Scans the bytes that are consumed.
-    pub(super) integers: Option<LargeIntegers>,
+    pub(super) numbers: Option<WrittenNumbers>,
 }
 
 /// Whole lines whose number is known.
@@ -89,7 +90,7 @@ impl<'r> Source<'r> {
             line: 0,
             column: 0,
             stop: Stop::new(),
-            integers: None,
+            numbers: None,
         };
         source.fill_to(4)?;
         if let Some(order) = encoding::Utf16::sniff(source.rest()) {
@@ -157,18 +158,18 @@ impl<'r> Source<'r> {
     }
 
     fn advance(&mut self, bytes: usize) {
-        if let Some(integers) = &mut self.integers {
-            integers.scan(&self.buffer[self.start..self.start + bytes]);
+        if let Some(numbers) = &mut self.numbers {
+            numbers.scan(&self.buffer[self.start..self.start + bytes]);
         }
         self.start += bytes;
     }
 
-    /// Ends the search for large integers. Readers need not consume their last block.
-    pub(super) fn take_integers(&mut self) -> Option<LargeIntegers> {
-        let mut integers = self.integers.take()?;
-        integers.scan(self.rest());
-        integers.scan(b"\n");
-        Some(integers)
+    /// Ends the search for numbers. Readers need not consume their last block.
+    pub(super) fn take_numbers(&mut self) -> Option<WrittenNumbers> {
+        let mut numbers = self.numbers.take()?;
+        numbers.scan(self.rest());
+        numbers.scan(b"\n");
+        Some(numbers)
     }
 
     /// Consumes lines without counting them again, which would take a tenth of the time for reading.

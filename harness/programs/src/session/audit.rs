@@ -1,9 +1,13 @@
 //! Repeats questions, since a memo is correct only for a pure model.
 
+use std::time::{Duration, Instant};
+
 use super::{Answer, Failure, Session, clip};
 
 /// The first questions of a session are repeated until this many have been, however few they are.
 const MIN_REPEATED: usize = 200;
+/// After this time, none of them is repeated more than once.
+const MAX_CYCLING: Duration = Duration::from_secs(1);
 
 /// The number of questions that a Python class is asked again at most. It also has replays.
 const MAX_REPEATED: usize = 2_000;
@@ -15,10 +19,12 @@ impl Session {
         let wanted = (asked.len() / share).max(MIN_REPEATED.saturating_sub(self.repeated));
         let wanted = self.driver().map_or(wanted, |_| wanted.min(MAX_REPEATED));
         let stride = (asked.len() / wanted.max(1)).max(1);
+        let began = Instant::now();
         for (count, &question) in
             asked.iter().rev().step_by(stride).cycle().take(wanted).enumerate()
         {
-            if count >= MIN_REPEATED && self.stop.is_tripped() {
+            let is_slow = count >= asked.len() && began.elapsed() > MAX_CYCLING;
+            if is_slow || count >= MIN_REPEATED && self.stop.is_tripped() || self.is_out_of_time() {
                 break;
             }
             self.repeated += 1;

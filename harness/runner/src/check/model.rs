@@ -209,10 +209,11 @@ impl SelectedChecker {
         }
     }
 
-    /// Lets a program receive the large integers of this history as numbers.
-    pub fn use_large_integers(&mut self, history: &History) {
+    /// Lets a program receive the numbers of this history as they were written.
+    pub fn use_written_numbers(&mut self, history: &History) {
         if let Source::Program(checker, _) = &mut self.source {
             checker.large_integers.clone_from(history.large_integers());
+            checker.add_spellings(history);
         }
     }
 

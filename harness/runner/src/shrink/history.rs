@@ -7,6 +7,7 @@ use danso_checkers::shrink::{
     Refusal, Restricted, Shrunk, Without, restrict, shrink, shrink_to_part,
 };
 use danso_import::jsonl::{self, Tail, Writer};
+use danso_vocab::codec::spelling::Spellings;
 use danso_vocab::words::joined;
 use danso_vocab::{Anomaly, Event, Finding, History, Op, OpId, Time, Verdict};
 
@@ -176,6 +177,13 @@ fn written(whole: &History, part: &Restricted, timed: bool) -> std::io::Result<(
             }
             _ => writer.write(time, event)?,
         };
+    }
+    let (mut spellings, left) = (Spellings::of_history(whole), Spellings::of_json(writer.sink()));
+    spellings.numbers.retain(|number| left.texts.contains(number));
+    spellings.texts.retain(|text| left.texts.contains(text));
+    if let Some(note) = spellings.note() {
+        let end = if timed { part.history.end() } else { Time(part.events.len() as u64) };
+        writer.write(end, &Event::Note(note))?;
     }
     Ok((std::mem::take(writer.sink()), shift))
 }

@@ -8,7 +8,7 @@ const DIGITS: std::ops::RangeInclusive<usize> = 19..=4_300;
 
 /// Finds long sequences of digits, and whether quotes enclose them.
 #[derive(Default)]
-pub(in super::super) struct LargeIntegers {
+pub(super) struct LargeIntegers {
     numbers: BTreeSet<String>,
     strings: BTreeSet<String>,
     /// The current word, and the byte before it.
@@ -49,7 +49,7 @@ impl LargeIntegers {
     }
 
     /// Those that were only written as numbers. A notice names one that was also written as text.
-    pub(in super::super) fn finish(mut self, notices: &mut Vec<String>) -> BTreeSet<String> {
+    pub(super) fn finish(mut self, notices: &mut Vec<String>) -> BTreeSet<String> {
         if let Some(both) = self.numbers.intersection(&self.strings).next() {
             notices.push(format!(
                 "{both:.40} occurs both with and without quotes, so the model receives it as text"
