@@ -2,7 +2,6 @@
 
 import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { createInterface } from "node:readline";
 import { inspect, isDeepStrictEqual } from "node:util";
 
 /**
@@ -28,29 +27,41 @@ export function expect<T, S>(result: Result<T>, wanted: T, next: S): S[] {
 export type Steps<S> = Record<string, (state: S, value: never, result: never) => S[]>;
 
 interface Step {
-  state: unknown;
+  state: number;
   f: string;
   value: unknown;
   result?: unknown;
 }
 
-/** Serves a model. Its states are JSON values. */
+/** Serves a model. Its states are JSON values, which stay in this process; danso gets their numbers. */
 export function serveModel<S>(name: string, initial: S, steps: Steps<S>): void {
+  const texts: string[] = [];
+  const numbers = new Map<string, number>();
+  const numberOf = (state: unknown): number => {
+    const text = encode(state ?? null);
+    const number = numbers.get(text) ?? texts.push(text) - 1;
+    numbers.set(text, number);
+    return number;
+  };
   const next = ({ state, f, value, result }: Step): string => {
     try {
       requireExact([value, result]);
       const given = result === undefined ? { unknown: true } : { unknown: false, value: result };
-      const states = methodOf(steps, f)(state, value, given);
+      const states = methodOf(steps, f)(JSON.parse(texts[state]), value, given);
       if (!Array.isArray(states)) throw new TypeError(`${f} must return a list of states`);
-      return encode(states);
+      return encode(states.map(numberOf));
     } catch (error) {
       return encode({ error: inspect(error) });
     }
   };
   const send = takeOutput();
-  send(encode({ model: name, init: initial ?? null }));
-  receive((line: { steps?: Step[] }) => {
-    if (line.steps) send(`{"next":[${line.steps.map(next).join()}]}`);
+  send(encode({ model: name, init: numberOf(initial), describes: true }));
+  receive((line: Partial<Step> & { steps?: Step[] }) => {
+    if (line.steps) {
+      send(`{"next":[${line.steps.map(next).join()}]}`);
+    } else if (line.f === undefined && line.state !== undefined) {
+      send(encode({ shown: texts[line.state] }));
+    }
   });
 }
 
@@ -71,7 +82,38 @@ export interface Operation {
 /** The operation did not take effect, and never will. After any other exception, the outcome is unknown. */
 export class Failed extends Error {}
 
-interface Request extends Connection {
+/** The system is not working. The errors of connections, and those with a `status` of 500 or more, count as that too. */
+export class Outage extends Error {}
+
+/** A response cannot be decoded. Unless a fault explains it, the verdict is unknown. A SyntaxError counts as that too. */
+export class Unreadable extends Error {}
+
+/** A response whose status is not 2xx. */
+export class Status extends Error {
+  readonly status: number;
+
+  constructor(status: number) {
+    super(`http-${status}`);
+    this.status = status;
+  }
+}
+
+/**
+ * Sends an HTTP request with an optional body of JSON, and returns the JSON of its response. It throws Failed if nothing was sent.
+ * After any other exception, including a Status, the outcome is unknown.
+ */
+export async function request(method: string, url: string, body?: unknown): Promise<unknown> {
+  const content = body === undefined ? {} : { body: encode(body, true), headers: { "Content-Type": "application/json" } };
+  // After a redirect, a refusal could come after the operation's effect.
+  const response = await fetch(url, { method, redirect: "manual", ...content }).catch((error) => {
+    throw error.cause?.code === "ECONNREFUSED" ? new Failed("nothing was sent", { cause: error.cause }) : error;
+  });
+  const text = await response.text();
+  if (!response.ok) throw new Status(response.status);
+  return text === "" ? null : JSON.parse(text);
+}
+
+interface Call extends Connection {
   type?: "close";
   op: number;
   client?: number;
@@ -86,30 +128,63 @@ interface Request extends Connection {
  */
 export function serveClient(Client: new (to: Connection) => object): void {
   const clients = new Map<number | undefined, { closeClient?: () => unknown }>();
-  const perform = (request: Request): unknown => {
-    const client = clients.get(request.client) ?? new Client(request);
-    clients.set(request.client, client);
-    const key = request.key === null ? [] : [request.key];
-    requireExact([key, request.value]);
-    if (request.f !== "danso:next") return methodOf(client, request.f)(...key, request.value);
-    return methodOf(client, "nextOperation")(...key, seeded(request.value));
+  const perform = (call: Call): unknown => {
+    const client = clients.get(call.client) ?? new Client(call);
+    clients.set(call.client, client);
+    const key = call.key === null ? [] : [call.key];
+    requireExact([key, call.value]);
+    if (call.f !== "danso:next") return methodOf(client, call.f)(...key, call.value);
+    return methodOf(client, "nextOperation")(...key, seeded(call.value));
   };
   const send = takeOutput();
   send(encode({ type: "ready", chooses: "nextOperation" in Client.prototype }));
-  receive(async (request: Request) => {
-    if (request.type === "close") {
-      const client = clients.get(request.client);
-      clients.delete(request.client);
+  receive(async (call: Call) => {
+    if (call.type === "close") {
+      const client = clients.get(call.client);
+      clients.delete(call.client);
       await Promise.resolve().then(() => client?.closeClient?.()).catch(console.error);
       return;
     }
     try {
-      send(encode({ op: request.op, type: "ok", value: await perform(request) }, true));
+      send(success(call.op, await perform(call)));
     } catch (error) {
-      if (request.f === "danso:next") console.error(error);
-      send(encode({ op: request.op, type: error instanceof Failed ? "fail" : "info", error: describe(error) }));
+      if (call.f === "danso:next") console.error(error);
+      send(failure(call.op, error));
     }
   });
+}
+
+function success(op: number, value: unknown): string {
+  try {
+    const line = encode({ op, type: "ok", value }, true);
+    requireExact(JSON.parse(line));
+    return line;
+  } catch (error) {
+    return encode({ op, type: "info", error: `unrecordable: ${describe(error)}` });
+  }
+}
+
+function failure(op: number, error: unknown): string {
+  const causes = causesOf(error);
+  const outage = causes.some(isOutage);
+  if (error instanceof Failed) return encode({ op, type: "fail", error: describe(error), outage });
+  const isUnreadable = causes.some((cause) => cause instanceof Unreadable || cause instanceof SyntaxError);
+  return encode({ op, type: "info", error: (isUnreadable ? "bad-response: " : "") + describe(error), outage });
+}
+
+/** The error, its cause, and so on. */
+function causesOf(error: unknown): Error[] {
+  const causes: Error[] = [];
+  for (let cause = error; cause instanceof Error && !causes.includes(cause); cause = cause.cause) causes.push(cause);
+  return causes;
+}
+
+/** The codes with which Node.js and its `fetch` report a connection that was refused, broke, or timed out. */
+const CONNECTION_ERROR = /^(ECONN\w+|EPIPE|ETIMEDOUT|E(HOST|NET)UNREACH|UND_ERR_(SOCKET|\w+_TIMEOUT))$/;
+
+function isOutage(error: Error & { code?: unknown; status?: unknown }): boolean {
+  if (typeof error.status === "number" && error.status >= 500 && error.status < 600) return true;
+  return error instanceof Outage || error.name === "TimeoutError" || CONNECTION_ERROR.test(String(error.code));
 }
 
 function describe(error: unknown): string {
@@ -157,6 +232,13 @@ function takeOutput(): (line: string) => void {
   return (line) => write(`${line}\n`);
 }
 
+/** `readline` would also end a line at U+2028, which JSON allows in a text. */
 function receive<T>(handle: (line: T) => unknown): void {
-  createInterface({ input: process.stdin }).on("line", (line) => handle(JSON.parse(line)));
+  let unfinished = "";
+  process.stdin.setEncoding("utf8").on("data", (chunk: string) => {
+    const lines = chunk.split("\n");
+    lines[0] = unfinished + lines[0];
+    unfinished = lines.pop() ?? "";
+    for (const line of lines) handle(JSON.parse(line));
+  });
 }

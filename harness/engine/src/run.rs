@@ -113,6 +113,8 @@ pub type WithKey = Arc<dyn Fn(&Call, &Value, u32, &mut Rng) -> Option<Call> + Se
 pub struct Setup {
     /// It is left out if the plan has faults at explicit times or points.
     pub rehearsal: Option<Rehearsal>,
+    /// Whether the history says which fractions and large integers were numbers, and which were texts.
+    pub records_spellings: bool,
     /// The definition of the system under test.
     pub target: Arc<TargetParts>,
     /// The network, already open.

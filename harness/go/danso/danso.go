@@ -2,6 +2,7 @@
 package danso
 
 import (
+	"bytes"
 	"encoding"
 	"encoding/json"
 	"errors"
@@ -11,6 +12,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/http"
+	"net/http/httptrace"
 	"os"
 	"os/exec"
 	"reflect"
@@ -18,6 +20,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 )
@@ -54,8 +57,8 @@ type Status int
 
 func (s Status) Error() string { return fmt.Sprint("http-", int(s)) }
 
-// Request sends an HTTP request and decodes the JSON of its response, unless T is Text. A refused
-// connection is Failed. After any other error, including a Status, the outcome is unknown.
+// Request sends an HTTP request and decodes the JSON of its response, unless T is Text. It is Failed
+// if nothing was sent. After any other error, including a Status, the outcome is unknown.
 func Request[T any](method, url, body string) (result T, err error) {
 	request, err := http.NewRequest(method, url, strings.NewReader(body))
 	if err != nil {
@@ -64,26 +67,31 @@ func Request[T any](method, url, body string) (result T, err error) {
 	if json.Valid([]byte(body)) {
 		request.Header.Set("Content-Type", "application/json")
 	}
-	// A Client would follow redirects, so a refusal could come after the operation's effect.
-	response, err := http.DefaultTransport.RoundTrip(request)
-	if errors.Is(err, syscall.ECONNREFUSED) {
+	// The transport repeats some requests whose connection broke, and a Client would follow redirects.
+	// So a refusal could come after the operation's effect.
+	var hadConnection atomic.Bool
+	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { hadConnection.Store(true) }}
+	response, err := http.DefaultTransport.RoundTrip(request.WithContext(httptrace.WithClientTrace(request.Context(), trace)))
+	if errors.Is(err, syscall.ECONNREFUSED) && !hadConnection.Load() {
 		return result, Failed(err)
 	} else if err != nil {
-		return result, err
+		return result, Outage(err)
 	}
 	defer response.Body.Close()
 	content, err := io.ReadAll(response.Body)
 	if err != nil {
-		return result, err
+		return result, Outage(err)
 	} else if response.StatusCode/100 != 2 {
 		return result, Status(response.StatusCode)
 	}
 	if text, ok := any(&result).(*Text); ok {
 		*text = Text(content)
 	} else if len(content) > 0 {
-		err = json.Unmarshal(content, &result)
+		if err := unmarshal(content, &result); err != nil {
+			return result, Unreadable(fmt.Errorf("%.100q: %w", content, err))
+		}
 	}
-	return result, err
+	return result, nil
 }
 
 // Result is what the system answered. It is Unknown if the reply was lost.
@@ -99,11 +107,54 @@ func (r *Result[T]) set(text json.RawMessage) {
 }
 
 // Expect returns the next state if the result is unknown or has the JSON of want, and otherwise none.
+// The nil slices and maps of want may be null or empty.
 func Expect[T, S any](result Result[T], want T, next S) []S {
-	if result.Unknown || slices.Equal(encode(result.Value), encode(want)) {
+	if result.Unknown {
+		return []S{next}
+	}
+	seen, wanted := encode(result.Value), encode(want)
+	if !bytes.Equal(seen, wanted) && bytes.Contains(wanted, []byte("null")) {
+		wanted = encode(withoutNil(reflect.ValueOf(&want).Elem()).Interface())
+	}
+	if bytes.Equal(seen, wanted) {
 		return []S{next}
 	}
 	return nil
+}
+
+// withoutNil returns a copy whose nil slices and maps are empty.
+func withoutNil(v reflect.Value) reflect.Value {
+	if encodesItself(v.Type()) {
+		return v
+	}
+	result := reflect.New(v.Type()).Elem()
+	result.Set(v)
+	switch kind := v.Kind(); {
+	case kind == reflect.Slice:
+		result.Set(reflect.MakeSlice(v.Type(), v.Len(), v.Len()))
+		fallthrough
+	case kind == reflect.Array:
+		for i := range v.Len() {
+			result.Index(i).Set(withoutNil(v.Index(i)))
+		}
+	case kind == reflect.Map:
+		result.Set(reflect.MakeMap(v.Type()))
+		for entry := v.MapRange(); entry.Next(); {
+			result.SetMapIndex(entry.Key(), withoutNil(entry.Value()))
+		}
+	case kind == reflect.Struct:
+		for i := range v.NumField() {
+			if result.Field(i).CanSet() {
+				result.Field(i).Set(withoutNil(v.Field(i)))
+			}
+		}
+	case kind == reflect.Pointer && !v.IsNil():
+		result.Set(reflect.New(v.Type().Elem()))
+		result.Elem().Set(withoutNil(v.Elem()))
+	case kind == reflect.Interface && !v.IsNil():
+		result.Set(withoutNil(v.Elem()))
+	}
+	return result
 }
 
 // ServeModel serves a model whose state has a method for each operation. A method takes the value of
@@ -233,6 +284,31 @@ var errFailed = errors.New("no effect")
 // After any other error, the outcome is unknown.
 func Failed(err error) error { return fmt.Errorf("%w: %w", errFailed, err) }
 
+type outage struct{ error }
+
+func (o outage) Unwrap() error { return o.error }
+
+// Outage marks an error which shows that the system is not working. The errors of connections and
+// a Status of 500 or more need no mark.
+func Outage(err error) error { return outage{err} }
+
+func isOutage(err error) bool {
+	var status Status
+	return errors.As(err, new(outage)) || errors.As(err, new(net.Error)) || errors.As(err, &status) && status >= 500
+}
+
+type unreadable struct{ error }
+
+func (u unreadable) Unwrap() error { return u.error }
+
+// Unreadable marks the error of a response that cannot be decoded. Unless a fault explains it, the
+// verdict is unknown. The errors of encoding/json need no mark.
+func Unreadable(err error) error { return unreadable{err} }
+
+func isUnreadable(err error) bool {
+	return errors.As(err, new(unreadable)) || errors.As(err, new(*json.SyntaxError)) || errors.As(err, new(*json.UnmarshalTypeError))
+}
+
 const chooseRequest = "danso:next"
 
 type request struct {
@@ -284,19 +360,23 @@ func ServeClient[C any](connect func(Connection) (C, error)) {
 }
 
 func respond(r request, perform func() (any, error)) (response object) {
+	code := "panic: "
 	defer func() {
 		if cause := recover(); cause != nil {
 			log.Printf("%v\n%s", cause, debug.Stack())
-			response = object{"op": r.Op, "type": "info", "error": fmt.Sprint("panic: ", cause)}
+			response = object{"op": r.Op, "type": "info", "error": fmt.Sprint(code, cause)}
 		}
 	}()
 	result, err := perform()
 	if err == nil {
+		code = "unrecordable: "
 		return object{"op": r.Op, "type": "ok", "value": encode(result)}
 	}
-	response = object{"op": r.Op, "type": "info", "error": err.Error(), "outage": errors.As(err, new(net.Error))}
+	response = object{"op": r.Op, "type": "info", "error": err.Error(), "outage": isOutage(err)}
 	if errors.Is(err, errFailed) {
 		response["type"] = "fail"
+	} else if isUnreadable(err) {
+		response["error"] = "bad-response: " + err.Error()
 	}
 	return response
 }
@@ -359,11 +439,7 @@ func encode(value any) json.RawMessage {
 // requireExported refuses a struct that JSON would leave empty, and one of package main of which it
 // would drop a field. The structs of libraries often have internal fields besides their data.
 func requireExported(v reflect.Value) {
-	if !v.IsValid() {
-		return
-	}
-	switch reflect.New(v.Type()).Interface().(type) {
-	case json.Marshaler, encoding.TextMarshaler:
+	if !v.IsValid() || encodesItself(v.Type()) {
 		return
 	}
 	switch v.Kind() {
@@ -391,9 +467,27 @@ func requireExported(v reflect.Value) {
 	}
 }
 
+func encodesItself(t reflect.Type) bool {
+	switch reflect.New(t).Interface().(type) {
+	case json.Marshaler, encoding.TextMarshaler:
+		return true
+	}
+	return false
+}
+
+// unmarshal is json.Unmarshal, but an `any` gets a json.Number, since a float64 would round large integers.
+func unmarshal(text []byte, pointer any) error {
+	if !json.Valid(text) {
+		return json.Unmarshal(text, pointer)
+	}
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.UseNumber()
+	return decoder.Decode(pointer)
+}
+
 // decode refuses null for a type without nil, where a lost value would pass for zero.
 func decode(text json.RawMessage, pointer any) {
-	err := json.Unmarshal(text, pointer)
+	err := unmarshal(text, pointer)
 	if err == nil && string(text) == "null" && string(encode(pointer)) != "null" {
 		err = errors.New("use a pointer for a value that can be null")
 	}

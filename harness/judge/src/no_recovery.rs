@@ -26,7 +26,7 @@ use danso_vocab::compact::CompactSort;
 use danso_vocab::stored::{Promise, Rules, RunPlan, RunRule};
 use danso_vocab::{Op, Value, Verdict};
 
-use self::errors::Errors;
+use self::errors::{Errors, MAY_BE_REFUSAL};
 use super::case::{Begun, Case};
 use super::{crashes, limits, recovery};
 
@@ -122,7 +122,8 @@ fn failing<'r>(
             let includes =
                 other == f && (at.is_none() || at == node) && (on.is_none() || *on == key);
             // If most operations fail, a few attempts on one key or node may all fail by chance.
-            let is_likely = wider.reliability.is_some_and(|it| is_chance(it.after, attempts));
+            let is_likely =
+                wider.worst_reliability().is_some_and(|it| is_chance(it.after, attempts));
             includes && (wider.has_only_errors() || attempts.is_partial() || is_likely)
         });
         if (attempts.has_only_errors() || attempts.is_partial())
@@ -144,7 +145,13 @@ fn is_chance(rate: OutageRate, attempts: &Attempts) -> bool {
 }
 
 fn partial(rules: Rules, kind: &Kind, key: Option<&Value>, attempts: &Attempts) -> Failure {
-    let Reliability { before, after, .. } = attempts.reliability.unwrap_or_default();
+    let (reliability, doubt) = if attempts.has_more_outages() {
+        let advice = "look for a pool with broken connections, or a replica that no longer serves";
+        (attempts.reliability, advice)
+    } else {
+        (attempts.doubtful(), MAY_BE_REFUSAL)
+    };
+    let Reliability { before, after, .. } = reliability.unwrap_or_default();
     let because = format!(
         "{} has recovered only in part within expect.deadline = {:?}: {} of {} attempts after healing \
          failed, but {} of {} before any fault{}",
@@ -156,8 +163,7 @@ fn partial(rules: Rules, kind: &Kind, key: Option<&Value>, attempts: &Attempts) 
         before.all,
         recovery::errors(attempts)
     );
-    let doubt = Some("look for a pool with broken connections, or a replica that no longer serves");
-    Failure { anomaly: Anomaly::new(NO_RECOVERY, because, Vec::new()), doubt }
+    Failure { anomaly: Anomaly::new(NO_RECOVERY, because, Vec::new()), doubt: Some(doubt) }
 }
 
 /// How a test without a deadline of its own gets a verdict.

@@ -100,7 +100,7 @@ pub(crate) fn remarks(case: Case<'_>) -> Vec<String> {
 fn unconfirmed(recovery: &Recovery) -> Vec<String> {
     let mut remarks = Vec::new();
     for (f, attempts) in recovery.overall() {
-        if let Some(reliability @ Reliability { before, after, .. }) = attempts.reliability
+        if let Some(reliability @ Reliability { before, after, .. }) = attempts.worst_reliability()
             && after.outages > 0
             && (!reliability.is_steady() || reliability.relapses > 0)
         {
@@ -134,12 +134,18 @@ pub(crate) fn failed_as_often_before(
     key: &Value,
     attempts: &Attempts,
 ) -> bool {
-    let Some(reliability) = attempts.reliability.filter(|it| it.before.outages > 0) else {
+    let doubtful = attempts.doubtful().filter(|_| !attempts.has_more_outages());
+    let Some(reliability) = doubtful.or(attempts.reliability).filter(|it| it.before.outages > 0)
+    else {
         return false;
+    };
+    let is_as_before = match doubtful {
+        Some(doubtful) => !doubtful.was_better_before(),
+        None => reliability.is_as_before(),
     };
     let first_fault = case.begun().first().map_or(case.history.end(), |fault| fault.period.0);
     let ops = || case.history.ops().filter(|op| op.f() == f && op.key().as_deref() == Some(key));
-    reliability.is_as_before()
+    is_as_before
         || !ops().any(Op::is_ok) && ops().filter_map(Op::res_time).any(|end| end < first_fault)
 }
 

@@ -221,8 +221,11 @@ impl Step {
                 Value::Str(s) if s.trim() == "false" => Value::Bool(false),
                 _ => return Err(protocol_error("a boolean")),
             },
-            Step::Json => json::from_str(text()?)
-                .map_err(|error| protocol_error(&format!("JSON: {error}")))?,
+            Step::Json => {
+                danso_engine::target::answer::report_json(text()?.as_bytes());
+                json::from_str(text()?)
+                    .map_err(|error| protocol_error(&format!("JSON: {error}")))?
+            }
             Step::At(path) => follow(&value, path, values)?.cloned().unwrap_or_default(),
             Step::Base64 => {
                 let bytes =

@@ -54,7 +54,10 @@ def _send(text: str) -> None:
 
 def describe(error: BaseException) -> str:
     """The reason that a history records for an exception."""
-    return str(error) if isinstance(error, (Failed, Indefinite)) else f"{type(error).__name__}: {error}"
+    if isinstance(error, (Failed, Indefinite)):
+        return str(error)
+    reason = f"{type(error).__name__}: {error}"
+    return f"bad-response: {reason}" if isinstance(error, json.JSONDecodeError) else reason
 
 
 def is_outage(error: BaseException | None) -> bool:
@@ -74,7 +77,11 @@ def respond(line: dict[str, Any], perform: Callable[[Request], object]) -> str:
     """Performs a request, and returns the line with its outcome."""
     request = Request(**{name: line[name] for name in Request.__dataclass_fields__})
     try:
-        return json.dumps({"op": line["op"], "type": "ok", "value": perform(request)})
+        result = perform(request)
+        try:
+            return json.dumps({"op": line["op"], "type": "ok", "value": result})
+        except (TypeError, ValueError) as error:
+            raise Indefinite(f"unrecordable: {error}") from None
     except Exception as error:
         outcome = "fail" if isinstance(error, Failed) else "info"
         return json.dumps({"op": line["op"], "type": outcome, "error": describe(error), "outage": is_outage(error)})

@@ -137,6 +137,7 @@ impl Answers {
     ) {
         self.pending.remove(&worker);
         let is_unreliable = self.is_unreliable(&call.f);
+        let completion = self.with_new_errors_as_outages(&call.f, completion);
         // While a node starts, all its keys fail.
         let concerns_key = !is_unreliable
             && self.kind(&call.f, node).is_some_and(|it| it.since_healing.has_answer);
@@ -166,6 +167,22 @@ impl Answers {
             {
                 since_healing.add_key(key, completion, destination.calls_since_healing());
             }
+        }
+    }
+
+    /// An unclear error is probably no refusal if its kind had none before the faults.
+    fn with_new_errors_as_outages<'a>(
+        &self,
+        f: &Name,
+        completion: Completion<'a>,
+    ) -> Completion<'a> {
+        let is_new = self.has_had_fault
+            && completion.class == Some(ErrorClass::Unclear)
+            && self.kind(f, None).is_some_and(|kind| kind.before_faults.unclear == 0);
+        if is_new {
+            Completion { class: Some(ErrorClass::Outage), ..completion }
+        } else {
+            completion
         }
     }
 
@@ -207,11 +224,6 @@ impl Answers {
     pub(super) fn baseline(&self, f: &Name, node: Option<NodeId>) -> Option<OutageRate> {
         let kind = self.kind(f, node).filter(|kind| kind.has_succeeded)?;
         node.is_none_or(|node| self.must_serve(f, node)).then_some(kind.before_faults)
-    }
-
-    /// Whether a kind has worked since the last fault.
-    pub(super) fn has_worked(&self, f: &Name, node: Option<NodeId>) -> bool {
-        self.kind(f, node).is_some_and(|kind| kind.since_healing.has_worked)
     }
 
     /// The kind and the start of the pending operation that began first.

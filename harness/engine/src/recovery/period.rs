@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use danso_record::notes::recovery::{
-    Attempts, ErrorClass, MAX_KEYS, OutageRate, QuietPeriod, Recovery, Reliability,
+    AnswersInARow, Attempts, ErrorClass, MAX_KEYS, OutageRate, QuietPeriod, Recovery,
 };
 use danso_vocab::{FaultId, Name, NodeId, Time, Value};
 
@@ -41,23 +41,19 @@ struct Count {
     since: Time,
     attempts: Attempts,
     /// The answers in a row of each worker.
-    in_a_row: BTreeMap<u32, u64>,
+    in_a_row: BTreeMap<u32, AnswersInARow>,
 }
 
 impl Count {
     fn new(since: Time, before: OutageRate) -> Count {
-        let reliability = Some(Reliability { before, ..Reliability::default() });
-        let attempts = Attempts { reliability, ..Attempts::default() };
-        Count { since, attempts, in_a_row: BTreeMap::new() }
+        Count { since, attempts: Attempts::new(before, true), in_a_row: BTreeMap::new() }
     }
 
     /// `is_late` says whether this operation began after a deadline that counts from the given time.
     fn add(&mut self, worker: u32, completion: Completion<'_>, is_late: impl Fn(Time) -> bool) {
         let Completion { outcome, class, time } = completion;
         self.attempts.add(outcome, class, is_late(self.since), time);
-        if let Some(reliability) = &mut self.attempts.reliability {
-            reliability.add(class, self.in_a_row.entry(worker).or_default());
-        }
+        self.attempts.add_to_reliability(class, self.in_a_row.entry(worker).or_default());
     }
 }
 
@@ -103,22 +99,13 @@ impl Period {
             return;
         }
         let call = invocation.call;
-        let is_outage = completion.class == Some(ErrorClass::Outage);
+        let is_error = !completion.is_answer();
         for node in scopes(invocation.node) {
             let Some(before) = answers.baseline(&call.f, node) else { continue };
-            // As after the load, an error that may be a refusal counts only until the kind has worked.
-            let begins_failure =
-                is_outage || !completion.is_answer() && !answers.has_worked(&call.f, node);
-            self.count(
-                (call.f.clone(), node, None),
-                begins_failure,
-                before,
-                invocation,
-                completion,
-            );
+            self.count((call.f.clone(), node, None), is_error, before, invocation, completion);
             if call.key.is_some() {
                 let subject = (call.f.clone(), node, call.key.clone());
-                let begins_failure = is_outage && self.failing.len() < MAX_KEYS;
+                let begins_failure = is_error && self.failing.len() < MAX_KEYS;
                 self.count(subject, begins_failure, before, invocation, completion);
             }
         }
@@ -147,6 +134,10 @@ impl Period {
                 self.failing.remove(&subject);
             }
             return;
+        }
+        // Unclear errors before the first outage would keep the outages from being a proof.
+        if completion.class == Some(ErrorClass::Outage) {
+            failure.errors.take_if(|errors| errors.attempts.unclear == errors.attempts.count());
         }
         let errors = failure.errors.get_or_insert_with(|| Count::new(time, before));
         errors.add(worker, completion, is_late);

@@ -96,9 +96,9 @@ fn a_restart_waits_for_each_kind_at_each_node() {
     load.perform("read", NODES[0], ".");
     load.perform("read", NODES[1], "r");
     load.perform("write", NODES[1], "?x");
-    load.perform("write", NODES[0], ".");
+    load.perform("write", NODES[0], "..");
     assert_eq!(load.awaited().as_deref(), Some("write at n2"));
-    load.perform("write", NODES[1], "r");
+    load.perform("write", NODES[1], "rr");
     assert_eq!(load.awaited(), None);
     load.perform("read", NODES[0], "x");
     assert_eq!(load.awaited().as_deref(), Some("read"));
@@ -247,6 +247,35 @@ fn a_locked_key_and_a_broken_pool_miss_the_deadline() {
     load.ready();
     load.perform("write", NODES[0], &"xxxxxxxxx.".repeat(7));
     assert!(load.overdue_writes().unwrap().is_partial());
+}
+
+#[test]
+fn errors_that_may_be_refusals_delay_a_restart_and_miss_the_deadline() {
+    let mut load = Load::new();
+    load.perform("write", NODES[0], ".....");
+    load.fault();
+    load.ready();
+    load.all_work();
+    load.perform("write", NODES[0], &"?????????.".repeat(7));
+    assert!(load.awaited().is_some());
+    let attempts = load.overdue_writes().unwrap();
+    assert!(attempts.is_partial() && !attempts.has_more_outages());
+
+    load.fault();
+    load.ready();
+    load.perform("write", NODES[0], &("?".to_owned() + &"x".repeat(60)));
+    assert_eq!(load.overdue_writes().unwrap().unclear, 0);
+}
+
+#[test]
+fn unclear_errors_that_were_as_common_before_the_faults_change_nothing() {
+    let mut load = Load::new();
+    load.perform("write", NODES[0], &"?.".repeat(10));
+    load.fault();
+    load.ready();
+    load.perform("write", NODES[0], &".?".repeat(50));
+    load.all_work();
+    assert_eq!((load.awaited(), load.fault()), (None, None));
 }
 
 /// The definition: three outages began more than the deadline after the first one of a series without

@@ -18,6 +18,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use danso_sandbox::task::lock;
+use danso_vocab::codec::spelling::Spellings;
 use danso_vocab::driver::Performed;
 use danso_vocab::stored::{ErrorCode, InspectionRequest};
 use danso_vocab::{
@@ -75,6 +76,10 @@ pub(crate) struct WorkerContext {
     pub(crate) reads: Arc<BTreeSet<Name>>,
     /// It has the refusals that the test declares.
     pub(crate) inspection: Arc<InspectionRequest>,
+    /// Whether the recovery phase retries what has had an unclear error after a fault.
+    pub(crate) doubts_unclear: bool,
+    /// Those of all operations so far, if the model needs them.
+    pub(crate) spellings: Option<Arc<Mutex<Spellings>>>,
     /// The places of the assertions of clients that have failed.
     pub(crate) assertions: Arc<Mutex<BTreeSet<String>>>,
     /// The first operations of the load, while they are watched.
@@ -93,6 +98,16 @@ impl WorkerContext {
             let text =
                 format!("an assertion of the client failed in {}, at {place}: {details}", call.f);
             self.recorder.record(&Event::Note(warning::note(&text)));
+        }
+    }
+
+    /// Records the spellings that `find` returns before the event that has them, unless they are known.
+    fn record_spellings(&self, find: impl FnOnce(&Spellings) -> Spellings) {
+        let Some(known) = &self.spellings else { return };
+        let mut known = lock(known);
+        let found = find(&known);
+        if let Some(note) = known.extend_and_report(found).note() {
+            self.recorder.record(&Event::Note(note));
         }
     }
 
@@ -359,6 +374,7 @@ impl Worker {
     ) -> (Performed, Option<ErrorClass>) {
         let (process, may_retry) = (self.process, self.context.retry_policy.may_retry());
         let node = recorded_node(self.client().destination(call), self.node, may_retry);
+        self.context.record_spellings(|known| known.of_argument(&call.arg));
         let start =
             self.context.recorder.record(&Event::Invoke { process, node, call: call.clone() });
         let requests = self.context.cluster.points.requests().cloned();
@@ -367,8 +383,9 @@ impl Worker {
         let invocation = Invocation { worker: self.index, call, node: kind.1, time: start };
         self.context.recovery_watch.invoke(invocation);
         let is_watched = lock(&self.context.first_operations).is_some();
-        let ((outcome, class), answer) = answer::scope(
+        let ((outcome, class), mut answer) = answer::scope(
             is_watched || self.rehearsed.is_some(),
+            self.context.spellings.is_some(),
             self.perform(call, retries, pace),
         )
         .await;
@@ -377,6 +394,9 @@ impl Worker {
             self.client().answered_by(call).or(answer.node).filter(|it| Some(*it) != node);
 
         let outcome = self.conclude(call, outcome);
+        if let Outcome::Ok(_) = outcome {
+            self.context.record_spellings(|_| answer.spellings.take().unwrap_or_default());
+        }
         let complete = Event::Complete { process, outcome: outcome.clone() };
         let end = self.context.recorder.record_answered(&complete, answered_by);
         self.context.monitor.count(&outcome);
@@ -388,7 +408,11 @@ impl Worker {
         } else if is_watched && let Some(first) = &mut *lock(&self.context.first_operations) {
             first.add(&call.f, start, &outcome, class, answer);
         }
-        lock(&self.context.failed_keys).add(call, kind.1, class);
+        let is_doubtful = class == Some(ErrorClass::Unclear)
+            && self.context.doubts_unclear
+            && self.context.cluster.first_fault.get().is_some();
+        let class_of_key = if is_doubtful { Some(ErrorClass::Outage) } else { class };
+        lock(&self.context.failed_keys).add(call, kind.1, class_of_key);
         let tally = self.tallies.entry(kind).or_default();
         if class.is_none() {
             self.context.cluster.acknowledged.add(self.context.reads.contains(&*call.f));
@@ -396,6 +420,8 @@ impl Worker {
             tally.add_success(start, end);
         } else if class == Some(ErrorClass::Outage) {
             tally.add_outage(start);
+        } else if is_doubtful {
+            tally.last_unclear = start;
         }
         if tally.first_ok.is_some() && self.context.cluster.first_fault.get().is_none() {
             tally.before_faults.add(class);

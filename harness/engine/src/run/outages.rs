@@ -19,6 +19,8 @@ pub(crate) struct Tally {
     pub(super) relapses: Recent,
     /// When the last one was invoked that met an outage.
     pub(super) last_outage: Time,
+    /// The same for an unclear error that counts.
+    pub(super) last_unclear: Time,
     /// Those between the first success and the first fault.
     pub(super) before_faults: OutageRate,
 }
@@ -63,12 +65,14 @@ impl Tally {
         self.recent_ok.merge(other.recent_ok);
         self.relapses.merge(other.relapses);
         self.last_outage = self.last_outage.max(other.last_outage);
+        self.last_unclear = self.last_unclear.max(other.last_unclear);
         self.before_faults.all += other.before_faults.all;
         self.before_faults.outages += other.before_faults.outages;
+        self.before_faults.unclear += other.before_faults.unclear;
     }
 }
 
-/// The keys and operations whose last outcome at some node was an outage.
+/// The keys and operations whose last outcome at some node was an outage, or an unclear error that counts.
 #[derive(Default)]
 pub(super) struct FailedKeys(pub(super) BTreeMap<Value, BTreeMap<Name, KeyOutages>>);
 

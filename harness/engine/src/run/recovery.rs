@@ -4,6 +4,9 @@
 //!
 //! Keys with an outage are retried in a `[workload]` and in workloads with `ops-per-key`. Elsewhere
 //! the phase waits until the load chooses such a key again.
+//!
+//! After a fault, an error that may be a refusal is retried like an outage. Conflicts are such errors,
+//! and there are more of them at full speed. So a run that has had any keeps the rate of its load.
 
 mod progress;
 
@@ -19,7 +22,7 @@ use danso_vocab::{NodeId, Time, Value};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
-use self::progress::{Progress, attempts};
+use self::progress::Progress;
 use super::outages::{KeyOutages, Tally};
 use super::workers::DRAIN_TIMEOUT;
 use super::{Controller, RunError};
@@ -80,7 +83,9 @@ impl Controller {
             let deadline = Instant::now() + self.time_left(rules, &tallies);
             let ((end, over), (abandon, abandoned)) =
                 (watch::channel(false), watch::channel(false));
-            let pace = Pace::new(None, over, Some(abandoned));
+            let keeps_rate = self.doubts_unclear() && tallies.values().any(has_had_unclear_errors);
+            let rate = if keeps_rate { self.rate() } else { None };
+            let pace = Pace::new(rate, over, Some(abandoned));
             let working = self.join_workers(workers.into_iter().map(|worker| {
                 let shared = SharedProgress {
                     progress: progress.clone(),
@@ -112,6 +117,11 @@ impl Controller {
         });
         self.note(recovery.note());
         Ok(())
+    }
+
+    /// Whether unclear errors count. Without a fault, there is no earlier rate to compare with.
+    fn doubts_unclear(&self) -> bool {
+        self.plan.follows(RunRule::DoubtUnclearErrors) && self.cluster.first_fault.get().is_some()
     }
 
     /// The deadline without the time for which closing operations met an outage. Other time does not
@@ -153,8 +163,9 @@ impl Controller {
         let is_judged = self.plan.follows(RunRule::JudgeRecovery);
         let is_full = self.plan.follows(RunRule::RecoverFully);
         let is_doubtful = |tally: &Tally| {
-            if is_full && tally.last_outage > Time::ZERO {
-                tally.recent_ok.count_after(since.max(tally.last_outage)) < IN_A_ROW
+            let last_error = tally.last_outage.max(tally.last_unclear);
+            if is_full && last_error > Time::ZERO {
+                tally.recent_ok.count_after(since.max(last_error)) < IN_A_ROW
                     || tally.relapses.count_after(since) > 1
             } else if is_judged {
                 lacks_success(tally, since)
@@ -170,11 +181,16 @@ impl Controller {
         let open = || tallies.iter().filter(is_open);
         let overall = tallies.iter().filter(|((_, node), _)| node.is_none());
         let total: u64 = overall.map(|(_, tally)| tally.in_load).sum();
-        let mut progress = Progress::default();
+        let mut progress =
+            Progress { doubts_unclear: self.doubts_unclear(), ..Progress::default() };
         for (kind, tally) in open() {
-            let relapses = tally.relapses.count_after(since);
-            let none =
-                if is_full { attempts(tally.before_faults, relapses) } else { Attempts::default() };
+            let mut none = Attempts::default();
+            if is_full {
+                none = Attempts::new(tally.before_faults, progress.doubts_unclear);
+            }
+            if let Some(reliability) = &mut none.reliability {
+                reliability.relapses = tally.relapses.count_after(since);
+            }
             progress.recovery.kinds.insert(kind.clone(), none);
         }
         if is_full {
@@ -201,7 +217,8 @@ impl Controller {
             };
             let keys =
                 failed.0.iter().filter(|(_, of_key)| of_key.get(&**f).is_some_and(has_failed));
-            let keys = keys.map(|(key, _)| (key.clone(), attempts(tally.before_faults, 0)));
+            let none = Attempts::new(tally.before_faults, progress.doubts_unclear);
+            let keys = keys.map(|(key, _)| (key.clone(), none.clone()));
             progress.recovery.keys.insert(kind.clone(), keys.collect_map());
             if can_choose && node.is_none() && tally.before_faults.outages == 0 {
                 progress.retried.insert(f.clone(), tally.before_faults);
@@ -226,6 +243,10 @@ impl Controller {
 pub fn max_overtime(plan: &RunPlan) -> Duration {
     let operations = if plan.follows(RunRule::RecoverFully) { 24 } else { 4 };
     plan.load.timeout.saturating_mul(operations).saturating_add(DRAIN_TIMEOUT)
+}
+
+fn has_had_unclear_errors(tally: &Tally) -> bool {
+    tally.before_faults.unclear > 0 || tally.last_unclear > Time::ZERO
 }
 
 fn lacks_success(tally: &Tally, since: Time) -> bool {

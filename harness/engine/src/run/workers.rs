@@ -47,12 +47,21 @@ impl Controller {
             retry_policy: self.retry_policy.clone(),
             reads: Arc::new(self.setup.reads.clone()),
             inspection: Arc::new(self.plan.inspection().clone()),
+            doubts_unclear: self.plan.follows(RunRule::DoubtUnclearErrors),
+            spellings: self.setup.records_spellings.then(Arc::default),
             assertions: Arc::default(),
             first_operations: self.first_operations.clone(),
             failed_keys: self.failed_keys.clone(),
             recovery_watch: self.recovery_watch.clone(),
         };
         (0..context.workers).map(|index| Worker::new(index, context.clone())).collect()
+    }
+
+    /// That of the load, unless it runs at full speed.
+    pub(super) fn rate(&self) -> Option<Rate> {
+        let has_bursts = self.plan.follows(RunRule::Bursts);
+        let seed = has_bursts.then(|| Rng::new(self.plan.seed).split("starts").seed());
+        self.plan.load.rate.map(|per_second| Rate { per_second, seed })
     }
 
     /// Runs the load and injects the faults at the same time.
@@ -79,13 +88,8 @@ impl Controller {
             }
         }
         let (end, over) = watch::channel(false);
-        let seed = self
-            .plan
-            .follows(RunRule::Bursts)
-            .then(|| Rng::new(self.plan.seed).split("starts").seed());
-        let rate = self.plan.load.rate.map(|per_second| Rate { per_second, seed });
         let (abandon, abandoned) = watch::channel(false);
-        let pace = Pace::new(rate, over.clone(), Some(abandoned));
+        let pace = Pace::new(self.rate(), over.clone(), Some(abandoned));
         let drain = self.abandon_later(over.clone(), abandon);
         let timer = async {
             let may_begin = self.await_first_answers(startups, rehearsal).await;

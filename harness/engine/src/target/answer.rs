@@ -3,6 +3,7 @@
 use std::cell::RefCell;
 
 use danso_vocab::NodeId;
+use danso_vocab::codec::spelling::Spellings;
 
 /// See the [module](self).
 #[derive(Default)]
@@ -13,6 +14,8 @@ pub(crate) struct Answer {
     pub(crate) is_declared: bool,
     /// Its requests with their responses; `None` unless they are wanted.
     pub(crate) exchanges: Option<Vec<[String; 2]>>,
+    /// Those of the JSON that its result comes from; `None` unless they are wanted.
+    pub(crate) spellings: Option<Spellings>,
 }
 
 tokio::task_local! {
@@ -48,11 +51,25 @@ pub fn report_exchange(texts: impl FnOnce() -> [String; 2]) {
     });
 }
 
+/// Reports JSON from which the result of the current operation comes.
+pub fn report_json(json: &[u8]) {
+    update(|answer| {
+        if let Some(all) = &mut answer.spellings {
+            all.extend(Spellings::of_json(json));
+        }
+    });
+}
+
 /// Performs an operation, and returns what its client reports as well.
 pub(crate) async fn scope<T>(
     wants_exchanges: bool,
+    wants_spellings: bool,
     operation: impl Future<Output = T>,
 ) -> (T, Answer) {
-    let answer = Answer { exchanges: wants_exchanges.then(Vec::new), ..Answer::default() };
+    let answer = Answer {
+        exchanges: wants_exchanges.then(Vec::new),
+        spellings: wants_spellings.then(Spellings::default),
+        ..Answer::default()
+    };
     CURRENT.scope(answer.into(), async { (operation.await, CURRENT.with(RefCell::take)) }).await
 }

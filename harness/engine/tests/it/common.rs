@@ -95,6 +95,7 @@ impl Run<'_> {
         Setup {
             pairs: None,
             rehearsal: None,
+            records_spellings: false,
             with_key: None,
             connect: None,
             target: TargetParts::from_target(Arc::new(target)),

@@ -11,6 +11,9 @@ use crate::case::Begun;
 /// A kind had stopped working without a fault if this many operations in a row had failed before any.
 const MAX_EARLIER_ERRORS: usize = 3;
 
+/// The doubt about unclear errors.
+pub(super) const MAY_BE_REFUSAL: &str = "an error may be a refusal: list the refusals of the system in expect.refusals, or write [] for none";
+
 /// The operations of a kind, on one key or on any, that have failed since the last success.
 #[derive(Clone, Copy)]
 pub(super) struct Errors<'h, 'a> {
@@ -81,9 +84,7 @@ impl<'h> Errors<'h, '_> {
             op.res_time().zip(fault).is_some_and(|(end, fault)| end < fault.period.0)
         };
         if attempts.unclear > 0 {
-            Some(
-                "an error may be a refusal: list the refusals of the system in expect.refusals, or write [] for none",
-            )
+            Some(MAY_BE_REFUSAL)
         } else if !attempts.fails_at_deadline() {
             Some("too few operations ended after the deadline to tell")
         } else if !self.of_kind().any(|op| op.is_ok() && precedes(&op, faults.last()))

@@ -83,9 +83,59 @@ pub struct Attempts {
     pub first_ok: Option<Time>,
     /// `None` under rules by which one success suffices.
     pub reliability: Option<Reliability>,
+    /// The same if each unclear error is an outage; `None` where such errors count as answers.
+    pub with_unclear: Option<Reliability>,
+}
+
+/// The answers in a row that one worker has had, for each [`Reliability`] of its [`Attempts`].
+#[derive(Clone, Copy, Debug, Default)]
+pub struct AnswersInARow {
+    without_outage: u64,
+    without_error: u64,
 }
 
 impl Attempts {
+    /// No attempts yet of an operation that had this rate before any fault.
+    pub fn new(before: OutageRate, doubts_unclear: bool) -> Attempts {
+        let untried = |before| Reliability { before, ..Reliability::default() };
+        Attempts {
+            reliability: Some(untried(before)),
+            with_unclear: doubts_unclear.then(|| untried(before.with_unclear())),
+            ..Attempts::default()
+        }
+    }
+
+    /// Counts an attempt of a worker toward its reliability.
+    pub fn add_to_reliability(&mut self, class: Option<ErrorClass>, of_worker: &mut AnswersInARow) {
+        if let Some(reliability) = &mut self.reliability {
+            reliability.add(class, &mut of_worker.without_outage);
+        }
+        if let Some(reliability) = &mut self.with_unclear {
+            let is_unclear = class == Some(ErrorClass::Unclear);
+            let class = if is_unclear { Some(ErrorClass::Outage) } else { class };
+            reliability.add(class, &mut of_worker.without_error);
+        }
+    }
+
+    /// Its reliability with unclear errors as outages, if it has had any that count.
+    pub fn doubtful(&self) -> Option<Reliability> {
+        let has_unclear = self.reliability.is_some_and(|it| it.after.unclear > 0);
+        self.with_unclear.filter(|_| has_unclear)
+    }
+
+    /// Its reliability with all errors that count.
+    pub fn worst_reliability(&self) -> Option<Reliability> {
+        self.doubtful().or(self.reliability)
+    }
+
+    fn has_lasting_outages(&self) -> bool {
+        self.reliability.is_some_and(|it| it.after.outages > 0 && !it.is_restored())
+    }
+
+    fn has_lasting_unclear_errors(&self) -> bool {
+        self.doubtful().is_some_and(|it| !it.is_restored_with_unclear())
+    }
+
     /// The number of all.
     pub fn count(&self) -> u64 {
         self.ok + self.refused + self.errors.values().sum::<u64>()
@@ -93,16 +143,21 @@ impl Attempts {
 
     /// Whether it has had errors, and has not recovered from them.
     pub fn is_failing(&self) -> bool {
-        self.has_only_errors()
-            || self.reliability.is_some_and(|it| it.after.outages > 0 && !it.is_restored())
+        self.has_only_errors() || self.has_lasting_outages() || self.has_lasting_unclear_errors()
     }
 
-    /// Whether it works at times, but still met outages after the deadline, and more than before any fault.
+    /// Whether it works at times, but still had errors after the deadline, and more than before any fault.
     pub fn is_partial(&self) -> bool {
+        let has_more_unclear_errors = self.has_lasting_unclear_errors()
+            && self.doubtful().is_some_and(|it| it.was_better_before());
         !self.has_only_errors()
-            && self.is_failing()
             && self.late > 0
-            && !self.reliability.is_some_and(|it| it.is_as_before())
+            && (self.has_more_outages() || has_more_unclear_errors)
+    }
+
+    /// Whether it has not recovered from outages that were rarer before any fault.
+    pub fn has_more_outages(&self) -> bool {
+        self.has_lasting_outages() && !self.reliability.is_some_and(|it| it.is_as_before())
     }
 
     /// Whether all attempts, and at least one, ended in errors.
@@ -114,6 +169,7 @@ impl Attempts {
     pub fn is_decided(&self) -> bool {
         (self.ok > 0 || self.refused >= ENOUGH_REFUSALS)
             && self.reliability.is_none_or(|it| it.is_restored())
+            && !self.has_lasting_unclear_errors()
     }
 
     /// Whether it is failing, also after the deadline.
@@ -160,6 +216,7 @@ impl Attempts {
             ("node", node.map_or(Value::Nil, |node| count(node.0.into()))),
             ("key", key.cloned().unwrap_or_default()),
             ("reliability", self.reliability.map_or(Value::Nil, Reliability::to_value)),
+            ("with-unclear", self.with_unclear.map_or(Value::Nil, Reliability::to_value)),
             ("ok", count(self.ok)),
             ("refused", count(self.refused)),
             ("errors", Value::List(errors.collect())),
@@ -181,6 +238,7 @@ impl Attempts {
         let node = optional("node").and_then(|node| node.try_into().ok()).map(NodeId);
         let attempts = Attempts {
             reliability: value.get("reliability").and_then(Reliability::from_value),
+            with_unclear: value.get("with-unclear").and_then(Reliability::from_value),
             unclear: optional("unclear").unwrap_or(0),
             late: optional("late").unwrap_or(0),
             last_late: optional("last-late").map(Time),
@@ -242,5 +300,53 @@ impl Recovery {
             };
         }
         Some(recovery)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// In these outcomes, `x` is an outage, `?` an unclear error, and `.` a success. All attempts are late.
+    fn attempts(before: &str, after: &str, doubts_unclear: bool) -> Attempts {
+        let class = |outcome| match outcome {
+            'x' => Some(ErrorClass::Outage),
+            '?' => Some(ErrorClass::Unclear),
+            _ => None,
+        };
+        let mut rate = OutageRate::default();
+        before.chars().for_each(|outcome| rate.add(class(outcome)));
+        let mut attempts = Attempts::new(rate, doubts_unclear);
+        let mut of_worker = AnswersInARow::default();
+        for class in after.chars().map(class) {
+            let outcome = class.map_or(Outcome::Ok(Value::Nil), |_| Outcome::Info("503".into()));
+            attempts.add(&outcome, class, true, Time::ZERO);
+            attempts.add_to_reliability(class, &mut of_worker);
+        }
+        let stored = attempts.to_value(&("add".to_owned(), None), None);
+        assert_eq!(Attempts::from_value(&stored).unwrap().1, attempts);
+        attempts
+    }
+
+    #[test]
+    fn unclear_errors_count_if_they_persist_and_were_rarer_before() {
+        let (clean, broken) = (".".repeat(10), "?????????.".repeat(3));
+        let pool = attempts(&clean, &broken, true);
+        assert!(pool.is_partial() && !pool.is_decided() && !pool.has_more_outages());
+        assert!(attempts(&clean, &broken, false).is_decided());
+        for (before, after) in [
+            (clean.clone(), "?".repeat(50) + "....."),
+            (".?".repeat(10), "?.".repeat(10)),
+            (".".repeat(3), "..?".repeat(10)),
+        ] {
+            let attempts = attempts(&before, &after, true);
+            assert!(attempts.is_decided() && !attempts.is_partial(), "{before} {after}");
+        }
+    }
+
+    #[test]
+    fn earlier_unclear_errors_excuse_no_outages() {
+        let attempts = attempts(&".?".repeat(10), &"x.".repeat(10), true);
+        assert!(attempts.is_partial() && attempts.has_more_outages());
     }
 }

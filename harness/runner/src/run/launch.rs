@@ -12,6 +12,7 @@ use danso_engine::record::run_dir::RunDir;
 use danso_engine::run::{PairLoad, Rehearsal};
 use danso_engine::target::capabilities::{Capabilities, Need};
 use danso_engine::{RunError, RunStats, Setup};
+use danso_programs::model_program::ModelProgram;
 use danso_record::{Judgement, Timeline, released};
 use danso_sandbox::network::{
     Ability, Backend, Ip, Network, Prepared, Shortfall, Spec as NetworkSpec,
@@ -199,6 +200,7 @@ impl Launch<'_> {
             self.parts.generators(&monitor);
         let setup = Setup {
             rehearsal: self.rehearsal(run_dir),
+            records_spellings: self.has_model_outside_python(),
             with_key,
             target: target.clone(),
             network,
@@ -221,6 +223,12 @@ impl Launch<'_> {
         };
         let _activity = self.observer.begin(Activity::Running(monitor, self.plan.load.time));
         danso_engine::run(&RunPlan::new(self.plan), setup)
+    }
+
+    /// Whether the model is a program that may take each value as it was written.
+    fn has_model_outside_python(&self) -> bool {
+        let model = self.plan.workload.params.get("model").map(ModelProgram::from_stored);
+        matches!(model, Some(Ok(Some(program))) if !program.is_class())
     }
 
     fn pair_load(&self, run: custom::Run) -> PairLoad {

@@ -76,6 +76,8 @@ pub enum RunRule {
     AwaitRecovery,
     /// A limit excuses an exit or a failure to recover only if a node has reached it.
     RequireReachedLimit,
+    /// Errors that may be refusals make a run `unknown` if they persist, and were rarer before the faults.
+    DoubtUnclearErrors,
 }
 
 impl RunRule {
@@ -112,7 +114,10 @@ impl RunRule {
             | RunRule::JournalTruncations
             | RunRule::DateScenarios
             | RunRule::RequireChosenWrites => 4,
-            RunRule::JudgeQuietPeriods | RunRule::AwaitRecovery | RunRule::RequireReachedLimit => 5,
+            RunRule::JudgeQuietPeriods
+            | RunRule::AwaitRecovery
+            | RunRule::RequireReachedLimit
+            | RunRule::DoubtUnclearErrors => 5,
         }
     }
 }

@@ -4,6 +4,7 @@ use danso_record::notes::recovery::{ErrorClass, IN_A_ROW};
 use danso_vocab::{Call, NodeId, Outcome, Value};
 use tokio::time::Instant;
 
+use super::slots::Slots;
 use super::{Calls, MAX_UNPAUSED_ERRORS, Pace, RECOVERY_BACKOFF, Worker, sleep_until_due};
 use crate::run::WithKey;
 
@@ -38,7 +39,8 @@ impl Worker {
     ) -> Worker {
         let Some(mut calls) = self.load.take() else { return self };
         let mut errors = 0;
-        while let Some(call) = self.next_call(&mut calls, &mut None, &mut pace).await {
+        let mut slots = pace.rate.map(|rate| Slots::new(rate, self.context.workers, self.index));
+        while let Some(call) = self.next_call(&mut calls, &mut slots, &mut pace).await {
             let mut is_answered = self.attempt(&call, true, &mut calls, &pace, &retries).await;
             if is_answered
                 && let Some(with_key) = &with_key

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use danso_record::notes::recovery::{
-    Attempts, ErrorClass, Kind, MAX_KEYS, OutageRate, Recovery, Reliability,
+    AnswersInARow, Attempts, ErrorClass, Kind, MAX_KEYS, OutageRate, Recovery,
 };
 use danso_vocab::compact::{CompactCollect, btree_set};
 use danso_vocab::stored::ErrorCode;
@@ -16,6 +16,8 @@ use crate::run::interpreter::Attempt;
 pub(super) struct Progress {
     /// Its keys are those that have not recovered yet.
     pub(super) recovery: Recovery,
+    /// Whether unclear errors are retried like outages.
+    pub(super) doubts_unclear: bool,
     /// How many calls are made for what the generators do not call, and how many have been made since
     /// the last attempt that mattered.
     pub(super) max_idle_calls: u64,
@@ -24,7 +26,7 @@ pub(super) struct Progress {
     pub(super) retried: BTreeMap<String, OutageRate>,
     /// The answers in a row of each worker. Those of several workers end in no meaningful order:
     /// errors may be much faster than successes, or much slower.
-    pub(super) in_a_row: BTreeMap<(u32, Kind, Option<Value>), u64>,
+    pub(super) in_a_row: BTreeMap<(u32, Kind, Option<Value>), AnswersInARow>,
     /// The key that was last handed out for each kind.
     pub(super) last_keys: BTreeMap<Kind, Value>,
 }
@@ -86,9 +88,10 @@ impl Progress {
             let mut count = |attempts: &mut Attempts, key: Option<&Value>| {
                 let is_open = !attempts.is_decided() && !is_abandoned(attempt.outcome);
                 attempts.add(attempt.outcome, attempt.class, is_late, now);
-                if is_open && let Some(reliability) = &mut attempts.reliability {
+                if is_open && attempts.reliability.is_some() {
                     let id = (attempt.worker, kind.clone(), key.cloned());
-                    reliability.add(attempt.class, self.in_a_row.entry(id).or_default());
+                    attempts
+                        .add_to_reliability(attempt.class, self.in_a_row.entry(id).or_default());
                     self.idle_calls = 0;
                 }
             };
@@ -103,7 +106,8 @@ impl Progress {
             {
                 count(attempts, Some(key));
                 // Any answer shows that a key is available, as long as its kind of operation works.
-                if attempts.reliability.is_some_and(|it| it.is_restored()) {
+                let lacks_answer = self.doubts_unclear && attempts.has_only_errors();
+                if attempts.reliability.is_some_and(|it| it.is_restored()) && !lacks_answer {
                     keys.remove(key);
                 }
             }
@@ -119,22 +123,20 @@ impl Progress {
     }
 
     fn add_failed_key(&mut self, Attempt { call, class, is_drawn, .. }: &Attempt<'_>) {
-        if *is_drawn
-            && *class == Some(ErrorClass::Outage)
-            && let Some((key, before)) = call.key.as_ref().zip(self.retried.get(&*call.f))
-        {
+        let Some((key, before)) = call.key.as_ref().zip(self.retried.get(&*call.f)) else { return };
+        let is_new_error = match class {
+            Some(ErrorClass::Outage) => true,
+            Some(ErrorClass::Unclear) => self.doubts_unclear && before.unclear == 0,
+            Some(ErrorClass::Refusal) | None => false,
+        };
+        if *is_drawn && is_new_error {
             let keys = self.recovery.keys.entry((call.f.to_string(), None)).or_default();
             if keys.len() < MAX_KEYS {
-                keys.entry(key.clone()).or_insert_with(|| attempts(*before, 0));
+                keys.entry(key.clone())
+                    .or_insert_with(|| Attempts::new(*before, self.doubts_unclear));
             }
         }
     }
-}
-
-/// No attempts yet of an operation that had this rate before any fault, and these relapses after the last.
-pub(super) fn attempts(before: OutageRate, relapses: u64) -> Attempts {
-    let reliability = Some(Reliability { before, relapses, ..Reliability::default() });
-    Attempts { reliability, ..Attempts::default() }
 }
 
 fn is_abandoned(outcome: &Outcome) -> bool {
@@ -151,7 +153,7 @@ mod tests {
     fn calls_at_a_healthy_node_do_not_end_the_wait_for_a_failing_one() {
         let mut progress = Progress { max_idle_calls: 10, ..Progress::default() };
         let kind = ("add".to_owned(), Some(NodeId(1)));
-        progress.recovery.kinds.insert(kind, attempts(OutageRate::default(), 0));
+        progress.recovery.kinds.insert(kind, Attempts::new(OutageRate::default(), true));
         let (call, began) = (&Call::new("add", 1), tokio::time::Instant::now());
         let (ok, error) = (Outcome::Ok(Value::Nil), Outcome::Fail("http-500".into()));
         let attempt = |node: u16, outcome, class| {

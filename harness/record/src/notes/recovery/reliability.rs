@@ -12,6 +12,8 @@ const ANSWERS_PER_RELAPSE: u64 = 8;
 const ENOUGH_ATTEMPTS: u64 = 20;
 /// Two shares differ if they are this many standard errors apart.
 const SIGNIFICANT_Z: f64 = 2.0;
+/// The same for errors that may be refusals, which many correct systems have all the time.
+const SIGNIFICANT_Z_IF_UNCLEAR: f64 = 2.5;
 
 /// A number of operations, and of the outages among them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -20,6 +22,8 @@ pub struct OutageRate {
     pub all: u64,
     /// The outages.
     pub outages: u64,
+    /// The errors that may be refusals.
+    pub unclear: u64,
 }
 
 impl OutageRate {
@@ -27,6 +31,12 @@ impl OutageRate {
     pub fn add(&mut self, class: Option<ErrorClass>) {
         self.all += 1;
         self.outages += u64::from(class == Some(ErrorClass::Outage));
+        self.unclear += u64::from(class == Some(ErrorClass::Unclear));
+    }
+
+    /// The same operations if each unclear error is an outage.
+    pub(super) fn with_unclear(self) -> OutageRate {
+        OutageRate { all: self.all, outages: self.outages + self.unclear, unclear: 0 }
     }
 
     /// The share of the outages.
@@ -67,11 +77,30 @@ impl Reliability {
 
     /// Whether it failed as often before any fault, by the two-proportion z-test.
     pub fn is_as_before(&self) -> bool {
+        self.before.outages > 0 && self.increase() <= SIGNIFICANT_Z * self.standard_error()
+    }
+
+    /// Whether the same test, with Yates's correction, shows that errors were rarer before any fault.
+    /// Without any operation before the faults, nothing excuses them.
+    pub fn was_better_before(&self) -> bool {
+        let correction = self.inverse_size() / 2.0;
+        self.before.all == 0
+            || self.increase() - correction > SIGNIFICANT_Z_IF_UNCLEAR * self.standard_error()
+    }
+
+    fn increase(&self) -> f64 {
+        self.after.share() - self.before.share()
+    }
+
+    fn inverse_size(&self) -> f64 {
+        1.0 / self.before.all as f64 + 1.0 / self.after.all as f64
+    }
+
+    fn standard_error(&self) -> f64 {
         let Reliability { before, after, .. } = *self;
         let pooled =
             (before.outages as f64 + after.outages as f64) / (before.all as f64 + after.all as f64);
-        let variance = pooled * (1.0 - pooled) * (1.0 / before.all as f64 + 1.0 / after.all as f64);
-        before.outages > 0 && after.share() - before.share() <= SIGNIFICANT_Z * variance.sqrt()
+        (pooled * (1.0 - pooled) * self.inverse_size()).sqrt()
     }
 
     /// Whether it has had enough answers in a row.
@@ -81,16 +110,26 @@ impl Reliability {
 
     /// Whether further attempts would add nothing.
     pub fn is_restored(&self) -> bool {
-        let has_answer = self.in_a_row > 0;
-        self.is_steady() || has_answer && self.after.all >= ENOUGH_ATTEMPTS && self.is_as_before()
+        self.is_steady() || self.can_be_compared() && self.is_as_before()
+    }
+
+    /// The same if its outages include errors that may be refusals.
+    pub(super) fn is_restored_with_unclear(&self) -> bool {
+        self.is_steady() || self.can_be_compared() && !self.was_better_before()
+    }
+
+    fn can_be_compared(&self) -> bool {
+        self.in_a_row > 0 && self.after.all >= ENOUGH_ATTEMPTS
     }
 
     pub(super) fn to_value(self) -> Value {
         let counts = [
             ("before", self.before.all),
             ("outages-before", self.before.outages),
+            ("unclear-before", self.before.unclear),
             ("after", self.after.all),
             ("outages-after", self.after.outages),
+            ("unclear-after", self.after.unclear),
             ("in-a-row", self.in_a_row),
             ("relapses", self.relapses),
             ("since-relapse", self.since_relapse),
@@ -100,9 +139,14 @@ impl Reliability {
 
     pub(super) fn from_value(value: &Value) -> Option<Reliability> {
         let count = |name| u64::try_from(value.get(name)?.int()?).ok();
+        // Version 4 of the rules did not record unclear errors.
+        let rate = |all, outages, unclear| {
+            let unclear = count(unclear).unwrap_or(0);
+            Some(OutageRate { all: count(all)?, outages: count(outages)?, unclear })
+        };
         Some(Reliability {
-            before: OutageRate { all: count("before")?, outages: count("outages-before")? },
-            after: OutageRate { all: count("after")?, outages: count("outages-after")? },
+            before: rate("before", "outages-before", "unclear-before")?,
+            after: rate("after", "outages-after", "unclear-after")?,
             in_a_row: count("in-a-row")?,
             relapses: count("relapses")?,
             since_relapse: count("since-relapse")?,

@@ -16,7 +16,7 @@ use danso_vocab::{Call, Outcome, Value};
 use tokio::sync::{mpsc, oneshot};
 
 use super::Shared;
-use super::protocol::{encode_close, encode_request, parse_numbered_response};
+use super::protocol::{Response, encode_close, encode_request, parse_numbered_response};
 use super::running::{ClientProcess, DIED, Starting};
 use crate::cluster_view::ClusterView;
 
@@ -35,7 +35,7 @@ pub(super) struct Program {
 struct Pending {
     /// The number of the last operation.
     last: i64,
-    waiting: BTreeMap<i64, oneshot::Sender<Outcome>>,
+    waiting: BTreeMap<i64, oneshot::Sender<Response>>,
 }
 
 impl Program {
@@ -55,7 +55,7 @@ impl Program {
             }
             requests.close();
             for waiting in std::mem::take(&mut served.pending().waiting).into_values() {
-                let _timed_out = waiting.send(Outcome::Info(why.clone().into()));
+                let _timed_out = waiting.send(Response::missing(&why));
             }
         });
         program
@@ -68,9 +68,9 @@ impl Program {
     /// Passes a response to its operation.
     fn deliver(&self, line: &[u8]) -> Result<(), String> {
         let mut pending = self.pending();
-        let (number, outcome) = parse_numbered_response(line, 1..=pending.last)?;
+        let (number, response) = parse_numbered_response(line, 1..=pending.last)?;
         let waiting = pending.waiting.remove(&number);
-        let _timed_out = waiting.ok_or("bad-answer: a second response")?.send(outcome);
+        let _timed_out = waiting.ok_or("bad-answer: a second response")?.send(response);
         Ok(())
     }
 }
@@ -135,9 +135,9 @@ impl Client for MultiplexedClient {
                 }
                 pending.waiting.insert(number, respond);
             }
-            let outcome = response.await.unwrap_or_else(|_| Outcome::Info(DIED.word().into()));
+            let response = response.await.unwrap_or_else(|_| Response::missing(DIED.word()));
             self.session = Some(session);
-            outcome
+            response.report()
         })
     }
 

@@ -44,14 +44,41 @@ pub(super) fn encode_close(client: i64) -> String {
 
 /// The outcome of operation `number` in a response.
 pub(crate) fn parse_response(answer: &[u8], number: i64) -> Result<Outcome, String> {
-    parse_numbered_response(answer, number..=number).map(|(_, outcome)| outcome)
+    parse_numbered_response(answer, number..=number).map(|(_, response)| response.report())
 }
 
-/// The number of the operation in a response, which is one of `numbers`, and its outcome.
+/// What a program says about one operation.
+pub(super) struct Response {
+    outcome: Outcome,
+    is_outage: bool,
+    line: String,
+}
+
+impl Response {
+    /// That for a program that has given none.
+    pub(super) fn missing(why: &str) -> Response {
+        Response {
+            outcome: Outcome::Info(why.to_owned().into()),
+            is_outage: false,
+            line: String::new(),
+        }
+    }
+
+    /// Tells the engine what the outcome lacks, and returns the outcome. The task of the operation must call this.
+    pub(super) fn report(self) -> Outcome {
+        if self.is_outage {
+            danso_engine::target::refusal::rule_out();
+        }
+        danso_engine::target::answer::report_json(self.line.as_bytes());
+        self.outcome
+    }
+}
+
+/// The number of the operation in a response, which is one of `numbers`, and the response.
 pub(super) fn parse_numbered_response(
     answer: &[u8],
     numbers: RangeInclusive<i64>,
-) -> Result<(i64, Outcome), String> {
+) -> Result<(i64, Response), String> {
     let bad = |why: &str| Err(format!("bad-answer: {why}"));
     let Ok(text) = std::str::from_utf8(answer) else { return bad("no UTF-8") };
     let Ok(answer) = json::from_str(text.trim()) else { return bad("not JSON") };
@@ -69,10 +96,8 @@ pub(super) fn parse_numbered_response(
         Some("info") => Outcome::Info(words("unknown").into()),
         _ => return bad("its type is none of ok, fail, info"),
     };
-    if answer.get("outage") == Some(&Value::Bool(true)) {
-        danso_engine::target::refusal::rule_out();
-    }
-    Ok((number, outcome))
+    let is_outage = answer.get("outage") == Some(&Value::Bool(true));
+    Ok((number, Response { outcome, is_outage, line: text.to_owned() }))
 }
 
 /// Whether the first line of a program reports that it is ready: `{"type":"ready"}`,
