@@ -184,7 +184,7 @@ pub(crate) enum Command {
         /// the services of this Compose file.
         #[arg(long, value_name = "SYSTEM|FILE")]
         from: Option<String>,
-        /// The language of an `app`. Go and TypeScript get a folder of their own, unless this one is empty.
+        /// The language of an `app`. Go, TypeScript and Java get a folder of their own, unless this one is empty.
         #[arg(long, value_enum, value_name = "LANGUAGE")]
         lang: Option<Language>,
     },

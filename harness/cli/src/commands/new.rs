@@ -125,6 +125,7 @@ pub(crate) fn new(
             Language::Typescript => {
                 languages::write(languages::TYPESCRIPT, name, "npm install; npm test")?
             }
+            Language::Java => languages::write(languages::JAVA, name, "mvn test")?,
         },
         (Template::Jobs, None) => jobs(name)?,
         (Template::Store, None) => store(name)?,

@@ -1,4 +1,4 @@
-//! The files of `danso new app` in Go and TypeScript.
+//! The files of `danso new app` in Go, TypeScript and Java.
 
 use clap::ValueEnum;
 
@@ -11,6 +11,7 @@ pub(crate) enum Language {
     Go,
     #[value(alias = "ts")]
     Typescript,
+    Java,
 }
 
 /// The path of each file of a project, its text, and what it is.
@@ -42,6 +43,16 @@ pub(super) const TYPESCRIPT: Files = files! { "typescript":
     "danso.ts" "the adapter; needs no change",
     "package.json" "a package that needs only the compiler",
     "tsconfig.json" "the settings of the compiler",
+};
+
+pub(super) const JAVA: Files = files! { "java":
+    "NAME.toml" "the test: operations, faults, and how to start the service",
+    "src/test/java/seats/Seat.java" "the model: the correct results",
+    "src/test/java/seats/Client.java" "the client: a method for each operation",
+    "src/main/java/seats/Service.java" "a small service, to replace with yours",
+    "src/test/java/seats/ServiceTest.java" "runs the test",
+    "src/test/java/danso/Danso.java" "the adapter; needs no change",
+    "pom.xml" "a project that needs only Jackson and JUnit",
 };
 
 /// Writes a project here if this folder is empty, and otherwise into a new one.
