@@ -58,6 +58,10 @@ def client(kind: str, field: str, before: str | list[str], **others: object) -> 
     return {"client": {"kind": kind, "ops": {op: {field: text, **others} for op, text in requests.items()}}}
 
 
+def program(*command: str, shared: bool) -> Table:
+    return {"client": {"kind": "command", "command": list(command), "shared": shared}}
+
+
 # Each row has what it adds to the test file. `project.py` and `commands.py` carry out the others. The
 # first rows are those of the plain test.
 FEATURES: dict[str, dict[str, Table]] = {
@@ -69,7 +73,11 @@ FEATURES: dict[str, dict[str, Table]] = {
         "class": {"client": {"kind": "python", "file": "client.py:WithKeys"}},
         "choosing": {"client": {"kind": "python", "file": "client.py:ChoosingWithKeys"}},
         "command": {"client": {"kind": "command", "command": [*PYTHON, "{dir}/client.py"]}},
+        "go": program("{dir}/adapter/client", "WithKeys", shared=False),
+        "typescript": program("node", "{dir}/adapter/dist/client.js", shared=True),
+        "java": program("java", "-cp", "{dir}/adapter:{dir}/adapter/*", "Client", "WithKeys", shared=True),
     },
+    "refusals": {"listed": {"expect": {"refusals": []}}, "unknown": {}},
     "model": {
         "built-in": {"workload": {"model": "lin-set", **OPS}},
         "python": {"workload": {"model": "client.py:Model", **OPS}},
@@ -138,6 +146,7 @@ REGRESSIONS = [
     "bug=lost-write command=suite-hunt",
     "bug=locked-key keys=two",
     "bug=broken-pool",
+    "bug=broken-pool client=command refusals=unknown",
     "bug=never-reconnects",
     "bug=never-reconnects faults=generated",
     "bug=lost-update model=serial",

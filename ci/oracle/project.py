@@ -4,12 +4,13 @@ import json
 import shutil
 from pathlib import Path
 
+import adapter_clients
 from cases import FEATURES, LOST_REPLY, PYTHON, TRIGGERS, Case, Table
 
 COMMAND = [*PYTHON, "{dir}/system.py"]
 BASE: Table = {
     "load": {"processes": 4, "rate": 40, "time": "3s", "timeout": "3s"},
-    "expect": {"refusals": []},
+    "expect": {},
     "client": {"role": "api"},
     "target": {
         "kind": "process",
@@ -83,6 +84,7 @@ def write(case: Case, folder: Path) -> None:
     folder.mkdir(parents=True)
     for name in ("system.py", "client.py", "client.sh"):
         shutil.copy(Path(__file__).with_name(name), folder)
+    adapter_clients.install(case["client"], folder)
     plant(case, "none", folder)
     for name, tables in tests(case).items():
         text = "".join(f"{key} = {toml(value)}\n" for key, value in tables.items())

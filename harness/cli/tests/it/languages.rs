@@ -1,7 +1,9 @@
-//! Models and clients in Go and TypeScript, clients that choose their operations, and clients of bundled targets.
+//! Models and clients in Go, TypeScript and Java, clients that choose their operations, and clients of bundled targets.
 
 mod choices;
+mod contract;
 mod oracle;
+mod values;
 
 use std::path::Path;
 
@@ -14,7 +16,7 @@ use crate::harness::{
 /// A folder with the project of `danso new app seats`, unless its tools are missing.
 fn new_app(language: &str) -> Option<TempDir> {
     let dir = tempfile::tempdir().unwrap();
-    has_programs(&["go", "node", "npm"]).then_some(())?;
+    has_programs(&["go", "node", "npm", "javac", "mvn"]).then_some(())?;
     danso(dir.path(), &["new", "app", "seats", "--lang", language]).exits(0);
     if language == "typescript" {
         let Some(modules) = installed("typescript", "node_modules") else {
@@ -23,7 +25,25 @@ fn new_app(language: &str) -> Option<TempDir> {
         };
         std::os::unix::fs::symlink(modules, dir.path().join("node_modules")).unwrap();
     }
+    if language == "java" && java_libraries().is_none() {
+        danso_testing::skip("Jackson and JUnit: ci/external/install linters");
+        return None;
+    }
     Some(dir)
+}
+
+fn java_libraries() -> Option<String> {
+    installed("java", "lib")
+}
+
+/// Compiles a project and writes its class path, without the time that Maven takes.
+fn build_java(dir: &Path) {
+    let libraries = java_libraries().unwrap();
+    let script = format!(
+        "javac -d target -cp '{libraries}/*' $(find src -name '*.java') &&
+         echo \"-cp $PWD/target$(printf ':%s' '{libraries}'/jackson-*.jar)\" >target/danso.args"
+    );
+    shell(dir, &script).exits(0);
 }
 
 fn fixture(name: &str) -> String {
@@ -83,6 +103,16 @@ fn npm_test_runs_a_new_application() {
     });
 }
 
+#[test]
+fn mvn_test_runs_a_new_application() {
+    let repository = installed("java", "repository").unwrap_or_default();
+    let test = format!("mvn --batch-mode --offline '-Dmaven.repo.local={repository}' test");
+    project_works("java", &test, |dir| {
+        let (client, look) = ("src/test/java/seats/Client.java", "    int look(");
+        edit(dir, client, look, &(shown("java", "nextOperation") + look));
+    });
+}
+
 /// The first block of the guide in this language that contains a word.
 fn shown(language: &str, word: &str) -> String {
     let page = std::fs::read_to_string(project().join("docs/guides/languages.md")).unwrap();
@@ -97,6 +127,7 @@ fn the_guide_shows_parts_of_the_projects() {
         ("go", "(s Seat) Hold", "go/model.go"),
         ("go", "(c *Client) Hold", "go/client.go"),
         ("ts", "serveModel", "typescript/model.ts"),
+        ("java", "List<Seat> hold", "java/src/test/java/seats/Seat.java"),
     ] {
         let text = std::fs::read_to_string(project().join("harness").join(file)).unwrap();
         assert!(text.contains(&shown(language, word)), "{file}");

@@ -1,11 +1,11 @@
-//! One model in three languages, compared with brute force: a pool of two leases, whose ids the server chooses.
+//! One model in four languages, compared with brute force: a pool of two leases, whose ids the server chooses.
 
 use std::collections::BTreeMap;
 
 use danso::vocab::Rng;
 use serde_json::{Value, json};
 
-use super::{fixture, new_app};
+use super::{build_java, fixture, new_app};
 use crate::harness::{has_programs, project, shell};
 use crate::models::check_with;
 
@@ -81,8 +81,16 @@ fn history(rng: &mut Rng, is_faulty: bool) -> Vec<Operation> {
 }
 
 #[test]
-fn models_in_three_languages_agree_with_brute_force() {
-    let (Some(go), Some(typescript)) = (new_app("go"), new_app("typescript")) else { return };
+fn models_in_four_languages_agree_with_brute_force() {
+    let [Some(go), Some(typescript), Some(java)] = ["go", "typescript", "java"].map(new_app) else {
+        return;
+    };
+    shell(java.path(), &format!("cp '{}' src", fixture("Pool.java"))).exits(0);
+    build_java(java.path());
+    let arguments = format!("@{}/target/danso.args", java.path().display());
+    let java = json!(["java", "-XX:TieredStopAtLevel=1", arguments, "Pool"]).to_string();
+    check_with(&java, &["mutate", "left -> 2"], &[]).exits(2).says("has changed a state");
+    check_with(&java, &["left -> \"2\""], &[]).exits(2).says("does not fit the type");
     shell(go.path(), &format!("rm *.go; cp '{}' .; go build", fixture("pool.go"))).exits(0);
     shell(typescript.path(), &format!("cp '{}' .; node_modules/.bin/tsc", fixture("pool.ts")))
         .exits(0);
@@ -96,7 +104,7 @@ fn models_in_three_languages_agree_with_brute_force() {
 
     let (first, cases) =
         (danso_testing::random::seed(1), danso_testing::random::cases(200).clamp(20, 2_000));
-    let (mut models, mut valid) = ([fixture("pool.py"), go, typescript].map(|it| (it, 0)), 0);
+    let (mut models, mut valid) = ([fixture("pool.py"), go, typescript, java].map(|it| (it, 0)), 0);
     for seed in first..first + cases {
         let ops = history(&mut Rng::new(seed), seed % 2 == 0);
         let is_valid = brute_force(&Pool::new(), &ops);
@@ -137,6 +145,14 @@ fn a_state_of_zero_is_like_any_other() {
     let (sold, sold_out) = ("buy -> \"sold\"", "buy -> \"sold out\"");
     check_with(&stock, &[sold, sold, sold], &[]).exits(1);
     check_with(&stock, &[sold, "buy -> ?", sold_out], &[]).exits(0);
+}
+
+#[test]
+fn the_timeout_bounds_a_check_whose_steps_are_slow() {
+    // Each answer is sooner than the overtime, and the test for purity would repeat 200 of them.
+    let slow =
+        program("{'next': [time.sleep(0.5) or [n] for s in steps for n in [s['state'] + 1]]}");
+    check_with(&slow, &["buy -> 1"; 100], &["--timeout", "1s"]).exits(2).says("raise --timeout");
 }
 
 #[test]

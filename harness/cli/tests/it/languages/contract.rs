@@ -1,0 +1,114 @@
+//! One service misbehaves in each way, and every kind of client gives the same verdict.
+
+use std::path::Path;
+
+use danso_testing::retry;
+
+use super::{build_java, fixture, new_app};
+use crate::harness::{danso, has_programs, project, shell, turn};
+
+/// A misbehaviour of `contract/service.py`, an exit code, and a part of the output.
+type Case = (&'static str, i32, &'static str);
+
+const CASES: [Case; 8] = [
+    ("none", 0, "valid"),
+    ("redirect", 0, "valid"),
+    ("error", 1, "no-recovery"),
+    ("timeout", 1, "no-recovery"),
+    ("reset", 1, "no-recovery"),
+    ("lock", 1, "no-recovery"),
+    ("pool", 2, "recovered only in part"),
+    ("unreadable", 2, "bad-response"),
+];
+
+/// Those of a client that does not say what its errors mean.
+const UNCLASSIFIED: [Case; 5] = [
+    ("none", 0, "valid"),
+    ("error", 2, "expect.refusals"),
+    ("lock", 2, "expect.refusals"),
+    ("pool", 2, "expect.refusals"),
+    ("unreadable", 2, "expect.refusals"),
+];
+
+/// The runs mostly wait for their deadlines.
+const RUNS_AT_ONCE: usize = 3;
+
+fn passes(dir: &Path, client: &str, cases: &[Case]) {
+    shell(dir, &format!("cp '{}'/*.* .", fixture("contract"))).exits(0);
+    let test = format!("extends = 'base.toml'\n[client]\n{client}");
+    std::fs::write(dir.join("contract.toml"), test).unwrap();
+    let run = |(case, code, text): Case| {
+        let variable = format!("target.env.CASE={case}");
+        // A busy machine can leave a run undecided, but must not turn it into another verdict.
+        retry(3, |seed| {
+            let seed = seed.to_string();
+            let words = ["run", "contract.toml", "--verbose", "--out", case, "--seed", &seed];
+            let ran = danso(dir, &[&words[..], &["--set", &variable]].concat());
+            assert!([Some(code), Some(2)].contains(&ran.code), "{case}: {}", ran.describe());
+            let is_expected = ran.code == Some(code) && ran.out.contains(text);
+            if is_expected { Ok(()) } else { Err(format!("{case}: {}", ran.describe())) }
+        });
+    };
+    let _turn = turn();
+    std::thread::scope(|scope| {
+        for first in 0..RUNS_AT_ONCE {
+            scope.spawn(move || {
+                cases.iter().copied().skip(first).step_by(RUNS_AT_ONCE).for_each(run)
+            });
+        }
+    });
+}
+
+const GO: &str = "kind = 'command'\ncommand = ['{dir}/app', 'client']";
+
+#[test]
+fn http() {
+    let client = "kind = 'http'
+        ops.hold = { send = 'POST /seats/{key}/hold/{value}', ok = { 200 = 'json' } }
+        ops.cancel = { send = 'POST /seats/{key}/cancel/{value}', ok = { 200 = 'json' } }
+        ops.look = { send = 'GET /seats/{key}', ok = { 200 = 'json' } }";
+    passes(tempfile::tempdir().unwrap().path(), client, &CASES);
+}
+
+#[test]
+fn python_class() {
+    passes(
+        tempfile::tempdir().unwrap().path(),
+        "kind = 'python'\nfile = 'seats.py:Client'",
+        &CASES,
+    );
+}
+
+#[test]
+fn go() {
+    let Some(dir) = new_app("go") else { return };
+    shell(dir.path(), "go build -o app").exits(0);
+    passes(dir.path(), GO, &CASES);
+}
+
+#[test]
+fn typescript_shared() {
+    let Some(dir) = new_app("typescript") else { return };
+    shell(dir.path(), "node_modules/.bin/tsc").exits(0);
+    let client = "kind = 'command'\ncommand = ['node', '{dir}/dist/client.js']\nshared = true";
+    passes(dir.path(), client, &CASES);
+}
+
+#[test]
+fn java_shared() {
+    let Some(dir) = new_app("java") else { return };
+    build_java(dir.path());
+    let command = "['java', '@{dir}/target/danso.args', 'seats.Client']";
+    passes(dir.path(), &format!("kind = 'command'\ncommand = {command}\nshared = true"), &CASES);
+}
+
+#[test]
+fn a_released_adapter_gives_unknown() {
+    if !has_programs(&["go"]) {
+        return;
+    }
+    let dir = tempfile::tempdir().unwrap();
+    let released = project().join("harness/cli/tests/it/released/1d9f9a9b/apps/go");
+    shell(dir.path(), &format!("cp -r '{}'/* .; go build -o app", released.display())).exits(0);
+    passes(dir.path(), GO, &UNCLASSIFIED);
+}
