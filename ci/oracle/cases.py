@@ -28,6 +28,7 @@ def outage(kind: str, lasts: str) -> Trigger:
 
 
 LOST_REPLY = {"kind": "lose-reply", "args": {"at": "300ms", "point": "api -> store POST /add"}}
+LOST_REPLY_OF_CLIENT = {"kind": "lose-reply", "args": {"every": "500ms", "point": "clients -> api *"}}
 KILL = outage("kill", "200ms")
 TRIGGERS = {
     "none": KILL._replace(kinds="kill,pause"),
@@ -36,6 +37,7 @@ TRIGGERS = {
     "stale-read": outage("partition", "900ms"),
     "split-brain": outage("partition", "2200ms"),
     "double-effect": Trigger("reset", LOST_REPLY),
+    "client-repeats": Trigger("reset", LOST_REPLY_OF_CLIENT),
     "resend": outage("pause", "500ms"),
     "locked-key": KILL,
     "broken-pool": KILL,
@@ -126,9 +128,10 @@ CONFLICTS = [
     ("faults=pairs", "corpus=damaged known=unrelated,same-check,fixed,elsewhere"),
     # Only the switch sees calls.
     ("network=proxy,nft", "bug=double-effect known=same-check,fixed,elsewhere"),
+    ("bug=client-repeats", "network=proxy,nft client=http,tcp-line,shell,go,typescript,java"),
     # The bug would be the tolerated one, or its fault or its effect would be missing.
-    ("bug=double-effect", "known=same-check,fixed"),
-    ("faults=rolling", "bug=stale-read,split-brain,double-effect,resend,crash"),
+    ("bug=double-effect,client-repeats", "known=same-check,fixed"),
+    ("faults=rolling", "bug=stale-read,split-brain,double-effect,client-repeats,resend,crash"),
     # The restart would come before the deadline.
     ("bug=never-reconnects", "faults=rolling deadline=default"),
     ("model=eventual", "bug=stale-read,split-brain"),
@@ -144,6 +147,7 @@ REGRESSIONS = [
     "bug=resend command=random-hunt known=same-check schedule=lasts",
     "bug=garbage command=long-hunt known=unrelated",
     "bug=lost-write command=suite-hunt",
+    "bug=client-repeats",
     "bug=locked-key keys=two",
     "bug=broken-pool",
     "bug=broken-pool client=command refusals=unknown",

@@ -1,6 +1,7 @@
 """The model of the oracle's system, its client classes, and as a program its `command` client or its steps."""
 
 import json
+import os
 import random
 import socket
 import sys
@@ -23,6 +24,19 @@ class Unavailable(Exception):
 
 
 def request(address: str, op: str, key: object, value: object) -> object:
+    try:
+        return exchange(address, op, key, value)
+    except ConnectionResetError:
+        with open(os.path.join(os.path.dirname(__file__), "bugs")) as bugs:
+            if op != "add" or "client-repeats" not in bugs.read().split():
+                raise
+    try:
+        return exchange(address, op, key, f"{value}.client-repeats")
+    except Client.fails as error:
+        raise ConnectionError("the first request may have taken effect") from error
+
+
+def exchange(address: str, op: str, key: object, value: object) -> object:
     host, _, port = address.rpartition(":")
     with socket.create_connection((host, int(port))) as link:
         link.sendall(f"{op}/{key}/{value}\n".encode())

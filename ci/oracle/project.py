@@ -62,7 +62,7 @@ def tests(case: Case) -> dict[str, Table]:
         if case["faults"] == "listed":
             test["fault"].append(trigger.repair)
     # Most bugs need a fault of the store, which a short load might not draw.
-    elif case["faults"] == "generated" and case["bug"] not in ("none", "double-effect"):
+    elif case["faults"] == "generated" and case["bug"] not in ("none", "double-effect", "client-repeats"):
         test = merged(test, {"schedule": {"nodes": "store"}})
     files = {"test.toml": test}
     if case["files"] == "extends":

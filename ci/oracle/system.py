@@ -186,7 +186,7 @@ class Api(Service):
         if body in BUGS:
             self.count(body)
         elif body == "true":
-            self.acknowledged.append((time.monotonic(), key, value))
+            self.acknowledged.append((time.monotonic(), key, value.partition(".")[0]))
         elif body.startswith("["):
             # The margin lets danso record the acknowledgement before it invokes the read.
             earlier = {number for at, own, number in self.acknowledged if own == key and at < began - 0.3}

@@ -174,10 +174,10 @@ impl Summary {
                 counted(record.history.len() as u64, "operation"),
                 counted(faults().count() as u64, "fault"),
             );
-            self.add(
-                "tested",
-                &format!("{ops} in {:.1} s, with {faults}{kinds}", record.history.end().secs()),
-            );
+            let seconds = record.history.end().secs();
+            let mut tested = format!("{ops} in {seconds:.1} s, with {faults}{kinds}");
+            tested.extend(tested::unreached_clients(record).map(|words| format!("; {words}")));
+            self.add("tested", &tested);
         }
     }
 

@@ -6,6 +6,7 @@ use danso_record::notes::recovery::Recovery;
 use danso_record::{Record, inert, stat};
 use danso_vocab::History;
 use danso_vocab::results::FaultReport;
+use danso_vocab::stored::RunOptions;
 use danso_vocab::words::counted;
 
 use crate::label::percent;
@@ -57,8 +58,15 @@ pub(crate) fn aspects(record: &Record<'_>) -> Vec<Aspect> {
             aspect("leaders", changes, "no leader is known"),
             aspect("after healing", healed, "no fault was healed"),
         ]);
+        aspects.extend(unreached_clients(record).map(|words| aspect("clients", Some(words), "")));
     }
     aspects
+}
+
+/// Why the faults could not reach the connections of client programs, if they were to.
+pub(crate) fn unreached_clients(record: &Record<'_>) -> Option<String> {
+    let why = RunOptions::from_plan(record.plan?).requested.unreached_clients?;
+    Some(format!("no faults at the connections of clients: {}", inert::brief(why, 120)))
 }
 
 /// What the test contains, but did not happen.

@@ -89,6 +89,8 @@ pub struct Cluster {
     pub rules: Option<Rules>,
     /// When the injection of the first fault began.
     pub(crate) first_fault: std::sync::OnceLock<danso_vocab::Time>,
+    /// Whether a fault has begun that may break the connections of clients.
+    pub(crate) has_disturbed_clients: std::sync::atomic::AtomicBool,
     /// Their processes.
     pub processes: ProcessManager,
     /// Their network.
@@ -170,6 +172,7 @@ impl Cluster {
             roles: Roles::new(target.roles.clone()),
             rules: None,
             first_fault: std::sync::OnceLock::new(),
+            has_disturbed_clients: false.into(),
             acknowledged: Acknowledged::default(),
             actions: ActionLog::default(),
             versions: Versions::new(target.versions.clone()),

@@ -423,10 +423,12 @@ pub fn available(
         return Err(DrawError::InvalidArg { kind, message: call::NO_POINT.to_owned() });
     }
     let needs = nemesis.needs(args);
-    if needs.iter().any(|need| matches!(need, Need::Link(_))) && context.nodes.len() < 2 {
+    let capabilities = context.capabilities;
+    let has_links =
+        context.nodes.len() > 1 || links::reaches_clients(kind, Args(args), capabilities);
+    if needs.iter().any(|need| matches!(need, Need::Link(_))) && !has_links {
         return Err(DrawError::TooFewNodes { kind });
     }
-    let capabilities = context.capabilities;
     let supported = match capabilities.platform.as_ref().filter(|_| nemesis.needs_platform(args)) {
         Some(platform) => platform.can(kind, &nemesis.stored_names(args)),
         None => needs.into_iter().try_for_each(|need| capabilities.have(need)),

@@ -20,8 +20,10 @@ mod resolve;
 mod sequence;
 mod timetable;
 
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex};
 
+use danso_record::fault::resets_clients;
 use danso_record::fault_kind;
 use danso_record::notes::{Healed, Injected, LimitUse, NodeAtLimit, Recorded, RunNote};
 use danso_sandbox::points::Hit;
@@ -248,6 +250,10 @@ impl InjectionContext {
             return Err(format!("the undo log cannot be written: {error}"));
         }
         self.cluster.first_fault.get_or_init(|| self.recorder.now());
+        let is_at_client = hit.as_ref().and_then(Hit::request).is_some_and(|held| held.has_client);
+        if is_at_client || resets_clients(&fault.kind, &fault.args) {
+            self.cluster.has_disturbed_clients.store(true, Ordering::Relaxed);
+        }
         let begun = Instant::now();
         let at_point = hit.as_ref().map(|hit| self.describe(hit));
         let at = hit.as_ref().map_or_else(String::new, |hit| format!(" before `{}`", hit.point));

@@ -438,6 +438,11 @@ pub trait Client: Send {
         false
     }
 
+    /// Ends the program that it shares with other clients, so that the next call starts a new one. The
+    /// client is dropped next.
+    #[doc(hidden)]
+    fn end_shared_program(&mut self) {}
+
     /// The node that will get this call, which the history records. Checkers of replicas rely on
     /// it, so a client that may contact other nodes than its own should implement this.
     fn destination(&self, call: &Call) -> Destination {

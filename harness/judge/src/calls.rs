@@ -3,6 +3,7 @@
 //! [`named_operations`] leads from the output of a check to operations, and [`diagram`] from those to
 //! rows that are stored with the anomaly.
 
+mod clients;
 mod index;
 mod named;
 mod rows;
@@ -18,6 +19,21 @@ use danso_vocab::scenario::Scenario;
 pub use named::named_operations;
 pub use waiting::waiting;
 
+/// What a client has done that may explain an anomaly, if a fault has reached its connection.
+pub fn mistake_of_client(
+    record: &Record<'_>,
+    log: &[LoggedCall],
+    anomaly: &Anomaly,
+) -> Option<String> {
+    if !index::has_faults_at_clients(&record.timeline) {
+        return None;
+    }
+    let index = index::Index::new(record, log);
+    let mut mistakes = clients::mistakes(record, &index);
+    let suspect = *select::select(&index, &mistakes, anomaly).ops.first()?;
+    mistakes.remove(&suspect)
+}
+
 /// The rows that explain an anomaly, in the order of time; none if no call is connected to it.
 ///
 /// If a fault at a call is the likely cause, only its rows have [`CallRow::fault`]; other faults
@@ -31,5 +47,6 @@ pub fn diagram(record: &Record<'_>, log: &[LoggedCall], anomaly: &Anomaly) -> Ve
         return trial::rows(record, log, ops, own.held.as_ref());
     }
     let index = index::Index::new(record, log);
-    rows::build(record, &index, &select::select(&index, anomaly))
+    let mistakes = clients::mistakes(record, &index);
+    rows::build(record, &index, &select::select(&index, &mistakes, anomaly))
 }

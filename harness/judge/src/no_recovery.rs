@@ -7,8 +7,10 @@
 //! the first fault, if an error may be a refusal, or if only some keys fail of a kind that met
 //! outages before any fault. The anomaly names the first fault after the last success.
 //!
-//! `quiet_period.rs` applies the same rule to the periods of the load without faults.
+//! `quiet_period.rs` applies the same rule to the periods of the load without faults, and `client.rs` to
+//! a client that had to be reopened.
 
+mod client;
 mod errors;
 mod quiet_period;
 #[cfg(test)]
@@ -79,7 +81,16 @@ fn judge_end(case: Case<'_>, plan: &RunPlan, rules: Rules, others: &[Finding]) -
     let is_down =
         others.iter().any(|it| it.checker == crashes::NAME && it.verdict != Verdict::Valid);
     let crash = is_down.then(|| "a node that crashed or did not start may be the cause".to_owned());
-    conclude(kinds.chain(backlogs).collect(), excuse(&faults).or(crash), rules, others)
+    let client = match client::failure(case, rules) {
+        Ok(client) => client.map(|failure| failure.or_doubt(limits::doubt(&faults, &[]))),
+        Err(damaged) => return Some(Finding::unknown(NAME, damaged.to_string())),
+    };
+    conclude(
+        kinds.chain(client).chain(backlogs).collect(),
+        excuse(&faults).or(crash),
+        rules,
+        others,
+    )
 }
 
 /// The finding of these failures; `None` without any.

@@ -32,7 +32,12 @@ pub(crate) fn suspect_refusals(case: super::case::Case<'_>, findings: &mut [Find
         case.plan.is_some_and(|plan| plan.workload.name == danso_workloads::custom::NAME);
     let of_models = findings.iter_mut().filter(|it| is_custom && it.checker == "linearizable");
     let is_write = |op: &Op<'_>| case.ops.iter().any(|it| it.f == op.f() && !it.reads);
+    let first_fault = case.begun().first().map(|fault| fault.period.0);
     for anomaly in of_models.flat_map(|finding| &mut finding.anomalies) {
+        // After a fault, the result may be its effect, and the advice would hide a bug.
+        if first_fault.is_some_and(|fault| fault <= case.period_of(anomaly).1) {
+            continue;
+        }
         let mut ops =
             anomaly.ops.iter().take(2).filter_map(|id| case.history.op(*id)).filter(is_write);
         anomaly.evidence.extend(ops.find_map(|op| {

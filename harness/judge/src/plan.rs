@@ -35,6 +35,13 @@ pub(crate) fn declared(plan: &Plan) -> impl Iterator<Item = Operation> {
     })
 }
 
+/// The names of the operations without an effect.
+pub(crate) fn reads(plan: &Plan) -> BTreeSet<Name> {
+    let bundled = danso_workloads::find(&plan.workload.name).into_iter().flat_map(|it| it.ops);
+    let bundled = bundled.filter(|op| op.reads).map(|op| Name::Borrowed(op.f));
+    bundled.chain(declared(plan).filter(|op| op.reads).map(|op| op.f)).collect_set()
+}
+
 /// These operations, and those of weight 0 that a client has chosen.
 pub(crate) fn with_chosen(
     ops: &[Operation],

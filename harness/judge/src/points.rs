@@ -27,6 +27,7 @@ pub(crate) fn began(fault: &InjectedFault<'_>) -> Option<String> {
     let point = hit.point;
     let source = hit.source?;
     let mut words = match (fault.what.kind, fault.nodes.contains(&source)) {
+        _ if hit.has_client() => format!("at the {} of `{point}` on {source}", hit.message?.word()),
         _ if hit.callee.is_some() => {
             format!("at the {} of `{point}` from {source}", hit.message?.word())
         }

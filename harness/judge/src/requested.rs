@@ -6,7 +6,7 @@ use danso_vocab::stored::{RequestedFaults, RunPlan};
 use crate::case::{Begun, Case};
 
 pub(crate) fn missing(case: Case<'_>, plan: &RunPlan) -> Vec<String> {
-    let RequestedFaults { unmet, failover } = plan.requested();
+    let RequestedFaults { unmet, failover, .. } = plan.requested();
     let mut missing: Vec<_> =
         unmet.iter().map(|why| format!("a requested fault was left out: {why}")).collect();
     if let Some(failover) = *failover {

@@ -8,7 +8,7 @@ use danso_vocab::codec::saga_row::SagaRow;
 use danso_vocab::stored::FieldRow;
 
 /// The party of a [`CallRow`] that invokes the operations.
-pub const CLIENTS: &str = "clients";
+pub const CLIENTS: &str = danso_vocab::point::CLIENTS;
 /// In the text of a [`CallRow`], between the name of a call and the status of its reply.
 pub const STATUS: &str = " → ";
 

@@ -35,6 +35,12 @@ pub fn is_shutdown(fault: &Fault) -> bool {
     fault.kind == fault_kind::STOP
 }
 
+/// Whether a fault of this kind and with these arguments resets the connections of clients.
+pub fn resets_clients(kind: &str, args: &Value) -> bool {
+    kind == fault_kind::RESET
+        && matches!(args.get("with").and_then(Value::str), Some("clients" | "all"))
+}
+
 /// Whether the cluster may have other members after this fault, or members without their data.
 pub fn changes_members(fault: &Fault) -> bool {
     [fault_kind::MEMBERSHIP, fault_kind::BYZANTINE, fault_kind::CUSTOM].contains(&&*fault.kind)

@@ -29,6 +29,8 @@ pub const PARTITION: &str = "partition";
 pub const PAUSE: &str = "pause";
 /// Nodes are killed and lose the writes that were not synced.
 pub const POWER_FAILURE: &str = "power-failure";
+/// Connections are reset.
+pub const RESET: &str = "reset";
 /// A call is held at its point.
 pub const STALL: &str = "stall";
 /// Nodes are asked to stop, and are started again.
@@ -81,7 +83,7 @@ const MUST_NOT_CRASH_NODES: &[&str] = &[
     PAUSE,
     POWER_FAILURE,
     "reorder",
-    "reset",
+    RESET,
     "restart-rolling",
     "slow-close",
     "slow-start",

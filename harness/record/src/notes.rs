@@ -25,7 +25,7 @@ use danso_vocab::point::POINT_MISSED;
 use danso_vocab::{FaultId, Note, Value};
 use strum::IntoStaticStr;
 
-pub use self::connections::{BypassedProxies, HalfOpenConnection};
+pub use self::connections::{BypassedProxies, HalfOpenConnection, ReopenedClient};
 pub use self::fault::{CrashState, FIRST_START, Healed, Injected, PointHit, PointMiss};
 pub use self::first_start::FirstStart;
 pub use self::limit::{LimitUse, NodeAtLimit};

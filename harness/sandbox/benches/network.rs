@@ -176,7 +176,7 @@ impl CallObserver for Counter {
         Decision::Pass
     }
 
-    fn resumed(&mut self, _: u64, _: NodeId) {}
+    fn resumed(&mut self, _: u64, _: Party) {}
 
     fn ended(&mut self, _: u64, _: bool) {}
 }

@@ -246,7 +246,8 @@ pub trait Network: Send + Sync {
         Err(NetworkError(format!("the network `{backend}` cannot do `{ability}`")))
     }
 
-    /// Decodes the TCP connections that nodes open to each other from now on.
+    /// Decodes the TCP connections that nodes open to each other from now on, and those of the clients
+    /// if the observer asks for them.
     ///
     /// # Errors
     /// If this backend does not support [`Ability::Calls`].

@@ -28,6 +28,8 @@ pub const ARG: &str = "point";
 pub const OPTION: &str = "record-points";
 /// In the name of a `send` point or of a request: the role of a node that has none.
 pub const PEER: &str = "peer";
+/// In the name of a request: the clients of the workload, unless a role has this name.
+pub const CLIENTS: &str = "clients";
 /// Separates the roles of a request.
 const ARROW: &str = " -> ";
 
@@ -152,6 +154,11 @@ impl Point {
         let (caller, rest) = self.name.split_once(ARROW).filter(|_| self.is_request())?;
         let (callee, name) = rest.split_once(' ')?;
         Some((caller, callee, name))
+    }
+
+    /// Whether it is a request whose caller or callee is [`CLIENTS`].
+    pub fn names_clients(&self) -> bool {
+        self.as_request().is_some_and(|(caller, callee, _)| [caller, callee].contains(&CLIENTS))
     }
 
     /// The kind of call.

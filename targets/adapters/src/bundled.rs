@@ -50,6 +50,10 @@ struct Replacement {
 }
 
 impl Clients for Replacement {
+    fn are_programs(&self) -> bool {
+        self.protocol.is_program()
+    }
+
     fn fits(&self) -> Result<(), String> {
         self.protocol.fits()
     }

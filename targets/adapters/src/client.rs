@@ -10,7 +10,7 @@
 //! | cookies and logins | `http/session.rs`, for each worker |
 //! | the `[client]` of a bundled target | `bundled.rs` of this crate |
 //!
-//! A wrapper of a `Client` must forward `prepare`, `continue_as` and `choose`.
+//! A wrapper of a `Client` must forward `prepare`, `continue_as`, `end_shared_program` and `choose`.
 
 mod addresses;
 pub(crate) mod amqp;
@@ -121,6 +121,11 @@ pub(crate) trait ClientProtocol: Send + Sync {
     /// Fails if this machine lacks something it needs: one line, with the fix.
     fn fits(&self) -> Result<(), String> {
         Ok(())
+    }
+
+    /// Whether its clients are the user's own code.
+    fn is_program(&self) -> bool {
+        false
     }
 
     /// The commands that it runs.

@@ -417,6 +417,10 @@ impl Commands for External {
 }
 
 impl Clients for External {
+    fn are_programs(&self) -> bool {
+        self.protocol.is_program()
+    }
+
     fn fits(&self) -> Result<(), String> {
         self.protocol.fits()
     }

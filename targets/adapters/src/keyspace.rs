@@ -162,6 +162,10 @@ impl Client for Renaming {
         self.inner.continue_as(process)
     }
 
+    fn end_shared_program(&mut self) {
+        self.inner.end_shared_program();
+    }
+
     fn startup(&mut self) -> Option<Startup> {
         self.inner.startup()
     }

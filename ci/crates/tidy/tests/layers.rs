@@ -31,6 +31,7 @@ const SANDBOX_VOCABULARY: &[&str] = &[
     "point::Effects",
     "point::LoggedCall",
     "point::Message",
+    "point::CLIENTS",
     "point::PEER",
     "point::Point",
     "point::PointRow",

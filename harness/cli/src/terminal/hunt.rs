@@ -157,7 +157,11 @@ fn add_briefly(hunt: &Hunt, summary: &mut Summary) {
             1..=MAX_NAMED => hunt.fault_counts(),
             kinds => format!("{} faults of {kinds} kinds", hunt.tried_faults.values().sum::<u32>()),
         };
-        summary.add("tested", &format!("{}; {faults}", tried(hunt)));
+        let mut tested = format!("{}; {faults}", tried(hunt));
+        if let Some(why) = &hunt.calls.unavailable {
+            tested += &format!("; no faults at calls: {}", inert_line(why, MAX_REASON_CHARS));
+        }
+        summary.add("tested", &tested);
         summary.add("outages", &inert_line(&hunt.outages.tried(), MAX_OUTAGE_CHARS));
         for runs in hunt.undecided.iter().take(2) {
             summary.add(

@@ -8,6 +8,7 @@ mod calls;
 mod canaries;
 mod certificates;
 mod ci;
+mod client_calls;
 mod client_classes;
 mod clients;
 mod compare;

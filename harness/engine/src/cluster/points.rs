@@ -3,12 +3,14 @@
 use std::io;
 use std::sync::Arc;
 
+use danso_record::fault::resets_clients;
 use danso_record::notes::FirstStart;
 use danso_sandbox::disk::{DiskKind, PageCache};
 use danso_sandbox::network::{Ability, Party};
 use danso_sandbox::points::{Equipment, Peers, Points, Requests};
 use danso_vocab::compact::CompactCollect;
-use danso_vocab::stored::trigger::Trigger;
+use danso_vocab::point::Point;
+use danso_vocab::stored::trigger::{AtPoint, Trigger};
 use danso_vocab::stored::{RunOptions, RunRule};
 use danso_vocab::{Event, NodeId, Note, Plan, point, warning};
 
@@ -34,18 +36,40 @@ impl Cluster {
         let records_all = RunOptions::from_plan(plan).records_points;
         let warning = self.intercept(records_all, !at_system_calls.is_empty(), recorder)?;
         self.set_page_cache()?;
-        let is_visible = self.network.backend().can(Ability::Calls) && self.members.len() > 1;
-        if (records_all || has_pairs) && is_visible || !at_requests.is_empty() {
+        let can_decode = self.network.backend().can(Ability::Calls);
+        let has_clients =
+            can_decode && !has_pairs && self.records_clients(plan, records_all, &at_requests);
+        let is_visible = can_decode && self.members.len() > 1;
+        if (records_all || has_pairs) && is_visible || has_clients || !at_requests.is_empty() {
             let role = |node| Some((node, self.roles.of(node)?.to_owned()));
             let roles = self.nodes().into_iter().filter_map(role).collect_map();
-            let requests =
-                Requests::record(&*self.network, roles, recorder.base(), &self.run_dir.calls());
+            let requests = Requests::record(
+                &*self.network,
+                roles,
+                has_clients,
+                recorder.base(),
+                &self.run_dir.calls(),
+            );
             let requests =
                 requests.map_err(|error| format!("calls cannot be recorded: {error}"))?;
             self.points = self.points.clone().with_requests(requests);
             self.holds_requests = !at_requests.is_empty();
         }
         Ok(warning)
+    }
+
+    /// Whether the calls of the clients are recorded. Those of programs explain what a reset has caused.
+    fn records_clients(&self, plan: &Plan, records_all: bool, at_requests: &[AtPoint]) -> bool {
+        let is_named =
+            at_requests.iter().any(|at| at.point.parse().is_ok_and(|it: Point| it.names_clients()));
+        let has_reset = plan
+            .schedule
+            .injections
+            .iter()
+            .any(|it| resets_clients(&it.fault.kind, &it.fault.args));
+        self.follows(RunRule::ReachClients)
+            && !self.target.has_role_clients()
+            && (is_named || self.target.clients.are_programs() && (records_all || has_reset))
     }
 
     /// Gives the disks the rules of the plan, once it is known whether calls are intercepted.

@@ -296,6 +296,9 @@ impl Planner<'_> {
     ) -> Result<Fault, String> {
         let mut args = args.clone();
         args.insert(SPARE.to_owned(), list(self.spared));
+        if nemesis.kind == fault_kind::RESET && self.context.capabilities.aims_at_clients {
+            args.insert("with".to_owned(), "all".into());
+        }
         nemesis.draw(&args, self.context, rng)
     }
 

@@ -4,9 +4,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use danso_record::fault_kind;
 use danso_sandbox::network::shaping::ShapeGuard;
 use danso_sandbox::network::{Backend, Block, Http, HttpFault, Link, LinkStats, Party, Policy};
 use danso_vocab::compact::CompactSort;
+use danso_vocab::point::{self, Point};
 use danso_vocab::{NodeId, Value};
 
 use super::active::{Active, Effect, Inject, inject};
@@ -15,6 +17,7 @@ use super::choices::Choices;
 use super::select::list;
 use super::{Arg, ArgKind, idle};
 use crate::cluster::Cluster;
+use crate::target::capabilities::Capabilities;
 
 const PARTIES: &[&str] = &["peers", "clients", "all"];
 const DIRECTIONS: &[&str] = &["both", "in", "out"];
@@ -54,13 +57,14 @@ impl LinkSelector {
     /// Reads the arguments.
     pub(super) fn parse(choices: &Choices<'_>) -> Result<LinkSelector, String> {
         let args = choices.args;
+        let default = if choices.members.len() == 1 { "clients" } else { "peers" };
         let with = match (args.word("with", PARTIES), args.get("with")) {
             (Err(not_a_word), Some(names)) => match choices.pool.named(names) {
                 Ok(nodes) if !nodes.is_empty() => FarEnds::Nodes(nodes),
                 Ok(_) => return Err(not_a_word),
                 Err(why) => return Err(format!("{not_a_word}, or nodes or roles: {why}")),
             },
-            (word, _) => FarEnds::Parties(word?.unwrap_or("peers")),
+            (word, _) => FarEnds::Parties(word?.unwrap_or(default)),
         };
         let selects = args.get("nodes").or(args.get("shape")).is_some();
         if matches!(with, FarEnds::Nodes(_)) && choices.planning.is_some() && !selects {
@@ -118,6 +122,16 @@ impl LinkSelector {
 /// Whether a fault with these arguments affects one direction of links only.
 pub(super) fn one_way(args: Args<'_>) -> bool {
     matches!(args.get("direction").and_then(Value::str), Some("in" | "out"))
+}
+
+/// Whether a fault of links with these arguments reaches those of the clients, even at a single node.
+pub(super) fn reaches_clients(kind: &str, args: Args<'_>, capabilities: &Capabilities) -> bool {
+    let point = args.get(point::ARG).and_then(|point| point.str()?.parse::<Point>().ok());
+    match args.get("with").and_then(Value::str) {
+        Some(with) => ["clients", "all"].contains(&with),
+        None if kind == fault_kind::RESET => capabilities.aims_at_clients,
+        None => point.is_some_and(|point| point.names_clients()),
+    }
 }
 
 /// The longest possible delay: sums of such delays are still valid times.

@@ -91,7 +91,7 @@ pub(super) static LOSE_REPLY: Nemesis = nemesis(
                 if is_silent {
                     held.segments.cut(close);
                 }
-                if close == Close::HalfOpen {
+                if close == Close::HalfOpen && !held.has_client {
                     let [remote, local] = held.segments.ports;
                     let (local, remote) = (
                         cluster.network.listen(caller, local),

@@ -234,7 +234,7 @@ pub(super) static BLACKHOLE: Nemesis = Nemesis {
 pub(super) static RESET: Nemesis = Nemesis {
     needs: |_| vec![Need::Link(Ability::Reset)],
     ..Nemesis::new(
-        "reset",
+        fault_kind::RESET,
         "answers a share of the TCP segments with a reset to both ends",
         &[NODES, WITH, DIRECTION, share("random, 1% to 30%")],
         |args| {

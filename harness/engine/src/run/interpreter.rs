@@ -9,6 +9,7 @@
 mod choice;
 mod closing;
 mod rehearsal;
+mod reopen;
 mod resume;
 mod slots;
 mod values;
@@ -78,6 +79,8 @@ pub(crate) struct WorkerContext {
     pub(crate) inspection: Arc<InspectionRequest>,
     /// Whether the recovery phase retries what has had an unclear error after a fault.
     pub(crate) doubts_unclear: bool,
+    /// Whether a client that a fault has left broken is replaced for the closing operations.
+    pub(crate) reopens_clients: bool,
     /// Those of all operations so far, if the model needs them.
     pub(crate) spellings: Option<Arc<Mutex<Spellings>>>,
     /// The places of the assertions of clients that have failed.
@@ -192,6 +195,8 @@ pub(crate) struct Worker {
     tallies: BTreeMap<(Name, Option<NodeId>), Tally>,
     /// Whether it made all closing operations of its last round.
     has_closed: bool,
+    /// The nodes at which the closing operations have tested its client.
+    tested_nodes: BTreeSet<NodeId>,
     /// The remaining calls of its load, once that has ended.
     load: Option<Calls>,
     /// During a rehearsal: the invocation of its last operation, and what the client reported.
@@ -212,6 +217,7 @@ impl Worker {
             quick_failures: 0,
             tallies: BTreeMap::new(),
             has_closed: false,
+            tested_nodes: BTreeSet::new(),
             load: None,
             rehearsed: None,
         }

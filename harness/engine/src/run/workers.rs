@@ -48,6 +48,8 @@ impl Controller {
             reads: Arc::new(self.setup.reads.clone()),
             inspection: Arc::new(self.plan.inspection().clone()),
             doubts_unclear: self.plan.follows(RunRule::DoubtUnclearErrors),
+            reopens_clients: self.plan.follows(RunRule::ReachClients)
+                && (self.setup.target.clients.are_programs() || self.setup.connect.is_some()),
             spellings: self.setup.records_spellings.then(Arc::default),
             assertions: Arc::default(),
             first_operations: self.first_operations.clone(),
@@ -296,6 +298,10 @@ impl Controller {
         let timeout = match self.cluster.is_broken() {
             true if self.cluster.points.are_recorded() => FUTILE_CLOSING,
             true => self.setup.closing_timeout.min(CLOSING_TIMEOUT + extra),
+            // A broken client uses up the deadline, and a new one then makes the closing operations.
+            false if workers.iter().any(|it| it.context().may_have_broken_clients()) => {
+                self.setup.closing_timeout + usual + super::max_overtime(&self.plan)
+            }
             false => self.setup.closing_timeout,
         };
         let working = async {

@@ -14,7 +14,7 @@ use tokio::time::{Instant, sleep};
 
 use super::resolve::{peers, resolve_nodes};
 use super::{InjectionContext, until};
-use crate::nemesis::{self, AtPoint, Relative, Trigger, When};
+use crate::nemesis::{self, AtPoint, Nemesis, Relative, Trigger, When};
 
 /// How long the point of a follow-up is armed by default.
 const FOLLOW_UP_ARMED_FOR: Duration = Duration::from_secs(10);
@@ -133,13 +133,13 @@ impl InjectionContext {
             _ => Some(resolve_nodes(fault, None, cluster, end).await?),
         };
         let mut selected = Selected { nodes, watched: Vec::new(), by_leaders: by_leaders(fault) };
+        let point = at.point.parse::<Point>()?;
         if let Some(selector) = &at.reached_by {
             let watching = nemesis::selecting(selector, &cluster.nodes(), &cluster.roles)?;
             selected.by_leaders |= by_leaders(&watching);
             selected.watched = resolve_nodes(&watching, source, cluster, end).await?;
         } else {
             // Only the role in the name of a call can make it.
-            let point = at.point.parse::<Point>()?;
             let caller = point.as_request().map(|it| it.0).filter(|role| !role.contains('*'));
             let role = |node| cluster.roles.of(node).unwrap_or(PEER).replace(' ', "_");
             let some = |nodes: &Vec<NodeId>| {
@@ -148,7 +148,12 @@ impl InjectionContext {
             let own = selected.nodes.clone().filter(some);
             selected.watched = own.or(earlier.filter(some)).unwrap_or_else(|| cluster.nodes());
         }
-        if selected.nodes.is_none() && Trigger::from_fault(fault).relative == Relative::Source {
+        // A fault of a client's message leaves the node at the other end alone.
+        let is_of_client = nemesis::find(&fault.kind).is_some_and(Nemesis::needs_point)
+            && cluster.points.requests().is_some_and(|requests| requests.is_of_clients(&point));
+        let affects_source =
+            selected.nodes.is_none() && Trigger::from_fault(fault).relative == Relative::Source;
+        if affects_source && !is_of_client {
             let spared = nemesis::spared(fault);
             selected.watched.retain(|node| !spared.contains(node));
         }

@@ -9,7 +9,7 @@ use danso_sandbox::network::Backend;
 
 use crate::target::action::Action;
 pub use crate::target::need::{Need, Packets};
-use crate::target::parts::{ProgramVersion, TargetParts};
+use crate::target::parts::{Placement, ProgramVersion, TargetParts};
 use crate::target::platform::Platform;
 use crate::target::remote::Hosts;
 use crate::target::roles::Roles;
@@ -31,6 +31,8 @@ pub struct Capabilities {
     pub failure_timeout: Option<Duration>,
     /// The roles by which faults can select nodes.
     pub roles: Roles,
+    /// Whether danso aims faults at the connections of clients without being asked to.
+    pub aims_at_clients: bool,
     /// The machines the nodes run on, if they do not run on this one.
     hosts: Option<Arc<dyn Hosts>>,
     /// What injects faults in place of danso, if anything does.
@@ -54,6 +56,7 @@ impl Capabilities {
             versions: Vec::new(),
             failure_timeout: None,
             roles: Roles::default(),
+            aims_at_clients: false,
             hosts: None,
             platform: None,
             clock: OnceLock::new(),
@@ -75,6 +78,8 @@ impl Capabilities {
             platform: target.platform(),
             failure_timeout: target.failure_timeout,
             roles: Roles::new(target.roles.clone()),
+            aims_at_clients: target.has_client_programs()
+                && matches!(target.placement, Placement::Local),
             ..capabilities
         }
     }

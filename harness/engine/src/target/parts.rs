@@ -15,6 +15,7 @@ use std::time::Duration;
 
 use danso_sandbox::container::Container;
 use danso_sandbox::container::shared::SharedMount;
+use danso_vocab::point::CLIENTS;
 use danso_vocab::{Call, NodeId, Process, Value};
 
 use super::action::Action;
@@ -113,6 +114,16 @@ impl TargetParts {
     /// What runs its nodes and injects faults into them, if danso does not.
     pub fn platform(&self) -> Option<Arc<dyn Platform>> {
         if let Placement::Platform(it) = &self.placement { Some(it.clone()) } else { None }
+    }
+
+    /// Whether a role has the name that stands for the clients in calls.
+    pub fn has_role_clients(&self) -> bool {
+        self.roles.iter().any(|role| role == CLIENTS)
+    }
+
+    /// Whether its clients are programs or classes, and no role has their name.
+    pub fn has_client_programs(&self) -> bool {
+        self.clients.are_programs() && !self.has_role_clients()
     }
 
     /// Whether any node or job runs from a container image.
@@ -284,6 +295,9 @@ pub trait Commands: Send + Sync {
 
 /// Creates the clients of a target.
 pub trait Clients: Send + Sync {
+    /// Whether any are the user's own programs or classes, whose libraries may retry and reconnect.
+    fn are_programs(&self) -> bool;
+
     /// Checks that this machine has what clients need, such as their program.
     fn fits(&self) -> Result<(), String>;
 

@@ -33,7 +33,8 @@ pub fn declare() {
     report(ErrorClass::Refusal);
 }
 
-/// Reports that by its protocol, the error of the current operation is not a refusal.
+/// Reports that the error of the current operation is an outage, and not a refusal. A client calls it
+/// within [`Client::invoke`](super::Client::invoke).
 pub fn rule_out() {
     report(ErrorClass::Outage);
 }

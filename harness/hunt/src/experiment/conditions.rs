@@ -49,6 +49,7 @@ pub(crate) fn described(conditions: &Conditions) -> Vec<Condition> {
         let (exclude, what) = match condition {
             Exclusion::TornWrites => ("torn-writes", "torn or reordered writes"),
             Exclusion::Calls => ("calls", "a fault at a call between services"),
+            Exclusion::Clients => ("clients", "a fault at the connection of a client"),
             Exclusion::Posix => ("posix", "a state that only the disk model posix allows"),
             Exclusion::FailedCalls => ("failed-calls", "a failed call or a short write"),
             Exclusion::FailedFsync => ("failed-fsync", "pages lost by a failed fsync"),

@@ -16,7 +16,7 @@ use danso_record::timeline::{Faults, InjectedFault, Period};
 use danso_record::{Judgement, Symptom, Timeline};
 use danso_runner::plan::spec::Exclusion;
 use danso_vocab::compact::CompactSort;
-use danso_vocab::point::{CallKind, Effects, Point, PointRow, PointTable, Sample};
+use danso_vocab::point::{CLIENTS, CallKind, Effects, Point, PointRow, PointTable, Sample};
 use danso_vocab::{Fault, FaultId, History, NodeId, Plan, Time};
 
 use self::cause::{Dating, Traces};
@@ -196,6 +196,12 @@ impl Observation {
 
     fn service_of(&self, node: NodeId) -> &str {
         self.services.get(node.index()).map_or("", String::as_str)
+    }
+
+    /// Whether a call is from the nodes of one role to those of another, and so has no client.
+    pub(crate) fn is_between_roles(&self, call: &Point) -> bool {
+        let has_client = call.names_clients() && self.services.iter().all(|role| role != CLIENTS);
+        !has_client && call.as_request().is_some_and(|(caller, callee, _)| caller != callee)
     }
 
     /// The points that were reached, each with its service, and whether that was during the load.

@@ -119,7 +119,7 @@ impl Sequencer {
     pub(crate) fn new(plan: &Plan, spec: &Spec, kinds: &[String]) -> anyhow::Result<Sequencer> {
         let choice: Choice = plan.network.parse().map_err(usage)?;
         let backend = network::choose(choice).map_err(usage)?;
-        let capabilities = Capabilities::for_target(backend, &Parts::new(plan)?.target);
+        let capabilities = spec.capabilities(backend, &Parts::new(plan)?.target);
         let style = spec.style()?;
         let nodes = NodeId::all(plan.target.nodes());
         let context = DrawContext { nodes: &nodes, capabilities: &capabilities, load: ANY_LOAD };

@@ -171,7 +171,7 @@ impl HuntedSystem {
 
     /// Whether calls between services are worth mentioning.
     pub(crate) fn may_have_calls(&self) -> bool {
-        self.usual_nodes(0) > 1
+        self.usual_nodes(0) > 1 || self.capabilities(0, self.usual_nodes(0)).aims_at_clients
     }
 
     /// Whether runs can record crash points or calls.

@@ -118,7 +118,7 @@ impl Mode {
         }
         let network: Network = plan.network.parse().map_err(usage)?;
         let backend = network::choose(network).map_err(usage)?;
-        let capabilities = Capabilities::for_target(backend, &parts.target);
+        let capabilities = spec.capabilities(backend, &parts.target);
         let nodes = NodeId::all(count);
         let context = DrawContext { nodes: &nodes, capabilities: &capabilities, load: spec.time };
         let available = |nemesis: &Nemesis| nemesis::available(nemesis, &BTreeMap::new(), &context);

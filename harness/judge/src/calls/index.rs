@@ -2,7 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use danso_record::notes::Injected;
+use danso_record::fault::resets_clients;
+use danso_record::notes::{Injected, PointHit};
 use danso_record::timeline::InjectedFault;
 use danso_record::{Record, Timeline, fault_kind};
 use danso_vocab::compact::CompactCollect;
@@ -51,7 +52,8 @@ impl CallFault<'_> {
 /// All calls of a run.
 pub(super) struct Index<'a> {
     pub(super) history: &'a History,
-    /// In the order of the log.
+    /// In the order of the log. Those of clients only repeat their operations, so they are left out
+    /// unless a fault has reached clients.
     pub(super) calls: Vec<Call<'a>>,
     /// In the order of the history.
     pub(super) faults: Vec<CallFault<'a>>,
@@ -61,12 +63,15 @@ pub(super) struct Index<'a> {
 impl<'a> Index<'a> {
     pub(super) fn new(record: &Record<'a>, log: &'a [LoggedCall]) -> Index<'a> {
         let history = record.history;
-        let calls = attribute(history, log);
+        let has_clients = has_faults_at_clients(&record.timeline);
+        let mut calls = attribute(history, log);
+        calls.retain(|call| has_clients || !call.logged.has_client());
         let mut by_op: BTreeMap<OpId, Vec<usize>> = BTreeMap::new();
         for (at, call) in calls.iter().enumerate() {
             call.ops.iter().for_each(|op| by_op.entry(*op).or_default().push(at));
         }
-        Index { history, calls, faults: faults(&record.timeline, log), by_op }
+        let faults = faults(&record.timeline, &calls);
+        Index { history, calls, faults, by_op }
     }
 
     /// The positions of the calls of an operation.
@@ -83,6 +88,12 @@ impl<'a> Index<'a> {
     pub(super) fn ops(&self) -> impl Iterator<Item = Op<'a>> {
         self.by_op.keys().filter_map(|id| self.history.op(*id))
     }
+}
+
+pub(super) fn has_faults_at_clients(timeline: &Timeline<'_>) -> bool {
+    timeline.faults.injected.iter().any(|InjectedFault { what, .. }| {
+        resets_clients(what.kind, what.args) || what.hit().is_some_and(PointHit::has_client)
+    })
 }
 
 /// A call without an exact operation gets those of its transaction.
@@ -110,8 +121,9 @@ fn attribute<'a>(history: &History, log: &'a [LoggedCall]) -> Vec<Call<'a>> {
     log.iter().map(call).collect()
 }
 
-fn faults<'a>(timeline: &Timeline<'a>, log: &[LoggedCall]) -> Vec<CallFault<'a>> {
-    let by_number: BTreeMap<u64, usize> = log.iter().map(|call| call.number).zip(0..).collect_map();
+fn faults<'a>(timeline: &Timeline<'a>, calls: &[Call<'_>]) -> Vec<CallFault<'a>> {
+    let by_number: BTreeMap<u64, usize> =
+        calls.iter().map(|call| call.logged.number).zip(0..).collect_map();
     let at_call = |fault: &InjectedFault<'a>| {
         let call = *by_number.get(&fault.what.hit()?.call?)?;
         let InjectedFault { id, time, nodes, what, .. } = *fault;

@@ -106,9 +106,10 @@ pub(super) fn parties<'a>(
     let mut roles: BTreeMap<NodeId, String> =
         nodes.filter_map(|node| Some((*node, names.role(*node)?.to_owned()))).collect_map();
     for call in calls {
-        if let Some((caller, callee, _)) = call.point.as_request() {
-            roles.extend([(call.caller, caller.to_owned()), (call.callee, callee.to_owned())]);
-        }
+        let Some((caller, callee, _)) = call.point.as_request() else { continue };
+        let ends = [(call.caller, caller), (call.callee, callee)].into_iter();
+        let nodes = ends.filter(|(_, role)| !call.has_client() || *role != CLIENTS);
+        roles.extend(nodes.map(|(node, role)| (node, role.to_owned())));
     }
     Parties(roles)
 }
@@ -146,7 +147,12 @@ pub(super) fn completion(op: Op<'_>, node: NodeId, parties: &Parties) -> Option<
 fn request(call: &Call<'_>, shown: &Selection<'_>, parties: &Parties) -> CallRow {
     let logged = call.logged;
     let name = logged.point.as_request().map_or(logged.point.name(), |(.., name)| name);
-    let (from, to) = (parties.name(logged.caller), parties.name(logged.callee));
+    let (mut from, mut to) = (parties.name(logged.caller), parties.name(logged.callee));
+    if logged.is_from_client() {
+        CLIENTS.clone_into(&mut from);
+    } else if logged.has_client() {
+        CLIENTS.clone_into(&mut to);
+    }
     let mut row = row(RowKind::Request, logged.sent, name, from, to);
     row.op = shown.ops.iter().copied().find(|op| call.ops.contains(op));
     row.is_guess = call.is_guess;

@@ -7,6 +7,7 @@ use danso_record::anomaly::CHECK_VIOLATED;
 use danso_vocab::compact::CompactSort;
 use danso_vocab::{Op, OpId, Time, Value};
 
+use super::clients::Mistakes;
 use super::index::{CallFault, Index};
 use super::named::named_operations;
 
@@ -29,11 +30,15 @@ struct Rival {
     has_changed: bool,
 }
 
-pub(super) fn select<'i>(index: &'i Index<'i>, anomaly: &Anomaly) -> Selection<'i> {
+pub(super) fn select<'i>(
+    index: &'i Index<'i>,
+    mistakes: &Mistakes,
+    anomaly: &Anomaly,
+) -> Selection<'i> {
     let seeds: Vec<Op<'_>> = anomaly.ops.iter().filter_map(|id| index.history.op(*id)).collect();
     let key = anomaly.key.clone().or_else(|| Some(seeds.first()?.key()?.into_owned()));
     let of_key = key.map(|key| ops_of_key(index, &key)).unwrap_or_default();
-    let suspect = suspect(index, &seeds, &of_key);
+    let suspect = suspect(index, mistakes, &seeds, &of_key);
     let mut ops = Vec::new();
     if let Some((fault, op)) = suspect {
         let key = index.history.op(op).and_then(Op::key);
@@ -42,6 +47,8 @@ pub(super) fn select<'i>(index: &'i Index<'i>, anomaly: &Anomaly) -> Selection<'
         rivals.compact_sort_by_key(|rival| (!anomaly.ops.contains(&rival.op), !rival.has_changed));
         ops.push(op);
         ops.extend(rivals.iter().take(MAX_RIVALS).map(|rival| rival.op));
+    } else if let Some(op) = last_mistake(mistakes, &seeds, &of_key) {
+        ops.push(op);
     } else if seeds.is_empty() {
         ops = last_overlap(index, &of_key);
     }
@@ -87,9 +94,17 @@ fn end(op: &Op<'_>) -> Time {
     op.res_time().unwrap_or(Time(u64::MAX))
 }
 
+/// Of the operations whose client has made a mistake, one of the anomaly, or else the last before it.
+fn last_mistake(mistakes: &Mistakes, seeds: &[Op<'_>], of_key: &[Op<'_>]) -> Option<OpId> {
+    let ended = seeds.iter().map(end).max().unwrap_or(Time(u64::MAX));
+    let earlier = of_key.iter().rev().filter(|op| op.inv_time() <= ended);
+    seeds.iter().chain(earlier).map(|op| op.id()).find(|op| mistakes.contains_key(op))
+}
+
 /// The most likely fault, and the operation of its call.
 fn suspect<'i>(
     index: &'i Index<'i>,
+    mistakes: &Mistakes,
     seeds: &[Op<'_>],
     of_key: &[Op<'_>],
 ) -> Option<(&'i CallFault<'i>, OpId)> {
@@ -105,7 +120,7 @@ fn suspect<'i>(
         // A guess among several operations says little more than the key does.
         let seed = seed.filter(|_| !call.is_guess || call.ops.len() == 1);
         let seed = seed.map(|at| (!call.is_guess, Reverse(at)));
-        Some(((seed, race.max(), fault.time), (fault, op)))
+        Some(((seed, mistakes.contains_key(&op), race.max(), fault.time), (fault, op)))
     });
     ranked.max_by_key(|(rank, _)| *rank).map(|(_, suspect)| suspect)
 }

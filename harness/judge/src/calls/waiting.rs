@@ -45,7 +45,9 @@ pub fn waiting(record: &Record<'_>, log: &[LoggedCall]) -> Vec<String> {
         Some(format!("{caller} has had no reply to `{point}` for {seconds} s{connection}"))
     };
     let is_old = |call: &&LoggedCall| {
-        end - call.sent >= LEAST_WAIT && last_calls[&call.connection].number == call.number
+        !call.has_client()
+            && end - call.sent >= LEAST_WAIT
+            && last_calls[&call.connection].number == call.number
     };
     log.iter().filter(is_old).filter_map(sentence).take(MAX_WAITS).collect()
 }

@@ -65,13 +65,15 @@ impl Proof {
             proof.add_rows(record, &rows, &ops);
         }
         proof.occurrence.direct = suspects::at_call(anomaly).map(|at_call| at_call.fault);
-        proof.add_calls(&record.names(), &calls);
+        proof.add_calls(record, &calls);
         let omitted = ids.len().saturating_sub(MAX_STEPS);
         if omitted > 0 {
             proof.notes.push(format!("Further operations in results.json: {omitted}."));
         }
         if !is_check || calls.is_empty() {
             proof.add_notes(anomaly);
+        } else if calls::have_clients(record, &calls) {
+            proof.notes.extend(anomaly.advice().map(|line| inert::brief(line, 300)));
         }
         proof
     }

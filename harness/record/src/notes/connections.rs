@@ -34,3 +34,19 @@ pub struct BypassedProxies {
 impl Recorded for BypassedProxies {
     const NOTE: &str = "proxies-bypassed";
 }
+
+/// A client still failed after the deadline, and a new one in its place got an answer.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct ReopenedClient {
+    /// When the last operation of the old client was invoked.
+    pub failed_ns: u64,
+    /// When the operation was invoked that the new client got an answer to.
+    pub answered_ns: u64,
+    /// Whether the last error was an outage. Otherwise it may be a refusal.
+    pub is_outage: bool,
+}
+
+impl Recorded for ReopenedClient {
+    const NOTE: &str = "client-reopened";
+}

@@ -93,6 +93,11 @@ pub struct PointHit<'a> {
 }
 
 impl PointHit<'_> {
+    /// Whether it is a call of which one end is a client of the workload.
+    pub fn has_client(self) -> bool {
+        self.callee.is_some() && self.callee == self.source
+    }
+
     /// What it adds to [`Injected::args`].
     pub fn args(self) -> Vec<(&'static str, Value)> {
         let name = |node: NodeId| Value::from(node.to_string());

@@ -25,7 +25,11 @@ pub(super) fn add_diagrams(loaded: &Loaded, judgement: &mut Judgement) {
     let record = record::record(loaded, judgement);
     let diagram = |anomaly: &Anomaly| match &log {
         _ if anomaly.ops.is_empty() && anomaly.key.is_none() => Vec::new(),
-        Ok(log) => calls::diagram(&record, log, anomaly).into_iter().map(Evidence::Call).collect(),
+        Ok(log) => {
+            let mistake = calls::mistake_of_client(&record, log, anomaly).map(Evidence::Advice);
+            let rows = calls::diagram(&record, log, anomaly).into_iter().map(Evidence::Call);
+            mistake.into_iter().chain(rows).collect()
+        }
         Err(why) => {
             vec![Evidence::Text(format!("no diagram, because calls.jsonl cannot be read: {why}"))]
         }

@@ -5,7 +5,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 
 use danso_protocols::{Event, Side};
-use danso_vocab::NodeId;
+
+use super::Party;
 
 /// The TCP connection and the direction of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -13,9 +14,9 @@ pub struct Route {
     /// The number of the connection in the run.
     pub connection: u64,
     /// Its sender.
-    pub from: NodeId,
+    pub from: Party,
     /// Its receiver.
-    pub to: NodeId,
+    pub to: Party,
     /// Whether the protocol is encrypted or unknown.
     pub is_opaque: bool,
 }
@@ -33,11 +34,16 @@ pub enum Decision {
 
 /// Runs on the forwarding thread, so it must not block.
 pub trait CallObserver: Send {
+    /// Whether it also receives the calls between the clients and nodes.
+    fn observes_clients(&self) -> bool {
+        false
+    }
+
     /// A message is about to pass. To hold it, call `hold` and return [`Decision::Hold`].
     fn message(&mut self, route: Route, event: Event, hold: &dyn Fn() -> HeldMessage) -> Decision;
 
     /// The messages that `sender` has sent on this connection are no longer held.
-    fn resumed(&mut self, connection: u64, sender: NodeId);
+    fn resumed(&mut self, connection: u64, sender: Party);
 
     /// The requests of a connection get no more replies; with `is_cut`, because of a fault.
     fn ended(&mut self, connection: u64, is_cut: bool);

@@ -129,8 +129,10 @@ pub(super) enum Held {
 pub struct HeldRequest {
     /// Its number in the log of calls.
     pub number: u64,
-    /// The node that it is for.
+    /// The node that it is for. A call that has a client belongs to the node at its other end.
     pub callee: NodeId,
+    /// Whether one end is a client of the workload.
+    pub has_client: bool,
     /// Which message waits.
     pub message: Message,
     /// That message.

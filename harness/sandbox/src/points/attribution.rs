@@ -138,6 +138,12 @@ impl Operations {
         self.open.get(&invoked)
     }
 
+    /// The operation of a client's call that has no clue: the only one that waits for no other call.
+    pub(super) fn only_idle(&self, is_waiting: impl Fn(Time) -> bool) -> Attribution {
+        let mut idle = self.open.keys().copied().filter(|op| !is_waiting(*op));
+        Attribution::guess(idle.next().filter(|_| idle.next().is_none()))
+    }
+
     fn claim(&mut self, word: &[u8], owner: Owner) {
         match self.owners.get_mut(word) {
             Some(known) if *known == owner => {}

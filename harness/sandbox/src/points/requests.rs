@@ -2,7 +2,8 @@
 //! an arm waits for are held.
 //!
 //! A call is a point of its caller, so it shares the triggers, the tables and the corpus of other
-//! points. It passes through these stages:
+//! points. Clients are no nodes, so their calls are points of the node at the other end. A call
+//! passes through these stages:
 //!
 //! | stage | where |
 //! | --- | --- |
@@ -19,7 +20,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Instant;
 
 use danso_protocols::{Event, FormerEvent, FormerName, Reply, Request};
-use danso_vocab::point::{Effects, LoggedCall, Message, PEER, Point, PointRow};
+use danso_vocab::point::{CLIENTS, Effects, LoggedCall, Message, PEER, Point, PointRow};
 use danso_vocab::{NodeId, Time};
 
 use super::arm::{ArmState, Held, HeldRequest, Hit};
@@ -27,7 +28,7 @@ use super::attribution::{Attribution, Operation, Operations};
 use super::call_log::CallLog;
 use super::call_names::CallNames;
 use super::request_table::RequestTable;
-use crate::network::{CallObserver, Decision, HeldMessage, Network, Route};
+use crate::network::{CallObserver, Decision, HeldMessage, Network, Party, Route};
 use crate::redact::{Search, with_secrets};
 use crate::task::lock;
 
@@ -46,6 +47,7 @@ pub struct Requests(Arc<Mutex<State>>);
 struct State {
     base: Instant,
     roles: BTreeMap<NodeId, String>,
+    has_clients: bool,
     /// The nodes that have been ready since their last start.
     serving: BTreeSet<NodeId>,
     table: RequestTable,
@@ -59,8 +61,8 @@ struct State {
     calls: u64,
     /// The calls without a reply, by connection and id, each with whether it is held.
     pending: BTreeMap<(u64, u64), (Box<LoggedCall>, CallNames, bool)>,
-    /// For each open operation, the key in `pending` of the last call of each node.
-    last_calls: BTreeMap<Time, BTreeMap<NodeId, (u64, u64)>>,
+    /// For each open operation, the key in `pending` of the last call of each party.
+    last_calls: BTreeMap<Time, BTreeMap<Party, (u64, u64)>>,
     /// The last transaction of each connection, and its operations.
     transactions: BTreeMap<u64, (u64, Attribution)>,
     log: Option<CallLog>,
@@ -79,17 +81,19 @@ impl Drop for Contention {
 
 impl Requests {
     /// Records the calls that pass through `network` in the file `log`, with their times since
-    /// `base`. Nodes that `roles` lacks are peers.
+    /// `base`. Nodes that `roles` lacks are peers. With `has_clients`, it records their calls too.
     ///
     /// # Errors
     /// If the network cannot decode calls, or the log cannot be created.
     pub fn record(
         network: &dyn Network,
         roles: BTreeMap<NodeId, String>,
+        has_clients: bool,
         base: Instant,
         log: &Path,
     ) -> io::Result<Requests> {
         let requests = Requests::new(roles, base, Some(CallLog::create(log)?));
+        lock(&requests.0).has_clients = has_clients;
         network.observe_calls(Box::new(requests.clone())).map_err(io::Error::other)?;
         Ok(requests)
     }
@@ -98,6 +102,7 @@ impl Requests {
         Requests(Arc::new(Mutex::new(State {
             base,
             roles,
+            has_clients: false,
             serving: BTreeSet::new(),
             table: RequestTable::default(),
             arms: Vec::new(),
@@ -111,6 +116,11 @@ impl Requests {
             log,
             trace: None,
         })))
+    }
+
+    /// Whether a fault at this point waits for a call of the clients.
+    pub fn is_of_clients(&self, point: &Point) -> bool {
+        lock(&self.0).has_clients && point.names_clients()
     }
 
     /// Notes that a client has invoked an operation.
@@ -203,6 +213,10 @@ impl Requests {
 }
 
 impl CallObserver for Requests {
+    fn observes_clients(&self) -> bool {
+        lock(&self.0).has_clients
+    }
+
     fn message(&mut self, route: Route, event: Event, hold: &dyn Fn() -> HeldMessage) -> Decision {
         let mut state = lock(&self.0);
         // The bursts of a replication protocol have no useful names, and `send` points cover them.
@@ -211,9 +225,7 @@ impl CallObserver for Requests {
             event,
             Event::Request(Request { former: FormerName::Burst(_), .. }) | Event::Former(_)
         );
-        if (route.is_opaque || was_burst)
-            && state.roles.get(&route.from) == state.roles.get(&route.to)
-        {
+        if (route.is_opaque || was_burst) && state.role(route.from) == state.role(route.to) {
             return Decision::Ignore;
         }
         let is_held = match event {
@@ -236,12 +248,12 @@ impl CallObserver for Requests {
         if is_held { Decision::Hold } else { Decision::Pass }
     }
 
-    fn resumed(&mut self, connection: u64, sender: NodeId) {
+    fn resumed(&mut self, connection: u64, sender: Party) {
         let mut state = lock(&self.0);
         let now = state.base.elapsed().into();
         for (_, (call, _, is_held)) in state.pending.range_mut((connection, 0)..(connection + 1, 0))
         {
-            if call.caller == sender && std::mem::take(is_held) {
+            if self::sender(call) == sender && std::mem::take(is_held) {
                 call.delivered = Some(now);
             }
         }
@@ -263,11 +275,28 @@ fn without_secrets(text: String) -> String {
     with_secrets(|secrets| secrets.text(&text, Search::All).into_owned()).unwrap_or(text)
 }
 
+fn sender(call: &LoggedCall) -> Party {
+    if call.is_from_client() { Party::Clients } else { Party::Node(call.caller) }
+}
+
+/// The caller and the callee of a request, as [`LoggedCall`] has them.
+fn nodes(route: Route) -> (NodeId, NodeId) {
+    match (route.from, route.to) {
+        (Party::Node(caller), Party::Node(callee)) => (caller, callee),
+        (Party::Node(node), _) | (_, Party::Node(node)) => (node, node),
+        _ => unreachable!("the switch decodes no connection of the controller"),
+    }
+}
+
 impl State {
+    fn role(&self, party: Party) -> &str {
+        let Party::Node(node) = party else { return CLIENTS };
+        self.roles.get(&node).map_or(PEER, String::as_str)
+    }
+
     fn point(&self, route: Route, name: String) -> Point {
-        let role = |node| self.roles.get(&node).map_or(PEER, String::as_str);
         let name = without_secrets(self.operations.without_keys(name));
-        Point::request(role(route.from), role(route.to), &name)
+        Point::request(self.role(route.from), self.role(route.to), &name)
     }
 
     /// The request that earlier versions took a burst for, if an arm waits for that.
@@ -319,15 +348,15 @@ impl State {
     fn request(&mut self, route: Route, request: Request, hold: &dyn Fn() -> HeldMessage) -> bool {
         let Request { id, name, former, has_effect, transaction, values } = request;
         let names = CallNames::new(name, former, |name| self.point(route, name));
-        let during_start = !self.serving.contains(&route.from);
+        let (caller, callee) = nodes(route);
+        let during_start = !self.serving.contains(&caller);
         let is_listed = id != FORMER_ID;
         let point = if is_listed {
             self.table.point(&names.current, during_start)
         } else {
             names.current.clone()
         };
-        let mut call =
-            Box::new(LoggedCall::new(point, route.from, route.to, self.base.elapsed().into()));
+        let mut call = Box::new(LoggedCall::new(point, caller, callee, self.base.elapsed().into()));
         if is_listed {
             self.table.count(call.caller, &call.point, call.sent, during_start);
         }
@@ -343,7 +372,7 @@ impl State {
         Attribution { ops: call.ops, is_guess: call.is_guess } = self.attribute(&call, &values);
         let is_held = self.offer(&call, |armed| names.count_for(armed), Message::Request, hold);
         for op in call.ops.iter().filter(|op| self.operations.open(**op).is_some()) {
-            self.last_calls.entry(*op).or_default().insert(call.caller, (route.connection, id));
+            self.last_calls.entry(*op).or_default().insert(route.from, (route.connection, id));
         }
         if let Some(old) = id.checked_sub(MAX_OVERTAKEN)
             && let Some((unanswered, ..)) = self.pending.remove(&(route.connection, old))
@@ -368,10 +397,13 @@ impl State {
     /// The operations of a request. One without unique values has those of its transaction.
     fn attribute(&mut self, call: &LoggedCall, values: &[u8]) -> Attribution {
         let is_waiting = |op| {
-            let last = self.last_calls.get(&op).and_then(|calls| calls.get(&call.caller));
+            let last = self.last_calls.get(&op).and_then(|calls| calls.get(&sender(call)));
             last.is_some_and(|last| self.pending.contains_key(last))
         };
-        let own = self.operations.of_request((call.caller, &call.point), values, is_waiting);
+        let mut own = self.operations.of_request((call.caller, &call.point), values, is_waiting);
+        if own.ops.is_empty() && call.is_from_client() {
+            own = self.operations.only_idle(is_waiting);
+        }
         let Some(number) = call.transaction else { return own };
         let is_exact = !own.ops.is_empty() && !own.is_guess;
         let (known, shared) = self.transactions.entry(call.connection).or_default();
@@ -421,13 +453,23 @@ impl State {
                 && !(filter.skips_starts && during_start)
                 && armed.arm.nodes.contains(&call.caller)
                 && matches(&armed.arm.point)
+                // A `*` in an existing test stands for the same roles as before.
+                && (!call.has_client() || armed.arm.point.names_clients())
                 && !(filter.once_per_op && is_disturbed());
             counts.then(|| armed.count_call(call.caller)).flatten().map(|nth| (armed, nth))
         });
         let Some((armed, nth)) = due else { return false };
         let key_seed = call.ops.iter().find_map(|op| self.operations.open(*op)?.key_seed);
         let (number, callee, ops) = (call.number, call.callee, call.ops.clone());
-        let held = HeldRequest { number, callee, message, segments: hold(), ops, key_seed };
+        let held = HeldRequest {
+            number,
+            callee,
+            has_client: call.has_client(),
+            message,
+            segments: hold(),
+            ops,
+            key_seed,
+        };
         let (node, point, call_ops) = (call.caller, call.point.clone(), call.ops.iter());
         let call = Held::Request(held);
         armed.keep(Hit { node, point, nth, preceding: Vec::new(), during_start, call });
@@ -443,113 +485,4 @@ impl State {
 }
 
 #[cfg(test)]
-mod tests {
-    use danso_protocols::{Decoder, Side};
-
-    use super::super::arm::{Arm, RequestFilter};
-    use super::*;
-
-    const APP: NodeId = NodeId(1);
-    const BUS: NodeId = NodeId(2);
-
-    /// Has an arm that only counts for each of these names of `app -> bus`.
-    fn counting(names: &[&str], message: Message) -> Requests {
-        let roles = BTreeMap::from([(APP, "app".to_owned()), (BUS, "bus".to_owned())]);
-        let requests = Requests::new(roles, Instant::now(), None);
-        for name in names {
-            let (point, nodes) = (Point::request("app", "bus", name), vec![APP]);
-            let arm = Arm { point, nodes, nth: u64::MAX, preceded_by: None, first_start: None };
-            let filter = RequestFilter { message, ..RequestFilter::default() };
-            requests.arm(Arc::new(ArmState::new(arm, filter)));
-        }
-        requests
-    }
-
-    /// Passes the turns of a NATS connection after the greeting, with `|` between segments. Returns
-    /// the counts of the arms.
-    fn talk(requests: &mut Requests, connection: u64, turns: &[&str]) -> Vec<u64> {
-        let mut decoder = Decoder::default();
-        let sides = [(Side::Server, BUS, APP), (Side::Client, APP, BUS)].into_iter().cycle();
-        for ((side, from, to), turn) in sides.zip(["INFO {}\r\n"].iter().chain(turns)) {
-            for mut text in turn.split('|') {
-                while let (used, Some(event)) = decoder.feed(side, text.as_bytes()) {
-                    text = &text[used..];
-                    let route = Route { connection, from, to, is_opaque: false };
-                    requests.message(route, event, &|| unreachable!());
-                }
-            }
-        }
-        lock(&requests.0).arms.iter().map(|armed| armed.count()).collect()
-    }
-
-    #[test]
-    fn unanswered_calls_leave_room_for_the_replies_of_other_connections() {
-        let mut requests = counting(&["PUB pay"], Message::Reply);
-        let unanswered = "PUB a 0\r\n\r\n".repeat(MAX_OVERTAKEN as usize);
-        for connection in 0..=MAX_PENDING as u64 / MAX_OVERTAKEN {
-            talk(&mut requests, connection, &[&unanswered]);
-        }
-        assert_eq!(lock(&requests.0).pending.len(), MAX_PENDING + 1);
-        let turns = ["PUB pay _INBOX.a 0\r\n\r\n", "MSG _INBOX.a 1 0\r\n\r\n"];
-        assert_eq!(talk(&mut requests, 99, &turns), [1]);
-    }
-
-    #[test]
-    fn pings_count_for_former_points_and_are_not_listed() {
-        for message in [Message::Request, Message::Reply] {
-            let mut requests = counting(&["*", "PING", "PUB*"], message);
-            let turns = ["PING\r\n|PING\r\n", "PONG\r\n|PING\r\n", "PONG\r\n", "PONG\r\n"];
-            assert_eq!(talk(&mut requests, 0, &turns), [2, 1, 0]);
-            assert!(requests.rows().is_empty() && requests.effects().writes.is_empty());
-            assert!(lock(&requests.0).pending.is_empty());
-        }
-    }
-
-    #[test]
-    fn the_next_burst_is_the_reply_only_for_former_points() {
-        let names = ["*", "PUB*", "PUB pay INBOX", "PUB pay"];
-        let (sent, reply) = ("PUB pay _INBOX.a 1\r\n|x\r\n", "MSG _INBOX.a 1 0\r\n\r\n");
-        for (message, turns, counts) in [
-            (Message::Request, &[sent, reply][..], [1, 1, 1, 1]),
-            (Message::Reply, &[sent, reply], [1, 1, 1, 1]),
-            (Message::Reply, &[sent, "PING\r\n"], [1, 1, 1, 0]),
-            (Message::Reply, &[sent, "PING\r\n", "PONG\r\n", reply], [2, 1, 1, 1]),
-            (Message::Reply, &["", "MSG a 1 b 0\r\n\r\n", "PUB b 0\r\n\r\n", reply], [1, 1, 0, 0]),
-        ] {
-            assert_eq!(talk(&mut counting(&names, message), 0, turns), counts, "{turns:?}");
-        }
-    }
-
-    #[test]
-    fn arms_count_calls_by_former_names_and_beyond_the_limit_of_names() {
-        let [app, bus] = [1, 2].map(NodeId);
-        let roles = BTreeMap::from([(app, "app".to_owned()), (bus, "bus".to_owned())]);
-        let mut requests = Requests::new(roles, Instant::now(), None);
-        let arms =
-            ["app -> bus PUB done ACK", "app -> bus PUB last", "bus -> app MSG*", "* -> * *"];
-        let arms = arms.map(|point| {
-            let (point, nodes) = (point.parse().unwrap(), vec![app, bus]);
-            let arm = Arm { point, nodes, nth: u64::MAX, preceded_by: None, first_start: None };
-            let armed = Arc::new(ArmState::new(arm, RequestFilter::default()));
-            requests.arm(Arc::clone(&armed));
-            armed
-        });
-        let many = (0..400).map(|n| format!("PUB {}x 0\r\n\r\n", "job.".repeat(n)));
-        let sent = format!("{}PUB last 0\r\n\r\n", String::from_iter(many));
-        let mut decoder = Decoder::default();
-        for (side, from, to, mut text) in [
-            (Side::Server, bus, app, "INFO {}\r\nMSG jobs 1 done 0\r\n\r\n"),
-            (Side::Client, app, bus, "PUB done 4\r\n+ACK\r\n"),
-            (Side::Client, app, bus, &sent),
-        ] {
-            while let (used, Some(event)) = decoder.feed(side, text.as_bytes()) {
-                text = &text[used..];
-                let route = Route { connection: 0, from, to, is_opaque: false };
-                requests.message(route, event, &|| unreachable!());
-            }
-        }
-        assert_eq!(arms.map(|armed| armed.count()), [1; 4]);
-        let shown = format!("{:?}", requests.rows());
-        assert!(!shown.contains("ACK") && !shown.contains("last"));
-    }
-}
+mod tests;

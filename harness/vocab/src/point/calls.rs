@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{POINTS, Point};
+use super::{CLIENTS, POINTS, Point};
 use crate::compact::CompactCollect;
 use crate::{History, NodeId, Time, Value};
 
@@ -35,9 +35,9 @@ pub struct LoggedCall {
     pub number: u64,
     /// Its roles and its name.
     pub point: Point,
-    /// The node that sent the request.
+    /// The node that sent the request. If a client did, this is the callee too.
     pub caller: NodeId,
-    /// The node that it was for.
+    /// The node that it was for. If it was for a client, this is the caller too.
     pub callee: NodeId,
     /// The number of its TCP connection.
     pub connection: u64,
@@ -81,6 +81,16 @@ impl LoggedCall {
             ops: Vec::new(),
             is_guess: false,
         }
+    }
+
+    /// Whether one end is a client of the workload. Calls within a node are never recorded.
+    pub fn has_client(&self) -> bool {
+        self.caller == self.callee
+    }
+
+    /// Whether a client of the workload sent the request.
+    pub fn is_from_client(&self) -> bool {
+        self.has_client() && self.point.as_request().is_some_and(|(caller, ..)| caller == CLIENTS)
     }
 }
 

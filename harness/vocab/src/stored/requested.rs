@@ -6,6 +6,7 @@ use crate::Value;
 
 const UNMET: &str = "unmet-requests";
 const FAILOVER: &str = "failover-ms";
+const UNREACHED_CLIENTS: &str = "unreached-clients";
 
 /// A run is judged against its request, of which the schedule may have only a part.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -14,6 +15,8 @@ pub struct RequestedFaults {
     pub unmet: Vec<String>,
     /// `schedule.failover`, if an outage must outlast it.
     pub failover: Option<Duration>,
+    /// Why no fault can reach the connections of clients that are programs, if one should.
+    pub unreached_clients: Option<String>,
 }
 
 impl RequestedFaults {
@@ -24,6 +27,7 @@ impl RequestedFaults {
         RequestedFaults {
             unmet: unmet.iter().filter_map(Value::str).map(str::to_owned).collect(),
             failover: ms.map(|ms| Duration::from_millis(ms.unsigned_abs())),
+            unreached_clients: rules.get(UNREACHED_CLIENTS).and_then(Value::str).map(str::to_owned),
         }
     }
 
@@ -37,6 +41,8 @@ impl RequestedFaults {
             let ms = i64::try_from(failover.as_millis()).unwrap_or(i64::MAX);
             entries.insert(FAILOVER.to_owned(), ms.into());
         }
+        entries
+            .extend(self.unreached_clients.map(|why| (UNREACHED_CLIENTS.to_owned(), why.into())));
         rules
     }
 }

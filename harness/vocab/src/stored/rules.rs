@@ -78,6 +78,8 @@ pub enum RunRule {
     RequireReachedLimit,
     /// Errors that may be refusals make a run `unknown` if they persist, and were rarer before the faults.
     DoubtUnclearErrors,
+    /// The calls of clients are points, and a client that a fault has left broken is reopened.
+    ReachClients,
 }
 
 impl RunRule {
@@ -117,7 +119,8 @@ impl RunRule {
             RunRule::JudgeQuietPeriods
             | RunRule::AwaitRecovery
             | RunRule::RequireReachedLimit
-            | RunRule::DoubtUnclearErrors => 5,
+            | RunRule::DoubtUnclearErrors
+            | RunRule::ReachClients => 5,
         }
     }
 }

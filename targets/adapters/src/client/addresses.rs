@@ -78,6 +78,10 @@ struct Deferred {
 }
 
 impl ClientProtocol for Deferred {
+    fn is_program(&self) -> bool {
+        self.sample.is_program()
+    }
+
     fn supported_ops(&self) -> Option<Vec<String>> {
         self.sample.supported_ops()
     }

@@ -131,6 +131,10 @@ impl Commands {
 }
 
 impl ClientProtocol for Commands {
+    fn is_program(&self) -> bool {
+        true
+    }
+
     fn supported_ops(&self) -> Option<Vec<String>> {
         None
     }

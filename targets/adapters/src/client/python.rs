@@ -94,6 +94,10 @@ impl ClientClass {
 }
 
 impl ClientProtocol for ClientClass {
+    fn is_program(&self) -> bool {
+        true
+    }
+
     fn supported_ops(&self) -> Option<Vec<String>> {
         None
     }

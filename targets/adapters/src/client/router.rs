@@ -53,6 +53,10 @@ impl Router {
 }
 
 impl ClientProtocol for Router {
+    fn is_program(&self) -> bool {
+        self.protocols.iter().any(|protocol| protocol.is_program())
+    }
+
     fn supported_ops(&self) -> Option<Vec<String>> {
         let mut ops = self.protocols[0].supported_ops()?;
         ops.extend(self.protocols[1..].iter().filter_map(|other| other.supported_ops()).flatten());
@@ -165,6 +169,10 @@ impl Client for RoutingClient {
         let clients = self.clients.get_mut();
         clients.retain(|_, (client, _)| client.continue_as(process));
         !clients.is_empty()
+    }
+
+    fn end_shared_program(&mut self) {
+        self.clients.get_mut().values_mut().for_each(|(client, _)| client.end_shared_program());
     }
 
     fn startup(&mut self) -> Option<Startup> {

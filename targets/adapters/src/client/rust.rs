@@ -21,6 +21,10 @@ pub(super) const KIND: ClientKind = ClientKind {
 struct Unavailable;
 
 impl ClientProtocol for Unavailable {
+    fn is_program(&self) -> bool {
+        true
+    }
+
     fn supported_ops(&self) -> Option<Vec<String>> {
         None
     }

@@ -156,6 +156,10 @@ impl Shell {
 }
 
 impl ClientProtocol for Shell {
+    fn is_program(&self) -> bool {
+        true
+    }
+
     fn supported_ops(&self) -> Option<Vec<String>> {
         Some(self.0.ops.keys().cloned().collect())
     }

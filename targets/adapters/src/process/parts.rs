@@ -220,6 +220,10 @@ impl Commands for ProcessTarget {
 }
 
 impl Clients for ProcessTarget {
+    fn are_programs(&self) -> bool {
+        self.protocol.is_program()
+    }
+
     fn fits(&self) -> Result<(), String> {
         self.protocol.fits()
     }

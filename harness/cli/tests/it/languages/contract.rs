@@ -1,7 +1,10 @@
 //! One service misbehaves in each way, and every kind of client gives the same verdict.
 
+mod rust;
+
 use std::path::Path;
 
+use danso::vocab::Verdict;
 use danso_testing::retry;
 
 use super::{build_java, fixture, new_app};
@@ -34,19 +37,30 @@ const UNCLASSIFIED: [Case; 5] = [
 const RUNS_AT_ONCE: usize = 3;
 
 fn passes(dir: &Path, client: &str, cases: &[Case]) {
+    passes_with(dir, &format!("[client]\n{client}"), cases, |case, seed| {
+        let (variable, seed) = (format!("target.env.CASE={case}"), seed.to_string());
+        let words = ["run", "contract.toml", "--verbose", "--out", case, "--seed", &seed];
+        let ran = danso(dir, &[&words[..], &["--set", &variable]].concat());
+        (ran.code, ran.describe())
+    });
+}
+
+/// `perform` runs a case with a seed, and returns the exit code and the output.
+fn passes_with(
+    dir: &Path,
+    tables: &str,
+    cases: &[Case],
+    perform: impl Fn(&str, u64) -> (Option<i32>, String) + Sync,
+) {
     shell(dir, &format!("cp '{}'/*.* .", fixture("contract"))).exits(0);
-    let test = format!("extends = 'base.toml'\n[client]\n{client}");
-    std::fs::write(dir.join("contract.toml"), test).unwrap();
+    std::fs::write(dir.join("contract.toml"), format!("extends = 'base.toml'\n{tables}")).unwrap();
     let run = |(case, code, text): Case| {
-        let variable = format!("target.env.CASE={case}");
         // A busy machine can leave a run undecided, but must not turn it into another verdict.
         retry(3, |seed| {
-            let seed = seed.to_string();
-            let words = ["run", "contract.toml", "--verbose", "--out", case, "--seed", &seed];
-            let ran = danso(dir, &[&words[..], &["--set", &variable]].concat());
-            assert!([Some(code), Some(2)].contains(&ran.code), "{case}: {}", ran.describe());
-            let is_expected = ran.code == Some(code) && ran.out.contains(text);
-            if is_expected { Ok(()) } else { Err(format!("{case}: {}", ran.describe())) }
+            let (actual, output) = perform(case, seed.into());
+            assert!([Some(code), Some(2)].contains(&actual), "{case}: {output}");
+            let is_expected = actual == Some(code) && output.contains(text);
+            if is_expected { Ok(()) } else { Err(format!("{case}: {output}")) }
         });
     };
     let _turn = turn();
@@ -100,6 +114,23 @@ fn java_shared() {
     build_java(dir.path());
     let command = "['java', '@{dir}/target/danso.args', 'seats.Client']";
     passes(dir.path(), &format!("kind = 'command'\ncommand = {command}\nshared = true"), &CASES);
+}
+
+#[test]
+fn rust() {
+    let dir = tempfile::tempdir().unwrap();
+    passes_with(dir.path(), "", &CASES, |case, seed| {
+        let test =
+            danso::Test::from_file(dir.path().join("contract.toml")).client(rust::Seats::new);
+        let test = test.set("target.env.CASE", case).seed(seed).out(dir.path().join(case));
+        let report = test.run().unwrap();
+        let code = match report.verdict() {
+            Verdict::Valid => 0,
+            Verdict::Invalid => 1,
+            Verdict::Unknown => 2,
+        };
+        (Some(code), format!("{} {:?}: {}", report.verdict(), report.anomalies(), report.reason()))
+    });
 }
 
 #[test]

@@ -11,7 +11,15 @@ use tokio::time::Instant;
 use super::{Calls, Pace, RECOVERY_BACKOFF, Worker, sleep_until_due};
 
 /// After the deadline, a worker gives up when this many calls in a row have met an outage.
-const MAX_LATE_OUTAGES: u32 = 3;
+pub(super) const MAX_LATE_OUTAGES: u32 = 3;
+
+/// Whether the system has answered, even if danso has no result.
+pub(super) fn is_answered(outcome: &Outcome, class: Option<ErrorClass>) -> bool {
+    let (Outcome::Fail(error) | Outcome::Info(error)) = outcome else { return true };
+    class == Some(ErrorClass::Refusal)
+        || ErrorCode::is_dropped_result(error)
+        || ErrorCode::AssertionFailed.is_code_of(error)
+}
 
 impl Worker {
     /// Makes the calls of a round, and then repeats the reads that failed.
@@ -25,7 +33,12 @@ impl Worker {
         let (mut failed, mut late_outages) = (BTreeMap::new(), 0);
         while let Some(call) = self.next_call(&mut calls, &mut None, &mut pace).await {
             let is_late = Instant::now() >= deadline;
-            let (outcome, class) = self.invoke(&call, &mut calls, &pace).await;
+            let (outcome, class) =
+                if self.context.may_have_broken_clients() && self.tested_nodes.insert(self.node) {
+                    self.invoke_or_reopen(&call, &mut calls, &mut pace, deadline).await
+                } else {
+                    self.invoke(&call, &mut calls, &pace).await
+                };
             calls.generator.observe(&call, &outcome);
             late_outages =
                 if is_late && class == Some(ErrorClass::Outage) { late_outages + 1 } else { 0 };
@@ -68,15 +81,17 @@ impl Worker {
         outcome: &Outcome,
         class: Option<ErrorClass>,
     ) -> bool {
-        let Outcome::Fail(error) = outcome else { return false };
-        let is_answered = class == Some(ErrorClass::Refusal)
-            || ErrorCode::is_dropped_result(error)
-            || ErrorCode::AssertionFailed.is_code_of(error);
+        matches!(outcome, Outcome::Fail(_))
+            && self.context.reads.contains(&*call.f)
+            && !is_answered(outcome, class)
+            && self.may_be_served(call)
+    }
+
+    /// Whether the node of this call has served the worker, and may do so again.
+    pub(super) fn may_be_served(&mut self, call: &Call) -> bool {
         let node = self.fixed_node(call);
         let cluster = &self.context.cluster;
-        self.context.reads.contains(&*call.f)
-            && !is_answered
-            && self.tallies.iter().any(|((_, at), tally)| *at == node && tally.in_load > 0)
+        self.tallies.iter().any(|((_, at), tally)| *at == node && tally.in_load > 0)
             && !cluster.is_broken()
             && node.is_none_or(|node| !cluster.has_crashed(node))
     }

@@ -184,6 +184,10 @@ impl Commands for Adapter {
 }
 
 impl Clients for Adapter {
+    fn are_programs(&self) -> bool {
+        false
+    }
+
     fn fits(&self) -> Result<(), String> {
         // `Target::fits` covers them, and is among the requirements.
         Ok(())

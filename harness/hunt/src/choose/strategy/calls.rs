@@ -94,8 +94,7 @@ impl CallSearch {
             }
             facts.is_answered |= observed.effects.answered.contains(point);
             facts.during_start |= during_start;
-            self.are_between_roles |= in_load > 0
-                && point.as_request().is_some_and(|(caller, callee, _)| caller != callee);
+            self.are_between_roles |= in_load > 0 && observed.is_between_roles(point);
             let rate = in_load * 60 / observed.load_time().as_secs().max(1);
             *facts.rates.entry(plan.name.clone()).or_insert(rate / 2) += rate / 2;
         }

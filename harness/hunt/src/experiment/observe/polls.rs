@@ -24,9 +24,9 @@ impl Observation {
     pub(crate) fn poll_period(&self, write: &Point) -> Option<Duration> {
         let (_, written, _) = write.as_request()?;
         let is_reader = |row: &&PointRow| {
-            let ends = row.point.as_request();
             row.point != *write
-                && ends.is_some_and(|(caller, callee, _)| callee == written && caller != callee)
+                && self.is_between_roles(&row.point)
+                && row.point.as_request().is_some_and(|(_, callee, _)| callee == written)
         };
         self.requests.iter().filter(is_reader).filter_map(period).max()
     }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use danso_vocab::point::PEER;
+use danso_vocab::point::{CLIENTS, PEER, Point};
 use danso_vocab::{Injection, NodeId, Plan, Rng};
 
 use super::request::FaultRequest;
@@ -27,6 +27,19 @@ impl Sequencer {
         [all, mortal]
     }
 
+    /// Whether one end of a call is a client of the workload.
+    pub(crate) fn has_client(&self, call: &Point) -> bool {
+        call.names_clients() && self.ends(CLIENTS)[0].is_empty()
+    }
+
+    /// Whether the test allows an action at a call that has a client. Crash points cover the kills of its
+    /// node, and danso itself closes a client that waits too long.
+    pub(crate) fn allows_at_client(&self, action: PointAction) -> bool {
+        self.capabilities.aims_at_clients
+            && !action.is_crash()
+            && !matches!(action, PointAction::HalfOpen | PointAction::OutlastPoll)
+    }
+
     /// The sequence of an experiment at a call in a run of `plan`. It waits at most `reach.wait`.
     ///
     /// # Errors
@@ -39,8 +52,10 @@ impl Sequencer {
         rng: &mut Rng,
     ) -> Result<Vec<Injection>, String> {
         let Experiment { site, reach, action, turn, .. } = experiment;
-        let (caller, ..) = site.point.as_request().ok_or("it is not a call")?;
-        let [callers, mortal] = self.ends(caller);
+        let (caller, callee, _) = site.point.as_request().ok_or("it is not a call")?;
+        // The call of a client is a point of its callee.
+        let is_from_client = self.has_client(&site.point) && caller == CLIENTS;
+        let [callers, mortal] = self.ends(if is_from_client { callee } else { caller });
         // A client has drawn its next key before the hold begins, so it needs two more turns.
         let period =
             plan.load.rate.map(|rate| Duration::from_secs(1) * plan.load.workers() / rate.max(1));

@@ -1,17 +1,40 @@
 //! The steps of the calls between services.
 
+use danso_record::evidence::CLIENTS;
 use danso_record::explanation::{ExplanationStep, StepKind};
-use danso_record::{NodeNames, inert};
+use danso_record::{Record, inert};
 use danso_vocab::codec::call_row::{CallRow, RowKind};
 
 use super::{MAX_STEPS, Proof};
 
+fn has_client(row: &CallRow) -> bool {
+    row.from.starts_with("client") || row.to.starts_with("client")
+}
+
+/// Whether it is a message of a client, and not the invocation or the completion of its operation.
+fn is_message_of_client(record: &Record<'_>, row: &CallRow) -> bool {
+    let op = row.op.and_then(|id| record.history.op(id));
+    [&row.from, &row.to].into_iter().any(|party| party == CLIENTS)
+        && op.is_some_and(|op| op.inv_time() != row.time && op.res_time() != Some(row.time))
+}
+
+/// Whether a diagram has messages of clients.
+pub(super) fn have_clients(record: &Record<'_>, rows: &[CallRow]) -> bool {
+    rows.iter().any(|row| is_message_of_client(record, row))
+}
+
 impl Proof {
-    /// Adds the calls between services, apart from those of clients, which are the operations.
-    pub(super) fn add_calls(&mut self, names: &NodeNames, rows: &[CallRow]) {
-        let is_client = |party: &str| party.starts_with("client");
+    /// Adds the calls between services. A client's single call is its operation, so those of a client are
+    /// added only if one was lost or there were several.
+    pub(super) fn add_calls(&mut self, record: &Record<'_>, rows: &[CallRow]) {
+        let names = record.names();
+        let messages = Vec::from_iter(rows.iter().filter(|row| is_message_of_client(record, row)));
+        let is_one_of_several = |row: &CallRow| {
+            is_message_of_client(record, row)
+                && messages.iter().filter(|other| other.op == row.op).count() > 1
+        };
         let calls = rows.iter().filter(|row| {
-            row.kind != RowKind::Event && !is_client(&row.from) && !is_client(&row.to)
+            row.kind != RowKind::Event && (!has_client(row) || is_one_of_several(row))
         });
         // Replicas call each other all the time, so a guess says little about their calls.
         let is_telling = |row: &&CallRow| {

@@ -8,13 +8,14 @@ use danso_engine::nemesis::{
 };
 use danso_engine::target::capabilities::{Capabilities, Need};
 use danso_engine::target::parts::TargetParts;
+use danso_record::fault_kind;
 use danso_sandbox::network::{self, Ability, Choice, NetworkError};
 use danso_vocab::compact::CompactCollect;
 use danso_vocab::stored::RequestedFaults;
 use danso_vocab::{Injection, NodeId, Rng, Schedule};
 
 use crate::common::error::usage;
-use crate::plan::spec::{ErrorSubject, Faults, Spec, no_such};
+use crate::plan::spec::{ErrorSubject, Exclusion, Faults, Spec, no_such};
 
 /// The faults of a plan.
 pub(super) struct PlannedFaults {
@@ -36,7 +37,7 @@ pub(super) fn draw(
     let choice: Choice =
         network.parse().map_err(|e: NetworkError| spec.blame(None, &e.to_string()))?;
     let backend = network::choose(choice).map_err(usage)?;
-    let capabilities = Capabilities::for_target(backend, target);
+    let capabilities = spec.capabilities(backend, target);
     if (choice == Choice::Hosts) != target.hosts().is_some() {
         let why = match choice {
             Choice::Hosts => "network hosts: this target's nodes are on this machine",
@@ -67,10 +68,31 @@ pub(super) fn draw(
         }
     }?;
     planned.left_out.extend(left_out_by_platform(&planned.schedule, target));
+    planned.requested.unreached_clients = unreached_clients(spec, target, &capabilities);
     if spec.is_hunted {
         planned.requested = RequestedFaults::default();
     }
     Ok(planned)
+}
+
+/// Why the generated resets that the test asks for cannot reach its client programs.
+fn unreached_clients(
+    spec: &Spec,
+    target: &TargetParts,
+    capabilities: &Capabilities,
+) -> Option<String> {
+    let has_resets = match &spec.faults {
+        Faults::Auto => true,
+        Faults::Kinds(names) => names.iter().any(|name| name == fault_kind::RESET),
+        Faults::Requests(_) => false,
+    };
+    if !has_resets || !target.has_client_programs() || spec.excludes(Exclusion::Clients) {
+        None
+    } else if capabilities.aims_at_clients {
+        capabilities.have(Need::Link(Ability::Reset)).err().map(|why| why.reason)
+    } else {
+        Some("danso does not start the nodes on this machine".to_owned())
+    }
 }
 
 /// Faults whose times danso chooses: of the kinds with these names, and those of `auto`.
@@ -172,7 +194,7 @@ fn listed(
     Ok(PlannedFaults {
         schedule,
         left_out: left_out.iter().map(LeftOut::to_string).collect(),
-        requested: RequestedFaults { unmet, failover: None },
+        requested: RequestedFaults { unmet, ..RequestedFaults::default() },
         load: context.load,
     })
 }

@@ -2,6 +2,9 @@
 
 use std::path::PathBuf;
 
+use danso_engine::target::capabilities::Capabilities;
+use danso_engine::target::parts::TargetParts;
+use danso_sandbox::network::Backend;
 use danso_vocab::Verdict;
 
 use super::extends::{identity, locate};
@@ -32,6 +35,13 @@ impl Spec {
     /// Whether a hunt leaves this out.
     pub fn excludes(&self, exclusion: Exclusion) -> bool {
         self.exclusions().contains(&exclusion)
+    }
+
+    /// What this network and this target allow, without what the test excludes.
+    pub fn capabilities(&self, backend: Backend, target: &TargetParts) -> Capabilities {
+        let mut capabilities = Capabilities::for_target(backend, target);
+        capabilities.aims_at_clients &= !self.excludes(Exclusion::Clients);
+        capabilities
     }
 
     /// The paths of the tests that `hunt.also` lists, here or in one of them, without this one.

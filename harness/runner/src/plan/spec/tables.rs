@@ -123,9 +123,9 @@ pub(super) struct HuntTable {
     #[schemars(example = json!({ "failover": [false] }))]
     pub(super) settings: AnyTable,
     /// What the system does not promise to tolerate, so that a hunt leaves it out: `torn-writes`,
-    /// `posix`, `failed-calls` (or only `failed-fsync`), `first-start`, `calls` (faults at calls between services) and `half-open`. The last one applies to the
-    /// power failures of runs too. Default: nothing; for a
-    /// bundled target, `torn-writes` and `failed-fsync`.
+    /// `posix`, `failed-calls` (or only `failed-fsync`), `first-start`, `calls` (faults at calls), `clients`
+    /// (faults at the connections of client programs) and `half-open`. The last two apply to the
+    /// generated faults of runs too. Default: nothing; for a bundled target, `torn-writes` and `failed-fsync`.
     #[schemars(example = json!(["posix", "first-start"]))]
     pub(super) exclude: Option<Vec<Exclusion>>,
 }
@@ -143,6 +143,7 @@ pub enum Exclusion {
     FirstStart,
     HalfOpen,
     Calls,
+    Clients,
 }
 
 /// The clients and their pace.

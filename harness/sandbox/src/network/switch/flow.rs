@@ -1,4 +1,4 @@
-//! [`Flow`]: one TCP connection between nodes, whose bytes are decoded by their sequence numbers.
+//! [`Flow`]: one TCP connection, whose bytes are decoded by their sequence numbers.
 //!
 //! Invariant: each end receives a prefix of the other's bytes, and then a delay or the end of the
 //! connection. No byte is forged, and none passes after one that is held or dropped. A flow uses
@@ -8,12 +8,11 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use danso_protocols::{Decoder, Event, Side, TopicNames};
-use danso_vocab::NodeId;
 
 use super::packet::{ACK, FIN, Layout, RST, SYN, long};
 use super::{reply, segment};
 use crate::network::calls::{Order, Orders, Sent, Ticket};
-use crate::network::{CallObserver, Close, Decision, HeldMessage, Route};
+use crate::network::{CallObserver, Close, Decision, HeldMessage, Party, Route};
 
 /// The most bytes that wait in one direction. The sender retransmits those beyond it.
 const MAX_HELD_BYTES: usize = 256 << 10;
@@ -38,7 +37,7 @@ pub(super) struct Context {
 /// One end, and what it sends.
 struct End {
     port: usize,
-    node: NodeId,
+    party: Party,
     tcp_port: u16,
     /// The headers of its SYN, from which segments are forged; empty before that.
     syn: Vec<u8>,
@@ -86,16 +85,16 @@ fn other(side: Side) -> Side {
 }
 
 impl Flow {
-    /// A connection from the first of these ports and nodes to the second, before its SYN.
+    /// A connection from the first of these ports and parties to the second, before its SYN.
     pub(super) fn new(
         key: u64,
         number: u64,
-        ends: [(usize, NodeId); 2],
+        ends: [(usize, Party); 2],
         topics: TopicNames,
     ) -> Flow {
-        let ends = ends.map(|(port, node)| End {
+        let ends = ends.map(|(port, party)| End {
             port,
-            node,
+            party,
             tcp_port: 0,
             syn: Vec::new(),
             decoded: 0,
@@ -242,7 +241,7 @@ impl Flow {
     ) -> Option<u32> {
         let decoder = self.decoder.as_mut().filter(|_| !data.is_empty())?;
         let ports = [side, other(side)].map(|side| self.ends[side as usize].tcp_port);
-        let (connection, to) = (self.number, self.ends[other(side) as usize].node);
+        let (connection, to) = (self.number, self.ends[other(side) as usize].party);
         let end = &mut self.ends[side as usize];
         if is_after(first, end.decoded) {
             // The queue of the interface has dropped a segment.
@@ -259,7 +258,7 @@ impl Flow {
             if let Event::Reply(reply) = &event {
                 end.reply = reply.id;
             }
-            let route = Route { connection, from: end.node, to, is_opaque: decoder.is_opaque() };
+            let route = Route { connection, from: end.party, to, is_opaque: decoder.is_opaque() };
             let ticket = Ticket { key: self.key, connection, side, hold: self.holds + 1 };
             let hold = || HeldMessage {
                 ticket,
@@ -319,7 +318,7 @@ impl Flow {
         let Some(held) = end.held.take_if(|held| held.number == ticket.hold) else {
             return;
         };
-        context.observer.resumed(self.number, end.node);
+        context.observer.resumed(self.number, end.party);
         // What a sender has sent before it was reset still arrives.
         let closed = end.closed.take();
         for frame in held.frames {

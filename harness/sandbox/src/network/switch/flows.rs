@@ -1,9 +1,8 @@
-//! [`Flows`]: the TCP connections between nodes whose calls are decoded.
+//! [`Flows`]: the TCP connections whose calls are decoded.
 
 use std::collections::BTreeMap;
 
 use danso_protocols::TopicNames;
-use danso_vocab::NodeId;
 
 use super::flow::{Context, Flow, Outgoing};
 use super::packet::{ACK, Layout, SYN};
@@ -16,8 +15,8 @@ const MAX_FLOWS: usize = 8_192;
 
 /// See the [module](self).
 pub(super) struct Flows {
-    /// The node at each port of the switch.
-    nodes: Vec<Option<NodeId>>,
+    /// The party at each port of the switch, if its calls are decoded.
+    parties: Vec<Option<Party>>,
     flows: BTreeMap<u64, Flow>,
     /// The number of connections so far.
     opened: u64,
@@ -34,20 +33,19 @@ impl Flows {
         observer: Box<dyn CallObserver>,
         orders: Orders,
     ) -> Flows {
-        let node = |party: &Party| if let Party::Node(node) = party { Some(*node) } else { None };
+        let is_observed = |party: &Party| match party {
+            Party::Node(_) => true,
+            Party::Clients => observer.observes_clients(),
+            Party::Control => false,
+        };
+        let parties = parties.iter().map(|party| Some(*party).filter(is_observed)).collect();
         let context = Context { offset, observer, orders, outgoing: Vec::new() };
-        Flows {
-            nodes: parties.iter().map(node).collect(),
-            flows: BTreeMap::new(),
-            opened: 0,
-            topics: TopicNames::default(),
-            context,
-        }
+        Flows { parties, flows: BTreeMap::new(), opened: 0, topics: TopicNames::default(), context }
     }
 
     /// Handles a frame between two ports. Returns whether it passes unchanged.
     pub(super) fn pass(&mut self, from: usize, to: usize, frame: &[u8]) -> bool {
-        let (Some(sender), Some(receiver)) = (self.nodes[from], self.nodes[to]) else {
+        let (Some(sender), Some(receiver)) = (self.parties[from], self.parties[to]) else {
             return true;
         };
         let packet = &frame[self.context.offset..];
@@ -69,7 +67,7 @@ impl Flows {
         passes
     }
 
-    fn open(&mut self, key: u64, ends: [(usize, NodeId); 2]) {
+    fn open(&mut self, key: u64, ends: [(usize, Party); 2]) {
         self.forget(key);
         self.opened += 1;
         if self.flows.len() >= MAX_FLOWS {

@@ -56,7 +56,7 @@ pub(super) struct Forwarder {
 }
 
 impl Forwarder {
-    /// Passes the calls between the nodes among `parties` to `observer`.
+    /// Passes the calls among `parties` to `observer`.
     ///
     /// # Errors
     /// If the thread has ended.

@@ -7,13 +7,13 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicI64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
 use danso_engine::target::{Client, Fut, Startup};
 use danso_sandbox::task;
 use danso_vocab::{Call, Outcome, Value};
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::{Notify, mpsc, oneshot};
 
 use super::Shared;
 use super::protocol::{Response, encode_close, encode_request, parse_numbered_response};
@@ -28,6 +28,8 @@ pub(super) struct Program {
     pending: Mutex<Pending>,
     /// The number of the last client.
     clients: AtomicI64,
+    /// Makes it end.
+    replaced: Notify,
 }
 
 /// The operations that await a response.
@@ -43,11 +45,15 @@ impl Program {
     fn new(mut process: ClientProcess, shared: Arc<Shared>) -> Arc<Program> {
         let (lines, mut requests) = mpsc::unbounded_channel();
         let (starting, pending, clients) = (process.starting(), Mutex::default(), 0.into());
-        let program = Arc::new(Program { lines, starting, pending, clients });
+        let program =
+            Arc::new(Program { lines, starting, pending, clients, replaced: Notify::new() });
         let served = program.clone();
         task::spawn(async move {
             let deliver = |line: &[u8]| served.deliver(line).map(|()| shared.answered());
-            let why = process.exchange(&mut requests, deliver).await;
+            let why = tokio::select! {
+                why = process.exchange(&mut requests, deliver) => why,
+                () = served.replaced.notified() => "client-reopened: its program was replaced".to_owned(),
+            };
             drop(process);
             tracing::warn!(why, "the clients' program");
             if DIED.is_code_of(&why) {
@@ -93,11 +99,13 @@ pub(super) struct MultiplexedClient {
     cluster: ClusterView,
     /// Its session, unless that is owed a response.
     session: Option<Session>,
+    /// The program that got its last operation.
+    last_program: Weak<Program>,
 }
 
 impl MultiplexedClient {
     pub(super) fn new(shared: Arc<Shared>, cluster: ClusterView) -> MultiplexedClient {
-        MultiplexedClient { shared, cluster, session: None }
+        MultiplexedClient { shared, cluster, session: None, last_program: Weak::new() }
     }
 
     /// The running program, which is started if there is none.
@@ -118,6 +126,7 @@ impl Client for MultiplexedClient {
                 Ok(program) => program,
                 Err(outcome) => return outcome,
             };
+            self.last_program = Arc::downgrade(&program);
             // Taken out: if this future is dropped, the session is closed with it.
             let kept = self.session.take().filter(|old| Arc::ptr_eq(&old.program, &program));
             let session = kept.unwrap_or_else(|| Session {
@@ -153,6 +162,16 @@ impl Client for MultiplexedClient {
             }
             self.shared.clone().choice(self.invoke(request), limit).await
         })
+    }
+
+    fn end_shared_program(&mut self) {
+        let mut current = self.shared.multiplexed.lock().unwrap_or_else(PoisonError::into_inner);
+        // Another client may have replaced it already.
+        let is_own =
+            |program: &mut Arc<Program>| Arc::as_ptr(program) == self.last_program.as_ptr();
+        if let Some(program) = current.take_if(is_own) {
+            program.replaced.notify_one();
+        }
     }
 
     fn startup(&mut self) -> Option<Startup> {

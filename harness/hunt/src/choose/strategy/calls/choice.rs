@@ -85,11 +85,16 @@ pub(super) fn possible(sequencer: &Sequencer, point: &Point, row: &Row) -> Vec<P
         [caller, callee].map(|it| !sequencer.ends(it)[1].is_empty());
     let is_possible = |action: &&PointAction| {
         let kills_caller = action.is_crash() && !action.kills_callee();
+        let suits_ends = if sequencer.has_client(point) {
+            sequencer.allows_at_client(**action)
+        } else {
+            (may_kill_caller || !kills_caller)
+                && (may_kill_callee || may_kill_caller && !action.kills_callee())
+        };
         (facts.is_answered || !action.is_at_reply())
             && (facts.poll_period.is_some() || **action != PointAction::OutlastPoll)
             && (row.during_load || facts.during_start && kills_caller)
-            && (may_kill_caller || !kills_caller)
-            && (may_kill_callee || may_kill_caller && !action.kills_callee())
+            && suits_ends
     };
     sequencer.call_actions.iter().filter(is_possible).copied().collect()
 }

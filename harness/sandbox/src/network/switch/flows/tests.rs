@@ -1,6 +1,7 @@
 use std::sync::{Arc, Mutex};
 
 use danso_protocols::Event;
+use danso_vocab::NodeId;
 use proptest::prelude::*;
 
 use super::super::packet::tests::{tcp, transport_checksum};
@@ -27,7 +28,7 @@ impl CallObserver for Holder {
         Decision::Hold
     }
 
-    fn resumed(&mut self, _: u64, _: NodeId) {}
+    fn resumed(&mut self, _: u64, _: Party) {}
 
     fn ended(&mut self, _: u64, _: bool) {}
 }
@@ -209,7 +210,8 @@ fn a_retransmission_is_not_new_data() {
 #[test]
 fn the_number_of_flows_is_limited() {
     let mut flows = World::new(Vec::new(), 1).flows;
-    (0..3 * MAX_FLOWS as u64).for_each(|key| flows.open(key, [(0, NodeId(1)), (1, NodeId(2))]));
+    (0..3 * MAX_FLOWS as u64)
+        .for_each(|key| flows.open(key, [(0, Party::Clients), (1, Party::Node(NodeId(1)))]));
     assert!((MAX_FLOWS / 2..=MAX_FLOWS).contains(&flows.flows.len()));
 }
 
