@@ -31,7 +31,7 @@ pub fn mistake_of_client(
     let index = index::Index::new(record, log);
     let mut mistakes = clients::mistakes(record, &index);
     let suspect = *select::select(&index, &mistakes, anomaly).ops.first()?;
-    mistakes.remove(&suspect)
+    Some(mistakes.remove(&suspect)? + clients::caveat(&index, suspect))
 }
 
 /// The rows that explain an anomaly, in the order of time; none if no call is connected to it.

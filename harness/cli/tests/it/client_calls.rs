@@ -42,12 +42,12 @@ fn a_lost_reply_shows_what_the_library_does() {
     write(dir.path(), "lose-reply", &format!("point = '{ADD}', nth = 5"));
     with_library(dir.path(), "run t.toml", "correct").exits(0).says("1 of 1 faults took effect");
 
-    let repeats = with_library(dir.path(), "run t.toml", "repeats");
+    let repeats = with_library(dir.path(), "run t.toml --processes 1", "repeats");
     assert!(sentences(repeats.exits(1)).contains("The client then wrote again"), "{}", repeats.out);
     let is_row = |line: &&str| line.contains("POST /add") && !line.contains('`');
     assert!(repeats.out.lines().filter(is_row).count() >= 2, "{}", repeats.out);
 
-    let fails = with_library(dir.path(), "run t.toml", "fails");
+    let fails = with_library(dir.path(), "run t.toml --processes 1", "fails");
     assert!(sentences(fails.exits(1)).contains("The client reported `fail`"), "{}", fails.out);
 }
 

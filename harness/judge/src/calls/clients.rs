@@ -28,6 +28,22 @@ pub(super) fn mistakes(record: &Record<'_>, index: &Index<'_>) -> Mistakes {
     index.ops().filter(is_write).filter_map(mistake).collect_map()
 }
 
+/// What to add to the sentence about an operation, if its calls may be those of an equal one.
+pub(super) fn caveat(index: &Index<'_>, id: OpId) -> &'static str {
+    let Some(op) = index.history.op(id) else { return "" };
+    let is_twin = |other: Op<'_>| {
+        other.id() != id
+            && (other.f(), other.key(), other.arg()) == (op.f(), op.key(), op.arg())
+            && other.inv_rank() < op.res_rank()
+            && op.inv_rank() < other.res_rank()
+    };
+    if index.history.ops().any(is_twin) {
+        " An equal operation may have made one of these calls."
+    } else {
+        ""
+    }
+}
+
 /// The faults that may keep the reply to a call from its client.
 struct Causes<'a> {
     record: &'a Record<'a>,

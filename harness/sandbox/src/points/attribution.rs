@@ -4,6 +4,7 @@
 //! guessed: by an id that an earlier call of it had, such as that of a trace, or by its key and time. Without
 //! the key, by a small number such as the element of a set, or by the node that is serving it.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 
 use danso_vocab::point::Point;
@@ -138,12 +139,6 @@ impl Operations {
         self.open.get(&invoked)
     }
 
-    /// The operation of a client's call that has no clue: the only one that waits for no other call.
-    pub(super) fn only_idle(&self, is_waiting: impl Fn(Time) -> bool) -> Attribution {
-        let mut idle = self.open.keys().copied().filter(|op| !is_waiting(*op));
-        Attribution::guess(idle.next().filter(|_| idle.next().is_none()))
-    }
-
     fn claim(&mut self, word: &[u8], owner: Owner) {
         match self.owners.get_mut(word) {
             Some(known) if *known == owner => {}
@@ -226,9 +221,39 @@ impl Operations {
             self.derive(values, op);
             return Attribution::guess(Some(op));
         }
-        let found =
-            if found.ops.is_empty() { self.by_key(point, values, is_waiting) } else { found };
+        let found = if found.ops.is_empty() {
+            self.by_key(point, values, is_waiting, |op| op)
+        } else {
+            found
+        };
         if found.ops.is_empty() { Attribution::guess(self.by_number(values)) } else { found }
+    }
+
+    /// The operations of a client's request. Clients send in the order of their invocations, so among equal
+    /// operations it belongs to the first one that has not called yet.
+    pub(super) fn of_client_request(
+        &mut self,
+        point: &Point,
+        values: &[u8],
+        is_waiting: impl Fn(Time) -> bool,
+        has_called: impl Fn(Time) -> bool,
+    ) -> Attribution {
+        let mut found = self.by_values(values);
+        if found.is_guess {
+            // An id of an earlier operation is that of a session.
+            found.ops.retain(|op| self.open.contains_key(op));
+        }
+        if found.ops.is_empty() {
+            found = self.by_key(point, values, &is_waiting, |op| (!has_called(op), Reverse(op)));
+        }
+        if found.ops.is_empty() {
+            let mut idle = self.open.keys().copied().filter(|op| !is_waiting(*op));
+            found = Attribution::guess(idle.next().filter(|_| idle.next().is_none()));
+        }
+        if let [op] = found.ops[..] {
+            self.derive(values, op);
+        }
+        found
     }
 
     /// Notes that the ids among these values belong to `op`.
@@ -270,12 +295,13 @@ impl Operations {
         Some(*op)
     }
 
-    /// Of the open operations whose key the call has, the one that fits best.
-    fn by_key(
+    /// Of the open operations whose key the call has, the one that fits best, and then has the highest `rank`.
+    fn by_key<R: Ord>(
         &mut self,
         point: &Point,
         values: &[u8],
         is_waiting: impl Fn(Time) -> bool,
+        rank: impl Fn(Time) -> R,
     ) -> Attribution {
         if self.open.is_empty() {
             return Attribution::default();
@@ -289,7 +315,7 @@ impl Operations {
         let best = open.iter().max_by_key(|op| {
             let is_usual = kinds.is_some_and(|kinds| kinds.contains(&op.kind));
             let equal = op.values.iter().filter(|value| has(value)).count();
-            (is_usual, !is_waiting(op.invoked), equal, op.invoked)
+            (is_usual, !is_waiting(op.invoked), equal, rank(op.invoked))
         });
         let ops = Vec::from_iter(best.map(|op| op.invoked));
         if let ([op], 1) = (&ops[..], open.len()) {
@@ -360,6 +386,20 @@ mod tests {
         assert_eq!(found(None, 2, "aaaaaaaaaaaaaaa1 sender0000000000"), [7]);
         assert!(found(None, 2, "done 18 60").is_empty());
         assert_eq!((0..20).filter(|_| found(None, 2, "done 18") == [18]).count(), 8);
+    }
+
+    #[test]
+    fn equal_operations_get_the_calls_of_clients_in_order_and_keep_their_ids() {
+        let (mut all, point) = (Operations::default(), Point::request("clients", "db", "INCR"));
+        [1, 2].into_iter().for_each(|invoked| all.begin(operation(invoked, "add", "k0", &["5"])));
+        let mut found = |called: &[u64], values: &str| {
+            let has_called = |op: Time| called.contains(&op.0);
+            all.of_client_request(&point, values.as_bytes(), |_| false, has_called).ops
+        };
+        assert_eq!(found(&[], "k0 5 aaaaaaaaaaaaaaa1"), [Time(1)]);
+        assert_eq!(found(&[1], "k0 5 bbbbbbbbbbbbbbb1"), [Time(2)]);
+        assert_eq!(found(&[1, 2], "k0 5 bbbbbbbbbbbbbbb1"), [Time(2)]);
+        assert_eq!(found(&[1, 2], "HELLO"), []);
     }
 
     #[test]

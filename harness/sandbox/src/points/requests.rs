@@ -396,14 +396,14 @@ impl State {
 
     /// The operations of a request. One without unique values has those of its transaction.
     fn attribute(&mut self, call: &LoggedCall, values: &[u8]) -> Attribution {
-        let is_waiting = |op| {
-            let last = self.last_calls.get(&op).and_then(|calls| calls.get(&sender(call)));
-            last.is_some_and(|last| self.pending.contains_key(last))
+        let last_call = |op| self.last_calls.get(&op).and_then(|calls| calls.get(&sender(call)));
+        let is_waiting = |op| last_call(op).is_some_and(|last| self.pending.contains_key(last));
+        let own = if call.is_from_client() {
+            let has_called = |op| last_call(op).is_some();
+            self.operations.of_client_request(&call.point, values, is_waiting, has_called)
+        } else {
+            self.operations.of_request((call.caller, &call.point), values, is_waiting)
         };
-        let mut own = self.operations.of_request((call.caller, &call.point), values, is_waiting);
-        if own.ops.is_empty() && call.is_from_client() {
-            own = self.operations.only_idle(is_waiting);
-        }
         let Some(number) = call.transaction else { return own };
         let is_exact = !own.ops.is_empty() && !own.is_guess;
         let (known, shared) = self.transactions.entry(call.connection).or_default();
