@@ -53,7 +53,7 @@ pub(super) struct WorkloadConfig {
     #[schemars(example = json!({ "only": [["hold", "cancel"]], "times": 3 }))]
     pub(super) pairs: Option<PairsConfig>,
     /// With the model `serial`: fields that are not compared, by the paths that danso prints. `[]` is each element of a list.
-    #[schemars(example = ["look.body.entries[].number"])]
+    #[schemars(example = json!(["look.body.entries[].number"]))]
     pub(super) ignore: Option<Vec<String>>,
     /// The operations, by name.
     #[serde(default)]
