@@ -28,7 +28,7 @@ struct State {
     owner: Option<i64>,
     notes: Vec<i64>,
     tags: [i64; 2],
-    /// `look` shows only a date that is so many days away.
+    /// `look` shows only a date that is so many days away, or a time of day that is so many minutes later.
     days: i64,
     bids: BTreeSet<i64>,
     /// `look` shows only the id of this bid.
@@ -197,8 +197,15 @@ impl Service {
             0
         };
         let ranking = if state.total > 0 { ["b", "a"] } else { ["a", "b"] };
+        let expires = if has(12) {
+            json!(format!("{:02}:{:02}:00", 10 + state.days / 60, state.days % 60))
+        } else if has(10) {
+            json!(expires)
+        } else {
+            json!(date(expires))
+        };
         let body = json!({
-            "expires": if has(10) { json!(expires) } else { json!(date(expires)) },
+            "expires": expires,
             "bids": Vec::from_iter(state.bids.iter().map(|it| json!({ "id": id(it), "amount": it }))),
             "winner": state.winner.as_ref().map(id),
             "reviewed": has(11) && state.tags[0] > 0 && own.chance(1, 4),
@@ -393,7 +400,7 @@ fn verdicts_are_those_of_brute_force() {
         let lag = Duration::from_millis(rng.below(2) * rng.below(900));
         let design = Design {
             conflicts,
-            noise: rng.below(1 << 12),
+            noise: rng.below(1 << 13),
             lag,
             hides_calls: rng.chance(1, 4),
             ..Design::default()
