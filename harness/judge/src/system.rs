@@ -46,7 +46,10 @@ pub(crate) fn examine(Case { history, plan, .. }: Case<'_>) -> Vec<Examined> {
 }
 
 /// `unknown` if no checker has compared a result, and no check or assertion takes their place.
-pub(crate) fn unchecked(plan: Option<&RunPlan>, findings: &[Finding]) -> Option<Finding> {
+pub(crate) fn unchecked(
+    Case { plan, history, .. }: Case<'_>,
+    findings: &[Finding],
+) -> Option<Finding> {
     let mut of_results =
         findings.iter().filter(|it| it.checker != custom::Creation::CHECKER).peekable();
     let why = match (plan, of_results.peek()) {
@@ -55,10 +58,14 @@ pub(crate) fn unchecked(plan: Option<&RunPlan>, findings: &[Finding]) -> Option<
             "nothing checks the results: add `model` to [workload], or a [[check]]"
         }
         (Some(plan), _) if !plan.follows(RunRule::RequireCheckedResults) => return None,
-        (_, Some(_)) => of_results.all(|finding| finding.stats.get(COMPARED) == Some(&0)).then_some(
-            "no result was compared, since the model has none for the operations that succeeded: a \
-                 read must succeed, and the model must return its result",
-        )?,
+        (_, Some(_)) => of_results.all(|finding| finding.stats.get(COMPARED) == Some(&0)).then(|| {
+            if history.ops().any(|op| op.is_ok()) {
+                "no result was compared, since the model has none for the operations that succeeded: a \
+                 read must succeed, and the model must return its result"
+            } else {
+                "no result was compared, since no operation succeeded"
+            }
+        })?,
         (_, None) => return None,
     };
     Some(Finding::unknown(checks::NAME, why))

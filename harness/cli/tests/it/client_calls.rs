@@ -131,6 +131,19 @@ fn resets_are_planned_for_clients_unless_the_test_keeps_its_targets() {
 }
 
 #[test]
+fn the_output_of_a_program_that_dies_is_shown() {
+    let (_turn, dir) = (turn(), counter());
+    shell(
+        dir.path(),
+        "sed -i 's/^    is_broken = False/    sys.exit(\"no such class\")/' counter.py",
+    )
+    .exits(0);
+    let ran = briefly(dir.path(), "$DANSO run counter.toml --faults none");
+    assert!(sentences(ran.exits(2)).contains("no such class"), "{}", ran.describe());
+    assert!(!sentences(&ran).contains("the model has none"), "{}", ran.out);
+}
+
+#[test]
 fn tested_says_if_the_network_cannot_reach_the_clients() {
     let (_turn, dir) = (turn(), counter());
     let words = "run counter.toml --faults auto --network none --time 400ms --rate 200";

@@ -384,7 +384,10 @@ impl Worker {
         let start =
             self.context.recorder.record(&Event::Invoke { process, node, call: call.clone() });
         let requests = self.context.cluster.points.requests().cloned();
-        requests.iter().for_each(|it| it.begin(values::operation(call, node, start, key_seed)));
+        if let Some(requests) = &requests {
+            let is_read = self.context.reads.contains(&*call.f);
+            requests.begin(values::operation(call, is_read, node, start, key_seed));
+        }
         let kind = (call.f.clone(), self.fixed_node(call));
         let invocation = Invocation { worker: self.index, call, node: kind.1, time: start };
         self.context.recovery_watch.invoke(invocation);

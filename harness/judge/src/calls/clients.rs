@@ -49,27 +49,38 @@ struct Causes<'a> {
     record: &'a Record<'a>,
     /// Those that began at calls, by the numbers of these.
     at_calls: BTreeMap<u64, (FaultId, &'a str)>,
+    /// The last of them on each connection.
+    on_connections: BTreeMap<u64, FaultId>,
     /// The number of the last call on each connection.
     last_calls: BTreeMap<u64, u64>,
 }
 
 impl<'a> Causes<'a> {
     fn new(record: &'a Record<'a>, index: &'a Index<'a>) -> Causes<'a> {
-        let faults = index.faults.iter();
-        let at_calls = faults.map(|it| (index.calls[it.call].logged.number, (it.id, it.what.kind)));
+        let faults = || index.faults.iter().map(|fault| (index.calls[fault.call].logged, fault));
         let calls = index.calls.iter().map(|it| (it.logged.connection, it.logged.number));
-        Causes { record, at_calls: at_calls.collect_map(), last_calls: calls.collect_map() }
+        Causes {
+            record,
+            at_calls: faults().map(|(call, it)| (call.number, (it.id, it.what.kind))).collect_map(),
+            on_connections: faults().map(|(call, it)| (call.connection, it.id)).collect_map(),
+            last_calls: calls.collect_map(),
+        }
     }
 
-    /// What happened to a call that its callee has answered, and whether the reply is certainly lost.
+    /// What happened to a call that has reached its callee, and whether the reply is certainly lost.
     fn of(&self, call: &LoggedCall) -> Option<(String, bool)> {
-        let replied = call.replied?;
         match self.at_calls.get(&call.number) {
             Some((id, "lose-reply")) => return Some((format!("{id} dropped the reply"), true)),
             Some((id, "deliver-late")) => return Some((format!("{id} reset the client"), true)),
             Some((id, "stall")) => return Some((format!("{id} delayed it"), false)),
+            Some((_, "lose-request")) => return None,
             _ => {}
         }
+        // A connection may carry several calls at a time.
+        if let Some(id) = self.on_connections.get(&call.connection).filter(|_| call.is_cut) {
+            return Some((format!("{id} cut the connection before the reply"), true));
+        }
+        let replied = call.replied?;
         let reset = self.record.timeline.faults.injected.iter().find(|fault| {
             resets_clients(fault.what.kind, fault.what.args)
                 && fault.time <= replied
@@ -85,29 +96,27 @@ fn describe(
     writes: &[&LoggedCall],
     causes: &Causes<'_>,
 ) -> Option<String> {
-    // On a new connection the same write may have another name, as `EVAL` for `EVALSHA`.
-    let has_ended = causes.last_calls.get(&call.connection) == Some(&call.number);
-    let is_repeated = writes.iter().any(|later| {
-        later.number > call.number
-            && later.connection != call.connection
-            && (later.point == call.point || has_ended && later.callee == call.callee)
-    });
-    if !is_repeated && op.status() != Status::Fail {
+    let mut later =
+        writes.iter().filter(|it| it.number > call.number && it.connection != call.connection);
+    if later.clone().next().is_none() && op.status() != Status::Fail {
         return None;
     }
     let (cause, is_lost) = causes.of(call)?;
+    // On a new connection the same write may have another name, as `EVAL` for `EVALSHA`.
+    let has_ended = is_lost || causes.last_calls.get(&call.connection) == Some(&call.number);
+    let is_repeated =
+        later.any(|it| it.point == call.point || has_ended && it.callee == call.callee);
     let (_, callee, name) = call.point.as_request()?;
-    let (f, callee, name) =
-        (inert::brief(op.f(), 40), inert::brief(callee, 40), inert::brief(name, 60));
-    let id = op.id();
-    let facts = format!("{callee} executed `{name}`, but {cause}.");
+    let facts =
+        format!("{} received `{}`, but {cause}.", inert::brief(callee, 40), inert::brief(name, 60));
+    let operation = format!("{} {}", inert::brief(op.f(), 40), op.id());
     if is_repeated {
         Some(format!(
-            "{facts} The client then wrote again, so {f} {id} may have taken effect twice."
+            "{facts} The client then wrote again, so {operation} may have taken effect twice."
         ))
-    } else if is_lost || !op.reason().is_some_and(is_refusal) {
+    } else if op.status() == Status::Fail && (is_lost || !op.reason().is_some_and(is_refusal)) {
         Some(format!(
-            "{facts} The client reported `fail` for {f} {id}. Without a reply, it must report `info`."
+            "{facts} The client reported `fail` for {operation}. Without a reply, it cannot know that the write had no effect."
         ))
     } else {
         None

@@ -40,16 +40,18 @@ pub(super) fn select<'i>(
     let of_key = key.map(|key| ops_of_key(index, &key)).unwrap_or_default();
     let suspect = suspect(index, mistakes, &seeds, &of_key);
     let mut ops = Vec::new();
+    if suspect.is_none_or(|(_, op)| !mistakes.contains_key(&op)) {
+        ops.extend(last_mistake(mistakes, &seeds, &of_key));
+    }
     if let Some((fault, op)) = suspect {
         let key = index.history.op(op).and_then(Op::key);
         let others = key.map(|key| ops_of_key(index, &key)).unwrap_or_default();
         let mut rivals = rivals(index, fault, op, &others);
         rivals.compact_sort_by_key(|rival| (!anomaly.ops.contains(&rival.op), !rival.has_changed));
         ops.push(op);
-        ops.extend(rivals.iter().take(MAX_RIVALS).map(|rival| rival.op));
-    } else if let Some(op) = last_mistake(mistakes, &seeds, &of_key) {
-        ops.push(op);
-    } else if seeds.is_empty() {
+        let rivals = rivals.iter().map(|rival| rival.op).filter(|op| Some(op) != ops.first());
+        ops.extend(Vec::from_iter(rivals.take(MAX_RIVALS)));
+    } else if seeds.is_empty() && ops.is_empty() {
         ops = last_overlap(index, &of_key);
     }
     let seeds = one_case(index, anomaly, ops.first().copied(), seeds);

@@ -17,8 +17,7 @@ pub(super) fn failure(case: Case<'_>, rules: Rules) -> Result<Option<Failure>, D
     let Some((.., client)) = all.into_iter().min_by_key(|(.., client)| !client.is_outage) else {
         return Ok(None);
     };
-    let invoked_at = |ns| case.history.ops().find(|op| op.inv_time() == Time(ns));
-    let failed = invoked_at(client.failed_ns);
+    let failed = case.history.ops().find(|op| op.inv_time() == Time(client.failed_ns));
     let because = format!(
         "a client did not recover from a fault at its connection: its {} still failed at \
          expect.deadline = {:?} after healing{}, but a new client got an answer",
@@ -26,8 +25,11 @@ pub(super) fn failure(case: Case<'_>, rules: Rules) -> Result<Option<Failure>, D
         rules.deadline,
         quoted(failed.into_iter())
     );
-    let legend = Evidence::Text("a new client made the closing operations in its place".to_owned());
-    let ops = failed.into_iter().chain(invoked_at(client.answered_ns)).map(Op::id).collect();
+    let legend = Evidence::Text(format!(
+        "a new client in its place got an answer at {}",
+        Time(client.answered_ns)
+    ));
+    let ops = Vec::from_iter(failed.map(Op::id));
     Ok(Some(Failure {
         anomaly: Anomaly { ops, ..Anomaly::new(NO_RECOVERY, because, vec![legend]) },
         doubt: (!client.is_outage).then_some(MAY_BE_REFUSAL),

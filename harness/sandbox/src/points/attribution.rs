@@ -31,6 +31,8 @@ pub struct Operation {
     pub node: Option<NodeId>,
     /// Its name.
     pub kind: String,
+    /// Whether the workload says that it has no effect.
+    pub is_read: bool,
     /// Its key as text.
     pub key: Option<String>,
     /// The texts and numbers of its argument.
@@ -222,7 +224,7 @@ impl Operations {
             return Attribution::guess(Some(op));
         }
         let found = if found.ops.is_empty() {
-            self.by_key(point, values, is_waiting, |op| op)
+            self.by_key(point, values, is_waiting, |op| op.invoked)
         } else {
             found
         };
@@ -230,10 +232,10 @@ impl Operations {
     }
 
     /// The operations of a client's request. Clients send in the order of their invocations, so among equal
-    /// operations it belongs to the first one that has not called yet.
+    /// operations it belongs to the first one that has not called yet, and that writes if the call does.
     pub(super) fn of_client_request(
         &mut self,
-        point: &Point,
+        (point, has_effect): (&Point, bool),
         values: &[u8],
         is_waiting: impl Fn(Time) -> bool,
         has_called: impl Fn(Time) -> bool,
@@ -244,7 +246,10 @@ impl Operations {
             found.ops.retain(|op| self.open.contains_key(op));
         }
         if found.ops.is_empty() {
-            found = self.by_key(point, values, &is_waiting, |op| (!has_called(op), Reverse(op)));
+            let rank = |op: &Operation| {
+                (op.is_read != has_effect, !has_called(op.invoked), Reverse(op.invoked))
+            };
+            found = self.by_key(point, values, &is_waiting, rank);
         }
         if found.ops.is_empty() {
             let mut idle = self.open.keys().copied().filter(|op| !is_waiting(*op));
@@ -301,7 +306,7 @@ impl Operations {
         point: &Point,
         values: &[u8],
         is_waiting: impl Fn(Time) -> bool,
-        rank: impl Fn(Time) -> R,
+        rank: impl Fn(&Operation) -> R,
     ) -> Attribution {
         if self.open.is_empty() {
             return Attribution::default();
@@ -315,7 +320,7 @@ impl Operations {
         let best = open.iter().max_by_key(|op| {
             let is_usual = kinds.is_some_and(|kinds| kinds.contains(&op.kind));
             let equal = op.values.iter().filter(|value| has(value)).count();
-            (is_usual, !is_waiting(op.invoked), equal, rank(op.invoked))
+            (is_usual, !is_waiting(op.invoked), equal, rank(op))
         });
         let ops = Vec::from_iter(best.map(|op| op.invoked));
         if let ([op], 1) = (&ops[..], open.len()) {
@@ -342,6 +347,7 @@ mod tests {
         Operation {
             invoked: Time(invoked),
             node: Some(NodeId(1)),
+            is_read: kind == "get",
             kind,
             key,
             values,
@@ -391,10 +397,11 @@ mod tests {
     #[test]
     fn equal_operations_get_the_calls_of_clients_in_order_and_keep_their_ids() {
         let (mut all, point) = (Operations::default(), Point::request("clients", "db", "INCR"));
+        all.begin(operation(0, "get", "k0", &["5"]));
         [1, 2].into_iter().for_each(|invoked| all.begin(operation(invoked, "add", "k0", &["5"])));
         let mut found = |called: &[u64], values: &str| {
             let has_called = |op: Time| called.contains(&op.0);
-            all.of_client_request(&point, values.as_bytes(), |_| false, has_called).ops
+            all.of_client_request((&point, true), values.as_bytes(), |_| false, has_called).ops
         };
         assert_eq!(found(&[], "k0 5 aaaaaaaaaaaaaaa1"), [Time(1)]);
         assert_eq!(found(&[1], "k0 5 bbbbbbbbbbbbbbb1"), [Time(2)]);

@@ -400,7 +400,12 @@ impl State {
         let is_waiting = |op| last_call(op).is_some_and(|last| self.pending.contains_key(last));
         let own = if call.is_from_client() {
             let has_called = |op| last_call(op).is_some();
-            self.operations.of_client_request(&call.point, values, is_waiting, has_called)
+            self.operations.of_client_request(
+                (&call.point, call.has_effect),
+                values,
+                is_waiting,
+                has_called,
+            )
         } else {
             self.operations.of_request((call.caller, &call.point), values, is_waiting)
         };

@@ -23,23 +23,24 @@ pub(super) mod running;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 use danso_engine::target::script::{CommandTemplate, Place};
 use danso_engine::target::secret;
+use danso_engine::target::worker::WorkerHandle;
 use danso_engine::target::{Client, Fut, Startup};
 use danso_sandbox::shell::Command;
 use danso_sandbox::task;
 use danso_vocab::compact::CompactCollect;
-use danso_vocab::{Call, Outcome, Process, Value};
+use danso_vocab::{Call, Outcome, Process, Value, warning};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader};
 use tokio::process::ChildStderr;
 use tokio::time::Instant;
 
-use self::choice::Tail;
+use self::choice::{OUTPUT_DELAY, Tail};
 use self::multiplexed::{MultiplexedClient, Program};
 use self::running::{Announced, ClientProcess, DIED};
 use super::{ClientKind, ClientProtocol};
@@ -63,6 +64,8 @@ const MAX_RESPONSE: u64 = 1 << 20;
 const MAX_LOGGED_BYTES: u64 = 1 << 20;
 /// The maximum number of bytes of it that are handled as one line.
 const MAX_LOG_LINE: u64 = 4 << 10;
+/// The lines of it in the warning about a program that has died.
+const WARNING_LINES: usize = 3;
 /// The pause after a program died: doubled each time until one responds.
 const INITIAL_BACKOFF: Duration = Duration::from_millis(50);
 /// The longest pause.
@@ -110,6 +113,8 @@ pub(super) struct Shared {
     crashes: Mutex<Crashes>,
     announced: Arc<Announced>,
     tail: Mutex<Tail>,
+    /// A worker that can record a warning, until the first program has died.
+    worker: OnceLock<Mutex<Option<WorkerHandle>>>,
     /// The number of bytes of standard error that may still be logged.
     log: AtomicU64,
 }
@@ -148,6 +153,7 @@ impl ClientProtocol for Commands {
     }
 
     fn client(&self, cluster: ClusterView) -> Box<dyn Client> {
+        self.0.worker.get_or_init(|| Mutex::new(WorkerHandle::current()));
         if self.0.is_multiplexed {
             return Box::new(MultiplexedClient::new(self.0.clone(), cluster));
         }
@@ -195,6 +201,7 @@ impl Shared {
             crashes: Mutex::default(),
             announced: Arc::default(),
             tail: Mutex::default(),
+            worker: OnceLock::new(),
             log: AtomicU64::new(MAX_LOGGED_BYTES),
         })
     }
@@ -235,6 +242,25 @@ impl Shared {
         crashes.count = crashes.count.saturating_add(1);
         crashes.backoff = Some(Instant::now() + backoff.min(MAX_BACKOFF));
         reason.clone_into(&mut crashes.reason);
+    }
+
+    /// Records the crash of a program that had started. The first one gets a warning with its output.
+    fn record_death(self: &Arc<Self>, reason: &str) {
+        self.record_crash(reason);
+        let Some(worker) = self.worker.get().and_then(|worker| task::lock(worker).take()) else {
+            return;
+        };
+        let shared = self.clone();
+        task::spawn(async move {
+            tokio::time::sleep(OUTPUT_DELAY).await;
+            let output = task::lock(&shared.tail).last(WARNING_LINES);
+            if !output.is_empty() {
+                let text = format!(
+                    "a client program died; the output of clients in danso.log ends with: {output}"
+                );
+                (worker.record)(warning::note(&text));
+            }
+        });
     }
 
     pub(super) fn answered(&self) {
@@ -309,7 +335,7 @@ impl Client for ProgramClient {
                 }
                 Err(why) => {
                     if DIED.is_code_of(&why) {
-                        self.shared.record_crash(&why);
+                        self.shared.record_death(&why);
                     }
                     tracing::warn!(process = %self.cluster.process, why, "a client's program");
                     Outcome::Info(why.into())

@@ -8,6 +8,7 @@ const MAX_VALUES: usize = 32;
 
 pub(super) fn operation(
     call: &Call,
+    is_read: bool,
     node: Option<NodeId>,
     invoked: Time,
     key_seed: Option<u64>,
@@ -15,7 +16,7 @@ pub(super) fn operation(
     let mut values = Vec::new();
     collect(&call.arg, &mut values);
     let key = call.key.as_ref().map(|key| key.str().map_or_else(|| key.to_string(), str::to_owned));
-    Operation { invoked, node, kind: call.f.to_string(), key, values, key_seed }
+    Operation { invoked, node, kind: call.f.to_string(), is_read, key, values, key_seed }
 }
 
 fn collect(value: &Value, values: &mut Vec<String>) {

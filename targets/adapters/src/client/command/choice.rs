@@ -14,7 +14,7 @@ use super::Shared;
 const MAX_LINES: usize = 30;
 const MAX_CHARS: usize = 200;
 /// How long the output of a program may arrive after its response.
-const OUTPUT_DELAY: Duration = Duration::from_millis(200);
+pub(super) const OUTPUT_DELAY: Duration = Duration::from_millis(200);
 
 /// The last lines that the programs of a run have written to standard error.
 #[derive(Default)]
@@ -24,6 +24,13 @@ impl Tail {
     pub(super) fn push(&mut self, line: &str) {
         self.0.drain(..self.0.len().saturating_sub(MAX_LINES - 1));
         self.0.push_back(line.chars().take(MAX_CHARS).collect());
+    }
+
+    /// The last lines that are not empty, on one line.
+    pub(super) fn last(&self, count: usize) -> String {
+        let lines =
+            Vec::from_iter(self.0.iter().map(|line| line.trim()).filter(|it| !it.is_empty()));
+        lines[lines.len().saturating_sub(count)..].join(" | ")
     }
 }
 

@@ -57,7 +57,7 @@ impl Program {
             drop(process);
             tracing::warn!(why, "the clients' program");
             if DIED.is_code_of(&why) {
-                shared.record_crash(&why);
+                shared.record_death(&why);
             }
             requests.close();
             for waiting in std::mem::take(&mut served.pending().waiting).into_values() {

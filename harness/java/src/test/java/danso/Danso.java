@@ -119,7 +119,9 @@ public final class Danso {
             Object[] args = new Object[types.length];
             for (int i = 0; i < types.length; i++) {
                 JavaType type = JSON.constructType(types[i]);
-                if (!type.hasRawClass(Result.class)) {
+                if (type.isPrimitive() && value.isNull()) {
+                    throw new IllegalStateException(f + " has no value; declare its result as a Result<T>");
+                } else if (!type.hasRawClass(Result.class)) {
                     args[i] = decode(value, type);
                 } else if (result.unknown()) {
                     args[i] = result;
