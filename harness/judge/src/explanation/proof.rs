@@ -70,16 +70,22 @@ impl Proof {
         if omitted > 0 {
             proof.notes.push(format!("Further operations in results.json: {omitted}."));
         }
-        if !is_check || calls.is_empty() {
-            proof.add_notes(anomaly);
-        } else if calls::have_clients(record, &calls) {
-            proof.notes.extend(anomaly.advice().map(|line| inert::brief(line, 300)));
+        let has_facts = !is_check || calls.is_empty();
+        if has_facts {
+            proof.add_facts(anomaly);
+        }
+        let advice = anomaly.advice().map(|line| inert::brief(line.trim(), 300));
+        if calls::have_clients(record, &calls) {
+            // It names the likely cause, and a terminal may have no room for the last notes.
+            proof.notes.splice(..0, advice);
+        } else if has_facts {
+            proof.notes.extend(advice);
         }
         proof
     }
 
-    /// Adds the evidence that the steps do not repeat: output, facts that limit the verdict, and advice.
-    fn add_notes(&mut self, anomaly: &Anomaly) {
+    /// Adds the evidence that the steps do not repeat: output, and facts that limit the verdict.
+    fn add_facts(&mut self, anomaly: &Anomaly) {
         let facts = anomaly
             .evidence
             .iter()
@@ -90,7 +96,6 @@ impl Proof {
         }
 
         lines.truncate(MAX_OUTPUT);
-        lines.extend(anomaly.advice().map(str::to_owned));
         self.notes.extend(lines.iter().map(|line| inert::brief(line.trim(), 300)));
     }
 }

@@ -252,7 +252,8 @@ impl Operations {
             found = self.by_key(point, values, &is_waiting, rank);
         }
         if found.ops.is_empty() {
-            let mut idle = self.open.keys().copied().filter(|op| !is_waiting(*op));
+            let alike = self.open.values().filter(|op| op.is_read != has_effect);
+            let mut idle = alike.map(|op| op.invoked).filter(|op| !is_waiting(*op));
             found = Attribution::guess(idle.next().filter(|_| idle.next().is_none()));
         }
         if let [op] = found.ops[..] {
