@@ -37,7 +37,7 @@ enum Method {
 const RULES: &[(&str, Cause, Method)] = &[
     ("late effects", System, Changes(late::judge)),
     ("checkers", Test, Changes(|case, all| annotate(case, all))),
-    ("nothing compared", Test, Adds(|case, all| system::unchecked(case, all))),
+    ("nothing compared", Test, Adds(system::unchecked)),
     ("nothing changed", System, Adds(unchanged::judge)),
     ("checks, logs and assertions", System, Examines(system::examine)),
     ("crashes", System, Examines(|case| Vec::from_iter(crashes::examine(case)))),
