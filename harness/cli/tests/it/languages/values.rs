@@ -105,6 +105,6 @@ fn a_run_and_its_shrunk_history_keep_the_types_of_results() {
     danso(dir, &["run", "t.toml"]).exits(0);
     danso(dir, &["check", "danso-runs/latest", "--trust"]).exits(0);
     shell(dir, "ONLY_TEXT=yes $DANSO run t.toml").exits(1);
-    danso(dir, &["shrink", "danso-runs/latest", "--trust", "--out", "small.jsonl"]).exits(1);
+    danso(dir, &["shrink", "danso-runs/latest", "--out", "small.jsonl"]).exits(1);
     danso(dir, &["check", "small.jsonl", "--model", &model]).exits(1);
 }
