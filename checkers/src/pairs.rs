@@ -27,6 +27,7 @@ mod trial;
 use std::collections::{BTreeMap, BTreeSet};
 
 use danso_checkers_common::brief::brief;
+use danso_vocab::codec::remark::RemarkKind;
 use danso_vocab::compact::{CompactCollect, CompactSort, btree_set};
 use danso_vocab::scenario::{Pair, Scenario, invoked_at, pair_name};
 use danso_vocab::stored::FieldRow;
@@ -276,22 +277,25 @@ fn conclude(
                     anomaly.because
                 ));
             }
-            anomaly.explain.push(format!(
+            let count = format!(
                 "{mismatches} of {} trials of this pair match no serial order.",
                 trials.len()
-            ));
+            );
+            anomaly.explain.extend(RemarkKind::Fact.lines([count]));
+            let mut advice = Vec::new();
             let steps = ["B", "A"].into_iter().zip(worst.run.steps.iter().rev());
             for (name, step) in steps.filter(|_| *trial_result != TrialResult::ImpossibleState) {
                 let allow = format!("{}.allow = \"{IMPOSSIBLE_REPLY}\"", step.call.f);
                 if orders.is_new_error(step) {
-                    anomaly.explain.push(format!(
+                    advice.push(format!(
                         "No serial run answered 500. If clients may get that, set {allow}."
                     ));
                     break;
                 } else if orders.looks_refused(step) {
-                    anomaly.explain.push(format!("If {name}'s reply is a refusal, let the client raise one of its `fails` for it, or set {allow}."));
+                    advice.push(format!("If {name}'s reply is a refusal, let the client raise one of its `fails` for it, or set {allow}."));
                 }
             }
+            anomaly.explain.extend(RemarkKind::Advice.lines(advice));
             Ok(Some(anomaly))
         }
         _ if trials.iter().any(has_answer) => Ok(None),

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use danso_vocab::{Anomaly, Finding, Name, Op, Value};
 
 use crate::late::{MISSING, PERMANENT};
+use crate::marks;
 
 /// Anomalies of each name that are shown; the finding has the total number.
 const MAX_SHOWN_PER_NAME: u64 = 10;
@@ -43,7 +44,7 @@ impl FindingBuilder {
         let found = self.found.entry(name).or_default();
         *found += 1;
         if *found <= MAX_SHOWN_PER_NAME {
-            self.anomalies.push(Anomaly { name: name.into(), ..make() });
+            self.anomalies.push(marks::with_label(Anomaly { name: name.into(), ..make() }));
         }
     }
 

@@ -5,7 +5,7 @@
 use std::fmt::Display;
 use std::time::Duration;
 
-use danso_vocab::codec::mark::MarkKind;
+use danso_vocab::codec::mark::{Mark, MarkKind};
 use danso_vocab::{Anomaly, NodeId, Op};
 
 use crate::brief::brief;
@@ -32,6 +32,87 @@ pub fn related(op: Op<'_>, label: impl Display) -> String {
 pub fn labelled(mut anomaly: Anomaly, label: impl Display) -> Anomaly {
     anomaly.explain.extend(anomaly.ops.first().map(|op| MarkKind::Wrong.line(*op, brief(label))));
     anomaly
+}
+
+/// The anomalies whose first operation is the wrong one unless their checker marks another, and what is
+/// wrong with it.
+const LABELS: &[(&str, &str)] = &[
+    ("G1c", "must precede itself"),
+    ("aborted-read", "shows a write that failed"),
+    ("broken-chain", "a block does not follow the one before"),
+    ("conflicting-revision", "its revision has another change"),
+    ("divergent-offset", "the offset has another value too"),
+    ("double-add", "the element had been added"),
+    ("double-grant", "the lock was held"),
+    ("double-remove", "the element had been removed"),
+    ("double-spend", "a coin is spent again"),
+    ("duplicate", "the message has another offset too"),
+    ("duplicate-consumption", "the message had been consumed"),
+    ("duplicate-delivery", "the message had been delivered"),
+    ("duplicate-element", "has an element twice"),
+    ("duplicate-event", "repeats an event"),
+    ("duplicate-id", "this id had been given out"),
+    ("early-expiry", "the lease had to be alive"),
+    ("early-progress", "an event is still to come"),
+    ("ended-lease-accepted", "the lease had ended"),
+    ("fencing-token-not-monotonic", "a later token had been given out"),
+    ("from-the-future", "this was written only later"),
+    ("future-read", "this was written only later"),
+    ("inconsistent-offsets", "the offset has another message too"),
+    ("internal", "contradicts its own read or write"),
+    ("invented-commit", "no client committed this"),
+    ("invented-event", "no write made this change"),
+    ("invented-value", "no client sent this"),
+    ("key-outlived-lease", "its lease had ended"),
+    ("long-fork", "sees two writes in the other order"),
+    ("lost-element", "misses an element"),
+    ("lost-update", "misses an update"),
+    ("lost-write", "lacks an acknowledged write"),
+    ("missed-own-write", "misses its own write"),
+    ("missing-event", "skips an event"),
+    ("non-empty", "misses an element"),
+    ("non-linearizable", "fits no order"),
+    ("non-monotonic-read", "a later state had been seen"),
+    ("nonmonotonic-poll", "goes back to an earlier offset"),
+    ("nonmonotonic-send", "gets an earlier offset"),
+    ("over-granted", "too many permits were held"),
+    ("poll-skip", "skips a message"),
+    ("precommitted-read", "sees an open transaction"),
+    ("refused-while-free", "the lock was free"),
+    ("refused-while-held-by-itself", "it held the lock itself"),
+    ("release-without-hold", "it held nothing"),
+    ("renewal-refused", "the lease had to be alive"),
+    ("reordered", "another element had to come first"),
+    ("reordered-event", "goes back to an earlier revision"),
+    ("resurrected-value", "this value had been replaced"),
+    ("revision-decreased", "a later revision had been seen"),
+    ("skipped", "skips a value"),
+    ("split-revision", "has only a part of a revision"),
+    ("stale-progress", "goes back to an earlier revision"),
+    ("stale-read", "misses an earlier operation"),
+    ("term-regression", "a later term had been seen"),
+    ("thin-air", "no operation wrote this"),
+    ("thin-air-read", "no operation wrote this"),
+    ("two-leaders", "this term has another leader"),
+    ("unexpected-spend", "no client requested a spend in it"),
+    ("unexpected-value", "this value had not been written"),
+    ("unrequested-event", "the watch did not ask for this"),
+    ("wrong-deletion", "contradicts the other changes"),
+    ("wrong-echo", "differs from the request"),
+    ("wrong-previous-value", "the key had another value"),
+    ("wrong-read", "differs from the changes up to its revision"),
+    ("wrong-refusal", "had to succeed"),
+];
+
+/// The anomaly, with the label of its name unless its checker has marked a wrong operation.
+pub fn with_label(anomaly: Anomaly) -> Anomaly {
+    let mut marks = anomaly.explain.iter().filter_map(|line| Mark::from_line(line));
+    match LABELS.iter().find(|(name, _)| anomaly.name == *name) {
+        Some((_, label)) if marks.all(|mark| mark.kind != MarkKind::Wrong) => {
+            labelled(anomaly, label)
+        }
+        _ => anomaly,
+    }
 }
 
 fn node(op: Op<'_>) -> Option<NodeId> {

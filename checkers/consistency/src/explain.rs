@@ -8,6 +8,7 @@ use std::borrow::Cow;
 
 use danso_checkers_common::brief::brief;
 use danso_checkers_common::index::{Row, indices};
+use danso_checkers_common::marks;
 use danso_isolation::explain;
 use danso_linearizable::models::register::swap;
 use danso_vocab::{Anomaly, History, Op, Status, Value};
@@ -59,11 +60,29 @@ pub(super) fn register_anomaly(
         }
     };
     let all: Vec<Op<'_>> = rows.iter().map(|row| row.op(history)).collect();
-    Anomaly {
+    let mut anomaly = Anomaly {
         ops: all.iter().map(|op| op.id()).collect(),
         key: common_key(&all).map(Cow::into_owned),
         ..cycle_anomaly(name, &cycle, &op, &reason)
+    };
+    let reads = execution.iter().filter(|(_, it)| it.reads()).map(|(at, _)| op(at));
+    if let Some(last) = reads.max_by_key(|read| read.res_rank()) {
+        anomaly.explain.extend(session_marks(last, &all));
     }
+    anomaly
+}
+
+/// Marks the read that completes a violation, and the earlier operations of its client.
+fn session_marks(read: Op<'_>, all: &[Op<'_>]) -> Vec<String> {
+    let process = read.process();
+    let is_earlier = |op: &&Op<'_>| op.process() == process && op.inv_rank() < read.inv_rank();
+    let earlier = || all.iter().filter(is_earlier).copied();
+    let label = match earlier().max_by_key(|op| op.inv_rank()) {
+        Some(previous) => format!("by {process}, after its {}", summary(previous)),
+        None => format!("by {process}; it fits no order of the others"),
+    };
+    let related = earlier().map(|op| marks::related(op, format!("by {process}")));
+    std::iter::once(marks::wrong(read, label)).chain(related).collect()
 }
 
 /// The anomaly of a cycle. `reason` explains the dependencies that follow from data.
@@ -96,7 +115,11 @@ fn unexplained(name: &'static str, history: &History, rows: &[Row], claim: &str)
     let all: Vec<Op<'_>> = rows.iter().map(|row| row.op(history)).collect();
     let ids: Vec<String> = all.iter().map(|op| op.id().to_string()).collect();
     let because = brief(format!("{claim}: {}", ids.join(", ")));
-    explain::anomaly(name, common_key(&all).as_deref(), &all, because)
+    let mut anomaly = explain::anomaly(name, common_key(&all).as_deref(), &all, because);
+    if let Some(last) = all.iter().filter(|op| op.is_ok()).max_by_key(|op| op.res_rank()) {
+        anomaly.explain.extend(session_marks(*last, &all));
+    }
+    anomaly
 }
 
 /// The key of these operations, if all have the same one.
@@ -122,7 +145,7 @@ pub(super) fn unwritten_value(
     };
     let ops: Vec<Op<'_>> = [read].into_iter().chain(write).collect();
     let because = format!("{process}'s {f}{key} ({id}) shows {value}, but {why}");
-    explain::anomaly(name, read.key().as_deref(), &ops, because)
+    marks::labelled(explain::anomaly(name, read.key().as_deref(), &ops, because), why)
 }
 
 /// ` of key x`, with this preposition; empty if the operation has no key.

@@ -6,6 +6,7 @@
 
 use danso_checkers_common::marks;
 use danso_linearizable::models::counter;
+use danso_vocab::codec::remark::RemarkKind;
 use danso_vocab::words::counted_as;
 use danso_vocab::{Op, OpId};
 use rustc_hash::FxHashSet;
@@ -203,8 +204,9 @@ fn explain(
     });
     let mut ops = vec![read.op.id()];
     ops.extend(suspects.clone().map(|op| op.id()).take(5));
-    let explain = suspects.take(5).map(|op| format!("as much as {op}"));
-    let explain = explain.chain([expected(read, sums.low, sums.high)]).collect();
+    let mut explain =
+        RemarkKind::Reasoning.lines(suspects.take(5).map(|op| format!("as much as {op}")));
+    explain.push(expected(read, sums.low, sums.high));
     (ops, because, explain)
 }
 

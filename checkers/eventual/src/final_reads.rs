@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use danso_checkers_common::marks;
 use danso_linearizable::models::lin_set::{LinSet, SetWord};
+use danso_vocab::codec::remark::RemarkKind;
 use danso_vocab::compact::CompactSort;
 use danso_vocab::time::human;
 use danso_vocab::words::joined;
@@ -188,7 +189,7 @@ pub(super) fn agreement(
         let mut ops: Vec<_> = groups.iter().map(|(read, _)| read.op.id()).collect();
         // The first operation is shown as the wrong one.
         ops.swap(0, (0..groups.len()).min_by_key(|at| groups[*at].1.len()).unwrap_or(0));
-        let mut explain: Vec<_> = groups.iter().map(says).collect();
+        let mut explain = RemarkKind::Reasoning.lines(groups.iter().map(says));
         explain.extend(first_difference(key, [one, other], formatter).unwrap_or_default());
         // Without a largest group, no replica is more right than another.
         let largest = groups.iter().map(|(_, members)| members.len()).max();
@@ -243,7 +244,8 @@ pub(super) fn same_updates(key: &KeyHistory<'_>, report: &mut Findings) {
                 read.op,
                 read.op.ret().and_then(|ret| ret.get("seen").cloned()).unwrap_or_default()
             );
-            (vec![first.op.id(), read.op.id()], because, Vec::new())
+            let mark = marks::wrong(read.op, "differs after the same updates");
+            (vec![first.op.id(), read.op.id()], because, vec![mark])
         });
     }
 }

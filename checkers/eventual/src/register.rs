@@ -131,11 +131,11 @@ fn check_lost_writes<'w>(
                 describe_update(newest)
             ),
             Some(held) if last_wins && held.res_rank() < newest.inv_rank() => format!(
-                "{name} ended with the value{} of {} ({}), but {} began {} after that had ended \
+                "the last read{} at {name} ({}) shows {}, but {} began {} after that had ended \
                  and was acknowledged",
                 of_key(key),
-                describe_update(held),
                 read.op.id(),
+                describe_update(held),
                 describe_update(newest),
                 time_between(held, newest)
             ),
@@ -152,7 +152,7 @@ fn check_lost_writes<'w>(
                     op.is_ok() && held.is_none_or(|held| held.res_rank() < op.inv_rank())
                 };
                 let first = key.updates.iter().find(replaces).copied().unwrap_or(newest);
-                let label = format!("misses the write of {}", first.arg());
+                let label = format!("misses the write of {}", newest.arg());
                 (
                     ops,
                     because,

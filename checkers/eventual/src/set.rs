@@ -8,6 +8,7 @@ use danso_checkers_common::marks;
 use danso_checkers_common::numbering::stored;
 use danso_checkers_common::objects::{retyped, type_mismatch};
 use danso_linearizable::models::lin_set::{LinSet, SetWord};
+use danso_vocab::codec::remark::RemarkKind;
 use danso_vocab::words::counted_as;
 use danso_vocab::{Op, OpId, Status, Value};
 use index_vec::{IndexVec, index_vec};
@@ -134,7 +135,12 @@ pub(super) fn judge(
                     (
                         ops.collect(),
                         because,
-                        explain.into_iter().chain(legend).chain(marks).collect(),
+                        [
+                            RemarkKind::Reasoning.lines(explain),
+                            RemarkKind::Fact.lines(legend),
+                            marks.collect(),
+                        ]
+                        .concat(),
                     )
                 });
             }

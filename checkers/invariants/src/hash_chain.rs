@@ -152,6 +152,20 @@ impl<'h> Chains<'h> {
         chains
     }
 
+    fn report_loss(
+        &self,
+        builder: &mut FindingBuilder,
+        spend: Op<'_>,
+        read: Op<'_>,
+        because: String,
+    ) {
+        builder.anomaly("lost-spend", || {
+            let mut anomaly = anomaly(self.key.clone(), [spend, read], because);
+            anomaly.explain.push(marks::wrong(read, "lacks an acknowledged spend"));
+            anomaly
+        });
+    }
+
     fn report(
         &self,
         builder: &mut FindingBuilder,
@@ -274,7 +288,7 @@ impl<'h> Chains<'h> {
                     read.id(),
                     chain.len()
                 );
-                self.report(builder, "lost-spend", &[*op, *read], because);
+                self.report_loss(builder, *op, *read, because);
             }
         }
         for (read, chain) in &self.reads {
@@ -296,7 +310,7 @@ impl<'h> Chains<'h> {
                             read.process(),
                             read.id()
                         );
-                        self.report(builder, "lost-spend", &[*op, *read], because);
+                        self.report_loss(builder, *op, *read, because);
                     }
                     is_there
                 });

@@ -47,6 +47,7 @@ use danso_checkers_common::finding::{FindingBuilder, anomaly};
 use danso_checkers_common::known::{Fit, KnownOps};
 use danso_checkers_common::limits::{CheckError, check_memory};
 use danso_checkers_common::spec::{Spec, whole};
+use danso_vocab::codec::remark::RemarkKind;
 use danso_vocab::event::note;
 use danso_vocab::words::counted_as;
 use danso_vocab::{
@@ -218,7 +219,7 @@ fn report<'h>(
     because: impl FnOnce() -> String,
 ) {
     builder.anomaly(name, || {
-        let explain = ops.clone().into_iter().map(|op| brief(&op)).collect();
+        let explain = RemarkKind::Reasoning.lines(ops.clone().into_iter().map(|op| brief(&op)));
         Anomaly { explain, ..anomaly(Some(key.into()), ops, because()) }
     });
 }

@@ -45,6 +45,21 @@ impl From<String> for Justification {
     }
 }
 
+/// A read or a write of a transaction.
+pub(crate) struct Access {
+    /// `None` for a search, which reads every row.
+    pub(crate) key: Option<KeyId>,
+    pub(crate) is_write: bool,
+    pub(crate) text: String,
+}
+
+impl Access {
+    /// Whether it uses this key; `None` stands for any.
+    pub(crate) fn may_use(&self, key: Option<KeyId>) -> bool {
+        self.key.zip(key).is_none_or(|(own, key)| own == key)
+    }
+}
+
 /// What a history says about its transactions and their dependencies.
 pub(crate) trait Evidence {
     fn op(&self, txn: TxnId) -> Op<'_>;
@@ -53,8 +68,8 @@ pub(crate) trait Evidence {
         self.op(txn).into()
     }
 
-    /// The label of a transaction in a figure.
-    fn summary(&self, txn: TxnId) -> String;
+    /// The reads and writes of a transaction, in their order.
+    fn accesses(&self, txn: TxnId) -> Vec<Access>;
 
     /// The name of a key.
     fn key(&self, key: KeyId) -> String;

@@ -3,13 +3,14 @@
 
 use danso_checkers_common::brief::brief;
 use danso_checkers_common::figure::{edge, vertex};
-use danso_checkers_common::finding;
+use danso_checkers_common::{finding, marks};
+use danso_vocab::codec::remark::RemarkKind;
 use danso_vocab::figure::{Edge, Graph};
 use danso_vocab::words::{counted_as, joined};
 use danso_vocab::{Anomaly, Figure, Op, Stop, Value};
 use rustc_hash::FxHashSet;
 
-use crate::cases::{CycleCases, CycleStep, Evidence, Justification, assumed, with_next};
+use crate::cases::{Access, CycleCases, CycleStep, Evidence, Justification, assumed, with_next};
 use crate::graph::EdgeKinds;
 use crate::ids::{TxnId, TxnName, ValueId};
 use crate::txns::{Mop, Txns};
@@ -63,7 +64,8 @@ pub(crate) fn cases(
                 let found = with_next(cycle).zip(&reasons[0]).find(|(step, _)| is_it(step));
                 found.map(|(_, reason)| reason.text.clone()).unwrap_or_default()
             };
-            txn_steps(name, &path, &|txn| (evidence.op(txn), evidence.summary(txn)), &why)
+            let show = |txn| (evidence.op(txn), summary(evidence, txn, &cycles));
+            txn_steps(name, &path, &show, &why)
         }
         _ => alternatives(name, &cycles, &reasons, fails, evidence),
     };
@@ -113,7 +115,11 @@ fn alternatives(
     let summaries = summaries.join("; ");
     let because =
         format!("no read shows the order of some writes, but every order {fails}: {summaries}");
-    let vertices = txns.iter().map(|txn| vertex(evidence.op(*txn), evidence.summary(*txn)));
+    let drawn = &cycles[..cycles.len().min(MAX_CASES)];
+    let vertices = txns.iter().map(|txn| vertex(evidence.op(*txn), summary(evidence, *txn, drawn)));
+    let ops: Vec<_> = txns.iter().map(|txn| evidence.op(*txn)).collect();
+    let mut lines = RemarkKind::Reasoning.lines(lines);
+    lines.extend(mark_of_cycle(&ops, &edges));
     let figure = Some(Figure::Graph(Graph { vertices: vertices.collect(), edges }));
     Anomaly { explain: lines, figure, ..anomaly(name, None, &[], brief(because)) }
 }
@@ -156,7 +162,34 @@ pub(crate) fn txn_steps<'h>(
     show: &dyn Fn(TxnId) -> (Op<'h>, String),
     why: &dyn Fn(TxnId, TxnId, EdgeKinds) -> String,
 ) -> Anomaly {
-    cycle(name, steps, show, why, txn_name)
+    let mut anomaly = cycle(name, steps, show, why, txn_name);
+    if let Some(Figure::Graph(graph)) = &anomaly.figure {
+        let ops: Vec<_> = steps.iter().map(|(txn, _)| show(*txn).0).collect();
+        anomaly.explain.extend(mark_of_cycle(&ops, &graph.edges));
+    }
+    anomaly
+}
+
+/// Marks the transaction that closes a cycle: the last one that misses a write, or else the last of all.
+/// Later readers only reveal the order of the writes.
+fn mark_of_cycle(txns: &[Op<'_>], edges: &[Edge]) -> Option<String> {
+    let misses = |edge: &Edge| edge.kind == EdgeKinds::RW.label();
+    let first = |edge: &Edge| txns[edge.from as usize];
+    let is_in_time = |edge: &&Edge| {
+        [EdgeKinds::PROCESS, EdgeKinds::REALTIME].iter().any(|kind| edge.kind == kind.label())
+    };
+    let of_data = edges.iter().filter(|edge| !is_in_time(edge));
+    let edge =
+        of_data.max_by_key(|edge| (misses(edge), first(edge).is_ok(), first(edge).res_rank()))?;
+    let next = txn_name(txns[edge.to as usize]);
+    let label = if misses(edge) {
+        format!("misses a write of {next}")
+    } else if edge.kind == EdgeKinds::WR.label() {
+        format!("{next} sees its write")
+    } else {
+        format!("writes before {next}")
+    };
+    Some(marks::wrong(first(edge), label))
 }
 
 fn cycle<'h, N: Copy>(
@@ -186,7 +219,7 @@ fn cycle<'h, N: Copy>(
         ),
     };
     let mut anomaly = anomaly(name, None, &ops, brief(because));
-    anomaly.explain.extend(edges.iter().map(|edge| {
+    anomaly.explain = RemarkKind::Reasoning.lines(edges.iter().map(|edge| {
         let (a, b) = (&ids[edge.from as usize], &ids[edge.to as usize]);
         format!("{a} → {b} ({}): {}", edge.kind, edge.words)
     }));
@@ -198,11 +231,49 @@ fn cycle<'h, N: Copy>(
     anomaly
 }
 
-/// The label of a transaction in a figure: `T5: append 1 to key x, read key y as [2 3]`.
-pub(crate) fn summary(txns: &Txns<'_>, txn: TxnId) -> String {
-    let mops = txns.mops(txn).iter().map(|mop| {
+/// The label of a transaction in a figure, with those of its reads and writes that form these
+/// cycles: `T5: append 1 to key x, read key y as [2 3]`.
+fn summary(evidence: &dyn Evidence, txn: TxnId, cycles: &[Vec<CycleStep>]) -> String {
+    const MAX_ACCESSES: usize = 4;
+    let mut accesses = evidence.accesses(txn);
+    let mut needed = vec![false; accesses.len()];
+    for (step, to) in cycles.iter().flat_map(|cycle| with_next(cycle)) {
+        let (first_writes, second_writes) = match step.kind {
+            EdgeKinds::WW => (true, true),
+            EdgeKinds::WR => (true, false),
+            EdgeKinds::PROCESS | EdgeKinds::REALTIME => continue,
+            _ => (false, true),
+        };
+        let (writes, other, other_writes) = if step.from == txn {
+            (first_writes, to, second_writes)
+        } else if to == txn {
+            (second_writes, step.from, first_writes)
+        } else {
+            continue;
+        };
+        let mut others = evidence.accesses(other);
+        others.retain(|other| other.is_write == other_writes && other.may_use(step.key));
+        for (own, is_needed) in accesses.iter().zip(&mut needed) {
+            *is_needed |= own.is_write == writes
+                && own.may_use(step.key)
+                && others.iter().any(|other| own.may_use(other.key));
+        }
+    }
+    // A transaction that only times put on the cycle keeps everything.
+    if needed.contains(&true) {
+        let mut needed = needed.into_iter();
+        accesses.retain(|_| needed.next() == Some(true));
+    }
+    let more = if accesses.len() > MAX_ACCESSES { ", …" } else { "" };
+    let shown: Vec<_> = accesses.into_iter().take(MAX_ACCESSES).map(|access| access.text).collect();
+    brief(format_args!("{}: {}{more}", evidence.name(txn), shown.join(", ")))
+}
+
+/// The reads and writes of a transaction of lists or registers.
+pub(crate) fn accesses(txns: &Txns<'_>, txn: TxnId) -> Vec<Access> {
+    let access = |mop: &Mop| {
         let name = txns.key(mop.key());
-        match *mop {
+        let text = match *mop {
             Mop::Append { value, .. } => format!("append {} to key {name}", txns.value(value)),
             Mop::Write { value, .. } => format!("set key {name} to {}", txns.value(value)),
             Mop::Read { key, value } => format!("read key {name} as {}", txns.value_of(key, value)),
@@ -210,16 +281,10 @@ pub(crate) fn summary(txns: &Txns<'_>, txn: TxnId) -> String {
                 format!("read key {name} as {}", format_list(txns, txns.elements(key, list)))
             }
             Mop::Unread { .. } => format!("read key {name}"),
-        }
-    });
-    label(txns.name(txn), mops)
-}
-
-/// The name of a transaction, followed by the first of its micro-operations.
-pub(crate) fn label(name: TxnName, mops: impl ExactSizeIterator<Item = String>) -> String {
-    const MAX_MOPS: usize = 4;
-    let more = if mops.len() > MAX_MOPS { ", …" } else { "" };
-    brief(format_args!("{name}: {}{more}", mops.take(MAX_MOPS).collect::<Vec<_>>().join(", ")))
+        };
+        Access { key: Some(mop.key()), is_write: mop.written().is_some(), text }
+    };
+    txns.mops(txn).iter().map(access).collect()
 }
 
 /// A list as text, without its beginning if it is long.

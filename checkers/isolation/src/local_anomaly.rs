@@ -1,5 +1,6 @@
 //! [`LocalAnomaly`]: an anomaly of one or two transactions that is not a cycle of dependencies.
 
+use danso_checkers_common::marks;
 use danso_vocab::Anomaly;
 
 use crate::explain::{add_ops, anomaly, format_list};
@@ -136,7 +137,43 @@ impl LocalAnomaly {
         };
         let mut anomaly = anomaly(self.name(), Some(&key), &ops, because);
         add_ops(&mut anomaly, self.witnesses(txns).into_iter().flatten().map(|txn| txns.op(txn)));
+        anomaly.explain.push(self.mark(txns));
         anomaly
+    }
+
+    /// The mark of its wrong transaction.
+    fn mark(&self, txns: &Txns<'_>) -> String {
+        let (mut wrong, mut other) = (self.txn, self.other.unwrap_or(self.txn));
+        // Of two transactions that did the same, the second should have failed.
+        if self.kind == LocalAnomalyKind::LostUpdate
+            && txns.op(wrong).res_rank() < txns.op(other).res_rank()
+        {
+            std::mem::swap(&mut wrong, &mut other);
+        }
+        let (other, value) = (txns.name(other), txns.value_of(self.key, self.value));
+        let label = match self.kind {
+            LocalAnomalyKind::InventedValue => format!("no transaction wrote {value}"),
+            LocalAnomalyKind::AbortedRead => format!("{value} is of {other}, which failed"),
+            LocalAnomalyKind::FutureRead => format!("reads {value} before writing it"),
+            LocalAnomalyKind::IntermediateValue | LocalAnomalyKind::IntermediateList => {
+                format!("sees only a part of {other}")
+            }
+            LocalAnomalyKind::DuplicateElement => format!("has {value} twice"),
+            LocalAnomalyKind::ReorderedAppends => format!("lacks an earlier element of {other}"),
+            LocalAnomalyKind::Internal { expected } => {
+                format!("reads {value} after {}", txns.value_of(self.key, expected))
+            }
+            LocalAnomalyKind::MissedOwnWrite { own } => {
+                format!("misses its own {}", txns.value(own))
+            }
+            LocalAnomalyKind::DirtyUpdate { .. } => format!("builds on {other}, which failed"),
+            LocalAnomalyKind::LostUpdate => format!("misses the write of {other}"),
+            LocalAnomalyKind::LostAppend { missed, .. } => {
+                format!("misses {} of {other}", txns.value(missed))
+            }
+            LocalAnomalyKind::CyclicVersions { .. } => format!("no order of versions fits {value}"),
+        };
+        marks::wrong(txns.op(wrong), label)
     }
 
     /// Further transactions without which the history would not show it.

@@ -21,6 +21,7 @@ mod views;
 
 use danso_checkers_common::known::{Fit, KnownOps};
 use danso_checkers_common::limits::CheckError;
+use danso_checkers_common::marks;
 use danso_checkers_common::spec::Spec;
 use danso_vocab::{Checker, History, Limits, Op, ParamSpec};
 
@@ -91,7 +92,9 @@ fn analyze(
         report.anomaly(local.name, || {
             let txns = [local.txn].into_iter().chain(local.writer);
             let ops: Vec<Op<'_>> = txns.map(|txn| rows.txns[txn].op).collect();
-            anomaly(local.name, Some(&rows.key(local.key).into()), &ops, reads.because(local))
+            let key = rows.key(local.key).into();
+            let anomaly = anomaly(local.name, Some(&key), &ops, reads.because(local));
+            marks::labelled(anomaly, format!("no committed version of row {key} fits"))
         });
     }
     if initial.is_nil() && rows.init.is_none() {

@@ -12,7 +12,10 @@ use std::ops::Range;
 
 use danso_checkers_common::assignment::{self, Assignment, Conflict, Variable};
 use danso_checkers_common::limits::CheckError;
+use danso_checkers_common::marks;
 use danso_checkers_common::minimize::minimize;
+use danso_vocab::codec::mark::Mark;
+use danso_vocab::codec::remark::RemarkKind;
 use danso_vocab::compact::CompactCollect;
 use danso_vocab::words::{counted_as, joined};
 use danso_vocab::{Anomaly, Limits};
@@ -79,7 +82,8 @@ pub(crate) fn analyze(
             txns.name(read.txn)
         );
         report.anomaly("duplicate-element", || {
-            anomaly("duplicate-element", Some(&key), &[txns.op(read.txn)], because)
+            let anomaly = anomaly("duplicate-element", Some(&key), &[txns.op(read.txn)], because);
+            marks::labelled(anomaly, format!("has {value} too often"))
         });
     }
     // Whatever else it found, or could not decide, depends on the writers.
@@ -282,11 +286,13 @@ impl<'s, 'h> WriterSearch<'s, 'h> {
             condition(&cases[0]),
             anomaly.because
         );
-        anomaly.explain.clear();
+        anomaly.explain.retain(|line| Mark::from_line(line).is_some());
         for case in cases.iter().take(MAX_CASES) {
             let Anomaly { name, because, explain, .. } = &case.anomaly;
             anomaly.explain.push(format!("if {} ({name}): {because}", condition(case)));
-            anomaly.explain.extend(explain.iter().map(|line| format!("  {line}")));
+            let lines = RemarkKind::read(explain).into_iter().map(|(line, _)| line);
+            let sentences = lines.filter(|line| Mark::from_line(line).is_none());
+            anomaly.explain.extend(sentences.map(|line| format!("  {line}")));
         }
         if cases.len() > MAX_CASES {
             anomaly.explain.push(format!(
@@ -294,6 +300,7 @@ impl<'s, 'h> WriterSearch<'s, 'h> {
                 counted_as(cases.len() - MAX_CASES, "more case", "more cases")
             ));
         }
+        anomaly.explain = RemarkKind::Reasoning.lines(anomaly.explain);
         let named = cases.iter().flat_map(|case| {
             case.txns
                 .iter()

@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 use std::fmt::Display;
 
 use danso_checkers_common::limits::CheckError;
+use danso_checkers_common::marks;
+use danso_vocab::codec::remark::RemarkKind;
 use danso_vocab::compact::CompactSort;
 use danso_vocab::{Anomaly, Finding, IsolationLevels, LevelStatus, Name};
 
@@ -65,7 +67,7 @@ impl<'r> AnomalyCollector<'r> {
     pub(crate) fn anomaly(&mut self, name: &'static str, make: impl FnOnce() -> Anomaly) {
         let found = self.found.entry(name).or_default();
         *found += 1;
-        let make = || Anomaly { name: reported(name).into(), ..make() };
+        let make = || marks::with_label(Anomaly { name: reported(name).into(), ..make() });
         if *found <= MAX_SHOWN && self.requirement.prohibits(name) {
             self.shown.push(make());
         } else if *found == 1 && self.requirement.is_survey() {
@@ -76,7 +78,7 @@ impl<'r> AnomalyCollector<'r> {
     /// Adds a line to the first anomaly of this name, if one is shown and there is something to add.
     pub(crate) fn add_hint(&mut self, name: &str, hint: impl FnOnce() -> Option<String>) {
         if let Some(anomaly) = self.shown.iter_mut().find(|anomaly| anomaly.name == name) {
-            anomaly.explain.extend(hint());
+            anomaly.explain.extend(RemarkKind::Advice.lines(hint()));
         }
     }
 

@@ -3,6 +3,7 @@
 use danso_checkers_common::known::KnownOps;
 use danso_checkers_common::limits::{CheckError, LimitExceeded};
 use danso_checkers_common::spec::Spec;
+use danso_vocab::codec::remark::RemarkKind;
 use danso_vocab::{Checker, History, Limits, ParamSpec};
 
 use crate::assumptions::Assumptions;
@@ -116,10 +117,12 @@ fn analyze_distinct(
     for local in &contradictions {
         report.anomaly(local.name(), || {
             let mut anomaly = local.explain(txns);
+            let mut lines = Vec::new();
             for reason in evidence.contradiction(local.key) {
                 add_ops(&mut anomaly, reason.witnesses.iter().map(|txn| evidence.op(*txn)));
-                anomaly.explain.push(reason.text);
+                lines.push(reason.text);
             }
+            anomaly.explain.extend(RemarkKind::Reasoning.lines(lines));
             anomaly
         });
     }

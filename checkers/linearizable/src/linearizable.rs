@@ -440,7 +440,9 @@ impl Decider {
             let shown = violated
                 .into_iter()
                 .take(MAX_SHOWN_ANOMALIES)
-                .map(|violation| violation.anomaly)
+                .flat_map(|violation| {
+                    [violation.anomaly].into_iter().chain(violation.earlier.map(|anomaly| *anomaly))
+                })
                 .collect();
             Finding::invalid(name, shown)
         } else if let Some((_, first, reason, _)) = described {

@@ -5,6 +5,7 @@ mod figure;
 pub(crate) mod picture;
 
 use danso_checkers_common::brief::brief;
+use danso_vocab::codec::remark::RemarkKind;
 use danso_vocab::codec::saga_row::{RowResult, SagaRow};
 use danso_vocab::compact::CompactSort;
 use danso_vocab::figure::Graph;
@@ -80,10 +81,11 @@ impl Case<'_> {
             Mark::Missing(gap) => evidence.caveat(self, Some(gap)),
             _ => None,
         });
+        let mut explain = RemarkKind::Fact.lines(explain);
         // The rows do not show which order the journals prove.
-        explain.extend(
-            self.journal.and(graph.as_ref()).into_iter().flat_map(|it| graph_lines(&picture, it)),
-        );
+        if let Some(graph) = self.journal.and(graph.as_ref()) {
+            explain.extend(RemarkKind::Reasoning.lines(graph_lines(&picture, graph)));
+        }
         let (key, figure) = (Some((*self.saga.id).into()), graph.map(Figure::Graph));
         Anomaly { name: name.into(), key, ops, because, explain, figure }
     }

@@ -19,6 +19,7 @@ use std::time::Duration;
 use danso_checkers::late::{MISSING, STATES};
 use danso_record::stat::ONLY_INITIAL_STATE;
 use danso_reports::inert_line;
+use danso_vocab::codec::remark::RemarkKind;
 use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Name, Op, Verdict};
 
 use self::object::{Object, Orders};
@@ -223,7 +224,8 @@ impl Convergence {
             |it| vec![it],
         );
         let shown: Vec<_> = reads.iter().chain(&writes).collect();
-        let (ops, explain) = shown.into_iter().map(|op| (op.id(), line(op))).unzip();
+        let ops = shown.iter().map(|op| op.id()).collect();
+        let explain = RemarkKind::Reasoning.lines(shown.into_iter().map(line));
         Anomaly { name: WRONG_FINAL_STATE.into(), key, ops, because, explain, figure: None }
     }
 }
@@ -240,7 +242,8 @@ fn divergence(reads: [Op<'_>; 2]) -> Anomaly {
         key,
         ops: reads.map(Op::id).into(),
         because: format!("the final reads{of_key} differ: {one} and {other}"),
-        explain: reads.map(|op| inert_line(&op.to_string(), MAX_CHARS)).into(),
+        explain: RemarkKind::Reasoning
+            .lines(reads.map(|op| inert_line(&op.to_string(), MAX_CHARS))),
         figure: None,
     }
 }

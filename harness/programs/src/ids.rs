@@ -18,6 +18,7 @@ use std::time::{Duration, Instant};
 
 use danso_checkers::linearizable::ANOMALIES;
 use danso_checkers::shrink::{Restricted, restrict, shrink_any};
+use danso_vocab::codec::remark::RemarkKind;
 use danso_vocab::compact::{CompactCollect, btree_set};
 use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, Progress, Status, Verdict};
 
@@ -204,8 +205,9 @@ fn solve(decision: &Decision<'_>, part: &mut Part<'_>) -> Result<(), Failure> {
         Some(Solved::Void(step, seen)) => decision.undecided(history, &Doubt::Void(step, seen)),
         Some(Solved::Refuted { op, closest, by_summary }) => {
             let mut anomaly = anomaly(decision, history, op, closest.as_ref())?;
-            anomaly.explain.push(explain::unknown_outcomes(history, op, part.unknown));
-            anomaly.explain.extend(closest.is_none().then(|| explain::not_replayed(by_summary)));
+            let mut facts = vec![explain::unknown_outcomes(history, op, part.unknown)];
+            facts.extend(closest.is_none().then(|| explain::not_replayed(by_summary)));
+            anomaly.explain.extend(RemarkKind::Fact.lines(facts));
             Finding::invalid(NAME, vec![anomaly])
         }
     };

@@ -2,7 +2,7 @@
 //!
 //! Programs construct these types, so they cannot get fields, and their `explain` is a list of lines.
 //! `results.json` has the rest in its field `judgement`, with the kind of each line. Only the lines of
-//! checkers and of earlier releases are recognized by their form.
+//! users' checkers and of earlier releases are recognized by their wording.
 //!
 //! Checkers, Rust tests and `results.json` use these conversions, and no other module parses `explain`.
 //! For the run of an earlier release, `complete` of `danso_judge` adds what its results lack.

@@ -12,6 +12,7 @@ pub mod mark;
 pub(crate) mod number;
 pub mod plan;
 pub(crate) mod quota;
+pub mod remark;
 pub mod results;
 pub mod saga_row;
 #[doc(hidden)]

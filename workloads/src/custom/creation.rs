@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use danso_checkers::shrink::restrict;
+use danso_vocab::codec::remark::RemarkKind;
 use danso_vocab::event::note;
 use danso_vocab::{
     Anomaly, Checker, Event, Finding, History, HistoryBuilder, IsolationLevels, Limits, Op, Value,
@@ -85,9 +86,9 @@ impl Creation {
             key: Some(key.clone()),
             ops: vec![second, first],
             because: format!("{op} returned the id {} twice ({first} and {second})", short(key)),
-            explain: vec![format!(
+            explain: RemarkKind::Fact.lines([format!(
                 "the system may have lost the first object; `creates` declares that each {op} returns a new id"
-            )],
+            )]),
             figure: None,
         }
     }

@@ -138,7 +138,7 @@ pub const REPLICAS: &[Claim] = &[
         holds: |s| state(&s.shown(0)).is_nil() && s.shown(1).is_ok(),
     },
     Claim {
-        words: "{name} ended with the value{of} of {held}, but {w} began {time} after that had ended and was acknowledged",
+        words: "the last read{of} at {name} ({read}) shows {held}, but {w} began {time} after that had ended and was acknowledged",
         holds: |s| {
             let (read, newest, held) = (s.shown(0), s.shown(1), s.shown(2));
             newest.is_ok() && precedes(&held, &newest) && target(&held) == state(&read).to_string()

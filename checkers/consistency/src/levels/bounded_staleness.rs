@@ -10,6 +10,7 @@ use std::borrow::Cow;
 use std::time::Duration;
 
 use danso_eventual::{Object, eventual};
+use danso_vocab::codec::mark::Mark;
 use danso_vocab::time::human;
 use danso_vocab::{
     Anomaly, Call, Checker, Event, History, HistoryBuilder, Limits, OpId, Outcome, Process,
@@ -51,11 +52,17 @@ fn decide(analysis: &Analysis<'_>) -> Decision {
         let (earlier, ids) = with_earlier_reads(history, delay)?;
         let finding = analysis.object.model.check(&earlier, &limits);
         let name = |id: &OpId| earlier.op(*id).map_or(*id, |op| ids[op.row()]);
+        let renamed = |mark: Mark| mark.kind.line(name(&mark.op), mark.label);
         let first = finding.anomalies.into_iter().next();
         let anomaly = first.map(|first| Anomaly {
             ops: first.ops.iter().map(name).collect(),
-            // They name operations of the other history.
-            explain: Vec::new(),
+            // The other lines name operations of the other history.
+            explain: first
+                .explain
+                .iter()
+                .filter_map(|line| Mark::from_line(line))
+                .map(renamed)
+                .collect(),
             figure: None,
             because: format!("even if reads may be as old as the history: {}", first.name),
             ..first

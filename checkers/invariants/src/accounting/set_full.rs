@@ -25,6 +25,7 @@ use danso_checkers_common::late::MISSING;
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::marks;
 use danso_checkers_common::objects::{Object, describe, time_phrase};
+use danso_vocab::codec::remark::RemarkKind;
 use danso_vocab::compact::CompactSort;
 use danso_vocab::time::human;
 use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, Time, UnknownCause, Value};
@@ -330,7 +331,9 @@ impl<'h> SetAudit<'_, 'h> {
             let ops = [Some(absent), add, last].into_iter().flatten();
             let anomaly = self.object.anomaly(ops, because);
             let marks = add.into_iter().flat_map(|add| loss_marks(self.object, add, absent));
-            Anomaly { explain: shown.into_iter().chain(marks).collect(), ..anomaly }
+            let mut explain = RemarkKind::Reasoning.lines(shown);
+            explain.extend(marks);
+            Anomaly { explain, ..anomaly }
         });
     }
 

@@ -10,6 +10,7 @@ use danso_checkers_common::finding::{FindingBuilder, anomaly};
 use danso_checkers_common::known::Fit;
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::objects::{describe, of_key};
+use danso_vocab::codec::remark::RemarkKind;
 use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::time::human;
 use danso_vocab::{Anomaly, History, Limits, NodeId, Op, Status, Time, Value};
@@ -128,6 +129,7 @@ impl<'h> Life<'h> {
         if renewed.inv_rank() > op.res_rank() {
             explain.insert(0, "a lease that has ended cannot be renewed".to_owned());
         }
+        let explain = RemarkKind::Fact.lines(explain);
         Anomaly { explain, ..anomaly(key, [op].into_iter().chain(ops), because) }
     }
 }

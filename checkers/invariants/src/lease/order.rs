@@ -10,6 +10,7 @@ use std::ops::Range;
 use danso_checkers_common::brief::brief;
 use danso_checkers_common::finding::anomaly;
 use danso_checkers_common::limits::{CheckError, poll_stop};
+use danso_checkers_common::marks;
 use danso_checkers_common::objects::of_key;
 use danso_vocab::compact::btree_set;
 use danso_vocab::words::joined;
@@ -287,7 +288,7 @@ impl<'h> Order<'h> {
         let mut seen = FxHashSet::default();
         let ops = points.iter().map(|at| self.points[*at].op).filter(|op| seen.insert(op.id()));
         let key = self.points[wrong].op.key().map(|key| key.into_owned());
-        Anomaly { name: "non-linearizable".into(), ..anomaly(key, ops, because) }
+        marks::with_label(Anomaly { name: "non-linearizable".into(), ..anomaly(key, ops, because) })
     }
 }
 

@@ -22,6 +22,7 @@ use danso_checkers_common::known::{Fit, KnownOps};
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::marks;
 use danso_checkers_common::objects::{Object, describe, judge_each};
+use danso_vocab::codec::remark::RemarkKind;
 use danso_vocab::compact::CompactSort;
 use danso_vocab::words::counted_as;
 use danso_vocab::{
@@ -252,7 +253,7 @@ impl<'h> LockHolds<'_, 'h> {
     }
 
     fn anomaly(&self, ops: &[Op<'h>], because: String) -> Anomaly {
-        let explain = ops.iter().map(|op| self.interval(*op)).collect();
+        let explain = RemarkKind::Reasoning.lines(ops.iter().map(|op| self.interval(*op)));
         Anomaly { explain, ..self.object.anomaly(ops.iter().copied(), because) }
     }
 

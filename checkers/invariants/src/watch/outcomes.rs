@@ -10,7 +10,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use danso_checkers_common::finding::anomaly;
 use danso_checkers_common::limits::{CheckError, check_time};
+use danso_checkers_common::marks;
 use danso_checkers_common::objects::describe;
+use danso_vocab::codec::remark::RemarkKind;
 use danso_vocab::compact::CompactCollect;
 use danso_vocab::words::joined;
 use danso_vocab::{Anomaly, Limits, Op, Value};
@@ -324,8 +326,9 @@ impl<'a> Outcomes<'a> {
         let explain = (!others.is_empty()).then(|| format!("in addition, {others}"));
         let mut seen = FxHashSet::default();
         ops.retain(|op| seen.insert(op.id()));
-        let explain = explain.into_iter().collect();
-        Anomaly { name: name.into(), explain, ..anomaly(Some(key.into()), ops, because) }
+        let explain = RemarkKind::Reasoning.lines(explain);
+        let anomaly = anomaly(Some(key.into()), ops, because);
+        marks::with_label(Anomaly { name: name.into(), explain, ..anomaly })
     }
 }
 

@@ -11,6 +11,7 @@ use danso_checkers_common::brief::brief;
 use danso_checkers_common::finding::{FindingBuilder, anomaly};
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::objects::describe;
+use danso_vocab::codec::remark::RemarkKind;
 use danso_vocab::compact::CompactCollect;
 use danso_vocab::{Anomaly, Limits, Op, Process, Status, Value};
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -390,7 +391,7 @@ impl<'a> Stream<'a> {
                     describe(*by)
                 )
             });
-            let explain = explain.into_iter().collect();
+            let explain = RemarkKind::Reasoning.lines(explain);
             Anomaly { explain, ..self.anomaly(Some(&change.key), &ops, &what) }
         });
     }

@@ -1,11 +1,12 @@
 //! Why one transaction depends on another, and how two reads contradict each other.
 
 use danso_checkers_common::brief::brief;
+use danso_checkers_common::marks;
 use danso_vocab::{Anomaly, Op};
 
 use super::AppendOrder;
-use crate::cases::{CycleStep, Evidence, Justification};
-use crate::explain::{add_ops, anomaly, format_list, summary, txn_steps};
+use crate::cases::{Access, CycleStep, Evidence, Justification};
+use crate::explain::{accesses, add_ops, anomaly, format_list, txn_steps};
 use crate::graph::EdgeKinds;
 use crate::ids::{KeyId, Position, TxnId, TxnName, ValueId};
 use crate::txns::Mop;
@@ -15,8 +16,8 @@ impl Evidence for AppendOrder<'_, '_> {
         self.txns.op(txn)
     }
 
-    fn summary(&self, txn: TxnId) -> String {
-        summary(self.txns, txn)
+    fn accesses(&self, txn: TxnId) -> Vec<Access> {
+        accesses(self.txns, txn)
     }
 
     fn key(&self, key: KeyId) -> String {
@@ -224,6 +225,9 @@ impl<'h> AppendOrder<'_, 'h> {
             txns.value(two)
         );
         let mut anomaly = anomaly("incompatible-order", Some(&k), &[op, other], why);
+        let (own, theirs) = (txns.value(one), txns.value(two));
+        let label = format_args!("has {own} where {} has {theirs}", TxnName::from(other));
+        anomaly.explain.push(marks::wrong(op, label));
         add_ops(&mut anomaly, self.appenders([&one, &two]));
         // If both reads show both elements, their appends form a cycle.
         let (by_one, by_two) = (self.writer(one), self.writer(two));

@@ -3,7 +3,7 @@
 use danso_vocab::Op;
 
 use super::reads::{Observation, ReadAnomaly, RowRead, RowReads, SeenVersion};
-use crate::cases::{CycleStep, Evidence, Justification};
+use crate::cases::{Access, CycleStep, Evidence, Justification};
 use crate::graph::EdgeKinds;
 use crate::ids::{KeyId, TxnId, TxnName};
 
@@ -113,8 +113,8 @@ impl Evidence for RowEvidence<'_> {
         self.reads.rows.txns[txn].op
     }
 
-    fn summary(&self, txn: TxnId) -> String {
-        self.reads.rows.summary(txn)
+    fn accesses(&self, txn: TxnId) -> Vec<Access> {
+        self.reads.rows.accesses(txn)
     }
 
     fn key(&self, key: KeyId) -> String {

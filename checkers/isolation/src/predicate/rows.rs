@@ -19,7 +19,7 @@ use danso_vocab::{History, Op, Status, Value};
 use index_vec::{Idx, IndexVec};
 use rustc_hash::FxHashMap;
 
-use crate::explain::label;
+use crate::cases::Access;
 use crate::ids::{KeyId, TxnId, TxnName, ValueId, indices};
 use crate::initial::InitialValues;
 
@@ -256,10 +256,9 @@ impl<'h> RowTxns<'h> {
         value.is_some() && satisfies(self.predicate(predicate), self.shown(value)) == Some(true)
     }
 
-    /// The label of a transaction in a figure.
-    pub(super) fn summary(&self, txn: TxnId) -> String {
-        let RowTxn { op, steps } = &self.txns[txn];
-        let mops = steps.iter().map(|step| match step {
+    /// The reads and writes of a transaction.
+    pub(super) fn accesses(&self, txn: TxnId) -> Vec<Access> {
+        let text = |step: &RowMop| match step {
             RowMop::Write { key, value: None } => format!("delete row {}", self.key(*key)),
             RowMop::Write { key, value } => {
                 format!("set row {} to {}", self.key(*key), self.shown(*value))
@@ -274,7 +273,14 @@ impl<'h> RowTxns<'h> {
                     found.len()
                 )
             }
-        });
-        label((*op).into(), mops)
+        };
+        let access = |step: &RowMop| {
+            let key = match step {
+                RowMop::Write { key, .. } | RowMop::Read { key, .. } => Some(*key),
+                RowMop::Search { .. } => None,
+            };
+            Access { key, is_write: matches!(step, RowMop::Write { .. }), text: text(step) }
+        };
+        self.txns[txn].steps.iter().map(access).collect()
     }
 }

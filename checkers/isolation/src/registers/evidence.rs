@@ -8,8 +8,8 @@ use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::given::{self, OrderedPair};
 use super::{Assumptions, Mop, RegisterVersions};
-use crate::cases::{CycleStep, Evidence, Justification};
-use crate::explain::summary;
+use crate::cases::{Access, CycleStep, Evidence, Justification};
+use crate::explain::accesses;
 use crate::graph::EdgeKinds;
 use crate::ids::{KeyId, TxnId, ValueId, VersionId};
 
@@ -172,8 +172,8 @@ impl Evidence for RegisterEvidence<'_> {
         self.registers.txns.op(txn)
     }
 
-    fn summary(&self, txn: TxnId) -> String {
-        summary(self.registers.txns, txn)
+    fn accesses(&self, txn: TxnId) -> Vec<Access> {
+        accesses(self.registers.txns, txn)
     }
 
     fn key(&self, key: KeyId) -> String {

@@ -121,7 +121,13 @@ fn explanations_label_transactions_and_keys() {
     let read = "T2 read key 5 as [], so it precedes T0, which appended 7 to key 5";
     let time = "T0 completed before T2 was invoked";
     assert_eq!(stale.because, format!("T2 and T0 must each precede the other: {read}; {time}"));
-    assert_eq!(stale.explain, [format!("T2 → T0 (rw): {read}"), format!("T0 → T2 (rt): {time}")]);
+    let lines = [
+        &format!("T2 → T0 (rw): {read}"),
+        &format!("T0 → T2 (rt): {time}"),
+        "the lines above are: reasoning",
+        "mark: wrong | op: 2 | label: misses a write of T0",
+    ];
+    assert_eq!(stale.explain, lines);
     let Some(Figure::Graph(graph)) = stale.figure else { panic!("no graph") };
     let labels: Vec<_> = graph.vertices.iter().map(|v| (v.words.as_str(), v.op)).collect();
     let wanted = [("T2: read key 5 as []", 2), ("T0: append 7 to key 5", 0)];
@@ -177,4 +183,17 @@ fn each_order_of_versions_is_a_case() {
     let proof = checker.txn_certifier().unwrap().prove(&history, &Limits::default());
     let Ok(TxnProof::Cycles(cycles)) = proof else { panic!("{proof:?}") };
     assert_eq!((cycles.len(), anomaly.ops.len()), (cases_of(anomaly), 4));
+}
+
+#[test]
+fn a_cycle_has_only_the_reads_and_writes_that_form_it() {
+    let txns = [
+        "[[:r 1 []] [:append 2 5] [:r 5 []] [:append 5 7]]",
+        "[[:append 3 1] [:r 1 []] [:r 5 []] [:append 4 2]]",
+    ];
+    let history = script(&txns.map(|txn| ("ok", txn)));
+    let mut finding = checker(Some(true), &[]).check(&history, &Limits::default());
+    let Some(Figure::Graph(graph)) = finding.anomalies.remove(0).figure else { panic!("no graph") };
+    let labels: Vec<_> = graph.vertices.iter().map(|vertex| vertex.words.as_str()).collect();
+    assert_eq!(labels, ["T2: read key 5 as []", "T0: append 7 to key 5"]);
 }

@@ -421,7 +421,7 @@ impl ObjectChecker<'_> {
             let is_missed_write =
                 |it: &Violation| it.is_stale_read() || it.anomaly.name == "lost-write";
             return Some(match others.find(is_missed_write) {
-                Some(other) => other.since(first),
+                Some(other) => other.since(first, object.history),
                 None => first,
             });
         }

@@ -41,9 +41,10 @@ use danso_checkers_common::index::Row;
 use danso_checkers_common::marks;
 use danso_checkers_common::minimize::minimize;
 use danso_vocab::codec::mark::{Mark, MarkKind};
+use danso_vocab::codec::remark::RemarkKind;
 use danso_vocab::compact::CompactSort;
 use danso_vocab::words::joined;
-use danso_vocab::{Anomaly, History, Op, RegisterAccess, Ret, Status, Value};
+use danso_vocab::{Anomaly, History, Op, OpId, RegisterAccess, Ret, Status, Value};
 use expected::Expected;
 
 use super::object::erased::ErasedModel;
@@ -118,26 +119,35 @@ pub(super) struct Violation {
     pub(super) anomaly: Anomaly,
     /// The rank of the response that made it impossible.
     pub(super) at: u32,
+    /// Another case, if that was the first on its object.
+    pub(super) earlier: Option<Box<Anomaly>>,
 }
 
 impl Violation {
+    fn new(anomaly: Anomaly, at: u32) -> Violation {
+        Violation { anomaly: marks::with_label(anomaly), at, earlier: None }
+    }
+
     pub(super) fn is_stale_read(&self) -> bool {
         self.anomaly.name == "stale-read"
     }
 
-    /// This one with the time and the marks of an earlier violation on its object.
-    pub(super) fn since(mut self, first: Violation) -> Violation {
-        let lines = &mut self.anomaly.explain;
-        let own: Vec<_> = lines.iter().filter_map(|line| Mark::from_line(line)).collect();
-        lines.retain(|line| Mark::from_line(line).is_none());
-        lines.extend(
-            first.anomaly.explain.into_iter().filter(|line| Mark::from_line(line).is_some()),
-        );
-        if self.anomaly.ops != first.anomaly.ops {
-            let wrong = own.into_iter().filter(|mark| mark.kind == MarkKind::Wrong);
-            lines.extend(wrong.map(|mark| MarkKind::Related.line(mark.op, mark.label)));
+    /// This one with the time of the first violation on its object. If both reads have the same argument and result,
+    /// they are one case, which begins at the marks of the first. Otherwise that is a case of its own.
+    pub(super) fn since(mut self, first: Violation, history: &History) -> Violation {
+        let [read, first_read] = [&self, &first].map(|it| it.anomaly.ops.first().copied());
+        let result = |read: Option<OpId>| history.op(read?).map(|op| (op.arg(), op.ret()));
+        if result(read) != result(first_read) {
+            self.earlier = Some(Box::new(first.anomaly));
+        } else if read != first_read {
+            let lines = &mut self.anomaly.explain;
+            let own = Vec::from_iter(lines.extract_if(.., |line| Mark::from_line(line).is_some()));
+            let Anomaly { explain, ops, .. } = first.anomaly;
+            lines.extend(explain.into_iter().filter(|line| Mark::from_line(line).is_some()));
+            lines.extend(ops.get(1).map(|missed| MarkKind::Related.line(*missed, "")));
+            let is_wrong = |mark: Mark| mark.kind == MarkKind::Wrong;
             lines
-                .extend(first.anomaly.ops.get(1).map(|missed| MarkKind::Related.line(*missed, "")));
+                .extend(own.into_iter().filter(|line| Mark::from_line(line).is_some_and(is_wrong)));
         }
         Violation { at: first.at, ..self }
     }
@@ -186,7 +196,7 @@ pub(super) fn explain(prober: &mut Prober<'_>, guess: Option<Item>) -> Option<Vi
     if is_opaque {
         match counterexample::anomaly(prober, &prefix, stuck, NON_LINEARIZABLE) {
             Err(Failure::NoPath) => {}
-            found => return found.ok().map(|anomaly| Violation { anomaly, at }),
+            found => return found.ok().map(|anomaly| Violation::new(anomaly, at)),
         }
     }
     let mut core = minimal(prober, prefix.clone(), stuck.row, &[]);
@@ -216,7 +226,7 @@ pub(super) fn explain(prober: &mut Prober<'_>, guess: Option<Item>) -> Option<Vi
     if is_general && !is_opaque && !whole.chosen && core.len() > counterexample::MAX_OPS {
         match counterexample::anomaly(prober, &prefix, stuck, pattern.name) {
             Err(Failure::NoPath) => {}
-            found => return found.ok().map(|anomaly| Violation { anomaly, at }),
+            found => return found.ok().map(|anomaly| Violation::new(anomaly, at)),
         }
     }
     let blamed = core.iter().find(|item| item.row == pattern.rows[0]).copied().unwrap_or(stuck);
@@ -224,12 +234,15 @@ pub(super) fn explain(prober: &mut Prober<'_>, guess: Option<Item>) -> Option<Vi
     let mut expected = is_general.then(|| expectation(prober, &orders, &blamed)).flatten();
     // The sentences of models with patterns stay short.
     if kinds::has_patterns(whole.model) {
-        pattern.hint = pattern.hint.or(expected.take());
+        if pattern.hint.is_none() {
+            pattern.explain.extend(RemarkKind::Fact.lines(expected));
+        }
+        expected = None;
     }
     let expected = expected.map_or_else(String::new, |expected| format!("; {expected}"));
     let because = || unexplained(object, &core, &blamed, states) + &expected;
     let anomaly = anomaly(object, &orders, &core, pattern, because);
-    Some(Violation { anomaly, at })
+    Some(Violation::new(anomaly, at))
 }
 
 /// What the model expects of an operation at the end of the longest order that it ends.
@@ -295,7 +308,7 @@ pub(super) fn explain_overwritten(object: &Object<'_>, found: &Overwritten) -> V
     let rows = [read, by].into_iter().chain(source).map(|item| item.row).collect();
     let pattern = Pattern::new(NON_LINEARIZABLE, rows, None);
     let anomaly = anomaly(object, &Orders::default(), &[], pattern, because);
-    Violation { anomaly, at: object.op(read).res_rank() }
+    Violation::new(anomaly, object.op(read).res_rank())
 }
 
 /// A known anomaly that `stuck` completes, unless the operations that show it are linearizable.
@@ -343,7 +356,7 @@ fn shown(prober: &mut Prober<'_>, stuck: &Item, mut pattern: Pattern) -> Option<
     };
     let because = || unexplained(object, &core, stuck, None);
     let anomaly = anomaly(object, &orders, &core, pattern, because);
-    Some(Violation { anomaly, at: object.op(stuck).res_rank() })
+    Some(Violation::new(anomaly, object.op(stuck).res_rank()))
 }
 
 /// As few of these items as possible that are refuted as well, with the row `keep`. The rows
@@ -406,15 +419,16 @@ fn anomaly(
     let others = core.iter().rev().map(|item| item.row);
     rows.extend(others.filter(|row| listed.binary_search(row).is_err()));
     let mut explain = pattern.explain;
-    explain.extend(orders.lines());
-    explain.extend(pattern.hint);
+    explain.extend(RemarkKind::Reasoning.lines(orders.lines()));
+    explain.extend(RemarkKind::Advice.lines(pattern.hint));
     if let Some(label) = pattern.label {
         let wrong = rows[0].op(object.history);
         explain.push(marks::wrong(wrong, label));
         explain.extend(last_right(object, wrong).map(|item| marks::right(object.op(item), "")));
     }
     if rows.len() > MAX_LISTED_OPS {
-        explain.push(format!("only {MAX_LISTED_OPS} of {} operations are listed", rows.len()));
+        let limit = format!("only {MAX_LISTED_OPS} of {} operations are listed", rows.len());
+        explain.extend(RemarkKind::Fact.lines([limit]));
         rows.truncate(MAX_LISTED_OPS);
     }
     Anomaly {

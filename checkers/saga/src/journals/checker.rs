@@ -3,6 +3,7 @@
 use danso_checkers_common::finding::anomaly;
 use danso_checkers_common::index::Row;
 use danso_checkers_common::known::{Fit, KnownOps};
+use danso_checkers_common::marks;
 use danso_checkers_common::spec::{Spec, whole};
 use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, ParamSpec, UnknownCause};
 
@@ -139,5 +140,6 @@ fn journal_rewritten(history: &History, found: &(String, usize, Row, Row)) -> An
     let because = format!(
         "the journal of {service} must only grow, but {one} and {other} disagree about position {at}"
     );
-    anomaly(Some(service.as_str().into()), ops, because)
+    let explain = vec![marks::wrong(ops[1], "differs from the other read of the journal")];
+    Anomaly { explain, ..anomaly(Some(service.as_str().into()), ops, because) }
 }

@@ -1,6 +1,7 @@
 //! Idempotency keys that were used for more than one effect.
 
 use danso_checkers_common::finding::anomaly;
+use danso_checkers_common::marks;
 use danso_vocab::{History, Value};
 use rustc_hash::FxHashMap;
 
@@ -41,7 +42,11 @@ pub(super) fn reused_keys(
                 saga(at)
             );
             let ops = [first, at].map(|at| effects.row[at].op(history));
-            anomaly(Some(key.clone()), ops, because)
+            let mut anomaly = anomaly(Some(key.clone()), ops, because);
+            anomaly
+                .explain
+                .push(marks::wrong(ops[1], "has a second effect of the idempotency key"));
+            anomaly
         });
     }
 }

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use danso_checkers_common::brief::brief;
+use danso_vocab::codec::remark::RemarkKind;
 use danso_vocab::compact::CompactCollect;
 use danso_vocab::{Anomaly, OpId, Value};
 
@@ -182,7 +183,7 @@ impl<'a> Balance<'a> {
             key: (!object.is_empty()).then(|| object.into()),
             ops: self.states.iter().map(|(_, op)| *op).collect(),
             because: format!("{}{} is not conserved: {what}", self.quantity.name, of(object)),
-            explain: self.states.iter().map(|(state, _)| state.to_string()).collect(),
+            explain: RemarkKind::Fact.lines(self.states.iter().map(|(state, _)| state.to_string())),
             figure: None,
         });
     }

@@ -69,6 +69,7 @@ fn every_anomaly_that_a_run_can_expect_has_an_entry() {
 fn every_example_shows_its_anomaly() {
     let dir = tempfile::tempdir().unwrap();
     let mut described = BTreeSet::new();
+    let mut unlabelled = Vec::new();
     for entry in entries() {
         let Some(command) = entry.example().command else {
             described.insert(entry.name);
@@ -79,8 +80,15 @@ fn every_example_shows_its_anomaly() {
         }
         println!("{command}");
         let ran = shell(dir.path(), &(command.replace("| danso", "| $DANSO") + " --json"));
-        assert_reported(&entry, &serde_json::from_str(&ran.exits(1).out).unwrap());
+        let results: Value = serde_json::from_str(&ran.exits(1).out).unwrap();
+        assert_reported(&entry, &results);
+        let explanations = results["explanations"].as_array().unwrap();
+        let steps = explanations.iter().flat_map(|it| it["steps"].as_array().unwrap());
+        if steps.filter(|step| step["wrong"] == true).any(|step| step["label"] == "") {
+            unlabelled.push(entry.name);
+        }
     }
+    assert_eq!(unlabelled, [""; 0]);
     // The module `convergence` has the run of the second one, and `races` those of the last two.
     let tested = RUNS.iter().map(|(name, _)| *name).chain([
         "dirty-read",

@@ -104,9 +104,24 @@ fn a_fault_after_the_first_wrong_read_is_not_named() {
     let mut register = Script::default();
     register.update(10, "write", 1).update(20, "write", 2).read(30, 1).read(35, 2);
     register.fault((40, 70), "partition", true).read(60, 1).read(80, 2);
-    assert_eq!(register.summary("register"), "before any fault; 30: 1 is older than 2");
-    let notes = register.explained("register").1.remove(0).notes;
-    assert_eq!(notes[0], "The reason describes a later case, #9, whose cause may differ.");
+    assert_eq!(register.summary("register"), "before any fault; 30: 2 had replaced 1");
+    let explanation = register.explained("register").1.remove(0);
+    let last = explanation.steps.iter().rfind(|step| step.wrong).unwrap();
+    assert_eq!((last.op, &*last.label), (Some(9), "again: 2 had replaced 1"));
+    assert!(explanation.because.contains("(#9)"), "{}", explanation.because);
+}
+
+#[test]
+fn the_reason_is_about_the_case_of_the_rows() {
+    let mut register = Script::default();
+    register.update(10, "write", 1).update(20, "write", 2).read(30, 1).read(35, 2);
+    register.fault((50, 950), "partition", true);
+    register.update(60, "write", 3).read(900, 2).read(910, 3);
+    let explanation = register.explained("register").1.remove(0);
+    assert_eq!((&*explanation.timing, explanation.count), ("before any fault", 2));
+    let wrong = explanation.steps.iter().filter(|step| step.wrong);
+    assert_eq!(Vec::from_iter(wrong.map(|step| step.op)), [Some(4)]);
+    assert!(explanation.because.contains("(#4) returned 1"), "{}", explanation.because);
 }
 
 #[test]

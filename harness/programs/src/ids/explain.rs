@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt::Display;
 
 use danso_checkers::linearizable::{ANY_VALUE, difference};
+use danso_vocab::codec::remark::RemarkKind;
 use danso_vocab::compact::{CompactCollect, btree_set};
 use danso_vocab::{Anomaly, Finding, History, Op, Status, Value, Verdict};
 
@@ -80,15 +81,18 @@ pub(super) fn anomaly(op: Op<'_>, closest: Option<&Closest<'_>>) -> Anomaly {
             anomaly.ops.push(earlier.id());
         }
     }
-    anomaly.explain.push(format!("the closest order leaves the state {}", brief(state)));
+    let state = format!("the closest order leaves the state {}", brief(state));
+    anomaly.explain.extend(RemarkKind::Fact.lines([state]));
     let assumed: Vec<String> =
         before.iter().filter(|it| !it.is_ok()).map(|it| named(*it)).collect();
     if !assumed.is_empty() {
-        anomaly.explain.push(format!("it assumes that {} took effect", listed(&assumed, ", ")));
+        let assumption = format!("it assumes that {} took effect", listed(&assumed, ", "));
+        anomaly.explain.extend(RemarkKind::Reasoning.lines([assumption]));
     }
     if !invented.is_empty() {
         let values = listed(&Vec::from_iter(invented.iter().map(brief)), ", ");
-        anomaly.explain.push(format!("danso chose {values} for what no client received"));
+        let choice = format!("danso chose {values} for what no client received");
+        anomaly.explain.extend(RemarkKind::Fact.lines([choice]));
     }
     anomaly
 }

@@ -2,6 +2,7 @@
 
 use danso_vocab::codec::call_row::CallRow;
 use danso_vocab::codec::mark::Mark;
+use danso_vocab::codec::remark::RemarkKind;
 use danso_vocab::codec::saga_row::SagaRow;
 use danso_vocab::stored::FieldRow;
 use serde::{Deserialize, Serialize};
@@ -73,33 +74,37 @@ impl LineKind {
 }
 
 /// The evidence in lines whose kinds were not stored. Each displays as its line again.
+///
+/// The kind of a sentence is guessed unless its checker states it, as the built-in ones do.
 pub(super) fn recognize(anomaly: &danso_vocab::Anomaly) -> Vec<Evidence> {
-    let evidence = |line: &String| {
+    let evidence = |(line, stated): (&str, Option<RemarkKind>)| {
         let begins_with = |starts: [&str; 2]| starts.iter().any(|start| line.starts_with(start));
-        let words = without_quoted_values(line);
+        let of_sentence = match stated {
+            Some(RemarkKind::Reasoning) => LineKind::Reasoning,
+            Some(RemarkKind::Advice) => LineKind::Advice,
+            Some(_) => LineKind::Text,
+            None => guess_kind(&without_quoted_values(line), anomaly),
+        };
+        let of_checker =
+            [LineKind::Saga, LineKind::Call, LineKind::Field, LineKind::Mark, of_sentence];
         let kinds: &[LineKind] = match &*anomaly.name {
+            _ if stated.is_some() => &of_checker,
             _ if begins_with(LOSS_LINES) => &[LineKind::Loss],
             CRASHED | NOT_RECOVERED => &[LineKind::NodeOutput],
             CHECK_VIOLATED | NO_RECOVERY => &[LineKind::CheckOutput, LineKind::Call],
             _ if begins_with(FAULT_LINES) => &[LineKind::Fault],
-            _ => &[
-                LineKind::Saga,
-                LineKind::Call,
-                LineKind::Field,
-                LineKind::Mark,
-                kind_of_sentence(&words, anomaly),
-            ],
+            _ => &of_checker,
         };
         let mut readings = kinds.iter().filter_map(|kind| kind.parse(line));
         readings
-            .find(|evidence| evidence.to_string() == *line)
-            .unwrap_or_else(|| Evidence::Text(line.clone()))
+            .find(|evidence| evidence.to_string() == line)
+            .unwrap_or_else(|| Evidence::Text(line.to_owned()))
     };
-    anomaly.explain.iter().map(evidence).collect()
+    RemarkKind::read(&anomaly.explain).into_iter().map(evidence).collect()
 }
 
 /// Advice names a flag. Reasoning names an operation, as in `#12`, or has the arrow of an edge.
-fn kind_of_sentence(sentence: &str, anomaly: &danso_vocab::Anomaly) -> LineKind {
+fn guess_kind(sentence: &str, anomaly: &danso_vocab::Anomaly) -> LineKind {
     let words = || sentence.split([' ', '(', '`']);
     let has_word = |prefix: &str, next: fn(char) -> bool| {
         words().filter_map(|word| word.strip_prefix(prefix)).any(|rest| rest.starts_with(next))

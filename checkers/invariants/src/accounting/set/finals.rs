@@ -7,6 +7,7 @@ use danso_checkers_common::late::MISSING;
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::marks;
 use danso_checkers_common::objects::{Object, time_phrase};
+use danso_vocab::codec::remark::RemarkKind;
 use danso_vocab::compact::CompactSort;
 use danso_vocab::words::{counted_as, joined};
 use danso_vocab::{Anomaly, History, Limits, NodeId, Op, OpId};
@@ -318,7 +319,7 @@ impl<'h> FinalReads<'h> {
                 first.id(),
             );
             let ops = reads().chain(adds().take(MAX_SHOWN_ADDS));
-            let mut explain = Vec::from_iter(also);
+            let mut explain = RemarkKind::Reasoning.lines(also);
             explain.extend(loss_marks(object, first, self.all[places[0]].read));
             explain.extend(
                 reads()

@@ -103,30 +103,33 @@ impl<M: Model + Clone + 'static, P: Polynomial + Clone + 'static> Trial<M, P> {
         }
     }
 
-    /// Tests the anomaly of a refuted history.
+    /// Tests the anomalies of a refuted history.
     fn explained(&self, history: &History, tally: &mut Tally) {
         let checker = Linearizable::new(self.model.clone()).procedure(self.procedure.clone());
         let finding = checker.check(history, &Limits::default());
         let show = || format!("{finding:#?}\n{}", show(&history.ops().collect::<Vec<_>>()));
-        let [anomaly] = &finding.anomalies[..] else { panic!("{}", show()) };
-        let core: Vec<Op<'_>> = anomaly.ops.iter().map(|id| history.op(*id).unwrap()).collect();
-        assert!(anomaly.because.contains(&core[0].id().to_string()), "{}", show());
-        assert!(!oracle::object(&self.model, &core), "bad core: {}", show());
-        if let Err(why) = truth::of_anomaly(&self.model, history, anomaly) {
-            panic!("{why} {}", show());
+        // The first stale read may be another case than the most stale one.
+        assert!((1..=2).contains(&finding.anomalies.len()), "{}", show());
+        for anomaly in &finding.anomalies {
+            let core: Vec<Op<'_>> = anomaly.ops.iter().map(|id| history.op(*id).unwrap()).collect();
+            assert!(anomaly.because.contains(&core[0].id().to_string()), "{}", show());
+            assert!(!oracle::object(&self.model, &core), "bad core: {}", show());
+            if let Err(why) = truth::of_anomaly(&self.model, history, anomaly) {
+                panic!("{why} {}", show());
+            }
+            for unit in (self.units)(&core) {
+                let stays = |op: &&Op<'_>| !unit.contains(&Row::from(**op));
+                let left: Vec<Op<'_>> = core.iter().filter(stays).copied().collect();
+                let rest = oracle::object(&self.model, &left);
+                assert!(left.len() == core.len() || rest, "{unit:?} is idle: {}", show());
+            }
+            let known = match self.procedure.anomalies() {
+                [] => [ANOMALIES, OTHER_ANOMALIES].concat(),
+                own => own.to_vec(),
+            };
+            assert!(known.contains(&&*anomaly.name), "{} is in no list", anomaly.name);
+            *tally.names.entry(anomaly.name.to_string()).or_default() += 1;
         }
-        for unit in (self.units)(&core) {
-            let stays = |op: &&Op<'_>| !unit.contains(&Row::from(**op));
-            let left: Vec<Op<'_>> = core.iter().filter(stays).copied().collect();
-            let rest = oracle::object(&self.model, &left);
-            assert!(left.len() == core.len() || rest, "{unit:?} is idle: {}", show());
-        }
-        let known = match self.procedure.anomalies() {
-            [] => [ANOMALIES, OTHER_ANOMALIES].concat(),
-            own => own.to_vec(),
-        };
-        assert!(known.contains(&&*anomaly.name), "{} is in no list", anomaly.name);
-        *tally.names.entry(anomaly.name.to_string()).or_default() += 1;
     }
 
     /// Tests some operations of a history.

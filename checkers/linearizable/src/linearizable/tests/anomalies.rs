@@ -100,8 +100,10 @@ fn stale_read() {
         only(&h).explain,
         [
             "#0 wrote 2, and every order puts that before #2",
+            "the lines above are: reasoning",
             "after #0 p0 write k 2 -> ok, #2 p1 write k 3 -> ok the state is 3, where #4 p4 read k -> 2 is impossible",
-            "mark: wrong | op: 4 | label: 2 is older than 3",
+            "the lines above are: reasoning",
+            "mark: wrong | op: 4 | label: 3 had replaced 2",
             "mark: right | op: 2",
         ]
     );
@@ -112,7 +114,7 @@ fn a_label_also_names_the_value_of_the_last_right_write() {
     let write = [(1100, call(5, "write", 9)), (1101, ok(5, ()))];
     let read = [(1207, call(4, "read", ())), (1208, ok(4, 2))];
     let marks = only(&stale([write, read].concat())).explain.join("\n");
-    assert!(marks.ends_with("label: 2 is older than 3 and 9\nmark: right | op: 4"), "{marks}");
+    assert!(marks.ends_with("label: 3 and 9 had replaced 2\nmark: right | op: 4"), "{marks}");
 }
 
 #[test]

@@ -55,5 +55,8 @@ fn a_write_that_began_later_is_not_a_source() {
     assert_eq!(found.because, "p0's read (#0) returned 0, but no operation wrote 0");
     let hint = "if 0 was there before the first operation, check with `--initial 0`";
     let mark = "mark: wrong | op: 0 | label: no operation wrote 0 before";
-    assert_eq!(found.explain[found.explain.len() - 2..], [hint, mark]);
+    assert_eq!(
+        found.explain[found.explain.len() - 3..],
+        [hint, "the lines above are: advice", mark]
+    );
 }

@@ -159,6 +159,7 @@ pub(in crate::linearizable) fn of_anomaly<M: Model>(
     history: &History,
     anomaly: &Anomaly,
 ) -> Result<(), String> {
+    danso_checkers_common::truth::assert_kinds_are_stated(anomaly);
     let of_key = |op: &Op<'_>| op.key().as_deref() == anomaly.key.as_ref();
     let ops: Vec<Op<'_>> = history.ops().filter(of_key).collect();
     let scene = Scene { ops: &ops, initial: &model.describe(&model.init()) };

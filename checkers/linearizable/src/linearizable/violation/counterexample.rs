@@ -104,7 +104,7 @@ pub(super) fn first_violation(prober: &mut Prober<'_>) -> Option<Violation> {
         Some(object.items[frontier.refuted_by(&events)?.index()])
     })?;
     let anomaly = anomaly(prober, &until(&object.items, x.res), x, NON_LINEARIZABLE).ok()?;
-    Some(Violation { anomaly, at: object.op(&x).res_rank() })
+    Some(Violation::new(anomaly, object.op(&x).res_rank()))
 }
 
 /// The work for a pass over the events of these items.

@@ -31,6 +31,7 @@ mod origins;
 use std::collections::BTreeMap;
 
 use danso_checkers_common::index::Row;
+use danso_vocab::codec::remark::RemarkKind;
 use danso_vocab::{Figure, Value};
 
 use super::super::object::{Access, Item, Object, ValueIdx};
@@ -326,7 +327,7 @@ impl<'c, 'h> RegisterCase<'c, 'h> {
         let origin = self.origin_before(later);
         let mut pattern = self.pattern(name, &[&[later.row], more, &origin].concat(), because);
         if self.element.is_none() {
-            pattern.explain.push(self.where_from(&origin, later));
+            pattern.explain.extend(RemarkKind::Reasoning.lines([self.where_from(&origin, later)]));
         }
         pattern.label =
             match (&self.element, self.object.leaves(later).or(self.object.needs(later))) {
@@ -335,7 +336,7 @@ impl<'c, 'h> RegisterCase<'c, 'h> {
                 (None, new) => new.map(|new| {
                     let (old, last) = (self.v(), self.last_written(later, new));
                     format!(
-                        "{old} is older than {}{}",
+                        "{}{} had replaced {old}",
                         self.object.value(new),
                         last.unwrap_or_default()
                     )

@@ -101,15 +101,6 @@ impl Proof {
                 inert::brief(ids.join(", "), 44)
             ));
         }
-        let is_later_case = |op: &&Op<'_>| {
-            wrong.res_rank() < op.inv_rank()
-                && !is_wrong(op.id())
-                && marks(op.id()).any(|mark| !mark.label.is_empty())
-                && mentions(&anomaly.because, &op.id().to_string())
-        };
-        self.notes.extend(shown.iter().find(is_later_case).map(|op| {
-            format!("The reason describes a later case, {}, whose cause may differ.", op.id())
-        }));
         // A result that is wrong on its own may have become so at any time.
         let before =
             ops.iter().filter(|op| op.inv_rank() < wrong.inv_rank()).max_by_key(|op| op.inv_rank());

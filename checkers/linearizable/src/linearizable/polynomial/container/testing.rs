@@ -121,19 +121,22 @@ impl<M: Model + Clone + 'static, P: Polynomial + Clone + 'static> Subject<M, P> 
         }
     }
 
-    /// Tests the anomaly of a refuted history.
+    /// Tests the anomalies of a refuted history.
     fn explained(&self, history: &History, counts: &mut Counts) {
         let checker = Linearizable::new(self.model.clone()).procedure(self.procedure.clone());
         let finding = checker.check(history, &Limits::default());
         let show = || format!("{finding:#?} {}", show_history(history));
-        let [anomaly] = &finding.anomalies[..] else { panic!("{}", show()) };
-        *counts.names.entry(anomaly.name.to_string()).or_default() += 1;
-        let ops: Vec<Op<'_>> = history.ops().collect();
-        let happened = |id| history.op(id).filter(|op| op.status() != Status::Fail);
-        let core = anomaly.ops.iter().filter_map(|id| happened(*id).map(Row::from));
-        self.convinces(&ops, &core.collect::<Vec<Row>>(), &show);
-        if let Err(what) = truth::of_anomaly(&self.model, history, anomaly) {
-            panic!("{what} {}", show());
+        // The first stale read may be another case than the most stale one.
+        assert!((1..=2).contains(&finding.anomalies.len()), "{}", show());
+        for anomaly in &finding.anomalies {
+            *counts.names.entry(anomaly.name.to_string()).or_default() += 1;
+            let ops: Vec<Op<'_>> = history.ops().collect();
+            let happened = |id| history.op(id).filter(|op| op.status() != Status::Fail);
+            let core = anomaly.ops.iter().filter_map(|id| happened(*id).map(Row::from));
+            self.convinces(&ops, &core.collect::<Vec<Row>>(), &show);
+            if let Err(what) = truth::of_anomaly(&self.model, history, anomaly) {
+                panic!("{what} {}", show());
+            }
         }
     }
 

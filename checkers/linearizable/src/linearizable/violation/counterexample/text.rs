@@ -2,6 +2,7 @@
 
 use danso_checkers_common::brief::brief;
 use danso_checkers_common::marks;
+use danso_vocab::codec::remark::RemarkKind;
 use danso_vocab::compact::CompactSort;
 use danso_vocab::words::joined;
 use danso_vocab::{Anomaly, Value};
@@ -34,13 +35,15 @@ impl Finder<'_, '_> {
         let mut explain = Vec::new();
         if start != StateIdx::INITIAL {
             let state = brief(self.effort.machine.describe(start));
-            explain.push(format!("before the first listed operation, the state can be {state}"));
+            let before = format!("before the first listed operation, the state can be {state}");
+            explain.extend(RemarkKind::Fact.lines([before]));
             let last = (0..example.from).rfind(|at| self.path.changes(*at));
             orders.follow(last.map(|at| object.op(&self.path.items[at]).id()), state);
         }
-        explain.extend(orders.lines());
-        explain.extend(self.excluded(example, &items));
-        explain.extend(match self.prefix.len() - items.len() {
+        let mut reasoning = orders.lines();
+        reasoning.extend(self.excluded(example, &items));
+        explain.extend(RemarkKind::Reasoning.lines(reasoning));
+        explain.extend(RemarkKind::Fact.lines(match self.prefix.len() - items.len() {
             0 => None,
             1 => Some(
                 "one more operation until then is not shown, and does not explain it".to_owned(),
@@ -48,7 +51,7 @@ impl Finder<'_, '_> {
             n => Some(format!(
                 "{n} more operations until then are not shown; no order of them explains it"
             )),
-        });
+        }));
         let label = self
             .difference()
             .map(|(found, _)| found)
