@@ -5,6 +5,7 @@
 //! | module | what it does |
 //! | --- | --- |
 //! | `stuck` | distinguishes a node that does not recover from a slow one |
+//! | `stacks` | takes the stacks of nodes that no longer answer |
 //! | `writes` | decides whether a fault can reach the data of a node |
 //! | `half_open` | watches the peers of a node whose power has failed |
 //! | `limits` | knows what the limits of resources excuse |
@@ -25,6 +26,8 @@ mod not_ready;
 mod points;
 mod restart;
 mod shared_mounts;
+mod stacks;
+mod start_failure;
 mod stuck;
 mod unseen_syncs;
 mod unsupported;
@@ -45,7 +48,7 @@ use danso_sandbox::network::shaping::Shaper;
 use danso_sandbox::network::{BypassWatch, Network, Party, Processes};
 use danso_sandbox::points::Points;
 use danso_sandbox::process::cgroup::Groups;
-use danso_sandbox::process::{LaunchSpec, LoweredLimits, ProcessManager, access};
+use danso_sandbox::process::{LaunchSpec, LoweredLimits, PYTHON_STACKS, ProcessManager, access};
 use danso_sandbox::task::lock;
 use danso_sandbox::tmp::PrivateTmp;
 use danso_vocab::compact::CompactCollect;
@@ -59,6 +62,7 @@ use self::inspect::assertions::Assertions;
 use self::leaders::Leaders;
 pub use self::not_ready::NotReady;
 use self::restart::Restarts;
+pub(crate) use self::stacks::SilentNodes;
 use self::versions::Versions;
 use self::writes::Writes;
 use crate::record::run_dir::RunDir;
@@ -282,6 +286,11 @@ impl Cluster {
         let mut spec = LaunchSpec::new(command, data);
         spec.name = node.to_string();
         spec.delay = delay;
+        if self.takes_stacks() {
+            // The node's own variables come later, and take precedence.
+            let (name, value) = PYTHON_STACKS;
+            spec.env.insert(0, (name.to_owned(), value.to_owned()));
+        }
         spec.reports_connections = self.reports_connections;
         let mut assertions_file = None;
         if let Some(assertions) =
@@ -353,10 +362,7 @@ impl Cluster {
             extra = waits.unwrap_or(extra);
             let restarts = waits.is_some() || self.target.nodes.restart_delay(node).is_some();
             if ours && !restarts && self.processes.pid(node).is_none() {
-                let stderr = self.processes.stderr(node);
-                let last_line = stderr.lines().last().unwrap_or("no error message");
-                let message = member.printed.fatal_line().unwrap_or_else(|| last_line.to_owned());
-                return Err(NotReady::Ended { name, message });
+                return Err(NotReady::Ended { name, message: self.last_words(member) });
             }
             if since.elapsed() > ready_timeout + extra {
                 let silence = silent.then(|| format!("no answer within {READY_PROBE_TIMEOUT:?}"));
@@ -385,39 +391,8 @@ impl Cluster {
         else {
             return Ok(());
         };
-        let lines = self.member(node)?.printed.last_lines();
-        let name = self.roles.label(node);
-        error.extend(lines.iter().map(|line| format!("\n  {name} {line}")));
-        error.extend(self.start_advice(node).map(|advice| format!("\n  {name} {advice}")));
+        error += &self.start_details(node);
         Err(error)
-    }
-
-    /// What may be wrong with the command or the probe of a local node that has not become ready.
-    fn start_advice(&self, node: NodeId) -> Option<String> {
-        if self.network.remote().is_some() || !self.target.starts() {
-            return None;
-        }
-        let Some(pid) = self.processes.pid(node) else {
-            let command = self.target.program.command(self.member(node).ok()?).ok()??;
-            let is_here =
-                |arg: &&String| !arg.starts_with('/') && std::path::Path::new(arg).is_file();
-            let file = command.args.iter().find(is_here).filter(|_| command.dir.is_none())?;
-            return Some(format!(
-                "runs in its data folder: for a file beside the test, write {{dir}}/{file}"
-            ));
-        };
-        let addresses = danso_sandbox::process::listening(pid)?;
-        let ports = self.target.nodes.ports(node).unwrap_or_else(|| self.target.ports.clone());
-        let wanted = self.network.listen(node, *ports.first()?);
-        let fits = addresses
-            .iter()
-            .any(|it| *it == wanted || it.ip().is_unspecified() && it.port() == wanted.port());
-        let all = addresses.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
-        Some(match fits {
-            true => format!("listens on {all}: check its `ready` probe"),
-            false if all.is_empty() => "listens on no TCP port".to_owned(),
-            false => format!("listens on {all}, but not on {wanted}: pass it {{ip}} and {{port}}"),
-        })
     }
 
     /// The current leaders; `None` if they cannot be determined in time.
@@ -540,10 +515,15 @@ impl Cluster {
         lock(&self.starts).entry(node).or_default().clone()
     }
 
-    /// Stops all processes with the target's stop signal; kills those that exceed its grace period.
-    pub async fn down(&self) {
+    /// From now on, the end of a node is not recorded, and no node is restarted.
+    fn close(&self) {
         self.processes.close();
         lock(&self.restarts).closed = true;
+    }
+
+    /// Stops all processes with the target's stop signal; kills those that exceed its grace period.
+    pub async fn down(&self) {
+        self.close();
         let stopping = self.members.iter().map(|m| async move {
             // Waits for a restart in progress.
             let starts = self.starts(m.id);

@@ -62,9 +62,9 @@ use self::first_operations::FirstOperations;
 use self::outages::FailedKeys;
 pub use self::recovery::max_overtime;
 use self::resilience::RetryPolicy;
-use crate::cluster::Cluster;
 use crate::cluster::inspect::Inspection;
 use crate::cluster::inspect::assertions::Assertions;
+use crate::cluster::{Cluster, SilentNodes};
 use crate::record::progress::{Interrupt, Monitor};
 use crate::record::recorder::{Observer, Recorder};
 use crate::record::run_dir::RunDir;
@@ -264,6 +264,7 @@ pub fn run(plan: &RunPlan, mut setup: Setup) -> Result<RunStats, RunError> {
         checking: Mutex::default(),
         first_operations: Arc::default(),
         failed_keys: Arc::default(),
+        silent_nodes: Mutex::default(),
     };
     // The controller's sockets belong to the control party, so it runs on that party's runtime.
     let (notify, notifications) = mpsc::channel();
@@ -315,6 +316,8 @@ struct Controller {
     /// The first operations of the load, while they are watched.
     first_operations: Arc<Mutex<Option<FirstOperations>>>,
     failed_keys: Arc<Mutex<FailedKeys>>,
+    /// The nodes whose stacks are taken at the end.
+    silent_nodes: Mutex<SilentNodes>,
 }
 
 impl Controller {

@@ -80,8 +80,9 @@ fn after_healing(case: Case<'_>, plan: &RunPlan) -> Option<String> {
         return None;
     }
     let nodes = not_recovered(case).map_or_else(String::new, |why| format!("; {why}"));
+    let after = if case.faults.is_empty() { "the load" } else { "healing" };
     Some(format!(
-        "after healing only {ok} of {total} operations succeeded, less than expect.ok-rate = \
+        "after {after} only {ok} of {total} operations succeeded, less than expect.ok-rate = \
          {least}{}{nodes}",
         quoted(closing()),
     ))

@@ -11,6 +11,8 @@
 //! | `proof` | operations, sagas, crashes and calls |
 //! | `faults` | faults |
 //! | `logs` | the output of nodes |
+//! | `request` | the request of an operation that is wrong without a fault or a race |
+//! | `silence` | a node that runs, but no longer answers |
 //! | `trial` | two operations that overlap in a run of pairs |
 
 mod faults;
@@ -18,30 +20,34 @@ mod logs;
 mod operations;
 mod proof;
 mod rehearsal;
+mod request;
+mod silence;
 #[cfg(test)]
 mod tests;
 mod transactions;
 mod trial;
 
-use danso_record::anomaly::NodeFailure;
+use danso_record::anomaly::{NO_RECOVERY, NOT_RECOVERED, NodeFailure};
 use danso_record::explanation::{Explanation, ExplanationStep};
 use danso_record::notes::{FailedRehearsal, NodeNote};
 use danso_record::suspects::Candidates;
 use danso_record::{Anomaly, AnomalyCount, Judgement, Record, Symptom, catalog, inert};
 use danso_vocab::Verdict;
+use danso_vocab::codec::mark::MarkKind;
 use danso_vocab::compact::CompactSort;
 use danso_vocab::scenario::Scenario;
 
 use self::operations::LostAppend;
 use self::proof::Proof;
 pub use self::proof::fatal_line;
+use self::silence::SilentNode;
 
 /// The most kinds of anomalies that are explained, and the most of each among which one is chosen.
 const MAX_KINDS: usize = 40;
 const MAX_INSTANCES: usize = 20;
 
 /// An explanation for each kind of anomaly that makes the verdict `invalid`, the clearest first; or
-/// one of the operation that failed in the rehearsal, or of a node that did not start again.
+/// one of the operation that failed in the rehearsal, or of a node that did not start again or no longer answers.
 /// The anomalies of one pair are one kind.
 ///
 /// Their [`Explanation::lines`] are left to the crate that draws.
@@ -66,14 +72,40 @@ pub fn explain(record: &Record<'_>) -> Vec<Explanation> {
     {
         explanations.push(assemble(record, &what, proof));
     }
+    let silent_node = SilentNode::find(record);
     if explanations.is_empty() && record.judgement.verdict == Verdict::Unknown {
-        explanations.extend(failed_start(record));
+        let of_silence = || Some(assemble(record, "", silent_node.as_ref()?.proof(record)?));
+        let explanation = failed_start(record, silent_node.is_some()).or_else(of_silence);
+        explanations.extend(explanation.map(|it| Explanation { next: None, ..it }));
+    }
+    let is_outage = |it: &&mut Explanation| ["", NO_RECOVERY, NOT_RECOVERED].contains(&&*it.name);
+    if let Some((explanation, node)) = explanations.iter_mut().find(is_outage).zip(silent_node) {
+        let anomaly = record.judgement.anomalies().nth(explanation.anomaly);
+        if anomaly.is_some_and(Anomaly::is_final_outage)
+            && let Some(proof) = node.proof(record)
+            && Candidates::new(record, &proof.occurrence).all.is_empty()
+        {
+            // The node stopped answering before any fault, so none of them is the cause.
+            let Explanation { headline, timing, faults, candidates, steps, notes, next, .. } =
+                assemble(record, "", proof);
+            *explanation = Explanation {
+                headline,
+                timing,
+                faults,
+                candidates,
+                steps,
+                notes,
+                next,
+                ..explanation.clone()
+            };
+        }
+        explanation.notes.splice(..0, node.notes(record));
     }
     explanations
 }
 
-/// The first node that does not serve after healing, and has printed why.
-fn failed_start(record: &Record<'_>) -> Option<Explanation> {
+/// The first node that does not serve after healing, if it has printed why, or if the run `has_stacks`.
+fn failed_start(record: &Record<'_>, has_stacks: bool) -> Option<Explanation> {
     let events = record
         .timeline
         .nodes
@@ -89,9 +121,9 @@ fn failed_start(record: &Record<'_>) -> Option<Explanation> {
                 fatal_line: None,
             })
         })
-        .find(|failure| fatal_line(record, failure).is_some());
+        .find(|failure| has_stacks || fatal_line(record, failure).is_some());
     let anomaly = Anomaly { failure: Some(failure?), ..Anomaly::default() };
-    Some(Explanation { next: None, ..assemble(record, "", Proof::new(record, &anomaly, None)) })
+    Some(assemble(record, "", Proof::new(record, &anomaly, None)))
 }
 
 /// An anomaly, with its position among all and the name of its finding.
@@ -143,7 +175,7 @@ struct Example<'a> {
 impl<'a> Example<'a> {
     /// Prefers an anomaly before any fault; then a lost write, one with a fault at one of its calls, one
     /// that names faults which the others do not put in doubt, and the one with the fewest candidates,
-    /// counting the faults that had just ended.
+    /// counting the faults that had just ended. Of equal ones, it takes one whose reason names its first wrong result.
     fn new(record: &Record<'_>, kind: &[Instance<'a>]) -> Option<Example<'a>> {
         let mut cases = Vec::new();
         for instance in kind.iter().take(MAX_INSTANCES) {
@@ -153,7 +185,8 @@ impl<'a> Example<'a> {
             cases.push((*instance, lost, occurrence, candidates));
         }
         let best = (0..cases.len()).min_by_key(|at| {
-            let (_, lost, occurrence, candidates) = &cases[*at];
+            let (Instance { anomaly, .. }, lost, occurrence, candidates) = &cases[*at];
+            let wrong = anomaly.marked(MarkKind::Wrong, record.history);
             let Candidates { ambiguity, just_ended, .. } = *candidates;
             (
                 ambiguity > 0,
@@ -164,6 +197,7 @@ impl<'a> Example<'a> {
                 ambiguity + just_ended,
                 just_ended,
                 occurrence.wrong.filter(|_| ambiguity > 0),
+                wrong.is_some_and(|op| !anomaly.ops.contains(&op.id())),
             )
         })?;
         let (instance, lost, _, candidates) = cases.swap_remove(best);
@@ -199,6 +233,8 @@ impl<'a> Example<'a> {
         let mut proof = Proof::new(record, anomaly, self.lost.as_ref());
         if let Some(rehearsal) = rehearsal {
             rehearsal::add(record, rehearsal, &mut proof);
+        } else {
+            request::add(record, &mut proof);
         }
         if self.lost.is_some() && anomaly.ops.len() > 2 {
             proof.notes.push(

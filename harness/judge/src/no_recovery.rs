@@ -218,10 +218,11 @@ fn of_operation(
 ) -> Failure {
     let errors = Errors { history: case.history, kind, key, until: None };
     let because = format!(
-        "no {} has succeeded since {}, nor within expect.deadline = {:?} after healing{}",
+        "no {} has succeeded since {}, nor within expect.deadline = {:?} after {}{}",
         errors.subject(),
         errors.since(faults),
         rules.deadline,
+        if faults.is_empty() { "the load" } else { "healing" },
         recovery::errors(attempts)
     );
     let ops = errors.first().into_iter().chain(errors.last_ok()).map(Op::id).collect();

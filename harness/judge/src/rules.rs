@@ -161,6 +161,18 @@ mod tests {
     }
 
     #[test]
+    fn each_doubt_has_a_remedy_unless_its_reason_has_one() {
+        let has_remedy = |(rule, cause, _): &&(&'static str, Cause, Method)| {
+            Doubt { rule: (*rule).into(), cause: *cause, reason: String::new() }.remedy().is_some()
+        };
+        let others = RULES.iter().filter(|rule| !has_remedy(rule)).map(|(rule, ..)| *rule);
+        assert_eq!(
+            Vec::from_iter(others),
+            ["unseen syncs", "availability", "recovery", "pairs", "hosts", "load", "shared mounts"]
+        );
+    }
+
+    #[test]
     fn the_manual_has_the_same_table() {
         let page = danso_testing::root().join("docs/guarantees/verdicts.md");
         let page = std::fs::read_to_string(page).unwrap();

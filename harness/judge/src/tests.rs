@@ -154,7 +154,7 @@ fn operations_that_fail_after_healing_make_it_unknown() {
             break;
         }
     }
-    let why = "after healing only 0 of 1 operations succeeded, less than expect.ok-rate = 0.8 \
+    let why = "after the load only 0 of 1 operations succeeded, less than expect.ok-rate = 0.8 \
                (errors: 1 × no-leader)";
     unknown(events, &plan(vec![]), why);
 }
@@ -205,7 +205,7 @@ fn closing_operations_may_take_several_tries() {
     };
     let answered = judged(tries(&[false, false, false, true]), &plan(vec![]));
     assert_eq!(answered.verdict, Verdict::Valid, "{}", answered.reason);
-    unknown(tries(&[true, false, false, false]), &plan(vec![]), "after healing only 2 of 5");
+    unknown(tries(&[true, false, false, false]), &plan(vec![]), "after the load only 2 of 5");
     // Stopped by the time limit, so that others may never have been tried.
     let slow = tries(&[false, false, false, true]).into_iter().enumerate().map(|(i, event)| {
         let end = matches!(&event, Event::Note(n) if n.value.str() == Some("end"));
@@ -213,7 +213,7 @@ fn closing_operations_may_take_several_tries() {
     });
     let history = History::from_events(slow).unwrap();
     let judgement = judge(&history, Some(&plan(vec![])), OPS, Vec::new(), None);
-    assert!(judgement.reason.contains("after healing only 2 of 5"), "{}", judgement.reason);
+    assert!(judgement.reason.contains("after the load only 2 of 5"), "{}", judgement.reason);
 }
 
 #[test]

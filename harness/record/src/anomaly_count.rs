@@ -46,6 +46,14 @@ impl AnomalyCount {
         counts
     }
 
+    /// What follows the total of a name: `in all`, or `or more` if some violated keys have no name.
+    pub fn scope(judgement: &Judgement) -> &'static str {
+        let is_cut = |finding: &Finding| {
+            statistic(finding, "keys-violated") > Some(finding.anomalies.len() as u64)
+        };
+        if judgement.findings.iter().any(is_cut) { "or more" } else { "in all" }
+    }
+
     /// The count for a view that describes at most `max` anomalies.
     pub fn showing(self, max: usize) -> AnomalyCount {
         AnomalyCount { shown: self.shown.min(max as u64), ..self }

@@ -24,6 +24,11 @@ pub fn is_refusal(error: &str) -> bool {
     REFUSALS.iter().any(|code| code.is_code_of(error))
 }
 
+/// Whether the client gave up waiting for an answer.
+pub fn is_timeout(error: &str) -> bool {
+    matches!(ErrorCode::word_of(error), "timeout" | "attempt-timeout")
+}
+
 /// Whether another attempt may succeed. A client may add why it has no connection.
 pub fn is_transient(reason: &str) -> bool {
     TRANSIENT_ERRORS.contains(&reason) || ErrorCode::NoConnection.is_code_of(reason)

@@ -92,6 +92,9 @@ pub struct ExplanationStep {
     pub leads: bool,
     /// The number of the client of its operation.
     pub process: Option<u32>,
+    /// Where a row of a saga is recorded, and its own timestamp.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub source: String,
 }
 
 /// The kinds of events, the most important first.

@@ -39,7 +39,11 @@ fn is_fatal(line: &str) -> bool {
         })
     };
     let words = line.split(|c| !in_word(c)).filter(|word| !word.is_empty());
-    !line.starts_with('\t')
+    // Python reports a signal only because danso asked for stacks, and the exit status names it too.
+    let is_signal_report =
+        line.strip_prefix("Fatal Python error: ").is_some_and(|rest| !rest.contains(':'));
+    !is_signal_report
+        && !line.starts_with('\t')
         && !line.starts_with("  ")
         && (ANNOUNCEMENTS.iter().any(has) || words.take(LEVEL_WORDS).any(is_level))
 }

@@ -117,3 +117,10 @@ pub fn is_limit(kind: &str) -> bool {
 pub fn is_outage(kind: &str) -> bool {
     matches!(kind, PARTITION | KILL | PAUSE | POWER_FAILURE | STOP | HOLD)
 }
+
+/// The rank of a kind where only a few can be named, from 0: first those that most systems promise to
+/// survive, then all others.
+pub fn rank(kind: &str) -> usize {
+    let first = [PARTITION, KILL, CLOCK, POWER_FAILURE, PAUSE, MEMBERSHIP, UPGRADE];
+    first.iter().position(|other| *other == kind).unwrap_or(first.len())
+}

@@ -87,6 +87,31 @@ pub struct Doubt {
 }
 
 impl Doubt {
+    /// What usually removes it. `None` if its reason says that, or its rule is of a later release.
+    pub fn remedy(&self) -> Option<&'static str> {
+        Some(match &*self.rule {
+            "checkers" => {
+                "if the check reached a limit, repeat it with a larger --timeout or --memory"
+            }
+            "late effects" => "if effects were still arriving, raise expect.deadline",
+            "nothing compared" | "nothing changed" => "add a read whose result shows the writes",
+            "checks, logs and assertions" => "correct the check, or raise its timeout",
+            "crashes" | "restarts" | "healing" => "read the output of the node",
+            "interruption" => "run the test to its end",
+            "operations" => "compare the requests in `danso plan` with the output of the nodes",
+            "dropped results" | "assertions of clients" => "let the client return that answer",
+            "abandoned operations" => "raise expect.deadline, or lower load.timeout",
+            "closing operations" | "operations after healing" => {
+                "if the system only needs more time, raise expect.deadline"
+            }
+            "operations during faults" => "read the errors, or lower the ok-rate of the fault",
+            "requested faults" | "postponed faults" | "named points" => "run the test for longer",
+            "effects of faults" => "make the fault longer, or aim it at nodes with traffic",
+            "proxies" => "use --network switch",
+            _ => return None,
+        })
+    }
+
     /// That of a checker that could not decide.
     pub fn undecided(reason: &str) -> Doubt {
         Doubt { rule: "checkers".into(), cause: Cause::Test, reason: reason.to_owned() }

@@ -14,6 +14,7 @@
 //! | What shows an anomaly? | [`Anomaly`], [`Evidence`] |
 //! | Are two anomalies the same? | [`Symptom`] |
 //! | Which line says why a node ended? | [`fatal`] |
+//! | Where do its threads wait? Which exception has it printed? | [`stack`] |
 //! | Which faults may belong to an anomaly? | [`suspects`] |
 //! | What has a hunt tried and found, and which part of it is this? | [`hunt`], [`shard`] |
 //!
@@ -39,6 +40,7 @@ pub mod planned;
 mod record;
 pub mod released;
 pub mod shard;
+pub mod stack;
 pub mod stat;
 pub mod suspects;
 mod symptom;
@@ -52,7 +54,7 @@ pub use anomaly_count::{AnomalyCount, reason_with_count};
 pub use evidence::Evidence;
 pub use judgement::{Finding, Judgement};
 pub use node_names::NodeNames;
-pub use record::{NodeLog, Record, Stamped, serving_node};
+pub use record::{NodeLog, NodeMessage, Record, Stamped, serving_node};
 pub use symptom::Symptom;
 pub use timeline::Timeline;
 pub use window::Window;

@@ -15,6 +15,7 @@ mod recorded;
 pub mod recovery;
 mod rehearsal;
 mod response;
+mod stacks;
 mod unsupported;
 
 use std::collections::BTreeMap;
@@ -33,6 +34,7 @@ pub use self::node::{Exit, NodeNote, NodeState, Stuck};
 pub use self::recorded::{DamagedNote, Noted, Recorded};
 pub use self::rehearsal::{Exchange, FailedRehearsal};
 pub use self::response::UnexpectedResponse;
+pub use self::stacks::{STACKS_FILE, Stacks, ThreadGroup};
 pub use self::unsupported::UnsupportedCall;
 
 const CLOSING_STOPPED: &str = "closing-stopped";

@@ -27,11 +27,13 @@ pub struct Record<'a> {
     pub windows: Vec<Window>,
     /// The output of the nodes, in the order to show it.
     pub logs: Vec<NodeLog>,
+    /// The messages with data between its nodes, if they were recorded.
+    pub messages: Vec<NodeMessage>,
     names: NodeNames,
 }
 
 impl<'a> Record<'a> {
-    /// One without logs.
+    /// One without logs and messages.
     pub fn new(
         title: &'a str,
         plan: Option<&'a Plan>,
@@ -64,7 +66,17 @@ impl<'a> Record<'a> {
             windows = crate::window::from_nemesis(&timeline.listing, end);
         }
         windows.compact_sort_by_key(|window| (window.start, window.id));
-        Record { title, plan, history, timeline, judgement, windows, logs: Vec::new(), names }
+        Record {
+            title,
+            plan,
+            history,
+            timeline,
+            judgement,
+            windows,
+            logs: Vec::new(),
+            messages: Vec::new(),
+            names,
+        }
     }
 
     /// Gives its first nodes these roles, which their plan does not name.
@@ -114,6 +126,19 @@ impl<'a> Record<'a> {
 /// The node that answered an operation, or else the one that it was sent to.
 pub fn serving_node(op: Op<'_>) -> Option<NodeId> {
     op.answered_by().or(op.node())
+}
+
+/// Data that one node sent to another, with times of the history.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct NodeMessage {
+    /// The sender.
+    pub from: NodeId,
+    /// The intended receiver.
+    pub to: NodeId,
+    /// When it was sent.
+    pub sent: Time,
+    /// When it arrived, if it did.
+    pub arrived: Option<Time>,
 }
 
 /// The output of one stream of a node.

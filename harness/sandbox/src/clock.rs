@@ -21,7 +21,7 @@
 //! | `probe` | whether this machine supports it |
 
 mod arch;
-mod elf;
+pub(crate) mod elf;
 mod error;
 pub mod exec;
 pub(crate) mod helper;

@@ -11,6 +11,7 @@
 //! | [`Isolation`] | how danso ensures that no process of a node is left |
 //! | [`LoweredLimits`] | limits of file descriptors and file sizes |
 //! | [`LimitWatch`] | whether a node reaches them |
+//! | [`ProcessStacks`] | what the threads of a node are doing |
 //! | [`cgroup`] | limits of processor time and memory |
 //!
 //! Supervisors are children of one long-lived thread, and the kernel sends them a signal when it
@@ -39,7 +40,10 @@ mod manager;
 mod mark;
 mod node_events;
 mod output;
+mod prlimit;
+mod python_report;
 mod spawn;
+mod stacks;
 mod state;
 mod supervisor;
 
@@ -66,4 +70,5 @@ pub use listening::listening;
 pub use manager::ProcessManager;
 pub use node_events::{Death, Listener, NodeEvent, NodeEventKind, words};
 pub use output::{LOG_CAP, LogLine};
+pub use stacks::{PYTHON_STACKS, ProcessStacks, ThreadState};
 pub(crate) use supervisor::supervisor;

@@ -73,6 +73,7 @@ mod shards;
 mod shrink;
 mod sql;
 mod ssh;
+mod stacks;
 mod stored;
 mod stores;
 mod suite;

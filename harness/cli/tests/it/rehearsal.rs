@@ -42,6 +42,39 @@ fn an_operation_that_only_fails_is_shown_with_the_output_of_its_node() {
 }
 
 #[test]
+fn an_exception_at_every_write_ends_a_long_load_and_is_shown_with_its_line() {
+    let (ran, _dir) = run(&[(r#" body = "{value|json}","#, "")], "--time 10m");
+    ran.exits(2).says("deposit got only errors for 10 s").says(" printed: TypeError");
+    ran.says("bank.py:");
+}
+
+#[test]
+fn a_node_that_exits_after_its_probe_is_named_before_the_client() {
+    let (_turn, dir) = (turn(), tempfile::tempdir().unwrap());
+    let server = "import socket, sys\n\
+                  server = socket.create_server((sys.argv[1], int(sys.argv[2])))\n\
+                  server.accept()[0].recv(1)\nimport missing_app\n";
+    let client = "import time\nclass Client:\n    def __init__(self, node):\n        \
+                  time.sleep(1); raise ConnectionError('no server')\n";
+    let test = r#"
+        workload = "register"
+        faults = "none"
+        client = { kind = "python", file = "client.py" }
+        [target]
+        kind = "process"
+        nodes = 1
+        command = ["python3", "{dir}/server.py", "{ip}", "{port}"]
+        ready = "tcp {addr}"
+    "#;
+    for (name, text) in [("server.py", server), ("client.py", client), ("app.toml", test)] {
+        std::fs::write(dir.path().join(name), text).unwrap();
+    }
+    let ran = briefly(dir.path(), "$DANSO run app.toml");
+    ran.exits(255)
+        .says("n1 passed its `ready` probe, but ended before the load: ModuleNotFoundError");
+}
+
+#[test]
 fn secrets_in_a_response_are_not_shown() {
     let header = (
         "kind = \"http\"\n",

@@ -74,6 +74,11 @@ impl RunDir {
         self.root.join("calls.jsonl")
     }
 
+    /// The traffic log.
+    pub fn traffic(&self) -> PathBuf {
+        self.root().join("traffic.jsonl")
+    }
+
     /// The verdict.
     pub fn results(&self) -> PathBuf {
         self.root.join("results.json")

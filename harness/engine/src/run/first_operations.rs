@@ -10,9 +10,11 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use danso_record::errors::is_timeout;
 use danso_record::notes::recovery::ErrorClass;
 use danso_record::notes::{Exchange, FailedRehearsal};
 use danso_vocab::compact::CompactCollect;
+use danso_vocab::stored::ErrorCode;
 use danso_vocab::{Name, Outcome, Time};
 use tokio::time::Instant;
 
@@ -56,8 +58,12 @@ struct Errors {
 pub(super) enum Progress {
     /// Wait for more; this describes a kind that has only errors.
     Waiting(Option<String>),
-    /// This kind has had only errors for this long.
-    Failing(Name, Duration),
+    /// This kind has had only errors for this long. The last one was a timeout, or not.
+    Failing {
+        f: Name,
+        time: Duration,
+        has_timed_out: bool,
+    },
     Done,
 }
 
@@ -107,14 +113,25 @@ impl FirstOperations {
         }
     }
 
-    pub(super) fn progress(&self) -> Progress {
+    /// `has_exception` says whether a node has printed one. Then its errors are not those of a warm-up.
+    pub(super) fn progress(&self, has_exception: impl Fn() -> bool) -> Progress {
         let failing = self.kinds.iter().filter_map(|(f, kind)| Some((f, kind.errors.as_ref()?)));
         // The generators may no longer produce an operation.
         let failing = failing.filter(|(_, errors)| errors.last.elapsed() < MAX_FAILING);
-        match failing.min_by_key(|(_, errors)| errors.first + errors.limit) {
-            Some((f, errors)) if errors.last - errors.first >= errors.limit => {
-                Progress::Failing(f.clone(), errors.limit)
+        let limit = |errors: &Errors| {
+            let is_due = errors.last - errors.first >= MAX_FAILING;
+            if is_due && !asks_to_wait(&errors.text) && has_exception() {
+                MAX_FAILING
+            } else {
+                errors.limit
             }
+        };
+        match failing.min_by_key(|(_, errors)| errors.first + limit(errors)) {
+            Some((f, errors)) if errors.last - errors.first >= limit(errors) => Progress::Failing {
+                f: f.clone(),
+                time: limit(errors),
+                has_timed_out: is_timeout(&errors.text),
+            },
             Some((f, errors)) => {
                 Progress::Waiting(Some(format!("no {f} has succeeded yet: {}", errors.text)))
             }
@@ -130,4 +147,11 @@ impl FirstOperations {
         self.exchanges.extend(errors.flat_map(|errors| errors.exchanges));
         FailedRehearsal { exchanges: self.exchanges, ..FailedRehearsal::default() }
     }
+}
+
+/// Whether a service that is still warming up would cause this error.
+fn asks_to_wait(error: &str) -> bool {
+    is_timeout(error)
+        || ErrorCode::NoConnection.is_code_of(error)
+        || matches!(ErrorCode::word_of(error), "http-502" | "http-503" | "http-504")
 }

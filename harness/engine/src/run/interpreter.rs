@@ -44,6 +44,8 @@ use crate::target::answer::{self, Answer};
 use crate::target::startup::{ExpectedCall, Startup, expiry};
 use crate::target::worker::WorkerHandle;
 use crate::target::{Client, Connect, Destination, deadline, refusal};
+use danso_record::errors::is_timeout;
+use danso_vocab::stored::RunRule;
 
 /// After this many quick failures in a row, a worker slows down: a terminated node must not flood
 /// the history with refusals.
@@ -119,7 +121,12 @@ impl WorkerContext {
         let record = Arc::new(move |note| {
             recorder.record(&Event::Note(note));
         });
-        WorkerHandle { index, ready_timeout: self.cluster.target.timeouts.ready_timeout(), record }
+        WorkerHandle {
+            index,
+            ready_timeout: self.cluster.target.timeouts.ready_timeout(),
+            labels_json: self.cluster.follows(RunRule::LabelJsonBodies),
+            record,
+        }
     }
 }
 
@@ -423,6 +430,8 @@ impl Worker {
         let class_of_key = if is_doubtful { Some(ErrorClass::Outage) } else { class };
         lock(&self.context.failed_keys).add(call, kind.1, class_of_key);
         let tally = self.tallies.entry(kind).or_default();
+        tally.has_timed_out =
+            matches!(&outcome, Outcome::Fail(error) | Outcome::Info(error) if is_timeout(error));
         if class.is_none() {
             self.context.cluster.acknowledged.add(self.context.reads.contains(&*call.f));
             tally.in_load += u64::from(self.load.is_none());

@@ -23,6 +23,8 @@ pub(crate) struct Tally {
     pub(super) last_unclear: Time,
     /// Those between the first success and the first fault.
     pub(super) before_faults: OutageRate,
+    /// Whether the last one of some worker timed out.
+    pub(super) has_timed_out: bool,
 }
 
 /// When the last few operations of some sort were invoked, in that order.
@@ -61,6 +63,7 @@ impl Tally {
 
     pub(super) fn merge(&mut self, other: &Tally) {
         self.in_load += other.in_load;
+        self.has_timed_out |= other.has_timed_out;
         self.first_ok = self.first_ok.into_iter().chain(other.first_ok).min();
         self.recent_ok.merge(other.recent_ok);
         self.relapses.merge(other.relapses);

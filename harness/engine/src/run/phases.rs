@@ -4,6 +4,7 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use danso_record::notes::{NodeNote, Phase, RunNote};
+use danso_sandbox::task::lock;
 use danso_sandbox::{redact, task};
 use danso_vocab::{NodeId, Note, Rng, Step, WorkerInfo, warning};
 use futures_util::future::join_all;
@@ -54,6 +55,10 @@ impl Controller {
             let warning = warning::teardown_failed(&error);
             self.note(warning.clone());
             warnings.push(warning);
+        }
+        let silent_nodes = std::mem::take(&mut *lock(&self.silent_nodes));
+        for note in self.cluster.take_stacks(silent_nodes).await {
+            self.note(note);
         }
         self.cluster.down().await;
         for note in self.cluster.unsupported_calls(|| self.recorder.now()) {
@@ -120,7 +125,13 @@ impl Controller {
         let mut workers = self.create_workers();
         let cpu = cpu_time();
         if interrupt.raised().is_none() {
-            workers = self.load(workers).await?;
+            workers = match self.load(workers).await {
+                Err(RunError::Client(error)) => {
+                    let explained = self.with_early_exit(&error).await;
+                    return Err(explained.map_or(RunError::Client(error), RunError::Start));
+                }
+                workers => workers?,
+            };
         }
         let stop_load = self.setup.stop_load.raised();
         let cpu = cpu_time().saturating_sub(cpu);
@@ -163,12 +174,27 @@ impl Controller {
 
     async fn start(&self) -> Result<Duration, NotStarted> {
         let since = Instant::now();
-        let target = &self.setup.target;
         self.cluster.serve_names().await.map_err(|e| format!("the names of nodes: {e}"))?;
         self.cluster.unseen_syncs().into_iter().for_each(|note| self.note(note));
         self.start_stages().await?;
         let took = since.elapsed();
         tracing::info!(after = ?took, "all nodes serve");
+        if let Err(error) = self.prepare_load().await {
+            return Err(self.with_early_exit(&error).await.unwrap_or(error).into());
+        }
+        Ok(took)
+    }
+
+    /// An error before the load, preceded by the exit of a node that may have caused it; `None` if no
+    /// node has exited.
+    async fn with_early_exit(&self, error: &str) -> Option<String> {
+        let exit = self.cluster.describe_early_exit().await?;
+        Some(format!("{exit}\n  then: {}", error.lines().next().unwrap_or_default()))
+    }
+
+    /// Runs the target's setup, and records the state in which the load begins.
+    async fn prepare_load(&self) -> Result<(), String> {
+        let target = &self.setup.target;
         self.set_up.store(true, Ordering::Relaxed);
         let setup = self.for_cluster(target.commands.setup(&self.cluster.members)).await;
         setup.map_err(|e| format!("setup: {e}"))?;
@@ -180,7 +206,7 @@ impl Controller {
         if !target.starts() && self.setup.connect.is_none() {
             self.opening().await?;
         }
-        Ok(took)
+        Ok(())
     }
 
     /// Queries the data that the system already holds, and records it.
@@ -234,6 +260,10 @@ impl Controller {
         }
         for (node, reason) in &failed {
             self.note(NodeNote::NotRecovered(reason.as_str()).note().nodes([*node]));
+            // The run may still be valid, and then no line of a log may escape the search.
+            if self.setup.inspection.logs_lack.is_empty() {
+                lock(&self.silent_nodes).entry(*node).or_default();
+            }
         }
         failed.is_empty()
     }

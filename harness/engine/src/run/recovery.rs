@@ -72,6 +72,7 @@ impl Controller {
         let restart = self.cluster.last_restart().map(|at| Time::from(at - self.recorder.base()));
         let since = fault.map(|(_, healed)| healed).max(restart);
         let tallies = merged(&workers);
+        self.add_nodes_without_answer(&tallies);
         let mut progress = self.unconfirmed(&tallies, since.unwrap_or(Time::ZERO));
         if since.is_none() && progress.is_done() {
             return Ok(());
@@ -110,6 +111,9 @@ impl Controller {
                 () = timer => {}
             }
         }
+        for (node, kinds) in progress.borrow().silent_nodes() {
+            lock(&self.silent_nodes).entry(node).or_default().extend(kinds);
+        }
         let mut recovery = progress.borrow().recovery.clone();
         // The history shows a success of these, and the generators have not called them again.
         recovery.kinds.retain(|kind, attempts| {
@@ -117,6 +121,18 @@ impl Controller {
         });
         self.note(recovery.note());
         Ok(())
+    }
+
+    /// An operation that has never succeeded is not retried, but a node at which it times out is silent.
+    fn add_nodes_without_answer(&self, tallies: &BTreeMap<Kind, Tally>) {
+        for ((f, node), tally) in tallies {
+            if let Some(node) = node
+                && tally.has_timed_out
+                && tallies[&(f.clone(), None)].first_ok.is_none()
+            {
+                lock(&self.silent_nodes).entry(*node).or_default().insert(f.clone());
+            }
+        }
     }
 
     /// Whether unclear errors count. Without a fault, there is no earlier rate to compare with.

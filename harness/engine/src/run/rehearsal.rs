@@ -6,6 +6,7 @@ use std::time::Duration;
 use danso_record::notes::FailedRehearsal;
 use danso_sandbox::network::Party;
 use danso_sandbox::task::{self, lock};
+use danso_vocab::stored::RunRule;
 use tokio::sync::watch;
 use tokio::task::JoinError;
 
@@ -23,13 +24,26 @@ impl Controller {
         rehearsal: &Rehearsal,
     ) -> Result<(), RunError> {
         self.setup.monitor.enter("first operations");
+        let has_exception = || {
+            self.plan.follows(RunRule::StopAtException)
+                && self.cluster.members.iter().any(|node| node.printed.last_exception().is_some())
+        };
         let failing = loop {
-            let progress = lock(&self.first_operations).as_ref().map(FirstOperations::progress);
+            let progress =
+                lock(&self.first_operations).as_ref().map(|it| it.progress(has_exception));
             match progress {
                 Some(Progress::Waiting(detail)) if self.setup.interrupt.raised().is_none() => {
                     self.setup.monitor.set_detail(detail)
                 }
-                Some(Progress::Failing(f, time)) => break Some((f.to_string(), time)),
+                Some(Progress::Failing { f, time, has_timed_out }) => {
+                    if has_timed_out {
+                        let mut silent_nodes = lock(&self.silent_nodes);
+                        for node in self.cluster.homes() {
+                            silent_nodes.entry(node).or_default().insert(f.to_string());
+                        }
+                    }
+                    break Some((f.to_string(), time));
+                }
                 _ => break None,
             }
             tokio::time::sleep(POLL_INTERVAL).await;

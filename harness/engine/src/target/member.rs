@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use danso_record::{fatal, inert};
+use danso_record::{fatal, inert, stack};
 use danso_sandbox::network::{Network, Party};
 use danso_vocab::{NodeId, Value};
 
@@ -67,6 +67,8 @@ const MAX_SEARCH_BYTES: u64 = 1 << 20;
 /// How many of the last lines of each file an error shows, and how many bytes at most.
 const LAST_LINES: usize = 10;
 const LAST_BYTES: u64 = 4 << 10;
+/// How much of the end of each file is searched for an exception, in bytes.
+const EXCEPTION_BYTES: u64 = 64 << 10;
 const MAX_FATAL_CHARS: usize = 300;
 
 impl Printed {
@@ -116,6 +118,13 @@ impl Printed {
         let first = |(_, text): (&str, String)| fatal::first(&Vec::from_iter(text.lines()));
         let (_, line) = self.ends(MAX_SEARCH_BYTES).rev().find_map(first)?;
         Some(inert::brief(line, MAX_FATAL_CHARS))
+    }
+
+    /// The last exception since the last start: that of standard error, or else of standard output.
+    pub(crate) fn last_exception(&self) -> Option<String> {
+        let last = |(_, text): (&str, String)| stack::last_exception(&Vec::from_iter(text.lines()));
+        let (line, _) = self.ends(EXCEPTION_BYTES).rev().find_map(last)?;
+        Some(line)
     }
 
     /// Whether `text` occurs in the first mebibyte of either output since the last start.

@@ -66,7 +66,7 @@ fn title(record: &Record<'_>, fault: &Window) -> String {
         }
         ("restart-rolling", _) => ("rolling restart", "of"),
         ("slow-start", _) => ("kill and late restart", "of"),
-        ("kill-on-start", _) => ("kill during the start", "of"),
+        ("kill-on-start", _) => ("repeated kill", "of the starting node"),
         ("flap", _) => ("repeated partition", "of"),
         (MEMBERSHIP, _) => ("removal from the cluster", "of"),
         (CLOCK, "freeze") => ("frozen clock", "at"),

@@ -4,11 +4,12 @@ use std::time::Duration;
 
 use danso_record::explanation::{ExplanationStep, StepKind};
 use danso_record::notes::FailedRehearsal;
-use danso_record::{Anomaly, Record, inert, serving_node};
+use danso_record::{Anomaly, Record, inert, serving_node, stack};
 use danso_vocab::compact::CompactSort;
-use danso_vocab::{Op, OpId, Value};
+use danso_vocab::{Op, OpId};
 
 use super::proof::Proof;
+use super::request;
 
 const MAX_PRINTED: usize = 2;
 /// How long after an operation its lines may be read.
@@ -53,8 +54,7 @@ pub(super) fn add(record: &Record<'_>, rehearsal: &FailedRehearsal, proof: &mut 
     // The last lines of the node replace those of this period.
     proof.occurrence.wrong = None;
     let mut notes = vec![suspicion(record, rehearsal, op).to_owned()];
-    let client = record.plan.and_then(|plan| plan.target.options.get("client"));
-    let ok = client.and_then(|it| it.get("ops")?.get(op.f())?.get("ok")).map(Value::to_string);
+    let ok = request::setting(record, op, "ok");
     let place = rehearsal.places.iter().find(|(f, _)| f == op.f());
     let ok = ok.map(|ok| format!(", with ok = {ok}")).unwrap_or_default();
     notes.extend(place.map(|(f, place)| inert::brief(format!("{place} defines {f}{ok}"), 200)));
@@ -64,12 +64,20 @@ pub(super) fn add(record: &Record<'_>, rehearsal: &FailedRehearsal, proof: &mut 
     let end = op.res_time().unwrap_or(op.inv_time()) + LOG_DELAY;
     lines.retain(|(_, it)| it.time <= end && it.line.contains(char::is_alphabetic));
     lines.compact_sort_by_key(|(_, it)| it.time);
-    for (node, it) in &lines[lines.len().saturating_sub(MAX_PRINTED)..] {
-        notes.push(format!(
-            "{} printed: {}",
-            record.names().name(*node),
-            inert::brief(it.line.trim(), 130)
-        ));
+    let Some((node, _)) = lines.first() else {
+        proof.notes = notes;
+        return;
+    };
+    let name = record.names().name(*node);
+    let lines: Vec<_> = lines.iter().map(|(_, it)| it.line.as_str()).collect();
+    if let Some((exception, place)) = stack::last_exception(&lines) {
+        let place = place.map(|place| format!(" (at {place})")).unwrap_or_default();
+        notes.insert(0, format!("{name} printed: {}{place}", inert::brief(exception, 110)));
+    } else {
+        let last = &lines[lines.len().saturating_sub(MAX_PRINTED)..];
+        notes.extend(
+            last.iter().map(|it| format!("{name} printed: {}", inert::brief(it.trim(), 130))),
+        );
     }
     proof.notes = notes;
 }
@@ -79,9 +87,7 @@ fn suspicion(record: &Record<'_>, rehearsal: &FailedRehearsal, wrong: Op<'_>) ->
     if rehearsal.failing.is_some() {
         return "It failed from the start, so the test itself may be wrong: its request, or the responses that it accepts.";
     }
-    let earlier = record.history.ops().take_while(|op| op.inv_rank() < wrong.res_rank());
-    let earlier: Vec<_> = earlier.filter(|op| op.key_id() == wrong.key_id()).collect();
-    if earlier.windows(2).any(|two| two[1].inv_rank() < two[0].res_rank()) {
+    if request::follows_overlap(record, wrong) {
         "Unless these first operations show a race, the test itself may be wrong: its request, conversion or model, or data that an earlier run left."
     } else {
         "These were the first operations, so the test itself may be wrong: its request, conversion or model, or data that an earlier run left."

@@ -6,6 +6,7 @@ mod limits;
 mod log_time;
 mod logs;
 mod merge;
+mod traffic;
 
 use std::path::{Path, PathBuf};
 
@@ -22,6 +23,7 @@ use crate::check::budget::Budget;
 use crate::common::error::usage;
 
 pub use logs::{logs, read_log};
+pub use traffic::messages;
 
 /// How to read histories that danso did not record.
 #[derive(Clone, Default)]

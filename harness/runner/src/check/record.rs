@@ -11,7 +11,13 @@ use crate::check::load::{self, Loaded};
 
 /// The page of a judgement that has been [explained](explain).
 pub fn html(loaded: &Loaded, judgement: &Judgement) -> String {
-    danso_reports::html(&with_logs(loaded, judgement))
+    let mut record = with_logs(loaded, judgement);
+    if let Some(run_dir) = &loaded.run_dir
+        && !judgement.explanations.is_empty()
+    {
+        record.messages = load::messages(run_dir, judgement);
+    }
+    danso_reports::html(&record)
 }
 
 /// Gives a judgement the explanation of each kind of anomaly, in place of any that it has.

@@ -3,6 +3,7 @@
 
 mod actions;
 mod assignment;
+mod client_class;
 mod extends;
 mod file;
 mod hunt;
@@ -30,6 +31,7 @@ use danso_vocab::stored::{InspectionRequest, Rules};
 use danso_vocab::time::parse_duration;
 use danso_vocab::{Value, Verdict};
 
+use self::client_class::ClientClass;
 use self::places::Origins;
 use self::settings::Setting;
 pub use self::tables::Exclusion;
@@ -307,8 +309,13 @@ impl Spec {
     /// The name of each operation of `[workload.ops]`, and the place in the file that defines its request.
     pub fn places_of_operations(&self, plan: &danso_vocab::Plan) -> Vec<(String, String)> {
         let names = plan.workload.params.get("ops").and_then(Value::map).into_iter().flatten();
+        let class = ClientClass::read(plan);
         let place = |f: &String| {
-            Some((f.clone(), self.origins.file.as_ref()?.of_key(&["client", "ops", f])?))
+            let place = match &class {
+                Some(class) => class.place_of_method(f),
+                None => self.origins.file.as_ref()?.of_key(&["client", "ops", f]),
+            };
+            Some((f.clone(), place?))
         };
         names.filter_map(|(f, _)| place(f)).collect()
     }

@@ -175,6 +175,7 @@ impl Launch<'_> {
             time_zero: facts.as_ref().map(|facts| format!("{:.6}", now() - facts.base.elapsed())),
             warnings: (!warnings.is_empty()).then(|| warnings.join("; ")),
             expectation: danso_judge::expectation::outcome_of_run(self.plan, &judgement),
+            ..RunFacts::default()
         };
         recorded.store(&mut judgement.environment);
         judgement.reproduce.clone_from(&self.reproduce);
@@ -275,7 +276,7 @@ impl Launch<'_> {
         }
         spec.seed = danso_vocab::Rng::new(self.plan.seed).split("network").seed();
         spec.capture = self.pcap.then(|| run_dir.root().join("nodes"));
-        spec.traffic = self.traffic.then(|| run_dir.root().join("traffic.jsonl"));
+        spec.traffic = self.traffic.then(|| run_dir.traffic());
         spec.hosts = self.parts.target.has_images().then(|| run_dir.hosts());
         spec
     }
@@ -397,9 +398,8 @@ fn links(
         environment.insert("not carried".to_owned(), shortfall.to_string());
     }
     if let (Some(opened), Some(facts)) = (network_handle.opened(), facts) {
-        let ahead = facts.base.saturating_duration_since(opened).as_nanos();
-        let text = format!("times count from {ahead} ns before time 0 of the history");
-        environment.insert("traffic.jsonl".to_owned(), text);
+        let lead = facts.base.saturating_duration_since(opened).as_nanos() as u64;
+        RunFacts { traffic_lead: Some(lead), ..RunFacts::default() }.store(environment);
     }
 }
 

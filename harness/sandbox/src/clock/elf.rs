@@ -201,6 +201,12 @@ pub(super) fn linking(file: &[u8]) -> Linking {
     if image.is_go(&headers) { Linking::Go } else { Linking::Dynamic }
 }
 
+/// Whether the program with this file content is written in Go, however it is linked.
+pub(crate) fn is_go(file: &[u8]) -> bool {
+    let image = Image(file);
+    image.is_elf64() && image.is_go(&image.headers().unwrap_or_default())
+}
+
 /// Reads any bytes as a vDSO and as a program.
 pub fn fuzz(data: &[u8]) {
     let is_other = linking(data) == Linking::Other;

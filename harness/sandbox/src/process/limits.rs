@@ -3,16 +3,14 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::io;
-use std::os::unix::fs::MetadataExt;
 use std::sync::Mutex;
-use std::thread;
 
 use danso_vocab::NodeId;
-use nix::errno::Errno;
 use nix::unistd::Pid;
 
 use super::launch_spec::{Limit, LimitedResource};
 use super::manager::ProcessManager;
+use super::prlimit::prlimit;
 use crate::procfs;
 use crate::task::lock;
 
@@ -188,50 +186,10 @@ fn number(resource: LimitedResource) -> libc::__rlimit_resource_t {
 
 /// Soft and hard limit; `None` if the process is gone.
 fn get(pid: Pid, resource: LimitedResource) -> io::Result<Option<(u64, u64)>> {
-    Ok(prlimit(pid, resource, None)?.map(|limit| (limit.rlim_cur, limit.rlim_max)))
+    Ok(prlimit(pid, number(resource), None)?.map(|limit| (limit.rlim_cur, limit.rlim_max)))
 }
 
 /// Sets both; the hard limit to its current value, since it can never be raised again.
 fn set(pid: Pid, resource: LimitedResource, soft: u64, hard: u64) -> io::Result<()> {
-    prlimit(pid, resource, Some(libc::rlimit { rlim_cur: soft, rlim_max: hard })).map(drop)
-}
-
-/// Returns the previous limit; `None` if the process is gone.
-fn prlimit(
-    pid: Pid,
-    resource: LimitedResource,
-    new: Option<libc::rlimit>,
-) -> io::Result<Option<libc::rlimit>> {
-    let call = move || {
-        let mut old = libc::rlimit { rlim_cur: 0, rlim_max: 0 };
-        let new = new.as_ref().map_or(std::ptr::null(), std::ptr::from_ref);
-        // SAFETY: both are live values of the type that the kernel expects, or null.
-        let done = unsafe { libc::prlimit(pid.as_raw(), number(resource), new, &mut old) };
-        Errno::result(done).map(|_| old)
-    };
-    let done = match call() {
-        Err(Errno::EPERM) => as_owner(pid, call),
-        done => done,
-    };
-    match done {
-        Err(Errno::ESRCH) => Ok(None),
-        done => Ok(Some(done?)),
-    }
-}
-
-/// Calls `work` on a thread with the real user and group of a process. The root of a container
-/// usually lacks `CAP_SYS_RESOURCE`, without which the kernel demands that.
-fn as_owner<T: Send>(pid: Pid, work: impl FnOnce() -> nix::Result<T> + Send) -> nix::Result<T> {
-    let owner = fs::metadata(format!("/proc/{pid}")).map_err(|_| Errno::ESRCH)?;
-    let changed = || {
-        for (call, id) in [(libc::SYS_setresgid, owner.gid()), (libc::SYS_setresuid, owner.uid())] {
-            // SAFETY: all arguments are numbers. The C library's functions would change all threads.
-            Errno::result(unsafe { libc::syscall(call, id, u32::MAX, u32::MAX) })?;
-        }
-        work()
-    };
-    thread::scope(|scope| {
-        let thread = thread::Builder::new().spawn_scoped(scope, changed);
-        thread.map_err(|_| Errno::EAGAIN)?.join().unwrap_or(Err(Errno::ECANCELED))
-    })
+    prlimit(pid, number(resource), Some(libc::rlimit { rlim_cur: soft, rlim_max: hard })).map(drop)
 }

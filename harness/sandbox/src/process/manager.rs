@@ -15,8 +15,9 @@ use super::event::EventReceiver;
 use super::isolation::{self, Isolation};
 use super::launch_spec::LaunchSpec;
 use super::node_events::{Listener, NodeEventKind, NodeEvents};
-use super::output::{LogFile, LogLine, Tail, pump};
+use super::output::{Diversion, LogFile, LogLine, Tail, pump};
 use super::spawn::{Spawner, Supervisor};
+use super::stacks::{self, ProcessStacks};
 use super::state::{ExitHandler, NodeProcess};
 use super::{exec, mark};
 use crate::network::Destinations;
@@ -41,6 +42,7 @@ struct Running {
     /// Whether it was paused.
     paused: bool,
     stderr: Tail,
+    diversion: Diversion,
     /// What lets commands enter it, if it has an image.
     entry: Option<std::fs::File>,
 }
@@ -218,10 +220,11 @@ impl ProcessManager {
             expected: Arc::default(),
             paused: false,
             stderr: Tail::default(),
+            diversion: Diversion::default(),
             entry,
         };
         let pid = running.pid();
-        let pumps = self.pump(node, &mut child, logs, &running.stderr)?;
+        let pumps = self.pump(node, &mut child, logs, &running)?;
         let end = ExitHandler {
             node,
             marked,
@@ -249,12 +252,12 @@ impl ProcessManager {
         node: NodeId,
         child: &mut Child,
         logs: &Path,
-        stderr: &Tail,
+        running: &Running,
     ) -> io::Result<Vec<std::thread::JoinHandle<()>>> {
         let mut pumps = Vec::new();
-        let err = child.stderr.take().map(|p| Box::new(p) as Box<dyn io::Read + Send>);
-        let out = child.stdout.take().map(|p| Box::new(p) as Box<dyn io::Read + Send>);
-        let outputs = [("stderr", err, stderr.clone()), ("stdout", out, Tail::default())];
+        let err = child.stderr.take().map(|pipe| Box::new(running.diversion.wrap(pipe)) as Pipe);
+        let out = child.stdout.take().map(|pipe| Box::new(running.diversion.wrap(pipe)) as Pipe);
+        let outputs = [("stderr", err, running.stderr.clone()), ("stdout", out, Tail::default())];
         for (name, pipe, tail) in outputs {
             let Some(mut pipe) = pipe else { continue };
             if let Some(tap) = &*lock(&self.tap) {
@@ -299,6 +302,25 @@ impl ProcessManager {
     pub fn is_delayed(&self, node: NodeId) -> bool {
         // The supervisor's message about it may not have arrived yet.
         self.running(node, |r| !lock(&r.state).started && r.processes().is_empty()).unwrap_or(false)
+    }
+
+    /// From now on, nothing that the running nodes print reaches their files, the tap or a subscriber.
+    pub fn divert_output(&self) {
+        for running in lock(&self.running).values() {
+            running.diversion.start();
+        }
+    }
+
+    /// The stacks of the processes of `node`, whose output must be diverted. That may end them.
+    pub async fn take_stacks(&self, node: NodeId) -> Vec<ProcessStacks> {
+        let running = self.running(node, |running| {
+            *lock(&running.expected) = true;
+            (running.processes(), running.diversion.clone())
+        });
+        match running {
+            Some((processes, output)) => stacks::take(&processes, &output).await,
+            None => Vec::new(),
+        }
     }
 
     /// The last lines `node` printed to stderr since its last start.

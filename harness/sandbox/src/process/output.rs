@@ -9,7 +9,7 @@ use std::time::Instant;
 
 use danso_vocab::NodeId;
 
-use super::line_times;
+use super::{line_times, python_report};
 use crate::task::lock;
 
 /// Bytes kept of each output file; further output is counted, not kept.
@@ -43,6 +43,46 @@ impl Tail {
             lines.pop_front();
         }
         lines.push_back(line);
+    }
+}
+
+/// Takes the output of a node away from its files and listeners, once it has been started.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Diversion(Arc<Mutex<Option<Vec<u8>>>>);
+
+impl Diversion {
+    pub(super) fn start(&self) {
+        lock(&self.0).get_or_insert_default();
+    }
+
+    /// What the node has printed since the last call.
+    pub(super) fn take(&self) -> Vec<u8> {
+        lock(&self.0).as_mut().map(std::mem::take).unwrap_or_default()
+    }
+
+    /// What is read from `pipe` while the output is not diverted.
+    pub(super) fn wrap<R: Read>(&self, pipe: R) -> impl Read + use<R> {
+        Divertible { pipe, diversion: self.clone() }
+    }
+}
+
+struct Divertible<R> {
+    pipe: R,
+    diversion: Diversion,
+}
+
+impl<R: Read> Read for Divertible<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        loop {
+            let count = self.pipe.read(buffer)?;
+            match &mut *lock(&self.diversion.0) {
+                Some(diverted) if count > 0 => {
+                    let room = (LOG_CAP as usize).saturating_sub(diverted.len());
+                    diverted.extend_from_slice(&buffer[..count.min(room)]);
+                }
+                _ => return Ok(count),
+            }
+        }
     }
 }
 
@@ -90,6 +130,7 @@ pub(super) fn pump(
     let mut reader = BufReader::new(pipe);
     let mut line = Vec::new();
     let mut broken = false;
+    let mut is_python_report = false;
     loop {
         line.clear();
         match reader.by_ref().take(LINE_BYTES).read_until(b'\n', &mut line) {
@@ -100,7 +141,12 @@ pub(super) fn pump(
         let text = text.trim_end();
         // Listeners first: a fault triggered by this line must begin quickly.
         heard(text);
-        tail.push(text.to_owned());
+        // Python prints it only because danso asked for stacks. It must not displace the reason of a crash.
+        is_python_report =
+            python_report::begins(text) || is_python_report && python_report::continues(text);
+        if !is_python_report {
+            tail.push(text.to_owned());
+        }
         if let Err(error) = lock(file).append(&line)
             && !broken
         {
@@ -129,6 +175,17 @@ mod tests {
         assert!(std::fs::metadata(&path).unwrap().len() <= LOG_CAP + 100);
         assert!(tail.text().ends_with("last words"));
         assert_eq!(heard, many + 1);
+    }
+
+    #[test]
+    fn the_tail_lacks_what_python_prints_for_a_fatal_signal() {
+        let dir = tempfile::tempdir().unwrap();
+        let file = Mutex::new(LogFile::open(&dir.path().join("o"), None).unwrap());
+        let tail = Tail::default();
+        let text = "page 7 is lost\nFatal Python error: Aborted\n\n\
+                    Current thread 0x7f (most recent call first):\n  File \"a.py\", line 1 in f\nAborted\n";
+        pump(text.as_bytes(), &file, &tail, |_| {});
+        assert_eq!(tail.text(), "page 7 is lost\nAborted");
     }
 
     #[test]

@@ -7,6 +7,8 @@ const TIME_ZERO: &str = "time 0";
 const WARNINGS: &str = "warnings";
 const EXPECTED: &str = "expected";
 const TEST_FILE: &str = "test file";
+const TRAFFIC: &str = "traffic.jsonl";
+const TRAFFIC_LEAD: [&str; 2] = ["times count from ", " ns before time 0 of the history"];
 const NOT_MET: &str = "not met: ";
 
 /// What the results of a run record besides its findings.
@@ -20,6 +22,8 @@ pub struct RunFacts {
     pub expectation: Option<Expectation>,
     /// The absolute path of the test file, if the run was planned from one.
     pub test_file: Option<String>,
+    /// How long before time 0 the clock of the traffic log began, ns.
+    pub traffic_lead: Option<u64>,
 }
 
 /// How a run compares with the verdict that its plan expects, with the explanation.
@@ -48,7 +52,10 @@ impl RunFacts {
             Some(why) => Expectation::NotMet(why.to_owned()),
             None => Expectation::Met(text),
         });
+        let [before, after] = TRAFFIC_LEAD;
+        let lead = |text: String| text.strip_prefix(before)?.strip_suffix(after)?.parse().ok();
         RunFacts {
+            traffic_lead: get(TRAFFIC).and_then(lead),
             time_zero: get(TIME_ZERO),
             warnings: get(WARNINGS),
             expectation,
@@ -59,7 +66,9 @@ impl RunFacts {
     /// Adds those that are known to an environment.
     pub fn store(self, environment: &mut BTreeMap<String, String>) {
         let expected = self.expectation.map(|expectation| expectation.to_string());
+        let [before, after] = TRAFFIC_LEAD;
         let entries = [
+            (TRAFFIC, self.traffic_lead.map(|lead| format!("{before}{lead}{after}"))),
             (TIME_ZERO, self.time_zero),
             (WARNINGS, self.warnings),
             (EXPECTED, expected),

@@ -80,6 +80,12 @@ pub enum RunRule {
     DoubtUnclearErrors,
     /// The calls of clients are points, and a client that a fault has left broken is reopened.
     ReachClients,
+    /// A node that no longer answers prints its stacks before it is ended.
+    TakeStacks,
+    /// An operation that only fails ends the run early if a node prints an exception.
+    StopAtException,
+    /// A body that is a JSON object or list has the content type `application/json`.
+    LabelJsonBodies,
 }
 
 impl RunRule {
@@ -120,7 +126,10 @@ impl RunRule {
             | RunRule::AwaitRecovery
             | RunRule::RequireReachedLimit
             | RunRule::DoubtUnclearErrors
-            | RunRule::ReachClients => 5,
+            | RunRule::ReachClients
+            | RunRule::TakeStacks
+            | RunRule::StopAtException
+            | RunRule::LabelJsonBodies => 5,
         }
     }
 }

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use danso_record::errors::is_timeout;
 use danso_record::notes::recovery::{
     AnswersInARow, Attempts, ErrorClass, Kind, MAX_KEYS, OutageRate, Recovery,
 };
@@ -9,6 +10,7 @@ use danso_vocab::compact::{CompactCollect, btree_set};
 use danso_vocab::stored::ErrorCode;
 use danso_vocab::{NodeId, Outcome, Time, Value};
 
+use crate::cluster::SilentNodes;
 use crate::run::interpreter::Attempt;
 
 /// See the [module](self).
@@ -29,6 +31,8 @@ pub(super) struct Progress {
     pub(super) in_a_row: BTreeMap<(u32, Kind, Option<Value>), AnswersInARow>,
     /// The key that was last handed out for each kind.
     pub(super) last_keys: BTreeMap<Kind, Value>,
+    /// The operations whose last attempt at a node has timed out.
+    pub(super) timed_out: BTreeSet<(NodeId, String)>,
 }
 
 impl Progress {
@@ -60,6 +64,18 @@ impl Progress {
             || failing().any(|it| it.has_only_errors() && it.fails_at_deadline() && it.unclear == 0)
     }
 
+    /// The nodes at which a kind of operation has had only errors, and last a timeout.
+    pub(super) fn silent_nodes(&self) -> SilentNodes {
+        let mut nodes = SilentNodes::new();
+        for (node, f) in &self.timed_out {
+            let attempts = |at| self.recovery.kinds.get(&(f.clone(), at));
+            if [None, Some(*node)].into_iter().filter_map(attempts).any(Attempts::has_only_errors) {
+                nodes.entry(*node).or_default().insert(f.clone());
+            }
+        }
+        nodes
+    }
+
     /// The keys take turns. After the deadline, one that has failed again is tried until that is certain.
     pub(super) fn next_key(&mut self, f: &str, node: Option<NodeId>) -> Option<Value> {
         for node in [node, None] {
@@ -81,6 +97,15 @@ impl Progress {
     pub(super) fn add(&mut self, attempt: &Attempt<'_>, is_late: bool, now: Time) {
         if !is_late && !self.is_done() {
             self.add_failed_key(attempt);
+        }
+        if let Some(node) = attempt.node.filter(|_| !is_abandoned(attempt.outcome)) {
+            let place = (node, attempt.call.f.to_string());
+            match attempt.outcome {
+                Outcome::Info(error) | Outcome::Fail(error) if is_timeout(error) => {
+                    self.timed_out.insert(place)
+                }
+                _ => self.timed_out.remove(&place),
+            };
         }
         self.idle_calls += u64::from(attempt.is_drawn && !self.is_elsewhere(attempt.node));
         for node in btree_set([None, attempt.node]) {

@@ -33,7 +33,9 @@ impl Proof {
                 text += &format!(" ({details})");
             }
             let wrong = !row.problem.is_empty();
-
+            let doubt = if row.result == RowResult::Failed { "may have taken effect" } else { "" };
+            let mut source = vec![row.place.as_str(), &row.time, doubt];
+            source.retain(|part| !part.is_empty());
             let node = record.names().of_party(&row.service);
             if wrong && !self.occurrence.places.contains(&node) && !node.is_empty() {
                 self.occurrence.places.push(node.clone());
@@ -46,6 +48,7 @@ impl Proof {
                 op: row.op.map(|op| op.0),
                 label: inert::brief(&row.problem, 160),
                 wrong,
+                source: inert::brief(source.join(", "), 300),
                 ..ExplanationStep::default()
             });
         }

@@ -110,6 +110,10 @@ fn generated(
     for nemesis in NEMESES.iter().filter(|nemesis| is_auto && nemesis.chosen_by_auto()) {
         match fits(nemesis) {
             Ok(()) => kinds.push(*nemesis),
+            // Most targets cannot change their members. The advice is for those who ask for that.
+            Err(DrawError::Unavailable { kind: kind @ fault_kind::MEMBERSHIP, cause }) => {
+                left_out.push(format!("{kind}: {}", cause.reason));
+            }
             Err(reason) => left_out.push(reason.to_string()),
         }
     }

@@ -36,6 +36,13 @@ pub(super) fn needs_operation(name: &str) -> bool {
     op::knows(name) && !["process", "f"].contains(&name)
 }
 
+/// Whether the body of a request is a JSON object or list.
+fn has_json_body(request: &Request) -> bool {
+    let body = request.body().and_then(reqwest::Body::as_bytes).unwrap_or_default();
+    matches!(body.trim_ascii_start().first(), Some(b'{' | b'['))
+        && serde_json::from_slice::<serde::de::IgnoredAny>(body).is_ok()
+}
+
 /// See the [module](self).
 pub(super) struct Endpoint {
     pub(super) http: Transport,
@@ -162,6 +169,14 @@ impl Exchange<'_> {
             session.end();
         }
         let mut request = step.request(http, &|name| self.value(name), |name| self.omits(name))?;
+        let labels_json = self.endpoint.worker.as_ref().is_some_and(|worker| worker.labels_json);
+        if labels_json
+            && !request.headers().contains_key(header::CONTENT_TYPE)
+            && has_json_body(&request)
+        {
+            let json = HeaderValue::from_static("application/json");
+            request.headers_mut().insert(header::CONTENT_TYPE, json);
+        }
         let pairs = shared.cookies.then(|| session.jar().pairs(request.url().path()));
         if let Some(pairs) = pairs.filter(|pairs| !pairs.is_empty()) {
             let own = request.headers().get(header::COOKIE).map(HeaderValue::as_bytes);

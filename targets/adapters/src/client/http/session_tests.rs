@@ -83,7 +83,8 @@ impl Site {
         let record = Arc::new(move |note| notes.lock().unwrap().push(note));
         let hosts = vec![Host::external(NodeId(1), "127.0.0.1", self.port)];
         let cluster = ClusterView { hosts, home: 0, process: Process(index + 10) };
-        let worker = WorkerHandle { index, ready_timeout: self.ready_timeout, record };
+        let worker =
+            WorkerHandle { index, ready_timeout: self.ready_timeout, labels_json: true, record };
         worker.scope(|| self.http.client(cluster))
     }
 
@@ -178,12 +179,16 @@ async fn cookies_are_kept_only_on_request_and_for_their_path() {
 }
 
 #[tokio::test]
-async fn a_body_that_is_one_json_value_has_its_content_type() {
+async fn a_body_that_is_json_has_its_content_type() {
     for (body, headers, expected) in [
         ("{value|json}", json!({}), &["application/json"][..]),
         ("{value|json}", json!({ "content-TYPE": "text/plain" }), &["text/plain"]),
         ("{value|json|base64}", json!({}), &[]),
         ("v={value|json}", json!({}), &[]),
+        (r#" {"amount": {value|json}}"#, json!({}), &["application/json"]),
+        ("[{value|json}]", json!({ "content-type": "text/plain" }), &["text/plain"]),
+        ("[not json]", json!({}), &[]),
+        ("7", json!({}), &[]),
     ] {
         let f = json!({ "send": "PUT /f", "body": body, "ok": { "200": "nil" } });
         let site = Site::new(&json!({ "headers": headers, "ops": { "f": f } }), &[OK]).await;

@@ -26,8 +26,8 @@ pub(super) struct HttpStepConfig {
     /// the path are percent-encoded unless they have a filter.
     #[schemars(extend("examples" = ["PUT /kv/{key} {value}"]))]
     send: String,
-    /// The body of the request, if `send` has none. A body that is one placeholder with the filter
-    /// `json` has the content type `application/json`, unless a header sets another.
+    /// The body of the request, if `send` has none. A JSON object or list, or one placeholder with the
+    /// filter `json`, has the content type `application/json`, unless a header sets another.
     #[schemars(extend("examples" = ["{value|json}"]))]
     body: Option<String>,
     /// Headers of this request. They replace headers of `[client]` with the same name.

@@ -1,0 +1,84 @@
+//! The stacks of nodes that no longer answer. They are taken when the run has all its evidence.
+//! What nodes print from then on is not part of their logs.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+use danso_record::notes::{Recorded, STACKS_FILE, Stacks, ThreadGroup};
+use danso_record::{inert, stack};
+use danso_sandbox::process::{ProcessStacks, ThreadState};
+use danso_vocab::compact::CompactSort;
+use danso_vocab::stored::RunRule;
+use danso_vocab::{NodeId, Note};
+use futures_util::future::join_all;
+
+use super::Cluster;
+
+/// The most groups of threads in a note.
+const MAX_GROUPS: usize = 12;
+
+/// For each node that no longer answers, the operations that time out there.
+pub(crate) type SilentNodes = BTreeMap<NodeId, BTreeSet<String>>;
+
+impl Cluster {
+    /// Whether its nodes are processes on this machine, in a run that takes stacks.
+    pub(super) fn takes_stacks(&self) -> bool {
+        self.follows(RunRule::TakeStacks) && self.network.remote().is_none()
+    }
+
+    /// Stores the stacks of those nodes that still run, and returns their notes. The cluster can only be
+    /// stopped afterwards.
+    pub(crate) async fn take_stacks(&self, mut nodes: SilentNodes) -> Vec<Note> {
+        nodes.retain(|node, _| self.processes.pid(*node).is_some());
+        if nodes.is_empty() || !self.takes_stacks() {
+            return Vec::new();
+        }
+        self.close();
+        // A signal may end a node, and its peers may report that.
+        self.processes.divert_output();
+        let notes = nodes.into_iter().map(|(node, operations)| async move {
+            let processes = self.processes.take_stacks(node).await;
+            let path = self.run_dir.node(node).join(STACKS_FILE);
+            if let Err(error) = std::fs::write(&path, complete_text(&processes)) {
+                tracing::warn!(%error, path = %path.display(), "stacks cannot be kept");
+            }
+            let mut threads = stack::threads(processes.iter().map(|process| &*process.printed));
+            if threads.is_empty() {
+                threads = kernel_states(&processes);
+            }
+            threads.truncate(MAX_GROUPS);
+            Stacks { operations: Vec::from_iter(operations), threads }.note().nodes([node])
+        });
+        join_all(notes).await
+    }
+}
+
+/// As in `named "worker", sleeping in futex_wait`.
+fn describe(thread: &ThreadState) -> String {
+    let mut words = format!("named {:?}, {}", inert::brief(&thread.name, 20), thread.state);
+    words.extend(thread.function.iter().map(|function| format!(" in {function}")));
+    words
+}
+
+/// The threads by their names and states, the most frequent first.
+fn kernel_states(processes: &[ProcessStacks]) -> Vec<ThreadGroup> {
+    let mut counts = BTreeMap::<String, u64>::new();
+    for thread in processes.iter().flat_map(|process| &process.threads) {
+        *counts.entry(describe(thread)).or_default() += 1;
+    }
+    let groups =
+        counts.into_iter().map(|(state, count)| ThreadGroup { count, state, frames: vec![] });
+    let mut groups: Vec<_> = groups.collect();
+    groups.compact_sort_by_key(|group| Reverse(group.count));
+    groups
+}
+
+fn complete_text(processes: &[ProcessStacks]) -> String {
+    let mut text = String::new();
+    for process in processes {
+        text += &process.printed;
+        text.extend(process.threads.iter().map(|it| format!("\na thread {}", describe(it))));
+        text += "\n\n";
+    }
+    text
+}
