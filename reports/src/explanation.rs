@@ -4,4 +4,6 @@
 pub(crate) mod fields;
 pub(crate) mod html;
 mod lanes;
+mod links;
+mod nodes;
 pub mod text;

@@ -25,6 +25,7 @@
 mod availability;
 pub mod browse;
 pub mod calls;
+mod checklist;
 mod counts;
 mod definition;
 pub mod explanation;

@@ -1,6 +1,6 @@
-//! The rows of a saga's anomaly on the clock of the run, with the faults between them.
+//! The rows of a saga's anomaly on the clock of the run, with the faults between them. They are
+//! shown for an anomaly without an explanation, in the order that an explanation would have.
 
-mod diagram;
 mod table;
 
 use danso_record::{Anomaly, Record, Window, inert, suspects};
@@ -76,15 +76,13 @@ impl SagaView {
             );
         }
         inserted.compact_sort_by_key(|entry| entry.time);
-        let is_start =
-            |entry: &&Entry| entry.row().is_some_and(|row| row.result == RowResult::Requested);
-        // No row precedes the start, even if it has no time.
-        let start = inserted.iter().find(is_start).and_then(|entry| entry.time);
         let mut inserted = inserted.into_iter().peekable();
-        for row in std::mem::take(&mut view.entries) {
-            while let Some(earlier) =
-                inserted.next_if(|it| is_timed && it.time <= row.time.max(start))
-            {
+        let mut rows = std::mem::take(&mut view.entries).into_iter();
+        while let Some(row) = rows.next() {
+            // A row without a time follows all that may have caused it.
+            let latest = row.time.or_else(|| rows.as_slice().iter().find_map(|next| next.time));
+            let is_earlier = |it: &Entry| is_timed && (latest.is_none() || it.time <= latest);
+            while let Some(earlier) = inserted.next_if(is_earlier) {
                 view.entries.push(earlier);
             }
             view.entries.push(row);
@@ -121,12 +119,11 @@ impl SagaView {
         faults
     }
 
-    /// The table and the diagram of the anomaly with this number.
+    /// The table of the anomaly with this number.
     pub(crate) fn render(&self, record: &Record<'_>, number: usize) -> Markup {
         html! {
             h4 { "Rows of the saga" }
             (table::render(record, self, number))
-            (diagram::render(self, number))
         }
     }
 }

@@ -12,6 +12,7 @@ pub(crate) mod faults;
 pub(crate) mod levels;
 mod log;
 pub(crate) mod nodes;
+mod overview;
 pub(crate) mod plots;
 pub(crate) mod points;
 pub(crate) mod reproduce;
@@ -35,7 +36,7 @@ pub(crate) struct Section {
 
 /// The tabs, each with the anchors of its sections. The last one has all others.
 pub(crate) const TABS: [(&str, &[&str]); 4] = [
-    ("Result", &["explanation", "anomalies", "system", "levels", "tested"]),
+    ("Result", &["explanation", "overview", "anomalies", "system", "levels"]),
     ("Timeline", &["timeline", "time", "faults", "availability"]),
     ("Logs", &["log"]),
     ("Details", &[]),
@@ -48,6 +49,7 @@ pub(crate) fn tab(id: &str) -> &'static str {
 
 /// All sections except the banner, which starts every page.
 pub(crate) const SECTIONS: &[Section] = &[
+    Section { id: "overview", title: "The whole run", render: overview::render },
     Section { id: "anomalies", title: "Anomalies", render: anomalies::render },
     Section { id: "system", title: "Checks and logs", render: system::render },
     Section { id: "levels", title: "Consistency levels", render: levels::render },

@@ -5,19 +5,19 @@ mod verbose;
 use std::collections::{BTreeMap, BTreeSet};
 
 use danso_record::explanation::Explanation;
-use danso_record::{Record, inert};
+use danso_record::{AnomalyCount, Record, inert};
 use danso_vocab::compact::CompactCollect;
 use danso_vocab::scenario::{PairReport, pair_name};
 use danso_vocab::words::counted;
 use danso_vocab::{Verdict, warning};
 
+use crate::checklist::{self, Checklist};
 use crate::explanation::text::{self, COLUMNS, Line, Tone, wrap, wrap_clauses};
 use crate::section::levels::sentences;
-use crate::{responses, tested};
+use crate::{fault_count, responses, tested};
 
-/// The rows of a summary with an explanation, which leave one for the prompt; and those of a valid one.
+/// The rows of a summary with an explanation, which leave one for the prompt.
 const ROWS: usize = 23;
-const VALID_ROWS: usize = 10;
 /// An explanation gets at least this many rows, and with `--verbose` at most the second number.
 const LEAST_ROWS: usize = 8;
 const VERBOSE_ROWS: usize = 200;
@@ -28,14 +28,14 @@ const MAX_WARNINGS: usize = 10;
 const MAX_TRACEBACK_LINES: usize = 60;
 /// These lines have a command or a path, which must stay whole to be copied.
 const UNBROKEN: [&str; 5] = ["reproduce", "report", "next", "shrunk", "check"];
-/// These are left out of a valid summary that is too long, in this order.
-const OPTIONAL: [&str; 2] = ["next", "tested"];
 
 /// What a command prints at its end.
 #[derive(Clone, Debug)]
 pub struct Summary {
     verdict: Verdict,
     explanation: Option<Explanation>,
+    /// What a run without an explanation has shown.
+    checklist: Option<Checklist>,
     /// With `--verbose`, what takes its place: the first anomalies with further evidence.
     in_full: Vec<Line>,
     /// The lines before the explanation, and those after it.
@@ -62,6 +62,7 @@ impl Summary {
         Summary {
             verdict,
             explanation,
+            checklist: None,
             in_full: Vec::new(),
             before: Vec::new(),
             after: Vec::new(),
@@ -106,6 +107,9 @@ impl Summary {
         }
         if !is_verbose {
             summary.add_briefly(record, explanations);
+            if record.plan.is_some() && explanations.is_empty() {
+                summary.checklist = Checklist::from_record(record);
+            }
         }
         summary.add("verdict", judgement.verdict.word());
         if let Some(why) =
@@ -124,16 +128,11 @@ impl Summary {
     /// Adds the little of the details that a verdict needs.
     fn add_briefly(&mut self, record: &Record<'_>, explanations: &[Explanation]) {
         self.add_pairs(explanations.iter());
-        let is_cut = record
-            .judgement
-            .findings
-            .iter()
-            .any(|it| it.stats.get("keys-violated") > Some(&(it.anomalies.len() as u64)));
+        let scope = AnomalyCount::scope(record.judgement);
         for explanation in explanations.iter().filter(|it| !it.name.is_empty() && it.pair.is_none())
         {
             let key =
                 explanation.key.as_ref().map(|key| format!(" on key {key}")).unwrap_or_default();
-            let scope = if is_cut { "or more" } else { "in all" };
             let count =
                 (explanation.count > 1).then(|| format!(" ({} {scope})", explanation.count));
             let text = format!("{}{key}{}", explanation.name, count.unwrap_or_default());
@@ -164,10 +163,10 @@ impl Summary {
         self.add("not reached", &missed.join(", "));
         if record.plan.is_some() {
             let faults = || record.judgement.faults.iter().filter(|fault| fault.took_effect());
-            let kinds = faults().map(|fault| &*fault.kind).collect_set();
+            let kinds = fault_count::kinds(faults());
             let kinds = match kinds.len() {
                 0 => String::new(),
-                1..=3 => format!(" ({})", Vec::from_iter(kinds).join(", ")),
+                1..=3 => format!(" ({})", kinds.join(", ")),
                 count => format!(" of {count} kinds"),
             };
             let (ops, faults) = (
@@ -218,21 +217,37 @@ impl Summary {
         let height = |all: &[(&str, String)]| -> usize {
             fields(all, true).iter().map(|it| it.text.chars().count().div_ceil(COLUMNS)).sum()
         };
-        let mut after = self.after.clone();
-        for optional in
-            OPTIONAL.iter().filter(|_| self.verdict == Verdict::Valid && !self.is_verbose)
-        {
-            if height(&self.before) + height(&after) > VALID_ROWS {
-                after.retain(|(name, _)| name != optional);
-            }
-        }
-        let left = ROWS.saturating_sub(height(&self.before) + height(&after));
+        let left = ROWS.saturating_sub(height(&self.before) + height(&self.after));
         let rows = if self.is_verbose { VERBOSE_ROWS } else { left.max(LEAST_ROWS) };
         let explanation = match &self.explanation {
             Some(explanation) if self.in_full.is_empty() => text::lines(explanation, rows),
             _ => self.in_full.clone(),
         };
-        [fields(&self.before, wrapped), explanation, fields(&after, wrapped)].concat()
+        let checklist = self.checklist_lines();
+        [fields(&self.before, wrapped), explanation, checklist, fields(&self.after, wrapped)]
+            .concat()
+    }
+
+    fn checklist_lines(&self) -> Vec<Line> {
+        let Some(Checklist { sentence, properties }) = &self.checklist else { return Vec::new() };
+        let mut lines = Vec::new();
+        let mut add = |tone, start: String, text: &str| {
+            let indent = start.chars().count();
+            let rows = wrap(&inert::line(text), COLUMNS - indent, usize::MAX);
+            let starts = std::iter::once(start).chain(std::iter::repeat(" ".repeat(indent)));
+            lines.extend(starts.zip(rows).map(|(start, row)| Line { tone, text: start + &row }));
+        };
+        let tone = if self.verdict == Verdict::Valid { Tone::Good } else { Tone::Warning };
+        add(tone, format!("{} ", checklist::sign(self.verdict)), sentence);
+        let width = properties.iter().map(|it| it.name.chars().count()).max().unwrap_or(0);
+        for property in properties {
+            let sign = property.verdict.map_or(" ", checklist::sign);
+            let is_open = property.verdict == Some(Verdict::Unknown);
+            let tone = if is_open { Tone::Warning } else { Tone::Plain };
+            add(tone, format!("  {sign} {:width$}  ", property.name), &property.text());
+        }
+        lines.push(Line { tone: Tone::Plain, text: String::new() });
+        lines
     }
 
     /// The text of a line `anomaly` with the first clause of its definition, if that fits.
@@ -256,6 +271,10 @@ impl Summary {
         };
         let rows = match wrapped && !UNBROKEN.contains(&name) {
             true if let Some(line) = self.with_definition(text) => vec![line],
+            // The checklist has all of it.
+            true if name == "reason" && self.checklist.is_some() => {
+                wrap_clauses(text, COLUMNS - NAME_WIDTH, 1)
+            }
             true if is_limited => wrap_clauses(text, COLUMNS - NAME_WIDTH, limit),
             true => wrap(text, COLUMNS - NAME_WIDTH, usize::MAX),
             false if is_limited => wrap(text, REASON_ROWS * COLUMNS - NAME_WIDTH, 1),

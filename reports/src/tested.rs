@@ -11,7 +11,7 @@ use danso_vocab::words::counted;
 
 use crate::label::percent;
 
-const FINDING: &str = "coverage";
+pub(crate) const FINDING: &str = "coverage";
 /// The most items of one sort that are named.
 const MAX_NAMED: usize = 5;
 
@@ -24,10 +24,28 @@ pub(crate) struct Aspect {
     pub(crate) otherwise: &'static str,
 }
 
+/// One of the statistics in [`stat`].
+pub(crate) fn statistic(record: &Record<'_>, name: &str) -> Option<u64> {
+    let finding = record.judgement.findings.iter().find(|finding| finding.checker == FINDING)?;
+    finding.stats.get(name).copied()
+}
+
+/// danso asks for the leader only at intervals, and may miss a change.
+pub(crate) fn leader_changes(count: u64) -> String {
+    match count {
+        0 => "no change of leader was seen".to_owned(),
+        count => format!("at least {} of leader", counted(count, "change")),
+    }
+}
+
+/// Milliseconds as seconds, rounded up to a tenth.
+pub(crate) fn tenths(ms: u64) -> String {
+    format!("{:.1} s", ms.div_ceil(100) as f64 / 10.0)
+}
+
 /// All aspects. A history without a run has only those that its operations show.
 pub(crate) fn aspects(record: &Record<'_>) -> Vec<Aspect> {
-    let finding = record.judgement.findings.iter().find(|finding| finding.checker == FINDING);
-    let get = |name: &str| finding?.stats.get(name).copied();
+    let get = |name: &str| statistic(record, name);
     let aspect = |title, words, otherwise| {
         let unmeasured = "not in these results; danso check measures it";
         Aspect { title, words, otherwise: get(stat::SUCCEEDED).map_or(unmeasured, |_| otherwise) }
@@ -43,12 +61,11 @@ pub(crate) fn aspects(record: &Record<'_>) -> Vec<Aspect> {
         let served = get(stat::SERVED_MS).zip(get(stat::LOAD_MS));
         let served =
             served.map(|(part, all)| format!("nodes served {} of the time", percent(part, all)));
-        let changes = get(stat::LEADER_CHANGES)
-            .map(|n| format!("at least {} of leader", counted(n, "change")));
+        let changes = get(stat::LEADER_CHANGES).map(leader_changes);
         let healed = get(stat::AFTER_HEALING)
             .map(|n| format!("{} succeeded after the last fault", counted(n, "operation")));
-        let recovery = get(stat::RECOVERY_MS)
-            .map(|ms| format!("recovery took at most {:.1} s", ms.div_ceil(100) as f64 / 10.0));
+        let recovery =
+            get(stat::RECOVERY_MS).map(|ms| format!("recovery took at most {}", tenths(ms)));
         let unloaded = get(stat::AFTER_LOAD)
             .map(|n| format!("{} began after the clients had stopped", counted(n, "fault")));
         let healed =

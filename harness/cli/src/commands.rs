@@ -24,6 +24,7 @@ mod report;
 mod run;
 mod schema;
 mod serve;
+mod short_help;
 mod shrink;
 mod signals;
 mod suite;
@@ -56,7 +57,14 @@ pub fn main() -> ExitCode {
     terminal::init_colours();
     let cli = match Cli::try_parse() {
         Ok(cli) => cli,
-        Err(error) => return exit::from_clap(&error),
+        Err(error) => {
+            let asks_for_help = error.kind() == clap::error::ErrorKind::DisplayHelp;
+            if asks_for_help && let Some(help) = short_help::requested(&command_line()) {
+                println!("{help}");
+                return ExitCode::SUCCESS;
+            }
+            return exit::from_clap(&error);
+        }
     };
     terminal::init_verbosity(cli.verbose);
     if cli.command.reserves_stdout() {

@@ -206,7 +206,8 @@ fn row(run: &Run) -> Markup {
             td { (inert::brief(&run.target, 40)) }
             td { (inert::brief(&run.workload, 40)) }
             td .faults title=(inert::brief(run.faults.join(", "), 400)) { (faults) }
-            td .num { (share(run.total())) }
+            // Operations are counted when the run ends; its own page has them before.
+            td .num { @if run.state == State::Running { "–" } @else { (share(run.total())) } }
             td .num { (run.lasted()) }
             td .began { time { (run.began) } @if let Some(seed) = run.seed { small { "seed " (seed) } } }
         }

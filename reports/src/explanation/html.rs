@@ -8,7 +8,7 @@ use danso_vocab::stored::FieldRow;
 use danso_vocab::time::human;
 use maud::{Markup, html};
 
-use super::{lanes, text};
+use super::{lanes, nodes, text};
 use crate::link;
 
 /// The steps that fit on a screen. Only the operations and effects of the proof may exceed them.
@@ -21,8 +21,19 @@ pub(crate) fn shown_fields(explanation: &Explanation) -> &[FieldRow] {
     &explanation.fields[..explanation.fields.len().min(MAX_FIELDS)]
 }
 
-/// The steps and notes. With its record, selecting a step shows its moment. `name` is unique on the page.
+/// The steps and notes with their lanes. With its record, selecting a step shows its moment. `name` is
+/// unique on the page.
 pub(crate) fn render(record: Option<&Record<'_>>, explanation: &Explanation, name: &str) -> Markup {
+    with_graph(record, explanation, name, None)
+}
+
+/// The same; a `graph` takes the place of the lanes, and follows the steps.
+pub(crate) fn with_graph(
+    record: Option<&Record<'_>>,
+    explanation: &Explanation,
+    name: &str,
+    graph: Option<&Markup>,
+) -> Markup {
     // A race has its table in place of the lanes.
     let has_lanes = explanation.pair.is_none();
     let limit = if has_lanes { SCREEN_STEPS } else { RACE_STEPS };
@@ -37,7 +48,12 @@ pub(crate) fn render(record: Option<&Record<'_>>, explanation: &Explanation, nam
         .collect();
     let selected = steps.iter().position(|step| step.wrong).unwrap_or(0);
     let is_second = |step: &ExplanationStep| !has_lanes && step.node.as_deref() == Some("B");
-    let lanes = html! { @if has_lanes { (lanes::render(&steps, record.map(|_| name))) } };
+    let lanes = html! {
+        @if has_lanes && graph.is_none() {
+            @let nodes = record.map(|record| nodes::Nodes::new(record, &steps)).unwrap_or_default();
+            (lanes::render(&steps, &nodes, record.map(|_| name)))
+        }
+    };
     // The steps of a long proof need the whole screen, so its lanes follow them.
     let is_long = steps.len() > SCREEN_STEPS;
     html! {
@@ -68,6 +84,7 @@ pub(crate) fn render(record: Option<&Record<'_>>, explanation: &Explanation, nam
                 p .none { "Next: " code { (next) } " finds the faults that it needs." }
             }
         }
+        @if let Some(graph) = graph { (graph) }
     }
 }
 
@@ -80,7 +97,7 @@ fn moment(record: &Record<'_>, explanation: &Explanation, step: &ExplanationStep
         .iter()
         .filter(|it| it.kind == StepKind::Call && it.op.is_some() && it.op == step.op);
     html! {
-        div .moment tabindex=[(step.op.is_some() || fault.is_some()).then_some(0)] {
+        div .moment tabindex=[(step.op.is_some() || fault.is_some() || !step.source.is_empty()).then_some(0)] {
             @if let Some(op) = step.op.and_then(|id| record.history.op(OpId(id))) {
                 p {
                     (link::op(record, op.id(), inert::brief(op, 200)))
@@ -90,6 +107,7 @@ fn moment(record: &Record<'_>, explanation: &Explanation, step: &ExplanationStep
                     }
                 }
             }
+            @if !step.source.is_empty() { p { (link::prose(record, &step.source)) } }
             @if let Some(fault) = fault { p { (fault.id) ": " (inert::brief(&fault.effect, 300)) } }
             @for call in calls { p { b { (call.node.as_deref().unwrap_or_default()) } " " (call.text) } }
         }

@@ -10,7 +10,7 @@ pub const COLUMNS: usize = 80;
 const STORED_ROWS: usize = 30;
 const MAX_NODE: usize = 16;
 /// A history whose times are all below this has only an order.
-pub(super) const LEAST_TIME_NS: u64 = 1_000_000;
+pub(crate) const LEAST_TIME_NS: u64 = 1_000_000;
 
 /// How a line is emphasized.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -205,7 +205,10 @@ pub fn lines(explanation: &Explanation, rows: usize) -> Vec<Line> {
         lines.map(|line| Line { tone, text: format!("  {line}") }).collect()
     };
     let mut all = paragraph(Tone::Wrong, &explanation.headline, 3);
-    all.iter_mut().take(1).for_each(|line| line.text.replace_range(..1, "✗"));
+    if let Some(first) = all.first_mut() {
+        let is_unknown = explanation.name.is_empty();
+        first.text.replace_range(..1, if is_unknown { "?" } else { "✗" });
+    }
     if !explanation.fields.is_empty() {
         let shown = &explanation.fields[..explanation.fields.len().min((rows / 4).max(2))];
         let tones = [Tone::Faint].into_iter().chain(std::iter::repeat(Tone::Plain));

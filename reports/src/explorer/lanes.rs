@@ -21,6 +21,29 @@ pub(crate) struct Lane {
     pub(crate) leads: Vec<(Time, Time)>,
 }
 
+impl Lane {
+    /// Its periods with their names. A node that does not run does not lead, whatever was last known.
+    pub(crate) fn periods(&self) -> Vec<(Time, Time, &'static str)> {
+        let name = |state| match state {
+            NodeState::Up => "up",
+            NodeState::Paused => "paused",
+            NodeState::Down => "down",
+            NodeState::Crashed => "crashed",
+        };
+        let mut periods: Vec<_> =
+            self.states.iter().map(|(from, to, state)| (*from, *to, name(*state))).collect();
+        for &(from, to) in &self.leads {
+            let later = self.states.partition_point(|(_, end, _)| *end <= from);
+            let stop = self.states[later..].iter().find(|(.., state)| *state != NodeState::Up);
+            let to = stop.map_or(to, |(start, ..)| to.min(*start));
+            if from < to {
+                periods.push((from, to, "leader"));
+            }
+        }
+        periods
+    }
+}
+
 /// The lanes of all nodes about which data exists.
 pub(crate) fn lanes(record: &Record<'_>) -> BTreeMap<NodeId, Lane> {
     let end = record.history.end();

@@ -13,11 +13,14 @@ use crate::link;
 
 /// The maximum number of vertices of a ring.
 const MAX_RING_VERTICES: usize = 10;
-/// The maximum length of the text in a box.
+/// The maximum length of a line in a box, and the number of its lines.
 const MAX_LABEL_CHARS: usize = 48;
+const MAX_LABEL_LINES: usize = 6;
 /// The maximum number of places for which lanes are drawn.
 const MAX_LANES: usize = 12;
+/// The height of a box with one line, and that of each further line.
 const HEIGHT: f64 = 38.0;
+const LINE_HEIGHT: f64 = 15.0;
 /// The margin around the drawing.
 const MARGIN: f64 = 14.0;
 /// The width to the left of the lanes, for their names.
@@ -31,7 +34,7 @@ pub(super) fn render(record: &Record<'_>, graph: &Graph, number: usize) -> Optio
     let places = places(&subgraph.vertices);
     let pairs: Vec<(usize, usize)> = subgraph.edges.iter().map(|e| (e.from, e.to)).collect();
     let sizes: Vec<(f64, f64)> =
-        subgraph.vertices.iter().map(|v| (width(v, places.is_some()), HEIGHT)).collect();
+        subgraph.vertices.iter().map(|v| size(v, places.is_some())).collect();
     let forward = acyclic_edges(subgraph.vertices.len(), &subgraph.edges);
     let ring = subgraph.vertices.len() <= MAX_RING_VERTICES
         && is_strongly_connected(subgraph.vertices.len(), &pairs);
@@ -162,23 +165,47 @@ fn below(vertex: &Vertex, with_place: bool) -> String {
     place.into_iter().chain(op).collect::<Vec<_>>().join(" ")
 }
 
-fn width(vertex: &Vertex, lanes: bool) -> f64 {
-    let words = inert::brief(&vertex.words, MAX_LABEL_CHARS).chars().count();
+/// The lines of a box. Each read or write of a transaction begins one.
+fn lines(vertex: &Vertex) -> Vec<String> {
+    let words = inert::brief(&vertex.words, MAX_LABEL_CHARS * MAX_LABEL_LINES);
+    if words.chars().count() <= MAX_LABEL_CHARS {
+        return vec![words];
+    }
+    let mut lines = Vec::<String>::new();
+    for word in words.split(' ') {
+        let fits = |line: &String| line.chars().count() + word.chars().count() < MAX_LABEL_CHARS;
+        match lines.last_mut() {
+            Some(line) if fits(line) && !line.ends_with(',') => *line += &format!(" {word}"),
+            _ => lines.push(inert::brief(word, MAX_LABEL_CHARS)),
+        }
+    }
+    if lines.len() > MAX_LABEL_LINES {
+        lines.splice(MAX_LABEL_LINES - 1.., ["…".to_owned()]);
+    }
+    lines
+}
+
+fn size(vertex: &Vertex, lanes: bool) -> (f64, f64) {
+    let lines = lines(vertex);
+    let words = lines.iter().map(|line| line.chars().count()).max().unwrap_or(0);
     let below = below(vertex, !lanes).chars().count();
-    (7.4 * words as f64).max(6.2 * below as f64) + 22.0
+    let width = (7.4 * words as f64).max(6.2 * below as f64) + 22.0;
+    (width, HEIGHT + LINE_HEIGHT * (lines.len() - 1) as f64)
 }
 
 fn node(record: &Record<'_>, vertex: &Vertex, own: &Rect, guilty: bool, place: bool) -> Markup {
     let (left, top) = (own.x - own.width / 2.0, own.y - own.height / 2.0);
     let below = below(vertex, place);
-    let shift = if below.is_empty() { 4.0 } else { -2.0 };
+    let baseline = top + if below.is_empty() { 23.0 } else { 17.0 };
     let drawn = html! {
         g .vertex.guilty[guilty] {
             title { (inert::clip(&vertex.words, 200)) }
             rect x=(px(left)) y=(px(top)) width=(px(own.width)) height=(px(own.height)) rx="7" {}
-            text x=(px(own.x)) y=(px(own.y + shift)) text-anchor="middle" { (inert::brief(&vertex.words, MAX_LABEL_CHARS)) }
+            @for (at, line) in lines(vertex).iter().enumerate() {
+                text x=(px(own.x)) y=(px(baseline + LINE_HEIGHT * at as f64)) text-anchor="middle" { (line) }
+            }
             @if !below.is_empty() {
-                text .small x=(px(own.x)) y=(px(own.y + 13.0)) text-anchor="middle" { (below) }
+                text .small x=(px(own.x)) y=(px(top + own.height - 6.0)) text-anchor="middle" { (below) }
             }
         }
     };
@@ -313,6 +340,15 @@ mod tests {
     fn breaking_circles_takes_guilty_edges_first() {
         let graph = graph(3, &[(1, 0, true), (0, 1, false), (1, 2, false), (2, 2, false)]);
         assert_eq!(acyclic_edges(3, &select_subgraph(&graph).edges), [(0, 1), (1, 2)]);
+    }
+
+    #[test]
+    fn a_long_label_has_a_line_for_each_read_and_write() {
+        let words = "T812: read key 17 as [… 3 4 5 6 7 8 9 10], append 11 to key 18".to_owned();
+        assert_eq!(
+            lines(&Vertex { words, place: None, op: None }),
+            ["T812: read key 17 as [… 3 4 5 6 7 8 9 10],", "append 11 to key 18"]
+        );
     }
 
     #[test]

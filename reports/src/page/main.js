@@ -10,13 +10,15 @@ document.addEventListener("click", (event) => {
   if (link) follow(link);
 });
 
-/** An address that ends in `#op-812` leads to that operation: a link that can be shared. */
+/** An address that ends in `#op-812` leads to that operation, and one with a zoom to that period. */
 function followAddress() {
   const named = /^#op-(\d+)$/.exec(location.hash);
-  if (!named) return;
+  const view = VIEW_ADDRESS.exec(location.hash);
+  if (!named && !view) return;
   showTab(document.getElementById("timeline"));
   document.getElementById("timeline").scrollIntoView();
-  find(Number(named[1]), timeline.close);
+  if (named) find(Number(named[1]), timeline.close);
+  else timeline.show(Number(view[1]) - origin, Number(view[2]) - origin);
 }
 window.addEventListener("hashchange", followAddress);
 followAddress();

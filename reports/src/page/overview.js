@@ -31,10 +31,11 @@ function paintOverview(context, { width, left, colours }) {
       y -= high;
     }
   }
-  context.fillStyle = colours.invalid;
   for (const anomaly of page.anomalies) {
-    for (const i of anomaly.places.slice(0, 40)) {
+    // The first operation shows the anomaly, and is drawn over its evidence.
+    for (const [place, i] of [...anomaly.places.slice(0, 40).entries()].reverse()) {
       if (i < 0) continue;
+      context.fillStyle = place === 0 ? colours.invalid : colours.ink;
       const x = at(ops.from[i]);
       context.beginPath();
       context.moveTo(x - 4, 0);

@@ -2,6 +2,8 @@
 
 /** Of more rows than this only those in view are shown at first. */
 const MANY_ROWS = 24;
+/** The end of an address with a zoom: the first and the last time, in nanoseconds. */
+const VIEW_ADDRESS = /^#view-(\d+)-(\d+)$/;
 
 /** Starts the timeline in `root`. `timeline` below is what its parts, and links, may ask of it. */
 function startTimeline(root) {
@@ -119,7 +121,17 @@ function startTimeline(root) {
       statusLine.textContent = `${match}${number(total)} in view, ${formatTime(Math.max(view.from, whole.from))} to ${formatTime(Math.min(view.to, whole.to))}`;
       table.fill();
       downloads.fill();
+      storeView();
     }, 80);
+  }
+
+  /** Keeps the zoom in the address, so that it can be shared and survives a reload. */
+  function storeView() {
+    const isWhole = view.from <= whole.from && view.to >= whole.to;
+    if (root.clientWidth === 0) return;
+    if (isWhole && !VIEW_ADDRESS.test(location.hash) || location.hash.startsWith("#op-") && selected >= 0) return;
+    const [from, to] = [view.from, view.to].map((time) => Math.max(0, Math.round(time + origin)));
+    history.replaceState(null, "", isWhole ? "#timeline" : `#view-${from}-${to}`);
   }
 
   /** The height that all rows need, within reason. */

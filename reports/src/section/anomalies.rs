@@ -68,7 +68,7 @@ pub(crate) fn explained(record: &Record<'_>) -> Markup {
 pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
     let groups = groups(record);
     if groups.is_empty() {
-        return Some(html! { p .none { (empty_message(record)) } });
+        return empty_message(record).map(|message| html! { p .none { (message) } });
     }
     let alone = groups.len() == 1 && groups[0].found.len() == 1;
     if alone && groups[0].found[0].explanation.is_some() {
@@ -82,16 +82,14 @@ pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
 }
 
 /// Why there are no anomalies. An empty section must not look like a success.
-fn empty_message(record: &Record<'_>) -> &'static str {
+fn empty_message(record: &Record<'_>) -> Option<&'static str> {
     match (record.judgement.verdict, &record.judgement.interrupted, record.history.is_empty()) {
-        (_, _, true) => "No operation was recorded, so nothing was checked.",
-        (_, Some(_), _) => "No anomaly was found before the run was interrupted.",
-        (Verdict::Valid, None, _) => "No anomaly was found.",
-        (Verdict::Unknown, None, _) => {
-            "No anomaly was found, but that does not prove correctness: the banner gives the reason."
-        }
+        (_, _, true) => Some("No operation was recorded, so nothing was checked."),
+        (_, Some(_), _) => Some("No anomaly was found before the run was interrupted."),
+        // The banner says so.
+        (Verdict::Valid | Verdict::Unknown, None, _) => None,
         (Verdict::Invalid, None, _) => {
-            "The verdict is invalid, but no anomaly was recorded with it."
+            Some("The verdict is invalid, but no anomaly was recorded with it.")
         }
     }
 }

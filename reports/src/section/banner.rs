@@ -1,11 +1,8 @@
 //! The banner: the verdict, the reason, and the evidence.
 
-use std::collections::BTreeSet;
-
 use danso_record::explanation::Explanation;
 use danso_record::notes::FailedRehearsal;
 use danso_record::{AnomalyCount, Judgement, Record, inert};
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::results::FaultReport;
 use danso_vocab::stored::Expectation;
 use danso_vocab::words::{counted, number};
@@ -13,13 +10,16 @@ use danso_vocab::{Verdict, warning};
 use maud::{Markup, html};
 use strum::IntoStaticStr;
 
+use crate::checklist::{self, Checklist};
 use crate::counts::op_stats;
-use crate::fault_count::FaultCount;
+use crate::fault_count::{self, FaultCount};
 use crate::label::percent;
 use crate::link;
 
 /// The maximum number of warnings that are shown.
 const MAX_WARNINGS: usize = 10;
+/// The most kinds of faults that are named.
+const MAX_KINDS: usize = 6;
 
 /// The state in the banner: the verdict, unless the run was interrupted too early for a meaningful
 /// one.
@@ -111,17 +111,27 @@ impl BannerState {
 pub(crate) fn render(record: &Record<'_>, explanation: Option<&Explanation>) -> Markup {
     let judgement = record.judgement;
     let state = BannerState::from_record(record);
+    let checklist = Checklist::from_record(record);
+    let headline = match (explanation, &checklist) {
+        (Some(explanation), _) => Some(&*explanation.headline),
+        (None, Some(checklist)) => Some(&*checklist.sentence),
+        (None, None) => (record.history.is_empty() && state == BannerState::Unknown)
+            .then_some("Nothing was tested."),
+    };
     html! {
-        header .banner.(state.word()).explained[explanation.is_some()] {
+        header .banner.(state.word()).explained[explanation.is_some()].listed[checklist.is_some()] {
             div .verdict {
                 (state.sign())
                 div {
                     p .title { (inert::clip(record.title, 200)) }
                     div .headline {
                         h1 { (state.word()) }
-                        @if let Some(more) = explanation.map(|it| &*it.headline).or(qualifier(record, state)) { p .qualifier { (more) } }
+                        @if let Some(headline) = headline { p .qualifier { (headline) } }
                     }
-                    p .reason { (link::prose(record, &reason(judgement, state))) }
+                    @match &checklist {
+                        Some(checklist) => (properties(record, checklist)),
+                        None => p .reason { (link::prose(record, &reason(judgement, state))) },
+                    }
                     @if let Some(note) = note(record, state) { p .note { (note) } }
                     @for warning in warning::all(record.history).iter().take(MAX_WARNINGS) {
                         p .warning { "Warning: " (inert::clip(warning, 1200)) }
@@ -147,6 +157,25 @@ pub(crate) fn render(record: &Record<'_>, explanation: Option<&Explanation>) -> 
                     }
                     // The page's script makes it visible.
                     button type="button" data-copy="#again-command" hidden { "Copy" }
+                }
+            }
+        }
+    }
+}
+
+fn properties(record: &Record<'_>, checklist: &Checklist) -> Markup {
+    html! {
+        ul .reason.properties aria-label="What was checked" {
+            @for property in &checklist.properties {
+                li class=[property.verdict.map(Verdict::word)] {
+                    b {
+                        @match property.verdict {
+                            Some(verdict) => span role="img" aria-label=(verdict.word()) { (checklist::sign(verdict)) },
+                            None => span {},
+                        }
+                        " " (property.name)
+                    }
+                    " " span { (link::prose(record, &property.text())) }
                 }
             }
         }
@@ -180,19 +209,6 @@ fn note(record: &Record<'_>, state: BannerState) -> Option<String> {
         return Some(format!("The run was also interrupted: {}", inert::clip(why, 600)));
     }
     None
-}
-
-/// The reason for an unknown verdict: no operations, too few, or undecided.
-fn qualifier(record: &Record<'_>, state: BannerState) -> Option<&'static str> {
-    if state != BannerState::Unknown {
-        return None;
-    }
-    let undecided = record.judgement.findings.iter().filter(|f| f.verdict == Verdict::Unknown);
-    Some(match undecided.map(|f| &*f.checker).collect::<Vec<_>>().as_slice() {
-        _ if record.history.is_empty() => "nothing was tested",
-        ["coverage"] => "too little was tested",
-        _ => "the history could not be decided",
-    })
 }
 
 /// The plan's expectation, if it is relevant, and whether it was met. The run has recorded the
@@ -258,10 +274,10 @@ fn facts(record: &Record<'_>) -> Vec<(&'static str, String, String)> {
 
 /// The kinds of faults, each once.
 fn kinds(faults: &[FaultReport]) -> String {
-    let kinds: BTreeSet<&str> = faults.iter().map(|fault| &*fault.kind).collect_set();
-    let mut words: Vec<String> = kinds.iter().take(6).map(|kind| inert::brief(kind, 24)).collect();
-    if kinds.len() > 6 {
-        words.push(format!("{} more", kinds.len() - 6));
+    let mut words = fault_count::kinds(faults);
+    if words.len() > MAX_KINDS {
+        let more = words.split_off(MAX_KINDS).len();
+        words.push(format!("{more} more"));
     }
     words.join(", ")
 }

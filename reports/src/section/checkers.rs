@@ -38,10 +38,6 @@ pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
 
 /// A verdict in a line: symbol and word.
 pub(crate) fn badge(verdict: Verdict) -> Markup {
-    let sign = match verdict {
-        Verdict::Valid => "✓",
-        Verdict::Unknown => "?",
-        Verdict::Invalid => "✗",
-    };
+    let sign = crate::checklist::sign(verdict);
     html! { span .badge.(verdict.word()) { span aria-hidden="true" { (sign) " " } (verdict.word()) } }
 }

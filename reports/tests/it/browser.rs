@@ -144,3 +144,48 @@ fn bars_select_steps_and_the_log_follows_them() {
         assert_eq!(page.console(), [""; 0]);
     }
 }
+
+#[test]
+fn a_valid_run_shows_its_properties_and_its_picture_on_the_first_screen() {
+    let Some(desk) = Desk::new() else { return };
+    let mut page = desk.open("first-screen", &crate::sample::valid());
+    page.click("nav [data-tab=Result]");
+    for (width, height) in [(1440, 900), (390, 844)] {
+        page.size(width, height);
+        let fits = "scrollTo(0, 0), ['.properties', '.whole-run'].every(selector => {
+            const element = document.querySelector(selector), box = element.getBoundingClientRect();
+            return box.height > 0 && box.bottom <= innerHeight && box.right <= innerWidth
+                && element.scrollHeight <= element.clientHeight + 2;
+        })";
+        assert_eq!(page.eval(fits), true, "{width}");
+    }
+    let lanes =
+        "[...document.querySelectorAll('.whole-run > b')].slice(1).map(it => it.textContent)";
+    assert_eq!(page.eval(lanes), serde_json::json!(["faults", "n1", "n2", "n3"]));
+    assert_eq!(page.eval("document.querySelectorAll('.whole-run .is-fault').length"), 2);
+    assert_eq!(page.console(), [""; 0]);
+}
+
+#[test]
+fn each_node_has_a_lane_with_the_values_that_it_returned() {
+    let Some(desk) = Desk::new() else { return };
+    let mut page = desk.open("lanes", &crate::sample::invalid());
+    let lanes = "[...document.querySelectorAll('.node-lanes > b')].map(it => it.textContent)";
+    assert_eq!(page.eval(lanes), serde_json::json!(["n1", "n2", "n3"]));
+    let values =
+        "[...document.querySelector('.is-wrong').parentNode.querySelectorAll('.returned')]";
+    let has_stale_value = format!("{values}.some(it => it.title === 'returned 853 at 8.283 s')");
+    assert_eq!(page.eval(&has_stale_value), true);
+}
+
+#[test]
+fn the_address_keeps_the_zoom() {
+    let Some(desk) = Desk::new() else { return };
+    let mut page = desk.open("zoom", &crate::sample::invalid());
+    page.eval("danso.timeline.show(2e9, 3e9)");
+    let address = page.wait_for("location.hash.startsWith('#view-') && location.href");
+    let view = "[danso.timeline.state().from, danso.timeline.state().to].map(Math.round)";
+    let mut shared = desk.browser.open(address.as_str().unwrap());
+    assert_eq!(shared.eval(view), page.eval(view));
+    assert_eq!(shared.eval("document.querySelector('#timeline').offsetHeight > 0"), true);
+}

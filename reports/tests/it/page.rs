@@ -86,8 +86,8 @@ fn the_timeline_marks_what_cannot_be_ordered() {
 #[test]
 fn every_end_of_a_run_has_its_page() {
     for (sample, state, sentence) in [
-        (sample::valid(), "valid", "No anomaly was found."),
-        (sample::unknown(), "unknown", "that does not prove correctness"),
+        (sample::valid(), "valid", "fits one order that respects real time"),
+        (sample::unknown(), "unknown", "No anomaly was found, but not all could be decided"),
         (
             sample::interrupted(),
             "interrupted",
@@ -98,7 +98,11 @@ fn every_end_of_a_run_has_its_page() {
         let page = page(&sample);
         says(&page, sentence);
         let banner = page.tag("header").next().unwrap();
-        assert_eq!(banner.attributes[0], ("class".to_owned(), format!("banner {state}")));
+        let (name, classes) = &banner.attributes[0];
+        assert_eq!(
+            (&**name, classes.trim_end_matches(" listed")),
+            ("class", &*format!("banner {state}"))
+        );
         assert!(page.text.contains(&sample.results.reproduce));
     }
 }

@@ -33,15 +33,9 @@ fn a_fault_is_shown_between_the_rows() {
     assert_eq!(steps[2], "✗ 9.600 s hotel book ← repeated");
     assert!(text.contains("after a partition of n1."), "{text}");
     let mut rest = &*page;
-    for part in [
-        "Rows of the saga",
-        "4.994 s",
-        "hotel",
-        "F0 partition n1",
-        "healed",
-        "9.600 s",
-        "order of the table",
-    ] {
+    assert_eq!(markup::read(&sample.html()).tag("em").count(), 2, "the rows are shown once");
+    assert!(!page.contains("Rows of the saga"));
+    for part in ["✗ 4.994 s", "hotel", "partition of n1", "until 9.500 s", "✗ 9.600 s"] {
         rest = rest.split_once(part).unwrap_or_else(|| panic!("no {part} in {rest}")).1;
     }
 }

@@ -49,7 +49,7 @@ const AGAIN: &str = "Seed | 8214365907112233 | Reproduce | danso run raft-kv --w
 
 #[test]
 fn the_banner_of_every_end() {
-    let faults = "Faults | 2 | kill, partition, all took effect";
+    let faults = "Faults | 2 | partition, kill, all took effect";
     let ops = "Operations | 3 565 | 92.7 % ok | Duration | 19.0 s";
     says(
         &banner(&sample::invalid()),
@@ -60,19 +60,22 @@ fn the_banner_of_every_end() {
              {ops} | {faults} | Anomalies | 1 | {AGAIN}"
         ),
     );
+    let mut valid = sample::valid();
+    has(&banner(&valid), "This run missed the bug read-without-quorum that is planted in raft-kv.");
+    valid.plan.as_mut().unwrap().target.options = Default::default();
     says(
-        &banner(&sample::valid()),
+        &banner(&valid),
         &format!(
-            "register under partitions | valid | Every operation on each of 4 keys fits one order \
-             that respects real time. | {RUN} | {ops} | {faults} | {AGAIN}"
+            "register under partitions | valid | raft-kv withstood 2 faults: partition and kill. | ✓ | \
+             linearizable | Every operation on each of 4 keys fits one order that respects real time. | {RUN} | {ops} | {faults} | {AGAIN}"
         ),
     );
-    let some = "Faults | 2 | kill, partition, 1 took effect";
+    let some = "Faults | 2 | partition, kill, 1 took effect";
     says(
         &banner(&sample::unknown()),
         &format!(
-            "register under partitions | unknown | the history could not be decided | Key k2 was given up \
-             after 60 s and 4 GiB; the other 3 keys are linearizable. | {RUN} | {ops} | {some} | \
+            "register under partitions | unknown | No anomaly was found, but not all could be decided: \
+             linearizable. | ? | linearizable | Key k2 was given up after 60 s and 4 GiB; the other 3 keys are linearizable. | {RUN} | {ops} | {some} | \
              {AGAIN}"
         ),
     );
@@ -86,7 +89,7 @@ fn the_banner_of_every_end() {
     );
     says(
         &banner(&sample::empty()),
-        "empty.jsonl | unknown | nothing was tested | The history has no operations. | Operations \
+        "empty.jsonl | unknown | Nothing was tested. | The history has no operations. | Operations \
          | 0 | Duration | 0.0 s | Reproduce | danso check empty.jsonl --model register | Copy",
     );
 }
@@ -97,7 +100,8 @@ fn a_run_that_did_too_little_says_so() {
     let reason = "the load stayed below 5000 operations";
     sample.results.findings =
         vec![Finding::valid("linearizable", "fine"), Finding::unknown("coverage", reason)];
-    has(&banner(&sample), "unknown | too little was tested");
+    has(&banner(&sample), "unknown | No anomaly was found, but too little was tested.");
+    has(&banner(&sample), &format!("✓ | linearizable | fine | ? | coverage | {reason} | Target"));
 }
 
 #[test]
@@ -116,7 +120,7 @@ fn what_the_plan_expected_is_said() {
 fn a_fault_that_was_only_applied_is_not_shown_as_observed() {
     let mut sample = sample::invalid();
     sample.results.faults[0].effect = "applied, not observed: reported after 1.0s".to_owned();
-    has(&banner(&sample), "kill, partition, 1 took effect, 1 applied, not observed");
+    has(&banner(&sample), "partition, kill, 1 took effect, 1 applied, not observed");
     has(&section(&sample, "faults"), "4.500 s | ? | applied, not observed");
 }
 
@@ -266,12 +270,6 @@ fn who_judged_and_what_was_found() {
     has(&section(&sample::invalid(), "checkers"), "keys | 4 | ops | 4 012 | states | 18 244");
     says(&section(&sample::empty(), "checkers"), "Checkers | No checker ran on this history.");
     for (sample, wanted) in [
-        (sample::valid(), "Anomalies | No anomaly was found."),
-        (
-            sample::unknown(),
-            "Anomalies | No anomaly was found, but that does not prove correctness: the banner gives the \
-             reason.",
-        ),
         (sample::interrupted(), "Anomalies | No anomaly was found before the run was interrupted."),
         (sample::empty(), "Anomalies | No operation was recorded, so nothing was checked."),
     ] {

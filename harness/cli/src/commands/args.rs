@@ -67,6 +67,27 @@ pub(crate) struct TestArgs {
 }
 
 impl TestArgs {
+    /// The arguments that say what is tested: all but the faults, the time and the seed of one run.
+    pub(crate) fn defining_arguments(&self) -> Vec<String> {
+        let options = [
+            ("--workload", Vec::from_iter(self.workload.clone())),
+            ("--nodes", Vec::from_iter(self.nodes.map(|nodes| nodes.to_string()))),
+            ("--processes", Vec::from_iter(self.processes.map(|count| count.to_string()))),
+            ("--rate", Vec::from_iter(self.rate.map(|rate| rate.to_string()))),
+            ("--bug", Vec::from_iter(self.bug.clone())),
+            ("--set", self.set.clone()),
+            ("--param", self.params.clone()),
+            ("--consistency", Vec::from_iter(self.consistency.clone())),
+            ("--network", Vec::from_iter(self.network.clone())),
+            ("--ip", Vec::from_iter(self.ip.clone())),
+        ];
+        let mut arguments = vec![self.test.clone()];
+        for (flag, values) in options {
+            arguments.extend(values.into_iter().flat_map(|value| [flag.to_owned(), value]));
+        }
+        arguments
+    }
+
     pub(crate) fn options(&self) -> TestOptions {
         let args = self.clone();
         TestOptions {

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueEnum};
 use danso_checkers::linearizable::Algorithm;
+use danso_record::judgement::Doubt;
 use danso_record::{Judgement, released};
 use danso_runner::check::budget::Budget;
 use danso_runner::check::load::{self, Loaded};
@@ -19,7 +20,7 @@ use danso_runner::common::error::usage;
 use danso_runner::common::shell;
 use danso_vocab::stored::RunFacts;
 use danso_vocab::words::counted;
-use danso_vocab::{Finding, History, Op, Value, codec};
+use danso_vocab::{Finding, History, Op, Value, Verdict, codec};
 use serde_json::json;
 
 use self::elle::ElleArgs;
@@ -187,18 +188,22 @@ fn check_one(
         loaded.notices.extend(began_with(&loaded.history, &judgement));
     }
     // Files first: the reader of the output may stop at any line.
+    if let (Some(file), None) = (&args.certificate, &loaded.unread)
+        && !write_certificate(file, &loaded, selected, &judgement, budget)?
+        && judgement.verdict == Verdict::Valid
+    {
+        // A verdict that requires a proof must not pass without one.
+        let reason = format!("{}, but no certificate proves it", judgement.reason);
+        judgement.findings.push(danso_record::Finding::unknown("certificate", reason.clone()));
+        judgement.doubts.push(Doubt::undecided(&reason));
+        (judgement.verdict, judgement.reason) = (Verdict::Unknown, reason);
+    }
     if let Some(file) = &args.report {
         let html = record::html(&loaded, &judgement);
         std::fs::write(file, html)
             .map_err(|e| usage(format!("--report {}: {e}", file.display())))?;
     }
-    let mut exit = Exit::from_verdict(judgement.verdict);
-    if let (Some(file), None) = (&args.certificate, &loaded.unread)
-        && !write_certificate(file, &loaded, selected, &judgement, budget)?
-    {
-        // A verdict that requires a proof must not pass without one.
-        exit = exit.max(Exit::Unknown);
-    }
+    let exit = Exit::from_verdict(judgement.verdict);
     let stored = released::write(&judgement);
     if args.json {
         loaded.notices.iter().for_each(|notice| say_on_stderr!("note: {}: {notice}", loaded.name));

@@ -3,7 +3,10 @@
 mod entries;
 mod entry;
 
+use std::io::{IsTerminal, stdout};
+
 use console::style;
+use danso_reports::explanation::text::{COLUMNS, wrap};
 use danso_runner::common::error::usage;
 use danso_runner::plan::spec::no_such;
 use danso_vocab::compact::CompactSort;
@@ -59,6 +62,9 @@ pub(crate) fn list(args: &ListArgs) -> anyhow::Result<Exit> {
             }
             eprintln!("{DETAILS_HINT}");
         }
+        (Some(list), []) if list.name == "targets" && !args.details && stdout().is_terminal() => {
+            print_targets_briefly(&(list.groups)()?);
+        }
         (Some(list), []) => print_groups(&(list.groups)()?, args.details),
         _ => {
             for (list, entry) in select(lists, names)? {
@@ -73,6 +79,21 @@ pub(crate) fn list(args: &ListArgs) -> anyhow::Result<Exit> {
 
 fn print_lines(lines: Vec<String>) {
     lines.iter().for_each(|line| println!("{line}"));
+}
+
+/// One screen: the bundled targets, and the names of the real systems.
+fn print_targets_briefly(groups: &[Group]) {
+    let Some((bundled, others)) = groups.split_first() else { return };
+    let width = bundled.entries.iter().map(|entry| entry.name.len()).max().unwrap_or_default();
+    for entry in &bundled.entries {
+        let about = wrap(&entry.about, COLUMNS - width - 2, 1).concat();
+        println!("{:width$}  {about}", style(&entry.name).bold());
+    }
+    let tests = others.iter().filter_map(|group| group.entries.first()?.system.as_deref());
+    let systems = format!("If they are installed: {}", Vec::from_iter(tests).join(", "));
+    println!();
+    print_lines(wrap(&systems, COLUMNS, usize::MAX));
+    println!("`danso list NAME` has details, and `danso list targets | less` all tests.");
 }
 
 fn print_groups(groups: &[Group], details: bool) {

@@ -144,7 +144,8 @@ fn next(args: &RunArgs, ended: &FinishedRun) -> String {
             format!("danso shrink --schedule {run}  # a test of each pair")
         }
         (Verdict::Valid, _) if !test.ends_with(".json") => {
-            format!("{}  # tries other faults", shell::quote(["danso", "hunt", test]))
+            let hunt = [vec!["hunt".to_owned()], args.test.defining_arguments()].concat();
+            format!("{}  # tries other faults", shell::danso(&hunt))
         }
         (_, Some(Explanation { next: Some(next), .. })) => {
             format!("{next} {run}  # which faults it needs")

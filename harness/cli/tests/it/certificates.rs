@@ -150,6 +150,7 @@ fn isolation_levels_are_certified() {
     std::fs::write(dir.join("skew.edn"), weak).unwrap();
     let said = check(&["--consistency", "read-committed"]);
     said.exits(2).says("no certificate was written: what is required has a proof only in");
+    said.says("verdict     unknown").says("but no certificate proves it");
 }
 
 #[test]

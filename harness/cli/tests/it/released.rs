@@ -93,7 +93,8 @@ fn run_folders_of_the_first_release_are_read() {
         }
         danso(dir.path(), &["report", name]).exits(0);
         let page = std::fs::read_to_string(run.join("report.html")).unwrap();
-        assert!(page.contains(stored["reason"].as_str().unwrap().split('#').next().unwrap()));
+        let reason = stored["reason"].as_str().unwrap().split('#').next().unwrap();
+        assert!(reason.split("; ").all(|property| page.contains(property)), "{name}");
     }
     let shrunk = danso(dir.path(), &["shrink", "split-brain", "--out", "few.jsonl"]);
     shrunk.exits(1).says("stale-read");

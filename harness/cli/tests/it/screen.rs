@@ -101,8 +101,42 @@ fn a_valid_run_ends_in_ten_rows() {
     let ran =
         conclusive(|| on_terminal(dir.path(), variables, "run raft-kv --time 3s --faults kill"));
     assert_fits(ran.exits(0), "tested", 10);
+    assert_fits(ran.says("✓ linearizable  ").says("✓ recovery  "), "✓ raft-kv withstood ", 23);
+    for browser in Browser::start().iter() {
+        let report = latest(dir.path()).join("report.html");
+        let mut page = browser.open(&format!("file://{}", report.display()));
+        for (width, height) in [(1366, 768), (390, 9000)] {
+            page.size(width, height);
+            let outside = "[...document.querySelectorAll('.properties li > *, .whole-run > *')].map(e =>
+                (r => !r.width || r.right > innerWidth || r.bottom > innerHeight)(e.getBoundingClientRect()))";
+            let outside: Vec<bool> = serde_json::from_value(page.eval(outside)).unwrap();
+            assert!(outside.len() > 10 && !outside.contains(&true), "at {width}: {outside:?}");
+        }
+    }
     assert!(!ran.out.contains("median"), "{}", ran.out);
     briefly(dir.path(), "$DANSO check danso-runs/latest --verbose").exits(0).says("median");
+}
+
+#[test]
+fn a_missed_bug_is_named_and_the_next_command_tests_the_same_system() {
+    let (_turn, dir) = (turn(), tempfile::tempdir().unwrap());
+    let test = "raft-kv --nodes 3 --bug forget-vote --set params.keys=2";
+    let run = format!("DANSO_LOAD_OPS=100 $DANSO run {test} --time 1s --faults none");
+    let ran = conclusive(|| briefly(dir.path(), &run));
+    ran.exits(0).says("This run missed the bug forget-vote that is planted in raft-kv.");
+    ran.says(&format!("next        danso hunt {test}  # tries other faults"));
+}
+
+#[test]
+fn the_short_help_and_the_list_of_targets_fit_one_screen() {
+    let dir = tempfile::tempdir().unwrap();
+    for (args, rest) in [("-h", "--help"), ("run -h", "run --help"), ("list targets", "| less")] {
+        let ran = on_terminal(dir.path(), "NO_COLOR=1", args);
+        let lines = || ran.exits(0).says(rest).out.lines();
+        let is_narrow = lines().all(|line| line.chars().count() <= 80);
+        assert!(lines().count() < 24 && is_narrow, "{}", ran.out);
+    }
+    danso(dir.path(), &["list", "targets"]).says("etcd-delete");
 }
 
 #[test]

@@ -1,9 +1,10 @@
 //! One anomaly: its explanation if it has one, its figures, and the rest of its evidence.
 
 use danso_record::evidence::MAX_SAGA_REMARKS;
-use danso_record::{Anomaly, Evidence, Record, inert, serving_node};
+use danso_record::{Anomaly, AnomalyCount, Evidence, Record, inert, serving_node};
+use danso_vocab::codec::mark::MarkKind;
 use danso_vocab::time::human;
-use danso_vocab::{Figure, Op};
+use danso_vocab::{Figure, Op, OpId};
 use maud::{Markup, html};
 
 use super::{NumberedAnomaly, on};
@@ -28,6 +29,12 @@ pub(super) fn render(record: &Record<'_>, found: &NumberedAnomaly<'_>) -> Markup
         && judgement.interrupted.is_none()
         && judgement.shown_reason().starts_with(&anomaly.because);
     let saga = SagaView::new(record, anomaly);
+    let drawn = figure::render(record, anomaly, number);
+    let is_graph = matches!(anomaly.figure, Some(Figure::Graph(_)));
+    // The figure of a key has a lane for each node, and its graph is only a further argument.
+    let is_of_key = explanation.is_some() && saga.is_none() && ops.iter().all(|op| op.f() != "txn");
+    let (graph, argument) = if is_graph && !is_of_key { (drawn, None) } else { (None, drawn) };
+    let wrong = anomaly.marked(MarkKind::Wrong, record.history).or(ops.first().copied());
     let mut lines: Vec<_> = anomaly.prose().collect();
     let mut field_rows = anomaly.field_rows();
     if let Some(explanation) = explanation {
@@ -39,25 +46,23 @@ pub(super) fn render(record: &Record<'_>, found: &NumberedAnomaly<'_>) -> Markup
             h3 id={ "anomaly-" (number) "-title" } {
                 span .name { (inert::clip(&anomaly.name, 60)) }
                 (on(anomaly))
-                @if let Some(explanation) = explanation && explanation.count > 1 { " (" (explanation.count) " in all)" }
+                @if let Some(explanation) = explanation && explanation.count > 1 { " (" (explanation.count) " " (AnomalyCount::scope(judgement)) ")" }
                 small { "checker: " (inert::clip(checker, 60)) }
             }
             (crate::definition::definition(&anomaly.name, Some(checker)))
             @if let Some(explanation) = explanation {
-                (explanation::html::render(Some(record), explanation, &format!("step-{number}")))
+                (explanation::html::with_graph(Some(record), explanation, &format!("step-{number}"), graph.as_ref()))
             }
             @if !is_in_banner {
                 p .because { (link::prose(record, &inert::clip(&anomaly.because, 1200))) }
             }
-            @if let Some(span) = in_timeline(&ops) { (span) }
+            @if let Some(span) = wrong.and_then(|wrong| in_timeline(wrong, &ops)) { (span) }
             (fields::table(&field_rows, &format!("The fields of anomaly {number}")))
             (calls::figure(&anomaly.call_rows(), &format!("calls-{number}")))
-            @if let Some(saga) = &saga { (saga.render(record, number)) }
-            // A graph explains more than the overlaps in the timeline; orders are easier to read
-            // after it.
-            @let drawn = figure::render(record, anomaly, number);
-            @let first = matches!(anomaly.figure, Some(Figure::Graph(_)));
-            @if let Some(drawn) = drawn.as_ref().filter(|_| first) { (drawn) }
+            @if explanation.is_none() {
+                @if let Some(saga) = &saga { (saga.render(record, number)) }
+                @if let Some(graph) = &graph { (graph) }
+            }
             @if saga.is_none() && let Some(picture) = timeline::render(record, anomaly, number, roles) {
                 details { summary { "Other operations at that time" } (picture) }
             }
@@ -73,8 +78,11 @@ pub(super) fn render(record: &Record<'_>, found: &NumberedAnomaly<'_>) -> Markup
             @if missing > 0 {
                 p .warning { "Operations of this anomaly that are missing from this history: " (missing) }
             }
-            @if let Some(drawn) = drawn.as_ref().filter(|_| !first) {
-                details open[explanation.is_none()] { summary { "The orders that were tried" } (drawn) }
+            @if let Some(argument) = argument {
+                details open[explanation.is_none()] {
+                    summary { @if is_graph { "Why no order fits" } @else { "The orders that were tried" } }
+                    (argument)
+                }
             }
             @if !lines.is_empty() {
                 (reasoning(record, &lines, explanation.is_some() || anomaly.figure.is_some() && (saga.is_none() || lines.len() > MAX_SAGA_REMARKS)))
@@ -85,9 +93,10 @@ pub(super) fn render(record: &Record<'_>, found: &NumberedAnomaly<'_>) -> Markup
 }
 
 /// A link to the anomaly's period in the large timeline, with as much again around it.
-fn in_timeline(ops: &[Op<'_>]) -> Option<Markup> {
-    let from = ops.iter().map(|op| op.inv_time()).min()?;
-    let to = ops.iter().map(|op| op.res_time().unwrap_or(op.inv_time())).max()?;
+fn in_timeline(wrong: Op<'_>, ops: &[Op<'_>]) -> Option<Markup> {
+    let all = || ops.iter().chain([&wrong]);
+    let from = all().map(|op| op.inv_time()).min()?;
+    let to = all().map(|op| op.res_time().unwrap_or(op.inv_time())).max()?;
     if to <= from {
         return None;
     }
@@ -95,7 +104,7 @@ fn in_timeline(ops: &[Op<'_>]) -> Option<Markup> {
     let (from, to) = (from.0.saturating_sub(around.as_nanos() as u64), (to + around).0);
     Some(html! {
         p .elsewhere {
-            a href=(link::TIMELINE) data-op=(ops[0].id().0) data-from=(from) data-to=(to) data-anomaly="1" {
+            a href=(link::TIMELINE) data-op=(wrong.id().0) data-from=(from) data-to=(to) data-anomaly="1" {
                 "Show in the timeline of the run"
             }
         }
@@ -104,6 +113,11 @@ fn in_timeline(ops: &[Op<'_>]) -> Option<Markup> {
 
 fn table(record: &Record<'_>, ops: &[Op<'_>], number: usize, anomaly: &Anomaly) -> Markup {
     let keyed = ops.iter().any(|op| op.key().is_some());
+    let marks = anomaly.marks().filter(|mark| mark.kind == MarkKind::Wrong);
+    let mut wrong: Vec<OpId> = marks.map(|mark| mark.op).collect();
+    if !ops.iter().any(|op| wrong.contains(&op.id())) {
+        wrong.extend(ops.first().map(|op| op.id()));
+    }
     scroller(
         &format!("The operations of anomaly {number}"),
         &html! {
@@ -115,8 +129,8 @@ fn table(record: &Record<'_>, ops: &[Op<'_>], number: usize, anomaly: &Anomaly) 
                     th .num { "start" } th .num { "end" } th .num { "latency" } th { "role" }
                 } }
                 tbody {
-                    @for (i, op) in ops.iter().take(MAX_OPS).enumerate() {
-                        (row(record, *op, i == 0, keyed, anomaly))
+                    @for op in ops.iter().take(MAX_OPS) {
+                        (row(record, *op, wrong.contains(&op.id()), keyed, anomaly))
                     }
                 }
             }
@@ -124,11 +138,11 @@ fn table(record: &Record<'_>, ops: &[Op<'_>], number: usize, anomaly: &Anomaly) 
     )
 }
 
-fn row(record: &Record<'_>, op: Op<'_>, first: bool, keyed: bool, anomaly: &Anomaly) -> Markup {
+fn row(record: &Record<'_>, op: Op<'_>, is_wrong: bool, keyed: bool, anomaly: &Anomaly) -> Markup {
     let never = || "–".to_owned();
     let status = op.status().to_string();
     html! {
-        tr .anomaly[first] {
+        tr .anomaly[is_wrong] {
             th .num scope="row" title=(raw(op)) { (link::op(record, op.id(), op.id().to_string())) }
             td { (op.process()) }
             td { (serving_node(op).map_or_else(never, |node| record.names().name(node))) }
@@ -139,7 +153,7 @@ fn row(record: &Record<'_>, op: Op<'_>, first: bool, keyed: bool, anomaly: &Anom
             td .num { (op.inv_time()) }
             td .num { (op.res_time().map_or_else(never, |t| t.to_string())) }
             td .num { (op.latency().map_or_else(never, human)) }
-            td { @if first { b { "anomaly" } } @else { "evidence" } }
+            td { @if is_wrong { b { "anomaly" } } @else { "evidence" } }
         }
     }
 }
