@@ -218,6 +218,7 @@ class Echo(http.server.BaseHTTPRequestHandler):
     def do_POST(self):
         body = urllib.parse.unquote(self.path[1:]).encode()
         self.send_response(200)
+        self.send_header("Content-Length", len(body))
         self.end_headers()
         self.wfile.write(body)
     def log_message(*_): pass
