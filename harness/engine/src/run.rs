@@ -101,6 +101,8 @@ pub struct Rehearsal {
     pub kinds: Vec<Name>,
     /// Whether the history on the disk has a violation that no later operation can explain.
     pub is_violated: Arc<dyn Fn() -> bool + Send + Sync>,
+    /// Whether the crash of a node ends the run.
+    pub stops_at_crash: bool,
     /// The name of each operation, and the place in the test file that defines its request.
     pub places: Vec<(String, String)>,
 }

@@ -17,6 +17,9 @@ use crate::examined::Examined;
 
 /// The names of the findings.
 pub(crate) const NAMES: [&str; 3] = [checks::NAME, logs::NAME, assertions::NAME];
+/// Why a workload without a model can never be valid.
+pub const NOTHING_CHECKS: &str =
+    "nothing checks the results: add `model` to [workload], or a [[check]]";
 /// The maximum number of names in a list.
 const MAX_LISTED: usize = 8;
 
@@ -54,9 +57,7 @@ pub(crate) fn unchecked(
         findings.iter().filter(|it| it.checker != custom::Creation::CHECKER).peekable();
     let why = match (plan, of_results.peek()) {
         (Some(plan), _) if judges_results(plan) => return None,
-        (Some(plan), None) if plan.workload.name == custom::NAME => {
-            "nothing checks the results: add `model` to [workload], or a [[check]]"
-        }
+        (Some(plan), None) if plan.workload.name == custom::NAME => NOTHING_CHECKS,
         (Some(plan), _) if !plan.follows(RunRule::RequireCheckedResults) => return None,
         (_, Some(_)) => of_results.all(|finding| finding.stats.get(COMPARED) == Some(&0)).then(|| {
             if history.ops().any(|op| op.is_ok()) {
@@ -72,7 +73,7 @@ pub(crate) fn unchecked(
 }
 
 /// Whether checks or assertions judge what the operations did.
-pub(crate) fn judges_results(plan: &RunPlan) -> bool {
+pub fn judges_results(plan: &RunPlan) -> bool {
     let request = plan.inspection();
     !request.checks.is_empty() || request.assertions
 }

@@ -82,7 +82,8 @@ fn running(monitor: &Monitor, elapsed: Duration, load: Duration) -> String {
     let active = monitor.active();
     let faults =
         if active.is_empty() { String::new() } else { format!("  ! {}", active.join(", ")) };
-    let detail = monitor.detail().map(|detail| format!("  {detail}")).unwrap_or_default();
+    let detail = monitor.crash().or_else(|| monitor.detail());
+    let detail = detail.map(|detail| format!("  {detail}")).unwrap_or_default();
     format!(
         "{:>5.1} s  {phase}{left}  {} ok  {} failed  {} unknown{faults}{detail}",
         elapsed.as_secs_f64(),

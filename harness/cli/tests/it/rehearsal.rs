@@ -20,6 +20,10 @@ fn run(edits: &[(&str, &str)], args: &str) -> (Ran, TempDir) {
 }
 
 const WRONG_FIELD: (&str, &str) = ("at /balance", "at /total");
+const CRASH: (&str, &str) = (
+    "def deposit(account, id, amount):\n",
+    "def deposit(account, id, amount):\n    sys.exit('fatal: no ledger')\n",
+);
 /// On a busy machine, there may be time for only one operation.
 const ONLY_READS: &str = "--set workload.ops.deposit.weight=0";
 
@@ -28,6 +32,7 @@ fn a_wrong_result_is_shown_with_its_response_and_its_line() {
     let (ran, dir) = run(&[WRONG_FIELD], ONLY_READS);
     ran.exits(1).says("request: GET /accounts/k").says(r#"response: 200 {"balance":0}"#);
     ran.says("bank.toml:22:1").says("the test itself may be wrong").says("without any fault");
+    assert!(!ran.out.contains("HTTP/1.1"), "the access log is quoted: {}", ran.out);
     let run = latest(dir.path());
     assert!(results(&run)["faults"].as_array().unwrap().iter().all(|it| it["start_ns"].is_null()));
     assert!(std::fs::read_to_string(run.join("junit.xml")).unwrap().contains("response: 200"));
@@ -46,6 +51,28 @@ fn an_exception_at_every_write_ends_a_long_load_and_is_shown_with_its_line() {
     let (ran, _dir) = run(&[(r#" body = "{value|json}","#, "")], "--time 10m");
     ran.exits(2).says("deposit got only errors for 10 s").says(" printed: TypeError");
     ran.says("bank.py:");
+}
+
+#[test]
+fn a_node_that_crashes_at_the_first_write_ends_a_long_load() {
+    let (ran, dir) = run(&[CRASH], "--time 10m");
+    ran.exits(1).says("crashed").says("fatal: no ledger");
+    assert_eq!(
+        results(&latest(dir.path()))["interrupted"],
+        "a node crashed during the first operations"
+    );
+}
+
+#[test]
+fn the_progress_names_a_node_that_has_crashed() {
+    let (ran, _dir) = run(&[CRASH], "--time 16s --faults none --set expect.verdict=invalid");
+    ran.exits(1).says("has exited: fatal: no ledger");
+}
+
+#[test]
+fn a_test_that_checks_nothing_gets_a_warning_before_it_runs() {
+    let (ran, _dir) = run(&[("model = \"account.py\"\n", "")], "--time 1s --faults none");
+    ran.exits(2).says("warning: nothing checks the results");
 }
 
 #[test]

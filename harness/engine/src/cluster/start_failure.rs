@@ -1,4 +1,4 @@
-//! What an error says about a node that did not come up.
+//! What an error says about a node that did not come up, or has exited.
 
 use std::time::{Duration, Instant};
 
@@ -31,6 +31,14 @@ impl Cluster {
             self.last_words(member),
             self.start_details(member.id)
         ))
+    }
+
+    /// That a node has exited, with the line that says why, if it printed one.
+    pub(crate) fn describe_exit(&self, node: NodeId) -> String {
+        let printed = self.member(node).ok().map(|member| &member.printed);
+        let line = printed.and_then(|it| it.fatal_line().or_else(|| it.last_exception()));
+        let reason = line.map(|line| format!(": {line}")).unwrap_or_default();
+        format!("{} has exited{reason}", self.roles.label(node))
     }
 
     /// The line that best says why a node has ended.

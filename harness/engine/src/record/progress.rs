@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use danso_sandbox::task::lock;
 use danso_vocab::history::Counts;
-use danso_vocab::{FaultId, Outcome};
+use danso_vocab::{FaultId, NodeId, Outcome};
 use tokio::sync::watch;
 
 /// Live figures of a run. Written by the engine, read by a display.
@@ -20,6 +20,7 @@ pub struct Monitor {
     entered: Mutex<Option<Instant>>,
     detail: Mutex<Option<String>>,
     active: Mutex<BTreeMap<FaultId, String>>,
+    crashes: Mutex<BTreeMap<NodeId, String>>,
 }
 
 impl Monitor {
@@ -56,6 +57,19 @@ impl Monitor {
     /// The faults active now, in words.
     pub fn active(&self) -> Vec<String> {
         lock(&self.active).values().cloned().collect()
+    }
+
+    /// The first node that has exited on its own and is still down, with its last words.
+    pub fn crash(&self) -> Option<String> {
+        lock(&self.crashes).values().next().cloned()
+    }
+
+    pub(crate) fn add_crash(&self, node: NodeId, description: String) {
+        lock(&self.crashes).insert(node, description);
+    }
+
+    pub(crate) fn remove_crash(&self, node: NodeId) {
+        lock(&self.crashes).remove(&node);
     }
 
     pub(crate) fn count(&self, outcome: &Outcome) {

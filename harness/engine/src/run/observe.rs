@@ -13,6 +13,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, Interval, MissedTickBehavior, interval, sleep};
 
 use crate::cluster::Cluster;
+use crate::record::progress::Monitor;
 use crate::record::recorder::Recorder;
 use crate::target::platform::{NodeChange, NodeObserver};
 
@@ -25,14 +26,20 @@ const SOCKET_POLL_FACTOR: u32 = 50;
 const CLOCK_POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Records the events of the nodes' processes, and restarts nodes on the current runtime.
-pub(crate) fn nodes(cluster: &Arc<Cluster>, recorder: Arc<Recorder>) -> Listener {
+pub(crate) fn nodes(
+    cluster: &Arc<Cluster>,
+    recorder: Arc<Recorder>,
+    monitor: Arc<Monitor>,
+) -> Listener {
     let elsewhere = cluster.network.remote().is_some();
     // The cluster owns its listener.
     let (cluster, runtime) = (Arc::downgrade(cluster), Handle::current());
     Box::new(move |NodeEvent { node, what }| {
         let Some(cluster) = cluster.upgrade() else { return };
+        let mut has_crashed = false;
         let note = match what {
             NodeEventKind::Up => {
+                monitor.remove_crash(node);
                 cluster.has_started(node);
                 cluster.watch_start(node, &runtime);
                 if let Some(version) = cluster.changed_version(node) {
@@ -65,6 +72,7 @@ pub(crate) fn nodes(cluster: &Arc<Cluster>, recorder: Arc<Recorder>) -> Listener
                 } else if cluster.restart_later(node, &status, &stderr, &runtime) {
                     NodeNote::Exited
                 } else {
+                    has_crashed = true;
                     NodeNote::Crashed
                 };
                 let mut stdout =
@@ -74,6 +82,10 @@ pub(crate) fn nodes(cluster: &Arc<Cluster>, recorder: Arc<Recorder>) -> Listener
             }
         };
         recorder.record(&Event::Note(note.nodes([node])));
+        // This may end the run, so the history must have the crash already.
+        if has_crashed {
+            monitor.add_crash(node, cluster.describe_exit(node));
+        }
     })
 }
 

@@ -24,7 +24,8 @@ impl Controller {
     /// Performs the whole run, and stops the cluster however it ends.
     pub(super) async fn run(&self, mut warnings: Vec<Note>) -> Result<RunStats, RunError> {
         warnings.iter().for_each(|warning| self.note(warning.clone()));
-        let listener = observe::nodes(&self.cluster, self.recorder.clone());
+        let listener =
+            observe::nodes(&self.cluster, self.recorder.clone(), self.setup.monitor.clone());
         self.cluster.processes.listen(Some(listener));
         let log_watch = self.watch_logs();
         let connections = observe::connections(self.cluster.clone());

@@ -29,6 +29,9 @@ impl Controller {
                 && self.cluster.members.iter().any(|node| node.printed.last_exception().is_some())
         };
         let failing = loop {
+            if rehearsal.stops_at_crash && self.setup.monitor.crash().is_some() {
+                self.setup.interrupt.raise("a node crashed during the first operations");
+            }
             let progress =
                 lock(&self.first_operations).as_ref().map(|it| it.progress(has_exception));
             match progress {

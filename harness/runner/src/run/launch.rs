@@ -12,6 +12,7 @@ use danso_engine::record::run_dir::RunDir;
 use danso_engine::run::{PairLoad, Rehearsal};
 use danso_engine::target::capabilities::{Capabilities, Need};
 use danso_engine::{RunError, RunStats, Setup};
+use danso_judge::system::{NOTHING_CHECKS, judges_results};
 use danso_programs::model_program::ModelProgram;
 use danso_record::{Judgement, Timeline, released};
 use danso_sandbox::network::{
@@ -104,6 +105,11 @@ impl Launch<'_> {
         let mut warnings = Vec::new();
         if let WorkloadSource::Table(definition) = &self.parts.workload.source {
             warnings.extend(definition.warnings());
+            let checkers = (self.parts.workload.spec.checkers)(&self.parts.params);
+            if checkers.is_empty() && !judges_results(&RunPlan::new(self.plan)) {
+                // The verdict repeats it, so it is not stored.
+                self.observer.message(&format!("warning: {NOTHING_CHECKS}"));
+            }
         }
         // Those of the test file may explain why the model fails.
         let rehearsed = program::rehearse(&self.parts.workload, &self.parts.params)
@@ -263,6 +269,7 @@ impl Launch<'_> {
         Some(Rehearsal {
             kinds: of_load.map(|op| op.name.clone().into()).collect(),
             is_violated: Arc::new(is_violated),
+            stops_at_crash: may_stop && plan.follows(RunRule::StopAtException),
             places: self.places.clone(),
         })
     }

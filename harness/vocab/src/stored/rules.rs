@@ -82,7 +82,7 @@ pub enum RunRule {
     ReachClients,
     /// A node that no longer answers prints its stacks before it is ended.
     TakeStacks,
-    /// An operation that only fails ends the run early if a node prints an exception.
+    /// The first operations end the run if a node crashes, or if one only fails and a node prints an exception.
     StopAtException,
     /// A body that is a JSON object or list has the content type `application/json`.
     LabelJsonBodies,
