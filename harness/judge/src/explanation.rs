@@ -45,6 +45,8 @@ use self::silence::SilentNode;
 /// The most kinds of anomalies that are explained, and the most of each among which one is chosen.
 const MAX_KINDS: usize = 40;
 const MAX_INSTANCES: usize = 20;
+/// The characters of the sentence of an explanation.
+pub(crate) const MAX_REASON: usize = 1200;
 
 /// An explanation for each kind of anomaly that makes the verdict `invalid`, the clearest first; or
 /// one of the operation that failed in the rehearsal, or of a node that did not start again or no longer answers.
@@ -123,7 +125,7 @@ fn failed_start(record: &Record<'_>, has_stacks: bool) -> Option<Explanation> {
         })
         .find(|failure| has_stacks || fatal_line(record, failure).is_some());
     let anomaly = Anomaly { failure: Some(failure?), ..Anomaly::default() };
-    Some(assemble(record, "", Proof::new(record, &anomaly, None)))
+    Some(assemble(record, "", Proof::new(record, &anomaly)))
 }
 
 /// An anomaly, with its position among all and the name of its finding.
@@ -180,7 +182,9 @@ impl<'a> Example<'a> {
         let mut cases = Vec::new();
         for instance in kind.iter().take(MAX_INSTANCES) {
             let lost = operations::lost_append(record.history, instance.anomaly);
-            let occurrence = Proof::new(record, instance.anomaly, lost.as_ref()).occurrence;
+            let reduced = lost.as_ref().map(|lost| lost.reduce(instance.anomaly));
+            let occurrence =
+                Proof::new(record, reduced.as_ref().unwrap_or(instance.anomaly)).occurrence;
             let candidates = Candidates::new(record, &occurrence);
             cases.push((*instance, lost, occurrence, candidates));
         }
@@ -230,16 +234,13 @@ impl<'a> Example<'a> {
         rehearsal: Option<&FailedRehearsal>,
     ) -> Explanation {
         let Instance { position, anomaly, .. } = self.instance;
-        let mut proof = Proof::new(record, anomaly, self.lost.as_ref());
+        let reduced = self.lost.as_ref().map(|lost| lost.reduce(anomaly));
+        let shown = reduced.as_ref().unwrap_or(anomaly);
+        let mut proof = Proof::new(record, shown);
         if let Some(rehearsal) = rehearsal {
             rehearsal::add(record, rehearsal, &mut proof);
         } else {
             request::add(record, &mut proof);
-        }
-        if self.lost.is_some() && anomaly.ops.len() > 2 {
-            proof.notes.push(
-                "The reason names a further contradiction among these transactions.".to_owned(),
-            );
         }
         let (what, definition) = self.meaning();
         let counts = AnomalyCount::by_name(record.judgement);
@@ -252,7 +253,7 @@ impl<'a> Example<'a> {
                 .filter(|_| anomaly.failure.is_none())
                 .map_or(self.count as u64, |count| count.total),
             definition,
-            because: inert::clip(&anomaly.because, 1200),
+            because: inert::clip(&shown.because, MAX_REASON),
             ..assemble(record, &what, proof)
         };
         if let Some(scenario) = anomaly.trial(scenarios, record.history) {

@@ -1,8 +1,9 @@
 //! The reason of a verdict.
 
-use danso_record::{Finding, Judgement};
+use danso_record::{Finding, Judgement, inert};
 use danso_vocab::Verdict;
 
+use crate::explanation::MAX_REASON;
 use crate::{no_recovery, system};
 
 /// One violation suffices as the reason, and a counterexample or a crash explains more than a check
@@ -28,12 +29,17 @@ pub fn align_reason(judgement: &mut Judgement) {
     if finding.verdict != Verdict::Invalid {
         return;
     }
+    // An explanation may show a simpler part of its anomaly, such as one lost write of a cycle.
+    let is_reduced = headline.pair.is_none()
+        && !headline.because.is_empty()
+        && headline.because != inert::clip(&anomaly.because, MAX_REASON);
+    let because = if is_reduced { &headline.because } else { &anomaly.because };
     // The reason of a finding describes its first anomaly, and rules may have added remarks.
     let first = &finding.anomalies[0];
     judgement.reason = match finding.reason.strip_prefix(&first.because) {
-        Some(remarks) => format!("{}{remarks}", anomaly.because),
-        None if first.name == anomaly.name => finding.reason.clone(),
-        None => anomaly.because.clone(),
+        Some(remarks) => format!("{because}{remarks}"),
+        None if first.name == anomaly.name && !is_reduced => finding.reason.clone(),
+        None => because.clone(),
     };
 }
 

@@ -68,7 +68,8 @@ fn title(record: &Record<'_>, fault: &Window) -> String {
         ("slow-start", _) => ("kill and late restart", "of"),
         ("kill-on-start", _) => ("repeated kill", "of the starting node"),
         ("flap", _) => ("repeated partition", "of"),
-        (MEMBERSHIP, _) => ("removal from the cluster", "of"),
+        (MEMBERSHIP, _) if nodes.is_empty() => ("change of membership", "of"),
+        (MEMBERSHIP, _) => return format!("removal of {nodes} from the cluster"),
         (CLOCK, "freeze") => ("frozen clock", "at"),
         (CLOCK, "drift" | "slew") => ("drifting clock", "at"),
         (CLOCK, "bump" | "jump-back" | "strobe") => ("clock jump", "at"),
@@ -123,11 +124,11 @@ fn named(
         let relation = if is_during { "during" } else { "after" };
         let title = title(record, fault);
         let article = if title.starts_with(['a', 'e', 'i', 'o', 'u']) { "an" } else { "a" };
-        phrases.push(match previous.as_ref().filter(|(word, _)| *word == relation) {
-            Some((_, other)) if *other == title => "another one".to_owned(),
-            Some(_) => format!("{article} {title}"),
-            None => format!("{relation} {article} {title}"),
-        });
+        let is_repeated = previous.as_ref().is_some_and(|(_, other)| *other == title);
+        let noun =
+            if is_repeated { "another one".to_owned() } else { format!("{article} {title}") };
+        let has_relation = previous.is_some_and(|(word, _)| word == relation);
+        phrases.push(if has_relation { noun } else { format!("{relation} {noun}") });
         ids.push(fault.id.0);
         previous = Some((relation, title));
     }

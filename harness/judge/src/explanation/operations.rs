@@ -2,7 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use danso_record::{Anomaly, inert};
+use danso_record::{Anomaly, Evidence, inert};
+use danso_vocab::codec::mark::{Mark, MarkKind};
 use danso_vocab::compact::{CompactCollect, btree_set};
 use danso_vocab::{History, Op, OpId, Status, Value};
 
@@ -12,12 +13,37 @@ const MAX_ELEMENTS: usize = 3;
 
 /// An acknowledged append that a later transaction does not read, nor any after it.
 pub(super) struct LostAppend {
-    pub(super) append: OpId,
-    pub(super) read: OpId,
-    pub(super) key: Value,
-    pub(super) value: Value,
+    append: OpId,
+    read: OpId,
+    key: Value,
+    value: Value,
     /// Whether another read lacks it too. A single one may only be stale.
     pub(super) is_confirmed: bool,
+}
+
+impl LostAppend {
+    /// An anomaly that contains this loss, reduced to the append and the read.
+    pub(super) fn reduce(&self, anomaly: &Anomaly) -> Anomaly {
+        let LostAppend { append, read, key, value, .. } = self;
+        let marks = [
+            MarkKind::Wrong.line(*read, format!("lacks {value}")),
+            MarkKind::Related.line(*append, ""),
+        ];
+        let mut evidence = anomaly.evidence.clone();
+        evidence.retain(|it| !matches!(it, Evidence::Mark(_)));
+        evidence.extend(marks.iter().filter_map(|line| Mark::from_line(line)).map(Evidence::Mark));
+        Anomaly {
+            key: Some(key.clone()),
+            ops: vec![*read, *append],
+            because: format!(
+                "T{} read key {key} without {value}, which T{} had appended and committed before it began",
+                read.0, append.0
+            ),
+            evidence,
+            figure: None,
+            ..anomaly.clone()
+        }
+    }
 }
 
 /// The name, key and value of each micro-operation of a transaction.

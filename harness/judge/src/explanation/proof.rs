@@ -15,7 +15,6 @@ use danso_vocab::compact::CompactCollect;
 use danso_vocab::{Op, Time};
 
 pub use self::failure::fatal_line;
-use super::operations::LostAppend;
 
 /// The most operations or rows, those of a check, and the most lines of a check.
 const MAX_STEPS: usize = 40;
@@ -36,7 +35,7 @@ fn period(op: Op<'_>) -> (Time, Time) {
 }
 
 impl Proof {
-    pub(super) fn new(record: &Record<'_>, anomaly: &Anomaly, lost: Option<&LostAppend>) -> Proof {
+    pub(super) fn new(record: &Record<'_>, anomaly: &Anomaly) -> Proof {
         let mut proof = Proof::default();
         if let Some(failure) = &anomaly.failure {
             proof.add_failure(record, anomaly, failure);
@@ -45,7 +44,7 @@ impl Proof {
         }
         let is_check = anomaly.name == CHECK_VIOLATED;
         let calls = anomaly.call_rows();
-        let mut ids = lost.map_or(anomaly.ops.clone(), |it| vec![it.read, it.append]);
+        let mut ids = anomaly.ops.clone();
         if is_check {
             // Each operation that a check names is an example of its own.
             let drawn = calls.iter().filter_map(|row| row.op).collect_set();
@@ -57,7 +56,7 @@ impl Proof {
 
         let rows = anomaly.saga_rows();
         if rows.is_empty() {
-            proof.add_operations(record, anomaly, &ops, lost);
+            proof.add_operations(record, anomaly, &ops);
             if is_check || anomaly.is_final_outage() || ops.is_empty() {
                 proof.add_end(record, anomaly, &ops);
             }

@@ -23,7 +23,7 @@ pub(super) fn failing(record: &Record<'_>, rehearsal: &FailedRehearsal) -> Optio
     let last = record.history.ops().filter(|op| op.f() == f).max_by_key(has_exchange)?;
 
     let mut proof = Proof::default();
-    proof.add_operations(record, &Anomaly::default(), &[last], None);
+    proof.add_operations(record, &Anomaly::default(), &[last]);
     add(record, rehearsal, &mut proof);
     Some((format!("the operation {} never succeeded", inert::brief(f, 40)), proof))
 }
@@ -62,7 +62,9 @@ pub(super) fn add(record: &Record<'_>, rehearsal: &FailedRehearsal, proof: &mut 
     let mut lines: Vec<_> =
         logs.flat_map(|log| log.around.iter().flatten().map(|it| (log.node, it))).collect();
     let end = op.res_time().unwrap_or(op.inv_time()) + LOG_DELAY;
-    lines.retain(|(_, it)| it.time <= end && it.line.contains(char::is_alphabetic));
+    lines.retain(|(_, it)| {
+        it.time <= end && it.line.contains(char::is_alphabetic) && !is_access_log(&it.line)
+    });
     lines.compact_sort_by_key(|(_, it)| it.time);
     let Some((node, _)) = lines.first() else {
         proof.notes = notes;
@@ -80,6 +82,12 @@ pub(super) fn add(record: &Record<'_>, rehearsal: &FailedRehearsal, proof: &mut 
         );
     }
     proof.notes = notes;
+}
+
+/// Whether a line quotes an HTTP request line, as the Common Log Format does.
+fn is_access_log(line: &str) -> bool {
+    let mut quoted = line.split('"').skip(1).step_by(2);
+    quoted.any(|text| text.rsplit(' ').next().is_some_and(|word| word.starts_with("HTTP/")))
 }
 
 /// What may be wrong with the test.

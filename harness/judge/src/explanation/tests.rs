@@ -112,6 +112,27 @@ fn a_fault_after_the_first_wrong_read_is_not_named() {
 }
 
 #[test]
+fn a_lost_append_in_a_cycle_is_wrong_at_its_read() {
+    let step = |f: &str, key: i64, value: Value| Value::List(vec![f.into(), key.into(), value]);
+    let mut script = Script::default();
+    let mut transact = |at: u64, steps: Vec<Value>| {
+        let steps = Value::List(steps);
+        script.op((at, at + 1), 1, Call::new("txn", steps.clone()), Outcome::Ok(steps));
+    };
+    transact(10, vec![step("r", 1, list(&[])), step("append", 2, 6.into())]);
+    transact(60, vec![step("append", 1, 7.into())]);
+    transact(70, vec![step("r", 1, list(&[7])), step("r", 2, list(&[]))]);
+    transact(80, vec![step("r", 2, list(&[]))]);
+    script.fault((30, 50), "kill", true);
+
+    let explanation = script.explained("list-append").1.remove(0);
+    assert_eq!(explanation.timing, "after a kill of n1");
+    let wrong = explanation.steps.iter().filter(|step| step.wrong);
+    assert_eq!(Vec::from_iter(wrong.map(|step| &*step.label)), ["lacks 6"]);
+    assert!(explanation.because.contains("read key 2 without 6"), "{}", explanation.because);
+}
+
+#[test]
 fn the_reason_is_about_the_case_of_the_rows() {
     let mut register = Script::default();
     register.update(10, "write", 1).update(20, "write", 2).read(30, 1).read(35, 2);

@@ -10,7 +10,7 @@ use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::{Op, OpId, Status, Time};
 
 use super::{MAX_STEPS, Proof, period};
-use crate::explanation::operations::{self, Focus, LostAppend};
+use crate::explanation::operations::{self, Focus};
 use crate::explanation::transactions;
 
 /// The first operation of these anomalies is the wrong one, whenever the others began.
@@ -34,7 +34,6 @@ impl Proof {
         record: &Record<'h>,
         anomaly: &Anomaly,
         ops: &[Op<'h>],
-        lost: Option<&LostAppend>,
     ) {
         let Some(wrong) = wrong_one(record, anomaly, ops) else { return };
         let is_in_time = |right: &Op<'_>| period(*right).1 <= period(wrong).1;
@@ -60,16 +59,12 @@ impl Proof {
         shown.compact_sort_by_key(|op| op.inv_rank());
         shown.dedup_by_key(|op| op.id());
 
-        let focus =
-            Focus::new(lost.map(|it| &it.key).or(anomaly.key.as_ref()), &shown, right.is_some());
+        let focus = Focus::new(anomaly.key.as_ref(), &shown, right.is_some());
         for &op in &shown {
-            let label = match lost {
-                Some(lost) => (op.id() == lost.read).then(|| format!("lacks {}", lost.value)),
-                None => marks(op.id())
-                    .map(|mark| mark.label.clone())
-                    .next()
-                    .or_else(|| transactions::label(anomaly, op, &shown)),
-            };
+            let label = marks(op.id())
+                .map(|mark| mark.label.clone())
+                .next()
+                .or_else(|| transactions::label(anomaly, op, &shown));
             let is_repeated = |label: &String| {
                 !label.is_empty() && self.steps.iter().any(|it| it.wrong && it.label == *label)
             };
