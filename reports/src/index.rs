@@ -245,6 +245,7 @@ fn list(suite: &Suite) -> Markup {
 /// Its name, which links to its report.
 fn name(test: &Test) -> Markup {
     let name = inert::clip(&test.name, 200);
+    let name = html! { @for part in name.split_inclusive('/') { span .part { (part) } } };
     html! {
         @match test.report() {
             Some(report) => a href=(link(&report)) { (name) },

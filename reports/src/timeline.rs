@@ -9,6 +9,7 @@ mod select;
 use danso_record::{Anomaly, Record, Window, inert};
 use danso_vocab::Op;
 use danso_vocab::time::human;
+use danso_vocab::words::counted;
 use layout::{Bar, Layout};
 use maud::{Markup, html};
 use select::{OpRole, Selection};
@@ -77,8 +78,8 @@ fn caption(selection: &Selection<'_>) -> String {
     );
     if selection.left_out > 0 {
         out.push_str(&format!(
-            " {} operations between them are omitted at the dotted lines.",
-            danso_vocab::words::number(selection.left_out as u64)
+            " The dotted lines stand for {} between them.",
+            counted(danso_vocab::words::number(selection.left_out as u64), "operation")
         ));
     }
     out
@@ -167,7 +168,7 @@ fn background(layout: &Layout<'_>, bands: &[Band], top: i32, height: i32) -> Mar
 fn omission(gap: &layout::Gap, top: i32, height: i32) -> Markup {
     html! {
         g .omission {
-            title { (gap.ops) " operations omitted here" }
+            title { (counted(gap.ops, "operation")) " omitted here" }
             line x1=(gap.x) x2=(gap.x) y1=(top) y2=(height - AXIS) {}
             text x=(gap.x) y=(top - 4) text-anchor="middle" { "+" (gap.ops) }
         }

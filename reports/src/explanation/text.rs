@@ -47,12 +47,20 @@ pub fn wrap(text: &str, width: usize, rows: usize) -> Vec<String> {
             return lines;
         }
         let space = if rest[end..].starts_with(' ') { Some(end) } else { rest[..end].rfind(' ') };
+        // A time keeps its unit.
+        let space = space.and_then(|at| {
+            if begins_with_unit(&rest[at + 1..]) { rest[..at].rfind(' ') } else { Some(at) }
+        });
         let (line, after) = rest.split_at(space.filter(|at| *at > end / 3).unwrap_or(end));
         lines.push(line.to_owned());
         rest = after.trim_start();
     }
     lines.push(rest.to_owned());
     lines
+}
+
+fn begins_with_unit(text: &str) -> bool {
+    matches!(text.split([' ', ',', ';', ')', '.']).next(), Some("s" | "ms"))
 }
 
 /// As [`wrap`], but ends a text that is too long with a whole clause, if the first one fits.
@@ -269,6 +277,12 @@ pub fn with_lines(explanation: Explanation) -> Explanation {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_time_is_not_separated_from_its_unit() {
+        assert_eq!(wrap("cut off until 2.538 s", 20, 2), ["cut off until", "2.538 s"]);
+        assert_eq!(wrap("ok (sent at 6.848 s)", 18, 2), ["ok (sent at", "6.848 s)"]);
+    }
 
     #[test]
     fn a_long_text_ends_with_a_whole_clause() {

@@ -27,7 +27,7 @@ pub fn html(hunt: &Hunt) -> String {
             @if !hunt.found.is_empty() {
                 section #anomalies aria-labelledby="anomalies-title" {
                     h2 #anomalies-title { @if hunt.known_bugs.is_empty() { "Anomalies" } @else { "New anomalies" } }
-                    @for found in &hunt.found { (anomaly(found)) }
+                    @for found in &hunt.found { (anomaly(hunt, found)) }
                 }
             }
             @if !hunt.known_bugs.is_empty() {
@@ -190,7 +190,7 @@ fn head(hunt: &Hunt) -> Markup {
     }
 }
 
-fn anomaly(found: &Found) -> Markup {
+fn anomaly(hunt: &Hunt, found: &Found) -> Markup {
     let names = Symptom::join(&found.anomalies);
     let lifetimes = if found.times == 1 { "run" } else { "runs" };
     html! {
@@ -203,7 +203,9 @@ fn anomaly(found: &Found) -> Markup {
                 p .because { b { (explanation.headline) } }
                 (crate::explanation::html::render(None, explanation, ""))
             }
-            p .because { (with_code(&inert::clip(&found.reason, 1000))) }
+            @if found.reason != hunt.reason {
+                p .because { (with_code(&inert::clip(&found.reason, 1000))) }
+            }
             // A cause may follow the name.
             details {
                 summary { "Definitions" }
@@ -241,7 +243,7 @@ fn anomaly(found: &Found) -> Markup {
             @for related in &found.related {
                 details {
                     summary { "With the same cause: " (inert::clip(Symptom::join(&related.anomalies), 300)) }
-                    (anomaly(related))
+                    (anomaly(hunt, related))
                 }
             }
         }

@@ -205,7 +205,10 @@ fn note(record: &Record<'_>, state: BannerState) -> Option<String> {
             false => format!("{judged}: {}", inert::clip(&judgement.reason, 600)),
         });
     }
-    if let Some(why) = &judgement.interrupted {
+    // The reason of an unknown run has its interruption.
+    if let Some(why) = &judgement.interrupted
+        && state == BannerState::Invalid
+    {
         return Some(format!("The run was also interrupted: {}", inert::clip(why, 600)));
     }
     None

@@ -39,7 +39,7 @@ fn checks(history: &History) -> Option<Markup> {
         None => Verdict::Unknown,
     };
     let table = html! {
-        table {
+        table .checks {
             thead { tr { th { "check" } th { "verdict" } th { "result" } } }
             tbody {
                 @for (_, _, check) in &checks {

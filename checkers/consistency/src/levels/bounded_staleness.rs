@@ -91,10 +91,7 @@ fn decide(analysis: &Analysis<'_>) -> Decision {
             Some((Verdict::Valid, ..)) => {}
             Some((Verdict::Invalid, _, Some(anomaly))) => {
                 let allowed = human(Duration::from_nanos(allowed));
-                let because = format!(
-                    "reads are up to {age} old, but may be at most {allowed}: {}",
-                    anomaly.name
-                );
+                let because = format!("reads are up to {age} old, but may be at most {allowed}");
                 return Decision::Violated(Anomaly { because, ..anomaly });
             }
             Some((_, why, _)) => return Decision::Undecided(why),

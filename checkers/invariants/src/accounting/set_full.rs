@@ -372,7 +372,7 @@ fn duplicate(object: &Object<'_>, last: Op<'_>, value: &Value) -> Anomaly {
     let reads = || object.ops().filter(|op| op.f() == "read" && op.is_ok());
     let copies =
         |read: Op<'_>| shown(read).unwrap_or_default().iter().filter(|it| *it == value).count();
-    let label = |read: Op<'_>| format!("has {value} {} times", copies(read));
+    let label = |read: Op<'_>| format!("{value} occurs {} times", copies(read));
     let first = reads().find(|read| copies(*read) > 1).unwrap_or(last);
     let before =
         reads().filter(|read| read.res_rank() < first.inv_rank() && read.node() == first.node());
