@@ -1,4 +1,5 @@
 import danso.Danso;
+import java.net.http.HttpClient;
 
 /** The client of the oracle's system on the adapter for Java. Its argument says whether the test has keys. */
 final class Client {
@@ -25,6 +26,8 @@ final class Client {
     }
 
     public static void main(String[] args) throws Exception {
+        // Loading these classes would delay the first requests until after a listed fault.
+        HttpClient.newHttpClient();
         Danso.serveClient(args[0].equals("WithKeys") ? WithKeys.class : WithoutKeys.class);
     }
 }
