@@ -15,6 +15,7 @@ use danso_checkers_common::brief::malformed;
 use danso_checkers_common::index::{OptionIdx, Row, indices};
 use danso_checkers_common::index_types;
 use danso_checkers_common::limits::CheckError;
+use danso_checkers_common::marks;
 use danso_checkers_common::objects::{retyped, type_mismatch};
 use danso_vocab::{Anomaly, History, Op, Status, Value};
 use index_vec::IndexVec;
@@ -190,7 +191,22 @@ impl Entries {
                 _ => format!("{a} {} before {b} {verb} {}", update(from), op(to).arg()),
             }
         };
-        cycle_anomaly(name, cycle, &op, &reason)
+        let mut anomaly = cycle_anomaly(name, cycle, &op, &reason);
+        // The last read that lacks an entry is the wrong one, or else the last operation.
+        let edges = cycle.iter().zip(cycle.iter().cycle().skip(1));
+        let last =
+            edges.max_by_key(|((from, kind), _)| (*kind == EdgeKinds::RW, self.ops[*from].res));
+        anomaly.explain.extend(last.map(|(&(from, kind), &(to, _))| {
+            let label = match kind {
+                EdgeKinds::RW if self.ops[to].adds.is_none() => {
+                    format!("lacks an entry that {} saw", op(to).id())
+                }
+                EdgeKinds::RW => format!("lacks {}", op(to).arg()),
+                _ => "fits no order of the others".to_owned(),
+            };
+            marks::wrong(op(from), label)
+        }));
+        anomaly
     }
 }
 

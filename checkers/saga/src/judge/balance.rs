@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use danso_checkers_common::brief::brief;
+use danso_checkers_common::marks;
 use danso_vocab::codec::remark::RemarkKind;
 use danso_vocab::compact::CompactCollect;
 use danso_vocab::{Anomaly, OpId, Value};
@@ -178,13 +179,17 @@ impl<'a> Balance<'a> {
     }
 
     fn report(&self, object: &str, what: &str, tally: &mut AnomalyTally) {
-        tally.add(NAME, || Anomaly {
+        let quantity = format!("{}{}", self.quantity.name, of(object));
+        let anomaly = || Anomaly {
             name: NAME.into(),
             key: (!object.is_empty()).then(|| object.into()),
             ops: self.states.iter().map(|(_, op)| *op).collect(),
-            because: format!("{}{} is not conserved: {what}", self.quantity.name, of(object)),
+            because: format!("{quantity} is not conserved: {what}"),
             explain: RemarkKind::Fact.lines(self.states.iter().map(|(state, _)| state.to_string())),
             figure: None,
+        };
+        tally.add(NAME, || {
+            marks::labelled(anomaly(), format!("{} is not conserved", self.quantity.name))
         });
     }
 

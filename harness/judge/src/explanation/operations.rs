@@ -117,6 +117,22 @@ pub(super) fn first_difference(a: Op<'_>, b: Op<'_>, key: Option<&Value>) -> Opt
     Some([a.clone(), b.clone()])
 }
 
+/// The first entries in which two lists of maps differ, such as the blocks of two chains.
+fn first_other_entries(a: Op<'_>, b: Op<'_>) -> Option<[Value; 2]> {
+    let (a, b) = (a.ret()?, b.ret()?);
+    let (a, b) = a.list()?.iter().zip(b.list()?).find(|(a, b)| a != b)?;
+    a.map().map(|_| [a.clone(), b.clone()])
+}
+
+/// The words of a label as values, without counts.
+fn named_values(label: &str) -> Vec<Value> {
+    let words = Vec::from_iter(label.split(' ').map(|word| word.trim_matches(['"', ','])));
+    let named = (0..words.len()).filter(|at| words.get(at + 1) != Some(&"times"));
+    named
+        .map(|at| words[at].parse::<i64>().map_or_else(|_| words[at].into(), Value::from))
+        .collect()
+}
+
 /// The keys and the elements that the operations of an anomaly are about.
 #[derive(Default)]
 pub(super) struct Focus {
@@ -127,7 +143,8 @@ pub(super) struct Focus {
 }
 
 impl Focus {
-    pub(super) fn new(key: Option<&Value>, ops: &[Op<'_>], has_labels: bool) -> Focus {
+    pub(super) fn new(anomaly: &Anomaly, ops: &[Op<'_>], has_labels: bool) -> Focus {
+        let key = anomaly.key.as_ref();
         let keys = key.map_or_else(|| shared_keys(ops), |key| btree_set([key.clone()]));
         let mut elements = ops.iter().map(|op| op.arg().into_owned()).collect_set();
         let parts = ops.iter().flat_map(|op| micro_ops(*op));
@@ -139,6 +156,9 @@ impl Focus {
         elements.extend(
             ops.windows(2).filter_map(|two| first_difference(two[0], two[1], key)).flatten(),
         );
+        elements
+            .extend(ops.windows(2).filter_map(|two| first_other_entries(two[0], two[1])).flatten());
+        elements.extend(anomaly.marks().flat_map(|mark| named_values(&mark.label)));
         Focus { keys, elements, has_labels }
     }
 

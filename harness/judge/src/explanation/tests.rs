@@ -112,6 +112,18 @@ fn a_fault_after_the_first_wrong_read_is_not_named() {
 }
 
 #[test]
+fn a_long_result_shows_the_element_that_its_label_names() {
+    let mut set = Script::default();
+    for element in 1..=9 {
+        set.update(element as u64 * 10, "add", element);
+    }
+    set.read(100, list(&[1, 2, 2, 3, 4, 5, 6, 7, 8, 9]));
+    let explanation = set.explained("set-full").1.remove(0);
+    let wrong = explanation.steps.iter().find(|step| step.wrong).unwrap();
+    assert_eq!((&*wrong.text, &*wrong.label), ("read → [… 2 2 … 9]", "2 occurs 2 times"));
+}
+
+#[test]
 fn a_lost_append_in_a_cycle_is_wrong_at_its_read() {
     let step = |f: &str, key: i64, value: Value| Value::List(vec![f.into(), key.into(), value]);
     let mut script = Script::default();

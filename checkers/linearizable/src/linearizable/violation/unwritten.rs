@@ -44,9 +44,11 @@ pub(super) fn unwritten(
     };
     let rows = std::iter::once(x.row).chain(more).collect();
     let hint = initial(object, x, (wording.initial)(v, object.op(x).ret().as_deref()));
+    let value =
+        if v.list().is_some() || v.map().is_some() { "this".to_owned() } else { v.to_string() };
     let label = Some(match name {
-        "aborted-read" => format!("only a failed operation {wrote} {v}"),
-        _ => format!("no operation {wrote} {v} before"),
+        "aborted-read" => format!("only a failed operation {wrote} {value}"),
+        _ => format!("no operation {wrote} {value} before"),
     });
     Pattern { hint, label, ..Pattern::new(name, rows, Some(because)) }
 }

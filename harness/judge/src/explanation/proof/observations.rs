@@ -59,7 +59,7 @@ impl Proof {
         shown.compact_sort_by_key(|op| op.inv_rank());
         shown.dedup_by_key(|op| op.id());
 
-        let focus = Focus::new(anomaly.key.as_ref(), &shown, right.is_some());
+        let focus = Focus::new(anomaly, &shown, right.is_some());
         for &op in &shown {
             let label = marks(op.id())
                 .map(|mark| mark.label.clone())
