@@ -96,9 +96,9 @@ impl SilentNode {
             None => format!("node {name} never answered {}", inert::brief(unanswered.f(), 40)),
         });
         // A fault that began while the answer was overdue is not the cause.
-        let patience = USUAL_LATENCY.max(4 * answer.and_then(Op::latency).unwrap_or_default());
+        let max_latency = USUAL_LATENCY.max(4 * answer.and_then(Op::latency).unwrap_or_default());
         if let Some((_, end)) = &mut proof.occurrence.wrong {
-            *end = (since + patience).min(*end);
+            *end = (since + max_latency).min(*end);
         }
         proof.notes.clear();
         Some(proof)

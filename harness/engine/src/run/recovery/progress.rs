@@ -98,7 +98,9 @@ impl Progress {
         if !is_late && !self.is_done() {
             self.add_failed_key(attempt);
         }
-        if let Some(node) = attempt.node.filter(|_| !is_abandoned(attempt.outcome)) {
+        if let Some(node) = attempt.node
+            && !is_abandoned(attempt.outcome)
+        {
             let place = (node, attempt.call.f.to_string());
             match attempt.outcome {
                 Outcome::Info(error) | Outcome::Fail(error) if is_timeout(error) => {
