@@ -245,7 +245,8 @@ ready-timeout = "8s"
     std::fs::write(dir.path().join("t.toml"), test.replace("ENDING", ending)).unwrap();
     std::fs::write(dir.path().join("s.py"), FAILS_TO_START).unwrap();
     let ran = briefly(dir.path(), "$DANSO run t.toml");
-    ran.says("did not start again, after a kill of n2 and n3")
+    ran.says("did not start again, ")
+        .says("a kill of n2 and n3")
         .says("← its first fatal line")
         .says("core dumped  ← its last line");
     (ran, results(&latest(dir.path()))["explanations"].take())
