@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
+use danso_checkers::eventual::documents::{Documents, Edit};
 use danso_checkers::eventual::{Object, eventual};
 use danso_vocab::{
     Call, Checker, Event, History, HistoryBuilder, Limits, NodeId, Outcome, Process, Rng, Time,
@@ -39,6 +40,7 @@ unsafe impl GlobalAlloc for Counting {
 }
 
 const OPS: u64 = 1_000_000;
+const OPS_PER_DOCUMENT: u64 = 100;
 const NODES: u16 = 5;
 
 fn main() {
@@ -52,25 +54,56 @@ fn main() {
             Object::GSet,
             Object::OrSet,
         ] {
-            measure(object, keys);
+            measure(&eventual(object, Value::Nil), &history(object, keys), keys);
         }
+    }
+    println!("without a model, {OPS_PER_DOCUMENT} operations on each key:");
+    let read = BTreeSet::from(["read".to_owned()]);
+    let edits = [("add".to_owned(), Edit { paths: vec![Vec::new()], is_once: true })].into();
+    let checker = Documents { compared: read.clone(), reads: read, edits, ..Documents::default() };
+    for keys in [100, 1_000, 10_000] {
+        measure(&checker, &documents(keys), keys);
     }
 }
 
-fn measure(object: Object, keys: u64) {
-    let history = history(object, keys);
-    let checker = eventual(object, Value::Nil);
+/// Lists to which each operation but every tenth adds an element, and a final read at each replica.
+fn documents(keys: u64) -> History {
+    let (mut builder, mut time) = (HistoryBuilder::new(), 0);
+    for key in 0..keys {
+        let mut list = Vec::new();
+        for n in 0..OPS_PER_DOCUMENT {
+            let (call, ret) = if n % 10 == 0 || n + u64::from(NODES) >= OPS_PER_DOCUMENT {
+                (Call::new("read", ()), Value::List(list.clone()))
+            } else {
+                let id = Value::from(format!("todo-{time}"));
+                list.push(Value::from_entries([("id", id.clone())]));
+                (Call::new("add", id), Value::Nil)
+            };
+            let (process, node) = (Process(0), Some(NodeId(n as u16 % NODES + 1)));
+            time += 2;
+            builder
+                .push(Time(time), Event::Invoke { process, node, call: call.on(key as i64) })
+                .unwrap();
+            builder
+                .push(Time(time + 1), Event::Complete { process, outcome: Outcome::Ok(ret) })
+                .unwrap();
+        }
+    }
+    builder.finish()
+}
+
+fn measure(checker: &dyn Checker, history: &History, keys: u64) {
     let before = NOW.load(Ordering::Relaxed);
     MOST.store(before, Ordering::Relaxed);
     let (start, busy) = (Instant::now(), on_cpu());
-    let finding = checker.check(&history, &Limits::default());
+    let finding = checker.check(history, &Limits::default());
     let (wall, cpu) = (start.elapsed(), on_cpu() - busy);
     let bytes = (MOST.load(Ordering::Relaxed) - before) as f64 / history.len() as f64;
     println!(
         "{:<22} {keys:>5} {:>9} {:>9} {bytes:>7.0}  {}",
         checker.name(),
-        format!("{cpu:.0?}"),
-        format!("{wall:.0?}"),
+        format!("{cpu:.1?}"),
+        format!("{wall:.1?}"),
         finding.verdict
     );
 }

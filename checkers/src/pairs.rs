@@ -17,7 +17,6 @@ mod ids;
 mod ignored;
 mod observation;
 mod orders;
-mod paths;
 mod pattern;
 mod references;
 mod serial;
@@ -39,9 +38,9 @@ use danso_vocab::{
 use self::observation::Reply;
 pub use self::observation::{Observation, status};
 pub use self::orders::SerialOrders;
-pub use self::paths::general as general_path;
 pub use self::serial::Serial;
 pub use self::trial::{Assessment, REPETITIONS, TrialResult};
+pub use danso_checkers_common::paths::general as general_path;
 
 /// The name of the model, and of its checker.
 pub const NAME: &str = "serial";

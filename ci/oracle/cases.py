@@ -45,12 +45,20 @@ TRIGGERS = {
     "garbage": KILL._replace(kinds="kill,pause"),
     "crash": KILL,
     "never-reconnects": KILL._replace(repair={"kind": "kill", "args": {"nodes": "api", "at": "7s", "for": "100ms"}}),
-    # It needs no fault.
+    # These need no fault.
     "lost-update": KILL,
+    "stray-refund": KILL,
 }
 
 PYTHON = [sys.executable, "-S", "-B"]
 OPS = {"ops": {"add": {"value": {"unique": True}}, "read": {"reads": True}}}
+EDITS = {"ops": {"add": {"value": {"unique": "v"}, "occurs": "once"}, "read": {"reads": True}}}
+SAGA = {
+    "start": {"unique": True},
+    "outcomes": {"true": "committed", "false": "aborted"},
+    "rows": "effects",
+    "steps": [{"do": "charge", "undo": "refund"}],
+}
 # `{key}` and `WithKeys` are replaced in a test without keys.
 PATHS = {"add": "add/{key}/{value}", "read": "read/{key}"}
 
@@ -84,6 +92,8 @@ FEATURES: dict[str, dict[str, Table]] = {
         "built-in": {"workload": {"model": "lin-set", **OPS}},
         "python": {"workload": {"model": "client.py:Model", **OPS}},
         "eventual": {"workload": {"model": "client.py:Model", "params": {"consistency": "eventual"}, **OPS}},
+        "replicas": {"workload": {"params": {"consistency": "eventual"}, **EDITS}},
+        "saga": {"saga": SAGA},
         "steps": {"workload": {"model": [*PYTHON, "client.py", "steps"], **OPS}},
         "serial": {"workload": {"model": "serial", **OPS}},
         "bundled": {"workload": "set", "params": {"judge": "linearizable", "mix": {"add": 1, "read": 1}}},
@@ -134,7 +144,13 @@ CONFLICTS = [
     ("faults=rolling", "bug=stale-read,split-brain,double-effect,client-repeats,resend,crash"),
     # The restart would come before the deadline.
     ("bug=never-reconnects", "faults=rolling deadline=default"),
-    ("model=eventual", "bug=stale-read,split-brain"),
+    ("model=eventual,replicas", "bug=stale-read,split-brain"),
+    # These clients send only numbers.
+    ("model=replicas", "client=choosing,go,typescript,java"),
+    # A saga has its own operations and keys, and no read during the load.
+    ("model=saga", "client=class,choosing,command,go,typescript,java keys=listed,two,replaced faults=pairs"),
+    ("model=saga", "bug=stale-read,split-brain,garbage,locked-key"),
+    ("bug=stray-refund", "model=built-in,python,eventual,replicas,steps,serial,bundled"),
     ("bug=split-brain", "schedule=none,keep-quorum,at-once,lasts,storm"),
 ]
 
@@ -154,6 +170,8 @@ REGRESSIONS = [
     "bug=never-reconnects",
     "bug=never-reconnects faults=generated",
     "bug=lost-update model=serial",
+    "bug=lost-write model=replicas",
+    "bug=stray-refund",
     "bug=lost-write faults=rolling schedule=keep-quorum",
     "bug=split-brain faults=generated schedule=failover",
 ]

@@ -43,11 +43,20 @@ def toml(value: object) -> str:
     return "[" + ", ".join(map(toml, value)) + "]" if isinstance(value, list) else json.dumps(value)
 
 
+def saga_requests(ops: Table) -> Table:
+    """The operations of a saga, sent as those of a set are."""
+    start = json.dumps(ops["add"]).replace("add/", "order/")
+    effects = json.dumps(ops["read"]).replace("read/{key}", "rows/all")
+    return {"start": json.loads(start), "effects": json.loads(effects)}
+
+
 def tests(case: Case) -> dict[str, Table]:
     """The tables of each file."""
     test = BASE
     for feature, row in case.items():
         test = merged(test, FEATURES[feature][row])
+    if case["model"] == "saga":
+        test["client"] = test["client"] | {"ops": saga_requests(test["client"]["ops"])}
     trigger = TRIGGERS[case["bug"]]
     if case["faults"] == "pairs":
         test["faults"] = "none"
@@ -88,7 +97,7 @@ def write(case: Case, folder: Path) -> None:
     plant(case, "none", folder)
     for name, tables in tests(case).items():
         text = "".join(f"{key} = {toml(value)}\n" for key, value in tables.items())
-        if case["keys"] == "none":
+        if case["keys"] == "none" and case["model"] != "saga":
             text = text.replace("{key}", "all").replace("WithKeys", "WithoutKeys")
         (folder / name).write_text(text)
 

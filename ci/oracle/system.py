@@ -9,6 +9,7 @@ It speaks HTTP and lines on one port, and imports little, so that it starts at o
 """
 
 import contextlib
+import json
 import os
 import select
 import socket
@@ -76,7 +77,15 @@ class Store(Service):
                 self.entries, self.has_table = [], True
         with self.lock:
             if op == "read":
-                return 200, str(sorted({int(entry[1]) for entry in self.entries if entry[0] == key}))
+                values = {entry[1] for entry in self.entries if entry[0] == key}
+                return 200, json.dumps(sorted(int(it) if it.isdigit() else it for it in values))
+            if op == "rows":
+                steps = [entry[0].partition(":") for entry in self.entries]
+                return 200, json.dumps([[saga, step or "charge"] for saga, _, step in steps])
+            if op == "refund":
+                if "stray-refund" not in BUGS:
+                    return 200, "false"
+                key += ":refund"
             entry = (key, *value.split("."))
             if op == "start" and any(own[0] == key and own != entry for own in self.entries):
                 self.entries = [own for own in self.entries if own[0] != key]
@@ -85,7 +94,9 @@ class Store(Service):
                 self.entries.append(entry)
                 if "lost-write" not in BUGS:
                     append("log", ",".join(entry))
-            return 200, "true"
+            if op == "refund":
+                append(REACHED, "stray-refund")
+            return 200, "false" if op == "refund" else "true"
 
     def damage(self, op: str, key: str) -> str | None:
         """The bug that spoils this request since the first restart, if one does."""
@@ -122,7 +133,7 @@ class Api(Service):
     def call(self, op: str, key: str, value: str) -> str:
         with socket.create_connection(self.store, timeout=0.2) as link:
             link.settimeout(2 if "resend" in BUGS else 0.4)
-            method, body = ("GET" if op == "read" else "POST"), f"{key}/{value}"
+            method, body = ("GET" if op in ("read", "rows") else "POST"), f"{key}/{value}"
             head = f"{method} /{op} HTTP/1.1\r\nConnection: close\r\nContent-Length: {len(body)}"
             link.sendall(f"{head}\r\n\r\n{body}".encode())
             reply = link.recv(1 << 16).decode()
@@ -133,6 +144,9 @@ class Api(Service):
     def answer(self, op: str, key: str, value: str) -> tuple[int, str]:
         if "never-reconnects" in BUGS and self.failing_since:
             return (503, "never-reconnects") if self.is_store_back() else (502, "no answer")
+        if op == "order":
+            # Every fifth saga is refused, and its charge is compensated although it never happened.
+            op = "add" if int(value) % 5 else "refund"
         status, body = self.forward(op, key, value)
         if body == "true":
             # A second call that writes, and has no bug.
@@ -190,7 +204,7 @@ class Api(Service):
         elif body.startswith("["):
             # The margin lets danso record the acknowledgement before it invokes the read.
             earlier = {number for at, own, number in self.acknowledged if own == key and at < began - 0.3}
-            if earlier - set(body.strip("[]").split(", ")):
+            if earlier - set(body.strip("[]").replace('"', "").split(", ")):
                 losing = BUGS & {"first-use-race", "lost-write", "lost-update", "stale-read", "split-brain"}
                 append(REACHED, min(losing, default="unplanned-loss"))
 

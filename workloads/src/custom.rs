@@ -15,6 +15,7 @@ mod closing;
 mod config;
 mod creation;
 mod definition;
+mod documents;
 mod earlier;
 mod error;
 mod keys;
@@ -72,6 +73,7 @@ const PARAMS: &[ParamSpec] = &[
     ParamSpec { name: "ops", about: "the operations, by name", default: || Value::Nil },
     crate::optional::PAIRS,
     crate::optional::IGNORE,
+    crate::optional::UNORDERED,
 ];
 
 /// The schema of `[workload]`.

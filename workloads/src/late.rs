@@ -34,6 +34,9 @@ pub struct Repetition {
     pub pause: Duration,
     /// Whether they remove what they return. Then no later round can contradict a complete one.
     pub consumes: bool,
+    /// Whether they read the state of replicas, so that the same read may reach another one next time.
+    #[doc(hidden)]
+    pub reads_replicas: bool,
 }
 
 /// The parameter of a workload that bounds the delay, and its value while a run waits in rounds.
@@ -74,8 +77,13 @@ pub fn repetition(workload: &str, params: &BTreeMap<String, Value>) -> Option<Re
     };
     // Replicas get time to overwrite what a round has shown.
     let ms = if matches!(workload, "queue" | "batch") { 250 } else { 1_000 };
-    let repetition = Repetition { pause: Duration::from_millis(ms), consumes: workload == "queue" };
-    may_be_late.then_some(repetition)
+    let has_consumers = matches!(workload, "shop" | "kafka" | "queue" | "batch")
+        || params.get("model").str() == Some("total-queue");
+    may_be_late.then_some(Repetition {
+        pause: Duration::from_millis(ms),
+        consumes: workload == "queue",
+        reads_replicas: !has_consumers,
+    })
 }
 
 /// Whether a workload with a built-in model requires that its replicas converge.
@@ -105,10 +113,11 @@ pub fn forbids_duplicates(workload: &str, params: &BTreeMap<String, Value>) -> b
 
 /// Whether a `[workload]` has closing operations to repeat, and a model that accepts late effects.
 fn has_late_model(params: &Params) -> bool {
-    let definition = custom::Definition::parse(params.all());
-    let repeats = definition.is_ok_and(|it| it.operations().iter().any(|op| op.is_repeated()));
+    let Ok(definition) = custom::Definition::parse(params.all()) else { return false };
+    let repeats = definition.operations().iter().any(|op| op.is_repeated());
     let Some((model, given)) = custom::builtin_model(params) else {
-        return repeats && custom::program_level(params).is_some();
+        return repeats
+            && (custom::program_level(params).is_some() || definition.compares_replicas());
     };
     let accepts = match given.get(levels::NAME) {
         Some(level) => levels::converging(level).is_some(),

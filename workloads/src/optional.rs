@@ -69,9 +69,18 @@ pub(crate) const PAIRS: ParamSpec = ParamSpec {
     default: || Value::Nil,
 };
 
-pub(crate) const IGNORE: ParamSpec = ParamSpec {
-    name: "ignore",
-    about: "the fields that pairs do not compare",
+pub(crate) const IGNORE: ParamSpec =
+    ParamSpec { name: "ignore", about: "the fields that are not compared", default: || Value::Nil };
+
+pub(crate) const UNORDERED: ParamSpec = ParamSpec {
+    name: "unordered",
+    about: "the lists whose order is not compared",
+    default: || Value::Nil,
+};
+
+pub(crate) const ROWS: ParamSpec = ParamSpec {
+    name: "rows",
+    about: "whether the rows of a saga record real effects, or requests",
     default: || Value::Nil,
 };
 
@@ -88,7 +97,9 @@ pub fn is_optional(workload: &Workload, f: &str) -> bool {
 /// The parameters that a plan stores.
 pub fn stored_params(workload: &Workload, params: &Params) -> BTreeMap<String, Value> {
     let mut stored = params.all().clone();
-    for spec in PARAMS.into_iter().chain([PAIRS, IGNORE, crate::queue::DEAD_LETTERS]) {
+    for spec in
+        PARAMS.into_iter().chain([PAIRS, IGNORE, UNORDERED, ROWS, crate::queue::DEAD_LETTERS])
+    {
         let is_ours = workload.params.iter().any(|param| param.about == spec.about);
         if is_ours && *params.get(spec.name) == (spec.default)() {
             stored.remove(spec.name);

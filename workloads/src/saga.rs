@@ -38,8 +38,16 @@ pub const SHARED_DATA: &str = "shared-data";
 pub const SEPARATES_ITEMS: &str = "run separates items";
 /// The parameter with `expect.deadline`, which plans of released versions lack.
 pub const DEADLINE: &str = "run deadline";
+/// The parameter that says who promises that sagas end by that deadline: `none`, `hunt` or `test`.
+#[doc(hidden)]
+pub const PROMISE: &str = "run promise";
+/// The parameter of plans that have the rules of sagas up to version 4.
+#[doc(hidden)]
+pub const FORMER_RULES: &str = "run has former rules";
 
-const START: OpSpec = OpSpec {
+/// The operation that begins a saga.
+#[doc(hidden)]
+pub const START: OpSpec = OpSpec {
     f: "start",
     about: "key: the id of a new saga -> its outcome, or anything else if it continues",
     reads: false,
@@ -69,6 +77,7 @@ pub const PARAMS: &[ParamSpec] = &[
     key(ID, "the field of the result of start with the id that the server chose"),
     key("outcomes", "the meaning of the results of start and outcome"),
     key("effect", "the fields of a row of effects"),
+    crate::optional::ROWS,
     key("conserved", "the quantities that the steps move"),
     key("recovery", "how long a saga may stay open after all faults have healed"),
     key("max-skew", "how far the clocks of the services may differ"),

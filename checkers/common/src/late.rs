@@ -11,6 +11,10 @@ pub const PERMANENT: &str = "permanent-anomalies";
 /// catch up, even where [`MISSING`] does not shrink, as for registers.
 pub const STATES: &str = "states-after-updates";
 
+/// 1 if a finding is not valid because sagas were still open at `expect.deadline`, and has no other anomaly.
+#[doc(hidden)]
+pub const OVERDUE: &str = "only-overdue";
+
 /// The value of one of these statistics.
 pub fn stat(finding: &Finding, name: &str) -> u64 {
     finding.stats.get(name).copied().unwrap_or(0)

@@ -13,6 +13,7 @@ pub mod marks;
 pub mod minimize;
 pub mod numbering;
 pub mod objects;
+pub mod paths;
 pub mod rows;
 pub mod spec;
 #[cfg(feature = "testing")]

@@ -139,8 +139,16 @@ impl<'a> Analysis<'a> {
             },
             // A write of unknown outcome may have taken effect between two of the last reads.
             Verdict::Invalid => {
+                let mut duplicates =
+                    finding.anomalies.iter().filter(|it| it.name == "duplicate-element");
+                let duplicate = duplicates.next().map(|anomaly| anomaly.because.clone());
                 let decision = finding.anomalies.into_iter().next().map(Decision::Violated);
-                self.unless_linearizable(decision.unwrap_or(Decision::Undecided(finding.reason)))
+                let decision = self
+                    .unless_linearizable(decision.unwrap_or(Decision::Undecided(finding.reason)));
+                if let (Decision::Holds, Some(duplicate)) = (&decision, duplicate) {
+                    self.note(format!("{duplicate} (an anomaly with the model g-set or set-full)"));
+                }
+                decision
             }
         }
     }

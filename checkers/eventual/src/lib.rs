@@ -38,6 +38,7 @@
 //! | `replicas`, `quiescence` | the replica of each read, and the time from which a key is quiet |
 //! | `final_reads`, `uncertain` | whether the final reads agree, given the updates of unknown outcome |
 //! | `staleness` | how long reads lag behind writes |
+//! | `documents` | the checker of replicas without a model, which has its own rules and tests |
 //! | `report`, `format` | the finding and its sentences |
 //! | [`specs`] | the checkers by name, with their parameters |
 //!
@@ -46,6 +47,8 @@
 //! `ci/test danso-eventual` runs them.
 
 mod counter;
+#[doc(hidden)]
+pub mod documents;
 mod elements;
 mod final_reads;
 mod format;

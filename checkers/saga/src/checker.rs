@@ -8,17 +8,18 @@
 //! **What is decided.** An effect that is repeated, forbidden or misplaced is an anomaly at once. One
 //! that is missing is an anomaly only if the evidence would show it ([`Coverage`]); otherwise
 //! the saga is still in progress, or the verdict is unknown. A compensation of a step that never
-//! happened is legal: a coordinator cannot know whether a step that timed out took effect.
+//! happened is legal unless `rows` forbids it: a coordinator cannot know whether a step that timed out took effect.
 //!
 //! **Cost.** O(n·s) for n rows of sagas with s steps, and 150 bytes for each row.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use danso_checkers_common::known::{Fit, KnownOps};
+use danso_checkers_common::late::OVERDUE;
 use danso_vocab::codec::ReadError;
 use danso_vocab::compact::CompactCollect;
 use danso_vocab::history::IllFormed;
-use danso_vocab::{Checker, Finding, History, Limits, Op, Value};
+use danso_vocab::{Checker, Finding, History, Limits, Op, Value, Verdict};
 
 use crate::effects::log::{Log, Place};
 use crate::excerpt::{self, Excerpt};
@@ -26,7 +27,7 @@ use crate::exports::recorded::RecordedEffects;
 use crate::judge::case::{Case, Coverage};
 use crate::judge::{self, items, tally};
 use crate::run::{self, Run};
-use crate::table::{SagaOutcome, SagaTable};
+use crate::table::{Promise, SagaOutcome, SagaTable};
 
 const NAME: &str = "saga";
 
@@ -129,6 +130,25 @@ impl TableChecker {
         Ok((history, TableChecker { table, files: Some(Box::new(excerpt)) }))
     }
 
+    /// Sagas that may still end are judged last, so that the finding can say if only they are wrong.
+    fn decide_run(&self, mut run: Run<'_>, limits: &Limits) -> Finding {
+        let decide = |run: &Run<'_>| judge::decide(NAME, &self.table, run, limits);
+        if self.table.has_former_rules || self.table.recovery.is_some() {
+            return decide(&run);
+        }
+        run.has_bound = false;
+        let without_bound = decide(&run);
+        let is_invalid = without_bound.verdict == Verdict::Invalid;
+        run.has_bound = true;
+        match self.table.promise {
+            _ if !run.has_pending.get() => without_bound,
+            Promise::Test if is_invalid => decide(&run),
+            Promise::Test | Promise::Hunt if !is_invalid => decide(&run).stat(OVERDUE, 1),
+            _ if is_invalid => without_bound,
+            _ => without_bound.stat(OVERDUE, 1),
+        }
+    }
+
     /// Its table.
     pub fn table(&self) -> &SagaTable {
         &self.table
@@ -139,7 +159,11 @@ impl TableChecker {
     pub fn excerpt(&self, history: &History, id: &str) -> Option<Vec<Value>> {
         match &self.files {
             Some(files) => excerpt::write(&self.table, &**files, id),
-            None => excerpt::write(&self.table, &Run::read(history, &self.table).ok()?, id),
+            None => {
+                let mut run = Run::read(history, &self.table).ok()?;
+                run.has_bound = self.table.promise != Promise::None;
+                excerpt::write(&self.table, &run, id)
+            }
         }
     }
 }
@@ -158,14 +182,13 @@ impl Checker for TableChecker {
     }
 
     fn check(&self, history: &History, limits: &Limits) -> Finding {
-        let decide = |evidence: &dyn Coverage| judge::decide(NAME, &self.table, evidence, limits);
         if let Some(files) = &self.files {
-            return decide(&**files);
+            return judge::decide(NAME, &self.table, &**files, limits);
         }
         let known = KnownOps { names: &run::OPS, certain: &[], before: &[] };
         let fit = |op: Op<'_>| if run::OPS.contains(&op.f()) { Fit::Known } else { Fit::other(op) };
         known.check(history, fit, || match Run::read(history, &self.table) {
-            Ok(run) => decide(&run),
+            Ok(run) => self.decide_run(run, limits),
             Err(why) => Finding::unknown(NAME, why),
         })
     }

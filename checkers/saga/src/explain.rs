@@ -82,6 +82,11 @@ impl Case<'_> {
             _ => None,
         });
         let mut explain = RemarkKind::Fact.lines(explain);
+        let is_overdue = match mark {
+            Mark::Missing(gap) => matches!(gap.due, Due::AfterRecovery),
+            _ => name == "incomplete-saga",
+        };
+        explain.extend(RemarkKind::Advice.lines(evidence.advice(self).filter(|_| is_overdue)));
         // The rows do not show which order the journals prove.
         if let Some(graph) = self.journal.and(graph.as_ref()) {
             explain.extend(RemarkKind::Reasoning.lines(graph_lines(&picture, graph)));
@@ -126,6 +131,7 @@ impl Case<'_> {
         let result = match effect.attempt {
             Attempt::Done
                 if self.applied & action.mask() == 0
+                    && !self.table.has_only_effects()
                     && !self.was_attempted(Action::forward(step)) =>
             {
                 RowResult::NoEffect
@@ -178,7 +184,11 @@ impl Case<'_> {
             Mark::Missing(gap) if gap.action.is_undo => {
                 vec![at(Event::Apply(gap.action.step), "not compensated".into())]
             }
-            Mark::Missing(_) => Vec::new(),
+            Mark::Missing(gap) => {
+                let undo = gap.compensation().and_then(|undo| self.first(undo));
+                let step = self.table.name(gap.action);
+                vec![undo.map(|undo| (undo.place, format!("{step} never happened")))]
+            }
         };
         problems.into_iter().flatten().collect()
     }
@@ -186,6 +196,10 @@ impl Case<'_> {
     /// Adds a missing effect where it was due.
     fn insert_missing(&self, mark: &Mark, rows: &mut Vec<(Place, SagaRow)>) {
         let Mark::Missing(gap) = *mark else { return };
+        if gap.compensation().is_some() {
+            // The saga is wrong from that compensation on, whatever happens later.
+            return;
+        }
         let step = gap.action.step();
         let needs_it = |it: &&Effect| {
             !gap.action.is_undo && self.table.steps[it.action.step()].needs & 1 << step != 0

@@ -14,6 +14,7 @@ pub(crate) mod precedence;
 pub(crate) mod quantities;
 mod rules;
 pub(crate) mod tally;
+mod unmatched;
 pub(crate) mod verdict;
 pub(crate) mod violation;
 
@@ -129,6 +130,7 @@ impl Judge<'_> {
         if !ends[0] {
             quantities::compare_sums(saga, evidence, &mut whole);
         }
+        totals.unmatched += unmatched::judge(saga, evidence, &mut whole);
         record(saga, evidence, whole, totals)
     }
 }

@@ -13,6 +13,7 @@
 mod unnamed;
 
 use std::borrow::Cow;
+use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -20,7 +21,7 @@ use danso_checkers_common::brief::brief;
 use danso_vocab::event::note;
 use danso_vocab::words::{counted, joined};
 use danso_vocab::{History, Op, OpId, Status, Time, Value};
-use rustc_hash::FxHashSet;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use self::unnamed::UnnamedStarts;
 use crate::effects::clock::duration;
@@ -29,7 +30,7 @@ use crate::journals::timestamps::has_clock_faults;
 use crate::judge::case::{Case, Coverage, Due, Gap, Proof};
 use crate::judge::verdict::Remarks;
 use crate::review::{Origin, review};
-use crate::table::{Action, Reported, SagaTable, members, scalar, unwrapped};
+use crate::table::{Action, Promise, Reported, SagaTable, members, scalar, unwrapped};
 
 pub(crate) const OPS: [&str; 4] = ["start", "effects", "outcome", "state"];
 /// The number of unknown outcomes that are listed.
@@ -61,6 +62,12 @@ pub(crate) struct Run<'h> {
     /// Whether sagas still advanced in the last third of `expect.deadline`.
     is_catching_up: bool,
     has_starts: bool,
+    /// The sagas that the application did not know when it was last asked.
+    forgotten: FxHashSet<Box<str>>,
+    /// Whether a saga that the application has neither ended nor forgotten can be overdue.
+    pub(crate) has_bound: bool,
+    /// Whether there is such a saga.
+    pub(crate) has_pending: Cell<bool>,
     remarks: Remarks,
 }
 
@@ -81,6 +88,9 @@ impl<'h> Run<'h> {
             deadline: closing.or(last_start).unwrap_or_default() + table.recovery(),
             is_catching_up: false,
             has_starts: last_start.is_some(),
+            forgotten: FxHashSet::default(),
+            has_bound: table.promise == Promise::Test,
+            has_pending: Cell::new(false),
             remarks: Remarks::default(),
         };
         for service in table.services() {
@@ -165,6 +175,8 @@ impl<'h> Run<'h> {
         let (mut unnamed, mut repeated) = (UnnamedStarts::default(), Vec::new());
         let (mut not_refused, mut accepted) = (FxHashSet::default(), FxHashSet::default());
         let (mut unknown_words, mut lost, mut is_answered) = (BTreeSet::new(), Vec::new(), false);
+        // The last answer about each saga, if it has no meaning; `None` stands for nil.
+        let mut last_words = FxHashMap::<SagaIdx, Option<String>>::default();
         for op in self.history.ops().filter(|op| op.f() == "start" || op.f() == "outcome") {
             let (mut key, mut result) =
                 (op.key().unwrap_or_default(), op.ret().filter(|_| op.is_ok()));
@@ -198,6 +210,9 @@ impl<'h> Run<'h> {
             is_answered |= !is_start && outcome.is_some();
             let is_nothing =
                 matches!(&*unwrapped(&result), Value::Nil | Value::List(_)) && word.is_empty();
+            if outcome.is_some() {
+                last_words.remove(&at);
+            }
             match outcome {
                 Some(Reported::Committed) => {
                     _ = saga.committed.get_or_insert_with(|| claim(&word, op.id()))
@@ -210,13 +225,25 @@ impl<'h> Run<'h> {
                 }
                 _ if is_start => {}
                 Some(Reported::Open) => saga.open = Some(claim(&word, op.id())),
-                None if is_nothing || result.str() == Some("") => lost.push((at, op.id())),
-                None => _ = unknown_words.insert(format!("`{}`", brief(&*result))),
+                None if is_nothing || result.str() == Some("") => {
+                    lost.push((at, op.id()));
+                    last_words.entry(at).or_default();
+                }
+                None => {
+                    let word = brief(&*result);
+                    unknown_words.insert(word.clone());
+                    last_words.insert(at, Some(word));
+                }
             }
+        }
+        // If `outcome` knows no saga at all, it more likely asks in the wrong place.
+        let forgotten = last_words.iter().filter(|(_, word)| is_answered && word.is_none());
+        self.forgotten = forgotten.map(|(at, _)| Box::from(&*self.log.sagas[*at].id)).collect();
+        if !self.table.has_former_rules {
+            unknown_words = last_words.into_values().flatten().collect();
         }
         let with_effects: FxHashSet<SagaIdx> = self.log.effects.iter().map(|it| it.saga).collect();
         for (at, op) in lost {
-            // If `outcome` knows no saga at all, it more likely asks in the wrong place.
             if is_answered && accepted.contains(&at) && !with_effects.contains(&at) {
                 let open = &mut self.log.sagas[at].open;
                 if open.as_ref().is_none_or(|open| open.place.op() < op) {
@@ -230,10 +257,12 @@ impl<'h> Run<'h> {
             }
         }
         if !unknown_words.is_empty() {
-            let words = joined(unknown_words.iter().take(MAX_WORDS), "and");
-            self.remarks
-                .doubts
-                .push(format!("`outcome` returned {words}, which `outcomes` does not define"));
+            let words =
+                joined(unknown_words.iter().take(MAX_WORDS).map(|it| format!("`{it}`")), "and");
+            self.remarks.doubts.push(format!(
+                "`outcome` returned {words}, which `outcomes` does not define: give each word the \
+                 meaning \"committed\", \"aborted\" or \"open\" there"
+            ));
         }
         Ok((unnamed, repeated))
     }
@@ -288,14 +317,29 @@ impl<'h> Run<'h> {
     }
 
     /// The proof that a read after the deadline gives.
-    fn overdue(&self) -> Proof {
-        match self.is_catching_up {
-            true => Proof::No(format!(
-                "the system was still catching up {}; raise that setting",
-                self.deadline()
-            )),
-            false => Proof::Yes,
+    fn overdue(&self, case: &Case<'_>) -> Proof {
+        if self.is_catching_up {
+            let deadline = self.deadline();
+            return Proof::No(format!(
+                "the system was still catching up {deadline}; raise that setting"
+            ));
         }
+        if self.has_bound || !self.is_pending(case) {
+            return Proof::Yes;
+        }
+        self.has_pending.set(true);
+        Proof::No(format!(
+            "no end was seen {}; if sagas must end in that time, set saga.recovery or \
+             expect.deadline to make this an anomaly; if the system has a longer timer, set a longer one",
+            self.deadline()
+        ))
+    }
+
+    /// Whether the application has neither ended a saga nor forgotten it.
+    fn is_pending(&self, case: &Case<'_>) -> bool {
+        case.claim().is_none()
+            && case.saga.ended.is_none()
+            && !self.forgotten.contains(&*case.saga.id)
     }
 
     fn service(&self, step: usize) -> &Service<'h> {
@@ -337,8 +381,9 @@ impl Coverage for Run<'_> {
         let is_due = match gap.due {
             Due::Before(action) => case.first(action).is_some_and(|effect| {
                 let previous = self.service(action.step()).previous;
-                let is_seen =
-                    effect.item.is_none() && self.seen_before.contains(&(effect.saga, action));
+                let has_same_items = gap.compensation().is_some() && service.is_stable;
+                let is_seen = (effect.item.is_none() || has_same_items)
+                    && self.seen_before.contains(&(effect.saga, action));
                 self.ended_before(effect.place, read)
                     || is_seen && previous.is_some_and(|op| op.res_rank() < read.inv_rank())
             }),
@@ -350,7 +395,7 @@ impl Coverage for Run<'_> {
             return Proof::Yes;
         }
         if is_over || is_ended && self.is_late(service.last) {
-            return self.overdue();
+            return self.overdue(case);
         }
         let name = self.table.name(gap.action);
         Proof::No(format!(
@@ -358,9 +403,9 @@ impl Coverage for Run<'_> {
         ))
     }
 
-    fn proves_stuck(&self, _: &Case<'_>, open: &Claim) -> Proof {
+    fn proves_stuck(&self, case: &Case<'_>, open: &Claim) -> Proof {
         match self.is_late(self.history.op(open.place.op())) {
-            true => self.overdue(),
+            true => self.overdue(case),
             false => Proof::No(
                 "the last `outcome` shows no end, but the time for recovery was not over".into(),
             ),
@@ -370,6 +415,14 @@ impl Coverage for Run<'_> {
     fn deadline(&self) -> String {
         let setting = if self.table.deadline().is_some() { " (expect.deadline)" } else { "" };
         format!("{} after all faults had healed{setting}", duration(self.table.recovery()))
+    }
+
+    fn advice(&self, case: &Case<'_>) -> Option<String> {
+        let setting =
+            if self.table.recovery.is_some() { "saga.recovery" } else { "expect.deadline" };
+        self.is_pending(case).then(|| {
+            format!("a longer timer of the system, such as a backoff, could explain this: then raise {setting}")
+        })
     }
 
     fn has_starts(&self) -> bool {

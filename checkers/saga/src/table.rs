@@ -58,6 +58,27 @@ pub(crate) enum Export {
     Window,
 }
 
+/// What a row records.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+#[schemars(inline, description = "")]
+pub(crate) enum Rows {
+    /// A change that the service has made.
+    Effects,
+    /// A request that it has served, which may have changed nothing.
+    Requests,
+}
+
+/// Who says that the sagas of a run end within the time for recovery.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Promise {
+    None,
+    /// A hunt assumes it, so that it can shrink such a run.
+    Hunt,
+    Test,
+}
+
 /// The meaning of a word of `outcomes`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, JsonSchema, IntoStaticStr)]
 #[strum(serialize_all = "kebab-case")]
@@ -117,6 +138,10 @@ pub struct SagaTable {
     pub(crate) recovery: Option<Duration>,
     /// `expect.deadline` of the run.
     deadline: Option<Duration>,
+    pub(crate) promise: Promise,
+    pub(crate) rows: Option<Rows>,
+    /// Whether it belongs to a plan in which every status must be defined, and no compensation needs its step.
+    pub(crate) has_former_rules: bool,
     pub(crate) max_skew: Option<Duration>,
     pub(crate) export: Option<Export>,
     /// Whether all timestamps of a run come from one clock.
@@ -282,6 +307,11 @@ impl SagaTable {
         let id = field.get(&result).filter(|id| matches!(id, Value::Str(_) | Value::Int(_)))?;
         let has_more = result.map().is_some_and(|fields| fields.len() > 1);
         Some((id.clone(), if has_more { Value::clone(&result) } else { Value::Nil }))
+    }
+
+    /// Whether every compensation needs its step.
+    pub(crate) fn has_only_effects(&self) -> bool {
+        self.rows == Some(Rows::Effects)
     }
 
     /// Whether a run calls `outcome` after the load.

@@ -4,12 +4,14 @@ mod attempts;
 mod exports;
 mod files;
 mod items;
+mod open;
 mod oracle;
 mod random;
 mod runs;
 mod server_ids;
 mod spans;
 mod tables;
+mod unmatched;
 mod windows;
 
 use std::collections::BTreeSet;

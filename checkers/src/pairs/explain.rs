@@ -8,8 +8,8 @@ use danso_vocab::stored::FieldRow;
 use super::ids::DISTINCT;
 use super::observation::{Observation, Reply};
 use super::orders::SerialOrders;
-use super::paths::general;
 use super::pattern::{ABSENT, Difference};
+use danso_checkers_common::paths::general;
 
 /// The most differences from one order that are shown.
 const MAX_DIFFERENCES: usize = 20;

@@ -6,9 +6,9 @@ use danso_vocab::Value;
 use danso_vocab::compact::{CompactCollect, btree_set};
 
 use super::observation::{Observation, Step};
-use super::paths::leaves;
 use super::pattern::Difference;
 use super::times::is_time;
+use danso_checkers_common::paths::leaves;
 
 /// What follows the path of a field with another number of distinct ids.
 pub(super) const DISTINCT: &str = " (distinct)";

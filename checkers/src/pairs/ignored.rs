@@ -8,9 +8,9 @@ use danso_vocab::compact::{CompactCollect, btree_set};
 use super::dates::Treatment;
 use super::observation::Observation;
 use super::orders::{Node, SerialOrders};
-use super::paths::{general, leaves};
 use super::pattern::NAMES;
 use super::times::{TIME, is_time, number};
+use danso_checkers_common::paths::{general, leaves};
 
 /// A number of this size is taken for a random id.
 const LARGE: f64 = 1e7;

@@ -8,10 +8,10 @@ use danso_vocab::scenario::Scenario;
 use danso_vocab::{Call, Outcome, Time, Value};
 use regex::Captures;
 
-use super::paths::{self, leaves};
 use super::pattern::Pattern;
 use super::serial::Serial;
 use super::times::{self, Moment, TIME, TIMES};
+use danso_checkers_common::paths::{self, leaves};
 
 /// An object whose read has failed this often in a row stays unreadable.
 const FAILED_READS: u32 = 3;

@@ -6,7 +6,7 @@ use danso_checkers_common::brief::brief;
 use danso_vocab::Value;
 use danso_vocab::compact::{CompactCollect, CompactSort};
 
-use super::paths::identifying_field;
+use danso_checkers_common::paths::identifying_field;
 
 /// What stands for a field or an element that does not exist.
 pub(super) const ABSENT: &str = "absent";

@@ -10,9 +10,9 @@ use danso_vocab::Value;
 use danso_vocab::compact::{CompactCollect, CompactSort};
 
 use super::observation::{Observation, Step};
-use super::paths::leaves;
 use super::pattern::Difference;
 use super::times::is_time;
+use danso_checkers_common::paths::leaves;
 
 /// Each place of an id is compared with this many others.
 const MAX_PARTNERS: usize = 8;

@@ -10,6 +10,7 @@
 //! | `interpreter`, `resilience` | workers that drive clients from generators, and their retries |
 //! | `observe`, `collect` | what a run keeps on its own: states of nodes, leaders, clocks, log files |
 //! | `rounds` | repeating the final reads and the checks while effects are missing |
+//! | `confirmation` | the further reads that confirm a final state |
 //! | `inspect` | the user's checks, and the logs and assertions of nodes |
 //! | `commands` | reviews the placeholders of the user's commands before anything starts |
 //! | `recovery` | tests that operations work again after the last fault |
@@ -26,6 +27,7 @@
 
 mod collect;
 mod commands;
+mod confirmation;
 mod driver;
 mod first_operations;
 mod inspect;
@@ -47,7 +49,7 @@ use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, OnceLock, mpsc};
 use std::time::{Duration, Instant};
 
-use danso_record::notes::late::Backlog;
+use danso_record::notes::late::{Backlog, Wait};
 use danso_record::notes::{Phase, RunNote};
 pub use danso_record::planned::CLOSING_TIMEOUT;
 use danso_sandbox::network::{Network, Party};
@@ -82,14 +84,14 @@ pub type PairLoad = Arc<dyn Fn(&mut dyn danso_vocab::driver::Driver) + Send + Sy
 
 /// How a run waits for the late effects of its workload.
 pub struct LateEffects {
-    /// What workers do in each round after the first.
-    pub again: Generators,
+    /// What workers do in each round after the first; `None` if all of these only confirm it.
+    pub again: Option<Generators>,
     /// Checks the history that has been written so far. It may block.
     pub measure: Arc<dyn Fn() -> Result<Backlog, String> + Send + Sync>,
     /// The shortest pause between two rounds.
     pub pause: Duration,
-    /// The number of complete rounds in a row that end the wait.
-    pub agreeing: usize,
+    /// The wait before its first round.
+    pub wait: Wait,
     /// Whether one more round follows at the deadline, to find effects that are repeated late.
     pub watches: bool,
 }
@@ -110,6 +112,10 @@ pub struct Rehearsal {
 /// Makes a call of the same kind as a given one for another key, with new values of a worker; `None` if
 /// that key allows none.
 pub type WithKey = Arc<dyn Fn(&Call, &Value, u32, &mut Rng) -> Option<Call> + Send + Sync>;
+
+/// The id of the work that a call begins, such as a saga, from the call or else from its result. Calls
+/// between services that have it belong to that operation.
+pub type Identify = Arc<dyn Fn(&Call, Option<&Value>) -> Option<Value> + Send + Sync>;
 
 /// What a run needs in addition to its plan.
 pub struct Setup {
@@ -135,6 +141,8 @@ pub struct Setup {
     pub pairs: Option<PairLoad>,
     /// Without it, a key is retried after healing only if the load chooses it again.
     pub with_key: Option<WithKey>,
+    /// `None` if no operation has work that continues under an id.
+    pub identify: Option<Identify>,
     /// What workers do after all faults are healed.
     pub closing: Generators,
     /// How long the closing operations may take beyond their own timeouts.

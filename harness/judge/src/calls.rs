@@ -7,6 +7,7 @@ mod clients;
 mod index;
 mod named;
 mod rows;
+mod saga;
 mod select;
 mod trial;
 mod waiting;
@@ -47,6 +48,9 @@ pub fn diagram(record: &Record<'_>, log: &[LoggedCall], anomaly: &Anomaly) -> Ve
         return trial::rows(record, log, ops, own.held.as_ref());
     }
     let index = index::Index::new(record, log);
+    if let Some(of_saga) = saga::select(record, &index, anomaly) {
+        return rows::build(record, &index, &of_saga);
+    }
     let mistakes = clients::mistakes(record, &index);
     rows::build(record, &index, &select::select(&index, &mistakes, anomaly))
 }

@@ -1,15 +1,19 @@
 //! Whether what the final reads lack is lost or only late, and what came late. Checkers judge the
 //! last round of reads; the notes of the rounds show whether the system was still catching up.
 
-use danso_checkers::late::{MISSING, PERMANENT};
+use danso_checkers::eventual::documents;
+use danso_checkers::late::{MISSING, OVERDUE, PERMANENT};
+use danso_record::anomaly::STILL_OPEN;
 use danso_record::notes::Phase;
 use danso_record::notes::late::{Ending, Wait};
-use danso_record::{Anomaly, Evidence, Finding};
+use danso_record::{Anomaly, Evidence, Finding, inert};
 use danso_vocab::Verdict;
+use danso_vocab::codec::mark::MarkKind;
 use danso_vocab::stored::{RunPlan, RunRule};
-use danso_vocab::words::{counted, seconds};
+use danso_vocab::words::{counted, joined, seconds};
 use danso_workloads::{custom, late, standard_name};
 
+use crate::alternation::Alternation;
 use crate::case::Case;
 use crate::plan::{closing, table_of};
 
@@ -21,11 +25,16 @@ const EFFECTS: (&str, &str) = ("", "update");
 /// Qualifies the findings of the checkers, and adds one if something came late or may still come.
 pub(crate) fn judge(case: Case<'_>, findings: &mut Vec<Finding>) {
     let Some(plan) = case.plan else { return };
-    let Some(wait) = closing::wait(plan) else { return name_bound(plan, findings) };
-    let wait = match wait.recorded(case.history) {
+    mark_open_sagas(findings);
+    let wait = match closing::rounds(plan).map(|wait| wait.recorded(case.history)).transpose() {
         Ok(wait) => wait,
         Err(damaged) => return findings.push(Finding::unknown(NAME, damaged.to_string())),
     };
+    let Some(wait) = wait else { return name_bound(plan, findings) };
+    findings.extend(sample(&wait));
+    if closing::wait(plan).is_none() {
+        return judge_bounded(case, plan, &wait, findings);
+    }
     let has_ended = case.timeline.phase(Phase::End).is_some();
     let is_interrupted = case.timeline.interrupted.is_some();
     // A program's own workload may have the name of a bundled one.
@@ -40,10 +49,24 @@ pub(crate) fn judge(case: Case<'_>, findings: &mut Vec<Finding>) {
     let mut is_explained = false;
     for finding in lacking(findings).filter(|_| ending != Ending::Complete) {
         is_explained = true;
+        if ending != Ending::Early && explain_alternations(case, &wait, finding) {
+            let words =
+                format!("the replicas still differed after expect.deadline = {:?}", wait.deadline);
+            annotate(finding, &words);
+            continue;
+        }
         let is_proven = |anomaly: &Anomaly| has_recent_reads(anomaly, case, &wait);
         let is_lost = ending == Ending::Stalled && finding.anomalies.iter().any(is_proven);
         if is_lost || stat(finding, PERMANENT) > 0 {
-            annotate(finding, &words);
+            // A document may also have too much, or only differ.
+            let still_wrong = format!(
+                "the final reads were still wrong after expect.deadline = {:?}",
+                wait.deadline
+            );
+            annotate(
+                finding,
+                if finding.checker == documents::NAME { &still_wrong } else { &words },
+            );
             continue;
         }
         finding.retract(match ending {
@@ -59,6 +82,81 @@ pub(crate) fn judge(case: Case<'_>, findings: &mut Vec<Finding>) {
     };
     let late = wait.rounds.iter().map(|round| round.backlog.missing).max().unwrap_or(0);
     findings.extend(own.map(|own| own.stat("rounds", wait.rounds.len() as u64).stat("late", late)));
+}
+
+/// Lets a hunt tell sagas that may still end from those that ended wrongly.
+fn mark_open_sagas(findings: &mut [Finding]) {
+    let overdue = findings.iter_mut().filter(|finding| stat(finding, OVERDUE) > 0);
+    for anomaly in overdue.flat_map(|finding| &mut finding.anomalies) {
+        anomaly.subject = Some(STILL_OPEN.to_owned());
+    }
+}
+
+/// Says so if only a sample of the keys has confirmed the final state.
+fn sample(wait: &Wait) -> Option<Finding> {
+    let reads = wait.rounds.last()?.reads.filter(|reads| reads.keys < reads.all_keys)?;
+    let reason = format!(
+        "{} reads of each key confirmed the final state only for a sample of {} of {} keys",
+        wait.agreeing_reads(),
+        reads.keys,
+        reads.all_keys
+    );
+    (wait.ending() == Ending::Complete).then(|| Finding::valid(NAME, reason))
+}
+
+/// Judges a run whose test bounds the delay, so that further rounds have only confirmed the first.
+fn judge_bounded(case: Case<'_>, plan: &RunPlan, wait: &Wait, findings: &mut Vec<Finding>) {
+    for finding in lacking(findings) {
+        explain_alternations(case, wait, finding);
+    }
+    name_bound(plan, findings);
+    if wait.rounds.len() > 1 && wait.ending() == Ending::Unconfirmed {
+        findings.push(Finding::unknown(NAME, described(wait, "the final reads")));
+    }
+}
+
+/// Explains the divergences of keys that alternate through one node. Returns whether the key of some
+/// anomaly has done so until the deadline, which does not count as progress.
+fn explain_alternations(case: Case<'_>, wait: &Wait, finding: &mut Finding) -> bool {
+    let Some(closing) = case.timeline.phase(Phase::Closing).filter(|_| wait.confirms()) else {
+        return false;
+    };
+    let (mut has_lasted, had_reason) =
+        (false, finding.anomalies.first().map(|it| it.because.clone()));
+    for anomaly in &mut finding.anomalies {
+        let Some(found) = Alternation::find(case.history, anomaly, closing) else { continue };
+        has_lasted |= found.lasts_beyond(closing + wait.last_third());
+        if anomaly.name == "divergence" {
+            explain_alternation(anomaly, &found);
+        }
+    }
+    if let Some((former, first)) = had_reason.zip(finding.anomalies.first()) {
+        finding.reason = finding.reason.replacen(&former, &first.because, 1);
+    }
+    has_lasted
+}
+
+fn explain_alternation(anomaly: &mut Anomaly, found: &Alternation<'_>) {
+    let reads @ [first, between, last] = found.reads;
+    let [one, other] = [first, between].map(|op| inert::brief(op.ret().unwrap_or_default(), 60));
+    let key = anomaly.key.as_ref().map_or("the state".to_owned(), |key| inert::brief(key, 60));
+    let nodes =
+        if found.nodes.is_empty() { "the clients".to_owned() } else { joined(&found.nodes, "and") };
+    anomaly.because = format!(
+        "{key} alternates between {one} and {other} ({}, {}, {}), so the replicas behind {nodes} differ",
+        first.id(),
+        between.id(),
+        last.id()
+    );
+    anomaly.ops = reads.iter().rev().map(|op| op.id()).collect();
+    anomaly.evidence = vec![
+        Evidence::Mark(MarkKind::Related.mark(between.id(), "another result")),
+        Evidence::Mark(MarkKind::Wrong.mark(last.id(), "the first result again")),
+        Evidence::Text(
+            "several replicas answer through one node, so it is unknown which one is wrong"
+                .to_owned(),
+        ),
+    ];
 }
 
 fn stat(finding: &Finding, name: &str) -> u64 {

@@ -4,6 +4,7 @@
 //!
 //! [`calls`] and [`explanation`] then select the events that lead to each anomaly.
 
+mod alternation;
 mod availability;
 pub mod calls;
 mod case;

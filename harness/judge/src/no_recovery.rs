@@ -110,7 +110,7 @@ fn conclude(
         (None, _) if !has_proof => failures[0].doubt.map(str::to_owned),
         (None, Promise::Test) => None,
         (None, Promise::Hunt) if !is_invalid => None,
-        (None, Promise::Hunt | Promise::None) => Some(advice(rules)),
+        (None, Promise::Hunt | Promise::None) => Some(advice(rules, NO_RECOVERY)),
     };
     if let Some(why) = why {
         let facts: Vec<_> = failures.into_iter().map(|failure| failure.anomaly.because).collect();
@@ -178,10 +178,10 @@ fn partial(rules: Rules, kind: &Kind, key: Option<&Value>, attempts: &Attempts) 
 }
 
 /// How a test without a deadline of its own gets a verdict.
-pub fn advice(rules: Rules) -> String {
+pub fn advice(rules: Rules, anomaly: &str) -> String {
     format!(
         "if the system must recover in that time, set expect.deadline = \"{:?}\" to make this the \
-         anomaly {NO_RECOVERY}; if it needs longer, set a longer one",
+         anomaly {anomaly}; if it needs longer, set a longer one",
         rules.deadline
     )
 }
@@ -247,7 +247,7 @@ fn backlogs(case: Case<'_>, plan: &RunPlan, rules: Rules) -> Vec<Failure> {
         let (last, changed) = (wait.rounds.last()?, wait.last_progress().or(wait.first_lacking())?);
         let because = format!(
             "the pending work of the check `{name}` no longer moves: {} left at expect.deadline = {:?}, \
-             and no change for {:.1} s",
+             and no change for {:.1} s (raise it if the system has a longer timer, such as a lease)",
             last.backlog.missing,
             rules.deadline,
             last.after().saturating_sub(changed.after()).as_secs_f64()

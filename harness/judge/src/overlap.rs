@@ -96,6 +96,7 @@ impl Overlap {
     pub(crate) fn remark(self, plan: &Plan, invoked: u64) -> Option<String> {
         let Overlap { overlapping, succeeded } = self;
         let clients_own_keys = plan.workload.name == danso_workloads::lease::WORKLOAD.name
+            || plan.workload.name == danso_workloads::saga::NAME
             || plan.workload.params.get("write-once") == Some(&Value::Bool(true));
         if clients_own_keys
             || crate::plan::pairs::list(plan).is_some()

@@ -147,6 +147,9 @@ fn doubt_of_checker(finding: &Finding) -> Doubt {
     if finding.stats.get(danso_checkers::pairs::UNDECIDED) > Some(&0) {
         doubt.cause = Evidence;
     }
+    if finding.stats.contains_key(danso_checkers::late::OVERDUE) {
+        (doubt.rule, doubt.cause) = ("late effects".into(), System);
+    }
     doubt
 }
 

@@ -18,8 +18,7 @@ use crate::examined::Examined;
 /// The names of the findings.
 pub(crate) const NAMES: [&str; 3] = [checks::NAME, logs::NAME, assertions::NAME];
 /// Why a workload without a model can never be valid.
-pub const NOTHING_CHECKS: &str =
-    "nothing checks the results: add `model` to [workload], or a [[check]]";
+pub const NOTHING_CHECKS: &str = "nothing checks the results: add `model` to [workload], or a [[check]]; replicas need only --consistency eventual";
 /// The maximum number of names in a list.
 const MAX_LISTED: usize = 8;
 

@@ -16,6 +16,10 @@ pub const CRASHED: &str = "node-crashed";
 pub const NOT_RECOVERED: &str = "not-recovered";
 /// The system does not work at the deadline.
 pub const NO_RECOVERY: &str = "no-recovery";
+/// The anomalies of a saga that is open for too long.
+pub const OPEN_SAGA: [&str; 2] = ["incomplete-saga", "missing-compensation"];
+/// Their subject if the system has not ended the saga by `expect.deadline`, and may still do so.
+pub const STILL_OPEN: &str = "still open at the deadline";
 /// Fewer operations succeeded than the test requires.
 pub const UNAVAILABLE: &str = "unavailable";
 /// A `[[check]]` is violated.

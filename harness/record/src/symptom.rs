@@ -6,7 +6,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::anomaly::{Anomaly, CRASHED};
+use crate::anomaly::{Anomaly, CRASHED, OPEN_SAGA};
 use crate::template::template;
 
 /// The name of an anomaly, with its check, pattern or assertion, or the message of its crash. Files
@@ -26,16 +26,17 @@ impl Symptom {
     pub fn new(anomaly: &Anomaly) -> Symptom {
         let detail = match &*anomaly.name {
             CRASHED => crash_message::stated(&anomaly.output()).map(|message| template(&message)),
+            name if OPEN_SAGA.contains(&name) => None,
             _ => anomaly.subject.clone(),
         };
         Symptom { name: anomaly.name.to_string(), detail }
     }
 
     /// That of an anomaly within one hunt, where the code stays the same. It also distinguishes
-    /// crashes by their line of code, and those that state no reason.
+    /// crashes by their line of code, and those that state no reason; and a saga that may still end.
     pub fn exact(anomaly: &Anomaly) -> Symptom {
         if anomaly.name != CRASHED {
-            return Symptom::new(anomaly);
+            return Symptom { name: anomaly.name.to_string(), detail: anomaly.subject.clone() };
         }
         let output = anomaly.output();
         let fatal = anomaly.failure.as_ref().and_then(|failure| failure.fatal_line.as_deref());

@@ -20,7 +20,8 @@ pub(super) const OPS_PER_KEY: u32 = 100;
 pub(super) struct WorkloadConfig {
     /// The sequential specification of one object: the name of a built-in model (`danso list
     /// models`), a Python file, or a command as a list. Paths begin at the folder of the test file.
-    /// `serial` compares pairs of operations with their serial orders. Without a model, the test needs a `[[check]]`.
+    /// `serial` compares pairs of operations with their serial orders. Without a model, the test needs a `[[check]]`, or the
+    /// consistency `eventual` in `params`.
     #[serde(default)]
     #[schemars(example = &"seat.py", extend("anyOf" = [
         { "type": "string" },
@@ -29,6 +30,7 @@ pub(super) struct WorkloadConfig {
     ]))]
     pub(super) model: AnyValue,
     /// The parameters of a built-in model. Your own can have `consistency`: `eventual` or `last-write`.
+    /// Without a model, `eventual` requires that the final reads are equal at all nodes.
     #[schemars(with = "Option<serde_json::Map<String, serde_json::Value>>")]
     #[schemars(example = json!({ "initial": 0 }))]
     pub(super) params: Option<BTreeMap<String, AnyValue>>,
@@ -52,9 +54,12 @@ pub(super) struct WorkloadConfig {
     /// does. An empty table selects all pairs.
     #[schemars(example = json!({ "only": [["hold", "cancel"]], "times": 3 }))]
     pub(super) pairs: Option<PairsConfig>,
-    /// With the model `serial`: fields that are not compared, by the paths that danso prints. `[]` is each element of a list.
+    /// With the model `serial`, or `eventual` without a model: fields that are not compared, by the paths that danso prints. `[]` is each element of a list.
     #[schemars(example = json!(["look.body.entries[].number"]))]
     pub(super) ignore: Option<Vec<String>>,
+    /// With `eventual` without a model: the lists whose order is not compared, by such paths.
+    #[schemars(example = json!(["read.tags"]))]
+    pub(super) unordered: Option<Vec<String>>,
     /// The operations, by name.
     #[serde(default)]
     #[schemars(example = json!({ "look": { "reads": true } }))]
@@ -111,6 +116,18 @@ pub(super) struct OperationConfig {
     /// With the model `serial`: an anomaly that its replies may have.
     #[schemars(example = &"impossible-reply")]
     pub(super) allow: Option<Allowance>,
+    /// With `eventual` without a model: how often the final state must have the unique text of its
+    /// value, which nothing may remove.
+    #[schemars(example = &"once")]
+    pub(super) occurs: Option<Occurs>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+#[schemars(inline)]
+pub(super) enum Occurs {
+    Once,
+    AtLeastOnce,
 }
 
 #[derive(Deserialize, JsonSchema)]

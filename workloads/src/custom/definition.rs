@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use danso_checkers::eventual::documents::Documents;
 use danso_checkers::pairs::{self, Serial};
 use danso_config::ConfigError;
 use danso_vocab::compact::{CompactCollect, CompactSort};
@@ -11,6 +12,7 @@ use danso_vocab::{History, Params, Value};
 
 use super::config::{CreatesConfig, KeysConfig, OperationConfig, WorkloadConfig};
 use super::creation::Creation;
+use super::documents;
 use super::earlier::{Reference, Source};
 use super::error::TableError;
 use super::keys::Keys;
@@ -38,6 +40,8 @@ pub struct Definition {
     pub(super) sources: BTreeSet<Source>,
     /// The checker of the model `serial`, if that is the model.
     pub(super) serial: Option<Serial>,
+    /// The checker of eventual consistency, if that is required without a model.
+    pub(super) documents: Option<Documents>,
     pairs: Option<PairList>,
 }
 
@@ -72,6 +76,9 @@ impl Definition {
         let references = ops.iter().flat_map(|op| op.value.references());
         let sources = references.map(|reference| reference.source.clone()).collect_set();
         let serial = serial(&config, &ops)?;
+        let edits = ops.iter().filter(|op| !op.reads && op.creates.is_none());
+        let values = edits.map(|op| (op.name.as_str(), &op.value)).collect_map();
+        let documents = documents::checker(&config, &values)?;
         if serial.is_some() {
             config.keys.get_or_insert(KeysConfig::Count(1));
             config.pairs.get_or_insert_default();
@@ -94,6 +101,7 @@ impl Definition {
             settle,
             sources,
             serial,
+            documents,
             pairs,
         })
     }
@@ -124,6 +132,12 @@ impl Definition {
     #[doc(hidden)]
     pub fn is_serial(&self) -> bool {
         self.serial.is_some()
+    }
+
+    /// Whether it requires eventual consistency without a model.
+    #[doc(hidden)]
+    pub fn compares_replicas(&self) -> bool {
+        self.documents.is_some()
     }
 
     /// A warning for each constant that looks as if it should be drawn.
@@ -239,8 +253,9 @@ fn serial(config: &WorkloadConfig, ops: &[Operation]) -> Result<Option<Serial>, 
         .collect_set();
     let mistake = |at: &[&str], why: &str| Err(ConfigError::new(why).within(at));
     if config.model.0.str() != Some(pairs::NAME) {
-        if config.ignore.is_some() {
-            return mistake(&["ignore"], "`ignore` needs model = \"serial\": remove it");
+        if config.ignore.is_some() && !documents::is_required(config) {
+            let why = "`ignore` needs model = \"serial\", or the consistency `eventual` without a model: remove it";
+            return mistake(&["ignore"], why);
         }
         return allowed.first().map_or(Ok(None), |op| {
             mistake(&["ops", op, "allow"], "`allow` needs model = \"serial\": remove it")
@@ -270,18 +285,8 @@ fn serial(config: &WorkloadConfig, ops: &[Operation]) -> Result<Option<Serial>, 
             "the model serial needs an operation that returns the whole object, as in look = { reads = true }",
         );
     }
-    let ignored =
-        config.ignore.iter().flatten().map(|path| pairs::general_path(path)).collect_set();
-    let has_operation =
-        |path: &&String| ops.iter().any(|op| path.split(['.', '[']).next() == Some(&op.name));
-    if let Some(path) = ignored.iter().find(|path| !has_operation(path)) {
-        return mistake(
-            &["ignore"],
-            &format!(
-                "`{path}` must begin with the name of an operation, as in \"look.body.number\""
-            ),
-        );
-    }
+    let names = ops.iter().map(|op| op.name.clone()).collect_set();
+    let ignored = documents::paths(&config.ignore, &names).map_err(|error| error.at("ignore"))?;
     let writes = ops.iter().filter(|op| !op.reads).map(|op| op.name.clone()).collect_set();
     Ok(Some(Serial {
         closing_reads: closing().map(|op| op.name.clone()).collect(),

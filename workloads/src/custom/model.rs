@@ -36,9 +36,13 @@ pub fn program_level(params: &Params) -> Option<&str> {
 /// The checkers of the model and of `creates`.
 pub(super) fn checkers(params: &Params) -> Vec<Box<dyn Checker>> {
     // The parameters were validated when the workload was looked up.
-    let (serial, creation) =
-        Definition::parse(params.all()).map(|it| (it.serial, it.creation)).unwrap_or_default();
-    let models = serial.map_or_else(|| model_checkers(params), |serial| vec![Box::new(serial)]);
+    let parts = Definition::parse(params.all()).map(|it| (it.serial, it.documents, it.creation));
+    let (serial, documents, creation) = parts.unwrap_or_default();
+    let models: Vec<Box<dyn Checker>> = match (serial, documents) {
+        (Some(serial), _) => vec![Box::new(serial)],
+        (_, Some(documents)) => vec![Box::new(documents)],
+        (None, None) => model_checkers(params),
+    };
     match creation {
         Some(creation) => creation.checkers(models),
         None => models,
@@ -87,11 +91,16 @@ impl Checker for NotStarted {
 pub fn validate_model(definition: &Definition, params: &Params) -> Result<(), TableError> {
     let config: WorkloadConfig = danso_config::parse(&Value::Map(params.all().clone()))?;
     let name = match &config.model.0 {
-        _ if definition.is_serial() => return Ok(()),
+        _ if definition.is_serial() || definition.compares_replicas() => return Ok(()),
         Value::Str(name) => name,
         Value::Nil | Value::Map(_) if config.params.is_none() => return Ok(()),
         Value::Map(_) if program_level(params).is_some() => return Ok(()),
-        Value::Nil | Value::Map(_) => {
+        Value::Nil => {
+            let why = "without a model, the only parameter is consistency = \"eventual\": write \
+                       that, or add a model";
+            return Err(TableError::new(why).at("params"));
+        }
+        Value::Map(_) => {
             let why = "only built-in models have parameters; your own is checked for linearizability, \
                        unless its consistency is `eventual` or `last-write`";
             return Err(TableError::new(why).at("params"));

@@ -233,7 +233,7 @@ fn mistakes_have_a_position_and_a_fix() {
         (
             "{'wieght': 1}",
             "ops.a.wieght: unknown field `wieght`, expected one of `weight`, `value`, `reads`, \
-             `closing`, `creates`, `allow`; did you mean `weight`?",
+             `closing`, `creates`, `allow`, `occurs`; did you mean `weight`?",
         ),
         ("{'weight': -1}", "ops.a.weight: weight is -1, but must be an integer from 0"),
         ("{'reads': 1}", "ops.a.reads: invalid type: integer `1`, expected true or false"),
@@ -269,14 +269,14 @@ fn mistakes_have_a_position_and_a_fix() {
         (
             "'kesy': 1",
             "kesy: unknown field `kesy`, expected one of `model`, `params`, `keys`, `key-type`, \
-             `ops-per-key`, `settle`, `pairs`, `ignore`, `ops`; did you mean `keys`?",
+             `ops-per-key`, `settle`, `pairs`, `ignore`, `unordered`, `ops`; did you mean `keys`?",
         ),
         ("'keys': 0", "keys: parameter `keys` is 0"),
         ("'keys': [1, '1']", "keys: parameter `keys` is [1 \"1\"]"),
         ("'settle': '1m'", "settle: parameter `settle` is \"1m\""),
         ("'model': 'registre'", "model: there is no model `registre`; did you mean `register`?"),
         ("'model': 'counter', 'params': {'initail': 1}", "params.initail: there is no parameter"),
-        ("'params': {'initial': 1}", "params: only built-in models have parameters"),
+        ("'params': {'initial': 1}", "params: without a model, the only parameter is"),
     ] {
         let error = mistake(&format!("{{{keys}, 'ops': {{'read': {{}}}}}}")).unwrap();
         assert!(error.starts_with(want), "{error}");

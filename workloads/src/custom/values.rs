@@ -110,6 +110,11 @@ impl ValueSpec {
         self.root.has_unique(repeatable)
     }
 
+    /// The path and the prefix of each unique part that all its values have.
+    pub(super) fn unique_parts(&self) -> Vec<(Vec<String>, &str)> {
+        self.root.unique_parts(Vec::new())
+    }
+
     /// Whether some of its values may have a part at this path.
     pub(super) fn may_have(&self, path: &[String]) -> bool {
         self.root.may_have(path)
@@ -197,6 +202,22 @@ impl Node {
                 nodes.iter().any(|it| it.has_unique(repeatable))
             }
             Node::Table(fields) => fields.values().any(|it| it.has_unique(repeatable)),
+        }
+    }
+
+    fn unique_parts(&self, path: Vec<String>) -> Vec<(Vec<String>, &str)> {
+        let inner = |name: String| [path.clone(), vec![name]].concat();
+        match self {
+            Node::Unique(prefix) => vec![(path, prefix.as_deref().unwrap_or_default())],
+            Node::Repeat { fresh, .. } => fresh.unique_parts(path),
+            Node::List(items) => {
+                let items = items.iter().enumerate();
+                items.flat_map(|(at, it)| it.unique_parts(inner(at.to_string()))).collect()
+            }
+            Node::Table(fields) => {
+                fields.iter().flat_map(|(name, it)| it.unique_parts(inner(name.clone()))).collect()
+            }
+            Node::Const(_) | Node::Int(..) | Node::OneOf(_) | Node::Earlier(_) => Vec::new(),
         }
     }
 

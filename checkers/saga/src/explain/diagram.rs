@@ -107,6 +107,9 @@ impl Case<'_> {
                 let after = decision.into_iter().chain([Event::Apply(action.step)]).collect();
                 (after, Vec::new(), "an aborted saga is compensated")
             }
+            Due::Before(next) if next.is_undo => {
+                (Vec::new(), vec![self.event(next)], "a compensation needs its step")
+            }
             Due::Before(next) => (Vec::new(), vec![self.event(next)], "program order"),
             Due::AfterRecovery => {
                 let last = self.firsts.last().map(|effect| self.event(effect.action));

@@ -34,6 +34,22 @@ pub(crate) struct Gap {
     pub(crate) due: Due,
 }
 
+impl Gap {
+    /// That of a step which has only its compensation.
+    pub(crate) fn of_compensation(step: usize) -> Gap {
+        let (action, due) = (Action::forward(step), Due::Before(Action::undo(step)));
+        Gap { anomaly: "orphan-compensation", action, due }
+    }
+
+    /// The compensation that needs this step, if that is why it is missing.
+    pub(crate) fn compensation(self) -> Option<Action> {
+        match self.due {
+            Due::Before(next) if next.is_undo && !self.action.is_undo => Some(next),
+            _ => None,
+        }
+    }
+}
+
 /// Whether the evidence proves that something did not happen in time.
 pub(crate) enum Proof {
     Yes,
@@ -67,6 +83,11 @@ pub(crate) trait Coverage {
 
     /// When the time for recovery ends, as the end of a sentence.
     fn deadline(&self) -> String;
+
+    /// What to try if a saga has only exceeded its time, and may still end.
+    fn advice(&self, _: &Case<'_>) -> Option<String> {
+        None
+    }
 
     /// Whether every saga must have a `start`.
     fn has_starts(&self) -> bool;
@@ -329,6 +350,17 @@ impl<'a> Case<'a> {
 
     /// The effects that it lacks, given its outcome.
     pub(crate) fn gaps(&self, outcome: Option<SagaOutcome>) -> Vec<Gap> {
+        let mut gaps = self.gaps_of_outcome(outcome);
+        let unmatched = members(self.compensations & !self.applied);
+        for gap in unmatched.filter(|_| self.table.has_only_effects()).map(Gap::of_compensation) {
+            if gaps.iter().all(|other| other.action != gap.action) {
+                gaps.push(gap);
+            }
+        }
+        gaps
+    }
+
+    fn gaps_of_outcome(&self, outcome: Option<SagaOutcome>) -> Vec<Gap> {
         let (steps, mut gaps) = (&self.table.steps, Vec::new());
         let mut add = |anomaly, action, due| gaps.push(Gap { anomaly, action, due });
         if outcome == Some(SagaOutcome::Committed) {

@@ -117,7 +117,7 @@ fn bounds(case: &Case<'_>) -> Vec<EffectIdx> {
 
 impl<'a> Case<'a> {
     /// The effects of these steps for each item that one of them was tried for. The compensation of
-    /// any other item has no effect.
+    /// any other item has no effect, unless rows record only real effects.
     fn by_item(&self, steps: u32) -> Group<'a> {
         let mut items = Group::new();
         for (&at, effect) in self.effects.iter().zip(self.all()) {
@@ -129,7 +129,11 @@ impl<'a> Case<'a> {
         let is_tried = |it: &Effect| {
             let is_skipped =
                 it.attempt == Attempt::Refused && self.table.steps[it.action.step()].optional;
-            !it.action.is_undo && !is_skipped
+            if it.action.is_undo {
+                it.is_proven() && self.table.has_only_effects()
+            } else {
+                !is_skipped
+            }
         };
         items.retain(|_, all| all.iter().any(|at| is_tried(&self.log.effects[*at])));
         items

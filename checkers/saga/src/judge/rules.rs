@@ -1,7 +1,7 @@
 //! The rules of sagas, applied to one reading of one saga.
 //!
 //! A compensation may follow the outcome, and that of a step that never happened may occur in any
-//! order and any number of times. A retriable step without a compensation rules out an abort as a
+//! order and any number of times, unless rows record only real effects. A retriable step without a compensation rules out an abort as a
 //! pivot does, unless a step of another kind needs it.
 
 use danso_checkers_common::brief::brief;
@@ -160,6 +160,9 @@ impl Rules<'_> {
                 " began to compensate, but its {step} was not compensated by {name} {}",
                 deadline()
             ),
+            (false, Due::Before(undo), _) if undo.is_undo => {
+                format!(": {} took effect, but its {step} never did", table.name(undo))
+            }
             (false, Due::Before(other), _) => {
                 format!(": {} was applied without {step}, which it needs", table.name(other))
             }

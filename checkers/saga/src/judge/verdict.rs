@@ -64,6 +64,8 @@ pub(crate) struct Totals {
     pub(crate) aborted: u64,
     pub(crate) compensations: u64,
     pub(crate) null_compensations: u64,
+    /// The compensations without a step, if the table does not say whether they are legal.
+    pub(crate) unmatched: u64,
     /// Sagas that were judged by their effects alone.
     pub(crate) without_outcome: Sagas,
     /// Sagas with neither an outcome nor an effect.
@@ -171,6 +173,12 @@ impl Totals {
             if sagas.count > 0 {
                 notes.push(format!("{before}{sagas}{after}"));
             }
+        }
+        if self.unmatched > 0 {
+            let count = counted(self.unmatched, "compensation");
+            notes.push(format!(
+                "{count} had no step, which rows = \"effects\" in [saga] would forbid"
+            ));
         }
         notes.extend(self.remarks.notes.iter().cloned());
         if !log.ignored.is_empty() {

@@ -9,7 +9,7 @@ use serde::Deserialize;
 use serde_json::{Map, Value as Json, json};
 
 use super::field::scalar;
-use super::{Export, Reported, StepKind};
+use super::{Export, Promise, Reported, Rows, StepKind};
 
 /// For each field, the values that meet the condition.
 pub(super) type ConditionConfig = BTreeMap<String, OneOrMany<Scalar>>;
@@ -45,8 +45,12 @@ pub(super) struct Saga {
     #[schemars(example = json!({ "saga": "/trip", "step": "/step", "at": "/at" }))]
     #[serde(default)]
     pub(super) effect: SagaEffect,
+    /// Whether a row records a real effect, or a request that may have changed nothing. With `effects`, a
+    /// compensation without its step is an anomaly. Without it, one that moves a conserved amount is `unknown`.
+    #[schemars(example = &"effects")]
+    pub(super) rows: Option<Rows>,
     /// How long a saga may stay open after all faults have healed. Without it, a run waits until
-    /// `expect.deadline`.
+    /// `expect.deadline`; if that is not set either, a saga that is still open is `unknown`.
     #[schemars(example = &"2m")]
     pub(super) recovery: Option<TimeSpan>,
     /// How far the clocks of the services may differ. Without it, timestamps order the effects of
@@ -73,11 +77,21 @@ pub(super) struct RunConfig {
     pub(super) separates_items: bool,
     #[serde(rename = "run deadline")]
     pub(super) deadline: Option<TimeSpan>,
+    #[serde(rename = "run promise")]
+    pub(super) promise: Option<Promise>,
+    #[serde(rename = "run has former rules")]
+    pub(super) has_former_rules: bool,
 }
 
 impl RunConfig {
-    pub(super) const KEYS: [&str; 4] =
-        ["run separates items", "shared-clock", "shared-data", "run deadline"];
+    pub(super) const KEYS: [&str; 6] = [
+        "run separates items",
+        "shared-clock",
+        "shared-data",
+        "run deadline",
+        "run promise",
+        "run has former rules",
+    ];
 }
 
 /// A step and its compensation.

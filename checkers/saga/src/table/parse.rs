@@ -14,7 +14,7 @@ use super::config::{
 };
 use super::field::{Field, decimal};
 use super::{
-    EffectFields, Initial, Quantity, Reported, SagaTable, StepKind, TableError, TableStep,
+    EffectFields, Initial, Promise, Quantity, Reported, SagaTable, StepKind, TableError, TableStep,
 };
 
 type Parsed<T> = Result<T, ConfigError>;
@@ -66,6 +66,12 @@ impl SagaTable {
             steps,
             recovery: saga.recovery.map(|time| time.0),
             deadline: run.deadline.map(|time| time.0),
+            promise: match run.promise {
+                Some(promise) if saga.recovery.is_none() && !run.has_former_rules => promise,
+                _ => Promise::Test,
+            },
+            rows: saga.rows,
+            has_former_rules: run.has_former_rules,
             export: saga.export,
             max_skew: saga.max_skew.map(|time| time.0),
             shared_clock: run.shared_clock,

@@ -126,6 +126,7 @@ fn items_are_judged_like_parallel_steps() {
             idempotent: false,
             optional: false,
             service: None,
+            records_effects: false,
         };
         let plain: Vec<Event> = (0..)
             .zip(&events)

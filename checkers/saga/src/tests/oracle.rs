@@ -13,6 +13,8 @@ pub(super) struct PlainStep {
     pub(super) idempotent: bool,
     pub(super) optional: bool,
     pub(super) service: Option<u64>,
+    /// Whether a row of its compensation is a real effect.
+    pub(super) records_effects: bool,
 }
 
 /// An effect: its step, whether it is the compensation, and its timestamp.
@@ -57,7 +59,10 @@ pub(super) fn may_be_legal(
             }
         }
         let events: Vec<Event> = effects.iter().map(|it| it.0).collect();
-        // A compensation of a step that never happens has no effect.
+        // A compensation of a step that never happens must have no effect.
+        if done.iter().any(|it| steps[it.0].records_effects && !has(&events, it.0, false)) {
+            return false;
+        }
         effects.retain(|(it, _)| has(&events, it.0, false));
         ends_well(steps, &events, committed)
             && Machine { steps, effects: &effects, skew }.search(&mut Vec::new(), &effects)

@@ -25,6 +25,7 @@ pub(super) fn random_steps(rng: &mut Rng) -> Vec<PlainStep> {
             idempotent: rng.chance(1, 6),
             optional: rng.chance(1, 8),
             service: has_services.then(|| rng.below(3)),
+            records_effects: false,
         });
         let follows_pivot = (0..i).any(|before| steps[before].is_pivot && needs(&steps, i, before));
         steps[i].is_retriable |= follows_pivot && !is_pivot;
@@ -34,6 +35,7 @@ pub(super) fn random_steps(rng: &mut Rng) -> Vec<PlainStep> {
 
 pub(super) fn to_table(steps: &[PlainStep], skew: i64) -> SagaTable {
     let mut text = format!("recovery = \"1000s\"\nmax-skew = \"{skew}s\"\n");
+    text.extend(steps[0].records_effects.then_some("rows = \"effects\"\n"));
     for (i, step) in steps.iter().enumerate() {
         let after: Vec<String> = step.after.iter().map(|before| format!("t{before}")).collect();
         text += &format!(
@@ -47,6 +49,12 @@ pub(super) fn to_table(steps: &[PlainStep], skew: i64) -> SagaTable {
         text.extend(step.service.map(|service| format!("service = \"service{service}\"\n")));
     }
     table(&text)
+}
+
+/// The same steps, whose rows record real effects in every third case.
+fn with_rows(steps: Vec<PlainStep>, case: u64) -> Vec<PlainStep> {
+    let records_effects = case.is_multiple_of(3);
+    steps.into_iter().map(|step| PlainStep { records_effects, ..step }).collect()
 }
 
 /// A correct saga, in the order in which it happens, and whether it commits. Its timestamps are wrong
@@ -78,6 +86,8 @@ pub(super) fn execute(rng: &mut Rng, steps: &[PlainStep], skew: i64) -> (Vec<Eve
         let Some(&next) = rng.pick(&ready) else { break };
         events.push((next, true, 0));
     }
+    let applied = events.clone();
+    events.retain(|it| !steps[it.0].records_effects || has(&applied, it.0, false));
     let mut now = 0;
     for event in &mut events {
         now += rng.below(3) as i64;
@@ -119,7 +129,7 @@ fn compare_with_the_oracle(cases: u64) {
     let mut illegal = 0;
     for case in 0..cases {
         let rng = &mut Rng::new(41).split(&case.to_string());
-        let (steps, skew) = (random_steps(rng), rng.below(3) as i64);
+        let (steps, skew) = (with_rows(random_steps(rng), case), rng.below(3) as i64);
         let (mut events, commits) = execute(rng, &steps, skew);
         let mut committed = rng.chance(2, 3).then_some(commits);
         assert!(is_legal(&steps, &events, committed, skew), "case {case}: {steps:?} {events:?}");
@@ -157,7 +167,7 @@ fn compare_attempts_with_the_oracle(cases: u64) {
     let mut verdicts = std::collections::BTreeMap::new();
     for case in 0..cases {
         let rng = &mut Rng::new(43).split(&case.to_string());
-        let (steps, skew) = (random_steps(rng), rng.below(3) as i64);
+        let (steps, skew) = (with_rows(random_steps(rng), case), rng.below(3) as i64);
         let (mut done, commits) = execute(rng, &steps, skew);
         let mut committed = rng.chance(2, 3).then_some(commits);
         for _ in 0..rng.below(3) {
@@ -203,7 +213,7 @@ fn compare_attempts_with_the_oracle(cases: u64) {
 fn read_while_it_runs(cases: u64) {
     for case in 0..cases {
         let rng = &mut Rng::new(42).split(&case.to_string());
-        let (steps, skew) = (random_steps(rng), rng.below(3) as i64);
+        let (steps, skew) = (with_rows(random_steps(rng), case), rng.below(3) as i64);
         let (events, commits) = execute(rng, &steps, skew);
         let (table, rows) = (to_table(&steps, skew), to_rows(&events));
         // An application may report an abort before it compensates.

@@ -172,7 +172,7 @@ pub(crate) enum Command {
     },
     /// Create a test of an application, system or storage engine, a Rust workload, a CI pipeline, or an example.
     #[command(
-        after_help = "Examples:\n  danso new app shop; danso run shop.toml\n  danso new app seats --lang go\n  danso new jobs mail; danso hunt mail.toml\n  danso new target my-system; danso run my-system.toml\n  danso new target my-redis --from redis-sentinel\n  danso new target shop --from compose.yaml\n  danso new store my-engine; danso hunt my-engine.toml\n  danso new ci github\n  danso new example replicas; danso run replicas/store.toml"
+        after_help = "Examples:\n  danso new app shop; danso run shop.toml\n  danso new app seats --lang go\n  danso new jobs mail; danso hunt mail.toml\n  danso new replicas todos; danso run todos.toml\n  danso new target my-system; danso run my-system.toml\n  danso new target my-redis --from redis-sentinel\n  danso new target shop --from compose.yaml\n  danso new store my-engine; danso hunt my-engine.toml\n  danso new ci github\n  danso new example replicas; danso run replicas/store.toml"
     )]
     New {
         /// What to write.

@@ -30,6 +30,8 @@ const RACES_APP: &str = include_str!("new/races/cart_app.py");
 const JOBS_TEST: &str = include_str!("new/jobs/test.toml");
 const JOBS_APP: &str = include_str!("new/jobs/outbox_app.py");
 const JOBS_CHECK: &str = include_str!("../../../../docs/examples/jobs/check_jobs.py");
+const REPLICAS_TEST: &str = include_str!("new/replicas/test.toml");
+const REPLICAS_APP: &str = include_str!("new/replicas/todo_app.py");
 const STORE_TEST: &str = include_str!("new/store/test.toml");
 const STORE_ENGINE: &str = include_str!("new/store/store.py");
 const STORE_SERVER: &str = include_str!("../../../../targets/external/sqlite/server.py");
@@ -50,6 +52,8 @@ pub(crate) enum Template {
     App,
     /// A test of background jobs or an outbox: each accepted job takes effect.
     Jobs,
+    /// A test of three replicas of a JSON document: they end up equal, and lose no edit.
+    Replicas,
     /// A test file for your own system, with a built-in workload.
     Target,
     /// A crash test of an embedded storage engine, in which you fill in open, write and read.
@@ -128,6 +132,7 @@ pub(crate) fn new(
             Language::Java => languages::write(languages::JAVA, name, "mvn test")?,
         },
         (Template::Jobs, None) => jobs(name)?,
+        (Template::Replicas, None) => replicas(name)?,
         (Template::Store, None) => store(name)?,
         (Template::Workload, None) => workload(name)?,
         (Template::Ci, None) => pipeline(name)?,
@@ -175,6 +180,21 @@ fn jobs(name: &str) -> anyhow::Result<()> {
         NewFile::new(format!("{name}.toml"), test, "the test: services, requests and the check"),
         NewFile::new(format!("{stem}_app.py"), JOBS_APP, "a small outbox, to replace with yours"),
         NewFile::new(format!("{stem}_check.py"), JOBS_CHECK, "finds lost jobs; needs no change"),
+    ])?;
+    println!("next: danso run {name}.toml; danso hunt {name}.toml");
+    Ok(())
+}
+
+fn replicas(name: &str) -> anyhow::Result<()> {
+    let stem = name.replace('-', "_");
+    let test = fill(REPLICAS_TEST, &[("NAME", name), ("STEM", &stem)]);
+    write_all(&[
+        NewFile::new(format!("{name}.toml"), test, "the test: edits, faults and requests"),
+        NewFile::new(
+            format!("{stem}_app.py"),
+            REPLICAS_APP,
+            "a small replica, to replace with yours",
+        ),
     ])?;
     println!("next: danso run {name}.toml; danso hunt {name}.toml");
     Ok(())

@@ -33,6 +33,7 @@ use crate::commands::args::{LimitArgs, ModelArgs, NOT_FOR_SAGAS, ReadArgs, witho
 use crate::commands::exit::Exit;
 use crate::commands::{command_line, signals, timed};
 use crate::terminal::{Terminal, is_verbose, say, summary};
+use danso_workloads::custom::{Definition, program_level};
 
 /// Examples of `--help`.
 pub(crate) const EXAMPLES: &str = "\
@@ -264,7 +265,8 @@ fn selected(options: &ModelOptions, loaded: &Loaded) -> anyhow::Result<SelectedC
         return Err(usage(format!("{}: {}", loaded.name, model::missing_model(&loaded.history))));
     };
     let (workload, params) = stored_workload(plan)?;
-    if workload.is_custom() && danso_workloads::custom::program_level(&params).is_some() {
+    let compares_replicas = Definition::parse(params.all()).is_ok_and(|it| it.compares_replicas());
+    if workload.is_custom() && (compares_replicas || program_level(&params).is_some()) {
         return Err(usage(
             "final reads depend on all writes, so this history cannot be shrunk: use --schedule",
         ));

@@ -89,12 +89,17 @@ fn every_example_shows_its_anomaly() {
         }
     }
     assert_eq!(unlabelled, [""; 0]);
-    // The module `convergence` has the run of the second one, and `races` those of the last two.
+    // The module `convergence` has the run of the second one, `races` those of the next two, and
+    // `replicas` those of the others.
     let tested = RUNS.iter().map(|(name, _)| *name).chain([
         "dirty-read",
         "wrong-final-state",
         "impossible-state",
         "impossible-reply",
+        "divergence",
+        "lost-edit",
+        "duplicate-edit",
+        "failed-edit",
     ]);
     assert_eq!(described, tested.collect());
 }

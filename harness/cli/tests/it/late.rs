@@ -24,6 +24,9 @@ ops.read = { send = "GET /", ok = { 200 = "json" } }
 /// A deadline that has passed when the second round begins.
 const SHORT: &str = "expect.deadline=1ms";
 
+/// The complete rounds of final reads that a single node needs.
+const CONFIRMING_ROUNDS: usize = 31;
+
 struct Run {
     said: Ran,
     rounds: usize,
@@ -50,11 +53,11 @@ fn run(head: &str, tail: &str, mode: &str, sets: &[&str], code: i32) -> Run {
 #[test]
 fn a_backlog_is_valid_unless_the_test_bounds_it() {
     let late = run(SET, OPS, "backlog", &[], 0);
-    assert_eq!(late.rounds, 4);
+    assert_eq!(late.rounds, 2 + CONFIRMING_ROUNDS);
     assert!(late.report.contains("came late"));
     let bounded = run(SET, OPS, "backlog", &["params.settle=0"], 1);
     bounded.said.says("lost-element").says("params.settle = 0");
-    assert_eq!(bounded.rounds, 0);
+    assert_eq!(bounded.rounds, 1);
 }
 
 #[test]
@@ -77,10 +80,10 @@ fn waiting_excuses_no_stale_read() {
 }
 
 #[test]
-fn two_rounds_suffice_and_repeated_elements_are_named() {
+fn a_complete_set_is_only_confirmed_and_repeated_elements_are_named() {
     let twice = run(SET, OPS, "twice", &[], 0);
     twice.said.says("more than once: 0").says("params.judge");
-    assert_eq!(twice.rounds, 2);
+    assert_eq!(twice.rounds, CONFIRMING_ROUNDS);
 }
 
 #[test]
@@ -114,7 +117,7 @@ fn only_a_check_that_asks_for_it_is_repeated() {
     let (second, once) = ("echo $((n < 2))", "params.settle=0");
     let late = run(SET, &[OPS, &check("late", true, second)].concat(), "prompt", &[once], 0);
     late.said.says("came late for the check `late`");
-    assert_eq!(late.rounds, 3);
+    assert_eq!(late.rounds, CONFIRMING_ROUNDS + 3);
     let checks = [
         check("repairs", false, second),
         check("lucky", true, "echo $((n > 1))"),

@@ -60,6 +60,7 @@ mod recovery;
 mod rehearsal;
 mod released;
 mod replay;
+mod replicas;
 mod reports;
 mod requested;
 mod runs;

@@ -88,13 +88,13 @@ fn the_server_chooses_ids_and_loses_some_responses() {
 fn mistakes_name_their_line_and_the_fix() {
     for (old, new, place, fix) in [
         ("recovery =", "recovry =", "7:", "did you mean `recovery`?"),
-        ("\"1m\"", "60", "7:12", "expected a duration"),
-        ("undo = \"cancel_car\"", "after = [\"book_hotl\"]", "11:", "book_hotel"),
+        ("\"2m\"", "60", "7:12", "expected a duration"),
+        ("undo = \"cancel_car\"", "after = [\"book_hotl\"]", "12:", "book_hotel"),
         ("{ one-of = [\"\", \"hotel\", \"car\"] }", "{ int = [3] }", "4:", "int"),
-        ("service = \"car\"", "service = \"cars\"", "32:", "`car`"),
-        ("outcome =", "outcom =", "31:", "did you mean `outcome`?"),
-        ("effects =", "# effects =", "29:", "has no `effects`"),
-        ("{key|json}", "1", "30:", "add {key}"),
+        ("service = \"car\"", "service = \"cars\"", "33:", "`car`"),
+        ("outcome =", "outcom =", "32:", "did you mean `outcome`?"),
+        ("effects =", "# effects =", "30:", "has no `effects`"),
+        ("{key|json}", "1", "31:", "add {key}"),
         ("load =", "workload = \"set\"\nload =", "4:", "remove `workload`"),
     ] {
         let dir = example(&[(old, new)]);
@@ -144,4 +144,38 @@ fn each_mistake_of_a_temporal_saga_has_its_anomaly() {
         let found = anomalies(dir.path());
         assert!(found.iter().any(|name| name == anomaly), "{bug}: {found:?}");
     }
+}
+
+/// Replaces a text in the application of the example.
+fn change_app(dir: &Path, old: &str, new: &str) {
+    let text = std::fs::read_to_string(dir.join("app.py")).unwrap();
+    assert!(text.contains(old), "{old}");
+    std::fs::write(dir.join("app.py"), text.replace(old, new)).unwrap();
+}
+
+#[test]
+fn a_double_effect_is_explained_by_the_calls_of_its_step() {
+    let fault = "[[fault]]\nkind = 'lose-reply'\n\
+                 args = { point = 'agency -> hotel POST /book', nth = 2, at = '0s' }\n[saga]";
+    let (dir, _turn) = (example(&[("[saga]", fault)]), turn());
+    change_app(dir.path(), ", PRIMARY KEY (trip, step)", "");
+    let ran = run(dir.path(), "trip.toml", &["saga.start.sold_out=none"]);
+    if !ran.lacks_fault() {
+        ran.exits(1).says("Double effect at hotel/n2, after a lost reply").says("POST /book");
+    }
+}
+
+#[test]
+#[ignore = "nightly"]
+fn an_open_saga_needs_a_bound_but_a_hunt_shrinks_it() {
+    let (dir, _turn) = (example(&[("recovery = \"2m\"", "")]), turn());
+    let dir = dir.path();
+    change_app(dir, "WHERE outcome = 'open'", "WHERE outcome = 'open' AND trip != 's0-2'");
+    run(dir, "trip.toml", &[]).exits(2).says("set saga.recovery or expect.deadline");
+    run(dir, "trip.toml", &["expect.deadline=9s"]).exits(1).says("a longer timer");
+    let hunt = "hunt trip.toml --seed 1 --budget 5m --until incomplete-saga";
+    danso(dir, &Vec::from_iter(hunt.split(' ')))
+        .exits(2)
+        .says("to make this the anomaly incomplete-saga");
+    danso(dir, &["run", "trip-incomplete-saga.toml"]).exits(1);
 }

@@ -23,7 +23,7 @@ use danso_vocab::codec::spelling::Spellings;
 use danso_vocab::driver::Performed;
 use danso_vocab::stored::{ErrorCode, InspectionRequest};
 use danso_vocab::{
-    Call, Event, Generator, Name, NodeId, Outcome, Process, Rng, Step, Time, warning,
+    Call, Event, Generator, Name, NodeId, Outcome, Process, Rng, Step, Time, Value, warning,
 };
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
@@ -37,6 +37,7 @@ use crate::cluster::Cluster;
 use crate::record::progress::{Interrupt, Monitor};
 use crate::record::recorder::Recorder;
 use crate::recovery::{Completion, Invocation, RecoveryWatch};
+use crate::run::Identify;
 use crate::run::first_operations::FirstOperations;
 use crate::run::outages::{FailedKeys, Tally};
 use crate::run::resilience::RetryPolicy;
@@ -77,6 +78,7 @@ pub(crate) struct WorkerContext {
     pub(crate) retry_policy: Arc<RetryPolicy>,
     /// Operations without side effects: indeterminate ones are recorded as `fail`.
     pub(crate) reads: Arc<BTreeSet<Name>>,
+    pub(crate) identify: Option<Identify>,
     /// It has the refusals that the test declares.
     pub(crate) inspection: Arc<InspectionRequest>,
     /// Whether the recovery phase retries what has had an unclear error after a fault.
@@ -103,6 +105,16 @@ impl WorkerContext {
             let text =
                 format!("an assertion of the client failed in {}, at {place}: {details}", call.f);
             self.recorder.record(&Event::Note(warning::note(&text)));
+        }
+    }
+
+    /// Links later calls between services to an operation, if it has an id.
+    fn identify(&self, call: &Call, result: Option<&Value>, invoked: Time) {
+        if let Some((requests, identify)) =
+            self.cluster.points.requests().zip(self.identify.as_ref())
+            && let Some(id) = identify(call, result)
+        {
+            requests.identify(&values::text(&id), invoked);
         }
     }
 
@@ -393,6 +405,7 @@ impl Worker {
         let requests = self.context.cluster.points.requests().cloned();
         if let Some(requests) = &requests {
             let is_read = self.context.reads.contains(&*call.f);
+            self.context.identify(call, None, start);
             requests.begin(values::operation(call, is_read, node, start, key_seed));
         }
         let kind = (call.f.clone(), self.fixed_node(call));
@@ -410,7 +423,8 @@ impl Worker {
             self.client().answered_by(call).or(answer.node).filter(|it| Some(*it) != node);
 
         let outcome = self.conclude(call, outcome);
-        if let Outcome::Ok(_) = outcome {
+        if let Outcome::Ok(result) = &outcome {
+            self.context.identify(call, Some(result), start);
             self.context.record_spellings(|_| answer.spellings.take().unwrap_or_default());
         }
         let complete = Event::Complete { process, outcome: outcome.clone() };

@@ -11,6 +11,7 @@ use danso_vocab::stored::RunRule;
 use danso_vocab::{NodeId, warning};
 use tokio::time::Instant;
 
+use super::confirmation::FinalReads;
 use super::{Controller, LateEffects, RunError};
 use crate::cluster::inspect::Check;
 use crate::cluster::inspect::command::Shell;
@@ -26,16 +27,26 @@ impl Controller {
         mut workers: Vec<Worker>,
         late: &LateEffects,
     ) -> Result<Vec<Worker>, RunError> {
-        let deadline = self.cluster.rules.unwrap_or_default().deadline;
-        let mut wait = Wait::new(None, deadline, late.agreeing);
-        let mut since = Instant::now();
+        let (mut wait, mut since) = (late.wait.clone(), Instant::now());
+        let (deadline, reads) = (wait.deadline, FinalReads::new(&self.setup.reads, self.plan.seed));
         loop {
-            let generators = if wait.rounds.is_empty() { &self.setup.closing } else { &late.again };
             let began = if wait.rounds.is_empty() { Duration::ZERO } else { since.elapsed() };
+            let generators = late.again.as_ref().filter(|_| !wait.rounds.is_empty());
+            let generators = generators.unwrap_or(&self.setup.closing);
             let finished;
-            (workers, finished) = self.closing_round(workers, generators).await?;
+            (workers, finished) = if wait.is_confirming() {
+                reads.begin_confirming();
+                self.closing_round(workers, &|info| reads.repeat(info)).await?
+            } else if wait.confirms() {
+                reads.begin_full();
+                self.closing_round(workers, &|info| reads.record(info, generators(info))).await?
+            } else {
+                self.closing_round(workers, generators).await?
+            };
             let ended = since.elapsed();
-            let backlog = self.measure(late).await;
+            let is_unchanged = wait.is_confirming() && !reads.has_new_result();
+            let backlog =
+                if is_unchanged { Some(Backlog::default()) } else { self.measure(late).await };
             let mut pause = late.pause;
             if self.plan.follows(RunRule::ExcludeCheckingTime) {
                 let checking = since.elapsed().saturating_sub(ended);
@@ -45,7 +56,12 @@ impl Controller {
                 pause = pause.max(checking);
             }
             let whole = finished && backlog.is_some();
-            let round = wait.push(began, whole, backlog.unwrap_or_default());
+            let round = wait.push(
+                began,
+                whole,
+                backlog.unwrap_or_default(),
+                wait.confirms().then(|| reads.summary()),
+            );
             self.note(round.note());
             // The reads were retried for a whole round, and only their answers are missing.
             let is_futile = !finished
@@ -108,8 +124,9 @@ impl Controller {
                 states: backlogs.len() as u64,
                 example: result.why.clone(),
                 is_invalid: false,
+                is_pending: result.is_pending && self.plan.follows(RunRule::SeparatePendingWork),
             };
-            self.note(wait.push(began, lacks || result.holds.is_some(), backlog).note());
+            self.note(wait.push(began, lacks || result.holds.is_some(), backlog, None).note());
             let next = wait.next(since.elapsed(), CHECK_PAUSE);
             if !self.await_round(&check.name, &wait, since, next).await {
                 return (result, node);

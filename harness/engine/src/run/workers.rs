@@ -12,14 +12,14 @@ use danso_sandbox::network::Party;
 use danso_sandbox::task::{self, lock};
 use danso_vocab::compact::CompactSort;
 use danso_vocab::stored::RunRule;
-use danso_vocab::{Rng, WorkerInfo};
+use danso_vocab::{Generator, Rng, WorkerInfo};
 use futures_util::future::{select_all, try_join_all};
 use tokio::sync::watch;
 use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::Instant;
 
 use super::first_operations::FirstOperations;
-use super::{CLOSING_TIMEOUT, Controller, Generators, Rehearsal, RunError};
+use super::{CLOSING_TIMEOUT, Controller, Rehearsal, RunError};
 use crate::run::interpreter::{Calls, Pace, Rate, Worker, WorkerContext};
 use crate::schedule::{self, InjectionContext, Sequences, Timetable};
 use crate::target::Startup;
@@ -32,6 +32,9 @@ const FUTILE_CLOSING: Duration = Duration::from_secs(3);
 /// How long a load may continue to reach its number of operations, and how often that is compared.
 const COUNT_TIMEOUT: Duration = Duration::from_secs(60);
 const COUNT_INTERVAL: Duration = Duration::from_millis(10);
+
+/// Creates the generators of one phase or round.
+type GeneratorsRef<'a> = &'a (dyn Fn(WorkerInfo) -> Box<dyn Generator> + Send + Sync);
 
 impl Controller {
     /// Creates the workers of the plan.
@@ -46,6 +49,7 @@ impl Controller {
             timeout: self.plan.load.timeout,
             retry_policy: self.retry_policy.clone(),
             reads: Arc::new(self.setup.reads.clone()),
+            identify: self.setup.identify.clone(),
             inspection: Arc::new(self.plan.inspection().clone()),
             doubts_unclear: self.plan.follows(RunRule::DoubtUnclearErrors),
             reopens_clients: self.plan.follows(RunRule::ReachClients)
@@ -229,7 +233,7 @@ impl Controller {
     }
 
     /// The calls of a worker in the phase with this label.
-    fn calls(&self, worker: &Worker, generators: &Generators, label: &str) -> Calls {
+    fn calls(&self, worker: &Worker, generators: GeneratorsRef<'_>, label: &str) -> Calls {
         let generator = generators(WorkerInfo {
             worker: worker.index(),
             workers: self.plan.load.workers(),
@@ -243,7 +247,7 @@ impl Controller {
     async fn run_workers(
         &self,
         workers: Vec<Worker>,
-        generators: &Generators,
+        generators: GeneratorsRef<'_>,
         label: &str,
         pace: Pace,
     ) -> Result<Vec<Worker>, RunError> {
@@ -286,7 +290,7 @@ impl Controller {
     pub(super) async fn closing_round(
         &self,
         workers: Vec<Worker>,
-        generators: &Generators,
+        generators: GeneratorsRef<'_>,
     ) -> Result<(Vec<Worker>, bool), RunError> {
         let (end, over) = watch::channel(false);
         let pace = Pace::new(None, over, None);

@@ -97,6 +97,7 @@ impl Run<'_> {
             rehearsal: None,
             records_spellings: false,
             with_key: None,
+            identify: None,
             connect: None,
             target: TargetParts::from_target(Arc::new(target)),
             network: network::prepare(Choice::None).unwrap().open(&spec).unwrap(),

@@ -1,5 +1,6 @@
 //! A system can be slow to recover because other clusters take its processors, or because the hunt has
-//! added clients. So a run with `no-recovery` is repeated alone before that becomes a finding.
+//! added clients. So a run with `no-recovery` is repeated alone before that becomes a finding. So is
+//! one with a saga that is still open.
 //!
 //! It is repeated unchanged, and then with the clients of the test, even after the budget. If only
 //! more clients show the anomaly, the line `needs` says so. If it does not recur, the hunt is
@@ -7,7 +8,7 @@
 
 use std::rc::Rc;
 
-use danso_record::anomaly::NO_RECOVERY;
+use danso_record::anomaly::{NO_RECOVERY, STILL_OPEN};
 use danso_record::hunt::{Condition, Found};
 use danso_record::{Anomaly, Symptom};
 use danso_runner::shrink::deadline;
@@ -18,11 +19,11 @@ use crate::experiment::purpose::Proposal;
 use crate::experiment::{Purpose, conditions};
 
 pub(super) fn lacks_recovery(symptom: &Symptom) -> bool {
-    symptom.name == NO_RECOVERY
+    symptom.name == NO_RECOVERY || symptom.detail.as_deref() == Some(STILL_OPEN)
 }
 
 fn no_recovery(run: &JudgedRun) -> Option<&Anomaly> {
-    run.judgement.anomalies().find(|anomaly| anomaly.name == NO_RECOVERY)
+    run.judgement.anomalies().find(|anomaly| lacks_recovery(&Symptom::exact(anomaly)))
 }
 
 /// A run with `no-recovery` that is not a finding yet.

@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use danso_judge::no_recovery;
+use danso_record::anomaly::NO_RECOVERY;
 use danso_record::hunt::Found;
 use danso_vocab::Verdict;
 use danso_vocab::words::counted;
@@ -66,7 +67,11 @@ pub(super) fn decide(
         return (Verdict::Invalid, found.reason.clone());
     }
     if let Some((found, rules)) = account.found.first().zip(account.requirements.assumed_recovery) {
-        return (Verdict::Unknown, format!("{}; {}", found.reason, no_recovery::advice(rules)));
+        let name = found.anomalies.first().map_or(NO_RECOVERY, |first| &first.name);
+        return (
+            Verdict::Unknown,
+            format!("{}; {}", found.reason, no_recovery::advice(rules, name)),
+        );
     }
     for (objection, details) in CONDITIONS {
         let Some(mut reason) = objection(account, end) else { continue };

@@ -1,6 +1,6 @@
 //! The rows of the selected operations, their calls and the faults.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use danso_record::evidence::{CLIENTS, STATUS};
@@ -47,8 +47,7 @@ impl Parties {
 }
 
 pub(super) fn build(record: &Record<'_>, index: &Index<'_>, shown: &Selection<'_>) -> Vec<CallRow> {
-    let calls: BTreeSet<usize> =
-        shown.ops.iter().flat_map(|op| index.positions(*op)).copied().collect_set();
+    let calls = &shown.calls;
     if calls.is_empty() {
         return Vec::new();
     }
@@ -64,7 +63,7 @@ pub(super) fn build(record: &Record<'_>, index: &Index<'_>, shown: &Selection<'_
 
     let mut rows: Vec<(Rank, CallRow)> = Vec::new();
     rows.extend(ops.iter().map(|(op, node)| (Rank::Operation, invocation(*op, *node, &parties))));
-    for &at in &calls {
+    for &at in calls {
         let call = &index.calls[at];
         let suspect = shown.fault.filter(|fault| fault.call == at);
         let request = request(call, shown, &parties);

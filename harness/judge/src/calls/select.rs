@@ -1,10 +1,11 @@
 //! Which fault and which operations explain an anomaly.
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 
 use danso_record::Anomaly;
 use danso_record::anomaly::CHECK_VIOLATED;
-use danso_vocab::compact::CompactSort;
+use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::{Op, OpId, Time, Value};
 
 use super::clients::Mistakes;
@@ -21,6 +22,8 @@ pub(super) struct Selection<'i> {
     pub(super) ops: Vec<OpId>,
     /// The most likely cause.
     pub(super) fault: Option<&'i CallFault<'i>>,
+    /// The positions of the calls.
+    pub(super) calls: BTreeSet<usize>,
 }
 
 /// Another operation of the same key that has an effect, and made calls during a hold.
@@ -66,7 +69,8 @@ pub(super) fn select<'i>(
             ops.push(seed.id());
         }
     }
-    Selection { ops, fault: suspect.map(|(fault, _)| fault) }
+    let calls = ops.iter().flat_map(|op| index.positions(*op)).copied().collect_set();
+    Selection { ops, fault: suspect.map(|(fault, _)| fault), calls }
 }
 
 /// Of the operations of a violated check, those in the same line of its output as `suspect`, or else

@@ -140,6 +140,8 @@ pub(super) struct Focus {
     elements: BTreeSet<Value>,
     /// Whether labels say what matters in the results.
     has_labels: bool,
+    /// Whether a label has the only part of the result that matters.
+    omits_result: bool,
 }
 
 impl Focus {
@@ -159,7 +161,11 @@ impl Focus {
         elements
             .extend(ops.windows(2).filter_map(|two| first_other_entries(two[0], two[1])).flatten());
         elements.extend(anomaly.marks().flat_map(|mark| named_values(&mark.label)));
-        Focus { keys, elements, has_labels }
+        Focus { keys, elements, has_labels, omits_result: false }
+    }
+
+    pub(super) fn without_result() -> Focus {
+        Focus { omits_result: true, ..Focus::default() }
     }
 
     /// Of a long list, the elements in focus and the last ones.
@@ -219,7 +225,8 @@ pub(super) fn words(op: Op<'_>, focus: &Focus) -> String {
             Some(key) => format!(" {}{arg}", value(&key)),
             None => arg,
         };
-        return format!("{}{given} → {outcome}", inert::brief(op.f(), 40));
+        let call = format!("{}{given}", inert::brief(op.f(), 40));
+        return if focus.omits_result { call } else { format!("{call} → {outcome}") };
     }
     if parts.iter().any(|(_, key, _)| keys.contains(key)) {
         parts.retain(|(_, key, _)| keys.contains(key));
@@ -238,6 +245,11 @@ pub(super) fn words(op: Op<'_>, focus: &Focus) -> String {
         op.id().0,
         inert::brief(parts.iter().map(part).collect::<Vec<_>>().join(", "), 200)
     )
+}
+
+/// Whether a label is about a part of the result of this operation, as in `read.todos[3] is absent`.
+pub(super) fn begins_with_path(label: &str, op: Op<'_>) -> bool {
+    label.split(['.', '[', ' ']).next() == Some(op.f())
 }
 
 /// `#12`, or `T12` for a transaction.

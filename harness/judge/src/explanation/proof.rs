@@ -6,7 +6,7 @@ mod failure;
 mod observations;
 mod saga;
 
-use danso_record::anomaly::CHECK_VIOLATED;
+use danso_record::anomaly::{CHECK_VIOLATED, OPEN_SAGA};
 use danso_record::evidence::MAX_SAGA_REMARKS;
 use danso_record::explanation::ExplanationStep;
 use danso_record::suspects::{self, Occurrence};
@@ -74,7 +74,7 @@ impl Proof {
             proof.add_facts(anomaly);
         }
         let advice = anomaly.advice().map(|line| inert::brief(line.trim(), 300));
-        if calls::have_clients(record, &calls) {
+        if calls::have_clients(record, &calls) || OPEN_SAGA.contains(&&*anomaly.name) {
             // It names the likely cause, and a terminal may have no room for the last notes.
             proof.notes.splice(..0, advice);
         } else if has_facts {

@@ -24,15 +24,23 @@ pub fn repetition(plan: &RunPlan) -> Option<Repetition> {
     late::repetition(name, params).filter(|_| !is_bounded)
 }
 
-/// The number of complete rounds in a row that end a wait.
-pub fn agreeing_rounds(repetition: Repetition) -> usize {
-    if repetition.consumes { 1 } else { AGREEING_ROUNDS }
-}
-
 /// The wait of a plan for its final reads, before the first round.
 pub fn wait(plan: &RunPlan) -> Option<Wait> {
-    let deadline = plan.rules_with(RunRule::LateEffects)?.deadline;
-    Some(Wait::new(None, deadline, agreeing_rounds(repetition(plan)?)))
+    let (deadline, repetition) =
+        (plan.rules_with(RunRule::LateEffects)?.deadline, repetition(plan)?);
+    let wait = Wait::new(None, deadline, if repetition.consumes { 1 } else { AGREEING_ROUNDS });
+    Some(if confirms(plan) { wait.confirming() } else { wait })
+}
+
+/// The rounds of a plan's final reads. If it bounds the delay, further ones only confirm the first.
+pub fn rounds(plan: &RunPlan) -> Option<Wait> {
+    let only_confirming = || Wait::new(None, Duration::ZERO, 1).confirming();
+    wait(plan).or_else(|| confirms(plan).then(only_confirming))
+}
+
+fn confirms(plan: &RunPlan) -> bool {
+    let repetition = late::repetition(&plan.workload.name, &plan.workload.params);
+    plan.follows(RunRule::ConfirmFinalState) && repetition.is_some_and(|it| it.reads_replicas)
 }
 
 /// Whether a plan forbids duplicates, and can repeat its final reads to find them.

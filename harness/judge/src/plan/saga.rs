@@ -4,11 +4,14 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use danso_checkers::saga::SagaTable;
+use danso_record::anomaly::OPEN_SAGA;
 use danso_record::fault_kind;
 use danso_record::planned::CLOSING_TIMEOUT;
 use danso_vocab::Value;
-use danso_vocab::stored::{RunPlan, RunRule};
-use danso_workloads::saga::{DEADLINE, NAME, SEPARATES_ITEMS, SHARED_CLOCK, SHARED_DATA};
+use danso_vocab::stored::{Promise, RunPlan, RunRule};
+use danso_workloads::saga::{
+    DEADLINE, FORMER_RULES, NAME, PROMISE, SEPARATES_ITEMS, SHARED_CLOCK, SHARED_DATA,
+};
 
 /// The kinds of targets whose nodes all run on this machine.
 const LOCAL_KINDS: [&str; 2] = ["process", "compose"];
@@ -35,9 +38,23 @@ pub fn params(plan: &RunPlan) -> BTreeMap<String, Value> {
             SEPARATES_ITEMS.to_owned(),
             (!plan.follows(RunRule::RequireCommonItems)).into(),
         );
+        params.insert(FORMER_RULES.to_owned(), (!plan.follows(RunRule::ReviseSagaRules)).into());
+        params.insert(PROMISE.to_owned(), promise(plan).into());
         params.insert(SHARED_DATA.to_owned(), RUNNING_KINDS.contains(&&*plan.target.name).into());
     }
     params
+}
+
+/// Who says that sagas end by the deadline. A test that expects an open saga does.
+fn promise(plan: &RunPlan) -> &'static str {
+    let mut expected = plan.expect.anomalies.iter().chain(&plan.inspection().finding);
+    let expects_open_saga = expected.any(|name| OPEN_SAGA.contains(&name.as_str()));
+    match plan.rules().unwrap_or_default().promise {
+        _ if expects_open_saga => "test",
+        Promise::Test => "test",
+        Promise::Hunt => "hunt",
+        Promise::None => "none",
+    }
 }
 
 /// How much longer than for other workloads the closing phase of this plan may take.

@@ -1,6 +1,9 @@
 //! Waiting for late effects: the final reads, or a check, are repeated in rounds until nothing is
 //! missing or the deadline has passed.
 //!
+//! Behind a load balancer, rounds may miss the replica that lost data. So complete rounds of reads are
+//! followed by *confirming* ones, which have no pauses, and continue past the deadline.
+//!
 //! Each round is a note of the history. The run and the judge both derive from these notes how the
 //! wait ended, so a run folder always gets the verdict of its run.
 
@@ -16,7 +19,10 @@ pub const AGREEING_ROUNDS: usize = 2;
 /// How many more are needed each time that a round lacks what the one before it showed. Behind a load
 /// balancer, two rounds may both miss the replica that lost data.
 const ROUNDS_PER_RELAPSE: usize = 6;
-/// The most rounds that begin after the deadline.
+/// The reads of each key that confirm its final state. All of them miss one of three replicas with a
+/// probability of 0.0004 %, and one of five with 0.1 %.
+pub const CONFIRMING_READS: u64 = 31;
+/// The most rounds that begin after the deadline, apart from confirming ones.
 const MAX_OVERTIME_ROUNDS: u32 = 2;
 
 /// How long a wait may take if each round takes this long. One may begin just before the deadline.
@@ -34,6 +40,9 @@ pub struct Backlog {
     pub states: u64,
     /// Whether there is also an anomaly that no later round can remove.
     pub is_invalid: bool,
+    /// Whether a check has reported pending work, and not a violation.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_pending: bool,
     /// What is missing, in words. Only the first round that lacks something has it.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub example: String,
@@ -52,6 +61,21 @@ pub struct Round {
     pub whole: bool,
     /// What it lacks.
     pub backlog: Backlog,
+    /// What it has read, if its wait confirms the final state.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reads: Option<Reads>,
+}
+
+/// The reads of one round.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct Reads {
+    /// How often it has read each of its keys, at least.
+    pub each: u64,
+    /// The number of its keys.
+    pub keys: u64,
+    /// The number of all keys. It is greater if the round has read only a sample.
+    pub all_keys: u64,
 }
 
 impl Recorded for Round {
@@ -94,12 +118,34 @@ pub struct Wait {
     pub rounds: Vec<Round>,
     check: Option<usize>,
     agreeing: usize,
+    confirms: bool,
 }
 
 impl Wait {
     /// A wait without rounds, for a check or else for the final reads.
     pub fn new(check: Option<usize>, deadline: Duration, agreeing: usize) -> Wait {
-        Wait { deadline, rounds: Vec::new(), check, agreeing }
+        Wait { deadline, rounds: Vec::new(), check, agreeing, confirms: false }
+    }
+
+    /// The same wait, which then also needs [`CONFIRMING_READS`] of each key.
+    #[must_use]
+    pub fn confirming(self) -> Wait {
+        Wait { confirms: true, ..self }
+    }
+
+    /// Whether it needs [`CONFIRMING_READS`].
+    pub fn confirms(&self) -> bool {
+        self.confirms
+    }
+
+    /// How often the complete rounds at the end have read each key, at least.
+    pub fn agreeing_reads(&self) -> u64 {
+        self.agreeing().iter().filter_map(|round| round.reads).map(|reads| reads.each).sum()
+    }
+
+    /// Whether the next round is a confirming one.
+    pub fn is_confirming(&self) -> bool {
+        self.confirms && self.agreeing().len() >= self.agreeing && self.ending() != Ending::Complete
     }
 
     /// This wait with the rounds that a history records.
@@ -112,12 +158,18 @@ impl Wait {
     }
 
     /// Adds a round that began `after` the first one, and returns it.
-    pub fn push(&mut self, after: Duration, whole: bool, mut backlog: Backlog) -> Round {
+    pub fn push(
+        &mut self,
+        after: Duration,
+        whole: bool,
+        mut backlog: Backlog,
+        reads: Option<Reads>,
+    ) -> Round {
         if backlog.missing == 0 || self.first_lacking().is_some() {
             backlog.example.clear();
         }
         let after_ms = u64::try_from(after.as_millis()).unwrap_or(u64::MAX);
-        let round = Round { check: self.check, after_ms, whole, backlog };
+        let round = Round { check: self.check, after_ms, whole, backlog, reads };
         self.rounds.push(round.clone());
         round
     }
@@ -135,10 +187,21 @@ impl Wait {
     /// The last round that lacks less than every whole one before it, or shows a new state.
     pub fn last_progress(&self) -> Option<&Round> {
         let is_measured = |round: &&Round| round.whole || round.backlog.missing > 0;
-        let mut rounds = self.rounds.iter().filter(is_measured);
+        // A complete round that a later one contradicts was only lucky.
+        let is_lucky = |round: &&Round| self.confirms && round.backlog.missing == 0;
+        let (earlier, agreeing) = self.rounds.split_at(self.rounds.len() - self.agreeing().len());
+        let rounds = earlier.iter().filter(|round| !is_lucky(round)).chain(agreeing);
+        let mut rounds = rounds.filter(is_measured);
         let first = rounds.next()?;
         let (mut least, mut states, mut last) = (first, first.backlog.states, None);
+        let mut was_pending = first.backlog.is_pending;
         for round in rounds {
+            let is_violated = !round.backlog.is_pending && round.backlog.missing > 0;
+            if std::mem::replace(&mut was_pending, round.backlog.is_pending) && is_violated {
+                // Violations are not a smaller backlog, and what led to them was not progress.
+                (least, last) = (round, None);
+                continue;
+            }
             let is_less = round.backlog.missing < least.backlog.missing;
             if is_less || round.backlog.states > states {
                 last = Some(round);
@@ -161,7 +224,11 @@ impl Wait {
     pub fn ending(&self) -> Ending {
         let is_relapse = |pair: &&[Round]| pair[0].is_complete() && pair[1].backlog.missing > 0;
         let relapses = self.rounds.windows(2).filter(is_relapse).count();
-        if self.agreeing().len() >= self.agreeing + ROUNDS_PER_RELAPSE * relapses {
+        let has_no_keys =
+            self.rounds.last().and_then(|last| last.reads).is_some_and(|it| it.all_keys == 0);
+        let is_confirmed =
+            !self.confirms || has_no_keys || self.agreeing_reads() >= CONFIRMING_READS;
+        if is_confirmed && self.agreeing().len() >= self.agreeing + ROUNDS_PER_RELAPSE * relapses {
             return Ending::Complete;
         }
         let is_recent = |round: &Round| round.after() > self.last_third();
@@ -182,6 +249,9 @@ impl Wait {
     pub fn next(&self, ended: Duration, shortest: Duration) -> Option<Duration> {
         let shortest = shortest.min(self.deadline / 6);
         let overtime = self.rounds.iter().filter(|round| round.after() >= self.deadline).count();
+        if self.is_confirming() {
+            return Some(ended);
+        }
         if self.ending() == Ending::Complete || overtime >= MAX_OVERTIME_ROUNDS as usize {
             return None;
         }
@@ -210,7 +280,7 @@ mod tests {
         let mut next = Some(Duration::ZERO);
         while let Some(now) = next {
             let missing = missing(wait.rounds.len(), now.as_secs());
-            wait.push(now, true, Backlog { missing, ..Backlog::default() });
+            wait.push(now, true, Backlog { missing, ..Backlog::default() }, None);
             next = wait.next(now, Duration::from_millis(250));
         }
         wait
@@ -240,6 +310,47 @@ mod tests {
             assert!(matches!(ending, Ending::Stalled | Ending::Unconfirmed), "{ending:?}");
         }
         assert_eq!(wait(30, |round, _| u64::from(round != 3)).ending(), Ending::Stalled);
+    }
+
+    /// The wait for three nodes, behind which a replica lacks something in these rounds.
+    fn confirmed(deadline: u64, lacks: impl Fn(usize, Duration) -> bool) -> Wait {
+        let mut wait = Wait::new(None, Duration::from_secs(deadline), AGREEING_ROUNDS).confirming();
+        let mut next = Some(Duration::ZERO);
+        while let Some(now) = next {
+            let backlog =
+                Backlog { missing: lacks(wait.rounds.len(), now).into(), ..Backlog::default() };
+            wait.push(now, true, backlog, Some(Reads { each: 3, keys: 1, all_keys: 1 }));
+            next = wait.next(now, Duration::from_secs(1));
+        }
+        wait
+    }
+
+    #[test]
+    fn a_final_state_needs_31_reads_even_past_the_deadline() {
+        for deadline in [0, 30] {
+            let wait = confirmed(deadline, |_, now| now.as_secs() < deadline);
+            assert_eq!((wait.ending(), wait.agreeing_reads()), (Ending::Complete, 33));
+            assert!(
+                wait.rounds.last().unwrap().after().as_secs() <= deadline + 1,
+                "there were pauses"
+            );
+        }
+        for period in 2..=11 {
+            let wait = confirmed(30, |round, _| round % period == period - 1);
+            assert_eq!(wait.ending(), Ending::Stalled, "{period}");
+        }
+    }
+
+    #[test]
+    fn pending_work_that_turns_into_violations_has_not_progressed() {
+        let mut wait = Wait::new(Some(0), Duration::from_secs(6), AGREEING_ROUNDS);
+        for (ms, missing, is_pending) in
+            [(0, 5, true), (4_500, 3, true), (5_000, 2, false), (6_000, 2, false)]
+        {
+            let backlog = Backlog { missing, is_pending, ..Backlog::default() };
+            wait.push(Duration::from_millis(ms), true, backlog, None);
+        }
+        assert_eq!(wait.ending(), Ending::Stalled);
     }
 
     #[test]

@@ -26,6 +26,10 @@ fn file(path: &str) -> Option<&'static str> {
 const ALIASES: &[(&str, &str)] = &[
     ("checking", "histories"),
     ("commands", "syntax"),
+    ("converge", "eventual-consistency"),
+    ("convergence", "eventual-consistency"),
+    ("crdt", "replicas"),
+    ("eventual", "eventual-consistency"),
     ("glossary", "concepts"),
     ("install", "installation"),
     ("placeholders", "syntax"),

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use danso_engine::run::{CLOSING_TIMEOUT, max_overtime};
-use danso_judge::plan::closing::{can_watch, extra_round_time, wait};
+use danso_judge::plan::closing::{can_watch, extra_round_time, rounds, wait};
 use danso_judge::plan::saga;
-use danso_record::notes::late::max_wait;
+use danso_record::notes::late::{CONFIRMING_READS, Wait, max_wait};
 use danso_record::planned::recovery_allowance;
 use danso_vocab::Value;
 use danso_vocab::stored::{Promise, RunPlan, RunRule};
@@ -53,6 +53,9 @@ pub(super) fn watch_time(plan: &RunPlan) -> Duration {
 /// and so does the time for which its restarts may wait.
 pub fn extra_time(plan: &RunPlan) -> Duration {
     let round = (CLOSING_TIMEOUT + extra_round_time(plan)).saturating_add(plan.load.timeout);
+    let confirmation = rounds(plan)
+        .filter(Wait::confirms)
+        .map(|_| round.saturating_add(plan.load.timeout.saturating_mul(CONFIRMING_READS as u32)));
     let rounds = wait(plan).map(|wait| max_wait(wait.deadline, round));
     let rules = plan.rules_with(RunRule::RetryAfterHealing);
     let retries = rules.map(|rules| rules.deadline.saturating_add(plan.load.timeout));
@@ -64,6 +67,7 @@ pub fn extra_time(plan: &RunPlan) -> Duration {
     });
     parts
         .chain(rounds)
+        .chain(confirmation)
         .chain(retries)
         .chain(overtime)
         .chain([recovery_allowance(plan)])

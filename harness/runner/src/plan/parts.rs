@@ -10,6 +10,7 @@ use danso_engine::record::progress::Monitor;
 use danso_engine::run::{Generators, WithKey};
 use danso_engine::target::Connect;
 use danso_engine::target::parts::TargetParts;
+use danso_record::notes::late::Wait;
 use danso_sandbox::task::lock;
 use danso_vocab::plan::WorkloadPlan;
 use danso_vocab::stored::{RunPlan, RunRule};
@@ -70,6 +71,8 @@ pub struct Parts {
     pub connect: Option<Connect>,
     /// How the closing operations are repeated; `None` if they run once.
     pub repetition: Option<Repetition>,
+    /// The rounds of the final reads, if they are repeated or confirmed.
+    pub(crate) rounds: Option<Wait>,
     /// How long the run watches for duplicates, at least.
     pub(crate) watch_time: Duration,
     /// Whether the closing reads leave out the keys that the load did not use.
@@ -128,6 +131,7 @@ impl Parts {
             inspection,
             connect,
             repetition,
+            rounds: danso_judge::plan::closing::rounds(plan).filter(|_| own.workload.is_none()),
             watch_time: closing::watch_time(plan),
             skips_unused_keys,
         })

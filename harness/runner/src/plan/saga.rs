@@ -3,10 +3,12 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use danso_checkers::saga::SagaTable;
 use danso_engine::record::progress::Monitor;
-use danso_engine::run::Generators;
+use danso_engine::run::{Generators, Identify};
 use danso_vocab::Params;
-use danso_workloads::saga::{Environment, SagaRun};
+use danso_vocab::stored::{RunPlan, RunRule};
+use danso_workloads::saga::{Environment, NAME, START, SagaRun};
 
 /// The generators of the load and of the closing phase of one run. The parameters are valid.
 pub fn generators(
@@ -18,6 +20,17 @@ pub fn generators(
     let load = SagaRun::new(params, environment).expect("settings were tried when planning");
     let closing = load.clone();
     (Box::new(move |info| load.load(info)), Box::new(move |info| closing.closing(info)))
+}
+
+/// Finds the id of the saga that a call starts; `None` if the plan has no `[saga]`.
+pub(crate) fn identify(plan: &RunPlan) -> Option<Identify> {
+    let is_linked = plan.workload.name == NAME && plan.follows(RunRule::LinkCallsOfSagas);
+    let table = SagaTable::parse(&plan.workload.params).ok().filter(|_| is_linked)?;
+    Some(Arc::new(move |call, result| match result {
+        _ if call.f != START.f => None,
+        None => call.key.clone(),
+        Some(result) => table.split_start(result).map(|(id, _)| id),
+    }))
 }
 
 struct RunEnvironment {

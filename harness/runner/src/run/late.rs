@@ -25,7 +25,7 @@ pub(super) fn effects(
     run_dir: &RunDir,
     budget: &Budget,
 ) -> Option<LateEffects> {
-    let (repetition, again) = parts.repetition.zip(again)?;
+    let wait = parts.rounds.clone()?;
     let all = program::measuring_checkers(&parts.workload, &parts.params);
     let (folder, mut budget) = (run_dir.root().to_owned(), budget.clone());
     budget.observer = &Silent;
@@ -42,13 +42,11 @@ pub(super) fn effects(
             _ => Ok(backlog(&findings)),
         }
     };
-    let (pause, agreeing) =
-        (repetition.pause, danso_judge::plan::closing::agreeing_rounds(repetition));
     Some(LateEffects {
         again,
         measure: Arc::new(measure),
-        pause,
-        agreeing,
+        pause: parts.repetition.map(|it| it.pause).unwrap_or_default(),
+        wait,
         watches: !parts.watch_time.is_zero(),
     })
 }
@@ -64,6 +62,7 @@ fn backlog(findings: &[Finding]) -> Backlog {
             missing: stat(finding, MISSING),
             states: stat(finding, STATES),
             is_invalid: stat(finding, PERMANENT) > 0,
+            is_pending: false,
             example,
         }
     })

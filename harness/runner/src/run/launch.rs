@@ -209,6 +209,7 @@ impl Launch<'_> {
             rehearsal: self.rehearsal(run_dir),
             records_spellings: self.has_model_outside_python(),
             with_key,
+            identify: crate::plan::saga::identify(&RunPlan::new(self.plan)),
             target: target.clone(),
             network,
             run_dir: run_dir.clone(),

@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use danso_checkers::late::{MISSING, PERMANENT};
-use danso_record::anomaly::{CHECK_VIOLATED, NO_RECOVERY};
+use danso_record::anomaly::{CHECK_VIOLATED, NO_RECOVERY, OPEN_SAGA};
 use danso_record::notes::late::{AGREEING_ROUNDS, Ending, Round, Wait};
 use danso_record::{Anomaly, Judgement};
 use danso_vocab::stored::{RunOptions, RunPlan};
@@ -22,8 +22,6 @@ const MIN_DEADLINE: Duration = Duration::from_secs(3);
 const RECOVERY_DIVISOR: u32 = 4;
 /// The key of `[saga]` that says how long a saga may stay open.
 pub const SAGA_RECOVERY: &str = "recovery";
-/// The anomalies of a saga that is open for longer.
-const OPEN_SAGA: [&str; 2] = ["incomplete-saga", "missing-compensation"];
 
 /// Which deadline a rerun has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,6 +1,6 @@
 //! [`Operations`]: finds the operation of a client to which a call between services belongs.
 //!
-//! A call belongs to the operations whose unique values it contains. Otherwise its operation is
+//! A call belongs to the operations whose unique values or ids it contains. Otherwise its operation is
 //! guessed: by an id that an earlier call of it had, such as that of a trace, or by its key and time. Without
 //! the key, by a small number such as the element of a set, or by the node that is serving it.
 
@@ -21,6 +21,8 @@ const MIN_NUMBER_LENGTH: usize = 4;
 const MAX_USES: u8 = 8;
 /// A word of this length with a digit is taken for a generated id.
 const MIN_ID_LENGTH: usize = 16;
+/// The longest id of an operation that is found at the beginning of a word.
+const MAX_ID_LENGTH: usize = 64;
 
 /// An operation of a client.
 #[derive(Clone, Debug)]
@@ -58,6 +60,8 @@ impl Attribution {
 enum Owner {
     /// Only the argument of this operation has the word.
     Unique(Time),
+    /// The id of the work that this operation has begun. Reads of it do not share it.
+    Id(Time),
     /// So far, only calls of this operation have it.
     Derived(Time),
     /// A small number that is the whole argument of only this operation, with its uses so far.
@@ -76,6 +80,7 @@ pub(super) struct Operations {
     kinds: BTreeMap<Point, BTreeSet<String>>,
     /// Keys that would stay in names, because they have no digit.
     plain_keys: BTreeSet<String>,
+    has_ids: bool,
 }
 
 fn words(text: &[u8]) -> impl Iterator<Item = &[u8]> {
@@ -132,6 +137,33 @@ impl Operations {
         self.open.insert(operation.invoked, operation);
     }
 
+    /// Notes the id of an operation, unless calls could have it by chance.
+    pub(super) fn identify(&mut self, id: &str, op: Time) {
+        for word in words(id.as_bytes()).filter(|word| is_distinctive(word)) {
+            self.has_ids = true;
+            match self.owners.get_mut(word) {
+                Some(known @ Owner::Derived(_)) => *known = Owner::Id(op),
+                _ => self.claim(word, Owner::Id(op)),
+            }
+        }
+    }
+
+    /// The operation with the longest id that begins this word, as `s0-5` begins `s0-5-charge`.
+    fn by_id(&self, word: &[u8]) -> Option<Time> {
+        let lengths = (1..=word.len().min(MAX_ID_LENGTH)).rev();
+        let is_end = |length: &usize| match word.get(*length) {
+            Some(next) => {
+                *next == b'-' || word[length - 1].is_ascii_digit() && !next.is_ascii_digit()
+            }
+            None => true,
+        };
+        // A number at the beginning of a word is too often part of a hash or a date.
+        let ids = lengths.filter(is_end).map(|length| &word[..length]);
+        let mut ids =
+            ids.filter(|id| id.len() == word.len() || id.iter().any(u8::is_ascii_alphabetic));
+        ids.find_map(|id| if let Owner::Id(op) = self.owners.get(id)? { Some(*op) } else { None })
+    }
+
     pub(super) fn end(&mut self, invoked: Time) {
         self.open.remove(&invoked);
     }
@@ -144,6 +176,7 @@ impl Operations {
     fn claim(&mut self, word: &[u8], owner: Owner) {
         match self.owners.get_mut(word) {
             Some(known) if *known == owner => {}
+            Some(Owner::Id(_)) if !matches!(owner, Owner::Id(_)) => {}
             Some(known) => *known = Owner::Shared,
             None => {
                 if self.words.len() >= MAX_WORDS
@@ -182,6 +215,11 @@ impl Operations {
     fn by_values(&self, values: &[u8]) -> Attribution {
         let (mut unique, mut derived) = (Vec::new(), Vec::new());
         for word in words_and_ends(values).filter(|word| is_distinctive(word)) {
+            if self.has_ids
+                && let Some(op) = self.by_id(word).filter(|op| !unique.contains(op))
+            {
+                unique.push(op);
+            }
             match self.owners.get(word) {
                 Some(Owner::Unique(op)) if !unique.contains(op) => unique.push(*op),
                 Some(Owner::Derived(op)) if !derived.contains(op) => derived.push(*op),
@@ -408,6 +446,22 @@ mod tests {
         assert_eq!(found(&[1], "k0 5 bbbbbbbbbbbbbbb1"), [Time(2)]);
         assert_eq!(found(&[1, 2], "k0 5 bbbbbbbbbbbbbbb1"), [Time(2)]);
         assert_eq!(found(&[1, 2], "HELLO"), []);
+    }
+
+    #[test]
+    fn an_id_links_calls_after_its_operation_has_ended() {
+        let (mut all, point) = (Operations::default(), Point::request("a", "b", "POST /charge"));
+        for (invoked, id) in [(1, "s0-5"), (2, "s0-50")] {
+            all.identify(id, Time(invoked));
+            all.begin(operation(invoked, "start", id, &[]));
+            all.end(Time(invoked));
+        }
+        all.begin(operation(3, "get", "s0-5", &[]));
+        for (values, op) in [("/s0-5/charge", 1), ("gid=s0-5x", 1), ("order-s0-50-2", 2)] {
+            let found = all.of_request((NodeId(2), &point), values.as_bytes(), |_| false);
+            assert_eq!(found, Attribution { ops: vec![Time(op)], is_guess: false }, "{values}");
+        }
+        assert_eq!(all.of_reply(b"s0-51"), Attribution::default());
     }
 
     #[test]

@@ -128,6 +128,11 @@ impl Requests {
         lock(&self.0).operations.begin(operation);
     }
 
+    /// Notes that all calls with this id belong to the operation which was invoked at this time.
+    pub fn identify(&self, id: &str, invoked: Time) {
+        lock(&self.0).operations.identify(id, invoked);
+    }
+
     /// Notes that the operation which was invoked at this time has completed.
     pub fn end(&self, invoked: Time) {
         let mut state = lock(&self.0);

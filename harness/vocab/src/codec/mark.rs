@@ -30,7 +30,13 @@ impl MarkKind {
 
     /// The line that marks this operation.
     pub fn line(self, op: OpId, label: impl fmt::Display) -> String {
-        Mark { kind: self, op, label: label.to_string() }.to_string()
+        self.mark(op, label).to_string()
+    }
+
+    /// The mark of this operation.
+    #[doc(hidden)]
+    pub fn mark(self, op: OpId, label: impl fmt::Display) -> Mark {
+        Mark { kind: self, op, label: label.to_string() }
     }
 }
 

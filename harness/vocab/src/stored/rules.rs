@@ -86,6 +86,14 @@ pub enum RunRule {
     StopAtException,
     /// A body that is a JSON object or list has the content type `application/json`.
     LabelJsonBodies,
+    /// Many further reads confirm the final state of replicas.
+    ConfirmFinalState,
+    /// A check whose pending work turns into a violation has made no progress.
+    SeparatePendingWork,
+    /// The id of a saga links its calls for the whole run.
+    LinkCallsOfSagas,
+    /// An open saga needs a bound, only its last status must be defined, and a compensation may need its step.
+    ReviseSagaRules,
 }
 
 impl RunRule {
@@ -129,7 +137,11 @@ impl RunRule {
             | RunRule::ReachClients
             | RunRule::TakeStacks
             | RunRule::StopAtException
-            | RunRule::LabelJsonBodies => 5,
+            | RunRule::LabelJsonBodies
+            | RunRule::ConfirmFinalState
+            | RunRule::SeparatePendingWork
+            | RunRule::LinkCallsOfSagas
+            | RunRule::ReviseSagaRules => 5,
         }
     }
 }
@@ -176,7 +188,7 @@ impl Default for Rules {
 
 impl Rules {
     /// The longest deadline.
-    pub const MAX_DEADLINE: Duration = Duration::from_secs(3600);
+    pub const MAX_DEADLINE: Duration = Duration::from_secs(7 * 24 * 3600);
 
     /// Whether they include this rule.
     pub fn include(self, rule: RunRule) -> bool {

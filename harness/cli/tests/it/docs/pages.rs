@@ -51,6 +51,7 @@ pages! {
     replay_and_shrink: Always,
     reports: Always,
     rust: Always,
+    replicas: Nightly,
     report_pages: Always,
     saga_guarantees: Nightly,
     saga_table: Always,

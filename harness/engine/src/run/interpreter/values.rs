@@ -15,8 +15,12 @@ pub(super) fn operation(
 ) -> Operation {
     let mut values = Vec::new();
     collect(&call.arg, &mut values);
-    let key = call.key.as_ref().map(|key| key.str().map_or_else(|| key.to_string(), str::to_owned));
+    let key = call.key.as_ref().map(text);
     Operation { invoked, node, kind: call.f.to_string(), is_read, key, values, key_seed }
+}
+
+pub(super) fn text(key: &Value) -> String {
+    key.str().map_or_else(|| key.to_string(), str::to_owned)
 }
 
 fn collect(value: &Value, values: &mut Vec<String>) {

@@ -4,17 +4,23 @@ use std::time::Duration;
 
 use danso_record::anomaly::NO_RECOVERY;
 use danso_record::explanation::{ExplanationStep, mentions};
+use danso_record::notes::Phase;
 use danso_record::{Anomaly, Record, inert, serving_node};
 use danso_vocab::codec::mark::MarkKind;
 use danso_vocab::compact::{CompactCollect, CompactSort};
+use danso_vocab::stored::{RunPlan, RunRule};
 use danso_vocab::{Op, OpId, Status, Time};
 
 use super::{MAX_STEPS, Proof, period};
+use crate::alternation::Alternation;
 use crate::explanation::operations::{self, Focus};
 use crate::explanation::transactions;
 
 /// The first operation of these anomalies is the wrong one, whenever the others began.
 const FIRST_IS_WRONG: [&str; 4] = ["divergence", "wrong-final-state", "future-read", NO_RECOVERY];
+
+/// These anomalies mark the edits that they concern.
+const OF_DOCUMENTS: [&str; 3] = ["divergence", "duplicate-edit", "failed-edit"];
 
 /// A change of the leader is known after this time.
 const LEADER_POLL: Duration = Duration::from_millis(1_200);
@@ -60,6 +66,7 @@ impl Proof {
         shown.dedup_by_key(|op| op.id());
 
         let focus = Focus::new(anomaly, &shown, right.is_some());
+        let without_result = Focus::without_result();
         for &op in &shown {
             let label = marks(op.id())
                 .map(|mark| mark.label.clone())
@@ -68,13 +75,16 @@ impl Proof {
             let is_repeated = |label: &String| {
                 !label.is_empty() && self.steps.iter().any(|it| it.wrong && it.label == *label)
             };
+            let has_path =
+                label.as_ref().is_some_and(|label| operations::begins_with_path(label, op));
             let label = label
                 .map(|label| if is_repeated(&label) { format!("again: {label}") } else { label });
+            let focus = if has_path { &without_result } else { &focus };
             let step = ExplanationStep {
                 wrong: is_wrong(op.id()),
                 right: right.is_some_and(|right| right.id() == op.id()) && !is_wrong(op.id()),
                 label: inert::brief(label.unwrap_or_default(), 120),
-                ..self.step(record, op, &shown, &focus)
+                ..self.step(record, op, &shown, focus)
             };
             self.steps.push(step);
         }
@@ -107,6 +117,27 @@ impl Proof {
         self.occurrence.places = Vec::from_iter(
             self.steps.iter().filter(at_node).filter_map(|step| step.node.clone()).collect_set(),
         );
+        self.locate_final_state(record, anomaly, wrong);
+    }
+
+    /// A final state may have become wrong at any time since the updates that its anomaly marks. If several
+    /// replicas answer through one node, the history shows neither when nor where.
+    fn locate_final_state(&mut self, record: &Record<'_>, anomaly: &Anomaly, wrong: Op<'_>) {
+        let closing = record.timeline.phase(Phase::Closing);
+        let Some(closing) = closing.filter(|closing| wrong.inv_time() >= *closing) else { return };
+        let related = anomaly.marks().filter(|mark| mark.kind == MarkKind::Related);
+        let updates = related.filter_map(|mark| record.history.op(mark.op)).map(period);
+        let span =
+            updates.filter(|(_, end)| *end < closing).reduce(|a, b| (a.0.min(b.0), a.1.max(b.1)));
+        if let Some((from, _)) = span.filter(|_| OF_DOCUMENTS.contains(&&*anomaly.name)) {
+            (self.occurrence.previous, self.occurrence.focus) = (Some(from), span);
+        }
+        let confirms =
+            record.plan.is_some_and(|plan| RunPlan::new(plan).follows(RunRule::ConfirmFinalState));
+        if confirms && Alternation::find(record.history, anomaly, closing).is_some() {
+            self.occurrence.previous = Some(Time::ZERO);
+            self.occurrence.places.clear();
+        }
     }
 
     /// An operation is listed at its invocation, unless its result would then seem to precede a fault or

@@ -37,7 +37,11 @@ impl Proof {
             let mut source = vec![row.place.as_str(), &row.time, doubt];
             source.retain(|part| !part.is_empty());
             let node = record.names().of_party(&row.service);
-            if wrong && !self.occurrence.places.contains(&node) && !node.is_empty() {
+            if wrong
+                && row.op.is_none()
+                && !self.occurrence.places.contains(&node)
+                && !node.is_empty()
+            {
                 self.occurrence.places.push(node.clone());
             }
             self.steps.push(ExplanationStep {

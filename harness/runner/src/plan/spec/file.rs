@@ -222,7 +222,10 @@ fn rules(deadline: Option<TimeSpan>) -> Result<Rules, ConfigError> {
         (rules.deadline, rules.promise) = (time.0, Promise::Test);
     }
     if rules.deadline.as_millis() == 0 || rules.deadline > Rules::MAX_DEADLINE {
-        let why = format!("expect.deadline is {:?}, but must be from 1ms to 1h", rules.deadline);
+        let why = format!(
+            "expect.deadline is {:?}, but must be from 1ms to 168h, which is a week",
+            rules.deadline
+        );
         return Err(ConfigError::new(why).within(&["expect", "deadline"]));
     }
     Ok(rules)

@@ -292,7 +292,7 @@ pub(super) struct ExpectTable {
     #[schemars(example = 100, extend("default" = 1))]
     pub(super) min_ops: Option<u64>,
     /// How long a run waits after healing for effects that may be late, and for each kind of operation
-    /// to succeed again. At most an hour. If you set it, a system that has not recovered by then has the
+    /// to succeed again. At most a week. If you set it, a system that has not recovered by then has the
     /// anomaly `no-recovery`. Otherwise a run waits 30 s.
     #[schemars(example = &"2m")]
     pub(super) deadline: Option<TimeSpan>,

@@ -6,7 +6,7 @@ use danso_vocab::Value;
 use danso_vocab::compact::CompactCollect;
 
 /// Calls `visit` with each number and text of a value, and its path with `[]` for an element.
-pub(super) fn leaves<'v>(value: &'v Value, path: &str, visit: &mut impl FnMut(&str, &'v Value)) {
+pub fn leaves<'v>(value: &'v Value, path: &str, visit: &mut impl FnMut(&str, &'v Value)) {
     match value {
         Value::Map(map) => {
             map.iter().for_each(|(name, it)| leaves(it, &format!("{path}.{name}"), visit))
@@ -19,7 +19,7 @@ pub(super) fn leaves<'v>(value: &'v Value, path: &str, visit: &mut impl FnMut(&s
 
 /// A field by which a path can name each of several elements, since their positions are lost in sorting.
 /// One with texts is preferred.
-pub(super) fn identifying_field(list: &[Value]) -> Option<&str> {
+pub fn identifying_field(list: &[Value]) -> Option<&str> {
     let is_word = |value: &&Value| match value.str() {
         Some(text) => text.len() <= 16 && text.chars().all(|c| c.is_alphanumeric() || c == '-'),
         None => value.int().is_some(),
@@ -40,7 +40,7 @@ pub fn general(path: &str) -> String {
 }
 
 /// Removes the fields with these paths from the value at `path`, and adds those that it had to `removed`.
-pub(super) fn remove(
+pub fn remove(
     value: &mut Value,
     path: &str,
     fields: &BTreeSet<String>,
