@@ -150,6 +150,8 @@ CONFLICTS = [
     # A saga has its own operations and keys, and no read during the load.
     ("model=saga", "client=class,choosing,command,go,typescript,java keys=listed,two,replaced faults=pairs"),
     ("model=saga", "bug=stale-read,split-brain,garbage,locked-key"),
+    # The tolerated bug repeats a step, which its known test does not list.
+    ("model=saga", "known=same-check"),
     ("bug=stray-refund", "model=built-in,python,eventual,replicas,steps,serial,bundled"),
     ("bug=split-brain", "schedule=none,keep-quorum,at-once,lasts,storm"),
 ]

@@ -27,6 +27,7 @@ mod tests;
 mod transactions;
 mod trial;
 
+use danso_checkers::eventual::documents;
 use danso_record::anomaly::{NO_RECOVERY, NOT_RECOVERED, NodeFailure};
 use danso_record::explanation::{Explanation, ExplanationStep};
 use danso_record::notes::{FailedRehearsal, NodeNote};
@@ -233,13 +234,14 @@ impl<'a> Example<'a> {
         scenarios: &[Scenario],
         rehearsal: Option<&FailedRehearsal>,
     ) -> Explanation {
-        let Instance { position, anomaly, .. } = self.instance;
+        let Instance { position, checker, anomaly } = self.instance;
         let reduced = self.lost.as_ref().map(|lost| lost.reduce(anomaly));
         let shown = reduced.as_ref().unwrap_or(anomaly);
         let mut proof = Proof::new(record, shown);
         if let Some(rehearsal) = rehearsal {
             rehearsal::add(record, rehearsal, &mut proof);
-        } else {
+        } else if checker != documents::NAME {
+            // Edits at different replicas can conflict without overlapping in time.
             request::add(record, &mut proof);
         }
         let (what, definition) = self.meaning();
