@@ -39,7 +39,7 @@ struct State {
     keys: Vec<Key>,
     positions: HashMap<ReadId, usize>,
     round: u64,
-    /// The time that each worker has spent on reads in the last full round.
+    /// The time that each worker has spent on reads in the last full round, with those that failed.
     latencies: HashMap<u32, Duration>,
     /// The positions of the keys that confirming rounds read.
     sample: Option<Vec<usize>>,
@@ -162,19 +162,23 @@ struct Recording {
     all: FinalReads,
     worker: u32,
     inner: Box<dyn Generator>,
-    /// When the current call began, and its node.
+    /// When the first call since the last success began, and the node of the current one.
     invoked: Option<(Instant, Option<NodeId>)>,
 }
 
 impl Generator for Recording {
     fn next(&mut self, rng: &mut Rng) -> Step {
         let step = self.inner.next(rng);
-        self.invoked = Some((Instant::now(), self.inner.node()));
+        if let Step::Invoke(_) = step {
+            let began = self.invoked.map_or_else(Instant::now, |(began, _)| began);
+            self.invoked = Some((began, self.inner.node()));
+        }
         step
     }
 
     fn observe(&mut self, call: &Call, outcome: &Outcome) {
-        if let (Outcome::Ok(result), Some((began, node))) = (outcome, self.invoked.take())
+        if let Outcome::Ok(result) = outcome
+            && let Some((began, node)) = self.invoked.take()
             && self.all.reads.contains(&call.f)
         {
             let mut state = lock(&self.all.state);
@@ -219,6 +223,21 @@ impl Generator for Repeating {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_time_of_a_read_includes_its_failed_attempts() {
+        let (reads, call) = (FinalReads::new(&["read".into()].into(), 1), Call::new("read", ()));
+        let inner = Repeating { remaining: [(None, call.clone())].into(), must_pause: false };
+        let info = WorkerInfo { worker: 0, workers: 1, nodes: 1 };
+        let (mut generator, rng) = (reads.record(info, Box::new(inner)), &mut Rng::new(1));
+        generator.next(rng);
+        generator.observe(&call, &Outcome::Fail("refused".into()));
+        assert_eq!(generator.next(rng), Step::Wait(RETRY_DELAY));
+        std::thread::sleep(RETRY_DELAY);
+        generator.next(rng);
+        generator.observe(&call, &Outcome::Ok(Value::Nil));
+        assert!(lock(&reads.state).latencies[&0] >= RETRY_DELAY);
+    }
 
     #[test]
     fn a_sample_begins_with_the_keys_whose_results_differed() {
