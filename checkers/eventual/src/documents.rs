@@ -274,7 +274,9 @@ impl Documents {
         } else {
             None
         };
-        if let Some(why) = untested.filter(|_| !totals.findings.is_undecided()) {
+        if let Some(why) = untested
+            && !totals.findings.is_undecided()
+        {
             totals.findings.undecided(|| why.to_owned());
         }
         if totals.findings.stat(MISSING) > 0 {
@@ -313,11 +315,15 @@ fn sort_lists(value: &mut Value, path: &str, lists: &BTreeSet<String>) {
     match value {
         _ if !lists.iter().any(|list| list.starts_with(path)) => {}
         Value::Map(map) => {
-            map.iter_mut().for_each(|(name, it)| sort_lists(it, &format!("{path}.{name}"), lists));
+            for (name, field) in map {
+                sort_lists(field, &format!("{path}.{name}"), lists);
+            }
         }
         Value::List(list) => {
             let of_element = format!("{path}[]");
-            list.iter_mut().for_each(|it| sort_lists(it, &of_element, lists));
+            for element in list.iter_mut() {
+                sort_lists(element, &of_element, lists);
+            }
             if lists.contains(path) {
                 list.compact_sort();
             }

@@ -33,8 +33,8 @@ pub(super) fn first(f: &str, states: &[&Value], unordered: &BTreeSet<String>) ->
                 owner = name.into();
             }
             parts = fields;
-        } else if let Some(lists) =
-            lists.as_ref().filter(|_| unordered.contains(&paths::general(&path)))
+        } else if let Some(lists) = &lists
+            && unordered.contains(&paths::general(&path))
         {
             return Difference { path: path + "[]", parts: first_member(lists), owner };
         } else if let Some((index, elements)) = lists.and_then(|lists| first_element(&lists)) {
@@ -74,7 +74,10 @@ fn first_element<'v>(lists: &[&'v [Value]]) -> Option<(usize, Vec<Option<&'v Val
 fn first_member(lists: &[&[Value]]) -> Vec<Option<Value>> {
     let (_, elements) = first_element(lists).unwrap_or_default();
     let least = elements.iter().flatten().min().copied();
-    elements.into_iter().map(|element| element.filter(|_| element == least).cloned()).collect()
+    elements
+        .into_iter()
+        .map(|element| if element == least { element.cloned() } else { None })
+        .collect()
 }
 
 /// The texts from the word in which they begin to differ, whose position is added to the path.

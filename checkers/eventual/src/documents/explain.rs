@@ -77,7 +77,9 @@ fn advice(checker: &Documents, results: &[FinalRead<'_>]) -> String {
 fn edits_of<'h>(object: &Object<'h>, difference: &Difference) -> Vec<Op<'h>> {
     let args = Vec::from_iter(object.updates.iter().map(|op| op.arg()));
     let mut all = Vec::new();
-    args.iter().for_each(|arg| texts(arg, &mut |text| all.push(text)));
+    for arg in &args {
+        texts(arg, &mut |text| all.push(text));
+    }
     let prefixes = Prefixes::of(all.into_iter());
     let named_in = |place: &Value| {
         let values = prefixes.count(place);

@@ -58,8 +58,10 @@ fn values_in<'s>(text: &'s str, prefix: &str) -> impl Iterator<Item = &'s str> {
     let mut end = 0;
     runs.filter_map(move |run| {
         end += run.len();
-        let before = text.get(..end - run.len()).filter(|_| run[0].is_ascii_digit())?;
-        let before = before.strip_suffix(prefix)?;
+        if !run[0].is_ascii_digit() {
+            return None;
+        }
+        let before = text[..end - run.len()].strip_suffix(prefix)?;
         let is_part =
             prefix.starts_with(char::is_alphabetic) && before.ends_with(char::is_alphabetic);
         (!is_part).then(|| &text[before.len()..end])
@@ -70,7 +72,11 @@ fn values_in<'s>(text: &'s str, prefix: &str) -> impl Iterator<Item = &'s str> {
 pub(super) fn texts<'v>(value: &'v Value, visit: &mut dyn FnMut(&'v str)) {
     match value {
         Value::Str(text) => visit(text),
-        Value::List(list) => list.iter().for_each(|element| texts(element, visit)),
+        Value::List(list) => {
+            for element in list {
+                texts(element, visit);
+            }
+        }
         Value::Map(map) => {
             for (name, field) in map {
                 visit(name);

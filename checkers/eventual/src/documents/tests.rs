@@ -45,7 +45,11 @@ fn checker(declares: bool) -> Documents {
         reads: read,
         ignored: ["read.node".to_owned()].into(),
         unordered: ["read.tags".to_owned()].into(),
-        edits: [edit("add", true), edit("tag", false)].into_iter().filter(|_| declares).collect(),
+        edits: if declares {
+            [edit("add", true), edit("tag", false)].into()
+        } else {
+            BTreeMap::new()
+        },
     }
 }
 
@@ -201,7 +205,10 @@ fn literal(
         if finals.iter().any(|a| finals.iter().any(|b| !a.equals(b))) {
             names.insert("divergence");
         }
-        for (f, value, word) in key.edits.iter().filter(|_| declares && !finals.is_empty()) {
+        if !declares || finals.is_empty() {
+            continue;
+        }
+        for (f, value, word) in &key.edits {
             let occurs = |least: usize| finals.iter().any(|state| state.count(value) >= least);
             (has_edit, has_changed) = (has_edit || *word == "ok", has_changed || occurs(1));
             names.extend((*word == "ok" && !occurs(1)).then_some("lost-edit"));
