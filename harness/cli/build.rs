@@ -6,12 +6,35 @@ use std::{env, io, path::Path, process::Command};
 /// LLD, gold and mold have it, but GNU ld does not.
 const FOLD: &str = "-Wl,--icf=all";
 
+/// Packed relocations save a twentieth of the binary, which then needs glibc 2.36.
+const PACK: &str = "-Wl,-z,pack-relative-relocs";
+
 fn main() -> io::Result<()> {
     println!("cargo::rerun-if-changed=build.rs");
-    if variable("PROFILE") == "release" && linker_accepts(FOLD)? {
+    if variable("PROFILE") != "release" {
+        return Ok(());
+    }
+    if linker_accepts(FOLD)? {
         println!("cargo::rustc-link-arg-bins={FOLD}");
     }
+    if is_for_this_machine() && has_recent_glibc() && linker_accepts(PACK)? {
+        println!("cargo::rustc-link-arg-bins={PACK}");
+    }
     Ok(())
+}
+
+/// Packages, which have the profile `dist`, must also run on older systems.
+fn is_for_this_machine() -> bool {
+    let is_package =
+        Path::new(&variable("OUT_DIR")).ancestors().nth(3).is_some_and(|it| it.ends_with("dist"));
+    variable("TARGET") == variable("HOST") && !is_package
+}
+
+fn has_recent_glibc() -> bool {
+    let Ok(output) = Command::new("getconf").arg("GNU_LIBC_VERSION").output() else { return false };
+    let version = String::from_utf8_lossy(&output.stdout);
+    let minor = version.trim().strip_prefix("glibc 2.").and_then(|it| it.split('.').next());
+    minor.is_some_and(|minor| minor.parse::<u32>().is_ok_and(|minor| minor >= 36))
 }
 
 /// Links an empty program as Cargo will link danso.
