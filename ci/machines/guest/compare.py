@@ -66,7 +66,7 @@ def under_danso(fault: str, network: str) -> str:
 
 
 def of_clocks(fault: str, lines: list[list[str]]) -> Observations:
-    """Milliseconds: what each clock has gained, and the true lengths of the waits."""
+    """What each clock has gained and the true lengths of the waits, in milliseconds, and how waits react to signals."""
     readings = [it[1:] for it in lines if it[0] == "clocks"]
     samples = [(float(time), dict(zip(it[::2], map(float, it[1::2]), strict=True))) for time, *it in readings]
     first, last = samples[0][1], samples[-1][1]
@@ -82,6 +82,8 @@ def of_clocks(fault: str, lines: list[list[str]]) -> Observations:
             seen[f"wait {name} {phase}"] = statistics.median(b - a for a, b in waits if low <= a and b <= high)
         if fault != "drift":
             seen[f"wait {name} across the step back"] = max(b - a for a, b in waits[1:])
+    for name in {it[1] for it in lines if it[0] == "signal"}:
+        seen[f"signal {name}"] = " or ".join(sorted({it[2] for it in lines if it[:2] == ["signal", name]}))
     return seen
 
 
@@ -112,7 +114,7 @@ def main() -> None:
             differing = sorted(name for name in expected | seen if not agree(expected.get(name), seen.get(name)))
             print(f"{fault}, {network}: {len(differing)} of {len(expected)} observations differ", flush=True)
             for name in differing:
-                print(f"  {name}: {expected.get(name)!s:.7} in reality, {seen.get(name)!s:.7} under danso")
+                print(f"  {name}: {expected.get(name)} in reality, {seen.get(name)} under danso")
                 found.append(f"{fault}, {network}: {name}")
     problems = [f"not documented: {it}" for it in found if not any(fnmatch(it, known) for known in DIFFERENCES)]
     problems += [f"no longer seen: {known}" for known in DIFFERENCES if not any(fnmatch(it, known) for it in found)]

@@ -1,8 +1,9 @@
 /* Records what a program observes of its clocks, its waits and its connections, one line each.
 
        probe once MILLISECONDS        makes each kind of wait once, all at the same time
+       probe signals CANCELLATIONS    sends signals to each kind of wait, and then cancels waits
        probe serve IP                 echoes what it receives on port 7000
-       probe clocks IP MILLISECONDS   also repeats all waits, and reads the clocks
+       probe clocks IP MILLISECONDS   also repeats all waits and signals, and reads the clocks
        probe connect IP PEER          also keeps connections to PEER, and reports how they end
 */
 #define _GNU_SOURCE
@@ -19,6 +20,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
+#include <sys/prctl.h>
 #include <sys/select.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -28,6 +30,8 @@
 
 #define COUNT(array) (sizeof(array) / sizeof(*(array)))
 #define CHECK(condition) do if (!(condition)) { perror(#condition); exit(1); } while (0)
+
+#include "signals.h"
 
 enum { PORT = 7000, WATCH_MS = 12000, WALL = CLOCK_REALTIME, MONOTONIC = CLOCK_MONOTONIC };
 
@@ -288,7 +292,16 @@ int main(int count, char **args) {
         start_waits(args[2]);
         return 0;
     }
+    if (!strcmp(args[1], "signals")) {
+        react_to_all();
+        cancel_waits(atoi(args[2]));
+        return 0;
+    }
     if (!strcmp(args[1], "clocks")) {
+        if (fork() == 0) {
+            prctl(PR_SET_PDEATHSIG, SIGKILL);
+            for (;;) react_to_all();
+        }
         repeats = 1;
         start_waits(args[3]);
         spawn(read_clocks, 0);

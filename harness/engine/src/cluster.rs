@@ -22,6 +22,7 @@ mod jobs;
 mod leaders;
 mod limits;
 mod names;
+mod no_proxy;
 mod not_ready;
 mod points;
 mod restart;

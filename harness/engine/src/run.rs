@@ -243,7 +243,8 @@ pub fn run(plan: &RunPlan, mut setup: Setup) -> Result<RunStats, RunError> {
     let mut warnings = commands::review(&cluster, &plan.schedule, &setup.inspection.checks)
         .map_err(RunError::Command)?;
     let runtimes = [Party::Control, Party::Clients].map(|party| setup.network.runtime(party).id());
-    let _commands = Session::new(&setup.exe, runtimes);
+    let env = cluster.proxy_exceptions(&[Party::Control, Party::Clients], &Vec::new());
+    let _commands = Session::new(&setup.exe, runtimes, env);
     warnings.extend(cluster.prepare(&plan.schedule).map_err(|e| RunError::Start(e.to_string()))?);
     warnings.extend(setup.target.warnings.iter().map(|text| warning::note(text)));
     warnings.extend(

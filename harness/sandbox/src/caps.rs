@@ -8,6 +8,8 @@ use std::io;
 /// Version 3 of the interface: two words of 32 capabilities each.
 const VERSION: u32 = 0x2008_0522;
 
+pub(crate) const SYS_PTRACE: usize = 19;
+
 #[repr(C)]
 struct Header {
     version: u32,
@@ -20,6 +22,11 @@ struct Set {
     effective: u32,
     permitted: u32,
     inheritable: u32,
+}
+
+/// Whether this thread has an effective capability.
+pub(crate) fn has(capability: usize) -> bool {
+    get().is_ok_and(|sets| sets[capability / 32].effective >> (capability % 32) & 1 == 1)
 }
 
 /// Passes the capabilities of this process on to the next program.

@@ -36,7 +36,6 @@ mod probe;
 pub mod remote;
 pub mod skew;
 mod tracee;
-mod wait_abi;
 mod wait_kinds;
 mod waits;
 
@@ -49,6 +48,3 @@ pub use probe::{ClockMethod, probe, probe_exec, way, witness};
 pub use skew::{Clock, Layer, Skew};
 pub(crate) use tracee::process_of;
 pub use wait_kinds::{Untranslated, Waits};
-
-/// Whether a thread can leave a translated wait while another process traces it.
-pub const ALLOWS_OTHER_TRACER: bool = arch::SHIM_RESTORES_REGISTERS;

@@ -16,7 +16,7 @@
 //! | [`remote`] | the interface to nodes on other machines |
 //! | [`shell`], [`redact`] | runs the user's commands, and removes secrets from output |
 //! | [`internal`], `helper` | helper processes that danso starts from its own binary |
-//! | `procfs`, `sockets`, `caps` | the descendants, states, sockets and capabilities of processes |
+//! | `procfs`, `sockets`, `caps`, `owner`, `ptrace` | inspects processes, also those of another user |
 //! | [`task`] | starts tasks and threads |
 //!
 //! Faults behave as they do on real hosts. The nightly tests compare them with real faults in QEMU,
@@ -25,6 +25,7 @@
 //! | behaviour | where |
 //! | --- | --- |
 //! | timed waits follow a changed clock | `clock/waits.rs` |
+//! | they react to signals as the kernel's do | `clock/waits/traced.rs` |
 //! | a power failure sends no FIN | `lose_connections` of each network backend |
 //! | no traffic bypasses the proxies unnoticed | `network/bypass.rs` |
 
@@ -39,9 +40,11 @@ mod helper;
 pub mod internal;
 pub mod mount_namespace;
 pub mod network;
+mod owner;
 pub mod points;
 pub mod process;
 mod procfs;
+mod ptrace;
 pub mod redact;
 pub mod remote;
 mod seccomp;
@@ -52,4 +55,5 @@ pub mod tmp;
 mod unavailable;
 pub mod written;
 
+pub use owner::probe_change_of_user;
 pub use unavailable::Unavailable;

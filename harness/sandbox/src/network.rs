@@ -46,7 +46,7 @@ use strum::IntoStaticStr;
 use tokio::runtime::Handle;
 
 pub use self::ability::{Ability, table, table_text};
-pub use self::bypass::{Bypass, BypassWatch, Destinations};
+pub use self::bypass::{Bypass, BypassWatch, Destination, Destinations, OWN_SOURCE};
 pub use self::calls::{CallObserver, Close, Decision, HeldMessage, Route, Sent};
 pub use self::choice::Choice;
 pub use self::connection::{ConnectionFilter, Endpoint, HeldConnection, ReleaseConnection};

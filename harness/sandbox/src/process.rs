@@ -63,7 +63,7 @@ pub fn clean() -> Vec<Result<String, String>> {
 }
 
 pub use isolation::{Isolation, probe};
-pub use launch_spec::{LaunchSpec, Limit, LimitedResource};
+pub use launch_spec::{LaunchSpec, Limit, LimitedResource, can_report_connections};
 pub use limit_watch::{LimitWatch, NewProcesses, Reach};
 pub use limits::{LoweredLimit, LoweredLimits, open_files};
 pub use listening::listening;

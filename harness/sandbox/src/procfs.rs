@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use nix::errno::Errno;
 use nix::sys::signal::{Signal, kill};
@@ -92,6 +92,11 @@ pub(crate) fn status_field(dir: &Path, field: &str) -> Option<String> {
     Some(line.trim().to_owned())
 }
 
+/// The user for whom a process creates files and sockets.
+pub(crate) fn user(pid: Pid) -> Option<u32> {
+    status(pid, "Uid")?.split_whitespace().last()?.parse().ok()
+}
+
 /// The state letter of a process: `R`, `S`, `T` (stopped), `Z`…
 pub(crate) fn state(pid: Pid) -> Option<char> {
     stat(pid)?.first()?.chars().next()
@@ -133,5 +138,34 @@ pub(crate) fn signal(pid: Pid, signal: Signal) -> io::Result<()> {
     match kill(pid, signal) {
         Ok(()) | Err(Errno::ESRCH) => Ok(()),
         Err(errno) => Err(errno.into()),
+    }
+}
+
+/// Whether a process has ended, or is ending. Its folder then belongs to root.
+pub(crate) fn is_ending(pid: Pid) -> bool {
+    status(pid, "VmSize").is_none()
+}
+
+/// The descriptors of a process, each with its link and the target of that; none if it has ended.
+///
+/// # Errors
+/// If the process may not be inspected.
+pub(crate) fn descriptors(pid: Pid) -> io::Result<Vec<(PathBuf, PathBuf)>> {
+    let read = || {
+        let mut found = Vec::new();
+        for entry in fs::read_dir(format!("/proc/{pid}/fd"))? {
+            let link = entry?.path();
+            match fs::read_link(&link) {
+                Ok(target) => found.push((link, target)),
+                // It was closed meanwhile.
+                Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(found)
+    };
+    match read() {
+        Err(_) if is_ending(pid) => Ok(Vec::new()),
+        found => found,
     }
 }

@@ -2,11 +2,15 @@
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
+use std::ops::RangeInclusive;
 use std::os::fd::RawFd;
+use std::path::Path;
 use std::time::Duration;
 use std::{fs, io};
 
 use nix::unistd::Pid;
+
+use crate::{owner, procfs};
 
 /// The folder of the calling thread, which may be in another namespace than its process.
 pub(crate) const OWN: &str = "thread-self";
@@ -33,6 +37,8 @@ pub(crate) struct Socket {
     pub(crate) state: State,
     /// 0 if no process has it.
     pub(crate) inode: u64,
+    /// The user who has created it.
+    pub(crate) user: u32,
     /// The time until its next keepalive.
     pub(crate) keepalive: Option<Duration>,
 }
@@ -46,28 +52,38 @@ pub(crate) fn table(process: &str, protocol: &str) -> io::Result<Vec<Socket>> {
 }
 
 /// The sockets that these processes have open, by their inodes.
+///
+/// # Errors
+/// If one of them may not be inspected.
 pub(crate) fn descriptors(pids: &[Pid]) -> io::Result<BTreeMap<u64, (Pid, RawFd)>> {
+    let socket = |link: &Path, target: &Path| {
+        let inode = target.to_str()?.strip_prefix("socket:[")?.strip_suffix(']')?;
+        Some((inode.parse::<u64>().ok()?, link.file_name()?.to_str()?.parse::<RawFd>().ok()?))
+    };
     let mut found = BTreeMap::new();
-    for pid in pids {
-        let entries = match fs::read_dir(format!("/proc/{pid}/fd")) {
-            // The folder of a process that is ending belongs to root.
-            Err(_) if fs::read(format!("/proc/{pid}/cmdline")).unwrap_or_default().is_empty() => {
-                continue;
+    for &pid in pids {
+        for (link, target) in owner::inspect(pid, || procfs::descriptors(pid))? {
+            if let Some((inode, fd)) = socket(&link, &target) {
+                found.insert(inode, (pid, fd));
             }
-            entries => entries?,
-        };
-        found.extend(entries.flatten().filter_map(|entry| {
-            let target = fs::read_link(entry.path()).ok()?;
-            let inode = target.to_str()?.strip_prefix("socket:[")?.strip_suffix(']')?;
-            Some((inode.parse::<u64>().ok()?, (*pid, entry.file_name().to_str()?.parse().ok()?)))
-        }));
+        }
     }
     Ok(found)
 }
 
+/// The ports that the kernel gives to sockets whose program chooses none.
+pub(crate) fn ephemeral_ports() -> io::Result<RangeInclusive<u16>> {
+    let text = fs::read_to_string("/proc/sys/net/ipv4/ip_local_port_range")?;
+    let mut ports = text.split_whitespace().map(str::parse);
+    match (ports.next(), ports.next()) {
+        (Some(Ok(first)), Some(Ok(last))) => Ok(first..=last),
+        _ => Err(io::Error::other(format!("ip_local_port_range is {text:?}"))),
+    }
+}
+
 fn socket(line: &str, is_udp: bool) -> Option<Socket> {
     let fields: Vec<&str> = line.split_whitespace().take(10).collect();
-    let [_, local, remote, state, _, timer, _, _, _, inode] = fields[..] else { return None };
+    let [_, local, remote, state, _, timer, _, user, _, inode] = fields[..] else { return None };
     let inode = inode.parse().ok()?;
     let state = match state {
         _ if is_udp => State::Udp,
@@ -78,7 +94,8 @@ fn socket(line: &str, is_udp: bool) -> Option<Socket> {
     };
     let ticks = timer.strip_prefix("02:").and_then(|ticks| u32::from_str_radix(ticks, 16).ok());
     let keepalive = ticks.map(|ticks| TICK * ticks);
-    Some(Socket { local: address(local)?, remote: address(remote)?, state, inode, keepalive })
+    let user = user.parse().ok()?;
+    Some(Socket { local: address(local)?, remote: address(remote)?, state, inode, user, keepalive })
 }
 
 /// The kernel prints an address as words of 32 bits in the byte order of the machine.

@@ -13,6 +13,7 @@ use std::time::SystemTime;
 use nix::unistd::Pid;
 
 pub use self::closed::ClosedFiles;
+use crate::{owner, procfs};
 
 /// Folders that hold no data, according to the Filesystem Hierarchy Standard. `/tmp` is not among
 /// them, because many sample configurations keep data there.
@@ -86,24 +87,37 @@ pub fn below(root: &Path, seen: &Path, time: SystemTime) -> io::Result<Vec<Writt
 }
 
 /// The files that a process has open for writing, except its output, with their paths. Empty if it
-/// has ended, or may not be inspected.
-pub fn open_for_writing(pid: Pid) -> impl Iterator<Item = (PathBuf, Metadata)> {
-    let descriptors = fs::read_dir(format!("/proc/{pid}/fd")).into_iter().flatten().flatten();
-    descriptors.filter_map(|link| {
-        let is_output = link.file_name() == "1" || link.file_name() == "2";
-        // The mode of the link is the access mode of the descriptor.
-        if is_output || link.metadata().ok()?.mode() & libc::S_IWUSR == 0 {
-            return None;
+/// has ended.
+///
+/// # Errors
+/// If it may not be inspected.
+pub fn open_for_writing(pid: Pid) -> io::Result<Vec<(PathBuf, Metadata)>> {
+    owner::inspect(pid, || {
+        let mut found = Vec::new();
+        for (link, target) in procfs::descriptors(pid)? {
+            let is_output = link.ends_with("1") || link.ends_with("2");
+            // The mode of the link is the access mode of the descriptor.
+            let is_writable =
+                link.symlink_metadata().is_ok_and(|it| it.mode() & libc::S_IWUSR != 0);
+            if is_writable
+                && !is_output
+                && let Ok(file) = link.metadata()
+            {
+                found.push((target, file));
+            }
         }
-        Some((fs::read_link(link.path()).ok()?, fs::metadata(link.path()).ok()?))
+        Ok(found)
     })
 }
 
 /// The data that was written since `time` to files that a process still has open.
-pub fn by_process(pid: Pid, time: SystemTime) -> impl Iterator<Item = Written> {
-    open_for_writing(pid)
-        .filter(move |(path, file)| file.nlink() > 0 && is_new_data(path, file, time))
-        .map(|(path, file)| (file.len(), path))
+///
+/// # Errors
+/// If it may not be inspected.
+pub fn by_process(pid: Pid, time: SystemTime) -> io::Result<Vec<Written>> {
+    let mut open = open_for_writing(pid)?;
+    open.retain(|(path, file)| file.nlink() > 0 && is_new_data(path, file, time));
+    Ok(open.into_iter().map(|(path, file)| (file.len(), path)).collect())
 }
 
 #[cfg(test)]

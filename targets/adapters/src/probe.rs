@@ -17,7 +17,7 @@ use std::time::Duration;
 use danso_engine::target::Member;
 use danso_engine::target::action::Lookup;
 use danso_engine::target::script::{CommandTemplate, is_inert};
-use danso_sandbox::network::{Backend, Party};
+use danso_sandbox::network::{Backend, OWN_SOURCE, Party};
 use danso_sandbox::shell::{self, Command, Failure};
 use danso_vocab::Value;
 use danso_vocab::time::human;
@@ -230,9 +230,7 @@ impl Probe {
             }
             ProbeKind::Tcp => {
                 let awaited = if body.is_some() { "complete response" } else { "connection" };
-                let address = member.and_then(|member| behind_relay(member, &argument));
-                let address = address.as_ref().unwrap_or(&argument);
-                let response = tokio::time::timeout(limit, exchange(address, body)).await;
+                let response = tokio::time::timeout(limit, exchange(&argument, member, body)).await;
                 response
                     .map_err(|_| format!("{argument}: no {awaited} within {limit:?}"))?
                     .map_err(|e| format!("{argument}: {e}"))
@@ -271,16 +269,27 @@ impl Probe {
 
 /// The node's own address, if `address` is that of its relay in the network `proxy`. A relay accepts
 /// connections before its node listens.
-fn behind_relay(member: &Member, address: &str) -> Option<String> {
+fn behind_relay(member: &Member, address: &str) -> Option<SocketAddr> {
     let address: SocketAddr = address.parse().ok()?;
     let is_relay = member.network.backend() == Backend::Proxy
         && address == member.reached_from(Party::Control, address.port());
-    is_relay.then(|| member.listen(address.port()).to_string())
+    is_relay.then(|| member.listen(address.port()))
 }
 
 /// Connects; with a line, sends it and reads the beginning of the response.
-async fn exchange(address: &str, line: Option<String>) -> std::io::Result<String> {
-    let mut stream = tokio::net::TcpStream::connect(address).await?;
+async fn exchange(
+    address: &str,
+    member: Option<&Member>,
+    line: Option<String>,
+) -> std::io::Result<String> {
+    let mut stream = match member.and_then(|member| behind_relay(member, address)) {
+        Some(node) => {
+            let socket = tokio::net::TcpSocket::new_v4()?;
+            socket.bind((OWN_SOURCE, 0).into())?;
+            socket.connect(node).await?
+        }
+        None => tokio::net::TcpStream::connect(address).await?,
+    };
     let mut response = Vec::new();
     if let Some(line) = line {
         stream.write_all((line + "\n").as_bytes()).await?;

@@ -84,15 +84,33 @@ pub(crate) fn doctor(args: &DoctorArgs) -> anyhow::Result<Exit> {
     if args.json {
         json::print(&diagnose(|_| {})?)?;
     } else {
-        diagnose(|text| print!("{text}"))?;
+        let mut sections = String::new();
+        let diagnosis = diagnose(|text| sections += text);
+        if let Ok(diagnosis) = &diagnosis {
+            println!("{}\n", summary(diagnosis));
+        }
+        print!("{sections}");
+        diagnosis?;
     }
     Ok(Exit::Valid)
 }
 
+fn summary(Diagnosis { faults, network, .. }: &Diagnosis) -> String {
+    let missing = Vec::from_iter(faults.iter().filter(|it| !it.available).map(|it| it.name));
+    let (all, here) = (faults.len(), faults.len() - missing.len());
+    let mut text = format!("{here} of {all} faults work here, over the network {network}.");
+    if !missing.is_empty() {
+        text += &format!(" The last section says how to get the others: {}.", missing.join(", "));
+    }
+    text
+}
+
 /// Tries everything. `show` receives each section as text, so that an error leaves the earlier ones.
-fn diagnose(show: impl Fn(&str)) -> anyhow::Result<Diagnosis> {
+fn diagnose(mut show: impl FnMut(&str)) -> anyhow::Result<Diagnosis> {
     let machine = machine();
-    machine.iter().for_each(|(name, value)| show(&format!("{name:<10} {value}\n")));
+    for (name, value) in &machine {
+        show(&format!("{name:<10} {value}\n"));
+    }
 
     let networks =
         network::probe().into_iter().map(|tried| Feature::new(tried.name, tried.unavailable));
@@ -112,12 +130,18 @@ fn diagnose(show: impl Fn(&str)) -> anyhow::Result<Diagnosis> {
 
     let unavailable = Capabilities::new(Backend::None, true, Vec::new()).have(Need::Points).err();
     let sends = Feature::new("send points", danso_sandbox::points::probe_sockets().err());
-    let points = vec![Feature::new("seccomp notifications", unavailable), sends];
+    let after_change_of_user =
+        || Feature::new("after a change of user", danso_sandbox::probe_change_of_user().err());
+    let mut points = vec![Feature::new("seccomp notifications", unavailable), sends];
+    if points[0].available {
+        points.push(after_change_of_user());
+    }
     show(&section("points, for faults that begin at a system call", &points));
 
     let clocks = vec![
         Feature::new("the first program", danso_sandbox::clock::probe().err()),
         Feature::new("programs that it starts", danso_sandbox::clock::probe_exec().err()),
+        after_change_of_user(),
     ];
     show(&section("what clock faults reach in a node", &clocks));
 

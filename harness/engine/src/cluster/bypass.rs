@@ -2,13 +2,12 @@
 
 use danso_record::notes::{BypassedProxies, Recorded};
 use danso_sandbox::network::{Backend, Bypass, BypassWatch};
+use danso_sandbox::process::can_report_connections;
 use danso_sandbox::task::lock;
 use danso_vocab::Note;
 use danso_vocab::stored::RunRule;
 
 use super::Cluster;
-use crate::target::capabilities::Capabilities;
-use crate::target::need::Need;
 
 /// The number of connections and sockets that are named.
 const MAX_EXAMPLES: usize = 2;
@@ -22,8 +21,7 @@ impl Cluster {
             && self.members.len() > 1
             && self.follows(RunRule::DetectBypass)
         {
-            self.reports_connections =
-                Capabilities::for_target(backend, &self.target).have(Need::Points).is_ok();
+            self.reports_connections = self.target.starts() && can_report_connections();
             *lock(&self.bypasses) = Some(BypassWatch::new(self.nodes(), self.reports_connections));
         }
     }

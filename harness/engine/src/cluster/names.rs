@@ -17,7 +17,7 @@ use super::Cluster;
 
 impl Cluster {
     /// The address at which `party` reaches each node, and the names of that node.
-    fn names(&self, party: Party) -> Vec<(IpAddr, Vec<String>)> {
+    pub(super) fn names(&self, party: Party) -> Vec<(IpAddr, Vec<String>)> {
         let Some(port) = self.target.ports.first() else { return Vec::new() };
         let entry = |to| {
             let names = [self.roles.host_names(to), self.target.nodes.host_names(to)].concat();
@@ -47,13 +47,15 @@ impl Cluster {
         text
     }
 
-    /// Writes the files by which a node without an image resolves the names of all nodes.
+    /// Writes the files by which a node without an image resolves the names of all nodes, and lets it
+    /// reach them without a proxy.
     pub(super) fn equip_names(
         &self,
         party: Party,
         folder: &Path,
         spec: &mut LaunchSpec,
     ) -> io::Result<()> {
+        spec.env.extend(self.proxy_exceptions(&[party], &spec.env));
         // The machine's name servers are unreachable from there. This one refuses at once, and
         // libevent rejects a file without any.
         write_files(&self.hosts(party, |_, _| true), "127.0.0.1", folder, spec)

@@ -142,7 +142,7 @@ impl Cluster {
             }
         } else {
             for pid in self.processes.processes(node) {
-                found.extend(written::by_process(pid, since));
+                found.extend(written::by_process(pid, since)?);
             }
             if let Some(closed) = lock(&self.writes).closed.get_mut(&node) {
                 found.extend(closed.written(since));

@@ -9,8 +9,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use danso_sandbox::process::{LimitWatch, LimitedResource, NewProcesses, Reach, open_files};
+use danso_sandbox::task;
 use danso_sandbox::written::open_for_writing;
-use danso_sandbox::{clock, task};
 use danso_vocab::NodeId;
 use danso_vocab::stored::RunRule;
 use tokio::sync::oneshot;
@@ -95,9 +95,7 @@ impl NodeLimit {
 
     /// `None` if the node must not be traced.
     async fn trace(&self) -> Result<Option<LimitWatch>, String> {
-        if !self.cluster.follows(RunRule::RequireReachedLimit)
-            || self.has_clock() && !clock::ALLOWS_OTHER_TRACER
-        {
+        if !self.cluster.follows(RunRule::RequireReachedLimit) {
             return Ok(None);
         }
         let new_processes =
@@ -118,7 +116,9 @@ impl NodeLimit {
         let is_at_limit = move |pid| match resource {
             LimitedResource::Files => open_files(pid) >= Some(max),
             LimitedResource::FileSize => {
-                open_for_writing(pid).any(|(_, file)| file.is_file() && file.len() >= max)
+                // Without these files, the watch of the limit decides alone.
+                let files = open_for_writing(pid).unwrap_or_default();
+                files.iter().any(|(_, file)| file.is_file() && file.len() >= max)
             }
         };
         run_blocking(move || Ok(cluster.processes.processes(node).into_iter().any(is_at_limit)))

@@ -34,12 +34,26 @@ pub(super) struct Shim {
     pub(super) true_gettimeofday: u64,
     /// A function that fails with `ENOSYS`.
     pub(super) missing: u64,
-    /// Performs the wait whose frame is at the stack pointer.
-    pub(super) wait: u64,
     /// A system call instruction.
     pub(super) gadget: u64,
     /// A breakpoint instruction.
     pub(super) breakpoint: u64,
+}
+
+/// A system call of a program.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Call {
+    pub(super) number: i64,
+    pub(super) args: [u64; 6],
+    /// The address after its instruction.
+    pub(super) end: u64,
+}
+
+impl Call {
+    /// The address of its instruction.
+    pub(super) fn start(&self) -> u64 {
+        self.end - GADGET.len() as u64
+    }
 }
 
 /// Bytes before the actual code, which differ between processes.

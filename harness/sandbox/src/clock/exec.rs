@@ -15,6 +15,7 @@ use std::collections::VecDeque;
 use std::io;
 use std::os::fd::{AsFd, BorrowedFd};
 use std::path::PathBuf;
+use std::time::Duration;
 
 use nix::errno::Errno;
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
@@ -28,8 +29,8 @@ use super::tracee::{process_of, stop};
 use super::waits::Translator;
 use crate::seccomp::{Listener, Notification, Rule};
 
-/// How long a follower waits for a call before it looks after its other work.
-pub(crate) const POLL_MILLIS: u8 = 20;
+/// How long a follower waits for the first call before it looks whether its child has ended.
+const POLL_MILLIS: u8 = 20;
 
 /// The calls to report.
 pub(super) const RULES: [Rule; 2] = [
@@ -97,21 +98,26 @@ impl ExecFollower {
 
     fn handle_next(&mut self) -> io::Result<Option<ExecResult>> {
         match self.listener.receive()? {
+            None => Ok(None),
+            Some(call) if self.translate(&call)? => Ok(None),
             Some(call) if is_exec(&call) => self.follow(&call).map(Some),
-            Some(call) if !self.translate(&call)? => self.listener.resume(call.id).map(|()| None),
-            _ => Ok(None),
+            Some(call) => self.listener.resume(call.id).map(|()| None),
         }
     }
 
-    /// Answers a stopped call if it is a timed wait. Returns whether it is one.
+    /// Answers a stopped call if it is a timed wait. Returns whether it has. It must see each call first.
     pub(crate) fn translate(&mut self, call: &Notification) -> io::Result<bool> {
         self.translator.handle(&self.listener, call)
     }
 
-    /// Sets timers again whose clock has changed. Returns whether to call it again within
-    /// [`POLL_MILLIS`].
-    pub(crate) fn adjust_timers(&mut self) -> bool {
-        self.translator.adjust_timers()
+    /// Ends the waits that are due. Returns when to call it again, unless something happens before.
+    pub(crate) fn attend(&mut self) -> Option<Duration> {
+        self.translator.attend(&self.listener)
+    }
+
+    /// Must get every wait status that this process receives, since it traces threads that wait.
+    pub(crate) fn notice(&mut self, thread: Pid, status: i32) {
+        self.translator.notice(thread, status);
     }
 
     /// As [`Listener::lower_latency`].
@@ -120,12 +126,13 @@ impl ExecFollower {
     }
 
     /// Lets a stopped `execve` proceed, and patches the new program.
-    pub(crate) fn follow(&self, call: &Notification) -> io::Result<ExecResult> {
+    pub(crate) fn follow(&mut self, call: &Notification) -> io::Result<ExecResult> {
         let thread = call.thread();
         let options = Options::PTRACE_O_TRACEEXEC
             | Options::PTRACE_O_TRACESYSGOOD
             | Options::PTRACE_O_TRACEVFORK;
         let process = process_of(thread);
+        self.translator.release(process);
         // The interrupt stops the thread if its call fails. It must not cancel the call.
         let mut seized = ptrace::seize(thread, options);
         if !self.is_interruptible {
@@ -215,7 +222,7 @@ fn either(thread: Pid, process: Pid) -> Result<(Pid, WaitStatus), PatchError> {
         if !known {
             return Err(PatchError::Gone(process));
         }
-        std::thread::sleep(std::time::Duration::from_micros(50));
+        std::thread::sleep(Duration::from_micros(50));
     }
 }
 

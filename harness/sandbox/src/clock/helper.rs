@@ -6,20 +6,24 @@
 //! node receive do not end it, and it exits when the last of these processes has ended.
 
 use std::ffi::{CString, OsString};
+use std::io;
 use std::os::fd::AsFd;
 use std::os::unix::ffi::OsStringExt;
 use std::process::ExitCode;
 
 use nix::errno::Errno;
-use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
+use nix::poll::{PollFd, PollFlags, ppoll};
 use nix::sys::signal::{SigSet, Signal};
-use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
+use nix::sys::signalfd::{SfdFlags, SignalFd};
+use nix::sys::time::TimeSpec;
+use nix::sys::wait::{WaitStatus, waitpid};
 use nix::unistd::{ForkResult, Pid, execvp, fork};
 
-use super::exec::{ExecFollower, POLL_MILLIS};
+use super::exec::{ExecFollower, ExecResult};
 use super::launch::{Launch, Launched};
 use super::patch::Method;
 use crate::helper::tools::{Args, print_error};
+use crate::ptrace::next_status;
 
 /// Runs the helper. The process must have only one thread.
 pub(crate) fn clocked(args: Args) -> ExitCode {
@@ -61,7 +65,7 @@ fn run(mut args: impl Iterator<Item = OsString>) -> Result<ExitCode, String> {
     let pid = match unsafe { fork() }.map_err(|e| format!("fork: {e}"))? {
         ForkResult::Child => {
             die_with_parent();
-            let ready = unblocked.thread_set_mask().map_err(std::io::Error::from);
+            let ready = unblocked.thread_set_mask().map_err(io::Error::from);
             let error = match ready.and_then(|()| launch.in_child()) {
                 Ok(()) => execvp(program, &command).err().map(|e| e.to_string()),
                 Err(error) => Some(error.to_string()),
@@ -72,7 +76,7 @@ fn run(mut args: impl Iterator<Item = OsString>) -> Result<ExitCode, String> {
         }
         ForkResult::Parent { child } => child,
     };
-    let Launched { mut follower, unfollowed, .. } = match launch.in_parent(pid) {
+    let Launched { follower, unfollowed, .. } = match launch.in_parent(pid) {
         Ok(launched) => launched,
         Err(super::PatchError::Gone(_)) => return Ok(reaped(pid)),
         Err(error) => {
@@ -85,43 +89,54 @@ fn run(mut args: impl Iterator<Item = OsString>) -> Result<ExitCode, String> {
         say(&format!("later programs have true clocks: {error}"));
     }
     follower.iter().for_each(ExecFollower::lower_latency);
-    let mut code = None;
-    loop {
-        code = code.or_else(|| ended(pid, WaitPidFlag::WNOHANG));
-        match (code, &mut follower) {
-            (Some(code), Some(_)) if !node => return Ok(code),
-            (Some(code), None) => return Ok(code),
-            (None, None) => return Ok(reaped(pid)),
-            (_, Some(following)) => {
-                if !follow(following) {
-                    follower = None;
-                }
-            }
-        }
+    match follower {
+        Some(follower) => follow(follower, pid, node).map_err(|error| error.to_string()),
+        None => Ok(reaped(pid)),
     }
 }
 
-/// Waits briefly for a call and handles it. Returns whether more can follow.
-fn follow(follower: &mut ExecFollower) -> bool {
-    follower.adjust_timers();
-    let mut ready = [PollFd::new(follower.as_fd(), PollFlags::POLLIN)];
-    match poll(&mut ready, PollTimeout::from(POLL_MILLIS)) {
-        Ok(0) | Err(Errno::EINTR) => return true,
-        Ok(_) => {}
-        Err(_) => return false,
-    }
-    match follower.handle() {
-        Ok(Some(met)) => {
-            if let Err(error) = met.result {
-                say(&format!("{} has true clocks: {error}", met.pid));
+/// Handles the calls of a child and its descendants until it has ended, or with `until_last` all of them.
+fn follow(mut follower: ExecFollower, child: Pid, until_last: bool) -> io::Result<ExitCode> {
+    let mask = SigSet::from(Signal::SIGCHLD);
+    mask.thread_block()?;
+    let statuses = SignalFd::with_flags(&mask, SfdFlags::SFD_NONBLOCK)?;
+    let (mut code, mut has_status) = (None, true);
+    loop {
+        if has_status {
+            statuses.read_signal()?;
+            while let Ok(Some((pid, status))) = next_status() {
+                follower.notice(pid, status);
+                if pid == child && !libc::WIFSTOPPED(status) {
+                    code = Some(exit_code(status));
+                }
             }
-            true
         }
-        Ok(None) => true,
-        Err(error) if error.kind() == std::io::ErrorKind::UnexpectedEof => false,
-        Err(error) => {
-            say(&error.to_string());
-            false
+        if let Some(code) = code
+            && !until_last
+        {
+            return Ok(code);
+        }
+        let timeout = follower.attend().map(TimeSpec::from);
+        let mut ready =
+            [statuses.as_fd(), follower.as_fd()].map(|fd| PollFd::new(fd, PollFlags::POLLIN));
+        match ppoll(&mut ready, timeout, None) {
+            Ok(_) | Err(Errno::EINTR) => {}
+            Err(errno) => return Err(errno.into()),
+        }
+        has_status = ready[0].any() == Some(true);
+        if ready[1].any() != Some(true) {
+            continue;
+        }
+        match follower.handle() {
+            Ok(Some(ExecResult { pid, result: Err(error) })) => {
+                say(&format!("{pid} has true clocks: {error}"));
+            }
+            Ok(_) => {}
+            Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => match code {
+                Some(code) => return Ok(code),
+                None => has_status = true,
+            },
+            Err(error) => return Err(error),
         }
     }
 }
@@ -132,14 +147,18 @@ fn die_with_parent() {
 }
 
 fn reaped(pid: Pid) -> ExitCode {
-    ended(pid, WaitPidFlag::empty()).unwrap_or(ExitCode::from(254))
+    match waitpid(pid, None) {
+        Ok(WaitStatus::Exited(_, code)) => ExitCode::from(code as u8),
+        Ok(WaitStatus::Signaled(_, signal, _)) => ExitCode::from(128 + signal as u8),
+        _ => ExitCode::from(254),
+    }
 }
 
-fn ended(pid: Pid, flags: WaitPidFlag) -> Option<ExitCode> {
-    match waitpid(pid, Some(flags)) {
-        Ok(WaitStatus::Exited(_, code)) => Some(ExitCode::from(code as u8)),
-        Ok(WaitStatus::Signaled(_, signal, _)) => Some(ExitCode::from(128 + signal as u8)),
-        Ok(_) | Err(Errno::EINTR) => None,
-        Err(_) => Some(ExitCode::from(254)),
-    }
+fn exit_code(status: i32) -> ExitCode {
+    let code = if libc::WIFEXITED(status) {
+        libc::WEXITSTATUS(status)
+    } else {
+        128 + libc::WTERMSIG(status)
+    };
+    ExitCode::from(code as u8)
 }

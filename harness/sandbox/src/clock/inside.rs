@@ -18,6 +18,7 @@ use super::line::PAGE;
 use super::page::{Lines, decode};
 use super::patch::plain;
 use super::skew::now;
+use crate::owner;
 
 /// The clock readings of a process, relative to the machine's clocks at the same moment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -65,11 +66,16 @@ impl ClockReadings {
 /// If the process is gone, its memory may not be read, or it has other clocks.
 pub fn read(pid: Pid, token: u64) -> Result<Reading, String> {
     let dir = super::tracee::proc_dir(pid).map_err(|e| e.to_string())?;
-    let lines = match lines(&dir) {
+    let lines = match owner::inspect(pid, || Ok(lines(&dir))).map_err(|e| e.to_string())? {
         Ok(Some((found, lines))) if found == token => Ok(lines),
         Ok(Some(_)) => Err("it has another node's clocks".to_owned()),
         Ok(None) => Err("it has the machine's clocks".to_owned()),
-        Err(reason) => Err(reason),
+        Err(reason) => match owner::probe_change_of_user() {
+            Err(why) if std::fs::read_link(dir.join("exe")).is_err() => {
+                Err(format!("{reason}; {why}"))
+            }
+            _ => Err(reason),
+        },
     };
     let lines = lines.map_err(|reason| format!("pid {pid}: {reason}"))?;
     Ok(Reading::take(pid, &lines))

@@ -16,6 +16,7 @@ use super::remote::RemoteClock;
 use super::skew::{Clock, Layer, Skew, now};
 use super::tracee::proc_dir;
 use super::wait_kinds::{Untranslated, Waits};
+use crate::owner;
 
 /// The clocks of all nodes. A run whose schedule has no clock faults has none, and traces no
 /// processes.
@@ -186,7 +187,8 @@ impl Clocks {
 /// where the library is needed, so a mapping of this page is the only evidence.
 fn preloaded(pid: Pid, library: &Library, clock: &Clock) -> Result<Reading, String> {
     let dir = proc_dir(pid).map_err(|e| e.to_string())?;
-    let inside = library.is_in(&dir, &clock.path());
+    let page = clock.path();
+    let inside = owner::inspect(pid, || library.is_in(&dir, &page));
     if !inside.map_err(|e| format!("pid {pid}: its mappings: {e}"))? {
         return Err(format!("pid {pid}: it has the machine's clocks"));
     }

@@ -161,6 +161,11 @@ impl Page {
         Untranslated::ALL.into_iter().filter(|it| bits >> *it as u64 & 1 == 1).collect()
     }
 
+    /// The number of changes so far.
+    pub(super) fn generation(&self) -> u64 {
+        self.shared().generation.load(Ordering::Acquire)
+    }
+
     /// The parameters in force.
     pub fn lines(&self) -> Lines {
         std::array::from_fn(|id| self.line(id))

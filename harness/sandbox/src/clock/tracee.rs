@@ -82,26 +82,6 @@ pub(super) fn stop(pid: Pid) -> Result<WaitStatus, PatchError> {
     }
 }
 
-/// Like [`stop`], for a thread that was interrupted. Returns the signal that it was about to receive,
-/// or 0.
-pub(super) fn stop_with_signal(pid: Pid) -> Result<i32, PatchError> {
-    let flags = libc::__WALL | libc::WEXITED | libc::WSTOPPED | libc::WNOWAIT;
-    // SAFETY: all zero is a valid `siginfo_t`, and the kernel fills in the status of a child.
-    let (code, status) = unsafe {
-        let mut info: libc::siginfo_t = std::mem::zeroed();
-        let id = pid.as_raw().cast_unsigned();
-        while Errno::result(libc::waitid(libc::P_PID, id, &raw mut info, flags))
-            == Err(Errno::EINTR)
-        {}
-        (info.si_code, info.si_status())
-    };
-    match code {
-        libc::CLD_TRAPPED if status >> 8 == libc::PTRACE_EVENT_STOP => Ok(0),
-        libc::CLD_TRAPPED => Ok(status),
-        _ => stop(pid).and(Err(PatchError::Gone(pid))),
-    }
-}
-
 /// A stopped process.
 pub(super) struct Tracee {
     pub(super) pid: Pid,

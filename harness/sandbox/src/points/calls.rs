@@ -11,7 +11,7 @@ use libc::{SYS_renameat, SYS_sync_file_range};
 
 use super::{eviction, refused};
 use crate::seccomp::Condition::{Has, Lacks};
-use crate::seccomp::{Condition, Rule, UNREPORTED};
+use crate::seccomp::{Condition, Rule, UNREPORTED, ring};
 #[cfg(not(target_arch = "x86_64"))]
 #[allow(non_upper_case_globals, reason = "named like the others")]
 const SYS_renameat: c_long = 38;
@@ -59,7 +59,7 @@ pub(super) enum Shape {
     Bind,
     /// No point, but later writes to the mapped file are not seen.
     Map,
-    /// No point, but later writes through the ring are not seen.
+    /// No point, but writes through the ring are not seen.
     Ring,
 }
 
@@ -108,7 +108,8 @@ const CALLS: &[Call] = &[
         Map,
         &[Has(2, libc::PROT_WRITE), Has(3, libc::MAP_SHARED), Lacks(3, libc::MAP_ANONYMOUS)],
     ),
-    (libc::SYS_io_uring_setup, Ring, &[]),
+    (ring::SETUP.number, Ring, ring::SETUP.conditions),
+    (ring::ENTER.number, Ring, ring::ENTER.conditions),
     (libc::SYS_bind, Bind, &[]),
 ];
 

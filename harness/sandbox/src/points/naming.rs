@@ -47,7 +47,7 @@ pub(super) enum Meaning {
     Reply,
     /// The node maps this file of its data directory for writing.
     Mapping(String),
-    /// The node sets up io_uring.
+    /// The node uses io_uring.
     Ring,
     Nothing,
 }

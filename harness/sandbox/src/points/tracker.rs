@@ -18,6 +18,7 @@ use super::first_start::FirstStartWatch;
 use super::message::{Channel, Command, Counters, PRECEDING, PointSpec, Report};
 use super::naming::{Meaning, Namer, can_fail};
 use super::{calls, command_line, eviction, refused};
+use crate::seccomp::ring::Submitted;
 use crate::seccomp::thread::is_refusal;
 use crate::seccomp::{Listener, Notification};
 
@@ -25,6 +26,8 @@ use crate::seccomp::{Listener, Notification};
 const MAX_RESTART: Duration = Duration::from_secs(10);
 /// The number of different warnings of one start.
 const MAX_WARNINGS: usize = 5;
+const RING_WARNING: &str =
+    "uses io_uring: the writes and syncs that it submits there are not points";
 
 /// A point that the controller has armed; see [`Arm`](super::Arm).
 #[derive(Debug)]
@@ -186,9 +189,10 @@ impl Tracker {
             Some(Ok(Meaning::Mapping(file))) => Some(format!(
                 "maps `{file}` for writing: its syncs are points, but writes through mmap are not"
             )),
-            Some(Ok(Meaning::Ring)) => Some(
-                "uses io_uring: the writes and syncs that it submits there are not points".into(),
-            ),
+            Some(Ok(Meaning::Ring)) => {
+                let is_new = !self.warnings.contains(RING_WARNING);
+                (is_new && Submitted::by(call).has_io).then(|| RING_WARNING.to_owned())
+            }
             Some(Err(error)) if is_refusal(&error) && listener.is_stopped(call.id) => Some(
                 "has calls that danso may not inspect, so they are not points; give danso \
                  CAP_SYS_PTRACE (in a container: --cap-add SYS_PTRACE)"

@@ -3,7 +3,6 @@
 //! in the other direction: when the controller closes its half, the whole node is killed.
 
 use std::io;
-use std::net::SocketAddr;
 use std::os::fd::{AsFd, AsRawFd, BorrowedFd, OwnedFd};
 use std::time::{Duration, Instant};
 
@@ -15,6 +14,8 @@ use nix::sys::socket::{
 };
 use nix::unistd::Pid;
 use serde::{Deserialize, Serialize};
+
+use crate::network::Destination;
 
 /// The longest message in bytes; longer notes are truncated.
 const MAX_MESSAGE_BYTES: usize = 4 << 10;
@@ -33,8 +34,8 @@ pub(super) enum SupervisorEvent {
     Started,
     /// A problem that does not prevent the node from running.
     Note(String),
-    /// The node connects to this address, or to one that may not be read.
-    Connects(Option<SocketAddr>),
+    /// The node connects or sends to this.
+    Connects(Destination),
     /// The node cannot be started.
     Failed(LaunchError),
     /// The main process exited successfully and left others running: the node continues to run.

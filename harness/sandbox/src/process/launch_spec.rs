@@ -49,7 +49,7 @@ pub struct LaunchSpec {
     pub clock: Option<PathBuf>,
     /// What is needed to record its points; the descriptors must be open until the start returns.
     pub points: Option<PointSpec>,
-    /// Whether the destination of each `connect` is reported. This needs what points need.
+    /// Whether the destination of each `connect` and `sendto` is reported: see [`can_report_connections`].
     pub reports_connections: bool,
     /// The file it sees as `/etc/hosts`, if it can have its own.
     pub hosts: Option<PathBuf>,
@@ -65,6 +65,11 @@ impl LaunchSpec {
         let NodeCommand { program, args, env, dir: asked, user } = command;
         LaunchSpec { program, args, env, dir: asked.unwrap_or(dir), user, ..LaunchSpec::default() }
     }
+}
+
+/// Whether this machine supports [`LaunchSpec::reports_connections`].
+pub fn can_report_connections() -> bool {
+    crate::seccomp::probe().is_ok()
 }
 
 /// A resource that can be limited for a process.

@@ -9,7 +9,6 @@
 //! | file size | SIGXFSZ, which comes with each EFBIG of the limit, even if it is ignored or blocked | each signal is delayed |
 //! | descriptors | a system call returns EMFILE; needs Linux 5.3 | each call is delayed; at the start, waits may end with EINTR, as after a pause |
 
-mod calls;
 #[cfg(test)]
 mod tests;
 
@@ -26,14 +25,13 @@ use nix::errno::Errno;
 use nix::sys::ptrace::{self, Options};
 use nix::unistd::{Pid, gettid};
 
-use self::calls::{LISTEN, call_result, request, take_event, wait_for_event};
 use super::launch_spec::LimitedResource;
+use crate::owner::{self, Owner};
+use crate::ptrace::{LISTEN, SYSCALL_STOP, call_result, request, take_event, wait_for_event};
 use crate::{procfs, task};
 
 /// How long a thread may have another tracer, such as the supervisor that translates its waits.
 const ATTACH_TIMEOUT: Duration = Duration::from_millis(50);
-/// The signal of a stop at a system call, with `PTRACE_O_TRACESYSGOOD`.
-const SYSCALL_STOP: i32 = libc::SIGTRAP | 0x80;
 
 /// Whether a node reached a limit, from the weakest evidence to the strongest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -157,6 +155,12 @@ impl Tracer {
             .stderr(Stdio::null())
             .process_group(0)
             .spawn()?;
+        if owner::is_restricted_root()
+            && let Some(owner) = processes().into_iter().find_map(Owner::of)
+            && let Err(errno) = owner.assume()
+        {
+            self.findings.note_gap(&format!("the user of the node: {errno}"));
+        }
         self.attach(processes);
         let is_awaited = sentinel.stdin.take().is_some_and(|pipe| attached.send(pipe).is_ok());
         let traced = if is_awaited { self.trace(&sentinel) } else { Ok(()) };
@@ -183,7 +187,7 @@ impl Tracer {
                         thread::sleep(Duration::from_millis(1));
                         continue;
                     }
-                    Err(errno) => return self.findings.note_gap(&format!("ptrace: {errno}")),
+                    Err(errno) => self.findings.note_gap(&format!("ptrace: {errno}")),
                 }
                 self.threads.insert(thread);
             }

@@ -11,8 +11,8 @@ use nix::unistd::Pid;
 use super::launch_spec::{Limit, LimitedResource};
 use super::manager::ProcessManager;
 use super::prlimit::prlimit;
-use crate::procfs;
 use crate::task::lock;
+use crate::{owner, procfs};
 
 /// Identifies a process by pid and start time, because pids are reused.
 type ProcessKey = (Pid, Option<u64>);
@@ -174,7 +174,7 @@ impl Lowered {
 
 /// How many descriptors a process has open.
 pub fn open_files(pid: Pid) -> Option<u64> {
-    Some(fs::read_dir(format!("/proc/{pid}/fd")).ok()?.count() as u64)
+    owner::inspect(pid, || Ok(fs::read_dir(format!("/proc/{pid}/fd"))?.count() as u64)).ok()
 }
 
 fn number(resource: LimitedResource) -> libc::__rlimit_resource_t {

@@ -1,7 +1,6 @@
 //! [`NodeEvent`]: the events of nodes' processes, reported in the order in which they occur.
 
 use std::fmt;
-use std::net::SocketAddr;
 use std::os::unix::process::ExitStatusExt;
 use std::process::ExitStatus;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -9,7 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use danso_vocab::NodeId;
 use nix::sys::signal::Signal;
 
-use crate::network::Destinations;
+use crate::network::{Destination, Destinations};
 use crate::task::lock;
 
 /// An event of a node's processes.
@@ -109,7 +108,7 @@ impl NodeEvents {
         lock(&self.0).closing = true;
     }
 
-    pub(super) fn connects(&self, node: NodeId, to: Option<SocketAddr>) {
+    pub(super) fn connects(&self, node: NodeId, to: Destination) {
         lock(&self.0).destinations.insert((node, to));
     }
 

@@ -1,10 +1,11 @@
 //! The resource limits of another process.
 
-use std::os::unix::fs::MetadataExt;
-use std::{fs, io, thread};
+use std::io;
 
 use nix::errno::Errno;
 use nix::unistd::Pid;
+
+use crate::owner::{self, Owner};
 
 /// Prevents a core dump of a process. With a limit of 1, the kernel does not pipe one to a program either.
 pub(super) fn forbid_core_dump(pid: Pid) -> io::Result<()> {
@@ -27,28 +28,14 @@ pub(super) fn prlimit(
         Errno::result(done).map(|_| old)
     };
     let done = match call() {
-        Err(Errno::EPERM) => as_owner(pid, call),
-        done => done,
+        Err(Errno::EPERM) => owner::on_own_thread(|| {
+            Owner::of(pid).ok_or(Errno::ESRCH)?.assume()?;
+            Ok(call()?)
+        }),
+        done => done.map_err(io::Error::from),
     };
     match done {
-        Err(Errno::ESRCH) => Ok(None),
-        done => Ok(Some(done?)),
+        Err(error) if error.raw_os_error() == Some(libc::ESRCH) => Ok(None),
+        done => done.map(Some),
     }
-}
-
-/// Calls `work` on a thread with the real user and group of a process. The root of a container
-/// usually lacks `CAP_SYS_RESOURCE`, without which the kernel demands that.
-fn as_owner<T: Send>(pid: Pid, work: impl FnOnce() -> nix::Result<T> + Send) -> nix::Result<T> {
-    let owner = fs::metadata(format!("/proc/{pid}")).map_err(|_| Errno::ESRCH)?;
-    let changed = || {
-        for (call, id) in [(libc::SYS_setresgid, owner.gid()), (libc::SYS_setresuid, owner.uid())] {
-            // SAFETY: all arguments are numbers. The C library's functions would change all threads.
-            Errno::result(unsafe { libc::syscall(call, id, u32::MAX, u32::MAX) })?;
-        }
-        work()
-    };
-    thread::scope(|scope| {
-        let thread = thread::Builder::new().spawn_scoped(scope, changed);
-        thread.map_err(|_| Errno::EAGAIN)?.join().unwrap_or(Err(Errno::ECANCELED))
-    })
 }

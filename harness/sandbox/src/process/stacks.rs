@@ -10,7 +10,7 @@ use nix::unistd::Pid;
 use super::output::Diversion;
 use super::prlimit::forbid_core_dump;
 use crate::clock::elf;
-use crate::{procfs, task};
+use crate::{owner, procfs, task};
 
 /// The variable, with its value, that makes Python print its stacks on `SIGABRT`.
 pub const PYTHON_STACKS: (&str, &str) = ("PYTHONFAULTHANDLER", "1");
@@ -54,7 +54,8 @@ pub(super) async fn take(processes: &[Pid], output: &Diversion) -> Vec<ProcessSt
         if signalled == MAX_SIGNALLED {
             break;
         }
-        let Ok(Some(signal)) = task::spawn_blocking(move || signal_for_stacks(pid)).await else {
+        let inspect = move || owner::inspect(pid, || Ok(signal_for_stacks(pid)));
+        let Ok(Ok(Some(signal))) = task::spawn_blocking(inspect).await else {
             continue;
         };
         signalled += 1;

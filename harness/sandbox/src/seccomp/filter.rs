@@ -32,10 +32,6 @@ const ARGS_AT: u32 = 16;
 /// Only a fatal signal cancels a call whose notification was received. Since Linux 5.19.
 const WAIT_KILLABLE_RECV: libc::c_ulong = 1 << 5;
 
-/// The upper half of an argument of 32 bits, with which injected code marks its own calls. The kernel
-/// ignores it.
-pub(crate) const MARK: u32 = u32::from_le_bytes(*b"dnso");
-
 /// A system call is reported if it fulfils all conditions of any rule.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Rule {
@@ -54,8 +50,6 @@ pub(crate) enum Condition {
     OneOf(u32, c_int, &'static [c_int]),
     /// It is not a null pointer.
     NotNull(u32),
-    /// It lacks the [`MARK`].
-    Unmarked(u32),
 }
 
 impl Rule {
@@ -85,7 +79,6 @@ impl Condition {
             Condition::Lacks(position, flags) => low(position) & flags == 0,
             Condition::OneOf(position, flags, values) => values.contains(&(low(position) & !flags)),
             Condition::NotNull(position) => args[position as usize] != 0,
-            Condition::Unmarked(position) => args[position as usize] >> 32 != u64::from(MARK),
         }
     }
 
@@ -111,7 +104,6 @@ impl Condition {
             Condition::NotNull(position) => {
                 vec![low(position), jump(EQUAL, 0, 0, 2), high(position), jump(EQUAL, 0, rest, 0)]
             }
-            Condition::Unmarked(position) => vec![high(position), jump(EQUAL, MARK, rest, 0)],
         }
     }
 }
@@ -128,6 +120,7 @@ fn statement(code: u16, value: u32) -> libc::sock_filter {
 #[derive(Debug)]
 pub(crate) struct Filter {
     program: Vec<libc::sock_filter>,
+    may_interrupt: bool,
 }
 
 impl Filter {
@@ -141,7 +134,13 @@ impl Filter {
         ];
         program.extend(rules.iter().flat_map(Rule::compile));
         program.push(allow);
-        Filter { program }
+        Filter { program, may_interrupt: false }
+    }
+
+    /// Lets [`Filter::install`] fall back to [`Filter::install_interruptible`].
+    #[must_use]
+    pub(crate) fn allowing_interruptions(self) -> Filter {
+        Filter { may_interrupt: true, ..self }
     }
 
     /// Installs the filter in this thread permanently, and returns its listener. Makes
@@ -149,7 +148,10 @@ impl Filter {
     pub(crate) fn install(&self) -> io::Result<OwnedFd> {
         // A signal must not cancel a notification that was already received: its caller is being
         // seized or held, and the restarted call would be counted again.
-        self.install_with(WAIT_KILLABLE_RECV)
+        match self.install_with(WAIT_KILLABLE_RECV) {
+            Err(_) if self.may_interrupt => self.install_interruptible(),
+            installed => installed,
+        }
     }
 
     /// Like [`Filter::install`], for Linux before 5.19, where every signal cancels a stopped call.

@@ -106,6 +106,12 @@ impl Listener {
         }
     }
 
+    /// Whether a stopped call has not yet been received.
+    pub(crate) fn has_call(&self) -> bool {
+        let mut ready = [PollFd::new(self.0.as_fd(), PollFlags::POLLIN)];
+        poll(&mut ready, PollTimeout::ZERO).is_ok() && ready[0].all() == Some(true)
+    }
+
     /// Like [`Listener::receive`], after a poll that has returned these events.
     pub(crate) fn receive_after(&self, events: PollFlags) -> io::Result<Option<Notification>> {
         // Some kernels block forever in the receive call if no process is left.

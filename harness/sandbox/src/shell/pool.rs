@@ -25,8 +25,15 @@ use crate::mount_namespace::MountNamespace;
 use crate::task::lock;
 
 static REAPERS: Mutex<Vec<Reaper>> = Mutex::new(Vec::new());
-/// The runtimes of the runs in progress, each with the danso binary of its run.
-static RUNTIMES: Mutex<Vec<(Id, PathBuf)>> = Mutex::new(Vec::new());
+/// The runtimes of the runs in progress.
+static RUNTIMES: Mutex<Vec<(Id, Arc<Run>)>> = Mutex::new(Vec::new());
+
+/// What the commands of a run share.
+struct Run {
+    /// The danso binary.
+    exe: PathBuf,
+    env: Vec<(String, String)>,
+}
 
 struct Reaper {
     runtime: Option<Id>,
@@ -45,9 +52,11 @@ impl Reaper {
 pub struct Session([Id; 2]);
 
 impl Session {
-    /// Starts the session of a run that has these runtimes. `exe` is the danso binary.
-    pub fn new(exe: &Path, runtimes: [Id; 2]) -> Session {
-        lock(&RUNTIMES).extend(runtimes.map(|id| (id, exe.to_owned())));
+    /// Starts the session of a run that has these runtimes. `exe` is the danso binary, and `env` is added to
+    /// the environment of all commands.
+    pub fn new(exe: &Path, runtimes: [Id; 2], env: Vec<(String, String)>) -> Session {
+        let run = Arc::new(Run { exe: exe.to_owned(), env });
+        lock(&RUNTIMES).extend(runtimes.map(|id| (id, run.clone())));
         Session(runtimes)
     }
 }
@@ -144,8 +153,8 @@ fn disconnect(socket: &UnixStream) {
     let _ended_already = socket.shutdown(Shutdown::Both);
 }
 
-/// The current runtime and its danso binary, if it belongs to a run.
-fn current() -> Option<(Id, PathBuf)> {
+/// The current runtime and its run, if it belongs to one.
+fn current() -> Option<(Id, Arc<Run>)> {
     let runtime = Handle::try_current().ok()?.id();
     lock(&RUNTIMES).iter().find(|(id, _)| *id == runtime).cloned()
 }
@@ -153,7 +162,12 @@ fn current() -> Option<(Id, PathBuf)> {
 /// The command that starts a reaper, and the controller's end of its socket.
 pub(super) fn reaper() -> io::Result<(Command, UnixStream)> {
     let (ours, theirs) = UnixStream::pair()?;
-    let mut command = Command::new(current().map_or_else(binary, |(_, exe)| Ok(exe))?);
+    let run = match current() {
+        Some((_, run)) => run,
+        None => Arc::new(Run { exe: binary()?, env: Vec::new() }),
+    };
+    let mut command = Command::new(&run.exe);
+    command.envs(run.env.iter().cloned());
     command.args([WORD, "reaper", SOCKET_FLAG, &theirs.as_raw_fd().to_string()]);
     // A signal for the controller's process group must not reach it.
     command.process_group(0);

@@ -141,15 +141,39 @@ fn the_waits_of_earlier_plans_stay_on_the_true_clock() {
 }
 
 #[test]
-fn io_uring_is_reported() {
-    if can() && has("python3") {
+fn signals_have_the_effects_that_they_have_with_the_true_clock() {
+    let Some(mut program) = probe("cc", "probe-signals", "0") else { return };
+    program[1] = "signals".to_owned();
+    let (_dir, clock) = translating(Waits::None);
+    let expected = output(&clock, &program);
+    assert!(expected.contains("signal futex/restarting-handler EINTR,after-call"), "{expected}");
+    assert!(expected.contains("signal message-queue/restarting-handler continues,at-call"));
+    let expected = expected.replace("cancelled 0", "cancelled 1100");
+    program[2] = "1100".to_owned();
+    let twice = Skew::Drift { ppm: 1_000_000, monotonic: true };
+    for skews in [[Skew::Bump(-HOUR), HALF_SPEED], [Skew::Bump(HOUR), twice]] {
+        let (_dir, clock) = translating(Waits::All);
+        for skew in skews {
+            clock.apply(skew).unwrap();
+        }
+        assert_eq!(
+            (output(&clock, &program), clock.untranslated()),
+            (expected.clone(), Vec::new())
+        );
+    }
+}
+
+#[test]
+fn io_uring_is_reported_if_it_carries_a_timeout() {
+    let Some(program) = built("cc", "ring", "ring.c", &[], &[]) else { return };
+    let has_ring = std::process::Command::new(&program[0]).arg("epoll").status().unwrap().success();
+    danso_testing::require!(can() && has_ring, "io_uring");
+    for (operation, expected) in
+        [("epoll", &[][..]), ("write", &[]), ("timeout", &[Untranslated::Ring])]
+    {
         let (_dir, clock) = translating(Waits::Wall);
         clock.apply(Skew::Bump(HOUR)).unwrap();
-        let call = format!(
-            "import ctypes; ctypes.CDLL(None).syscall({}, 0, None)",
-            libc::SYS_io_uring_setup
-        );
-        output(&clock, &words(&["python3", "-c", &call]));
-        assert_eq!(clock.untranslated(), [Untranslated::Ring]);
+        output(&clock, &words(&[&program[0], operation]));
+        assert_eq!(clock.untranslated(), expected, "{operation}");
     }
 }

@@ -1,18 +1,21 @@
 //! aarch64: the shim, jumps and registers.
 
-use super::Registers;
-use crate::clock::wait_abi;
+use nix::errno::Errno;
+use nix::unistd::Pid;
+
+use super::{Call, Registers, is_interruption};
+use crate::clock::error::PatchError;
 
 /// `svc #0`, and the bytes to which instructions and functions are aligned.
 pub(in crate::clock) const GADGET: &[u8] = &0xd400_0001_u32.to_le_bytes();
 pub(in crate::clock) const INSTRUCTION_ALIGNMENT: usize = 4;
 pub(in crate::clock) const FUNCTION_ALIGNMENT: u64 = 4;
-/// A system call keeps all registers but `x0`, and the jump back from a wait needs one. So the
-/// supervisor restores them. If that fails, the shim returns on its own, through `x16` and `x17`.
-pub(in crate::clock) const SHIM_RESTORES_REGISTERS: bool = false;
 /// The functions that must not run in a vDSO that was moved. This one may use `x28`, in which Go's
 /// signal handler expects its goroutine everywhere but in the vDSO. Callers fall back to the system call.
 pub(in crate::clock) const IMMOVABLE: &[&str] = &["getrandom"];
+
+/// The register set with the number of the current system call.
+const NT_ARM_SYSTEM_CALL: usize = 0x404;
 
 /// `bti c`, with which a function must begin where the kernel protects branches.
 const LANDING_PAD: [u8; 4] = 0xd503_245f_u32.to_le_bytes();
@@ -20,7 +23,7 @@ const LANDING_PAD: [u8; 4] = 0xd503_245f_u32.to_le_bytes();
 const BRANCH: u32 = 0x1400_0000;
 const DISTANCE: u32 = (1 << 26) - 1;
 
-// It corresponds to the shim of `x86_64.rs`, which describes it. The code for waits changes no flags.
+// It corresponds to the shim of `x86_64.rs`, which describes it.
 std::arch::global_asm!(
     r#"
     .pushsection .text.danso_clock,"ax",@progbits
@@ -28,7 +31,7 @@ std::arch::global_asm!(
     .globl danso_clock_start, danso_clock_end
     .globl danso_clock_gettime, danso_clock_gettimeofday, danso_clock_time
     .globl danso_clock_true_gettime, danso_clock_true_gettimeofday
-    .globl danso_clock_missing, danso_clock_wait, danso_clock_gadget, danso_clock_breakpoint
+    .globl danso_clock_missing, danso_clock_gadget, danso_clock_breakpoint
 
     .macro danso_gain span, rate            /* x3 += span * rate >> 32 */
     mul   x14, \span, \rate
@@ -123,36 +126,6 @@ danso_clock_gettimeofday:                   /* int gettimeofday(x0 timeval, x1 t
     ldp   x29, x30, [sp], #48
     ret
 
-danso_clock_wait:                           /* sp frame; returns as a system call does */
-1:  ldp   x0, x1, [sp]
-    ldp   x2, x3, [sp, #16]
-    ldp   x4, x5, [sp, #32]
-    ldr   x8, [sp, #{number}]
-    svc   #0
-    str   x0, [sp, #{result}]
-    ldr   x1, [sp, #{expiry}]
-    ldr   x2, [sp, #{mask}]
-    eor   x0, x0, x1
-    and   x0, x0, x2
-    cbnz  x0, 3f
-2:  mov   x8, #{futex}
-    mov   x0, sp
-    mov   x1, #{ask}
-    svc   #0
-    add   x1, x0, #{interrupted}
-    cbz   x1, 2b
-    add   x1, x0, #{again}
-    cbz   x1, 1b
-3:  ldp   x0, x1, [sp, #{args}]
-    ldp   x2, x3, [sp, #{args} + 16]
-    ldp   x4, x5, [sp, #{args} + 32]
-    ldr   x0, [sp, #{result}]
-    ldr   x8, [sp, #{number}]
-    ldr   x17, [sp, #{back}]
-    ldr   x16, [sp, #{stack}]
-    mov   sp, x16
-    ret   x17
-
 danso_clock_time:                           /* this vDSO has no such function */
 danso_clock_missing:
     mov   x0, #{missing}
@@ -172,17 +145,6 @@ danso_clock_end:
     .purgem danso_gain
     .popsection
 "#,
-    number = const 8 * wait_abi::NUMBER,
-    result = const 8 * wait_abi::RESULT,
-    expiry = const 8 * wait_abi::EXPIRY,
-    mask = const 8 * wait_abi::MASK,
-    args = const 8 * wait_abi::ARGS,
-    back = const 8 * wait_abi::RETURN,
-    stack = const 8 * wait_abi::STACK,
-    futex = const libc::SYS_futex,
-    ask = const wait_abi::ASK_OPERATION,
-    interrupted = const libc::EINTR,
-    again = const libc::EAGAIN,
     missing = const -libc::ENOSYS,
 );
 
@@ -212,9 +174,10 @@ impl Registers {
         number: i64,
         args: [u64; 6],
     ) -> Registers {
-        let mut copy = self.returning(gadget, self.0.sp, args, args[0]);
-        copy.0.regs[8] = number.cast_unsigned();
-        copy
+        let mut copy = libc::user_regs_struct { pc: gadget, ..self.0 };
+        copy.regs[..6].copy_from_slice(&args);
+        copy.regs[8] = number.cast_unsigned();
+        Registers(copy)
     }
 
     /// A copy of the registers, set up to enter the function at `entry`, which returns to `back`.
@@ -231,22 +194,47 @@ impl Registers {
         Registers(copy)
     }
 
-    /// A copy of the registers, as after a system call with these arguments.
-    pub(in crate::clock) fn returning(
-        &self,
-        to: u64,
-        stack: u64,
-        args: [u64; 6],
-        result: u64,
-    ) -> Registers {
-        let mut copy = libc::user_regs_struct { pc: to, sp: stack, ..self.0 };
-        copy.regs[..6].copy_from_slice(&args);
-        copy.regs[0] = result;
-        Registers(copy)
+    /// A copy of the registers, as after a call with this result.
+    pub(in crate::clock) fn returning(&self, call: &Call, result: u64) -> Registers {
+        let mut copy = self.system_call(call.end, call.number, call.args);
+        copy.0.regs[0] = result;
+        copy
     }
 
-    pub(in crate::clock) fn flags(&self) -> u64 {
-        self.0.pstate
+    /// A copy of the registers at the end of a replaced call, as if the original had had its result.
+    pub(in crate::clock) fn restoring(&self, call: &Call) -> Registers {
+        self.returning(call, self.result())
+    }
+
+    /// Replaces the call at whose entry a thread is stopped.
+    pub(in crate::clock) fn replace_call(
+        &self,
+        thread: Pid,
+        call: &Call,
+    ) -> Result<(), PatchError> {
+        self.system_call(call.end, call.number, call.args).set(thread)?;
+        let mut number = call.number as libc::c_int;
+        let vector =
+            libc::iovec { iov_base: (&raw mut number).cast(), iov_len: size_of_val(&number) };
+        // SAFETY: the kernel reads the number, which is valid until the call returns.
+        let set = unsafe {
+            libc::ptrace(
+                libc::PTRACE_SETREGSET,
+                thread.as_raw(),
+                NT_ARM_SYSTEM_CALL,
+                &raw const vector,
+            )
+        };
+        Errno::result(set).map(drop).map_err(|e| PatchError::new(thread, "its registers", e))
+    }
+
+    /// Whether a thread that is stopped for signals was interrupted in this call. Unless the result is
+    /// `EINTR`, the kernel has already prepared the restart, and the result cannot be seen.
+    pub(in crate::clock) fn is_interrupted_in(&self, call: &Call, _may_restart: bool) -> bool {
+        let r = &self.0;
+        let has_failed = r.pc == call.end && is_interruption(r.regs[0]);
+        let will_restart = r.pc == call.start() && r.regs[0] == call.args[0];
+        (has_failed || will_restart) && r.regs[1..6] == call.args[1..]
     }
 
     pub(in crate::clock) fn stack(&self) -> u64 {

@@ -18,7 +18,6 @@ unsafe extern "C" {
     static danso_clock_true_gettime: u8;
     static danso_clock_true_gettimeofday: u8;
     static danso_clock_missing: u8;
-    static danso_clock_wait: u8;
     static danso_clock_gadget: u8;
     static danso_clock_breakpoint: u8;
 }
@@ -38,10 +37,16 @@ pub(in crate::clock) fn shim() -> Result<Shim, PatchError> {
         true_clock_gettime: offset(&raw const danso_clock_true_gettime),
         true_gettimeofday: offset(&raw const danso_clock_true_gettimeofday),
         missing: offset(&raw const danso_clock_missing),
-        wait: offset(&raw const danso_clock_wait),
         gadget: offset(&raw const danso_clock_gadget),
         breakpoint: offset(&raw const danso_clock_breakpoint),
     })
+}
+
+/// Whether the result of a call says that it was interrupted: `EINTR`, or one of the kernel's own
+/// codes from `ERESTARTSYS` to `ERESTART_RESTARTBLOCK`.
+pub(in crate::clock) fn is_interruption(result: u64) -> bool {
+    let errno = result.cast_signed().wrapping_neg();
+    errno == i64::from(libc::EINTR) || (512..=516).contains(&errno)
 }
 
 /// A stopped thread's registers.

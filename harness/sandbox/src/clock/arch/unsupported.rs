@@ -2,14 +2,13 @@
 
 use nix::unistd::Pid;
 
-use super::Shim;
+use super::{Call, Shim};
 use crate::clock::error::PatchError;
 
 pub(in crate::clock) const SUPPORTED: bool = false;
 pub(in crate::clock) const GADGET: &[u8] = &[];
 pub(in crate::clock) const INSTRUCTION_ALIGNMENT: usize = 1;
 pub(in crate::clock) const FUNCTION_ALIGNMENT: u64 = 1;
-pub(in crate::clock) const SHIM_RESTORES_REGISTERS: bool = false;
 pub(in crate::clock) const IMMOVABLE: &[&str] = &[];
 
 fn unsupported<T>() -> Result<T, PatchError> {
@@ -27,6 +26,10 @@ pub(in crate::clock) fn jump(_: u64, _: u64, _: u64) -> Option<Vec<u8>> {
 
 pub(in crate::clock) fn jump_target(_: u64, _: &[u8]) -> Option<u64> {
     None
+}
+
+pub(in crate::clock) fn is_interruption(_: u64) -> bool {
+    false
 }
 
 /// A stopped thread's registers.
@@ -50,12 +53,20 @@ impl Registers {
         *self
     }
 
-    pub(in crate::clock) fn returning(&self, _: u64, _: u64, _: [u64; 6], _: u64) -> Registers {
+    pub(in crate::clock) fn returning(&self, _: &Call, _: u64) -> Registers {
         *self
     }
 
-    pub(in crate::clock) fn flags(&self) -> u64 {
-        0
+    pub(in crate::clock) fn restoring(&self, _: &Call) -> Registers {
+        *self
+    }
+
+    pub(in crate::clock) fn replace_call(&self, _: Pid, _: &Call) -> Result<(), PatchError> {
+        unsupported()
+    }
+
+    pub(in crate::clock) fn is_interrupted_in(&self, _: &Call, _: bool) -> bool {
+        false
     }
 
     pub(in crate::clock) fn stack(&self) -> u64 {

@@ -1,14 +1,15 @@
 //! x86-64: the shim, jumps and registers.
 
-use super::Registers;
-use crate::clock::wait_abi;
+use nix::unistd::Pid;
+
+use super::{Call, Registers, is_interruption};
+use crate::clock::error::PatchError;
 
 /// The system call instruction, and the bytes to which instructions and functions are aligned.
 pub(in crate::clock) const GADGET: &[u8] = &[0x0f, 0x05];
 pub(in crate::clock) const INSTRUCTION_ALIGNMENT: usize = 1;
 pub(in crate::clock) const FUNCTION_ALIGNMENT: u64 = 16;
-/// A system call overwrites `rcx` and `r11`, so the shim can use them to return from a wait.
-pub(in crate::clock) const SHIM_RESTORES_REGISTERS: bool = true;
+const ERESTARTSYS: i64 = 512;
 /// The functions that must not run in a vDSO that was moved.
 pub(in crate::clock) const IMMOVABLE: &[&str] = &[];
 
@@ -28,7 +29,7 @@ std::arch::global_asm!(
     .globl danso_clock_start, danso_clock_end
     .globl danso_clock_gettime, danso_clock_gettimeofday, danso_clock_time
     .globl danso_clock_true_gettime, danso_clock_true_gettimeofday
-    .globl danso_clock_missing, danso_clock_wait, danso_clock_gadget, danso_clock_breakpoint
+    .globl danso_clock_missing, danso_clock_gadget, danso_clock_breakpoint
 danso_clock_start:
     .quad 0, 0, 0, 0, 0, 0, 0, 0
 
@@ -170,42 +171,6 @@ danso_clock_adjust:
 3:  mov  rax, rsi
     ret
 
-danso_clock_wait:                           /* rsp frame; returns as a system call does */
-1:  mov  rdi, [rsp]
-    mov  rsi, [rsp + 8]
-    mov  rdx, [rsp + 16]
-    mov  r10, [rsp + 24]
-    mov  r8, [rsp + 32]
-    mov  r9, [rsp + 40]
-    mov  rax, [rsp + {number}]
-    syscall
-    mov  [rsp + {result}], rax
-    xor  rax, [rsp + {expiry}]
-    test [rsp + {mask}], rax
-    jnz  3f
-2:  mov  eax, {futex}
-    mov  rdi, rsp
-    mov  esi, {ask}
-    syscall
-    neg  rax
-    cmp  rax, {interrupted}
-    je   2b
-    cmp  rax, {again}
-    je   1b
-3:  mov  rdi, [rsp + {args}]
-    mov  rsi, [rsp + {args} + 8]
-    mov  rdx, [rsp + {args} + 16]
-    mov  r10, [rsp + {args} + 24]
-    mov  r8, [rsp + {args} + 32]
-    mov  r9, [rsp + {args} + 40]
-    mov  rax, [rsp + {result}]
-    mov  rcx, [rsp + {back}]
-    mov  r11, [rsp + {flags}]
-    push r11
-    popfq
-    mov  rsp, [rsp + {stack}]
-    jmp  rcx
-
 danso_clock_missing:
     mov  rax, {missing}
     ret
@@ -223,18 +188,6 @@ danso_clock_breakpoint:
 danso_clock_end:
     .popsection
 "#,
-    number = const 8 * wait_abi::NUMBER,
-    result = const 8 * wait_abi::RESULT,
-    expiry = const 8 * wait_abi::EXPIRY,
-    mask = const 8 * wait_abi::MASK,
-    args = const 8 * wait_abi::ARGS,
-    back = const 8 * wait_abi::RETURN,
-    stack = const 8 * wait_abi::STACK,
-    flags = const 8 * wait_abi::FLAGS,
-    futex = const libc::SYS_futex,
-    ask = const wait_abi::ASK_OPERATION,
-    interrupted = const libc::EINTR,
-    again = const libc::EAGAIN,
     missing = const -libc::ENOSYS,
 );
 
@@ -282,23 +235,38 @@ impl Registers {
         Registers(r)
     }
 
-    /// A copy of the registers, as after a system call with these arguments.
-    pub(in crate::clock) fn returning(
-        &self,
-        to: u64,
-        stack: u64,
-        args: [u64; 6],
-        result: u64,
-    ) -> Registers {
-        Registers(libc::user_regs_struct {
-            rsp: stack,
-            rax: result,
-            ..self.system_call(to, 0, args).0
-        })
+    /// A copy of the registers, as after a call with this result.
+    pub(in crate::clock) fn returning(&self, call: &Call, result: u64) -> Registers {
+        let mut copy = self.system_call(call.end, call.number, call.args);
+        copy.0.rax = result;
+        copy
     }
 
-    pub(in crate::clock) fn flags(&self) -> u64 {
-        self.0.eflags
+    /// A copy of the registers at the end of a replaced call, as if the original had had its result.
+    pub(in crate::clock) fn restoring(&self, call: &Call) -> Registers {
+        let mut copy = self.returning(call, self.result());
+        copy.0.orig_rax = call.number.cast_unsigned();
+        copy
+    }
+
+    /// Replaces the call at whose entry a thread is stopped.
+    pub(in crate::clock) fn replace_call(
+        &self,
+        thread: Pid,
+        call: &Call,
+    ) -> Result<(), PatchError> {
+        self.restoring(call).set(thread)
+    }
+
+    /// Whether a thread that is stopped for signals was interrupted in this call. `ERESTARTSYS` counts
+    /// only with `may_restart`, since a call that seccomp has stopped has that result too.
+    pub(in crate::clock) fn is_interrupted_in(&self, call: &Call, may_restart: bool) -> bool {
+        let r = &self.0;
+        [call.number, libc::SYS_restart_syscall].contains(&r.orig_rax.cast_signed())
+            && r.rip == call.end
+            && [r.rdi, r.rsi, r.rdx, r.r10, r.r8, r.r9] == call.args
+            && is_interruption(r.rax)
+            && (may_restart || r.rax.cast_signed() != -ERESTARTSYS)
     }
 
     pub(in crate::clock) fn stack(&self) -> u64 {

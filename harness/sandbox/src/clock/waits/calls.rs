@@ -6,15 +6,9 @@ use libc::{EAGAIN, ETIMEDOUT, c_int, c_long, clockid_t};
 
 use self::Format::{Millis, Timer, Timespec};
 use self::Start::{Argument, Clock, Now, OfTimer};
-use crate::clock::wait_abi::ASK_OPERATION;
 use crate::clock::wait_kinds::Waits::{self, All, Wall};
-use crate::seccomp::Condition::{self, Has, Lacks, NotNull, OneOf, Unmarked};
+use crate::seccomp::Condition::{self, Has, Lacks, NotNull, OneOf};
 use crate::seccomp::{Notification, Rule, thread};
-
-/// The call with which the shim asks whether to wait on.
-pub(super) const ASK: Rule =
-    Rule { number: libc::SYS_futex, conditions: &[OneOf(1, 0, &[ASK_OPERATION])] };
-pub(super) const RING: Rule = Rule { number: libc::SYS_io_uring_setup, conditions: &[] };
 
 const SECOND: i64 = 1_000_000_000;
 const MILLISECOND: i64 = 1_000_000;
@@ -23,11 +17,10 @@ const FUTEX_WAIT: c_long = 455;
 const ABSOLUTE: c_int = libc::TIMER_ABSTIME;
 const REALTIME: c_int = libc::FUTEX_CLOCK_REALTIME;
 const FUTEX_FLAGS: c_int = libc::FUTEX_PRIVATE_FLAG | REALTIME;
-const FUTEX_UNTIL: Condition = OneOf(
-    1,
-    FUTEX_FLAGS,
-    &[libc::FUTEX_WAIT_BITSET, libc::FUTEX_WAIT_REQUEUE_PI, libc::FUTEX_LOCK_PI2],
-);
+const FUTEX_UNTIL: Condition = OneOf(1, FUTEX_FLAGS, &[libc::FUTEX_WAIT_BITSET]);
+/// Those for locks that inherit priority.
+const FUTEX_PI_UNTIL: Condition =
+    OneOf(1, FUTEX_FLAGS, &[libc::FUTEX_WAIT_REQUEUE_PI, libc::FUTEX_LOCK_PI2]);
 const WALL_CLOCKS: &[clockid_t] =
     &[libc::CLOCK_REALTIME, libc::CLOCK_REALTIME_ALARM, libc::CLOCK_TAI];
 const MONOTONIC_CLOCKS: &[clockid_t] =
@@ -67,6 +60,17 @@ pub(super) enum Rest {
     InNext,
 }
 
+/// When a signal makes a call fail with `EINTR`, as signal(7) says.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Interruption {
+    /// If it has a handler.
+    Handler,
+    /// Also if it stops the process.
+    HandlerOrStop,
+    /// As without a timeout, where `SA_RESTART` may restart the call. Its deadline is absolute.
+    AsUntimed,
+}
+
 /// See the [module](self).
 #[derive(Clone, Copy, Debug)]
 pub(super) struct TimedCall {
@@ -79,6 +83,7 @@ pub(super) struct TimedCall {
     /// The error number with which it times out, or 0.
     pub(super) expiry: c_int,
     pub(super) rest: Rest,
+    pub(super) interruption: Interruption,
     /// Whether it clears the three sets of descriptors of `select`.
     pub(super) has_sets: bool,
 }
@@ -100,6 +105,7 @@ const fn call(
         format: Timespec,
         expiry,
         rest: Rest::Nowhere,
+        interruption: Interruption::Handler,
         has_sets: false,
     }
 }
@@ -108,13 +114,21 @@ const fn futex(needs: Waits, start: Start, conditions: &'static [Condition]) -> 
     call(needs, libc::SYS_futex, start, 3, ETIMEDOUT, conditions)
 }
 
+const fn restartable(timed: TimedCall) -> TimedCall {
+    TimedCall { interruption: Interruption::AsUntimed, ..timed }
+}
+
+const fn stoppable(timed: TimedCall) -> TimedCall {
+    TimedCall { interruption: Interruption::HandlerOrStop, ..timed }
+}
+
 const fn sleep(needs: Waits, start: Start, conditions: &'static [Condition]) -> TimedCall {
     let rest = if matches!(start, Now) { Rest::InNext } else { Rest::Nowhere };
     TimedCall { rest, ..call(needs, libc::SYS_clock_nanosleep, start, 2, 0, conditions) }
 }
 
 const fn timer(needs: Waits, number: c_long, conditions: &'static [Condition]) -> TimedCall {
-    TimedCall { format: Timer, ..call(needs, number, OfTimer, 2, 0, conditions) }
+    restartable(TimedCall { format: Timer, ..call(needs, number, OfTimer, 2, 0, conditions) })
 }
 
 const fn relative(number: c_long, position: usize, conditions: &'static [Condition]) -> TimedCall {
@@ -124,48 +138,42 @@ const fn relative(number: c_long, position: usize, conditions: &'static [Conditi
 const fn epoll(number: c_long) -> TimedCall {
     TimedCall {
         format: Millis,
-        ..relative(number, 3, &[Has(3, !0), Lacks(3, c_int::MIN), Unmarked(0)])
+        ..stoppable(relative(number, 3, &[Has(3, !0), Lacks(3, c_int::MIN)]))
     }
 }
 
 const fn select(number: c_long, format: Format) -> TimedCall {
-    TimedCall {
-        format,
-        rest: Rest::InPlace,
-        has_sets: true,
-        ..relative(number, 4, &[NotNull(4), Unmarked(0)])
-    }
+    TimedCall { format, rest: Rest::InPlace, has_sets: true, ..relative(number, 4, &[NotNull(4)]) }
 }
 
 const WALL: Start = Clock(libc::CLOCK_REALTIME);
+const MONOTONIC: Start = Clock(libc::CLOCK_MONOTONIC);
 
 const CALLS: &[TimedCall] = &[
-    futex(Wall, WALL, &[Has(1, REALTIME), FUTEX_UNTIL, NotNull(3), Unmarked(1)]),
-    futex(Wall, WALL, &[OneOf(1, FUTEX_FLAGS, &[libc::FUTEX_LOCK_PI]), NotNull(3), Unmarked(1)]),
-    futex(
-        All,
-        Clock(libc::CLOCK_MONOTONIC),
-        &[FUTEX_UNTIL, Lacks(1, REALTIME), NotNull(3), Unmarked(1)],
-    ),
-    futex(All, Now, &[OneOf(1, FUTEX_FLAGS, &[libc::FUTEX_WAIT]), NotNull(3), Unmarked(1)]),
-    call(Wall, libc::SYS_futex_waitv, Argument(4), 3, ETIMEDOUT, &[NotNull(3), Unmarked(4)]),
-    call(Wall, FUTEX_WAIT, Argument(5), 4, ETIMEDOUT, &[NotNull(4), Unmarked(5)]),
-    call(Wall, libc::SYS_mq_timedsend, WALL, 4, ETIMEDOUT, &[NotNull(4), Unmarked(0)]),
-    call(Wall, libc::SYS_mq_timedreceive, WALL, 4, ETIMEDOUT, &[NotNull(4), Unmarked(0)]),
-    sleep(Wall, Argument(0), &[Has(1, ABSOLUTE), OneOf(0, 0, WALL_CLOCKS), Unmarked(0)]),
-    sleep(All, Argument(0), &[Has(1, ABSOLUTE), OneOf(0, 0, MONOTONIC_CLOCKS), Unmarked(0)]),
-    sleep(All, Now, &[Lacks(1, ABSOLUTE), OneOf(0, 0, WALL_CLOCKS), Unmarked(0)]),
-    sleep(All, Now, &[Lacks(1, ABSOLUTE), OneOf(0, 0, MONOTONIC_CLOCKS), Unmarked(0)]),
-    timer(Wall, libc::SYS_timerfd_settime, &[Has(1, ABSOLUTE), Unmarked(0)]),
-    timer(Wall, libc::SYS_timer_settime, &[Has(1, ABSOLUTE), Unmarked(0)]),
-    timer(All, libc::SYS_timerfd_settime, &[Unmarked(0)]),
-    timer(All, libc::SYS_timer_settime, &[Unmarked(0)]),
-    TimedCall { rest: Rest::InNext, ..relative(libc::SYS_nanosleep, 0, &[Unmarked(5)]) },
-    TimedCall { rest: Rest::InPlace, ..relative(libc::SYS_ppoll, 2, &[NotNull(2), Unmarked(1)]) },
+    futex(Wall, WALL, &[Has(1, REALTIME), FUTEX_UNTIL, NotNull(3)]),
+    futex(All, MONOTONIC, &[FUTEX_UNTIL, Lacks(1, REALTIME), NotNull(3)]),
+    futex(All, Now, &[OneOf(1, FUTEX_FLAGS, &[libc::FUTEX_WAIT]), NotNull(3)]),
+    restartable(futex(Wall, WALL, &[Has(1, REALTIME), FUTEX_PI_UNTIL, NotNull(3)])),
+    restartable(futex(All, MONOTONIC, &[FUTEX_PI_UNTIL, Lacks(1, REALTIME), NotNull(3)])),
+    restartable(futex(Wall, WALL, &[OneOf(1, FUTEX_FLAGS, &[libc::FUTEX_LOCK_PI]), NotNull(3)])),
+    restartable(call(Wall, libc::SYS_futex_waitv, Argument(4), 3, ETIMEDOUT, &[NotNull(3)])),
+    restartable(call(Wall, FUTEX_WAIT, Argument(5), 4, ETIMEDOUT, &[NotNull(4)])),
+    restartable(call(Wall, libc::SYS_mq_timedsend, WALL, 4, ETIMEDOUT, &[NotNull(4)])),
+    restartable(call(Wall, libc::SYS_mq_timedreceive, WALL, 4, ETIMEDOUT, &[NotNull(4)])),
+    sleep(Wall, Argument(0), &[Has(1, ABSOLUTE), OneOf(0, 0, WALL_CLOCKS)]),
+    sleep(All, Argument(0), &[Has(1, ABSOLUTE), OneOf(0, 0, MONOTONIC_CLOCKS)]),
+    sleep(All, Now, &[Lacks(1, ABSOLUTE), OneOf(0, 0, WALL_CLOCKS)]),
+    sleep(All, Now, &[Lacks(1, ABSOLUTE), OneOf(0, 0, MONOTONIC_CLOCKS)]),
+    timer(Wall, libc::SYS_timerfd_settime, &[Has(1, ABSOLUTE)]),
+    timer(Wall, libc::SYS_timer_settime, &[Has(1, ABSOLUTE)]),
+    timer(All, libc::SYS_timerfd_settime, &[]),
+    timer(All, libc::SYS_timer_settime, &[]),
+    TimedCall { rest: Rest::InNext, ..relative(libc::SYS_nanosleep, 0, &[]) },
+    TimedCall { rest: Rest::InPlace, ..relative(libc::SYS_ppoll, 2, &[NotNull(2)]) },
     select(libc::SYS_pselect6, Timespec),
     epoll(libc::SYS_epoll_pwait),
-    relative(libc::SYS_epoll_pwait2, 3, &[NotNull(3), Unmarked(0)]),
-    call(All, libc::SYS_rt_sigtimedwait, Now, 2, EAGAIN, &[NotNull(2), Unmarked(5)]),
+    stoppable(relative(libc::SYS_epoll_pwait2, 3, &[NotNull(3)])),
+    stoppable(call(All, libc::SYS_rt_sigtimedwait, Now, 2, EAGAIN, &[NotNull(2)])),
     #[cfg(target_arch = "x86_64")]
     epoll(libc::SYS_epoll_wait),
     #[cfg(target_arch = "x86_64")]
@@ -173,7 +181,7 @@ const CALLS: &[TimedCall] = &[
     #[cfg(target_arch = "x86_64")]
     TimedCall {
         format: Millis,
-        ..relative(libc::SYS_poll, 2, &[Has(2, !0), Lacks(2, c_int::MIN), Unmarked(1)])
+        ..relative(libc::SYS_poll, 2, &[Has(2, !0), Lacks(2, c_int::MIN)])
     },
 ];
 
@@ -221,7 +229,7 @@ impl TimedCall {
         }))
     }
 
-    pub(super) fn is_absolute(&self, args: [u64; 6]) -> bool {
+    fn is_absolute(&self, args: [u64; 6]) -> bool {
         match self.start {
             Now => false,
             OfTimer => args[1] as c_int & ABSOLUTE != 0,
@@ -232,7 +240,7 @@ impl TimedCall {
 
 impl Format {
     /// The nanoseconds of its smallest unit.
-    pub(super) fn unit(self) -> i64 {
+    fn unit(self) -> i64 {
         match self {
             Timespec | Timer => 1,
             Format::Timeval => 1_000,

@@ -6,24 +6,28 @@ use crate::clock::page::Page;
 use crate::clock::skew::{RATE_ONE, WALL, base, now};
 
 /// A wait of this many nanoseconds, a year, outlasts every run. It also keeps the arithmetic in range.
-const ENDLESS_NS: i64 = 365 * 86_400 * 1_000_000_000;
+pub(super) const ENDLESS_NS: i64 = 365 * 86_400 * 1_000_000_000;
 
 /// See the [module](self).
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Deadline {
     pub(super) clock: usize,
     pub(super) reading: i64,
+    /// The reading of the true clock at which the kernel ends the wait.
+    pub(super) native: i64,
 }
 
 impl Deadline {
     /// As in the kernel, a relative timeout counts on the monotonic clock.
     pub(super) fn new(timeout: Timeout, page: &Page) -> Deadline {
         if timeout.is_absolute {
-            return Deadline { clock: timeout.clock as usize, reading: timeout.nanos };
+            let reading = timeout.nanos;
+            return Deadline { clock: timeout.clock as usize, reading, native: reading };
         }
         let clock = libc::CLOCK_MONOTONIC as usize;
-        let begins = page.line(clock).at(now(libc::CLOCK_MONOTONIC));
-        Deadline { clock, reading: begins.saturating_add(timeout.nanos) }
+        let now = now(libc::CLOCK_MONOTONIC);
+        let reading = page.line(clock).at(now).saturating_add(timeout.nanos);
+        Deadline { clock, reading, native: now.saturating_add(timeout.nanos) }
     }
 
     pub(super) fn is_wall(self) -> bool {
@@ -33,6 +37,12 @@ impl Deadline {
     /// The parameters of its clock, and the true reading.
     pub(super) fn read(self, page: &Page) -> (Line, i64) {
         (page.line(self.clock), now(base(self.clock)))
+    }
+
+    /// The nanoseconds by which its clock has yet to advance.
+    pub(super) fn rest(self, page: &Page) -> i64 {
+        let (line, now) = self.read(page);
+        self.reading.saturating_sub(line.at(now)).max(0)
     }
 
     /// The true nanoseconds from `now` until a clock with these parameters first reaches it.
@@ -88,7 +98,7 @@ mod tests {
                 anchor, offset, rate, before, slew, slew_for,
                 strobe_from: anchor, strobe_every, strobe_by, ..Line::default()
             };
-            let distance = Deadline { clock: 0, reading }.distance(&line, 1_000);
+            let distance = Deadline { clock: 0, reading, native: 0 }.distance(&line, 1_000);
             let searched = (0..3_000).find(|later| line.at(1_000 + later) >= reading);
             prop_assert_eq!(distance, searched.unwrap_or(ENDLESS_NS));
         }

@@ -6,18 +6,19 @@ use std::os::fd::AsFd;
 use std::time::{Duration, Instant};
 
 use nix::errno::Errno;
-use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
+use nix::poll::{PollFd, PollFlags, ppoll};
 use nix::sys::signal::Signal;
+use nix::sys::time::TimeSpec;
 use nix::sys::wait::{Id, WaitPidFlag, WaitStatus, waitid, waitpid};
 use nix::unistd::{ForkResult, Pid, Uid, fork, getpid, setuid};
 
 use super::intercept::{Interceptor, InterceptorFiles};
 use super::launch::launch;
 use super::{Signals, is_readable};
-use crate::clock::exec::POLL_MILLIS;
 use crate::process::event::{EventSender, LaunchError, SupervisorEvent};
 use crate::process::launch_spec::LaunchSpec;
 use crate::procfs;
+use crate::ptrace::next_status;
 
 /// Where the init process runs, which decides which process kills which.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -91,7 +92,10 @@ impl Init<'_> {
 
     /// Waits for an event and handles it.
     fn poll_once(&mut self, signals: &mut Signals, due: Instant) -> Result<NextStep, LaunchError> {
-        let has_timers = self.interceptor.as_mut().is_some_and(Interceptor::adjust_timers);
+        let timeout = match self.main {
+            Some(_) => self.interceptor.as_mut().and_then(Interceptor::attend),
+            None => Some(due.saturating_duration_since(Instant::now())),
+        };
         let interceptor = self.interceptor.as_ref();
         let commands = interceptor.and_then(Interceptor::commands);
         // This runs for every stopped call. A source that is missing is watched for no event.
@@ -105,15 +109,7 @@ impl Init<'_> {
             watch(commands),
             watch(interceptor.map(Interceptor::calls)),
         ];
-        let timeout = match self.main {
-            Some(_) if has_timers => POLL_MILLIS.into(),
-            Some(_) => PollTimeout::NONE,
-            None => {
-                let left = due.saturating_duration_since(Instant::now());
-                PollTimeout::try_from(left + Duration::from_micros(999)).unwrap_or(PollTimeout::MAX)
-            }
-        };
-        match poll(&mut watched, timeout) {
+        match ppoll(&mut watched, timeout.map(TimeSpec::from), None) {
             Ok(_) => {}
             Err(Errno::EINTR) => return Ok(NextStep::Continue),
             Err(errno) => return Err(LaunchError::at_step("wait")(errno)),
@@ -165,18 +161,23 @@ impl Init<'_> {
     /// then on.
     fn reap(&mut self) -> Result<NextStep, LaunchError> {
         loop {
-            let status = match waitpid(None::<Pid>, Some(WaitPidFlag::WNOHANG)) {
-                Ok(WaitStatus::StillAlive) => return Ok(NextStep::Continue),
-                Ok(status) => status,
+            let (pid, raw) = match next_status() {
+                Ok(None) => return Ok(NextStep::Continue),
+                Ok(Some(status)) => status,
                 Err(Errno::EINTR) => continue,
                 Err(Errno::ECHILD) if self.main.is_none() => return Ok(NextStep::Continue),
                 Err(Errno::ECHILD) => return Ok(NextStep::End),
                 Err(errno) => return Err(LaunchError::at_step("reap child processes")(errno)),
             };
-            let Some(raw) = raw(status) else { continue };
+            if let Some(interceptor) = &mut self.interceptor {
+                interceptor.notice(pid, raw);
+            }
+            if libc::WIFSTOPPED(raw) {
+                continue;
+            }
             let peek = WaitPidFlag::WEXITED | WaitPidFlag::WNOHANG | WaitPidFlag::WNOWAIT;
             let last = waitid(Id::All, peek) == Err(Errno::ECHILD);
-            let main = status.pid() == self.main;
+            let main = Some(pid) == self.main;
             if main && raw == 0 && !last {
                 self.left = true;
                 self.sender.send(&SupervisorEvent::Daemonised);
@@ -194,15 +195,6 @@ fn is_closed(error: &io::Error) -> bool {
     matches!(error.kind(), BrokenPipe | ConnectionReset | UnexpectedEof)
 }
 
-/// The wait status as encoded by the kernel; `None` if the process did not end.
-fn raw(status: WaitStatus) -> Option<i32> {
-    match status {
-        WaitStatus::Exited(_, code) => Some(code << 8),
-        WaitStatus::Signaled(_, signal, core) => Some(signal as i32 | if core { 0x80 } else { 0 }),
-        _ => None,
-    }
-}
-
 /// Kills all descendants of this process until none is left. Orphans are reparented to this
 /// process, so none escapes by losing its parent; a process forked meanwhile is killed in the next
 /// round.
@@ -217,9 +209,9 @@ fn kill_all(user: Option<u32>, sender: &EventSender) {
             }
         }
         loop {
-            match waitpid(None::<Pid>, Some(WaitPidFlag::WNOHANG)) {
+            match next_status() {
                 Err(Errno::ECHILD) => return,
-                Ok(WaitStatus::StillAlive) => break,
+                Ok(None) => break,
                 Ok(_) | Err(Errno::EINTR) => {}
                 Err(errno) => {
                     let error = io::Error::from(errno);

@@ -3,21 +3,26 @@
 
 use std::collections::BTreeSet;
 use std::io;
-use std::net::SocketAddr;
 use std::os::fd::{AsFd, AsRawFd, BorrowedFd, OwnedFd};
 use std::os::unix::net::UnixStream;
+use std::time::Duration;
 
 use nix::poll::PollFlags;
+use nix::unistd::Pid;
 
 use crate::clock::PatchError;
 use crate::clock::exec::{ExecFollower, ExecResult, is_exec};
+use crate::network::Destination;
 use crate::points::{PointSpec, Tracker};
 use crate::process::LaunchSpec;
 use crate::process::event::{EventSender, SupervisorEvent};
-use crate::seccomp::{Listener, Notification, Rule, handover, thread};
+use crate::seccomp::{Condition, Listener, Notification, Rule, handover, thread};
 
-/// The rule for [`LaunchSpec::reports_connections`].
-pub(super) const CONNECT: Rule = Rule { number: libc::SYS_connect, conditions: &[] };
+/// The rules for [`LaunchSpec::reports_connections`].
+pub(super) const DESTINATIONS: [Rule; 2] = [
+    Rule { number: libc::SYS_connect, conditions: &[] },
+    Rule { number: libc::SYS_sendto, conditions: &[Condition::NotNull(4)] },
+];
 /// The number of reported destinations that are remembered.
 const MAX_DESTINATIONS: usize = 4096;
 
@@ -51,7 +56,8 @@ pub(super) struct Interceptor {
     clock: Option<ExecFollower>,
     points: Option<Tracker>,
     point_rules: Vec<Rule>,
-    destinations: BTreeSet<Option<SocketAddr>>,
+    reports_connections: bool,
+    destinations: BTreeSet<Destination>,
 }
 
 impl Interceptor {
@@ -68,12 +74,26 @@ impl Interceptor {
             .map(|(spec, files)| Tracker::new(spec, duplicate(files)?, &listener))
             .transpose()?;
         let point_rules = spec.points.as_ref().map(PointSpec::rules).unwrap_or_default();
-        Ok(Interceptor { listener, clock, points, point_rules, destinations: BTreeSet::new() })
+        Ok(Interceptor {
+            listener,
+            clock,
+            points,
+            point_rules,
+            reports_connections: spec.reports_connections,
+            destinations: BTreeSet::new(),
+        })
     }
 
-    /// As [`ExecFollower::adjust_timers`].
-    pub(super) fn adjust_timers(&mut self) -> bool {
-        self.clock.as_mut().is_some_and(ExecFollower::adjust_timers)
+    /// As [`ExecFollower::attend`].
+    pub(super) fn attend(&mut self) -> Option<Duration> {
+        self.clock.as_mut()?.attend()
+    }
+
+    /// As [`ExecFollower::notice`].
+    pub(super) fn notice(&mut self, thread: Pid, status: i32) {
+        if let Some(clock) = &mut self.clock {
+            clock.notice(thread, status);
+        }
     }
 
     /// Readable when a call is stopped.
@@ -108,10 +128,10 @@ impl Interceptor {
         {
             return Ok(true);
         }
-        if CONNECT.matches(&call) {
+        if self.reports_connections && DESTINATIONS.iter().any(|rule| rule.matches(&call)) {
             self.report_connection(&call, sender);
         }
-        match (&self.clock, &mut self.points) {
+        match (&mut self.clock, &mut self.points) {
             (Some(clock), _) if is_exec(&call) => {
                 if let ExecResult { pid, result: Err(error) } = clock.follow(&call)?
                     && !matches!(error, PatchError::Gone(_))
@@ -129,11 +149,14 @@ impl Interceptor {
     }
 
     fn report_connection(&mut self, call: &Notification, sender: &EventSender) {
+        let is_datagram = call.number() == libc::SYS_sendto;
+        let at = if is_datagram { 4 } else { 1 };
         let destination =
-            match thread::read_socket_address(call.thread(), call.args[1], call.args[2]) {
-                Ok(Some(address)) => Some(address),
+            match thread::read_socket_address(call.thread(), call.args[at], call.args[at + 1]) {
+                Ok(Some(address)) if is_datagram => Destination::Datagram(address),
+                Ok(Some(address)) => Destination::Connection(address),
                 Err(error) if thread::is_refusal(&error) && self.listener.is_stopped(call.id) => {
-                    None
+                    Destination::Unread
                 }
                 // The kernel rejects invalid arguments itself.
                 Ok(None) | Err(_) => return,

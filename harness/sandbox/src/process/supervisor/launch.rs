@@ -8,7 +8,7 @@ use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
-use nix::sys::prctl::set_pdeathsig;
+use nix::sys::prctl::{set_dumpable, set_pdeathsig};
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use nix::sys::signal::{SigSet, Signal};
 use nix::sys::socket::{MsgFlags, send};
@@ -16,13 +16,14 @@ use nix::unistd::{
     ForkResult, Gid, Pid, Uid, fork, getpid, getppid, setgid, setgroups, setsid, setuid,
 };
 
-use super::intercept::{CONNECT, Interceptor, InterceptorFiles};
+use super::intercept::{DESTINATIONS, Interceptor, InterceptorFiles};
 use crate::caps;
 use crate::clock::exec::ExecFollower;
 use crate::clock::launch::Launch;
 use crate::clock::{self, PatchError};
 use crate::container::root;
 use crate::container::user::User;
+use crate::owner::{self, Owner};
 use crate::points::PointSpec;
 use crate::process::event::{EventSender, LaunchError, SupervisorEvent};
 use crate::process::exec;
@@ -49,7 +50,9 @@ enum Filtering {
 impl Filtering {
     fn new(spec: &LaunchSpec) -> io::Result<Filtering> {
         let mut rules = spec.points.as_ref().map(PointSpec::rules).unwrap_or_default();
-        rules.extend(spec.reports_connections.then_some(CONNECT));
+        if spec.reports_connections {
+            rules.extend(DESTINATIONS);
+        }
         if let Some(page) = &spec.clock {
             return Ok(Filtering::Clock(Box::new(
                 Launch::new(page.clone(), true)?.reporting(&rules, spec.points.is_none()),
@@ -59,7 +62,10 @@ impl Filtering {
             return Ok(Filtering::None);
         }
         let (theirs, ours) = UnixStream::pair()?;
-        Ok(Filtering::Points(Filter::new(&rules), theirs, ours))
+        let filter = Filter::new(&rules);
+        // Points must count each call once. A destination may be reported twice.
+        let filter = if spec.points.is_none() { filter.allowing_interruptions() } else { filter };
+        Ok(Filtering::Points(filter, theirs, ours))
     }
 
     fn in_child(&self) -> Result<(), LaunchError> {
@@ -82,7 +88,11 @@ impl Filtering {
         match self {
             Filtering::None => Ok((None, None)),
             Filtering::Clock(clock) => {
-                let follower = follow(clock.in_parent(child), sender)?;
+                let follower = match clock.in_parent(child) {
+                    // It reports the reason itself.
+                    Err(PatchError::Gone(_)) => None,
+                    clocked => follow(clocked, sender)?,
+                };
                 let listener = follower.as_ref().map(|f| f.as_fd().try_clone_to_owned());
                 let listener = listener.transpose().map_err(LaunchError::at_step("listen"))?;
                 Ok((listener.map(Listener::new), follower))
@@ -127,8 +137,15 @@ pub(super) fn launch(
         }
         ForkResult::Parent { child } => {
             drop(report);
+            if !matches!(filtering, Filtering::None) {
+                assume_owner(spec).map_err(LaunchError::at_step("assume the user of the node"))?;
+            }
             // Before the socket is read: a traced child waits for its parent in exec.
-            let filtered = filtering.in_parent(child, sender);
+            let filtered = match filtering.in_parent(child, sender) {
+                // The child can only report that its exec has failed, and not why.
+                Err(failure) if spec.clock.is_some() => return Err(failure),
+                filtered => filtered,
+            };
             let mut words = Vec::new();
             reason.read_to_end(&mut words).map_err(LaunchError::at_step("watch the node"))?;
             if !words.is_empty() {
@@ -145,6 +162,16 @@ pub(super) fn launch(
             let interceptor = interceptor.map_err(LaunchError::at_step(RECORD_POINTS))?;
             Ok(Launched { main: child, interceptor })
         }
+    }
+}
+
+/// Lets this process inspect a node of another user, where root alone may not.
+fn assume_owner(spec: &LaunchSpec) -> nix::Result<()> {
+    match spec.user {
+        Some(user) if owner::is_restricted_root() => {
+            Owner { user, group: spec.group.unwrap_or(user) }.assume_for_files()
+        }
+        _ => Ok(()),
     }
 }
 
@@ -233,7 +260,11 @@ fn prepare(
             setgid(Gid::from_raw(user))
                 .map_err(LaunchError::at_step(format!("become group {user}")))?;
         }
+        let is_inspected_as_user = owner::is_restricted_root();
         setuid(Uid::from_raw(user)).map_err(LaunchError::at_step(format!("become user {user}")))?;
+        if is_inspected_as_user {
+            set_dumpable(true).map_err(LaunchError::at_step("make the process dumpable"))?;
+        }
     }
     caps::lose_across_exec().map_err(LaunchError::at_step("lose capabilities"))?;
     // After the change of user, which would have reset it.

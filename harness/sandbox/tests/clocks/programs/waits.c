@@ -150,6 +150,17 @@ static void registers_stay(void) {
     CHECK(result == -ETIMEDOUT && operation == wanted && timeout == (long)&until && bits == -1 && other == 7);
 }
 
+static void a_program_can_start_another_while_a_thread_waits(void) {
+    int status;
+    pid_t child = fork();
+    if (child == 0) {
+        spawn(wait_for_cancellation, 0);
+        usleep(50000);
+        execlp("true", "true", (char *)0);
+    }
+    CHECK(waitpid(child, &status, 0) == child && status == 0);
+}
+
 int main(void) {
     sigaction(SIGALRM, &(struct sigaction){.sa_handler = ignore}, 0);
     sem_init(&never, 0, 0);
@@ -162,6 +173,7 @@ int main(void) {
     select_keeps_its_sets();
     a_waiting_thread_can_be_cancelled();
     waiting_processes_can_be_stopped_and_killed();
+    a_program_can_start_another_while_a_thread_waits();
     puts("ok");
     return 0;
 }

@@ -47,7 +47,8 @@ int main(int argc, char **argv) {
     char *private = mmap(0, 8192, PROT_READ | PROT_WRITE, MAP_PRIVATE, map, 0);
     assert(msync(shared + 4096, 1, MS_SYNC) == 0 && msync(shared, 1, MS_ASYNC) == 0);
     assert(msync(private, 8192, MS_SYNC) == 0);
-    syscall(SYS_io_uring_setup, 0, 0);
+    /* What this ring receives cannot be seen, since a thread of the kernel polls it. */
+    syscall(SYS_io_uring_setup, 0, (unsigned[30]){[2] = 1 << 1});
 
     /* Outside the data directory, until it is moved there. */
     assert(write(open("../n3.log", O_WRONLY | O_CREAT, 0644), "x", 1) == 1);

@@ -5,12 +5,14 @@ use std::io;
 use nix::errno::Errno;
 use nix::unistd::Pid;
 
+/// The signal of a stop at a system call, with `PTRACE_O_TRACESYSGOOD`.
+pub(crate) const SYSCALL_STOP: i32 = libc::SIGTRAP | 0x80;
 /// Requests that libc does not define on all platforms.
-pub(super) const LISTEN: libc::c_uint = 0x4208;
+pub(crate) const LISTEN: libc::c_uint = 0x4208;
 const GET_SYSCALL_INFO: libc::c_uint = 0x420e;
 
 /// Waits until a tracee or a child of this thread has stopped or ended, and returns its id.
-pub(super) fn wait_for_event() -> io::Result<u32> {
+pub(crate) fn wait_for_event() -> io::Result<u32> {
     let flags = libc::WEXITED | libc::WNOWAIT | libc::__WALL | libc::__WNOTHREAD;
     loop {
         // SAFETY: all zero is a valid `siginfo_t`, and the kernel fills in the status of a child.
@@ -28,7 +30,7 @@ pub(super) fn wait_for_event() -> io::Result<u32> {
 
 /// A tracee of this thread that has stopped or ended, and its wait status, which nix cannot represent for
 /// real-time signals. `__WCLONE` leaves out the sentinel.
-pub(super) fn take_event() -> Option<(Pid, i32)> {
+pub(crate) fn take_event() -> Option<(Pid, i32)> {
     let mut status = 0;
     let flags = libc::WNOHANG | libc::__WCLONE | libc::__WNOTHREAD;
     // SAFETY: the status is a live integer.
@@ -37,7 +39,7 @@ pub(super) fn take_event() -> Option<(Pid, i32)> {
 }
 
 /// The result of the call at which a thread has stopped; `None` at its entry.
-pub(super) fn call_result(thread: Pid) -> nix::Result<Option<i64>> {
+pub(crate) fn call_result(thread: Pid) -> nix::Result<Option<i64>> {
     /// The beginning of `struct ptrace_syscall_info`.
     #[derive(Default)]
     #[repr(C)]
@@ -58,12 +60,30 @@ pub(super) fn call_result(thread: Pid) -> nix::Result<Option<i64>> {
     Ok((info.op == EXIT).then_some(info.result))
 }
 
-pub(super) fn request(
+pub(crate) fn request(
     request: libc::c_uint,
     thread: Pid,
     address: usize,
     data: usize,
 ) -> nix::Result<()> {
-    // SAFETY: the requests of this module take numbers, or a live buffer with its size.
+    // SAFETY: the requests of this crate take numbers, or a live buffer with its size.
     Errno::result(unsafe { libc::ptrace(request as _, thread.as_raw(), address, data) }).map(drop)
+}
+
+/// The wait status of a child or a traced thread, if it has a new one. nix cannot represent real-time
+/// signals.
+pub(crate) fn status_of(pid: Pid) -> nix::Result<Option<i32>> {
+    Ok(take_status(pid.as_raw())?.map(|(_, status)| status))
+}
+
+/// Any child or traced thread that has a new wait status, and that status.
+pub(crate) fn next_status() -> nix::Result<Option<(Pid, i32)>> {
+    take_status(-1)
+}
+
+fn take_status(pid: libc::pid_t) -> nix::Result<Option<(Pid, i32)>> {
+    let mut status = 0;
+    // SAFETY: the kernel writes one number.
+    let found = unsafe { libc::waitpid(pid, &raw mut status, libc::WNOHANG | libc::__WALL) };
+    Ok((Errno::result(found)? > 0).then(|| (Pid::from_raw(found), status)))
 }
