@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """A small replicated key-value store, written without any knowledge of danso.
 
-kv.py ADDRESS PEER,PEER: the lowest address is the primary. The others forward requests to it;
+kv.py ADDRESS PEER,PEER [PRIMARY]: by default, the lowest address is the primary. The others forward requests to it;
 with READS=local in the environment they answer reads from their own copy. Some requests fail with
 500, some time out, and data is kept only in memory.
 """
@@ -14,7 +14,7 @@ import time
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 ME, PEERS = sys.argv[1], [peer for peer in sys.argv[2].split(",") if peer]
-PRIMARY = min([ME, *PEERS])
+PRIMARY = sys.argv[3] if len(sys.argv) > 3 else min([ME, *PEERS])
 LOCAL = ME == PRIMARY or os.environ.get("READS") == "local"
 store = {}
 
