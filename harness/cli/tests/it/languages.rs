@@ -14,7 +14,7 @@ use crate::harness::{
 };
 
 /// A folder with the project of `danso new app seats`, unless its tools are missing.
-fn new_app(language: &str) -> Option<TempDir> {
+pub(crate) fn new_app(language: &str) -> Option<TempDir> {
     let dir = tempfile::tempdir().unwrap();
     has_programs(&["go", "node", "npm", "javac", "mvn"]).then_some(())?;
     danso(dir.path(), &["new", "app", "seats", "--lang", language]).exits(0);
@@ -37,7 +37,7 @@ fn java_libraries() -> Option<String> {
 }
 
 /// Compiles a project and writes its class path, without the time that Maven takes.
-fn build_java(dir: &Path) {
+pub(crate) fn build_java(dir: &Path) {
     let libraries = java_libraries().unwrap();
     let script = format!(
         "javac -d target -cp '{libraries}/*' $(find src -name '*.java') &&

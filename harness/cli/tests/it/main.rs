@@ -51,6 +51,7 @@ mod observed;
 mod oracle;
 mod package;
 mod peers;
+mod platforms;
 mod privileges;
 mod python;
 mod races;

@@ -7,7 +7,7 @@ use crate::docs::{expected, run};
 use crate::harness::{Ran, project, turn};
 
 /// The heading of the last chapter, which needs the network `switch`.
-const CALLS: &str = "\n## 9. ";
+pub(crate) const CALLS: &str = "\n## 9. ";
 
 /// The language and the text of each code block of a page.
 pub(crate) fn blocks(page: &str) -> Vec<(&str, &str)> {
