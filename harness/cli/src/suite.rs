@@ -10,6 +10,7 @@ mod policy;
 mod queue;
 mod runner;
 mod selection;
+mod sources;
 mod store;
 
 use std::collections::BTreeMap;
@@ -21,18 +22,17 @@ use danso_record::shard::Shard;
 use danso_reports::suite::{Outcome, State, Suite, Test};
 use danso_runner::common::clock::now;
 use danso_runner::common::shell;
-use danso_runner::plan::folder::{FolderContents, SkippedPath};
+use danso_runner::plan::folder::SkippedPath;
 use danso_runner::plan::planner;
 
 use self::cases::TestCase;
-use self::file::SuiteFile;
 use self::selection::Selection;
 use self::store::SuiteStore;
 
 /// How to run a suite.
 pub(crate) struct SuiteOptions {
-    /// A suite file, or a folder of test files.
-    pub(crate) file: PathBuf,
+    /// A suite file, or folders of test files and names of targets.
+    pub(crate) sources: Vec<PathBuf>,
     pub(crate) jobs: usize,
     pub(crate) timeout: Option<Duration>,
     pub(crate) retries: u32,
@@ -76,7 +76,7 @@ pub(crate) trait SuiteObserver {
     fn tick(&mut self, suite: &Suite, running: &BTreeMap<usize, Instant>);
 }
 
-/// A suite as read from its file or folder.
+/// A suite as read from its file, or made of folders and targets.
 pub(crate) struct PlannedSuite {
     pub(crate) name: String,
     pub(crate) seed: u64,
@@ -87,20 +87,15 @@ pub(crate) struct PlannedSuite {
 }
 
 impl PlannedSuite {
-    /// Reads the suite file or searches the folder, and plans the tests that are to run.
+    /// Reads the suite file or searches the folders, and plans the tests that are to run.
     ///
     /// # Errors
     /// If the file is invalid, or a test that it names cannot be run.
     pub(crate) fn new(options: &SuiteOptions) -> anyhow::Result<PlannedSuite> {
-        let (read, mut skipped) = if options.file.is_dir() {
-            let found = FolderContents::search(&options.file, &options.out)?;
-            (SuiteFile::from_tests(&options.file, found.tests), found.skipped)
-        } else {
-            (SuiteFile::open(&options.file)?, Vec::new())
-        };
+        let (read, mut skipped) = sources::read(&options.sources, &options.out)?;
         let seed = planner::seed_or_random(options.seed.or(read.file.seed))?;
-        let stem = options.file.file_stem().unwrap_or_default().to_string_lossy().into_owned();
-        let name = read.file.name.clone().unwrap_or(stem);
+        let stem = options.sources[0].file_stem().unwrap_or_default();
+        let name = read.file.name.clone().unwrap_or(stem.to_string_lossy().into_owned());
         let mut selection = Selection::new(options, options.seed.or(read.file.seed));
         let mut cases = matrix::cases(&read, seed, &mut selection)?;
         skipped.append(&mut selection.skipped);
@@ -133,9 +128,13 @@ impl PlannedSuite {
 
 /// The record of a suite before its first run.
 fn record(options: &SuiteOptions, planned: &PlannedSuite) -> Suite {
+    let file = match &options.sources[..] {
+        [path] if path.exists() => Some(path.to_string_lossy().into_owned()),
+        _ => None,
+    };
     Suite {
         name: planned.name.clone(),
-        file: Some(options.file.to_string_lossy().into_owned()),
+        file,
         seed: planned.seed,
         reproduce: shell::danso_with_seed(&options.command_line, planned.seed),
         started: now().to_string(),

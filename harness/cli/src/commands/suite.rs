@@ -19,6 +19,7 @@ use crate::terminal::{self, github, json, say};
 pub(crate) const EXAMPLES: &str = "\
 Examples:
   danso suite tests                                 every test file in this folder and below it
+  danso suite raft-kv quorum-kv queue saga          each target under its default faults
   danso suite ci/suites/smoke.toml --list           what would be run
   danso suite ci/suites/smoke.toml --jobs 2 --junit junit.xml
   danso suite ci/suites/smoke.toml --filter raft-kv --retries 3
@@ -31,9 +32,10 @@ were run; 254 bad usage or bad input; 255 a run failed before it could be judged
 /// What decides a suite.
 #[derive(Args)]
 pub(crate) struct SuiteArgs {
-    /// A suite file, or a folder in which to find test files.
-    #[arg(value_name = "FILE.toml|FOLDER")]
-    file: PathBuf,
+    /// A suite file; or folders in which to find test files, and names of targets (see `danso list
+    /// targets`). A name that is also a path means the path.
+    #[arg(value_name = "FILE.toml|FOLDER|TARGET", required = true)]
+    sources: Vec<PathBuf>,
     /// Concurrent tests. They share the machine, so more of them make `unknown` more likely.
     #[arg(long, value_name = "N", default_value_t = 1)]
     jobs: usize,
@@ -116,7 +118,7 @@ pub(crate) fn suite(args: &SuiteArgs) -> anyhow::Result<Exit> {
         return Err(usage("--jobs 0 runs nothing: say at least 1"));
     }
     let options = SuiteOptions {
-        file: args.file.clone(),
+        sources: args.sources.clone(),
         jobs: args.jobs,
         timeout: time("--timeout", &args.timeout)?,
         retries: args.retries,

@@ -82,6 +82,16 @@ pub(super) struct TestSettings {
 }
 
 impl TestEntry {
+    /// The entry of a test file.
+    pub(super) fn from_file(name: String, file: String) -> TestEntry {
+        TestEntry { name: Some(name), file: Some(file), ..TestEntry::default() }
+    }
+
+    /// The entry that does what `danso run TARGET` does.
+    pub(super) fn from_target(target: String) -> TestEntry {
+        TestEntry { target: Some(target), ..TestEntry::default() }
+    }
+
     /// Its settings, with missing ones from the defaults.
     pub(super) fn settings(&self, defaults: &TestSettings) -> TestSettings {
         let usual = defaults.clone();
@@ -180,7 +190,7 @@ pub(super) struct SuiteFile {
     pub(super) file: SuiteToml,
     /// The folder at which its paths begin.
     pub(super) folder: PathBuf,
-    /// `None` if it stands for the tests of a folder.
+    /// `None` if it stands for the arguments of the command.
     places: Option<Places>,
 }
 
@@ -207,22 +217,10 @@ impl SuiteFile {
         Ok(read)
     }
 
-    /// The suite of these test files, which are named by their paths below `folder`.
-    pub(super) fn from_tests(folder: &Path, tests: Vec<String>) -> SuiteFile {
-        let prefix = folder.strip_prefix(".").unwrap_or(folder);
-        let entry = |file: String| {
-            let path = Path::new(&file);
-            let name = path.strip_prefix(prefix).unwrap_or(path).with_extension("");
-            let name = Some(name.to_string_lossy().into_owned());
-            TestEntry { name, file: Some(file), ..TestEntry::default() }
-        };
-        let absolute = folder.canonicalize().unwrap_or_default();
-        let file = SuiteToml {
-            name: absolute.file_name().map(|name| name.to_string_lossy().into_owned()),
-            seed: None,
-            defaults: TestSettings::default(),
-            test: tests.into_iter().map(entry).collect(),
-        };
+    /// A suite that has no file.
+    pub(super) fn from_entries(name: String, test: Vec<TestEntry>) -> SuiteFile {
+        let defaults = TestSettings::default();
+        let file = SuiteToml { name: Some(name), seed: None, defaults, test };
         SuiteFile { file, folder: PathBuf::new(), places: None }
     }
 

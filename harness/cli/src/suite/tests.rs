@@ -20,7 +20,7 @@ fn planned(
 
 fn options(file: &Path) -> SuiteOptions {
     SuiteOptions {
-        file: file.to_owned(),
+        sources: vec![file.to_owned()],
         jobs: 1,
         timeout: None,
         retries: 0,

@@ -1,4 +1,4 @@
-//! `danso suite FOLDER`.
+//! `danso suite` with folders and names of targets.
 
 use std::path::Path;
 
@@ -94,4 +94,48 @@ fn every_file_of_a_copied_system_is_a_test() {
     let planned = shell(dir.path(), "for test in *.toml; do $DANSO plan $test; done");
     danso_testing::require!(planned.code == Some(0), "what etcd's tests need: {}", planned.err);
     assert_eq!(listed(dir.path(), ".", "tests", "name").len(), files);
+}
+
+/// The commands of the tests that `danso suite` selects with these arguments.
+fn commands(dir: &Path, args: &str) -> Vec<String> {
+    let ran = shell(dir, &format!("$DANSO suite {args} --list --json"));
+    let json: Value = serde_json::from_str(&ran.exits(0).out).unwrap();
+    let mut commands = Vec::new();
+    for test in json["tests"].as_array().unwrap() {
+        let command = test["reproduce"].as_str().unwrap();
+        commands.push(command.replace(&format!(" --seed {}", test["seed"]), ""));
+    }
+    commands
+}
+
+#[test]
+fn targets_are_run_and_hunted_by_name() {
+    let dir = tempfile::tempdir().unwrap();
+    let dir = dir.path();
+    assert_eq!(commands(dir, "raft-kv"), ["danso run raft-kv"]);
+    let all = "raft-kv quorum-kv queue saga";
+    assert_eq!(commands(dir, all).len(), 4);
+    let shard = commands(dir, &format!("{all} --shard 2/2"));
+    assert_eq!(shard, ["danso run quorum-kv", "danso run saga"]);
+    assert_eq!(
+        commands(dir, "queue saga --hunt 2m"),
+        ["danso hunt queue --budget=60000ms", "danso hunt saga --budget=60000ms"]
+    );
+    danso(dir, &["suite", "queue", "raft-k"]).exits(254).says("did you mean `raft-kv`?");
+    danso(dir, &["suite", "missing.toml"]).exits(254).says("No such file");
+}
+
+#[test]
+fn a_path_takes_precedence_over_a_target() {
+    let dir = tempfile::tempdir().unwrap();
+    let dir = dir.path();
+    write(dir, "queue/a.toml", TEST);
+    write(dir, "mine/a.toml", TEST);
+    write(dir, "raft-kv", "[[test]]\ntarget = 'crdt'");
+    assert_eq!(commands(dir, "raft-kv"), ["danso run crdt"]);
+    assert_eq!(
+        commands(dir, "queue saga mine"),
+        ["danso run queue/a.toml", "danso run saga", "danso run mine/a.toml"]
+    );
+    danso(dir, &["suite", "saga", "raft-kv"]).exits(254).says("must be the only argument");
 }
