@@ -1,9 +1,7 @@
 # danso on GitHub Actions; `danso new ci github` writes this file to .github/workflows/danso.yml.
 #
-# Set the repository variables DANSO_GIT to the URL of danso's repository, and DANSO_REVISION to the
-# full hash of a commit. The first job builds danso, and later ones find it in the cache. To avoid
-# that build, set DANSO_PACKAGE instead: the URL of a wheel or .deb of danso, or its path in the
-# repository. For a URL, also set DANSO_SHA256 to its checksum.
+# Fill in `env` below to say where danso comes from. Write the values into this file, because pull
+# requests from forks do not get the variables of the repository.
 #
 # Failures appear as annotations and in the step's summary; junit.xml, the reports and the histories
 # are kept as an artifact. At night, and when started by hand, it hunts in shards: the artifact
@@ -21,10 +19,13 @@ permissions:
   contents: read
 
 env:
-  DANSO_GIT: ${{ vars.DANSO_GIT }}
-  DANSO_REVISION: ${{ vars.DANSO_REVISION }}
-  DANSO_PACKAGE: ${{ vars.DANSO_PACKAGE }}
-  DANSO_SHA256: ${{ vars.DANSO_SHA256 }}
+  # The URL of danso's repository, and the full hash of a commit. The first job builds danso, and
+  # later ones find it in the cache.
+  DANSO_GIT: ""
+  DANSO_REVISION: ""
+  # Or else a wheel or .deb of danso: its path in this repository, or its URL and its checksum.
+  DANSO_PACKAGE: ""
+  DANSO_SHA256: ""
   # A folder in which to find the test files, or a suite file.
   SUITE: "."
   # The suite of the nightly run, if it is another one, and how long each shard hunts.
@@ -44,9 +45,9 @@ jobs:
     env:
       SHARD: ${{ matrix.shard }}/${{ strategy.job-total }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       # Install or build your application here, for example with actions/setup-python.
-      - uses: actions/cache/restore@v4
+      - uses: actions/cache/restore@v5
         id: build
         if: env.DANSO_PACKAGE == ''
         with:
@@ -56,11 +57,12 @@ jobs:
         run: &install |
           folder=$RUNNER_TEMP/danso
           if [[ -z ${DANSO_PACKAGE:-} ]]; then
-            : "${DANSO_GIT:?set this variable and DANSO_REVISION, or else DANSO_PACKAGE}"
+            : "${DANSO_GIT:?fill in this variable and DANSO_REVISION, or else DANSO_PACKAGE}"
             # A branch or a tag would move, while the cache stays.
             [[ ${DANSO_REVISION:-} =~ ^[0-9a-f]{40}$ ]] || { echo "DANSO_REVISION must be the full hash of a commit" >&2; exit 1; }
             if [[ ! -x $folder/usr/bin/danso ]]; then
-              cargo install --locked --no-track --git "$DANSO_GIT" --rev "$DANSO_REVISION" --root "$folder/usr" danso
+              # In the checkout, its rust-toolchain.toml would choose the compiler.
+              (cd / && cargo install --locked --no-track --git "$DANSO_GIT" --rev "$DANSO_REVISION" --root "$folder/usr" danso)
             fi
           else
             package=$DANSO_PACKAGE
@@ -69,7 +71,7 @@ jobs:
               curl --fail --silent --show-error --location --retry 3 --create-dirs --output "$package" "$DANSO_PACKAGE"
             fi
             if [[ $DANSO_PACKAGE == *://* || -n ${DANSO_SHA256:-} ]]; then
-              echo "${DANSO_SHA256:?set this variable to the SHA-256 checksum of DANSO_PACKAGE}  $package" | sha256sum --check
+              echo "${DANSO_SHA256:?fill in the SHA-256 checksum of DANSO_PACKAGE}  $package" | sha256sum --check
             fi
             case $package in
               *.whl) python3 -m pip install --quiet --no-index --target "$folder/usr" "$package" ;;
@@ -79,7 +81,7 @@ jobs:
           fi
           echo "$folder/usr/bin" >> "$GITHUB_PATH"
       # Saved now, since a failing test would prevent it at the end of the job.
-      - uses: actions/cache/save@v4
+      - uses: actions/cache/save@v5
         if: env.DANSO_PACKAGE == '' && steps.build.outputs.cache-hit != 'true'
         with:
           path: ${{ runner.temp }}/danso
@@ -100,7 +102,7 @@ jobs:
         run: |
           sudo --preserve-env env "PATH=$PATH" "LD_LIBRARY_PATH=${LD_LIBRARY_PATH:-}" \
             danso suite "${SUITE:-.}" --junit junit.xml --retries 2
-      - uses: actions/cache/restore@v4
+      - uses: actions/cache/restore@v5
         if: env.HUNTS == 'true'
         with:
           path: danso-corpus
@@ -109,7 +111,7 @@ jobs:
       # A repeated shard would draw another seed, and could pass. Artifacts do not outlast a
       # repetition, so the cache keeps the results of a shard with a finding. Keys match by prefix:
       # without the last word, shard 1 would restore the results of shard 10.
-      - uses: actions/cache/restore@v4
+      - uses: actions/cache/restore@v5
         id: failed
         if: env.HUNTS == 'true'
         with:
@@ -135,7 +137,7 @@ jobs:
         run: |
           mkdir -p danso-suites danso-corpus
           sudo chown -R "$(id -u):$(id -g)" danso-suites danso-corpus
-      - uses: actions/cache/save@v4
+      - uses: actions/cache/save@v5
         if: always() && hashFiles('danso-failed') != '' && steps.failed.outputs.cache-hit != 'true'
         with:
           path: |
@@ -143,7 +145,7 @@ jobs:
             danso-corpus
             danso-suites
           key: danso-failed-${{ github.run_id }}-${{ matrix.shard }}-results
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: always()
         with:
           name: danso-${{ matrix.shard }}
@@ -162,33 +164,35 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 45
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/cache/restore@v4
+      - uses: actions/checkout@v7
+      - uses: actions/cache/restore@v5
         if: env.DANSO_PACKAGE == ''
         with:
           path: ${{ runner.temp }}/danso
           key: danso-build-ubuntu-24.04-${{ runner.arch }}-${{ env.DANSO_REVISION }}
       - name: Install danso
         run: *install
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           pattern: danso-*
           path: danso-shards
       - name: Merge the corpora
         run: |
-          for corpus in danso-shards/*/danso-corpus; do
+          # If there is only one artifact, the action gives it no folder of its own.
+          for corpus in danso-shards/danso-corpus danso-shards/*/danso-corpus; do
             if [ -d "$corpus" ]; then cp -R "$corpus" .; fi
           done
-      - uses: actions/cache/save@v4
+      - uses: actions/cache/save@v5
         with:
           path: danso-corpus
           key: danso-corpus-${{ github.run_id }}-${{ github.run_attempt }}
       - name: Merge the results
         run: danso report danso-shards
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: always()
         with:
           name: report-${{ github.run_attempt }}
           path: |
             danso-report/
+            danso-shards/danso-suites/
             danso-shards/*/danso-suites/

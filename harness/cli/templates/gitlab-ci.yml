@@ -1,15 +1,20 @@
 # danso on GitLab CI; `danso new ci gitlab` writes this file to .gitlab-ci.yml. You can also
 # include it in a pipeline.
 #
-# Set the CI/CD variables DANSO_GIT to the URL of danso's repository, and DANSO_REVISION to the full
-# hash of a commit. The first job builds danso, and later ones find it in the cache. To avoid that
-# build, set DANSO_PACKAGE instead: the URL of a wheel or .deb of danso, or its path in the
-# repository. For a URL, also set DANSO_SHA256 to its checksum.
+# Fill in `variables` below to say where danso comes from. Write the values into this file, because
+# the pipeline of a fork does not get the variables of your project.
 #
 # An unprivileged container cannot create networks, so danso puts proxies between the nodes, and
 # roles have no host names; `danso doctor` in the log lists the available faults. With
 # `privileged = true` in the runner's configuration all faults are available.
 variables:
+  # The URL of danso's repository, and the full hash of a commit. The first job builds danso, and
+  # later ones find it in the cache.
+  DANSO_GIT: ""
+  DANSO_REVISION: ""
+  # Or else a wheel or .deb of danso: its path in this repository, or its URL and its checksum.
+  DANSO_PACKAGE: ""
+  DANSO_SHA256: ""
   # A folder in which to find the test files, or a suite file.
   SUITE: "."
   # The suite of scheduled pipelines, if it is another one, and how long each shard hunts.
@@ -29,14 +34,18 @@ variables:
       when: always
   before_script:
     - |
-      folder=$PWD/.danso-build
+      # A binary may not run in another image. The key of a cache cannot contain `/`, so each image
+      # has a folder in the cache.
+      image=${CI_JOB_IMAGE:-none}
+      folder=$PWD/.danso-build/$(uname -m)-${image//[^a-zA-Z0-9.]/-}
       if [[ -z ${DANSO_PACKAGE:-} ]]; then
-        : "${DANSO_GIT:?set this variable and DANSO_REVISION, or else DANSO_PACKAGE}"
+        : "${DANSO_GIT:?fill in this variable and DANSO_REVISION, or else DANSO_PACKAGE}"
         # A branch or a tag would move, while the cache stays.
         [[ ${DANSO_REVISION:-} =~ ^[0-9a-f]{40}$ ]] || { echo "DANSO_REVISION must be the full hash of a commit" >&2; exit 1; }
         if [[ ! -x $folder/usr/bin/danso ]]; then
           command -v cargo || { apt-get update -q && apt-get install -qy rustup && rustup default stable; }
-          cargo install --locked --no-track --git "$DANSO_GIT" --rev "$DANSO_REVISION" --root "$folder/usr" danso
+          # In the checkout, its rust-toolchain.toml would choose the compiler.
+          (cd / && cargo install --locked --no-track --git "$DANSO_GIT" --rev "$DANSO_REVISION" --root "$folder/usr" danso)
         fi
       else
         folder=$(mktemp -d)
@@ -46,7 +55,7 @@ variables:
           curl --fail --silent --show-error --location --retry 3 --create-dirs --output "$package" "$DANSO_PACKAGE"
         fi
         if [[ $DANSO_PACKAGE == *://* || -n ${DANSO_SHA256:-} ]]; then
-          echo "${DANSO_SHA256:?set this variable to the SHA-256 checksum of DANSO_PACKAGE}  $package" | sha256sum --check
+          echo "${DANSO_SHA256:?fill in the SHA-256 checksum of DANSO_PACKAGE}  $package" | sha256sum --check
         fi
         case $package in
           *.whl) python3 -m pip install --quiet --no-index --target "$folder/usr" "$package" ;;

@@ -33,12 +33,14 @@ spec:
             - |
               shard=$((JOB_COMPLETION_INDEX + 1))
               # The report judges the shard. A failure would only make Kubernetes repeat it.
-              danso suite . --hunt "$BUDGET" --shard "$shard/$SHARDS" --corpus /results/corpus \
+              danso suite "$SUITE" --hunt "$BUDGET" --shard "$shard/$SHARDS" --corpus /results/corpus \
                 --out /scratch/shard || echo "exit code $?"
               mkdir -p /results/new
               rm -rf "/results/new/$shard"
               cp -R /scratch/shard "/results/new/$shard"
           env:
+            # A folder in which to find the test files, or a suite file.
+            - { name: SUITE, value: "." }
             - { name: SHARDS, value: "4" }
             - { name: BUDGET, value: 30m }
           resources:

@@ -3,6 +3,7 @@
 mod compose;
 mod example;
 mod languages;
+mod pipeline;
 
 use std::fs::{File, OpenOptions};
 use std::io::{self, Write};
@@ -39,9 +40,6 @@ const CRATE_MANIFEST: &str = include_str!("new/crate/manifest.toml");
 const CRATE_TEST: &str = include_str!("new/crate/test.rs");
 const CRATE_TEST_FILE: &str = include_str!("new/crate/test.toml");
 const CRATE_SERVER: &str = include_str!("new/crate/sum_server.py");
-const GITHUB: &str = include_str!("../../templates/github-actions.yml");
-const KUBERNETES: &str = include_str!("../../templates/kubernetes-job.yml");
-const GITLAB: &str = include_str!("../../templates/gitlab-ci.yml");
 
 /// What `new` writes.
 #[derive(Clone, Copy, ValueEnum)]
@@ -60,7 +58,7 @@ pub(crate) enum Template {
     Store,
     /// A workload and its model in Rust, and a crate for it if there is none.
     Workload,
-    /// A pipeline that runs your test files; the name is github, gitlab or kubernetes.
+    /// A pipeline that runs your tests, or else a starter suite; the name is github, gitlab or kubernetes.
     Ci,
     /// An example of the manual, such as replicas or saga, in a folder of that name.
     Example,
@@ -71,12 +69,12 @@ struct NewFile {
     path: String,
     text: String,
     /// What it is, for the user.
-    about: &'static str,
+    about: String,
 }
 
 impl NewFile {
-    fn new(path: impl Into<String>, text: impl Into<String>, about: &'static str) -> NewFile {
-        NewFile { path: path.into(), text: text.into(), about }
+    fn new(path: impl Into<String>, text: impl Into<String>, about: impl Into<String>) -> NewFile {
+        NewFile { path: path.into(), text: text.into(), about: about.into() }
     }
 }
 
@@ -135,7 +133,7 @@ pub(crate) fn new(
         (Template::Replicas, None) => replicas(name)?,
         (Template::Store, None) => store(name)?,
         (Template::Workload, None) => workload(name)?,
-        (Template::Ci, None) => pipeline(name)?,
+        (Template::Ci, None) => pipeline::write(name)?,
         (Template::Example, None) => example::write_example(name)?,
     }
     Ok(Exit::Valid)
@@ -227,8 +225,9 @@ fn workload(name: &str) -> anyhow::Result<()> {
         ("\"sums\"", quoted.as_str()),
         ("SOURCE", source.as_str()),
     ];
-    let file =
-        |path: &str, text, about| NewFile::new(fill(path, &values), fill(text, &values), about);
+    let file = |path: &str, text, about: &str| {
+        NewFile::new(fill(path, &values), fill(text, &values), about)
+    };
     let about = "a workload with its model; see danso help rust";
     let mut files = vec![file("STEM.rs", WORKLOAD, about)];
     let manifest = manifest()?;
@@ -264,33 +263,6 @@ fn manifest() -> anyhow::Result<Option<PathBuf>> {
         std::fs::read_to_string(manifest).is_ok_and(|text| text.contains("[package]"))
     };
     Ok(std::env::current_dir()?.ancestors().map(|folder| folder.join("Cargo.toml")).find(is_crate))
-}
-
-fn pipeline(service: &str) -> anyhow::Result<()> {
-    let (path, text) = match service {
-        "github" => (".github/workflows/danso.yml", GITHUB),
-        // The project's own pipeline stays, and can include this one.
-        "gitlab" if Path::new(".gitlab-ci.yml").exists() => (".gitlab/danso.yml", GITLAB),
-        "kubernetes" => ("danso-job.yml", KUBERNETES),
-        "gitlab" => (".gitlab-ci.yml", GITLAB),
-        _ => {
-            return Err(usage(format!(
-                "unknown CI service `{service}`: write github or gitlab, or kubernetes for a Job"
-            )));
-        }
-    };
-    if Path::new(path).exists() {
-        return Err(usage(format!("{path} exists already: remove it to write a new one")));
-    }
-    write_all(&[NewFile::new(path, text, "runs every test file in this repository")])?;
-    if path.starts_with(".gitlab/") {
-        println!("add `include: {path}` to .gitlab-ci.yml");
-    }
-    match service {
-        "kubernetes" => println!("next: name your image in it, and follow its first lines"),
-        _ => println!("next: set the CI variables DANSO_GIT and DANSO_REVISION; see danso help ci"),
-    }
-    Ok(())
 }
 
 /// Replaces the markers of a template in one pass, since a value may contain a marker.

@@ -79,9 +79,7 @@ impl Runner {
     fn run(&self, variables: &Yaml, package: &str, lines: &str) -> Ran {
         let mut script = String::new();
         for (name, value) in variables.as_hash().unwrap() {
-            // A variable of the repository that is not set is empty.
-            let value =
-                value.as_str().filter(|it| !it.starts_with("${{ vars.")).unwrap_or_default();
+            let value = value.as_str().unwrap();
             script += &format!("export {}='{value}'\n", name.as_str().unwrap());
         }
         script += &format!("export DANSO_SHA256='{}'\n", self.checksum);
@@ -151,13 +149,13 @@ fn the_github_workflow_works_as_it_is() {
         assert!(uses.is_some() != run.is_some(), "{step:?}");
         assert!(uses.is_none_or(|uses| uses.starts_with("actions/") && uses.contains("@v")));
     }
-    assert_eq!(workflow["env"]["DANSO_PACKAGE"].as_str(), Some("${{ vars.DANSO_PACKAGE }}"));
     let _turn = turn();
     let mut runner = Runner::new(true);
-    runner.github("").exits(1).says("DANSO_GIT: set this variable");
+    runner.github("").exits(1).says("DANSO_GIT: fill in this variable");
     runner.github("danso.tar.gz").exits(1).says("a .whl or .deb");
     let url = format!("file://{}?signature=1", runner.package("whl"));
-    for (checksum, error) in [(String::new(), "DANSO_SHA256: set"), ("0".repeat(64), ".whl: ")] {
+    for (checksum, error) in [(String::new(), "DANSO_SHA256: fill in"), ("0".repeat(64), ".whl: ")]
+    {
         runner.checksum = checksum;
         runner.github(&url).exits(1).says(error);
         runner.gitlab(&url, "").exits(1).says(error);
@@ -202,7 +200,7 @@ fn a_revision_is_built_once() {
     let (github, gitlab) = (yaml("github-actions.yml"), yaml("gitlab-ci.yml"));
     let mut steps = github["jobs"]["danso"]["steps"].as_vec().unwrap().iter();
     let step = steps.find(|step| step["name"].as_str() == Some("Install danso")).unwrap();
-    let cargo = r#"cargo() { echo "cargo $*"; mkdir -p "${@: -2:1}/bin"; ln -s "$DANSO" "${@: -2:1}/bin"; }"#;
+    let cargo = r#"cargo() { echo "cargo $* in $PWD."; mkdir -p "${@: -2:1}/bin"; ln -s "$DANSO" "${@: -2:1}/bin"; }"#;
     let hash = "0123456789".repeat(4);
     for (variables, install) in [
         (&github["env"], step["run"].as_str().unwrap()),
@@ -214,10 +212,34 @@ fn a_revision_is_built_once() {
             runner.run(variables, "", &lines)
         };
         run(cargo, "main").exits(1).says("full hash");
-        run(cargo, &hash).exits(0).says(&format!("--git file:///danso --rev {hash} --root /"));
+        let built = run(cargo, &hash);
+        built.exits(0).says(&format!("--git file:///danso --rev {hash} --root /"));
+        // No rust-toolchain.toml of the repository applies there.
+        built.says("danso in /.");
         // The machine's own `cargo` fails.
         run("", &hash).exits(0);
     }
+    let install = gitlab[".danso"]["before_script"][0].as_str().unwrap();
+    let source = format!("DANSO_GIT=file:///danso DANSO_REVISION={hash}");
+    let in_other_image = format!("{source} CI_JOB_IMAGE=example/app:1\n{install}");
+    runner.run(&gitlab["variables"], "", &in_other_image).exits(1).says("nothing is to be built");
+}
+
+#[test]
+fn the_github_workflow_needs_nothing_that_a_fork_lacks() {
+    let workflow = template("github-actions.yml");
+    assert!(!workflow.contains("vars.") && !workflow.contains("secrets."));
+}
+
+#[test]
+fn the_corpus_of_a_single_shard_is_kept() {
+    let workflow = yaml("github-actions.yml");
+    let mut steps = workflow["jobs"]["report"]["steps"].as_vec().unwrap().iter();
+    let step = steps.find(|step| step["name"].as_str() == Some("Merge the corpora")).unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    shell(dir.path(), "mkdir -p danso-shards/danso-corpus/shop").exits(0);
+    shell(dir.path(), step["run"].as_str().unwrap()).exits(0);
+    kept(dir.path(), &["danso-corpus/shop"]);
 }
 
 #[test]
@@ -486,7 +508,8 @@ fn new_ci_writes_the_templates() {
     let dir = tempfile::tempdir().unwrap();
     let new = |service| danso(dir.path(), &["new", "ci", service]);
     let written = |path| std::fs::read_to_string(dir.path().join(path)).unwrap();
-    new("github").exits(0).says("DANSO_GIT");
+    danso(dir.path(), &["new", "app", "shop"]).exits(0);
+    new("github").exits(0).says("runs every test file").says("DANSO_GIT");
     assert_eq!(written(".github/workflows/danso.yml"), template("github-actions.yml"));
     new("github").exits(254).says("exists already");
     new("gitlab").exits(0);

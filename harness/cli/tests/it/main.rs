@@ -76,6 +76,7 @@ mod shrink;
 mod sql;
 mod ssh;
 mod stacks;
+mod starter_suite;
 mod stored;
 mod stores;
 mod suite;

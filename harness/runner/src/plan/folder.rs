@@ -32,6 +32,8 @@ pub struct SkippedPath {
 pub struct FolderContents {
     /// The paths of the test files.
     pub tests: Vec<String>,
+    /// The paths of the suite files, which are also among the skipped ones.
+    pub suites: Vec<String>,
     /// What is not a test.
     pub skipped: Vec<SkippedPath>,
     /// The canonical paths of the files that tests extend.
@@ -101,6 +103,10 @@ impl FolderContents {
                     Content::Test { base } => {
                         self.bases.extend(base);
                         self.tests.push(name);
+                    }
+                    Content::Suite => {
+                        self.suites.push(name.clone());
+                        self.skip(name, "a suite file");
                     }
                     Content::Other(reason) => self.skip(name, reason),
                 }

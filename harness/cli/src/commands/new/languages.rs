@@ -63,9 +63,9 @@ pub(super) fn write(files: Files, name: &str, next: &str) -> anyhow::Result<()> 
     let (folder, change) =
         if is_empty { Default::default() } else { (format!("{name}/"), format!("cd {name}; ")) };
     let named = |text: &str| text.replace("NAME.toml", &format!("{name}.toml"));
-    let files = files
-        .iter()
-        .map(|(path, text, about)| NewFile::new(folder.clone() + &named(path), named(text), about));
+    let files = files.iter().map(|(path, text, about)| {
+        NewFile::new(folder.clone() + &named(path), named(text), *about)
+    });
     write_all(&Vec::from_iter(files))?;
     println!("next: {change}{next}");
     Ok(())

@@ -85,8 +85,11 @@ fn programs(command: &str) -> Vec<&'static str> {
 }
 
 /// Limits the load of a `danso run` to a few seconds, unless its result depends on the duration:
-/// the faults of a test file have fixed times.
+/// the faults of a test file have fixed times. A suite of targets runs only one of them.
 fn shortened(command: &str) -> String {
+    if command.starts_with("danso suite raft-kv ") {
+        return format!("{command} --filter queue");
+    }
     let (run, comment) = command.split_once('#').unwrap_or((command, ""));
     let mut words: Vec<&str> = run.split_whitespace().collect();
     let is_run = words.starts_with(&["danso", "run"]);

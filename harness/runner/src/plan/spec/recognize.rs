@@ -18,6 +18,8 @@ const TYPICAL_KEYS: [&str; 8] =
 pub(crate) enum Content {
     /// A test, and the identity of the file that it extends.
     Test { base: Option<PathBuf> },
+    /// A suite file.
+    Suite,
     /// Something else, with a description.
     Other(&'static str),
 }
@@ -58,7 +60,7 @@ fn content_within(path: &str, depth: usize) -> anyhow::Result<Content> {
     Ok(if has_keys_of_a_test(&table) || base.as_ref().is_some_and(is_test) {
         Content::Test { base: base.as_deref().map(identity) }
     } else if table.get("test").and_then(|tests| tests.get(0)).is_some_and(is_entry) {
-        Content::Other("a suite file")
+        Content::Suite
     } else {
         Content::Other("not a test file")
     })
