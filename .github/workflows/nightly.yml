@@ -28,7 +28,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 330
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - run: rustup update stable && rustup default stable
       - name: Install micromamba, for systems and versions that Debian does not have
         if: contains(fromJSON('["tests", "systems", "python", "real-bugs"]'), matrix.part)

@@ -15,7 +15,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - run: rustup update stable && rustup default stable
       # Many faults need root.
       - run: sudo -E env "PATH=$PATH" ci/test --full
@@ -34,7 +34,7 @@ jobs:
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - name: The tag is the version
         run: grep -qx "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml
       - run: rustup update stable && rustup default stable
@@ -55,7 +55,7 @@ jobs:
           "$RUNNER_TEMP/venv/bin/pip" install dist/danso-*.whl
           "$RUNNER_TEMP/venv/bin/danso" run raft-kv --time 10s
           "$RUNNER_TEMP/venv/bin/python" -c 'import danso; danso.run("raft-kv", time=10).assert_valid()'
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: packages-${{ matrix.runner }}
           path: dist/
@@ -68,7 +68,7 @@ jobs:
       contents: write
       id-token: write
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           path: packages
       - name: Collect the packages and their checksums
