@@ -452,14 +452,7 @@ impl Decider {
         } else {
             let ok = history.ops().filter(|op| op.is_ok()).count();
             let on = if keys > 1 { format!(" on {keys} keys") } else { String::new() };
-            Finding::valid(
-                name,
-                format!(
-                    "{ok} operations{on} are linearizable (model {}, algorithm {})",
-                    self.model.name(),
-                    by.keys().copied().collect::<Vec<_>>().join(" and ")
-                ),
-            )
+            Finding::valid(name, format!("{ok} successful operations{on} are linearizable"))
         };
         if invalid > 1 {
             finding.reason += &format!(" ({invalid} keys are violated");

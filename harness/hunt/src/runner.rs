@@ -148,18 +148,17 @@ impl<'a> HuntState<'a> {
                 .for_each(|why| self.observer.message(&format!("left out: {why}")));
             let (Hunt { name, seed, .. }, budget) = (&self.hunt, options.budget);
             return self.observer.message(&format!(
-                "hunt in {name}: seed {seed}, {budget:?}, pairs of operations, no faults"
+                "hunt in {name}: seed {seed}, budget {budget:?}, pairs of operations, no faults"
             ));
         }
-        let jobs =
-            options.jobs.map_or("as many clusters as fit".to_owned(), |n| format!("{n} at once"));
-        let guide = if options.guided { "guided" } else { "random" };
+        let jobs = options.jobs.map(|jobs| format!(", {jobs} at once")).unwrap_or_default();
+        let guide = if options.guided { "" } else { ", random faults only" };
         let modes = match system.modes() {
             1 => String::new(),
             n => format!(" in {n} modes"),
         } + &options.shard.map(|it| format!(", shard {it}")).unwrap_or_default();
         self.observer.message(&format!(
-            "hunt in {}{modes}: seed {}, {:?}, {guide}, {jobs}, loads of {:?}",
+            "hunt in {}{modes}: seed {}, budget {:?}, runs of {:?}{jobs}{guide}",
             self.hunt.name,
             self.hunt.seed,
             options.budget,

@@ -181,11 +181,12 @@ fn annotate(finding: &mut Finding, words: &str) {
 /// Names the parameter with which the test has limited the delay.
 fn name_bound(plan: &RunPlan, findings: &mut [Finding]) {
     let (name, params) = (&plan.workload.name, &plan.workload.params);
-    let could_wait = plan.rules_with(RunRule::LateEffects).and(late::repetition(name, params));
-    let Some((bound, _)) = could_wait.and(late::bound(name)) else { return };
+    let given = plan.rules_with(RunRule::LateEffects).and(late::given_bound(name, params));
+    let Some((bound, time)) = given else { return };
     let Some(value) = params.get(bound) else { return };
     let (table, key) = (table_of(name).unwrap_or("params"), standard_name(name, bound));
-    let words = format!("the test limits the wait with {table}.{key} = {value}");
+    let millis = time.as_millis();
+    let words = format!("the test limits the wait to {millis} ms with {table}.{key} = {value}");
     lacking(findings).for_each(|finding| annotate(finding, &words));
 }
 
@@ -215,7 +216,7 @@ fn in_units(wait: &Wait, subject: &str, (prefix, unit): (&str, &str)) -> String 
         (Ending::Complete, _) => {
             let after = seconds(wait.agreeing().first().unwrap_or(&last).after());
             let late = effects(before);
-            format!("{late} came late for {subject}, within {after} (at first: {})", first.example)
+            format!("{subject} waited {after} for {late} that came late")
         }
         (Ending::Unconfirmed, _) if last.whole => {
             format!("the rounds of {subject} did not agree within {setting}")

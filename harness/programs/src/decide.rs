@@ -320,9 +320,7 @@ impl Decision<'_> {
                 let name = lock(self.shared).session.name();
                 Finding::valid(
                     NAME,
-                    format!(
-                        "{ok} operations{on} are linearizable (model {name}, algorithm search)"
-                    ),
+                    format!("{ok} successful operations{on} are linearizable (model {name})"),
                 )
             });
         Finding { stats, ..finding }

@@ -16,7 +16,7 @@ pub mod settings;
 pub mod spec;
 pub mod workload;
 
-use danso_judge::plan::pairs;
+use danso_judge::plan::{pairs, table_of};
 use danso_vocab::Plan;
 use danso_vocab::words::counted;
 
@@ -37,13 +37,17 @@ pub fn headline(plan: &Plan) -> String {
             plan.system()
         );
     }
+    // The user has not chosen the name of a workload that the test file describes.
+    let workload = match table_of(&plan.workload.name) {
+        Some(_) => String::new(),
+        None => format!(" with the workload {}", plan.workload.name),
+    };
     format!(
-        "seed {}: {} of {}{bug}, {} with the workload {} at {rate} for {:?}, {}{settings}",
+        "seed {}: {} of {}{bug}, {}{workload} at {rate} for {:?}, {}{settings}",
         plan.seed,
         counted(plan.target.nodes(), "node"),
         plan.system(),
         counted(plan.load.workers() as usize, "client"),
-        plan.workload.name,
         plan.load.time,
         counted(plan.schedule.injections.len(), "fault"),
     )

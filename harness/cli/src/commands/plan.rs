@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::io::Write;
+use std::time::Duration;
 
 use clap::Args;
 use danso_judge::plan::table_of;
@@ -119,6 +120,12 @@ fn far_ends(fault: &Fault, members: u16) -> Vec<NodeId> {
     if far.len() + near.len() < usize::from(members) { Vec::from_iter(far) } else { Vec::new() }
 }
 
+/// Drops the fraction of a millisecond that a random duration has, unless that is all of it.
+fn whole_millis(time: Duration) -> Duration {
+    let whole = Duration::new(time.as_secs(), time.subsec_millis() * 1_000_000);
+    if whole.is_zero() { time } else { whole }
+}
+
 fn schedule(plan: &Plan) -> Vec<String> {
     let names = danso_record::NodeNames::new(Some(plan));
     let line = |i: &danso_vocab::Injection| {
@@ -139,7 +146,12 @@ fn schedule(plan: &Plan) -> Vec<String> {
             nodes += &format!(" with {}", names.join(far, ","));
         }
         let (kind, ending) = (danso_engine::nemesis::label(&i.fault), trigger::ending(&i.fault));
-        format!("{} {kind}{shape}{nodes} {start} for {:?}{ending}", i.id, i.lasts)
+        let lasts = whole_millis(i.lasts);
+        let fallback = match danso_engine::nemesis::without_leader(&i.fault) {
+            Some(node) => format!("; {} if there is no leader", names.join(&[node], ",")),
+            None => String::new(),
+        };
+        format!("{} {kind}{shape}{nodes} {start} for {lasts:?}{ending}{fallback}", i.id)
     };
     plan.schedule.injections.iter().map(line).collect()
 }

@@ -210,6 +210,7 @@ fn limits_end_the_proof_without_a_file() {
     let dir = dir.path();
     std::fs::write(dir.join("skew.edn"), SKEW).unwrap();
     let args = ["check", "skew.edn", "--model", "list-append", "--certificate", "c.json"];
-    danso(dir, &[&args[..], &["--memory", "1K"]].concat()).exits(2).says("--memory");
+    let limited = danso(dir, &[&args[..], &["--memory", "1K"]].concat());
+    limited.exits(2).says("verdict     unknown").says("--memory");
     assert_eq!(std::fs::read_dir(dir).unwrap().count(), 1);
 }

@@ -17,6 +17,7 @@ fn pages_of_the_manual_are_in_the_binary() {
     danso(dir.path(), &["help", "counterexamples"])
         .exits(254)
         .says("see `danso help linearizability`");
+    danso(dir.path(), &["help", "java"]).exits(254).says("see `danso help languages`");
 }
 
 #[test]

@@ -56,7 +56,7 @@ fn a_backlog_is_valid_unless_the_test_bounds_it() {
     assert_eq!(late.rounds, 2 + CONFIRMING_ROUNDS);
     assert!(late.report.contains("came late"));
     let bounded = run(SET, OPS, "backlog", &["params.settle=0"], 1);
-    bounded.said.says("lost-element").says("params.settle = 0");
+    bounded.said.says("lost-element").says("to 0 ms with params.settle = 0");
     assert_eq!(bounded.rounds, 1);
 }
 
@@ -116,7 +116,7 @@ fn only_a_check_that_asks_for_it_is_repeated() {
     };
     let (second, once) = ("echo $((n < 2))", "params.settle=0");
     let late = run(SET, &[OPS, &check("late", true, second)].concat(), "prompt", &[once], 0);
-    late.said.says("came late for the check `late`");
+    late.said.says("the check `late` waited").says("for 1 update that came late");
     assert_eq!(late.rounds, CONFIRMING_ROUNDS + 3);
     let checks = [
         check("repairs", false, second),

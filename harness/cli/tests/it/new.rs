@@ -30,6 +30,24 @@ fn a_new_target_runs() {
 }
 
 #[test]
+fn a_plan_is_shown_in_the_terms_of_its_test() {
+    let dir = tempfile::tempdir().unwrap();
+    danso(dir.path(), &["new", "app", "shop"]).exits(0);
+    let args = ["plan", "shop.toml", "--faults", "kill,pause", "--seed", "2", "--time", "1m"];
+    let plan = danso(dir.path(), &args);
+    plan.exits(0).says("1 node of shop_app.py, 6 clients at 100 ops/s");
+    let faults: Vec<&str> = plan.out.lines().filter(|line| line.starts_with("  F")).collect();
+    let has_leader = |line: &&str| line.contains("the current leaders");
+    assert!(faults.iter().any(has_leader), "{faults:?}");
+    for line in faults {
+        assert!(!has_leader(&line) || line.ends_with("; n1 if there is no leader"), "{line}");
+        let (_, rest) = line.split_once(" for ").unwrap();
+        let duration = rest.split(';').next().unwrap();
+        assert!(duration.len() <= "12.345s".len(), "{line}");
+    }
+}
+
+#[test]
 fn every_test_of_a_system_can_be_copied_and_planned_anywhere() {
     use std::os::unix::fs::PermissionsExt;
     let external = crate::harness::project().join("targets/external");

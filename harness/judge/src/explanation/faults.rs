@@ -128,8 +128,7 @@ fn named(
         let title = title(record, fault);
         let article = if title.starts_with(['a', 'e', 'i', 'o', 'u']) { "an" } else { "a" };
         let is_repeated = previous.as_ref().is_some_and(|(_, other)| *other == title);
-        let noun =
-            if is_repeated { "another one".to_owned() } else { format!("{article} {title}") };
+        let noun = format!("{} {title}", if is_repeated { "another" } else { article });
         let has_relation = previous.is_some_and(|(word, _)| word == relation);
         phrases.push(if has_relation { noun } else { format!("{relation} {noun}") });
         ids.push(fault.id.0);

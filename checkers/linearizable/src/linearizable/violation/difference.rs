@@ -1,13 +1,13 @@
 //! [`difference`]: where a result differs from the expected one.
 //!
-//! Places are JSON pointers (RFC 6901) into the observed result. Lists are compared as multisets
+//! Places are paths into the observed result, as in `result.items[3]`. Lists are compared as multisets
 //! first, so that one missing item does not make all later ones differ. Their order is named only if
 //! nothing else differs, since a model may allow any order.
 
 use std::collections::{BTreeMap, VecDeque};
 
 use danso_vocab::Value;
-use danso_vocab::words::joined;
+use danso_vocab::words::{brief, joined};
 
 /// The text that stands for any value inside an expected result. As the name of a field with that
 /// value, it stands for any further fields.
@@ -25,8 +25,8 @@ const CONTEXT: usize = 12;
 /// The number of pairs of unequal items of two lists that are compared.
 const MAX_PAIRS: usize = 100_000;
 
-/// How `seen` differs from the closest of these results: `/17/title is WRONG, expected t18`. `None` if
-/// that would only repeat both values.
+/// How `seen` differs from the closest of these results: `result[17].title is WRONG, expected t18`.
+/// `None` if that would only repeat both values.
 pub fn difference(seen: &Value, expected: &[Value]) -> Option<String> {
     let all = expected.iter().map(|expected| Differences::new(seen, expected));
     let closest = all.filter(|it| !it.named().is_empty()).min_by_key(|it| (it.size, it.letters))?;
@@ -64,8 +64,8 @@ enum Kind<'v> {
 
 impl Difference<'_> {
     fn text(&self) -> String {
-        let place = &self.place;
-        let name = |whole| if place.is_empty() { whole } else { place.as_str() };
+        let place = format!("result{}", self.place);
+        let name = |whole| if self.place.is_empty() { whole } else { place.as_str() };
         let list = name("the list");
         match &self.kind {
             Kind::Value(seen, expected) => {
@@ -84,12 +84,19 @@ impl Difference<'_> {
             Kind::MissingItems(missing) => format!("{list} is missing the {}", items(missing)),
             Kind::ExtraItems(extra) => format!("{list} has the extra {}", items(extra)),
             Kind::Order(at, seen, expected) => format!(
-                "{list} has the expected items in another order: {place}/{at} is {}, expected {}",
+                "{list} has the expected items in another order: {place}[{at}] is {}, expected {}",
                 short(seen),
                 short(expected)
             ),
         }
     }
+}
+
+/// The place of a field: `.title`, or `["a b"]` if its name is not a single word.
+fn field_path(place: &str, key: &str) -> String {
+    let is_word = !key.is_empty() && key.chars().all(|c| c.is_alphanumeric() || "_-".contains(c));
+    let key = brief(key, MAX_CHARS);
+    if is_word { format!("{place}.{key}") } else { format!("{place}[{key:?}]") }
 }
 
 /// All differences between two values.
@@ -124,9 +131,7 @@ impl<'v> Differences<'v> {
             _ if seen == expected || expected.str() == Some(ANY_VALUE) => {}
             (Value::List(seen), Value::List(expected)) => self.lists(place, seen, expected),
             (Value::Map(seen), Value::Map(expected)) => {
-                let field = |key: &str| {
-                    format!("{place}/{}", short(&key.replace('~', "~0").replace('/', "~1")))
-                };
+                let field = |key: &str| field_path(place, key);
                 let is_partial = is_partial(expected);
                 for (key, value) in expected.iter().filter(|it| !is_partial || it.0 != ANY_VALUE) {
                     match seen.get(key) {
@@ -155,7 +160,7 @@ impl<'v> Differences<'v> {
         let mut extra = Vec::new();
         for (at, (item, partner)) in seen.iter().zip(&partners).enumerate() {
             match partner {
-                Some(partner) => self.compare(&format!("{place}/{at}"), item, &expected[*partner]),
+                Some(partner) => self.compare(&format!("{place}[{at}]"), item, &expected[*partner]),
                 None => extra.push(item),
             }
         }
@@ -291,35 +296,36 @@ mod tests {
             ("1", "[2]", ""),
             ("null", "[[1]]", ""),
             (r#"[[1, "b"], [1, "a"]]"#, r#"[[[1, "a"], ["…", "b"]]]"#, ""),
-            ("[1, 9, 3]", "[[1, 2, 3]]", "/1 is 9, expected 2"),
+            ("[1, 9, 3]", "[[1, 2, 3]]", "result[1] is 9, expected 2"),
             ("[2, 3]", "[[1, 2, 3]]", "the list is missing the item 1"),
             ("[]", "[[1, 2, 3, 4, 5]]", "the list is missing the items 1, 2, 3 and 2 more"),
             ("[1, 1, 2]", "[[1, 2]]", "the list has the extra item 1"),
-            ("[1, 2, 9]", "[null, [], [1, 2, 3, 4], [1, 2, 3]]", "/2 is 9, expected 3"),
+            ("[1, 2, 9]", "[null, [], [1, 2, 3, 4], [1, 2, 3]]", "result[2] is 9, expected 3"),
             (
                 "[1, 3, 2]",
                 "[[1, 2, 3]]",
-                "the list has the expected items in another order: /1 is 3, expected 2",
+                "the list has the expected items in another order: result[1] is 3, expected 2",
             ),
             (
                 r#"{"a": [2, 1], "b": "1"}"#,
                 r#"[{"a": [1, 2], "b": 1}]"#,
-                r#"/b is "1", expected 1"#,
+                r#"result.b is "1", expected 1"#,
             ),
             (
                 r#"{"a/b": 1}"#,
                 r#"[{"c": 2}]"#,
-                "/c is missing, expected 2; /a~1b is 1, expected no such field",
+                r#"result.c is missing, expected 2; result["a/b"] is 1, expected no such field"#,
             ),
             (
                 r#"[[3, "x", 7], [2, "b", 8]]"#,
                 r#"[[[1, "a", "…"], [2, "b", "…"], [3, "c", "…"]]]"#,
-                r#"/0/1 is x, expected c; the list is missing the item [1 a "…"]"#,
+                r#"result[0][1] is x, expected c; the list is missing the item [1 a "…"]"#,
             ),
             (
                 "[1, 1, 1, 1]",
                 "[[0, 0, 0, 0]]",
-                "/0 is 1, expected 0; /1 is 1, expected 0; /2 is 1, expected 0; 1 more difference",
+                "result[0] is 1, expected 0; result[1] is 1, expected 0; result[2] is 1, expected 0; \
+                 1 more difference",
             ),
         ] {
             let [seen, expected] = [seen, expected].map(|it| json::from_str(it).unwrap());
@@ -343,7 +349,7 @@ mod tests {
         let deep = |n| (0..60).fold(Value::Int(n), |inner, _| Value::List(vec![inner]));
         assert_eq!(
             difference(&deep(1), &[deep(2)]).unwrap(),
-            "/0".repeat(60) + " is 1, expected 2"
+            format!("result{} is 1, expected 2", "[0]".repeat(60))
         );
     }
 }

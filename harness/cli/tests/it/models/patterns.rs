@@ -14,8 +14,10 @@ fn an_explanation_names_only_what_the_model_compares() {
             check_with(&model, &[&create(1, "a"), &create(2, "b"), unknown, &list], &[])
         };
         check(&[row(2, "b"), row(1, "a")]).exits(0);
-        check(&[row(2, "b"), row(1, "x")]).exits(1).says("/results/1/title is x, expected a, in");
-        check(&[row(2, "b")]).exits(1).says("/results is missing the item");
+        check(&[row(2, "b"), row(1, "x")])
+            .exits(1)
+            .says("result.results[1].title is x, expected a, in");
+        check(&[row(2, "b")]).exits(1).says("result.results is missing the item");
     }
 }
 

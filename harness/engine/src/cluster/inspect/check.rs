@@ -132,7 +132,7 @@ fn of_command(command: &str, want: Option<&str>, finished: &Finished) -> CheckRe
     // Without output, a backlog that moves would look like one that does not.
     let is_pending = *status == Ok(PENDING) && !output.is_empty() && !is_cut;
     let (holds, why) = match (status, want) {
-        _ if is_pending => (None, format!("it reports as pending {}", quoted(&output, false))),
+        _ if is_pending => (None, format!("it reports pending work: {}", quoted(&output, false))),
         (Ok(PENDING), _) => {
             (None, format!("with exit status {PENDING} it must print the amount of pending work"))
         }

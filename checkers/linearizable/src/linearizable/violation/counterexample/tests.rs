@@ -218,8 +218,14 @@ fn the_sentence_begins_with_the_difference_from_the_closest_result() {
         anomaly(Plain { behaviour, ..QUEUE }, &history).because
     };
     for (len, beginning) in [
-        (2, "/1 is -1, expected 1: p3's list (#6) returned [0 -1 2], but the model expects [0 1"),
-        (200, "/199 is -1, expected 199, in the result of p201's list (#402), compared with the"),
+        (
+            2,
+            "result[1] is -1, expected 1: p3's list (#6) returned [0 -1 2], but the model expects [0 1",
+        ),
+        (
+            200,
+            "result[199] is -1, expected 199, in the result of p201's list (#402), compared with the",
+        ),
     ] {
         assert!(because(len).starts_with(beginning), "{}", because(len));
     }

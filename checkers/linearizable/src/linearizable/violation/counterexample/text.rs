@@ -46,10 +46,10 @@ impl Finder<'_, '_> {
         explain.extend(RemarkKind::Fact.lines(match self.prefix.len() - items.len() {
             0 => None,
             1 => Some(
-                "one more operation until then is not shown, and does not explain it".to_owned(),
+                "1 earlier or concurrent operation is not shown; it does not explain this result".to_owned(),
             ),
             n => Some(format!(
-                "{n} more operations until then are not shown; no order of them explains it"
+                "{n} earlier or concurrent operations are not shown; no order of them explains this result"
             )),
         }));
         let label = self
