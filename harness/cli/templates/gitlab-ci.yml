@@ -66,7 +66,7 @@ variables:
       chmod 755 "$folder"
       export PATH="$folder/usr/bin:$PATH"
     - danso doctor
-    # Install or build your application here.
+    # Install or build your application here. The job danso-report does not need it.
   artifacts:
     when: always
     paths:

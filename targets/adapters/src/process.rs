@@ -101,9 +101,12 @@ impl RoleSpec {
             return Ok(None);
         };
         let user = nix::unistd::User::from_name(name).map_err(|e| format!("{name}: {e}"))?;
-        let user = user.ok_or_else(|| format!("this machine has no user `{name}`"))?;
+        // In a container, a user often has only a number.
+        let uid =
+            user.map(|user| user.uid).or_else(|| name.parse().ok().map(nix::unistd::Uid::from_raw));
+        let uid = uid.ok_or_else(|| format!("this machine has no user `{name}`"))?;
         let ours = nix::unistd::geteuid();
-        if user.uid == ours {
+        if uid == ours {
             return Ok(None);
         }
         if !ours.is_root() {
@@ -111,7 +114,7 @@ impl RoleSpec {
                 "only root can start programs as {name}: run as root or as {name}"
             ));
         }
-        Ok(Some(user.uid.as_raw()))
+        Ok(Some(uid.as_raw()))
     }
 }
 

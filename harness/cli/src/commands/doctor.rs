@@ -100,7 +100,10 @@ fn summary(Diagnosis { faults, network, .. }: &Diagnosis) -> String {
     let (all, here) = (faults.len(), faults.len() - missing.len());
     let mut text = format!("{here} of {all} faults work here, over the network {network}.");
     if !missing.is_empty() {
-        text += &format!(" The last section says how to get the others: {}.", missing.join(", "));
+        text += &format!(" These do not: {}.", missing.join(", "));
+    }
+    if nix::unistd::geteuid().is_root() && *network != Backend::Switch.word() {
+        text += "\nRoot lacks privileges here, as in a default container. There, --privileged gives what is missing.";
     }
     text
 }

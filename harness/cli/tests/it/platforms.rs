@@ -216,6 +216,18 @@ fn a_bypass_is_found_although_the_node_has_another_user_or_hides_its_sockets() {
 }
 
 #[test]
+fn a_single_node_with_a_numeric_user_can_be_cut_off_from_its_clients() {
+    let _turn = turn();
+    let Some(container) = Container::new(ROOT) else { return };
+    container.run("danso new target kv").exits(0);
+    let test = "extends = 'kv.toml'\nload.time = '3s'\ntarget = { nodes = 1, user = '1234' }\n\
+                fault = [{ kind = 'partition', args = { with = 'clients', at = '1s', for = '1s' } }]";
+    std::fs::write(container.folder.path().join("one.toml"), test).unwrap();
+    let ran = container.is_valid("DANSO_VERBOSE= danso run one.toml");
+    ran.says("1 of 1 faults took effect").says("network: proxy, the best one that works here");
+}
+
+#[test]
 fn a_datagram_counts_only_if_a_peer_receives_it() {
     let _turn = turn();
     let Some(container) = Container::new(USER) else { return };

@@ -147,15 +147,15 @@ fn read(args: &mut Choices<'_>) -> Result<Inject, String> {
 
 /// Draws a partition: its shape, and what it cuts.
 fn plan<'a>(args: &mut Choices<'a>) -> Result<(&'a str, Cut), String> {
-    if args.members.len() < 2 {
-        return Err("a partition needs at least 2 nodes".to_owned());
+    let (given, is_alone) = (args.args, args.members.len() < 2);
+    if is_alone && !matches!(given.get("with").and_then(Value::str), Some("clients" | "all")) {
+        return Err("a partition needs at least 2 nodes, or with = \"clients\"".to_owned());
     }
-    let given = args.args;
     let shape = match given.get("shape") {
         Some(shape) => shape.str().ok_or_else(|| format!("shape = {shape} is not a word"))?,
         None if given.get("groups").is_some() => "groups",
         None if given.get("links").is_some() => "links",
-        None if given.get("nodes").is_some() => "one",
+        None if given.get("nodes").is_some() || is_alone => "one",
         None => {
             let usual = ["one", "halves", "majority", "majorities-ring", "one-way"];
             let can = |c: &DrawContext<'_>| {

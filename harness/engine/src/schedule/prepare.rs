@@ -113,8 +113,8 @@ impl Cluster {
             Err(error) => Some(format!(
                 "the nodes share /tmp, /dev/shm and /run, and may replace each other's sockets \
                  and lock files there, because private folders are not possible here ({error}); \
-                 run as root or allow user namespaces (in a container: --cap-add SYS_ADMIN), or \
-                 set `private-tmp = false` in [target] to accept this"
+                 set `private-tmp = false` in [target] to accept this, or allow user namespaces (in \
+                 a container: --cap-add SYS_ADMIN)"
             )),
         }
     }

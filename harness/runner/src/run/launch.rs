@@ -121,7 +121,15 @@ impl Launch<'_> {
         let _lock =
             RunLock::hold(run_dir.root()).with_context(|| run_dir.root().display().to_string())?;
         let _log = log::start(&run_dir, self.observer)?;
-        prepared.notes.iter().for_each(|note| self.observer.message(&format!("network: {note}")));
+        if !prepared.notes.is_empty() {
+            let backend = prepared.backend.word();
+            self.observer.message(&format!(
+                "network: {backend}, the best one that works here; `danso doctor` says what the others need"
+            ));
+        }
+        for note in &prepared.notes {
+            self.observer.detail(&format!("network: {note}"));
+        }
         let network_spec = self.network_spec(&run_dir);
         let network = match self.parts.target.hosts() {
             Some(hosts) => hosts.open(&network_spec)?,

@@ -79,6 +79,10 @@ impl ImageSpec {
                 ("healthcheck", role.healthcheck.is_some()),
             ];
             return match used.iter().find(|(_, is_used)| *is_used) {
+                Some(("args", _)) => Err(ConfigError::new(
+                    "`args` needs `image` or `use`: add the arguments to `command`",
+                )
+                .at("args")),
                 Some((key, _)) => Err(ConfigError::new(format!("`{key}` needs `image`")).at(key)),
                 None => Ok(None),
             };

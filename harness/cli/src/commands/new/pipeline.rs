@@ -52,7 +52,9 @@ pub(super) fn write(service: &str) -> anyhow::Result<()> {
     }
     match service {
         "kubernetes" => println!("next: name your image in it, and follow its first lines"),
-        _ => println!("next: fill in DANSO_GIT and DANSO_REVISION in it; see danso help ci"),
+        _ => println!(
+            "next: fill in DANSO_GIT and DANSO_REVISION, and how to build your application; see danso help ci"
+        ),
     }
     Ok(())
 }
