@@ -45,6 +45,7 @@ mod plot;
 mod responses;
 mod saga;
 mod section;
+mod skipped;
 mod staleness;
 pub mod suite;
 mod summary;

@@ -15,6 +15,7 @@ mod theme;
 
 use std::ops::Range;
 
+use danso_record::notes::Phase;
 use danso_record::{Record, Window};
 use danso_vocab::{Status, Time};
 use maud::Markup;
@@ -40,6 +41,10 @@ const RIGHT: u32 = 14;
 /// Rows above the plot: phases, then faults.
 const ROW: i32 = 17;
 const FAULT_ROWS: usize = 4;
+
+/// If a run lasts this many times as long as its load, and this many seconds, the plots end with the load.
+const LONG_WAIT_FACTOR: f64 = 3.0;
+const LONG_RUN_SECS: f64 = 120.0;
 
 const INK: RGBColor = RGBColor(1, 2, 3);
 const GRID: RGBColor = RGBColor(4, 5, 6);
@@ -159,7 +164,14 @@ impl Backdrop {
     /// `None` if the record's history has no operation or no times.
     pub(crate) fn new(record: &Record<'_>) -> Option<Backdrop> {
         let history = record.history;
-        let end = history.end().secs();
+        let end = match record.timeline.phase(Phase::Closing).map(Time::secs) {
+            Some(closing)
+                if history.end().secs() > (closing * LONG_WAIT_FACTOR).max(LONG_RUN_SECS) =>
+            {
+                closing * 1.1
+            }
+            _ => history.end().secs(),
+        };
         let ops = history.ops().map(|op| op.inv_time());
         let first = ops.min()?.min(record.timeline.first_note.unwrap_or(Time(u64::MAX)));
         // A history from another source may start at any time.
@@ -169,12 +181,17 @@ impl Backdrop {
         }
         let windows: Vec<Window> = record.windows.clone();
         let rows = windows::rows(&windows, FAULT_ROWS);
-        let phases = record.timeline.phases.iter();
+        let phases = record.timeline.phases.iter().filter(|(time, _)| time.secs() <= end);
         let phases = phases.map(|(time, phase)| (time.secs(), phase.word().to_owned())).collect();
-        let crashes = record.timeline.nodes.crashes();
+        let crashes = record.timeline.nodes.crashes().filter(|crash| crash.time.secs() <= end);
         let crashes =
             crashes.map(|crash| (crash.time.secs(), windows::nodes(record, crash.nodes))).collect();
         Some(Backdrop { span: start..end, windows, rows, phases, crashes, names: record.names() })
+    }
+
+    /// The second at which the plots end.
+    pub(crate) fn end(&self) -> f64 {
+        self.span.end
     }
 
     pub(crate) fn has_windows(&self) -> bool {

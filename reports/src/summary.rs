@@ -14,7 +14,7 @@ use danso_vocab::{Verdict, warning};
 use crate::checklist::{self, Checklist};
 use crate::explanation::text::{self, COLUMNS, Line, Tone, wrap, wrap_clauses};
 use crate::section::levels::sentences;
-use crate::{fault_count, responses, tested};
+use crate::{fault_count, responses, skipped, tested};
 
 /// The rows of a summary with an explanation, which leave one for the prompt.
 const ROWS: usize = 23;
@@ -111,6 +111,8 @@ impl Summary {
                 summary.checklist = Checklist::from_record(record);
             }
         }
+        summary.add("skipped", &skipped::with_advice(record).unwrap_or_default());
+        summary.add("hint", skipped::recommendation(record).unwrap_or_default());
         summary.add("verdict", judgement.verdict.word());
         if let Some(why) =
             judgement.interrupted.as_ref().filter(|_| is_verbose || explanations.is_empty())

@@ -15,17 +15,14 @@ APPEND_ONCE = f"if not redis.call('LPOS', KEYS[1], ARGV[1]) then {APPEND} end"
 
 store = Redis("store")
 app = Celery("tasks", broker="redis://broker")
-app.conf.update(
-    task_acks_late=BUG != "early-ack",
-    task_reject_on_worker_lost=True,
-    # By default, the jobs of a killed worker return to the queue after an hour.
-    broker_transport_options={
+app.conf.update(task_acks_late=BUG != "early-ack", task_reject_on_worker_lost=True)
+if os.environ.get("TIMERS") == "short":
+    app.conf.broker_transport_options = {
         "visibility_timeout": 3,
         "unacked_restore_interval": 1,
         "unacked_restore_throttle": 1,
         "unacked_mutex_expire": 5,
-    },
-)
+    }
 
 
 @app.task

@@ -23,7 +23,9 @@ from typing import Any
 ROLE, ADDRESS, DATA, *ADDRESSES = sys.argv[1:]
 SERVICES = dict(zip(("flight", "hotel", "car"), ADDRESSES))
 BUG = os.environ.get("BUG")
+RETRY_SECONDS = float(os.environ.get("RETRY_SECONDS", "0.1"))
 
+new_trip = threading.Event()
 lock = threading.RLock()
 db = sqlite3.connect(f"{DATA}/db.sqlite", check_same_thread=False, isolation_level=None)
 db.row_factory = sqlite3.Row
@@ -48,7 +50,7 @@ def call(service: str, action: str, trip: dict[str, Any]) -> bool:
         except urllib.error.HTTPError:
             return False
         except (OSError, http.client.HTTPException):
-            time.sleep(0.1)
+            time.sleep(RETRY_SECONDS)
 
 
 def run_saga(trip: dict[str, Any]) -> str:
@@ -68,7 +70,8 @@ def coordinate() -> None:
     while True:
         for trip in sql("SELECT * FROM trips WHERE outcome = 'open'"):
             sql("UPDATE trips SET outcome = ? WHERE trip = ?", run_saga(trip), trip["trip"])
-        time.sleep(0.05)
+        new_trip.wait()
+        new_trip.clear()
 
 
 class Handler(BaseHTTPRequestHandler):
@@ -76,6 +79,7 @@ class Handler(BaseHTTPRequestHandler):
         trip = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
         if self.path == "/trips":
             sql("INSERT OR IGNORE INTO trips VALUES (?, ?, 'open')", trip["trip"], trip["sold_out"])
+            new_trip.set()
             self.answer(202, "open")
         elif self.path == "/book" and trip["sold_out"] == ROLE:
             self.answer(409, "sold out")

@@ -168,6 +168,10 @@ impl Test {
         if let Some(name) = this_test() {
             plan.name = name.replace("::", "-");
         }
+        if danso_record::planned::idle_time(&plan) == danso_vocab::stored::IdleTime::Skipped {
+            let why = "skip-idle would change the clocks of all tests in this process: start `danso run` instead";
+            return Err(usage(why).into());
+        }
         let parts = Parts::with(&plan, &self.own)?;
         let choice: Choice = plan.network.parse().map_err(usage)?;
         if parts.target.has_images() {

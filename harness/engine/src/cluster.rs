@@ -27,6 +27,7 @@ mod not_ready;
 mod points;
 mod restart;
 mod shared_mounts;
+mod skipping;
 mod stacks;
 mod start_failure;
 mod stuck;
@@ -39,6 +40,7 @@ mod writes;
 use std::collections::BTreeMap;
 use std::io;
 use std::path::PathBuf;
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
@@ -140,6 +142,9 @@ pub struct Cluster {
     reports_connections: bool,
     /// Whether UDP counts there, as it does for network faults.
     watches_udp: bool,
+    pub(crate) has_clocks_only_for_skipping: bool,
+    /// Whether the last fault has healed.
+    has_healed: AtomicBool,
     /// The last field: it must wait for the end of processes and disks.
     cleaner: Option<Cleaner>,
 }
@@ -207,6 +212,8 @@ impl Cluster {
             half_open: Default::default(),
             bypasses: Mutex::default(),
             reports_connections: false,
+            has_clocks_only_for_skipping: false,
+            has_healed: AtomicBool::new(false),
             watches_udp: false,
             cleaner: None,
         })

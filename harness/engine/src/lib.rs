@@ -17,6 +17,7 @@
 
 pub mod cluster;
 pub mod nemesis;
+mod poll;
 pub mod record;
 mod recovery;
 pub mod run;

@@ -27,6 +27,7 @@ use self::answers::Answers;
 pub(crate) use self::peers::Peers;
 use self::period::Period;
 use crate::cluster::{Cluster, Hold};
+use crate::poll::Poll;
 use crate::record::recorder::Recorder;
 
 /// How often the state of the nodes is read.
@@ -228,8 +229,9 @@ impl RecoveryWatch {
         loop {
             let nodes = node_states(cluster);
             let changed = async {
+                let poll = Poll::every(POLL_INTERVAL);
                 while node_states(cluster) == nodes {
-                    sleep(POLL_INTERVAL).await;
+                    poll.pause().await;
                 }
             };
             tokio::select! {
@@ -242,15 +244,16 @@ impl RecoveryWatch {
 
     async fn probe_periods(&self, cluster: &Cluster) {
         let start = || self.with_state(|state| state.period.as_ref().map(Period::began)).flatten();
+        let poll = Poll::every(POLL_INTERVAL);
         loop {
-            sleep(POLL_INTERVAL).await;
+            poll.pause().await;
             let period = start();
             if self.with_state(|state| state.needs_probe(self.recorder.now())) != Some(true) {
                 continue;
             }
             let ended = async {
                 while start() == period {
-                    sleep(POLL_INTERVAL).await;
+                    poll.pause().await;
                 }
             };
             tokio::select! {

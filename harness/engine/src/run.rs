@@ -10,6 +10,7 @@
 //! | `interpreter`, `resilience` | workers that drive clients from generators, and their retries |
 //! | `observe`, `collect` | what a run keeps on its own: states of nodes, leaders, clocks, log files |
 //! | `rounds` | repeating the final reads and the checks while effects are missing |
+//! | `whole_deadline` | with `skip-idle`, letting the deadline pass before the last of these |
 //! | `confirmation` | the further reads that confirm a final state |
 //! | `inspect` | the user's checks, and the logs and assertions of nodes |
 //! | `commands` | reviews the placeholders of the user's commands before anything starts |
@@ -41,6 +42,7 @@ mod remote;
 mod resilience;
 mod rounds;
 mod stages;
+mod whole_deadline;
 mod workers;
 
 use std::collections::BTreeSet;
@@ -272,7 +274,7 @@ pub fn run(plan: &RunPlan, mut setup: Setup) -> Result<RunStats, RunError> {
         last_fault,
         recovery_watch,
         healed: OnceLock::new(),
-        checking: Mutex::default(),
+        uncounted: Mutex::default(),
         first_operations: Arc::default(),
         failed_keys: Arc::default(),
         silent_nodes: Mutex::default(),
@@ -322,8 +324,8 @@ struct Controller {
     last_fault: LastFault,
     recovery_watch: Arc<RecoveryWatch>,
     healed: OnceLock<tokio::time::Instant>,
-    /// How long danso has checked final reads since then.
-    checking: Mutex<Duration>,
+    /// The time since then that does not count toward the deadline, such as that of checking final reads.
+    uncounted: Mutex<Duration>,
     /// The first operations of the load, while they are watched.
     first_operations: Arc<Mutex<Option<FirstOperations>>>,
     failed_keys: Arc<Mutex<FailedKeys>>,

@@ -8,6 +8,7 @@ pub(crate) mod named;
 pub(crate) mod outage;
 mod power;
 pub(crate) mod selection;
+mod skipping;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -76,6 +77,8 @@ pub(crate) struct HuntedSystem {
     recovery: Duration,
     /// The shortest measured start of a cluster.
     start: Option<Duration>,
+    /// The part of a wait that passes in true time.
+    true_share: f64,
 }
 
 impl HuntedSystem {
@@ -106,6 +109,7 @@ impl HuntedSystem {
             free_style: styles().all(|key| key == "nodes" || key == "spare"),
             recovery: Duration::ZERO,
             start: None,
+            true_share: 1.0,
         };
         for mut test in tests {
             test.spec.is_hunted = true;

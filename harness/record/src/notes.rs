@@ -15,6 +15,7 @@ mod recorded;
 pub mod recovery;
 mod rehearsal;
 mod response;
+mod skipped;
 mod stacks;
 mod unsupported;
 
@@ -34,6 +35,7 @@ pub use self::node::{Exit, NodeNote, NodeState, Stuck};
 pub use self::recorded::{DamagedNote, Noted, Recorded};
 pub use self::rehearsal::{Exchange, FailedRehearsal};
 pub use self::response::UnexpectedResponse;
+pub use self::skipped::{SkippedTime, roughly};
 pub use self::stacks::{STACKS_FILE, Stacks, ThreadGroup};
 pub use self::unsupported::UnsupportedCall;
 

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use danso_vocab::stored::{RunPlan, RunRule};
+use danso_vocab::stored::{IdleTime, RunOptions, RunPlan, RunRule};
 use danso_vocab::{Plan, Value};
 
 use crate::fault;
@@ -23,6 +23,11 @@ pub fn recovery_allowance(plan: &RunPlan) -> Duration {
         }
         _ => Duration::ZERO,
     }
+}
+
+/// What the run of a plan does with idle time.
+pub fn idle_time(plan: &Plan) -> IdleTime {
+    RunOptions::from_plan(plan).rules.unwrap_or_default().idle_time
 }
 
 /// The share of operations that must succeed, from 0 to 1, if the plan requires one.

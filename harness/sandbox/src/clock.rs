@@ -15,15 +15,18 @@
 //! | `elf`, `tracee`, [`mod@patch`] | injecting it |
 //! | [`launch`], [`exec`] | at the first `execve`, and at every later one |
 //! | `waits` | timed waits that follow these clocks |
+//! | [`skipping`] | advances all clocks of a run while it is idle |
 //! | [`nodes`] | the clocks of all nodes of a run |
 //! | `remote` | the clock of a node on another machine |
 //! | [`inside`] | the clock readings of a running process |
 //! | `probe` | whether this machine supports it |
 
 mod arch;
+mod due;
 pub(crate) mod elf;
 mod error;
 pub mod exec;
+mod follow;
 pub(crate) mod helper;
 pub mod inside;
 pub mod launch;
@@ -35,6 +38,7 @@ pub mod preload;
 mod probe;
 pub mod remote;
 pub mod skew;
+pub mod skipping;
 mod tracee;
 mod wait_kinds;
 mod waits;

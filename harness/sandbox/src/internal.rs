@@ -21,6 +21,7 @@ const HELPERS: &[(&str, Helper)] = &[
     ("tmp", crate::tmp::helper),
     ("enter", crate::disk::enter),
     ("clocked", crate::clock::helper::clocked),
+    ("follower", crate::clock::skipping::follower::helper),
     ("clocks", crate::clock::remote::clocks),
     ("reaper", crate::shell::reaper::helper),
     ("trial", crate::internal::trial::trial),

@@ -26,6 +26,7 @@
 //! | --- | --- |
 //! | timed waits follow a changed clock | `clock/waits.rs` |
 //! | they react to signals as the kernel's do | `clock/waits/traced.rs` |
+//! | no wait ends early or much later if time is skipped | `clock/skipping.rs` |
 //! | a power failure sends no FIN | `lose_connections` of each network backend |
 //! | no traffic bypasses the proxies unnoticed | `network/bypass.rs` |
 

@@ -8,6 +8,7 @@ pub(crate) mod handover;
 mod listener;
 pub(crate) mod ring;
 pub(crate) mod thread;
+pub(crate) mod unfiltered;
 
 pub(crate) use self::filter::{Condition, Filter, Rule, UNREPORTED, can_resume_calls, probe};
 pub(crate) use self::listener::{Listener, Notification};

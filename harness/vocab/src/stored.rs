@@ -31,6 +31,6 @@ pub use self::fault_status::FaultStatus;
 pub use self::field_row::FieldRow;
 pub use self::inspection::InspectionRequest;
 pub use self::requested::RequestedFaults;
-pub use self::rules::{Promise, Rules, RunRule};
+pub use self::rules::{IdleTime, Promise, Rules, RunRule};
 pub use self::run_plan::{OptionKind, RunOptions, RunPlan};
 pub use self::settings::{ChosenSettings, SettingTemplate};

@@ -17,7 +17,9 @@ const MAX_POINTS: usize = 2000;
 /// `None` if no clock was read.
 pub(super) fn offsets(timeline: &Timeline<'_>, backdrop: &Backdrop) -> Option<Plot> {
     let mut nodes: BTreeMap<NodeId, Vec<(f64, f64)>> = BTreeMap::new();
-    for &(time, node, ahead) in &timeline.clock_offsets {
+    for &(time, node, ahead) in
+        timeline.clock_offsets.iter().filter(|(time, ..)| time.secs() <= backdrop.end())
+    {
         nodes.entry(node).or_default().push((time.secs(), ahead as f64 / 1e9));
     }
     let all = || nodes.values().flatten().map(|p| p.1);

@@ -34,7 +34,8 @@ pub(super) fn draw(history: &History, backdrop: &Backdrop) -> Option<Plot> {
     }
     let svg = render_svg("Latency of operations over time, by outcome", "", HEIGHT, |area| {
         let mut chart = logarithmic(area, backdrop, HEIGHT, low..high, 8)?;
-        let of = |status: Status| points.iter().filter(move |p| p.status == status);
+        let shown = || points.iter().filter(|p| p.at <= backdrop.end());
+        let of = |status: Status| shown().filter(move |p| p.status == status);
         let at = |p: &Point| (p.at, p.took);
         chart.draw_series(of(Status::Fail).map(|p| Cross::new(at(p), 3, colour(p.status))))?;
         chart.draw_series(

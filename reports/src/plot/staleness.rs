@@ -38,6 +38,10 @@ pub(super) fn draw(history: &History, plan: Option<&Plan>, backdrop: &Backdrop) 
         let room = MAX_POINTS - STALEST;
         stale.extend((0..room).map(|i| rest[i * rest.len() / room]));
     }
+    stale.retain(|(at, _)| at.secs() <= backdrop.end());
+    if stale.is_empty() {
+        return None;
+    }
     let points: Vec<(f64, f64)> =
         stale.iter().map(|(at, by)| (at.secs(), by.as_secs_f64().max(1e-9))).collect();
     let low = points.iter().map(|p| p.1).fold(f64::INFINITY, f64::min);

@@ -98,6 +98,9 @@ impl<'h> Tally<'h> {
         let mut latencies: Vec<Vec<Vec<u64>>> = vec![Vec::new(); 3 * fs.len()];
         for op in history.ops() {
             let (own, status) = (op.res_time().unwrap_or(op.inv_time()), at(op.status()));
+            if own.secs() > end {
+                continue;
+            }
             let slot = slots.index(own.secs());
             outcomes[slot][status] += 1;
             if let Some(node) = serving_node(op) {

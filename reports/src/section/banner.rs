@@ -248,7 +248,9 @@ fn facts(record: &Record<'_>) -> Vec<(&'static str, String, String)> {
         facts.push(("Workload", inert::clip(&plan.workload.name, 80), workers));
     }
     facts.push(("Operations", number(total), share));
-    facts.push(("Duration", format!("{:.1} s", record.history.end().secs()), String::new()));
+    let skipped =
+        crate::skipped::with_advice(record).map(|words| format!(" {words}")).unwrap_or_default();
+    facts.push(("Duration", format!("{:.1} s", record.history.end().secs()), skipped));
     let faults = &record.judgement.faults;
     let unchecked = faults.iter().filter(|fault| record.is_unchecked(fault)).count();
     let applied = faults.iter().filter(|fault| fault.is_only_applied()).count();

@@ -1,7 +1,10 @@
 //! The context of the anomalies: latencies, rates and outcomes over time, with faults in the
 //! background.
 
+use std::time::Duration;
+
 use danso_record::Record;
+use danso_record::notes::roughly;
 use maud::{Markup, PreEscaped, html};
 
 use crate::layout::scroller;
@@ -17,6 +20,10 @@ pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
     let plots = plot::all(record, &backdrop);
     let folded = plots.iter().filter(|plot| plot.folded).count();
     Some(html! {
+        @if backdrop.end() < record.history.end().secs() {
+            p { "The plots show the first " (roughly(Duration::from_secs_f64(backdrop.end()))) ", with the load. "
+                "The run then waited, and ended after " (roughly(record.history.end().since_start())) "." }
+        }
         p .legend {
             span { span .key.ok {} "ok" }
             span { span .key.info {} "info: unknown" }

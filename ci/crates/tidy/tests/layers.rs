@@ -14,8 +14,15 @@ const CLI_LAYERS: &[&[&str]] = &[&["suite", "serve", "testing"], &["terminal"], 
 
 const RUNNER_LAYERS: &[&[&str]] = &[&["common"], &["plan"], &["check"], &["run"], &["shrink"]];
 
-const ENGINE_LAYERS: &[&[&str]] =
-    &[&["record"], &["target"], &["cluster"], &["nemesis"], &["recovery"], &["schedule"], &["run"]];
+const ENGINE_LAYERS: &[&[&str]] = &[
+    &["poll", "record"],
+    &["target"],
+    &["cluster"],
+    &["nemesis"],
+    &["recovery"],
+    &["schedule"],
+    &["run"],
+];
 
 /// All that the sandbox may name of `danso_vocab`. Plans, histories and their parts do not belong here.
 const SANDBOX_VOCABULARY: &[&str] = &[

@@ -64,6 +64,11 @@ pub(crate) struct TestArgs {
     /// Address family of the nodes: v4 or v6.
     #[arg(long, value_name = "VERSION")]
     pub(crate) ip: Option<String>,
+    /// Advance all clocks whenever the run is idle, and let the whole deadline pass. With `=wait`,
+    /// make the same run in true time; `=false` turns it off (see `danso help skip-idle`).
+    #[arg(long, value_name = "HOW", num_args = 0..=1, require_equals = true)]
+    #[arg(default_missing_value = "true", value_parser = ["true", "false", "wait"], overrides_with = "skip_idle", hide_possible_values = true)]
+    pub(crate) skip_idle: Option<String>,
 }
 
 impl TestArgs {
@@ -75,7 +80,7 @@ impl TestArgs {
             ("--processes", Vec::from_iter(self.processes.map(|count| count.to_string()))),
             ("--rate", Vec::from_iter(self.rate.map(|rate| rate.to_string()))),
             ("--bug", Vec::from_iter(self.bug.clone())),
-            ("--set", self.set.clone()),
+            ("--set", self.settings()),
             ("--param", self.params.clone()),
             ("--consistency", Vec::from_iter(self.consistency.clone())),
             ("--network", Vec::from_iter(self.network.clone())),
@@ -86,6 +91,12 @@ impl TestArgs {
             arguments.extend(values.into_iter().flat_map(|value| [flag.to_owned(), value]));
         }
         arguments
+    }
+
+    /// Those of `--set`, and the flag that is short for one.
+    fn settings(&self) -> Vec<String> {
+        let skip_idle = self.skip_idle.iter().map(|how| format!("skip-idle={how}"));
+        self.set.iter().cloned().chain(skip_idle).collect()
     }
 
     pub(crate) fn options(&self) -> TestOptions {
@@ -100,7 +111,7 @@ impl TestArgs {
             processes: args.processes,
             rate: args.rate,
             bug: args.bug,
-            set: args.set,
+            set: self.settings(),
             params: args.params,
             consistency: args.consistency,
             network: args.network,

@@ -46,6 +46,7 @@ struct Diagnosis {
     disks: Vec<Feature>,
     points: Vec<Feature>,
     clocks: Vec<Feature>,
+    skipping: Vec<Feature>,
     containers: Vec<Feature>,
     images: ImageCache,
     /// What each network backend can do to links.
@@ -148,6 +149,14 @@ fn diagnose(mut show: impl FnMut(&str)) -> anyhow::Result<Diagnosis> {
     ];
     show(&section("what clock faults reach in a node", &clocks));
 
+    let backend = network::choose(Choice::Auto).map_err(usage);
+    let skipping = backend.iter().map(|backend| {
+        let unavailable = Capabilities::new(*backend, true, Vec::new()).can_skip_time().err();
+        Feature::new("skip-idle", unavailable)
+    });
+    let skipping = Vec::from_iter(skipping);
+    show(&section("skipping idle time", &skipping));
+
     let unavailable = danso_sandbox::container::probe::mounts(&exe).err();
     let containers = vec![Feature::new("mounts of an image", unavailable)];
     show(&section("images, which also need PID namespaces and the switch", &containers));
@@ -161,7 +170,7 @@ fn diagnose(mut show: impl FnMut(&str)) -> anyhow::Result<Diagnosis> {
         (backend.word(), abilities.map(Ability::word).collect())
     });
 
-    let backend = network::choose(Choice::Auto).map_err(usage)?;
+    let backend = backend?;
     let (network, faults) = (backend.word(), faults(backend));
     show(&section(&format!("faults, over the network {network}"), &faults));
     let links = links.collect_map();
@@ -172,6 +181,7 @@ fn diagnose(mut show: impl FnMut(&str)) -> anyhow::Result<Diagnosis> {
         disks,
         points,
         clocks,
+        skipping,
         containers,
         images,
         links,

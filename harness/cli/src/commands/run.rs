@@ -20,6 +20,7 @@ use danso_runner::run::launch::{FinishedRun, Launch};
 use danso_runner::run::live_check::LiveCheck;
 use danso_sandbox::network::{self, Ability, Choice};
 use danso_vocab::point::{self, PointTable};
+use danso_vocab::stored::{IdleTime, RunOptions};
 use danso_vocab::{NodeId, Plan, Verdict, codec};
 
 use crate::commands::args::{LimitArgs, TestArgs};
@@ -177,11 +178,21 @@ fn discard_data(run_dir: &RunDir, plan: &Plan) {
 fn plan(args: &TestOptions) -> anyhow::Result<(Plan, Vec<(String, String)>)> {
     if Path::new(&args.test).extension().is_some_and(|e| e.eq_ignore_ascii_case("json")) {
         let only_file = TestOptions { test: args.test.clone(), ..TestOptions::default() };
-        if *args != only_file {
+        let waits =
+            *args == TestOptions { set: vec!["skip-idle=wait".to_owned()], ..only_file.clone() };
+        if *args != only_file && !waits {
             return Err(usage("a plan.json is complete: it takes no further settings"));
         }
         let bytes = std::fs::read(&args.test).map_err(|e| usage(format!("{}: {e}", args.test)))?;
-        let plan = codec::plan::read(&bytes).map_err(|e| usage(format!("{}: {e}", args.test)))?;
+        let mut plan =
+            codec::plan::read(&bytes).map_err(|e| usage(format!("{}: {e}", args.test)))?;
+        if waits {
+            RunOptions::edit(&mut plan.target.options, |options| {
+                if let Some(rules) = &mut options.rules {
+                    rules.idle_time = IdleTime::Awaited;
+                }
+            });
+        }
         return Ok((plan, Vec::new()));
     }
     let spec = Spec::from_options(args)?;

@@ -1,18 +1,22 @@
 //! [`ProgressDisplay`]: the progress of work that takes time, on stderr.
 
+use std::io::{PipeReader, PipeWriter};
+use std::os::fd::AsFd;
 use std::sync::atomic::Ordering;
-use std::sync::mpsc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use danso_engine::record::progress::Monitor;
+use danso_record::notes::roughly;
 use danso_runner::common::observer::Activity;
-use danso_sandbox::task;
+use danso_sandbox::clock::skipping::{skipped, spawn_unfiltered, true_now};
 use danso_vocab::Progress;
+use nix::errno::Errno;
+use nix::poll::{PollFd, PollFlags, poll};
 
 use crate::terminal::status_line::{StatusLine, time_left};
 
 /// How often a terminal is refreshed.
-const REFRESH_INTERVAL: Duration = Duration::from_millis(250);
+const REFRESH_MILLIS: u8 = 250;
 /// How often a line is printed if the output is not a terminal.
 const LINE_INTERVAL: Duration = Duration::from_secs(5);
 
@@ -21,7 +25,7 @@ const SHOW_AFTER: Duration = Duration::from_secs(2);
 
 /// Shows progress until dropped.
 pub(super) struct ProgressDisplay {
-    stop: Option<mpsc::Sender<()>>,
+    stop: Option<PipeWriter>,
     thread: Option<std::thread::JoinHandle<()>>,
 }
 
@@ -44,9 +48,12 @@ impl ProgressDisplay {
     }
 
     fn showing(line: impl FnMut(Duration) -> Option<String> + Send + 'static) -> ProgressDisplay {
-        let (stop, stopped) = mpsc::channel();
+        // Unlike a channel, a pipe has a timeout in true time if the run skips time.
+        let Ok((stopped, stop)) = std::io::pipe() else {
+            return ProgressDisplay { stop: None, thread: None };
+        };
         let show = move || show(line, &stopped);
-        let thread = task::spawn_thread("display", show).ok();
+        let thread = spawn_unfiltered("display", show).ok();
         ProgressDisplay { stop: Some(stop), thread }
     }
 }
@@ -61,14 +68,15 @@ impl Drop for ProgressDisplay {
     }
 }
 
-fn show(mut line: impl FnMut(Duration) -> Option<String>, stopped: &mpsc::Receiver<()>) {
-    let start = Instant::now();
+fn show(mut line: impl FnMut(Duration) -> Option<String>, stopped: &PipeReader) {
+    let start = true_now();
     let mut status = StatusLine::new(LINE_INTERVAL);
-    while stopped.recv_timeout(REFRESH_INTERVAL) == Err(mpsc::RecvTimeoutError::Timeout) {
+    let mut stopped = [PollFd::new(stopped.as_fd(), PollFlags::POLLIN)];
+    while matches!(poll(&mut stopped, REFRESH_MILLIS), Ok(0) | Err(Errno::EINTR)) {
         if !status.is_due() {
             continue;
         }
-        if let Some(line) = line(start.elapsed()) {
+        if let Some(line) = line(true_now() - start) {
             status.show(|| line);
         }
     }
@@ -84,8 +92,12 @@ fn running(monitor: &Monitor, elapsed: Duration, load: Duration) -> String {
         if active.is_empty() { String::new() } else { format!("  ! {}", active.join(", ")) };
     let detail = monitor.crash().or_else(|| monitor.detail());
     let detail = detail.map(|detail| format!("  {detail}")).unwrap_or_default();
+    let skipped = match skipped() {
+        Duration::ZERO => String::new(),
+        time => format!("  {} skipped", roughly(time)),
+    };
     format!(
-        "{:>5.1} s  {phase}{left}  {} ok  {} failed  {} unknown{faults}{detail}",
+        "{:>5.1} s  {phase}{left}{skipped}  {} ok  {} failed  {} unknown{faults}{detail}",
         elapsed.as_secs_f64(),
         counts.ok,
         counts.fail,

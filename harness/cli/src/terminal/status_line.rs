@@ -3,6 +3,7 @@
 use std::io::IsTerminal;
 use std::time::{Duration, Instant};
 
+use danso_sandbox::clock::skipping::true_now;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 
 use crate::terminal::{escape, say_on_stderr};
@@ -35,12 +36,12 @@ impl StatusLine {
         if let Ok(style) = ProgressStyle::with_template("{spinner} {wide_msg}") {
             bar.set_style(style);
         }
-        StatusLine { bar, moving, pause, printed: Instant::now() }
+        StatusLine { bar, moving, pause, printed: true_now() }
     }
 
     /// Whether [`StatusLine::show`] would show a text now.
     pub(crate) fn is_due(&self) -> bool {
-        self.moving || self.printed.elapsed() >= self.pause
+        self.moving || true_now() - self.printed >= self.pause
     }
 
     /// Shows the progress if it is due.
@@ -53,7 +54,7 @@ impl StatusLine {
             self.bar.tick();
         } else {
             say_on_stderr!("{}", text());
-            self.printed = Instant::now();
+            self.printed = true_now();
             self.pause = (self.pause * 2).min(MAX_PAUSE).max(self.pause);
         }
     }
@@ -65,7 +66,7 @@ impl StatusLine {
 
     /// Postpones the next line: the output just said something.
     pub(crate) fn postpone(&mut self) {
-        self.printed = Instant::now();
+        self.printed = true_now();
     }
 }
 

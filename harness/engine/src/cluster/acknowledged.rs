@@ -3,6 +3,8 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use crate::poll::Poll;
+
 /// A read leaves nothing that a fault could lose. It counts a little, since some loads hardly write.
 const READS_PER_WRITE: u64 = 8;
 /// Polling keeps the cost for workers at one addition.
@@ -20,8 +22,9 @@ impl Acknowledged {
     /// Waits for this many more operations.
     pub(crate) async fn wait_for(&self, count: u64) {
         let goal = self.0.load(Ordering::Relaxed) + count * READS_PER_WRITE;
+        let poll = Poll::every(POLL_INTERVAL);
         while self.0.load(Ordering::Relaxed) < goal {
-            tokio::time::sleep(POLL_INTERVAL).await;
+            poll.pause().await;
         }
     }
 }

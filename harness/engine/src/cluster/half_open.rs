@@ -1,6 +1,7 @@
 //! [`HalfOpenWatch`]: how long peers keep the connections that a fault has left half-open.
 
 use std::io;
+use std::net::SocketAddr;
 use std::sync::Mutex;
 use std::time::Instant;
 
@@ -18,6 +19,11 @@ impl Cluster {
     /// Whether power failures leave connections half-open in this run.
     pub(crate) fn loses_connections(&self) -> bool {
         self.rules.is_some_and(|it| it.include(RunRule::LoseConnections) && !it.excludes_half_open)
+    }
+
+    /// Whether connections are half-open, or may bypass the proxies.
+    pub(crate) fn has_sockets_to_watch(&self) -> bool {
+        !lock(&self.half_open.open).is_empty() || lock(&self.bypasses).is_some()
     }
 }
 
@@ -46,6 +52,11 @@ impl HalfOpenWatch {
             since,
             seen: None,
         }));
+    }
+
+    /// Whether it watches the end of a connection that has these addresses.
+    pub(crate) fn has(&self, local: SocketAddr, remote: SocketAddr) -> bool {
+        lock(&self.open).iter().any(|it| (it.end.local, it.end.remote) == (local, remote))
     }
 
     /// Looks which of them are still open. It blocks.

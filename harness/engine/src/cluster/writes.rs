@@ -9,6 +9,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
+use danso_sandbox::clock::skipping;
 use danso_sandbox::container::root;
 use danso_sandbox::task::lock;
 use danso_sandbox::written::{self, ClosedFiles};
@@ -40,7 +41,7 @@ impl Cluster {
     /// From now on, what nodes write is the data of the load.
     pub(crate) fn watch_writes(&self) {
         #[allow(clippy::disallowed_methods, reason = "it is compared with the times of files")]
-        let now = SystemTime::now();
+        let now = SystemTime::now() - skipping::skipped();
         let is_here = self.network.remote().is_none() && self.target.platform().is_none();
         lock(&self.writes).since = is_here.then_some(now);
         let shared = self.target.private_tmp.clone().unwrap_or_default();
@@ -59,6 +60,14 @@ impl Cluster {
     /// Whether `node` is already known to write to its disk.
     pub(crate) fn uses_disk(&self, node: NodeId) -> bool {
         lock(&self.writes).use_disk.contains(&node)
+    }
+
+    /// Whether `node` has written files on the machine's own file system during the load. Blocks.
+    pub(super) fn has_written_files(&self, node: NodeId) -> bool {
+        let since = lock(&self.writes).since;
+        self.disks.get(node).is_none()
+            && since
+                .is_some_and(|since| written::any_below(&self.data(node), since).unwrap_or(true))
     }
 
     /// Why a fault of its disk would miss the data of `node`: it has written files during the load,

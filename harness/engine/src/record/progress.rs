@@ -20,6 +20,8 @@ pub struct Monitor {
     entered: Mutex<Option<Instant>>,
     detail: Mutex<Option<String>>,
     active: Mutex<BTreeMap<FaultId, String>>,
+    /// Since when some fault has been active without a pause.
+    disturbed: watch::Sender<Option<tokio::time::Instant>>,
     crashes: Mutex<BTreeMap<NodeId, String>>,
 }
 
@@ -93,6 +95,18 @@ impl Monitor {
             Some(words) => drop(active.insert(id, words)),
             None => drop(active.remove(&id)),
         }
+        self.disturbed.send_modify(|since| {
+            *since = if active.is_empty() {
+                None
+            } else {
+                since.or_else(|| Some(tokio::time::Instant::now()))
+            };
+        });
+    }
+
+    /// Since when some fault has been active. It changes whenever a fault begins or ends.
+    pub(crate) fn disturbed(&self) -> watch::Receiver<Option<tokio::time::Instant>> {
+        self.disturbed.subscribe()
     }
 }
 

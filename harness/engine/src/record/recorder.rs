@@ -7,7 +7,7 @@ use std::path::Path;
 use std::sync::{Arc, Mutex, Weak};
 use std::time::{Duration, Instant};
 
-use danso_sandbox::task;
+use danso_sandbox::clock::skipping::spawn_unfiltered;
 use danso_sandbox::task::lock;
 use danso_vocab::codec::jsonl::Writer;
 use danso_vocab::{Event, NodeId, Time};
@@ -83,7 +83,7 @@ impl Recorder {
         let recorder =
             Arc::new(Recorder { inner: Mutex::new(inner), base: Instant::now(), interrupt });
         let weak = Arc::downgrade(&recorder);
-        task::spawn_thread("recorder", move || flush_often(&weak))?;
+        spawn_unfiltered("recorder", move || flush_often(&weak))?;
         Ok(recorder)
     }
 

@@ -44,6 +44,7 @@ struct State {
     /// The positions of the keys that confirming rounds read.
     sample: Option<Vec<usize>>,
     has_new_result: bool,
+    has_written: bool,
 }
 
 /// See the [module](self).
@@ -96,6 +97,11 @@ impl FinalReads {
     /// Whether the current round has a result that no check has seen.
     pub(super) fn has_new_result(&self) -> bool {
         lock(&self.state).has_new_result
+    }
+
+    /// Whether a call of any round may have had an effect.
+    pub(super) fn has_written(&self) -> bool {
+        lock(&self.state).has_written
     }
 
     /// What the current round reads.
@@ -169,7 +175,10 @@ struct Recording {
 impl Generator for Recording {
     fn next(&mut self, rng: &mut Rng) -> Step {
         let step = self.inner.next(rng);
-        if let Step::Invoke(_) = step {
+        if let Step::Invoke(call) = &step {
+            if !self.all.reads.contains(&call.f) {
+                lock(&self.all.state).has_written = true;
+            }
             let began = self.invoked.map_or_else(Instant::now, |(began, _)| began);
             self.invoked = Some((began, self.inner.node()));
         }

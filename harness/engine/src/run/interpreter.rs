@@ -12,6 +12,7 @@ mod rehearsal;
 mod reopen;
 mod resume;
 mod slots;
+mod thinning;
 mod values;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -298,6 +299,7 @@ impl Worker {
         while let Some(call) = self.next_call(&mut calls, &mut slots, &mut pace).await {
             let (outcome, _) = self.invoke(&call, &mut calls, &pace).await;
             calls.generator.observe(&call, &outcome);
+            self.thin_out(&mut pace).await;
         }
         self.context.recovery_watch.retire(self.index);
         self.load.get_or_insert(calls);

@@ -13,6 +13,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, Interval, MissedTickBehavior, interval, sleep};
 
 use crate::cluster::Cluster;
+use crate::poll::Poll;
 use crate::record::progress::Monitor;
 use crate::record::recorder::Recorder;
 use crate::target::platform::{NodeChange, NodeObserver};
@@ -115,7 +116,7 @@ impl NodeObserver for PlatformNodes {
 pub(crate) fn samples(cluster: &Arc<Cluster>, recorder: &Arc<Recorder>) -> JoinSet<()> {
     let mut samples = JoinSet::new();
     samples.spawn(task::boxed(leaders(cluster.clone(), recorder.clone())));
-    if !cluster.clocks.is_empty() {
+    if cluster.has_clock_faults() {
         samples.spawn(task::boxed(clocks(cluster.clone(), recorder.clone())));
     }
     samples
@@ -125,10 +126,17 @@ pub(crate) fn samples(cluster: &Arc<Cluster>, recorder: &Arc<Recorder>) -> JoinS
 pub(crate) fn connections(cluster: Arc<Cluster>) -> JoinSet<()> {
     let mut samples = JoinSet::new();
     samples.spawn(task::boxed(async move {
+        let poll = Poll::every(SOCKET_POLL_INTERVAL);
         loop {
             let began = Instant::now();
-            sample_sockets(cluster.clone()).await;
-            sleep(SOCKET_POLL_INTERVAL.max(began.elapsed() * SOCKET_POLL_FACTOR)).await;
+            if cluster.has_sockets_to_watch() {
+                sample_sockets(cluster.clone()).await;
+                tokio::join!(poll.pause(), sleep(began.elapsed() * SOCKET_POLL_FACTOR));
+            } else if cluster.skips_after_healing() {
+                poll.lazy_pause().await;
+            } else {
+                poll.pause().await;
+            }
         }
     }));
     samples
@@ -161,8 +169,14 @@ async fn sample_sockets(cluster: Arc<Cluster>) {
 async fn leaders(cluster: Arc<Cluster>, recorder: Arc<Recorder>) {
     let mut last = Vec::new();
     let mut ticks = every(LEADER_POLL_INTERVAL);
+    let mut after_healing = None;
     loop {
-        ticks.tick().await;
+        if cluster.skips_after_healing() {
+            let poll = after_healing.get_or_insert_with(|| Poll::every(LEADER_POLL_INTERVAL));
+            poll.lazy_pause().await;
+        } else {
+            ticks.tick().await;
+        }
         // A missing answer does not mean that there is no leader.
         let Some(leads) = cluster.leaders().await else { continue };
         if leads != last {

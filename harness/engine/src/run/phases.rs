@@ -29,10 +29,19 @@ impl Controller {
         self.cluster.processes.listen(Some(listener));
         let log_watch = self.watch_logs();
         let connections = observe::connections(self.cluster.clone());
+        let timekeeper = self
+            .cluster
+            .start_skipping()
+            .map_err(|e| RunError::Start(format!("skip-idle: {e}")))?;
         let mut result = match self.set_up_remote().await {
             Ok(()) => self.phases().await,
             Err(error) => Err(RunError::Start(error)),
         };
+        if let Some(timekeeper) = timekeeper {
+            for note in self.cluster.finish_skipping(timekeeper, self.recorder.base()) {
+                self.note(note);
+            }
+        }
         let since = Instant::now();
         self.setup.monitor.enter("stopping");
         drop(connections);

@@ -51,7 +51,7 @@ impl Controller {
             if self.plan.follows(RunRule::ExcludeCheckingTime) {
                 let checking = since.elapsed().saturating_sub(ended);
                 since += checking;
-                *lock(&self.checking) += checking;
+                *lock(&self.uncounted) += checking;
                 // Slow checks get fewer rounds, since they lengthen the run.
                 pause = pause.max(checking);
             }
@@ -68,7 +68,10 @@ impl Controller {
                 && round.backlog.missing == 0
                 && (self.cluster.is_broken() || ended + self.setup.closing_timeout > deadline);
             let next = wait.next(ended, pause).filter(|_| !is_futile);
-            let watches = late.watches && began < deadline && wait.ending() == Ending::Complete;
+            let watches = (late.watches
+                || self.awaits_deadline() && self.setup.stop_load.raised().is_none())
+                && began < deadline
+                && wait.ending() == Ending::Complete;
             let next = next.or(watches.then_some(deadline));
             if !self.await_round("final reads", &wait, since, next).await {
                 return Ok(workers);
@@ -102,6 +105,9 @@ impl Controller {
         let deadline = self.cluster.rules.unwrap_or_default().deadline;
         let mut wait = Wait::new(Some(position), deadline, AGREEING_ROUNDS);
         let is_shared = self.plan.follows(RunRule::SharedDeadline);
+        if !check.repeat {
+            self.let_deadline_pass().await;
+        }
         // The deadline is that of the run, but only its last third can show whether there is progress.
         let spent =
             if is_shared { self.healed().elapsed().min(wait.last_third()) } else { Duration::ZERO };
@@ -127,7 +133,8 @@ impl Controller {
                 is_pending: result.is_pending && self.plan.follows(RunRule::SeparatePendingWork),
             };
             self.note(wait.push(began, lacks || result.holds.is_some(), backlog, None).note());
-            let next = wait.next(since.elapsed(), CHECK_PAUSE);
+            let watches = self.awaits_deadline() && wait.ending() == Ending::Complete;
+            let next = wait.next(since.elapsed(), CHECK_PAUSE).or(watches.then_some(deadline));
             if !self.await_round(&check.name, &wait, since, next).await {
                 return (result, node);
             }

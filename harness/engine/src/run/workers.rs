@@ -280,8 +280,10 @@ impl Controller {
     pub(super) async fn closing(&self, workers: Vec<Worker>) -> Result<Vec<Worker>, RunError> {
         self.phase(Phase::Closing);
         self.healed.get_or_init(Instant::now);
+        self.cluster.end_faults();
         match &self.setup.late {
             Some(late) => self.await_effects(workers, late).await,
+            None if self.awaits_deadline() => self.close_around_deadline(workers).await,
             None => Ok(self.closing_round(workers, &self.setup.closing).await?.0),
         }
     }
@@ -338,8 +340,8 @@ impl Controller {
         Ok((workers, finished))
     }
 
-    /// From when the deadline counts: the start of the closing operations, without danso's own checking.
+    /// From when the deadline counts: the start of the closing operations, without the time that does not count.
     pub(super) fn healed(&self) -> Instant {
-        *self.healed.get_or_init(Instant::now) + *lock(&self.checking)
+        *self.healed.get_or_init(Instant::now) + *lock(&self.uncounted)
     }
 }

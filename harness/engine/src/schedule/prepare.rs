@@ -14,7 +14,7 @@ use danso_sandbox::remote::{Remote, RemoteHelper};
 use danso_sandbox::task;
 use danso_sandbox::tmp::{self, PrivateTmp};
 use danso_vocab::compact::CompactCollect;
-use danso_vocab::stored::RunRule;
+use danso_vocab::stored::{IdleTime, RunRule};
 use danso_vocab::{NodeId, Note, Schedule, warning};
 use futures_util::future::join_all;
 
@@ -45,7 +45,9 @@ impl Cluster {
         {
             self.watch_proxies(has_network_faults);
         }
-        if nemesis::needed(schedule, Need::Clock) {
+        let has_clock_faults = nemesis::needed(schedule, Need::Clock);
+        if has_clock_faults || self.idle_time() == IdleTime::Skipped {
+            self.has_clocks_only_for_skipping = !has_clock_faults;
             let way = danso_sandbox::clock::way().map_err(|e| io::Error::other(e.to_string()))?;
             let folders = self.nodes().into_iter().map(|node| (node, self.run_dir.node(node)));
             self.clocks = Clocks::create(self.run_dir.root(), folders, way)?;
@@ -78,7 +80,9 @@ impl Cluster {
         if !self.follows(RunRule::TranslateWaits) {
             return Ok(());
         }
-        self.clocks.translate(if nemesis::changes_monotonic_clocks(schedule) {
+        self.clocks.translate(if self.idle_time() == IdleTime::Skipped {
+            Waits::Skipping
+        } else if nemesis::changes_monotonic_clocks(schedule) {
             Waits::All
         } else {
             Waits::Wall

@@ -10,6 +10,7 @@ use futures_util::future::join_all;
 use tokio::time::{Instant, sleep};
 
 use crate::cluster::{Cluster, Hold};
+use crate::poll::Poll;
 use crate::record::recorder::Recorder;
 
 /// How often the state of nodes is read.
@@ -59,8 +60,9 @@ impl Readiness<'_> {
     }
 
     async fn next_start(&self, node: NodeId, number: u32) {
+        let poll = Poll::every(POLL_INTERVAL);
         while self.cluster.start_count(node) == number {
-            sleep(POLL_INTERVAL).await;
+            poll.pause().await;
         }
     }
 

@@ -24,12 +24,13 @@ use danso_sandbox::task::lock;
 use danso_vocab::stored::RunPlan;
 use danso_vocab::{Event, Injection};
 use tokio::sync::watch;
-use tokio::time::{Instant, sleep, sleep_until, timeout};
+use tokio::time::{Instant, sleep_until, timeout};
 
 use super::readiness::{POLL_INTERVAL, Readiness};
 use super::sequence::{MAX_EXTENSION, has_crashed};
 use super::{InjectionContext, until};
 use crate::nemesis::{self, When};
+use crate::poll::Poll;
 
 /// See the [module](self).
 pub(crate) struct Timetable {
@@ -188,6 +189,7 @@ impl Timetable {
     async fn await_operations(&self, context: &InjectionContext) -> Result<(), MissedDeadline> {
         let mut result = Ok(());
         let (watch, since) = (&context.recovery_watch, context.recorder.now());
+        let poll = Poll::every(POLL_INTERVAL);
         while let Some(operation) = watch.awaited(since)
             && !has_crashed(&context.cluster).await
         {
@@ -199,7 +201,7 @@ impl Timetable {
                 .monitor
                 .set_detail(Some(format!("the next restart waits for {operation} to work")));
             let began = Instant::now();
-            sleep(POLL_INTERVAL).await;
+            poll.pause().await;
             *lock(&self.waited).entry(operation).or_default() += began.elapsed();
         }
         context.monitor.set_detail(None);
@@ -219,12 +221,13 @@ async fn await_nodes(context: &InjectionContext, readiness: &Readiness<'_>, time
         cluster.nodes().into_iter().map(|node| cluster.target.timeouts.node_ready_timeout(node));
     let limit = timeouts.max().unwrap_or_default().saturating_add(time);
     let waiting = async {
+        let poll = Poll::every(POLL_INTERVAL);
         while let Some(node) = readiness.awaited(time)
             && !has_crashed(cluster).await
         {
             let detail = format!("the next fault waits for {}", cluster.roles.label(node));
             context.monitor.set_detail(Some(detail));
-            sleep(POLL_INTERVAL).await;
+            poll.pause().await;
         }
     };
     if timeout(limit, waiting).await.is_err() {

@@ -155,6 +155,28 @@ impl Capabilities {
         }
     }
 
+    /// Checks whether a run can skip idle time.
+    ///
+    /// # Errors
+    /// Why not, and the fix.
+    pub fn can_skip_time(&self) -> Result<(), Unavailable> {
+        if !self.processes || self.hosts.is_some() || self.platform.is_some() {
+            return Err(Unavailable::new(
+                "danso does not start these servers on this machine, so waiting for them would look idle",
+                "leave the key out, and shorten the timers of the system",
+            ));
+        }
+        if self.backend != Backend::Switch {
+            return Err(Unavailable::new(
+                format!("it needs the network switch, and this run has `{}`", self.backend.word()),
+                "see `danso doctor`, or shorten the timers of the system instead",
+            ));
+        }
+        self.have(Need::Points)?;
+        danso_sandbox::points::probe_sockets()?;
+        danso_sandbox::clock::skipping::probe()
+    }
+
     /// Whether there are later versions, and this machine has their programs.
     fn upgrades(&self) -> Result<(), Unavailable> {
         if self.versions.len() < 2 {

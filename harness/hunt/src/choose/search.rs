@@ -428,6 +428,9 @@ impl PlanSearch {
         if !purpose.is_repetition {
             self.scheduler.end(purpose.kind, run.took);
             self.system.starts_in(run.observed.start_time());
+            if run.is_valid || !self.is_live(plan) {
+                self.system.has_waited(plan, run.took);
+            }
         }
         if !anomalies.is_empty() && !purpose.has_pairs() {
             if let Some(mode) = self.system.mode_of(plan).filter(|_| self.is_live(plan)) {

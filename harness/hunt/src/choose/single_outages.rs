@@ -36,7 +36,7 @@ impl Entry {
 
     /// The time of its run if the system never recovers.
     fn longest_time(&self, system: &HuntedSystem) -> Duration {
-        system.start() + self.outage.load + self.outage.deadline
+        system.start() + system.true_time(self.outage.load, self.outage.deadline)
     }
 }
 
@@ -64,7 +64,8 @@ impl SingleOutages {
         rng: &Rng,
     ) -> anyhow::Result<Option<(Plan, Purpose)>> {
         let fits = |entry: &Entry| {
-            entry.longest_time(system) <= left && system.start() + entry.outage.load <= allowance
+            entry.longest_time(system) <= left
+                && system.start() + system.true_time(entry.outage.load, Duration::ZERO) <= allowance
         };
         let open = (0..self.0.len()).filter(|at| !self.0[*at].has_begun && fits(&self.0[*at]));
         let Some(next) = open.min_by_key(|at| self.rank(*at, corpus)) else { return Ok(None) };

@@ -2,6 +2,7 @@
 
 use std::sync::mpsc::{self, Sender};
 use std::thread::Scope;
+use std::time::Duration;
 
 use super::{HuntState, REFRESH_INTERVAL};
 use crate::assess::Event;
@@ -141,7 +142,8 @@ impl<'scope> Workers<'scope, '_> {
             && let Some(allowance) = self.waiting.allowance(capacity, now, start)
             && let Some(proposal) = state.search.next_single_outage(state.left(), allowance)?
         {
-            self.waiting.begin(now, start + proposal.plan.load.time);
+            let load = state.search.system.true_time(proposal.plan.load.time, Duration::ZERO);
+            self.waiting.begin(now, start + load);
             self.start_run(state, proposal, WorkerEvent::Waited);
         }
         Ok(())

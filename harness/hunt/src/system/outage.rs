@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use danso_engine::nemesis::{self, DrawContext, Request};
 use danso_record::hunt::OutageTarget;
-use danso_record::planned::required_availability;
+use danso_record::planned::{idle_time, required_availability};
 use danso_runner::common::error::usage;
 use danso_runner::shrink::deadline::{SAGA_RECOVERY, saga_recovery};
 use danso_vocab::compact::btree_map;
-use danso_vocab::stored::{Rules, RunOptions};
+use danso_vocab::stored::{IdleTime, Rules, RunOptions};
 use danso_vocab::{Injection, NodeId, Plan, Rng, Schedule, Value};
 use danso_workloads::late;
 
@@ -19,6 +19,8 @@ const KINDS: [&str; 3] = ["partition", "pause", "kill"];
 /// The bounds of the lengths, unless `[schedule]` has others. The first pass has shorter faults anyway.
 const SHORTEST: Duration = Duration::from_secs(2);
 const LONGEST: Duration = Duration::from_secs(60);
+/// With `skip-idle`, they last up to this part of the deadline.
+const DEADLINE_DIVISOR: u64 = 3;
 /// The load before an outage, and after it.
 const LOAD_BEFORE: Duration = Duration::from_secs(2);
 const LOAD_AFTER: Duration = Duration::from_secs(3);
@@ -28,7 +30,7 @@ const MAX_ELECTION: Duration = Duration::from_secs(10);
 const RATE_DIVISOR: u32 = 10;
 const LEAST_RATE: u32 = 20;
 /// A load into which every outage fits.
-const ANY_LOAD: Duration = Duration::from_secs(24 * 3_600);
+const ANY_LOAD: Duration = Rules::MAX_DEADLINE;
 
 /// See the [module](self).
 #[derive(Clone, Debug)]
@@ -58,7 +60,14 @@ impl HuntedSystem {
         }
         let load_after = if needs_usual_load(&plan) { plan.load.time } else { LOAD_AFTER };
         plan.load.time = ANY_LOAD;
-        let (lengths, deadline) = (self.outage_lengths()?, usual_deadline(&plan));
+        let deadline = usual_deadline(&plan);
+        let longest = match idle_time(&plan) {
+            IdleTime::Avoided => LONGEST,
+            IdleTime::Skipped | IdleTime::Awaited => {
+                LONGEST.max(Duration::from_secs(deadline.as_secs() / DEADLINE_DIVISOR))
+            }
+        };
+        let lengths = self.outage_lengths(longest)?;
         let mut outages = Vec::new();
         for target in self.outage_targets()? {
             for length in &lengths {
@@ -105,12 +114,12 @@ impl HuntedSystem {
     }
 
     /// They begin above the failover, and double.
-    fn outage_lengths(&self) -> anyhow::Result<Vec<Duration>> {
+    fn outage_lengths(&self, longest: Duration) -> anyhow::Result<Vec<Duration>> {
         let (style, failover) = (self.spec(0).style()?, self.stated_failover()?);
         let above_failover = Duration::from_secs((failover * 5 / 4).as_secs() + 1).max(SHORTEST);
         let (first, mut last) = match style.lasts {
-            Some((least, most)) => (above_failover.max(least), LONGEST.max(least).min(most)),
-            None => (above_failover, LONGEST.max(above_failover)),
+            Some((least, most)) => (above_failover.max(least), longest.max(least).min(most)),
+            None => (above_failover, longest.max(above_failover)),
         };
         if let Some(phases) = style.phases {
             last = last.min(phases.storm);

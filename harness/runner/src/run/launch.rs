@@ -14,12 +14,14 @@ use danso_engine::target::capabilities::{Capabilities, Need};
 use danso_engine::{RunError, RunStats, Setup};
 use danso_judge::system::{NOTHING_CHECKS, judges_results};
 use danso_programs::model_program::ModelProgram;
+use danso_record::planned::idle_time;
 use danso_record::{Judgement, Timeline, released};
+use danso_sandbox::clock::skipping;
 use danso_sandbox::network::{
     Ability, Backend, Ip, Network, Prepared, Shortfall, Spec as NetworkSpec,
 };
 use danso_vocab::compact::CompactCollect;
-use danso_vocab::stored::{RunFacts, RunPlan, RunRule};
+use danso_vocab::stored::{IdleTime, RunFacts, RunPlan, RunRule};
 use danso_vocab::{History, NodeId, Plan, Value, codec, warning};
 use danso_workloads::custom;
 
@@ -120,6 +122,9 @@ impl Launch<'_> {
         let run_dir = run_dir(self.out, self.plan)?;
         let _lock =
             RunLock::hold(run_dir.root()).with_context(|| run_dir.root().display().to_string())?;
+        if idle_time(self.plan) == IdleTime::Skipped {
+            skipping::enter(self.exe, &run_dir.root().join("clock")).context("skip-idle")?;
+        }
         let _log = log::start(&run_dir, self.observer)?;
         if !prepared.notes.is_empty() {
             let backend = prepared.backend.word();
@@ -301,6 +306,9 @@ impl Launch<'_> {
 /// Fails if this machine cannot run a plan, which may have been drawn on another one.
 fn ensure_supported(plan: &Plan, parts: &Parts, backend: Backend) -> anyhow::Result<()> {
     let capabilities = Capabilities::for_target(backend, &parts.target);
+    if idle_time(plan) == IdleTime::Skipped {
+        capabilities.can_skip_time().map_err(|why| usage(format!("skip-idle: {why}")))?;
+    }
     if plan.ipv6 {
         let have = capabilities.have(Need::Link(Ability::Ipv6));
         have.map_err(|e| usage(format!("ip = v6: {e}")))?;

@@ -11,6 +11,8 @@ use std::time::{Duration, Instant};
 
 use anyhow::Context;
 use danso_engine::record::progress::Interrupt;
+use danso_engine::record::run_dir::RunDir;
+use danso_sandbox::clock::skipping;
 use danso_sandbox::task;
 use danso_vocab::{Checker, History, Limits, Stop, Verdict};
 
@@ -23,6 +25,7 @@ use crate::plan::parts::Parts;
 
 /// The shortest pause between two checks.
 const MIN_PAUSE: Duration = Duration::from_millis(250);
+const MAX_IDLE_PAUSE: Duration = Duration::from_secs(60);
 
 /// The ratio of a pause to the check before it.
 const PAUSE_FACTOR: u32 = 9;
@@ -141,8 +144,15 @@ fn follow(
     let (mut pause, mut summary) = (MIN_PAUSE, "no violation in 0 operations".to_owned());
     // This starts a model that is a program, so that its start does not lengthen the first pause.
     violation(&History::default(), checkers, limits);
+    let mut size = None;
     while over.recv_timeout(pause) == Err(RecvTimeoutError::Timeout) {
         let since = Instant::now();
+        // While a run skips time, each look ends a step, and most would find nothing new.
+        let now = RunDir::open(run).history().metadata().ok().map(|file| file.len());
+        if skipping::is_active() && std::mem::replace(&mut size, now) == now {
+            pause = (pause * 2).min(MAX_IDLE_PAUSE);
+            continue;
+        }
         let seen = match load::load_run(run) {
             Ok(loaded) => violation(&loaded.history, checkers, limits).ok_or(loaded.history.len()),
             Err(error) => {

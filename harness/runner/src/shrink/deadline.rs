@@ -7,8 +7,9 @@ use std::time::Duration;
 use danso_checkers::late::{MISSING, PERMANENT};
 use danso_record::anomaly::{CHECK_VIOLATED, NO_RECOVERY, OPEN_SAGA};
 use danso_record::notes::late::{AGREEING_ROUNDS, Ending, Round, Wait};
+use danso_record::planned::idle_time;
 use danso_record::{Anomaly, Judgement};
-use danso_vocab::stored::{RunOptions, RunPlan};
+use danso_vocab::stored::{IdleTime, RunOptions, RunPlan};
 use danso_vocab::time::parse_duration;
 use danso_vocab::{History, Plan};
 use danso_workloads::saga;
@@ -20,6 +21,9 @@ use super::sequence;
 const MIN_DEADLINE: Duration = Duration::from_secs(3);
 /// A run that did not recover does not show how long a recovery takes, so its deadline is divided by this.
 const RECOVERY_DIVISOR: u32 = 4;
+/// With `skip-idle`, a longer load mostly waits for a fault to end, and waits pass about this much faster.
+const BUSY_LOAD: Duration = Duration::from_secs(20);
+const USUAL_SPEED: u32 = 200;
 /// The key of `[saga]` that says how long a saga may stay open.
 pub const SAGA_RECOVERY: &str = "recovery";
 
@@ -41,6 +45,10 @@ pub fn for_reruns(
     history: &History,
     judgement: &Judgement,
 ) -> anyhow::Result<Option<Duration>> {
+    // What shows only late would not recur, and the wait is short anyway.
+    if idle_time(plan) != IdleTime::Avoided {
+        return Ok(None);
+    }
     let Some(real) = of_plan(plan) else { return Ok(None) };
     let plan = &RunPlan::new(plan);
     let Some(rules) = plan.rules() else { return Ok(None) };
@@ -123,6 +131,9 @@ pub fn least_time(plan: &Plan, wait: Duration) -> Duration {
     } else {
         plan.load.time
     };
+    if idle_time(plan) == IdleTime::Skipped {
+        return load.min(BUSY_LOAD) + (load + wait) / USUAL_SPEED;
+    }
     load + wait
 }
 

@@ -14,9 +14,12 @@ use danso_engine::nemesis;
 use danso_judge::plan::table_of;
 use danso_programs::model_program;
 use danso_record::fault_kind;
+use danso_record::planned::idle_time;
 use danso_vocab::compact::{CompactCollect, CompactSort, btree_map};
 use danso_vocab::plan::{Expect, Resilience};
-use danso_vocab::stored::{ChosenSettings, InspectionRequest, Promise, Rules, RunOptions};
+use danso_vocab::stored::{
+    ChosenSettings, IdleTime, InspectionRequest, Promise, Rules, RunOptions,
+};
 use danso_vocab::{Fault, Injection, Nodes, Plan, Start, Value, Verdict};
 use toml_edit::{DocumentMut, Item, Table};
 
@@ -154,13 +157,18 @@ impl RoundTrip<'_> {
                 options.settings = ChosenSettings::default();
                 options.requested = Default::default();
                 // A test file always gets the current rules.
-                let Rules { deadline, promise, excludes_half_open, .. } =
+                let Rules { deadline, promise, excludes_half_open, idle_time, .. } =
                     options.rules.unwrap_or_default();
                 // A test that sets the deadline also promises it.
                 let is_set = promise == Promise::Test || deadline != Rules::default().deadline;
                 let promise = if is_set { Promise::Test } else { Promise::None };
-                options.rules =
-                    Some(Rules { deadline, promise, excludes_half_open, ..Rules::default() });
+                options.rules = Some(Rules {
+                    deadline,
+                    promise,
+                    excludes_half_open,
+                    idle_time,
+                    ..Rules::default()
+                });
             });
         }
         let differs = [
@@ -236,6 +244,9 @@ fn without_faults(plan: &Plan) -> TestFile {
     }
     if plan.network != "auto" {
         file.top.push(("network", plan.network.as_str().into()));
+    }
+    if idle_time(plan) != IdleTime::Avoided {
+        file.top.push(("skip-idle", idle_time(plan).value()));
     }
     if plan.ipv6 {
         file.top.push(("ip", "v6".into()));

@@ -7,23 +7,18 @@
 
 use std::ffi::{CString, OsString};
 use std::io;
-use std::os::fd::AsFd;
 use std::os::unix::ffi::OsStringExt;
 use std::process::ExitCode;
 
-use nix::errno::Errno;
-use nix::poll::{PollFd, PollFlags, ppoll};
 use nix::sys::signal::{SigSet, Signal};
-use nix::sys::signalfd::{SfdFlags, SignalFd};
-use nix::sys::time::TimeSpec;
 use nix::sys::wait::{WaitStatus, waitpid};
 use nix::unistd::{ForkResult, Pid, execvp, fork};
 
-use super::exec::{ExecFollower, ExecResult};
+use super::exec::ExecFollower;
+use super::follow::follow;
 use super::launch::{Launch, Launched};
 use super::patch::Method;
 use crate::helper::tools::{Args, print_error};
-use crate::ptrace::next_status;
 
 /// Runs the helper. The process must have only one thread.
 pub(crate) fn clocked(args: Args) -> ExitCode {
@@ -90,54 +85,8 @@ fn run(mut args: impl Iterator<Item = OsString>) -> Result<ExitCode, String> {
     }
     follower.iter().for_each(ExecFollower::lower_latency);
     match follower {
-        Some(follower) => follow(follower, pid, node).map_err(|error| error.to_string()),
+        Some(follower) => follow(follower, Some(pid), node).map_err(|error| error.to_string()),
         None => Ok(reaped(pid)),
-    }
-}
-
-/// Handles the calls of a child and its descendants until it has ended, or with `until_last` all of them.
-fn follow(mut follower: ExecFollower, child: Pid, until_last: bool) -> io::Result<ExitCode> {
-    let mask = SigSet::from(Signal::SIGCHLD);
-    mask.thread_block()?;
-    let statuses = SignalFd::with_flags(&mask, SfdFlags::SFD_NONBLOCK)?;
-    let (mut code, mut has_status) = (None, true);
-    loop {
-        if has_status {
-            statuses.read_signal()?;
-            while let Ok(Some((pid, status))) = next_status() {
-                follower.notice(pid, status);
-                if pid == child && !libc::WIFSTOPPED(status) {
-                    code = Some(exit_code(status));
-                }
-            }
-        }
-        if let Some(code) = code
-            && !until_last
-        {
-            return Ok(code);
-        }
-        let timeout = follower.attend().map(TimeSpec::from);
-        let mut ready =
-            [statuses.as_fd(), follower.as_fd()].map(|fd| PollFd::new(fd, PollFlags::POLLIN));
-        match ppoll(&mut ready, timeout, None) {
-            Ok(_) | Err(Errno::EINTR) => {}
-            Err(errno) => return Err(errno.into()),
-        }
-        has_status = ready[0].any() == Some(true);
-        if ready[1].any() != Some(true) {
-            continue;
-        }
-        match follower.handle() {
-            Ok(Some(ExecResult { pid, result: Err(error) })) => {
-                say(&format!("{pid} has true clocks: {error}"));
-            }
-            Ok(_) => {}
-            Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => match code {
-                Some(code) => return Ok(code),
-                None => has_status = true,
-            },
-            Err(error) => return Err(error),
-        }
     }
 }
 
@@ -152,13 +101,4 @@ fn reaped(pid: Pid) -> ExitCode {
         Ok(WaitStatus::Signaled(_, signal, _)) => ExitCode::from(128 + signal as u8),
         _ => ExitCode::from(254),
     }
-}
-
-fn exit_code(status: i32) -> ExitCode {
-    let code = if libc::WIFEXITED(status) {
-        libc::WEXITSTATUS(status)
-    } else {
-        128 + libc::WTERMSIG(status)
-    };
-    ExitCode::from(code as u8)
 }

@@ -41,6 +41,9 @@ pub(super) const SLOTS: usize = 0x400;
 pub(super) const SLOT: usize = LINE * CLOCKS;
 /// The offset of the generation, which counts the changes; its parity selects the slot.
 pub(super) const GENERATION: usize = 8;
+/// The offset of the skipped nanoseconds, which are added to the true reading: one word for each clock.
+#[allow(dead_code, reason = "no time is skipped with the preloaded library")]
+pub(super) const SKIPPED: usize = 64;
 /// The size of the page in bytes.
 pub(super) const PAGE: usize = SLOTS + 2 * SLOT;
 /// The page's first eight bytes, as an integer.

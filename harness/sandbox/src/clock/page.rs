@@ -7,13 +7,15 @@
 
 use std::fs::{File, OpenOptions, Permissions};
 use std::io;
+use std::mem::offset_of;
 use std::os::fd::AsRawFd;
 use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::ptr::NonNull;
 use std::sync::atomic::{AtomicI64, AtomicU32, AtomicU64, Ordering, fence};
 
-use super::line::{CLOCKS, GENERATION, LINE, Line, MAGIC, PAGE, SLOT, SLOTS};
+use super::due::Due;
+use super::line::{CLOCKS, GENERATION, LINE, Line, MAGIC, PAGE, SKIPPED, SLOT, SLOTS};
 use super::wait_kinds::{Untranslated, Waits};
 
 /// The parameters of all clocks of a node, by clock id.
@@ -36,11 +38,16 @@ struct Shared {
     waits: AtomicU64,
     /// One bit for each [`Untranslated`] that the supervisor has met.
     untranslated: AtomicU64,
-    reserved: [AtomicI64; SLOTS / 8 - 5],
+    /// The [`Due`] of the supervisor.
+    due: [AtomicI64; 2],
+    /// Whether a program has given a socket a timeout.
+    has_socket_timeouts: AtomicU64,
+    skipped: [AtomicI64; CLOCKS],
+    reserved: [AtomicI64; (SLOTS - SKIPPED) / 8 - CLOCKS],
     slots: [[[AtomicI64; WORDS]; CLOCKS]; 2],
 }
 
-const _: () = assert!(size_of::<Shared>() == PAGE);
+const _: () = assert!(size_of::<Shared>() == PAGE && offset_of!(Shared, skipped) == SKIPPED);
 
 /// A mapped page and the file behind it.
 #[derive(Debug)]
@@ -97,6 +104,7 @@ impl Page {
         let own = u64::from(std::process::id()) << 32;
         let count = PAGES.fetch_add(1, Ordering::Relaxed);
         page.shared().token.store(own | u64::from(count), Ordering::Relaxed);
+        page.set_due(Due::NEVER);
         page.shared().magic.store(MAGIC, Ordering::Release);
         Ok(page)
     }
@@ -141,7 +149,10 @@ impl Page {
 
     pub(super) fn waits(&self) -> Waits {
         let number = self.shared().waits.load(Ordering::Relaxed);
-        [Waits::Wall, Waits::All].into_iter().find(|it| *it as u64 == number).unwrap_or_default()
+        [Waits::Wall, Waits::All, Waits::Skipping]
+            .into_iter()
+            .find(|it| *it as u64 == number)
+            .unwrap_or_default()
     }
 
     pub(super) fn set_waits(&mut self, waits: Waits) {
@@ -159,6 +170,40 @@ impl Page {
     pub(super) fn untranslated(&self) -> Vec<Untranslated> {
         let bits = self.shared().untranslated.load(Ordering::Relaxed);
         Untranslated::ALL.into_iter().filter(|it| bits >> *it as u64 & 1 == 1).collect()
+    }
+
+    /// The nanoseconds that the run has skipped.
+    pub(super) fn skipped(&self) -> i64 {
+        self.shared().skipped[libc::CLOCK_MONOTONIC as usize].load(Ordering::Acquire)
+    }
+
+    /// Sets them for these clocks.
+    pub(super) fn set_skipped(&self, clocks: impl IntoIterator<Item = usize>, nanos: i64) {
+        for id in clocks {
+            self.shared().skipped[id].store(nanos, Ordering::Release);
+        }
+    }
+
+    pub(super) fn due(&self) -> Due {
+        let [earliest, latest] = self.shared().due.each_ref().map(|it| it.load(Ordering::Acquire));
+        Due { earliest, latest }
+    }
+
+    pub(super) fn set_due(&self, due: Due) {
+        if self.is_writable {
+            self.shared().due[0].store(due.earliest, Ordering::Release);
+            self.shared().due[1].store(due.latest, Ordering::Release);
+        }
+    }
+
+    pub(super) fn has_socket_timeouts(&self) -> bool {
+        self.shared().has_socket_timeouts.load(Ordering::Acquire) != 0
+    }
+
+    pub(super) fn note_socket_timeout(&self) {
+        if self.is_writable {
+            self.shared().has_socket_timeouts.store(1, Ordering::Release);
+        }
     }
 
     /// The number of changes so far.

@@ -14,6 +14,8 @@ pub enum Waits {
     Wall,
     /// Also those of the monotonic clocks, which are far more frequent.
     All,
+    /// Also the shortest ones, alarms and the timeouts of sockets, so that idle time can be skipped.
+    Skipping,
 }
 
 /// Waits that follow the true clocks instead. It displays as the reason, and what to do.

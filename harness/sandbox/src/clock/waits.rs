@@ -16,13 +16,15 @@
 //! - A wait begins when the supervisor has received its call. A signal before that restarts the call if
 //!   its handler has `SA_RESTART`. Otherwise the call fails with `EINTR`, without the rest of a sleep.
 //!
-//! Relative timeouts are translated only if a fault changes the monotonic clocks. That slows a busy
-//! node down for the whole run.
+//! Relative timeouts are translated only if a fault changes the monotonic clocks, or if time is skipped. That
+//! slows a busy node down for the whole run. If time is skipped, [`alarms`] and [`sockets`] cover further waits.
 
+mod alarms;
 mod calls;
 mod deadline;
 mod pending;
 mod shims;
+pub(super) mod sockets;
 mod timers;
 mod traced;
 mod wait;
@@ -33,11 +35,14 @@ use std::time::{Duration, Instant};
 
 use nix::unistd::Pid;
 
+use self::alarms::Alarms;
 use self::calls::{Format, TimedCall};
+use self::deadline::run_time;
 use self::pending::Pending;
 use self::shims::Shims;
 use self::timers::Timers;
 use self::wait::Wait;
+use super::due::Due;
 use super::page::Page;
 use super::wait_kinds::{Untranslated, Waits};
 use crate::helper::tools::print_error;
@@ -61,6 +66,7 @@ pub(super) struct Translator {
     shims: Shims,
     pending: Pending,
     timers: Timers,
+    alarms: Alarms,
     /// The beginning of the current period, and the precautions of each thread in it.
     precautions: (Instant, BTreeMap<Pid, u8>),
     reported: BTreeSet<Untranslated>,
@@ -74,6 +80,7 @@ impl Translator {
             shims: Shims::default(),
             pending: Pending::default(),
             timers: Timers::default(),
+            alarms: Alarms::default(),
             precautions: (Instant::now(), BTreeMap::new()),
             reported: BTreeSet::new(),
         }
@@ -84,6 +91,10 @@ impl Translator {
         let mut rules = Vec::from_iter(self.timed_calls().map(|it| it.rule));
         if self.waits != Waits::None {
             rules.extend(ring::RULES);
+        }
+        if self.waits == Waits::Skipping {
+            rules.extend(alarms::RULES);
+            rules.push(sockets::RULE);
         }
         rules
     }
@@ -104,14 +115,23 @@ impl Translator {
         if self.timers.adjust(&self.page).is_err() {
             self.report(Untranslated::Timer);
         }
-        let next = self.pending.attend(listener, &mut self.shims, &self.page);
+        let mut due = self.pending.attend(listener, &mut self.shims, &self.page);
         if self.pending.was_refused {
             self.report(Untranslated::Refused);
         }
-        if self.timers.is_empty() && self.pending.is_empty() {
+        if self.waits == Waits::Skipping {
+            let timers = self.timers.fire(&self.page).unwrap_or_else(|_| {
+                self.report(Untranslated::Timer);
+                Due::HELD
+            });
+            due = due.and(timers).and(self.alarms.fire(&self.page));
+            self.page.set_due(due);
+        }
+        if self.timers.is_empty() && self.pending.is_empty() && self.alarms.is_empty() {
             return None;
         }
-        Some(next.min(CHANGE_NOTICED))
+        let next = due.earliest.saturating_sub(run_time(&self.page)).max(0);
+        Some(Duration::from_nanos(next.cast_unsigned()).min(CHANGE_NOTICED))
     }
 
     /// As [`Pending::notice`].
@@ -130,6 +150,9 @@ impl Translator {
             return Ok(true);
         }
         self.pending.forget(call.thread());
+        if self.waits == Waits::Skipping && self.answer_while_skipping(listener, call)? {
+            return Ok(true);
+        }
         let Some(timed) = self.timed_calls().find(|it| it.rule.matches(call)) else {
             if !self.reported.contains(&Untranslated::Ring)
                 && ring::RULES.iter().any(|rule| rule.matches(call))
@@ -149,6 +172,29 @@ impl Translator {
         Ok(true)
     }
 
+    /// Answers the calls that matter only if time is skipped. Returns whether it has.
+    fn answer_while_skipping(
+        &mut self,
+        listener: &Listener,
+        call: &Notification,
+    ) -> io::Result<bool> {
+        if ring::SETUP.matches(call) {
+            // Its timeouts would keep the true time. Programs fall back to other calls.
+            listener.fail(call.id, libc::ENOSYS)?;
+        } else if sockets::RULE.matches(call) {
+            self.page.note_socket_timeout();
+            listener.resume(call.id)?;
+        } else if alarms::RULES.iter().any(|rule| rule.matches(call)) {
+            match self.alarms.perform(call, &self.page) {
+                Ok(Some(result)) => listener.succeed(call.id, result)?,
+                Ok(None) | Err(_) => listener.resume(call.id)?,
+            }
+        } else {
+            return Ok(false);
+        }
+        Ok(true)
+    }
+
     fn begin(
         &mut self,
         listener: &Listener,
@@ -156,7 +202,8 @@ impl Translator {
         timed: &'static TimedCall,
     ) -> io::Result<()> {
         let Some(timeout) = timed.timeout(call)? else { return listener.resume(call.id) };
-        if !timeout.is_absolute && timeout.nanos <= SHORTEST_NS {
+        let shortest = if self.waits == Waits::Skipping { 0 } else { SHORTEST_NS };
+        if !timeout.is_absolute && timeout.nanos <= shortest {
             return listener.resume(call.id);
         }
         let wait = Wait::new(call, timed, timeout, &self.page);
@@ -178,7 +225,9 @@ impl Translator {
         let has_offset = line.offset != 0 || line.slew != 0 || line.strobe_every != 0;
         let is_changed = has_rate || timeout.is_absolute && has_offset;
         let may_change = deadline.is_wall() || self.waits == Waits::All;
-        let is_needed = is_changed || may_change && self.takes_precaution(wait.thread);
+        let is_needed = is_changed
+            || self.waits == Waits::Skipping
+            || may_change && self.takes_precaution(wait.thread);
         if !is_needed || !self.shims.is_in(wait.thread)? {
             return listener.resume(call.id);
         }

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
-use crate::network::{Link, NetworkError, Policy};
+use crate::network::{Block, Link, NetworkError, Party, Policy};
 use crate::task::lock;
 
 /// Sets the policies of links in the network.
@@ -65,6 +65,15 @@ impl Shaper {
         Ok(ShapeGuard { shaper: self.clone(), id })
     }
 
+    /// Whether a fault lets no traffic pass between two parties, in at least one direction.
+    pub fn separates(&self, one: Party, other: Party) -> bool {
+        let layers = lock(&self.layers);
+        layers.by_id.values().flatten().any(|(link, policy)| {
+            policy.block != Block::Open
+                && [(one, other), (other, one)].contains(&(link.from, link.to))
+        })
+    }
+
     /// Removes a layer, unless it is removed already.
     fn remove(&self, id: u64) -> Result<(), NetworkError> {
         let mut layers = lock(&self.layers);
@@ -115,7 +124,6 @@ mod tests {
     use danso_vocab::NodeId;
 
     use super::*;
-    use crate::network::Party;
 
     #[test]
     fn policies_last_as_long_as_their_guards() {

@@ -14,7 +14,7 @@ use nix::unistd::{ForkResult, Pid, fork};
 use super::caller::Caller;
 use super::calls::{Operand, rules};
 use crate::Unavailable;
-use crate::seccomp::{Filter, Listener, handover};
+use crate::seccomp::{Filter, Listener, handover, unfiltered};
 
 /// How long the child may take to make its call, in milliseconds.
 const TIMEOUT_MS: u16 = 20_000;
@@ -24,6 +24,15 @@ const TIMEOUT_MS: u16 = 20_000;
 /// # Errors
 /// The obstacle, and how to remove it.
 pub fn probe() -> Result<(), Unavailable> {
+    if !unfiltered::has_filter() {
+        return try_call();
+    }
+    let trial =
+        unfiltered::spawn_unfiltered("trial", try_call).map_err(|it| no_notifications(&it))?;
+    trial.join().unwrap_or_else(|_| Err(no_notifications(&io::Error::other("the trial panicked"))))
+}
+
+fn try_call() -> Result<(), Unavailable> {
     let (child, socket) = start_child().map_err(|error| no_notifications(&error))?;
     let result = inspect_call(&socket);
     // It may have exited already.

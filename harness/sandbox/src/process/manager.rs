@@ -134,6 +134,22 @@ impl ProcessManager {
         Ok(self.isolation.get_or_init(|| found).clone())
     }
 
+    /// For each node that has a supervisor, the process that answers its stopped calls; `None` until its
+    /// program has started.
+    pub fn interceptors(&self) -> Vec<(NodeId, Option<Pid>)> {
+        let mut found = Vec::new();
+        for (node, running) in lock(&self.running).iter().filter(|(_, it)| !it.is_gone()) {
+            let state = lock(&running.state);
+            found.push((*node, if state.started { state.init } else { None }));
+        }
+        found
+    }
+
+    /// Whether `node` is paused.
+    pub fn has_paused(&self, node: NodeId) -> bool {
+        lock(&self.running).get(&node).is_some_and(|it| it.paused && !it.is_gone())
+    }
+
     /// Reports all further events of nodes to `listener`, which replaces the previous one.
     pub fn listen(&self, listener: Option<Listener>) {
         self.events.listen(listener);

@@ -1,7 +1,8 @@
 //! [`Spawner`]: the only thread that forks.
 //!
 //! The kernel ties a child's parent-death signal to the *thread* that forked it: a child of a pool
-//! thread would be killed when that thread ends.
+//! thread would be killed when that thread ends. It has no seccomp filter, since a node can have only one
+//! listener.
 
 use std::io;
 use std::os::fd::AsRawFd;
@@ -14,7 +15,7 @@ use super::event::{EventReceiver, pair};
 use super::isolation::Isolation;
 use super::launch_spec::{LaunchRequest, LaunchSpec};
 use crate::caps;
-use crate::task;
+use crate::seccomp::unfiltered::spawn_unfiltered;
 
 /// A running supervisor.
 #[derive(Debug)]
@@ -41,7 +42,7 @@ impl Spawner {
     /// If the thread cannot be created.
     pub(super) fn new(exe: PathBuf) -> io::Result<Spawner> {
         let (orders, inbox) = mpsc::channel::<Request>();
-        let thread = task::spawn_thread("spawner", move || {
+        let thread = spawn_unfiltered("spawner", move || {
             for (spec, isolation, reply) in inbox {
                 // The caller no longer waits for this supervisor, so end it.
                 if let Err(mpsc::SendError(Ok(mut supervisor))) =

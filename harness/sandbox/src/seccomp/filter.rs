@@ -6,6 +6,7 @@ use std::os::fd::{FromRawFd, OwnedFd};
 use libc::{c_int, c_long};
 
 use super::Notification;
+use super::unfiltered::spawn_unfiltered;
 
 /// No rule may report a `sendmsg` or `sendto` with this flag, which has no effect on them. A
 /// process that has installed a filter sends with it as long as no process reads the listener.
@@ -209,6 +210,6 @@ pub(crate) fn probe() -> io::Result<()> {
         return Err(io::Error::other("this needs Linux 5.5"));
     }
     // A filter applies only to the thread that installs it.
-    let trial = std::thread::spawn(|| Filter::new(&[]).install_interruptible().map(drop));
+    let trial = spawn_unfiltered("trial", || Filter::new(&[]).install_interruptible().map(drop))?;
     trial.join().unwrap_or_else(|_| Err(io::Error::other("the trial panicked")))
 }

@@ -143,6 +143,11 @@ impl Listener {
         self.answer(Response { id, value: 0, error: -errno, flags: 0 })
     }
 
+    /// Makes a stopped call return this value, without any effect.
+    pub(crate) fn succeed(&self, id: u64, value: i64) -> io::Result<()> {
+        self.answer(Response { id, value, error: 0, flags: 0 })
+    }
+
     fn answer(&self, mut response: Response) -> io::Result<()> {
         loop {
             match self.ioctl(NOTIF_SEND, &mut response) {

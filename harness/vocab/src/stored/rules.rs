@@ -161,6 +161,38 @@ pub struct Rules {
     /// Whether a node closes its connections after a power failure, because the test excludes
     /// half-open ones.
     pub excludes_half_open: bool,
+    /// `skip-idle`.
+    pub idle_time: IdleTime,
+}
+
+/// What a run does with the time in which nothing happens.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum IdleTime {
+    /// It ends as soon as it can.
+    #[default]
+    Avoided,
+    /// It skips that time. So it can afford the whole deadline, and long faults with a thin load.
+    Skipped,
+    /// The same run in true time.
+    Awaited,
+}
+
+impl IdleTime {
+    /// Its value of `skip-idle`.
+    pub fn value(self) -> Value {
+        match self {
+            IdleTime::Avoided => false.into(),
+            IdleTime::Skipped => true.into(),
+            IdleTime::Awaited => "wait".into(),
+        }
+    }
+
+    /// The one with this value.
+    pub fn from_value(value: &Value) -> Option<IdleTime> {
+        [IdleTime::Avoided, IdleTime::Skipped, IdleTime::Awaited]
+            .into_iter()
+            .find(|it| it.value() == *value)
+    }
 }
 
 /// Who says that the system recovers within the deadline.
@@ -182,6 +214,7 @@ impl Default for Rules {
             promise: Promise::None,
             requires_points: false,
             excludes_half_open: false,
+            idle_time: IdleTime::Avoided,
         }
     }
 }
@@ -230,6 +263,7 @@ impl Rules {
             promise,
             requires_points: flag("requires-points"),
             excludes_half_open: flag("excludes-half-open"),
+            idle_time: stored.get("skip-idle").and_then(IdleTime::from_value).unwrap_or_default(),
         }
     }
 
@@ -246,6 +280,7 @@ impl Rules {
             ("promised-by", promised_by.map(Value::from)),
             ("requires-points", self.requires_points.then_some(true.into())),
             ("excludes-half-open", self.excludes_half_open.then_some(true.into())),
+            ("skip-idle", (self.idle_time != IdleTime::Avoided).then(|| self.idle_time.value())),
         ];
         let given = entries.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?)));
         Value::Map(given.collect())

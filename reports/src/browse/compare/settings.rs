@@ -50,6 +50,7 @@ fn settings(plan: &Plan, injections: Injections) -> BTreeMap<String, String> {
     put("workload", plan.workload.name.clone());
     put("network", plan.network.clone());
     put("ip", if plan.ipv6 { "v6" } else { "v4" }.to_owned());
+    put("skip-idle", danso_record::planned::idle_time(plan).value().to_string());
     put("load.processes", load.workers().to_string());
     put("load.rate", load.rate.map_or_else(|| "full speed".to_owned(), |r| r.to_string()));
     put("load.time", stopwatch(load.time));

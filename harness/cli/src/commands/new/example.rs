@@ -11,7 +11,7 @@ use super::{create_parent, write};
 static EXAMPLES: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/../../docs/examples");
 
 /// The folders of `docs/examples` that work without the others.
-const NAMES: [&str; 18] = [
+const NAMES: [&str; 19] = [
     "admin",
     "calls",
     "checks",
@@ -29,6 +29,7 @@ const NAMES: [&str; 18] = [
     "seats",
     "services",
     "ssh",
+    "timers",
     "uploads",
 ];
 

@@ -90,7 +90,7 @@ impl Assertions {
                 std::thread::sleep(POLL_INTERVAL);
             }
         };
-        danso_sandbox::task::spawn_thread("assertions", follow).map(drop)
+        danso_sandbox::clock::skipping::spawn_unfiltered("assertions", follow).map(drop)
     }
 
     /// Creates the file for the next start of a node in `folder`, and names it in `env`.

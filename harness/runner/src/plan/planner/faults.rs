@@ -11,7 +11,7 @@ use danso_engine::target::parts::TargetParts;
 use danso_record::fault_kind;
 use danso_sandbox::network::{self, Ability, Choice, NetworkError};
 use danso_vocab::compact::CompactCollect;
-use danso_vocab::stored::RequestedFaults;
+use danso_vocab::stored::{IdleTime, RequestedFaults};
 use danso_vocab::{Injection, NodeId, Rng, Schedule};
 
 use crate::common::error::usage;
@@ -49,6 +49,12 @@ pub(super) fn draw(
         capabilities
             .have(Need::Link(Ability::Ipv6))
             .map_err(|e| spec.blame(None, &format!("ip = v6: {e}")))?;
+    }
+    if spec.rules.idle_time == IdleTime::Skipped {
+        let about = Some(ErrorSubject::Setting(vec!["skip-idle".to_owned()]));
+        capabilities
+            .can_skip_time()
+            .map_err(|why| spec.blame(about, &format!("skip-idle: {why}")))?;
     }
     let context = DrawContext { nodes, capabilities: &capabilities, load: spec.time };
     nemesis::check_actions(&context).map_err(|(name, why)| {

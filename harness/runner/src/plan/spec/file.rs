@@ -9,7 +9,7 @@ use danso_engine::nemesis::Request;
 use danso_record::fault_kind;
 use danso_vocab::Verdict;
 use danso_vocab::plan::Resilience;
-use danso_vocab::stored::{InspectionRequest, Promise, Rules};
+use danso_vocab::stored::{IdleTime, InspectionRequest, Promise, Rules};
 
 use super::tables::{
     AnyTable, BundledTarget, ChosenFaults, ExpectedVerdict, FaultTable, IpFamily, OneOrMore,
@@ -74,7 +74,10 @@ impl Spec {
             anomalies: expect.anomaly.as_ref().map(OneOrMore::to_vec).unwrap_or_default(),
             ok_rate: expect.ok_rate.unwrap_or(0.8),
             min_ops: expect.min_ops.unwrap_or(1),
-            rules: rules(expect.deadline)?,
+            rules: Rules {
+                idle_time: idle_time(file.skip_idle.as_ref())?,
+                ..rules(expect.deadline)?
+            },
             fault_ok_rate: expect.ok_rate_during_faults,
             settings: BTreeMap::new(),
             hunt: file.hunt.clone(),
@@ -214,6 +217,18 @@ fn resilience(table: &ResilienceTable) -> Result<Resilience, ConfigError> {
         open: table.open.map_or(usual.open, |time| time.0),
         bulkhead: table.bulkhead.unwrap_or(usual.bulkhead),
     })
+}
+
+fn idle_time(given: Option<&serde_json::Value>) -> Result<IdleTime, ConfigError> {
+    match given {
+        None | Some(serde_json::Value::Bool(false)) => Ok(IdleTime::Avoided),
+        Some(serde_json::Value::Bool(true)) => Ok(IdleTime::Skipped),
+        Some(word) if word == "wait" => Ok(IdleTime::Awaited),
+        Some(other) => {
+            Err(ConfigError::new(format!("skip-idle is {other}: write true, false or \"wait\""))
+                .at("skip-idle"))
+        }
+    }
 }
 
 fn rules(deadline: Option<TimeSpan>) -> Result<Rules, ConfigError> {

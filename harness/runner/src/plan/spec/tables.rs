@@ -46,6 +46,11 @@ pub struct TestFile {
     /// The address family of the nodes.
     #[schemars(example = &"v6", extend("default" = "v4"))]
     pub(super) ip: Option<IpFamily>,
+    /// Whether all clocks advance to the next deadline whenever the run is idle. The whole `expect.deadline`
+    /// then passes before the last reads and checks. `wait` makes the same run in true time.
+    #[schemars(with = "serde_json::Value", default, example = true)]
+    #[schemars(extend("enum" = [false, true, "wait"], "default" = false))]
+    pub(super) skip_idle: Option<serde_json::Value>,
     /// The operations of the clients, and their checkers: the name of a bundled workload, or a table
     /// with your own. Maelstrom's names need a target of that kind. Default: the first workload that
     /// the target supports.

@@ -5,6 +5,7 @@ use nix::unistd::Pid;
 
 use super::{Call, Registers, is_interruption};
 use crate::clock::error::PatchError;
+use crate::clock::line::SKIPPED;
 
 /// `svc #0`, and the bytes to which instructions and functions are aligned.
 pub(in crate::clock) const GADGET: &[u8] = &0xd400_0001_u32.to_le_bytes();
@@ -68,6 +69,9 @@ danso_clock_gettime:                        /* int clock_gettime(w0 clock, x1 ti
     movk  x13, #0x3b9a, lsl #16             /* 10^9 */
     ldp   x1, x2, [x20]
     madd  x1, x1, x13, x2                   /* the true reading */
+    add   x10, x22, x19, lsl #3
+    ldr   x2, [x10, #{skipped}]
+    add   x1, x1, x2
     add   x10, x22, x19, lsl #7
     add   x10, x10, #0x400
     tbz   x21, #0, 2f
@@ -145,6 +149,7 @@ danso_clock_end:
     .purgem danso_gain
     .popsection
 "#,
+    skipped = const SKIPPED,
     missing = const -libc::ENOSYS,
 );
 

@@ -4,6 +4,7 @@ use nix::unistd::Pid;
 
 use super::{Call, Registers, is_interruption};
 use crate::clock::error::PatchError;
+use crate::clock::line::SKIPPED;
 
 /// The system call instruction, and the bytes to which instructions and functions are aligned.
 pub(in crate::clock) const GADGET: &[u8] = &[0x0f, 0x05];
@@ -49,10 +50,11 @@ danso_clock_gettime:                        /* int clock_gettime(edi clock, rsi 
     jz   9f
     imul rsi, qword ptr [r12], 1000000000
     add  rsi, qword ptr [r12 + 8]
+    mov  r9, rsi
     call danso_clock_adjust
     cmp  r13, [rip + danso_clock_start + 4104]
     jne  1b
-    cmp  rax, rsi
+    cmp  rax, r9
     je   8f
     call danso_clock_split
     mov  [r12], rdx
@@ -117,7 +119,7 @@ danso_clock_split:                          /* rax ns -> rdx s, rax ns */
     mov  rax, rcx
     ret
 
-                     /* ebx clock, rsi t, r13 generation -> rax reading; keeps these */
+                     /* ebx clock, rsi t, r13 generation -> rax reading; keeps ebx, r13 and r9 */
 danso_clock_adjust:
     cmp  ebx, 11
     ja   3f
@@ -129,6 +131,8 @@ danso_clock_adjust:
     add  r10d, r8d
     lea  r8, [rip + danso_clock_start + 4096]
     lea  r10, [r8 + r10 + 0x400]
+    mov  ecx, ebx
+    add  rsi, [r8 + 8 * rcx + {skipped}]
     mov  rcx, [r10 + 8]
     mov  r11, [r10 + 16]
     or   r11, [r10 + 24]
@@ -188,6 +192,7 @@ danso_clock_breakpoint:
 danso_clock_end:
     .popsection
 "#,
+    skipped = const SKIPPED,
     missing = const -libc::ENOSYS,
 );
 

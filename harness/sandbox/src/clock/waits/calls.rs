@@ -6,7 +6,7 @@ use libc::{EAGAIN, ETIMEDOUT, c_int, c_long, clockid_t};
 
 use self::Format::{Millis, Timer, Timespec};
 use self::Start::{Argument, Clock, Now, OfTimer};
-use crate::clock::wait_kinds::Waits::{self, All, Wall};
+use crate::clock::wait_kinds::Waits::{self, All, Skipping, Wall};
 use crate::seccomp::Condition::{self, Has, Lacks, NotNull, OneOf};
 use crate::seccomp::{Notification, Rule, thread};
 
@@ -42,7 +42,6 @@ enum Start {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Format {
     Timespec,
-    #[cfg_attr(not(target_arch = "x86_64"), expect(dead_code, reason = "only `select` has it"))]
     Timeval,
     /// A number, and not a pointer.
     Millis,
@@ -174,6 +173,8 @@ const CALLS: &[TimedCall] = &[
     epoll(libc::SYS_epoll_pwait),
     stoppable(relative(libc::SYS_epoll_pwait2, 3, &[NotNull(3)])),
     stoppable(call(All, libc::SYS_rt_sigtimedwait, Now, 2, EAGAIN, &[NotNull(2)])),
+    stoppable(call(Skipping, libc::SYS_semtimedop, Now, 3, EAGAIN, &[NotNull(3)])),
+    stoppable(call(Skipping, libc::SYS_io_getevents, Now, 4, 0, &[NotNull(4)])),
     #[cfg(target_arch = "x86_64")]
     epoll(libc::SYS_epoll_wait),
     #[cfg(target_arch = "x86_64")]
@@ -185,8 +186,18 @@ const CALLS: &[TimedCall] = &[
     },
 ];
 
+/// Calls whose timeout is an option of their socket, and a `connect` with such a timeout. No rule reports them.
+pub(super) const ON_SOCKET: TimedCall =
+    stoppable(call(Skipping, libc::SYS_read, Now, 0, EAGAIN, &[]));
+pub(super) const CONNECT: TimedCall = TimedCall { expiry: libc::EINPROGRESS, ..ON_SOCKET };
+
 pub(super) fn all() -> impl Iterator<Item = &'static TimedCall> {
     CALLS.iter()
+}
+
+/// Whether a clock is one of a node, and does not count processor time.
+pub(super) fn is_translated(clock: clockid_t) -> bool {
+    WALL_CLOCKS.contains(&clock) || MONOTONIC_CLOCKS.contains(&clock)
 }
 
 /// The timeout of one call.
@@ -197,6 +208,12 @@ pub(super) struct Timeout {
     pub(super) nanos: i64,
     /// The `timespec` after which a timer repeats.
     pub(super) interval: [u64; 2],
+}
+
+impl Timeout {
+    pub(super) fn relative(nanos: i64) -> Timeout {
+        Timeout { clock: libc::CLOCK_MONOTONIC, is_absolute: false, nanos, interval: [0, 0] }
+    }
 }
 
 impl TimedCall {
@@ -220,7 +237,7 @@ impl TimedCall {
             Argument(position) => Some(call.args[position] as clockid_t),
             OfTimer => clock_of_timer(call)?,
         };
-        let clock = clock.filter(|it| WALL_CLOCKS.contains(it) || MONOTONIC_CLOCKS.contains(it));
+        let clock = clock.filter(|it| is_translated(*it));
         Ok(clock.map(|clock| Timeout {
             clock,
             is_absolute: self.is_absolute(call.args),

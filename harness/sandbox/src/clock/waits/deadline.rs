@@ -26,7 +26,7 @@ impl Deadline {
         }
         let clock = libc::CLOCK_MONOTONIC as usize;
         let now = now(libc::CLOCK_MONOTONIC);
-        let reading = page.line(clock).at(now).saturating_add(timeout.nanos);
+        let reading = page.line(clock).at(now + page.skipped()).saturating_add(timeout.nanos);
         Deadline { clock, reading, native: now.saturating_add(timeout.nanos) }
     }
 
@@ -34,9 +34,25 @@ impl Deadline {
         WALL.contains(&self.clock)
     }
 
-    /// The parameters of its clock, and the true reading.
+    /// The parameters of its clock, and the reading of the run: the true one, and the skipped time.
     pub(super) fn read(self, page: &Page) -> (Line, i64) {
-        (page.line(self.clock), now(base(self.clock)))
+        (page.line(self.clock), now(base(self.clock)) + page.skipped())
+    }
+
+    /// The reading of the run's monotonic clock at which it is reached, unless a fault changes that.
+    pub(super) fn reached_at(self, page: &Page) -> i64 {
+        let (line, now) = self.read(page);
+        self.distance(&line, now) + run_time(page)
+    }
+
+    /// The next deadline of a timer with this interval, after those that it has missed.
+    pub(super) fn repeated(self, interval: i64, page: &Page) -> Deadline {
+        let (line, now) = self.read(page);
+        let missed = (line.at(now) - self.reading).max(0) / interval;
+        Deadline {
+            reading: self.reading.saturating_add((missed + 1).saturating_mul(interval)),
+            ..self
+        }
     }
 
     /// The nanoseconds by which its clock has yet to advance.
@@ -61,6 +77,11 @@ impl Deadline {
         let jumped = first_reaching(&steady, self.reading.saturating_sub(line.strobe_by), now);
         in_phase(plain, false).min(in_phase(jumped, true)) - now
     }
+}
+
+/// The reading of the run's monotonic clock, in a process with the true clocks.
+pub(super) fn run_time(page: &Page) -> i64 {
+    now(libc::CLOCK_MONOTONIC) + page.skipped()
 }
 
 /// The first true time from `now` on at which a clock without a strobe has at least this reading.

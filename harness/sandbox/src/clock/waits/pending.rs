@@ -5,25 +5,27 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::time::Duration;
 
 use nix::errno::Errno;
 use nix::unistd::Pid;
 
 use super::calls::Format;
-use super::deadline::ENDLESS_NS;
+use super::deadline::{ENDLESS_NS, run_time};
 use super::shims::Shims;
 use super::traced::{self, Phase, Traced};
 use super::wait::{Position, Wait};
+use crate::clock::due::Due;
 use crate::clock::page::Page;
-use crate::clock::skew::now;
 use crate::clock::tracee::process_of;
+use crate::clock::wait_kinds::Waits;
 use crate::procfs;
 use crate::ptrace::status_of;
 use crate::seccomp::{Listener, Notification, thread};
 
 /// This many nanoseconds before the kernel ends a wait, its clock is read for the last time.
 const LAST_LOOK_NS: i64 = 1_000_000;
+/// If the kernel ends a wait at the right time, it gets this long to do so.
+const KERNEL_DELAY_NS: i64 = 100_000;
 /// The range of the time after which a running thread is looked at again.
 const FIRST_RETRY_NS: i64 = 50_000;
 const LAST_RETRY_NS: i64 = 20_000_000;
@@ -38,7 +40,7 @@ pub(super) struct Pending {
     entries: BTreeMap<Pid, Entry>,
     /// The generation of the page for which the entries were planned.
     generation: u64,
-    /// No entry needs attention before this reading of the true monotonic clock.
+    /// No entry needs attention before this reading of the run's monotonic clock.
     next: i64,
     /// The number of entries after the last removal of ended threads.
     living: usize,
@@ -51,9 +53,13 @@ struct Entry {
     wait: Wait,
     traced: Option<Traced>,
     step: Step,
-    /// The reading of the true monotonic clock at which to take the step.
+    /// The reading of the run's monotonic clock at which to take the step.
     at: i64,
+    /// The time from its planning until then.
+    length: i64,
     retry: i64,
+    /// Whether it keeps the true time, so that none may be skipped until it has ended.
+    holds_time: bool,
 }
 
 /// What must happen to a wait.
@@ -72,19 +78,24 @@ impl Entry {
         let deadline = self.wait.deadline;
         let (line, reading) = deadline.read(page);
         let own = deadline.distance(&line, reading);
-        let native = deadline.native.saturating_sub(reading).clamp(0, ENDLESS_NS);
+        let native = deadline.native.saturating_sub(reading - page.skipped()).clamp(0, ENDLESS_NS);
+        let may_skip = page.waits() == Waits::Skipping;
         let (step, after) = if self.wait.timed.format == Format::Timer {
             (Step::Trace, ENDLESS_NS)
         } else if self.traced.is_some() {
             (Step::End, own)
-        } else if own == native {
+        } else if self.holds_time {
+            (Step::End, LAST_RETRY_NS)
+        } else if own == native && !may_skip {
             (Step::Forget, native - LAST_LOOK_NS)
         } else if own > native || own > 0 && self.wait.has_rest() {
             (Step::Trace, 0)
+        } else if own == native {
+            (Step::End, own + KERNEL_DELAY_NS)
         } else {
             (Step::End, own)
         };
-        (self.step, self.at) = (step, now(libc::CLOCK_MONOTONIC) + after);
+        (self.step, self.at, self.length) = (step, run_time(page) + after, after);
     }
 
     /// Takes its step. Returns whether the wait may still be in progress.
@@ -101,18 +112,25 @@ impl Entry {
         match self.wait.position()? {
             Position::Elsewhere => return Ok(false),
             Position::Running => {
-                self.at = now(libc::CLOCK_MONOTONIC) + self.retry;
+                self.length = 0;
+                self.at = run_time(page) + self.retry;
                 self.retry = (2 * self.retry).min(LAST_RETRY_NS);
                 return Ok(true);
             }
-            Position::Inside if !shims.is_in(thread)? => return Ok(false),
+            Position::Inside if !shims.is_in(thread)? => {
+                self.plan(page);
+                return Ok(self.holds_time);
+            }
             // This may be a later call that only looks the same, and there the registers do not show it.
             Position::Inside if cfg!(target_arch = "aarch64") && listener.has_call() => {
                 return Ok(true);
             }
             Position::Inside => {}
         }
-        self.traced = Some(Traced::asleep(thread, self.step == Step::End)?);
+        let is_due =
+            self.step == Step::End && (!self.holds_time || self.wait.deadline.rest(page) == 0);
+        self.traced = Some(Traced::asleep(thread, is_due)?);
+        self.holds_time = false;
         self.plan(page);
         Ok(true)
     }
@@ -147,7 +165,16 @@ impl Pending {
         shims: &mut Shims,
         page: &Page,
     ) -> io::Result<()> {
-        let mut entry = Entry { wait, traced: None, step: Step::End, at: 0, retry: FIRST_RETRY_NS };
+        let holds_time = page.waits() == Waits::Skipping && !shims.is_in(wait.thread)?;
+        let mut entry = Entry {
+            wait,
+            traced: None,
+            step: Step::End,
+            at: 0,
+            length: 0,
+            retry: FIRST_RETRY_NS,
+            holds_time,
+        };
         entry.plan(page);
         if entry.step != Step::Trace {
             listener.resume(call.id)?;
@@ -174,13 +201,8 @@ impl Pending {
         self.entries.remove(&thread);
     }
 
-    /// Takes the steps that are due. Returns the time until the next one.
-    pub(super) fn attend(
-        &mut self,
-        listener: &Listener,
-        shims: &mut Shims,
-        page: &Page,
-    ) -> Duration {
+    /// Takes the steps that are due. Returns when the next one is.
+    pub(super) fn attend(&mut self, listener: &Listener, shims: &mut Shims, page: &Page) -> Due {
         let generation = page.generation();
         if generation != self.generation {
             (self.generation, self.next) = (generation, 0);
@@ -188,7 +210,7 @@ impl Pending {
                 entry.plan(page);
             }
         }
-        let time = now(libc::CLOCK_MONOTONIC);
+        let time = run_time(page);
         if self.next <= time {
             self.entries.retain(|_, entry| {
                 if entry.at > time {
@@ -196,14 +218,27 @@ impl Pending {
                 }
                 entry.attend(listener, shims, page).unwrap_or_else(|error| {
                     // Otherwise the thread has ended.
-                    self.was_refused |=
+                    let is_refused =
                         thread::is_refusal(&error) && !procfs::is_ending(entry.wait.thread);
-                    false
+                    self.was_refused |= is_refused;
+                    entry.holds_time = is_refused && page.waits() == Waits::Skipping;
+                    entry.plan(page);
+                    entry.holds_time
                 })
             });
             self.next = self.entries.values().map(|entry| entry.at).min().unwrap_or(i64::MAX);
         }
-        Duration::from_nanos((self.next - time).max(0).cast_unsigned())
+        if page.waits() != Waits::Skipping {
+            return Due::at(self.next, 0);
+        }
+        let mut due = Due::NEVER;
+        for entry in self.entries.values() {
+            due = due.and(Due::at(entry.at, entry.length));
+            if entry.holds_time {
+                due = due.and(Due::HELD);
+            }
+        }
+        due
     }
 
     /// Handles a wait status of a thread.

@@ -11,15 +11,20 @@ use nix::errno::Errno;
 use nix::unistd::Pid;
 
 use super::calls::{Format, Timeout};
-use super::deadline::Deadline;
+use super::deadline::{Deadline, run_time};
+use crate::clock::due::Due;
 use crate::clock::line::Line;
 use crate::clock::page::Page;
 use crate::clock::skew::{base, now};
 use crate::clock::tracee::process_of;
+use crate::clock::wait_kinds::Waits;
 use crate::seccomp::{Notification, thread};
 
 /// The shortest time between two comparisons of all timers with their clocks.
 const ADJUST_INTERVAL: Duration = Duration::from_millis(5);
+
+/// By how much the expiry of a timer may differ from the one that was computed from its rest.
+const TOLERANCE_NS: i64 = 200_000;
 
 /// `struct itimerspec`: the interval, and the first expiry.
 type Setting = [u64; 4];
@@ -38,6 +43,9 @@ struct Timer {
     /// The parameters for which it was set, and the true time of its expiry.
     line: Line,
     expiry: i64,
+    /// The time that had been skipped then, and its expiry on the run's monotonic clock.
+    skipped: i64,
+    at: i64,
 }
 
 impl Timers {
@@ -54,7 +62,8 @@ impl Timers {
         page: &Page,
     ) -> io::Result<()> {
         let (process, fd) = (process_of(call.thread()), call.args[0] as RawFd);
-        let mut timer = Timer { timeout, deadline, line: Line::default(), expiry: 0 };
+        let mut timer =
+            Timer { timeout, deadline, line: Line::default(), expiry: 0, skipped: 0, at: 0 };
         let former = timer.arm(&thread::duplicate(process, fd)?, page)?;
         self.pending.insert((process, fd), timer);
         match call.args[3] {
@@ -72,7 +81,7 @@ impl Timers {
         let mut failure = None;
         self.pending.retain(|(process, fd), timer| {
             if timer.line == page.line(timer.deadline.clock) {
-                return timer.now() < timer.expiry;
+                return page.waits() == Waits::Skipping || timer.now() < timer.expiry;
             }
             // The program may have closed it, or set it in a way that needs no translation.
             let file = thread::duplicate(*process, *fd).ok().filter(|file| timer.is_set_in(file));
@@ -82,6 +91,28 @@ impl Timers {
         });
         failure.map_or(Ok(()), Err)
     }
+
+    /// Lets those expire that are due earlier because time was skipped. Returns when the next one is.
+    pub(super) fn fire(&mut self, page: &Page) -> io::Result<Due> {
+        let (time, mut due, mut failure) = (run_time(page), Due::NEVER, None);
+        self.pending.retain(|(process, fd), timer| {
+            if timer.at <= time {
+                // The program may have closed it.
+                let Ok(file) = thread::duplicate(*process, *fd) else { return false };
+                match timer.fire(&file, page) {
+                    Ok(true) => {}
+                    Ok(false) => return false,
+                    Err(error) => {
+                        failure = Some(error);
+                        return false;
+                    }
+                }
+            }
+            due = due.and(Due::at(timer.at, 0));
+            true
+        });
+        failure.map_or(Ok(due), Err)
+    }
 }
 
 impl Timer {
@@ -89,12 +120,30 @@ impl Timer {
         now(base(self.timeout.clock as usize))
     }
 
+    /// Lets it expire, unless the kernel has done that. Returns whether it expires again.
+    fn fire(&mut self, file: &OwnedFd, page: &Page) -> io::Result<bool> {
+        if self.skipped != page.skipped() && self.is_set_in(file) {
+            self.arm(file, page)?;
+            // The kernel expires timers in order, so this one wakes its thread before this sleep ends.
+            std::thread::sleep(Duration::from_micros(1));
+        }
+        let interval = Format::Timer.decode(self.timeout.interval).unwrap_or(0);
+        let [first, second, rest @ ..] = setting(file);
+        if interval == 0 || [first, second] != self.timeout.interval {
+            return Ok(false);
+        }
+        self.deadline = self.deadline.repeated(interval, page);
+        self.expiry = self.now() + Format::Timer.decode(rest).unwrap_or(0);
+        self.at = self.deadline.reached_at(page);
+        Ok(true)
+    }
+
     /// Returns the former setting.
     fn arm(&mut self, file: &OwnedFd, page: &Page) -> io::Result<Setting> {
         let (line, now) = self.deadline.read(page);
         // A periodic timer counts the expiries since a deadline in the past.
         let overdue = (self.deadline.reading - line.at(now)).min(0);
-        self.line = line;
+        (self.line, self.skipped, self.at) = (line, page.skipped(), self.deadline.reached_at(page));
         self.expiry = (self.now() + overdue + self.deadline.distance(&line, now)).max(1);
         let setting = [self.timeout.interval, Format::Timer.encode(self.expiry)];
         let mut former = Setting::default();
@@ -111,12 +160,20 @@ impl Timer {
     }
 
     fn is_set_in(&self, file: &OwnedFd) -> bool {
-        let (before, mut setting) = (self.now(), Setting::default());
-        // SAFETY: as above. If it fails, the setting is that of a stopped timer.
-        unsafe { libc::timerfd_gettime(file.as_raw_fd(), setting.as_mut_ptr().cast()) };
-        let [_, _, value @ ..] = setting;
-        Format::Timer
-            .decode(value)
-            .is_some_and(|rest| rest > 0 && (before..=self.now()).contains(&(self.expiry - rest)))
+        let before = self.now();
+        let [_, _, value @ ..] = setting(file);
+        Format::Timer.decode(value).is_some_and(|rest| {
+            rest > 0
+                && (before - TOLERANCE_NS..=self.now() + TOLERANCE_NS)
+                    .contains(&(self.expiry - rest))
+        })
     }
+}
+
+/// That of a stopped timer if the file is none.
+fn setting(file: &OwnedFd) -> Setting {
+    let mut setting = Setting::default();
+    // SAFETY: the pointer is to four words, as in `struct itimerspec`.
+    unsafe { libc::timerfd_gettime(file.as_raw_fd(), setting.as_mut_ptr().cast()) };
+    setting
 }

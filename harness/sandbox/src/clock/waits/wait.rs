@@ -57,20 +57,17 @@ impl Wait {
 
     /// Finds out without disturbing the thread.
     pub(super) fn position(&self) -> io::Result<Position> {
-        let Ok(folder) = proc_dir(self.thread) else { return Ok(Position::Elsewhere) };
-        let line = fs::read_to_string(folder.join("syscall"))?;
-        let mut words = line.split_whitespace();
-        let Ok(number) = words.next().unwrap_or_default().parse::<i64>() else {
-            return Ok(Position::Running);
-        };
-        let mut values = words.map(|word| u64::from_str_radix(word.trim_start_matches("0x"), 16));
-        // The arguments, the stack pointer and the program counter.
-        let is_same = [self.call.number, libc::SYS_restart_syscall].contains(&number)
-            && self.call.args.iter().all(|argument| values.next() == Some(Ok(*argument)))
-            && values
-                .nth(1)
-                .is_some_and(|at| at == Ok(self.call.end) || at == Ok(self.call.start()));
-        Ok(if is_same { Position::Inside } else { Position::Elsewhere })
+        Ok(match activity(self.thread)? {
+            Activity::Running => Position::Running,
+            Activity::In(call)
+                if [self.call.number, libc::SYS_restart_syscall].contains(&call.number)
+                    && call.args == self.call.args
+                    && [self.call.end, self.call.start()].contains(&call.end) =>
+            {
+                Position::Inside
+            }
+            Activity::In(_) | Activity::Other => Position::Elsewhere,
+        })
     }
 
     /// The call that the thread makes instead: the same wait without a timeout, or a timer with the true
@@ -146,6 +143,29 @@ impl Wait {
         }
         failure(errno)
     }
+}
+
+/// What a thread does.
+pub(super) enum Activity {
+    Running,
+    /// It is asleep or stopped in this call.
+    In(Call),
+    /// It is stopped outside of a call, or has ended.
+    Other,
+}
+
+/// Reads it from /proc.
+pub(super) fn activity(thread: Pid) -> io::Result<Activity> {
+    let Ok(folder) = proc_dir(thread) else { return Ok(Activity::Other) };
+    let line = fs::read_to_string(folder.join("syscall"))?;
+    let mut words = line.split_whitespace();
+    let Ok(number) = words.next().unwrap_or_default().parse() else { return Ok(Activity::Running) };
+    let values =
+        words.filter_map(|word| u64::from_str_radix(word.trim_start_matches("0x"), 16).ok());
+    Ok(match <[u64; 8]>::try_from(Vec::from_iter(values)) {
+        Ok([args @ .., _stack, end]) => Activity::In(Call { number, args, end }),
+        Err(_) => Activity::Other,
+    })
 }
 
 /// What a system call returns for this error number.

@@ -11,6 +11,7 @@ use nix::sched::{CloneFlags, setns, unshare};
 
 use super::failure::{Failure, Step};
 use super::netlink;
+use crate::seccomp::unfiltered;
 
 /// Settings of every namespace, made before it has any interface but `lo`. All are optional: the
 /// network also works where `/proc/sys` is read-only.
@@ -34,6 +35,9 @@ const REUSE: (&str, &str) = ("net/ipv4/tcp_tw_reuse", "1");
 const WITHOUT_IPV6: [&str; 2] =
     ["net/ipv6/conf/all/disable_ipv6", "net/ipv6/conf/default/disable_ipv6"];
 
+/// Since Linux 6.1.
+const CHILD_TABLE: &str = "/proc/sys/net/ipv4/tcp_child_ehash_entries";
+
 /// The purpose of a namespace.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum NamespaceRole {
@@ -56,6 +60,11 @@ impl Namespace {
     pub(super) fn new(role: NamespaceRole) -> Result<Namespace, Failure> {
         on_own_thread(move || {
             unshare(CloneFlags::CLONE_NEWNET).map_err(|e| Step::NetNamespace.failed(e))?;
+            // A run that skips time lists its sockets before each step. That is far faster if they have a
+            // small table of their own, which only the namespace before this one can request.
+            if unfiltered::has_filter() && fs::write(CHILD_TABLE, "1024").is_ok() {
+                unshare(CloneFlags::CLONE_NEWNET).map_err(|e| Step::NetNamespace.failed(e))?;
+            }
             let file = File::open("/proc/thread-self/ns/net")
                 .map_err(|e| Step::NetNamespace.failed_io(&e))?;
             configure(role);
