@@ -48,6 +48,7 @@ TRIGGERS = {
     # These need no fault.
     "lost-update": KILL,
     "stray-refund": KILL,
+    "late-duplicate": KILL,
 }
 
 PYTHON = [sys.executable, "-S", "-B"]
@@ -117,7 +118,8 @@ FEATURES: dict[str, dict[str, Table]] = {
         "storm": {"schedule": {"calm": "400ms", "storm": "2500ms"}},
         "failover": {"schedule": {"failover": "1500ms"}},
     },
-    "deadline": {"set": {"expect": {"deadline": "3s"}}, "default": {}},
+    "deadline": {"set": {"expect": {"deadline": "3s"}}, "default": {}, "over-an-hour": {"expect": {"deadline": "61m"}}},
+    "idle": {"avoided": {}, "skipped": {"skip-idle": True}},
     "files": {"one": {}, "extends": {}},
     "command": {"run": {}, "suite": {}, "hunt": {}, "random-hunt": {}, "long-hunt": {}, "suite-hunt": {}},
     "corpus": {"none": {}, "reused": {}, "damaged": {}},
@@ -136,6 +138,12 @@ CONFLICTS = [
     ("faults=pairs", "bug=" + ",".join(sorted(set(TRIGGERS) - {"none", "lost-update"}))),
     ("faults=pairs", "keys=none,listed model=bundled schedule=keep-quorum,at-once,lasts,storm,failover"),
     ("faults=pairs", "corpus=damaged known=unrelated,same-check,fixed,elsewhere"),
+    # Only skipped time reaches a timer of an hour.
+    ("idle=skipped", "network=proxy,nft"),
+    ("idle=avoided", "deadline=over-an-hour"),
+    ("bug=late-duplicate", "deadline=set,default known=same-check,fixed"),
+    # Their runtimes wake up too often for an hour to pass within the budgets.
+    ("deadline=over-an-hour", "client=java"),
     # Only the switch sees calls.
     ("network=proxy,nft", "bug=double-effect known=same-check,fixed,elsewhere"),
     ("bug=client-repeats", "network=proxy,nft client=http,tcp-line,shell,go,typescript,java"),
@@ -174,6 +182,7 @@ REGRESSIONS = [
     "bug=lost-update model=serial",
     "bug=lost-write model=replicas",
     "bug=stray-refund",
+    "bug=late-duplicate",
     "bug=lost-write faults=rolling schedule=keep-quorum",
     "bug=split-brain faults=generated schedule=failover",
 ]

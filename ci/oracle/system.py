@@ -22,6 +22,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 FAILOVER = 1.5
 # A single wrong reply may be put down to a fault, or come too late to be recorded.
 ENOUGH_REPLIES = 8
+HOUR = 3600
 
 
 def words(file: str) -> list[str]:
@@ -148,6 +149,8 @@ class Api(Service):
             # Every fifth saga is refused, and its charge is compensated although it never happened.
             op = "add" if int(value) % 5 else "refund"
         status, body = self.forward(op, key, value)
+        if body == "true" and op == "add" and "late-duplicate" in BUGS and len(self.acknowledged) < 3:
+            threading.Timer(HOUR, self.call, [op, key, f"{value}.late-duplicate"]).start()
         if body == "true":
             # A second call that writes, and has no bug.
             with contextlib.suppress(OSError):

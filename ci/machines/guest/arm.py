@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Cross-compiles danso for aarch64, and tests it in an emulated machine.
 
-    ci/machines/guest/arm.py [clocks] [points] [disks] [switch] [runs]     # all by default
+    ci/machines/guest/arm.py [clocks] [points] [disks] [switch] [skipping] [runs]     # all by default
 
 `ci/nightly arm` installs what it needs. Nothing else has been tried on aarch64: neither pages of 16 or 64 KiB, nor the
 preloaded clock library, nor the preconfigured systems. The workflow `aarch64`, for real hardware, has not run yet.
@@ -26,6 +26,7 @@ PACKAGES += ["findutils", "grep", "sed", "procps", "libc-bin"]
 TESTS = {
     "clocks": ("sandbox", "clocks", "--skip kinds::rust --skip kinds::erlang"),
     "points": ("cli", "it", "intercept::"),
+    "skipping": ("cli", "it", "skip_idle::each_wait"),
     "disks": ("sandbox", "disk", ""),
     # One at a time, since an emulated processor that runs several drops packets.
     "switch": ("sandbox", "network", r"--list | grep -Eo '(root_tun|rootless_veth)(::\w+)+' | xargs -n1 $test --exact"),

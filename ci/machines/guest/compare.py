@@ -116,6 +116,10 @@ def main() -> None:
             for name in differing:
                 print(f"  {name}: {expected.get(name)} in reality, {seen.get(name)} under danso")
                 found.append(f"{fault}, {network}: {name}")
+    with tempfile.TemporaryDirectory() as folder:
+        os.environ["PROBE"] = str(PROBE)
+        guest.call(DANSO, "run", "ci/machines/guest/skipped.toml", "--out", folder)
+        print("skip-idle: no wait ends early, or more than a tenth late", flush=True)
     problems = [f"not documented: {it}" for it in found if not any(fnmatch(it, known) for known in DIFFERENCES)]
     problems += [f"no longer seen: {known}" for known in DIFFERENCES if not any(fnmatch(it, known) for it in found)]
     sys.exit("\n".join(problems) or None)

@@ -1,6 +1,7 @@
 /* Records what a program observes of its clocks, its waits and its connections, one line each.
 
        probe once MILLISECONDS        makes each kind of wait once, all at the same time
+       probe all MILLISECONDS         the same with further waits, which only follow skipped time
        probe signals CANCELLATIONS    sends signals to each kind of wait, and then cancels waits
        probe serve IP                 echoes what it receives on port 7000
        probe clocks IP MILLISECONDS   also repeats all waits and signals, and reads the clocks
@@ -22,9 +23,12 @@
 #include <sys/epoll.h>
 #include <sys/prctl.h>
 #include <sys/select.h>
+#include <sys/sem.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
+#include <sys/time.h>
 #include <sys/timerfd.h>
+#include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -64,6 +68,7 @@ static struct timespec after(struct timespec time) {
 }
 
 static struct timespec length(void) { return after((struct timespec){0, 0}); }
+static struct timeval length_in_micros(void) { return (struct timeval){length_ms / 1000, length_ms % 1000 * 1000}; }
 
 static struct timespec deadline(clockid_t clock) {
     struct timespec now;
@@ -148,11 +153,11 @@ static void on_signal(clockid_t clock) {
     CHECK(sigtimedwait(&set, 0, &span) == -1 && errno == EAGAIN);
 }
 
-static void sleep_for(clockid_t clock) { CHECK(usleep(length_ms * 1000) == 0); }
+static void sleep_for(clockid_t clock) { CHECK(nanosleep((struct timespec[]){length()}, 0) == 0); }
 static void on_poll(clockid_t clock) { CHECK(poll(&(struct pollfd){silent[0], POLLIN}, 1, length_ms) == 0); }
 
 static void on_select(clockid_t clock) {
-    struct timeval span = {length_ms / 1000, length_ms % 1000 * 1000};
+    struct timeval span = length_in_micros();
     CHECK(select(0, 0, 0, 0, &span) == 0);
 }
 
@@ -161,6 +166,62 @@ static void on_epoll(clockid_t clock) {
     int set = epoll_create1(0);
     CHECK(epoll_wait(set, &event, 1, length_ms) == 0);
     close(set);
+}
+
+static void on_socket(clockid_t clock) {
+    int ends[2];
+    struct timeval span = length_in_micros();
+    CHECK(socketpair(AF_UNIX, SOCK_STREAM, 0, ends) == 0);
+    CHECK(setsockopt(ends[0], SOL_SOCKET, SO_RCVTIMEO, &span, sizeof span) == 0);
+    CHECK(read(ends[0], &(char){0}, 1) == -1 && errno == EAGAIN);
+}
+
+static void on_system_v_semaphore(clockid_t clock) {
+    int set = semget(IPC_PRIVATE, 1, 0600);
+    struct timespec span = length();
+    CHECK(semtimedop(set, &(struct sembuf){0, -1}, 1, &span) == -1 && errno == EAGAIN);
+    semctl(set, 0, IPC_RMID);
+}
+
+static void on_periodic_timerfd(clockid_t clock) {
+    long expiries, quarter = length_ms / 4;
+    struct timespec period = {quarter / 1000, quarter % 1000 * 1000000};
+    int timer = timerfd_create(clock, 0);
+    CHECK(timerfd_settime(timer, 0, &(struct itimerspec){period, period}, 0) == 0);
+    for (long sum = 0; sum < 4; sum += expiries) CHECK(read(timer, &expiries, sizeof expiries) > 0);
+    close(timer);
+}
+
+/* A process has only one such timer. Halfway, it reads the rest. */
+static void on_alarm(clockid_t clock) {
+    int status;
+    pid_t child = fork();
+    if (child == 0) {
+        sigset_t set = only(SIGALRM);
+        struct itimerval rest;
+        CHECK(setitimer(ITIMER_REAL, &(struct itimerval){.it_value = length_in_micros()}, 0) == 0);
+        poll(0, 0, length_ms / 2);
+        CHECK(getitimer(ITIMER_REAL, &rest) == 0 && rest.it_value.tv_sec <= length_ms / 2000);
+        _exit(sigwaitinfo(&set, 0) != SIGALRM);
+    }
+    CHECK(waitpid(child, &status, 0) == child && status == 0);
+}
+
+static void ignore(int signal) {}
+
+static void *interrupt_halfway(void *thread) {
+    poll(0, 0, length_ms / 2);
+    pthread_kill(*(pthread_t *)thread, SIGUSR2);
+    return 0;
+}
+
+static void resume_sleep(clockid_t clock) {
+    struct timespec rest = length();
+    pthread_t own = pthread_self(), other;
+    sigaction(SIGUSR2, &(struct sigaction){.sa_handler = ignore}, 0);
+    CHECK(pthread_create(&other, 0, interrupt_halfway, &own) == 0);
+    while (nanosleep(&rest, &rest) != 0) CHECK(errno == EINTR);
+    pthread_join(other, 0);
 }
 
 static const struct wait {
@@ -185,7 +246,14 @@ static const struct wait {
     {"poll", on_poll, MONOTONIC},
     {"select", on_select, MONOTONIC},
     {"epoll", on_epoll, MONOTONIC},
+    {"socket", on_socket, MONOTONIC},
+    {"system-v-semaphore", on_system_v_semaphore, MONOTONIC},
+    {"periodic-timerfd", on_periodic_timerfd, MONOTONIC},
+    {"alarm", on_alarm, MONOTONIC},
+    {"resumed-sleep", resume_sleep, MONOTONIC},
 };
+/* Those at the end, which only `probe all` makes. */
+enum { FURTHER_WAITS = 5 };
 
 /* Prints its length on its own clock, and its true beginning and end. */
 static void *measure(void *argument) {
@@ -270,7 +338,7 @@ static pthread_t spawn(void *(*work)(void *), const void *argument) {
     return thread;
 }
 
-static void start_waits(const char *milliseconds) {
+static void start_waits(const char *milliseconds, size_t count) {
     pthread_t threads[COUNT(WAITS)];
     pthread_mutexattr_t attributes;
     sigset_t alarm = only(SIGALRM);
@@ -281,15 +349,15 @@ static void start_waits(const char *milliseconds) {
     pthread_mutex_init(&held_with_priority, &attributes);
     pthread_mutex_lock(&held_with_priority);
     pthread_mutex_lock(&held);
-    for (size_t i = 0; i < COUNT(WAITS); i++) threads[i] = spawn(measure, &WAITS[i]);
-    for (size_t i = 0; i < COUNT(WAITS) && !repeats; i++) pthread_join(threads[i], 0);
+    for (size_t i = 0; i < count; i++) threads[i] = spawn(measure, &WAITS[i]);
+    for (size_t i = 0; i < count && !repeats; i++) pthread_join(threads[i], 0);
 }
 
 int main(int count, char **args) {
     CHECK(count >= 3);
     setlinebuf(stdout);
-    if (!strcmp(args[1], "once")) {
-        start_waits(args[2]);
+    if (!strcmp(args[1], "once") || !strcmp(args[1], "all")) {
+        start_waits(args[2], COUNT(WAITS) - (strcmp(args[1], "all") ? FURTHER_WAITS : 0));
         return 0;
     }
     if (!strcmp(args[1], "signals")) {
@@ -303,7 +371,7 @@ int main(int count, char **args) {
             for (;;) react_to_all();
         }
         repeats = 1;
-        start_waits(args[3]);
+        start_waits(args[3], COUNT(WAITS) - FURTHER_WAITS);
         spawn(read_clocks, 0);
     } else if (!strcmp(args[1], "connect")) {
         peer = args[3];

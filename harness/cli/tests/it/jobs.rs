@@ -97,7 +97,7 @@ fn celery_loses_a_running_job_only_if_it_acknowledges_early() {
     // Celery loses a job that a worker is just taking. This worker takes none while it runs one.
     let worker = "target.role.2.command=['python3', '-Bm', 'celery', '-A', 'tasks', 'worker', \
                   '-c1', '-linfo', '--prefetch-multiplier=1']";
-    let base = format!("{project}/docs/examples/jobs/celery.toml");
+    let base = format!("{project}/docs/examples/jobs/short-timers.toml");
     write_test(dir.path(), &base, "kill", "point = 'worker -> store EVAL*', for = '100ms'");
     let run = |set: &str| {
         let options =

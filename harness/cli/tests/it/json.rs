@@ -327,6 +327,7 @@ fn the_doctor_gives_the_same_answers_as_in_text() {
         "disks[]",
         "points[]",
         "clocks[]",
+        "skipping[]",
         "containers[]",
         "faults[]",
     ]
@@ -340,6 +341,7 @@ fn the_doctor_gives_the_same_answers_as_in_text() {
             "disks[].about",
             "points[].about",
             "clocks[].about",
+            "skipping[].about",
             "containers[].about"
         ]
     );

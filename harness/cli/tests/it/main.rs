@@ -73,6 +73,7 @@ mod servers;
 mod settings;
 mod shards;
 mod shrink;
+mod skip_idle;
 mod sql;
 mod ssh;
 mod stacks;

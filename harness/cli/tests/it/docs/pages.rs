@@ -59,6 +59,7 @@ pages! {
     services: Nightly,
     settings: Always,
     shrinking: Always,
+    skip_idle: Always,
     storage: Nightly,
     suites: Nightly,
     targets: Always,
