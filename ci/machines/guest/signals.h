@@ -10,6 +10,8 @@ enum { FUTEX_WAIT = 0, FUTEX_LOCK_PI = 6, FUTEX_WAIT_BITSET = 9, FUTEX_CLOCK_REA
 /* Makes a system call unless *flag is set, as glibc does at a cancellation point. */
 long flagged_call(const volatile int *flag, const long *number_and_args);
 extern const char flagged_begin[], flagged_instruction[], flagged_end[];
+/* On aarch64, the address of a local label would be that of its section. */
+__asm__(".globl flagged_call, flagged_begin, flagged_instruction, flagged_end");
 #ifdef __x86_64__
 #define PC(context) ((context)->uc_mcontext.gregs[REG_RIP])
 __asm__(".text; flagged_call: mov %rdi, %rcx; mov %rsi, %r11\n"
