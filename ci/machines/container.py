@@ -66,7 +66,7 @@ def restrict(is_old: bool) -> None:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--user", type=int, help="run as this user and group")
-    parser.add_argument("--before-5.19", dest="is_old", action="store_true", help="with the seccomp of Linux 5.5 to 5.18")
+    parser.add_argument("--before-5.19", dest="is_old", action="store_true", help="with the seccomp of Linux 5.5-5.18")
     parser.add_argument("command", nargs=argparse.REMAINDER)
     options = parser.parse_args()
     if os.getpid() != 1:

@@ -47,7 +47,8 @@ def busy_seconds() -> float:
 
 def measure(command: list[str], deadline: int, folder: str) -> tuple[float, float]:
     """The true time and the processor time of a run, which must be valid."""
-    options = ["--skip-idle", "--faults", "none", "--time", "1s", "--set", f"expect.deadline={deadline}s", "--out", folder]
+    options = ["--skip-idle", "--faults", "none", "--time", "1s", "--out", folder]
+    options += ["--set", f"expect.deadline={deadline}s"]
     began, busy = time.monotonic(), busy_seconds()
     ran = subprocess.run([*command, *options], capture_output=True, text=True, check=False)
     if ran.returncode != 0:

@@ -3,6 +3,8 @@
 mailer.py IP PORT. With BUG=unconfirmed, every tenth confirmation is lost.
 """
 
+from __future__ import annotations
+
 import os
 import sys
 import threading
@@ -24,7 +26,7 @@ def send(order: str) -> None:
 
 class Api(BaseHTTPRequestHandler):
     def do_POST(self) -> None:
-        send(self.path.removeprefix("/orders/"))
+        send(self.path.split("/")[-1])
         self.send_response(202)
         self.end_headers()
 
