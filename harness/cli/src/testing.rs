@@ -170,7 +170,7 @@ impl Test {
         }
         if danso_record::planned::idle_time(&plan) == danso_vocab::stored::IdleTime::Skipped {
             let why = "skip-idle would change the clocks of all tests in this process: start `danso run` instead";
-            return Err(usage(why).into());
+            return Err(usage(why));
         }
         let parts = Parts::with(&plan, &self.own)?;
         let choice: Choice = plan.network.parse().map_err(usage)?;
