@@ -30,13 +30,13 @@ def systems(folder: str) -> dict[str, tuple[list[str], int]]:
     python = "import time\nprint('ready', flush=True)\nwhile True: time.sleep(1)"
     celery = [str(ROOT / "targets/external/common/env"), "celery"]
     return {
-        "python": (idle("python3", "-c", python), 7200),
-        "go": (idle(f"{folder}/tick"), 7200),
-        "node": (idle("node", "-e", "console.log('ready'); setInterval(Date.now, 1000)"), 7200),
-        "jvm": (idle("java", "-cp", folder, "Tick"), 900),
-        "postgres": ([DANSO, "run", str(HERE / "postgres.toml")], 3600),
-        "celery": ([*celery, DANSO, "run", str(ROOT / "docs/examples/jobs/celery.toml")], 900),
-        "etcd": ([DANSO, "run", "etcd"], 200),
+        "python": (idle("python3", "-c", python), 1800),
+        "go": (idle(f"{folder}/tick"), 1800),
+        "node": (idle("node", "-e", "console.log('ready'); setInterval(Date.now, 1000)"), 1800),
+        "jvm": (idle("java", "-cp", folder, "Tick"), 300),
+        "postgres": ([DANSO, "run", str(HERE / "postgres.toml")], 1800),
+        "celery": ([*celery, DANSO, "run", str(ROOT / "docs/examples/jobs/celery.toml")], 200),
+        "etcd": ([DANSO, "run", "etcd"], 60),
     }
 
 
