@@ -126,6 +126,10 @@ fn read(args: &mut Choices<'_>) -> Result<Inject, String> {
         Cut::Around(reach) => reach.keep(args),
         Cut::Bridged(_) => {}
     }
+    // A run checks again that a single node has links to cut.
+    if args.members.len() < 2 {
+        args.keep("with", "clients");
+    }
     let block = match args.word("mode", MODES, |_| "drop")? {
         "reject" => Block::Reject,
         "hold" => Block::Hold,
