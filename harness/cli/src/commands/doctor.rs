@@ -97,7 +97,7 @@ pub(crate) fn doctor(args: &DoctorArgs) -> anyhow::Result<Exit> {
 }
 
 fn summary(Diagnosis { faults, network, .. }: &Diagnosis) -> String {
-    let missing = Vec::from_iter(faults.iter().filter(|it| !it.available).map(|it| it.name));
+    let missing: Vec<_> = faults.iter().filter(|it| !it.available).map(|it| it.name).collect();
     let (all, here) = (faults.len(), faults.len() - missing.len());
     let mut text = format!("{here} of {all} faults work here, over the network {network}.");
     if !missing.is_empty() {

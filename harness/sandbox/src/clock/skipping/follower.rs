@@ -103,7 +103,7 @@ pub(crate) fn helper(args: Args) -> ExitCode {
 
 fn serve(page: PathBuf, mut socket: UnixStream, controller: Pid) -> io::Result<ExitCode> {
     SigSet::all().thread_block()?;
-    // The controller is no longer starting this process.
+    // Waits until the controller has returned from starting this process.
     socket.read_exact(&mut [0])?;
     let answer =
         give_clocks(controller, &page).map_or_else(|it| it.to_string(), |()| PATCHED.to_owned());

@@ -178,7 +178,7 @@ pub(super) fn abandon(thread: Pid, status: i32) {
     let _ = detach(thread, Stop::from_status(status));
 }
 
-/// Returns that the thread is no longer traced.
+/// Always returns `false`, for callers that report whether the thread is still traced.
 fn detach(thread: Pid, stop: Stop) -> io::Result<bool> {
     request(libc::PTRACE_DETACH as _, thread, 0, stop.signal())?;
     Ok(false)
