@@ -131,7 +131,10 @@ impl Translator {
             return None;
         }
         let next = due.earliest.saturating_sub(run_time(&self.page)).max(0);
-        Some(Duration::from_nanos(next.cast_unsigned()).min(CHANGE_NOTICED))
+        let next = Duration::from_nanos(next.cast_unsigned());
+        // Polling would make the run look busy. The timekeeper announces the first change.
+        let polls = self.waits != Waits::Skipping || self.page.generation() > 0;
+        Some(if polls { next.min(CHANGE_NOTICED) } else { next })
     }
 
     /// As [`Pending::notice`].

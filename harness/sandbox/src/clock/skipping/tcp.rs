@@ -18,10 +18,12 @@ use nix::sys::socket::{
 use crate::network::Party;
 use crate::owner::on_own_thread;
 
-const SOCK_DIAG_BY_FAMILY: u16 = 20;
+/// Unlike `SOCK_DIAG_BY_FAMILY`, this request lists IPv4 and IPv6 in one pass over the kernel's table.
+const TCPDIAG_GETSOCK: u16 = 18;
 const INET_DIAG_INFO: u16 = 2;
 const HEADER: usize = 16;
-/// The size of `struct inet_diag_msg`.
+/// The sizes of `struct inet_diag_req` and `struct inet_diag_msg`.
+const REQUEST: usize = 60;
 const MESSAGE: usize = 72;
 
 // The states of TCP, and the timers of sock_diag(7).
@@ -92,13 +94,11 @@ impl Connections {
     pub(super) fn ends(&mut self) -> io::Result<BTreeMap<(SocketAddr, SocketAddr, Party), End>> {
         let mut ends = BTreeMap::new();
         for (party, socket) in &self.sockets {
-            for family in [libc::AF_INET, libc::AF_INET6] {
-                list(socket, family as u8, &mut self.buffer, |message| {
-                    if let Some(end) = parse(*party, message) {
-                        ends.insert((end.local, end.remote, end.party), end);
-                    }
-                })?;
-            }
+            list(socket, &mut self.buffer, |message| {
+                if let Some(end) = parse(*party, message) {
+                    ends.insert((end.local, end.remote, end.party), end);
+                }
+            })?;
         }
         Ok(ends)
     }
@@ -106,7 +106,7 @@ impl Connections {
 
 /// Whether the kernel lists sockets in this way.
 pub(super) fn probe() -> io::Result<()> {
-    list(&diagnostics()?, libc::AF_INET as u8, &mut vec![0; 1 << 15], |_| {})
+    list(&diagnostics()?, &mut vec![0; 1 << 15], |_| {})
 }
 
 fn diagnostics() -> io::Result<OwnedFd> {
@@ -114,20 +114,15 @@ fn diagnostics() -> io::Result<OwnedFd> {
     Ok(socket(AddressFamily::Netlink, SockType::Raw, flags, SockProtocol::NetlinkSockDiag)?)
 }
 
-fn list(
-    socket: &OwnedFd,
-    family: u8,
-    buffer: &mut [u8],
-    mut visit: impl FnMut(&[u8]),
-) -> io::Result<()> {
-    // `struct nlmsghdr`, and `struct inet_diag_req_v2`.
-    let mut request = [0; HEADER + 56];
+fn list(socket: &OwnedFd, buffer: &mut [u8], mut visit: impl FnMut(&[u8])) -> io::Result<()> {
+    // `struct nlmsghdr`, and `struct inet_diag_req`.
+    let mut request = [0; HEADER + REQUEST];
     let states: u32 = !(1 << TIME_WAIT | 1 << CLOSE | 1 << LISTEN);
-    request[..4].copy_from_slice(&(HEADER as u32 + 56).to_ne_bytes());
-    request[4..6].copy_from_slice(&SOCK_DIAG_BY_FAMILY.to_ne_bytes());
+    request[..4].copy_from_slice(&((HEADER + REQUEST) as u32).to_ne_bytes());
+    request[4..6].copy_from_slice(&TCPDIAG_GETSOCK.to_ne_bytes());
     request[6..8].copy_from_slice(&((libc::NLM_F_REQUEST | libc::NLM_F_DUMP) as u16).to_ne_bytes());
-    request[16..19].copy_from_slice(&[family, libc::IPPROTO_TCP as u8, 1 << (INET_DIAG_INFO - 1)]);
-    request[20..24].copy_from_slice(&(states & 0xfff).to_ne_bytes());
+    request[19] = 1 << (INET_DIAG_INFO - 1);
+    request[68..72].copy_from_slice(&(states & 0xfff).to_ne_bytes());
     send(socket.as_raw_fd(), &request, MsgFlags::empty())?;
     loop {
         let length = recv(socket.as_raw_fd(), buffer, MsgFlags::empty())?;
@@ -135,7 +130,7 @@ fn list(
         while !rest.is_empty() {
             let size = field(rest, 0).map_or(0, u32::from_ne_bytes) as usize;
             let body = rest.get(HEADER..size).ok_or(io::ErrorKind::InvalidData)?;
-            if field(rest, 4).map(u16::from_ne_bytes) != Some(SOCK_DIAG_BY_FAMILY) {
+            if field(rest, 4).map(u16::from_ne_bytes) != Some(TCPDIAG_GETSOCK) {
                 // The end of the list and an error both have an error number.
                 return match field(body, 0).map_or(0, i32::from_ne_bytes) {
                     0 => Ok(()),

@@ -106,7 +106,9 @@ impl Timekeeper {
                 socket_waits: SocketWaits::default(),
                 times: ProcessorTimes::new(),
                 searched: ProcessorTimes::new(),
+                owners: BTreeMap::new(),
                 woken: BTreeMap::new(),
+                announced: BTreeMap::new(),
                 tcp_checked: 0,
             };
             steps.take_until(&stopped)
@@ -150,8 +152,12 @@ struct Steps {
     /// At the last look, and at the last search for waits on sockets.
     times: ProcessorTimes,
     searched: ProcessorTimes,
+    /// The node of each process at that search. The others have the clocks of the controller.
+    owners: BTreeMap<Pid, NodeId>,
     /// The deadline for which each supervisor was last woken.
     woken: BTreeMap<Pid, i64>,
+    /// The generation of its page that each supervisor knows.
+    announced: BTreeMap<Pid, u64>,
     /// When TCP last had nothing to deliver.
     tcp_checked: i64,
 }
@@ -233,7 +239,11 @@ impl Steps {
         for (pid, page) in supervisors {
             let own = page.due();
             // Its own timeout is in true time.
-            if own.earliest <= time && self.woken.insert(pid, own.earliest) != Some(own.earliest) {
+            let is_due =
+                own.earliest <= time && self.woken.insert(pid, own.earliest) != Some(own.earliest);
+            let generation = page.generation();
+            let has_changed = self.announced.insert(pid, generation).unwrap_or(0) != generation;
+            if is_due || has_changed {
                 procfs::signal(pid, Signal::SIGCHLD)?;
             }
             due = due.and(own);
@@ -245,14 +255,28 @@ impl Steps {
         if !self.nodes.values().chain([&self.entered.page]).any(Page::has_socket_timeouts) {
             return;
         }
+        if !self.times.keys().eq(self.searched.keys()) {
+            self.find_owners();
+        }
         for (process, time) in &self.times {
-            if self.searched.get(process) != Some(time) {
+            let node_page = self.owners.get(process).and_then(|node| self.nodes.get(node));
+            let page = node_page.unwrap_or(&self.entered.page);
+            if page.has_socket_timeouts() && self.searched.get(process) != Some(time) {
                 for thread in self.threads.of(*process) {
                     self.socket_waits.look(*process, thread, run_time());
                 }
             }
         }
         self.searched.clone_from(&self.times);
+    }
+
+    fn find_owners(&mut self) {
+        self.owners.clear();
+        for (node, interceptor) in self.surroundings.interceptors() {
+            let Some(interceptor) = interceptor else { continue };
+            self.owners.insert(interceptor, node);
+            self.owners.extend(procfs::below(interceptor).into_iter().map(|it| (it, node)));
+        }
     }
 
     fn is_tcp_busy(&mut self) -> io::Result<bool> {
