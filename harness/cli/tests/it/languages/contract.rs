@@ -37,15 +37,27 @@ const UNCLASSIFIED: [Case; 5] = [
 const RUNS_AT_ONCE: usize = 3;
 
 fn passes(dir: &Path, client: &str, cases: &[Case]) {
-    passes_with(dir, &format!("[client]\n{client}"), cases, |case, seed| {
-        let (variable, seed) = (format!("target.env.CASE={case}"), seed.to_string());
-        let words = ["run", "contract.toml", "--verbose", "--out", case, "--seed", &seed];
-        let ran = danso(dir, &[&words[..], &["--set", &variable]].concat());
+    passes_with(dir, &format!("[client]\n{client}"), cases, |case, attempt| {
+        let seed = attempt.to_string();
+        let mut words = vec!["run", "contract.toml", "--verbose", "--out", case, "--seed", &seed];
+        let settings = settings(case, attempt).map(|(key, value)| format!("--set={key}={value}"));
+        words.extend(settings.iter().map(String::as_str));
+        let ran = danso(dir, &words);
         (ran.code, ran.describe())
     });
 }
 
-/// `perform` runs a case with a seed, and returns the exit code and the output.
+/// Later attempts have more time before and after the kill. On a busy machine, a client that has just
+/// started may need seconds for its first request, and the service as long to restart.
+fn settings(case: &str, attempt: u64) -> [(&'static str, String); 3] {
+    [
+        ("target.env.CASE", case.to_owned()),
+        ("load.time", format!("{}s", 4 * attempt * attempt)),
+        ("fault.0.args.at", format!("{}ms", 2_500 * attempt * attempt)),
+    ]
+}
+
+/// `perform` makes an attempt at a case, counted from 1, and returns the exit code and the output.
 fn passes_with(
     dir: &Path,
     tables: &str,
@@ -56,8 +68,8 @@ fn passes_with(
     std::fs::write(dir.join("contract.toml"), format!("extends = 'base.toml'\n{tables}")).unwrap();
     let run = |(case, code, text): Case| {
         // A busy machine can leave a run undecided, but must not turn it into another verdict.
-        retry(3, |seed| {
-            let (actual, output) = perform(case, seed.into());
+        retry(3, |attempt| {
+            let (actual, output) = perform(case, attempt.into());
             assert!([Some(code), Some(2)].contains(&actual), "{case}: {output}");
             let is_expected = actual == Some(code) && output.contains(text);
             if is_expected { Ok(()) } else { Err(format!("{case}: {output}")) }
@@ -119,11 +131,13 @@ fn java_shared() {
 #[test]
 fn rust() {
     let dir = tempfile::tempdir().unwrap();
-    passes_with(dir.path(), "", &CASES, |case, seed| {
-        let test =
+    passes_with(dir.path(), "", &CASES, |case, attempt| {
+        let mut test =
             danso::Test::from_file(dir.path().join("contract.toml")).client(rust::Seats::new);
-        let test = test.set("target.env.CASE", case).seed(seed).out(dir.path().join(case));
-        let report = test.run().unwrap();
+        for (key, value) in settings(case, attempt) {
+            test = test.set(key, value.as_str());
+        }
+        let report = test.seed(attempt).out(dir.path().join(case)).run().unwrap();
         let code = match report.verdict() {
             Verdict::Valid => 0,
             Verdict::Invalid => 1,
