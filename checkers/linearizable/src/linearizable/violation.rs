@@ -141,13 +141,15 @@ impl Violation {
             self.earlier = Some(Box::new(first.anomaly));
         } else if read != first_read {
             let lines = &mut self.anomaly.explain;
-            let own = Vec::from_iter(lines.extract_if(.., |line| Mark::from_line(line).is_some()));
+            lines.retain(|line| Mark::from_line(line).is_none());
             let Anomaly { explain, ops, .. } = first.anomaly;
-            lines.extend(explain.into_iter().filter(|line| Mark::from_line(line).is_some()));
+            let marks: Vec<_> = explain.iter().filter_map(|line| Mark::from_line(line)).collect();
+            lines.extend(marks.iter().map(Mark::to_string));
             lines.extend(ops.get(1).map(|missed| MarkKind::Related.line(*missed, "")));
-            let is_wrong = |mark: Mark| mark.kind == MarkKind::Wrong;
-            lines
-                .extend(own.into_iter().filter(|line| Mark::from_line(line).is_some_and(is_wrong)));
+            // The label of the later read could name a write that is no longer marked.
+            let wrong = marks.iter().find(|mark| mark.kind == MarkKind::Wrong);
+            let label = wrong.map_or("", |mark| &mark.label);
+            lines.extend(read.map(|read| MarkKind::Wrong.line(read, label)));
         }
         Violation { at: first.at, ..self }
     }
