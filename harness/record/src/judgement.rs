@@ -95,7 +95,7 @@ impl Doubt {
             }
             "late effects" => "if effects were still arriving, raise expect.deadline",
             "nothing compared" | "nothing changed" => "add a read whose result shows the writes",
-            "checks, logs and assertions" => "correct the check, or raise its timeout",
+            "checks, logs and assertions" => "correct the check, or give it more time",
             "crashes" | "restarts" | "healing" => "read the output of the node",
             "interruption" => "run the test to its end",
             "operations" => "compare the requests in `danso plan` with the output of the nodes",

@@ -125,5 +125,6 @@ fn only_a_check_that_asks_for_it_is_repeated() {
     ];
     let said = run(SET, &[OPS, &checks.concat()].concat(), "prompt", &[once, SHORT], 1).said;
     said.says("`repairs` is violated").says("`lucky` is violated").says("catching up");
+    said.says("it still held");
     assert!(!said.out.contains("`shrinks` is violated"), "{}", said.out);
 }

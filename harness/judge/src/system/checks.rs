@@ -9,6 +9,7 @@ use danso_record::notes::late::{AGREEING_ROUNDS, Ending, Wait};
 use danso_record::notes::{DamagedNote, Recorded};
 use danso_record::planned::{check_name, check_repeats};
 use danso_record::{Anomaly, Evidence};
+use danso_vocab::words::seconds;
 use danso_vocab::{History, Value};
 
 use super::listed;
@@ -64,12 +65,9 @@ pub(super) fn judge(
                 evidence.extend(stream.lines(output));
                 evidence.extend(Source::Stderr.lines(errors));
                 let mut because = format!("the check `{name}` is violated{on}: {why}");
-                because.extend(waited.map(|_| {
-                    format!(
-                        "; it showed no progress at the end of expect.deadline = {deadline:?} (raise \
-                         that if the system needs longer)"
-                    )
-                }));
+                if waited.is_some() {
+                    because += &format!("; {}", course_of_violation(&wait));
+                }
                 anomalies.push(Anomaly {
                     ops,
                     key,
@@ -87,4 +85,20 @@ pub(super) fn judge(
     facts.insert(0, fact);
     let finding = Examined::new(NAME, anomalies, gaps, &facts);
     Ok(finding.stat("checks", tables.len() as u64).stat("held", held.len() as u64))
+}
+
+/// What the rounds of a check show about its violation. More time can only help if the check has never
+/// held, and does not report pending work separately.
+fn course_of_violation(wait: &Wait) -> String {
+    let last_without =
+        wait.rounds.iter().rfind(|round| round.backlog.is_pending || round.is_complete());
+    let Some(round) = last_without else {
+        return format!(
+            "it showed no progress at the end of expect.deadline = {:?} (raise that if this may \
+             only be late)",
+            wait.deadline
+        );
+    };
+    let result = if round.backlog.is_pending { "reported only pending work" } else { "held" };
+    format!("it still {result} {} into the wait", seconds(round.after()))
 }

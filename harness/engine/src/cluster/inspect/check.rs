@@ -152,8 +152,15 @@ fn of_command(command: &str, want: Option<&str>, finished: &Finished) -> CheckRe
         }
         (Ok(0), None) => (Some(true), "it exited with status 0".to_owned()),
         (Ok(1), None) => {
-            let first = output.first().map(|line| format!(": {}", clipped(line)));
-            (Some(false), format!("it exited with status 1{}", first.unwrap_or_else(last_error)))
+            let shown = match output[..] {
+                [] => last_error(),
+                [line] => format!(": {}", clipped(line)),
+                [first, ..] if *is_cut => format!(": {} (the first of many lines)", clipped(first)),
+                [first, ..] => {
+                    format!(": {} (the first of {} lines)", clipped(first), output.len())
+                }
+            };
+            (Some(false), format!("it exited with status 1{shown}"))
         }
         (Ok(status), _) if (SIGNALED + 1..=SIGNALED + 64).contains(status) => {
             (None, format!("it was killed by signal {}{}", status - SIGNALED, last_error()))
