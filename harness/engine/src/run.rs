@@ -149,6 +149,8 @@ pub struct Setup {
     pub closing: Generators,
     /// How long the closing operations may take beyond their own timeouts.
     pub closing_timeout: Duration,
+    /// Whether they wait for effects up to a bound of their own, so that they must begin right after healing.
+    pub closing_has_own_wait: bool,
     /// How to wait for late effects; `None` runs the closing operations once.
     pub late: Option<LateEffects>,
     /// The checks, and what to look for in the logs and assertions of nodes.

@@ -224,6 +224,8 @@ impl Closing {
             Stage::Final(repeats) if has_changed && repeats < MAX_FINAL_REPEATS => {
                 ([settings.states(), settings.effects()].concat(), Stage::Final(repeats + 1))
             }
+            // A later round could show that a saga has ended, although it did so too late.
+            Stage::Final(_) if self.has_overdue_saga(settings) => (Vec::new(), Stage::Done),
             Stage::Final(_) if self.round_began < run.environment.watch_time() => {
                 run.environment.waiting("watching for repeated effects".to_owned());
                 return Stage::Pause(run.environment.watch_time());
@@ -249,6 +251,15 @@ impl Closing {
             return Some("a start returned no id".to_owned());
         }
         (count > 0).then(|| format!("{} open", sagas(count)))
+    }
+
+    /// Whether this round has seen a saga that had not ended after `recovery`.
+    fn has_overdue_saga(&self, settings: &Settings) -> bool {
+        if self.round_began < settings.table.recovery() || self.failure.is_some() {
+            return false;
+        }
+        let is_open = |saga: &Saga| settings.asks_outcome && saga.status == Status::Open;
+        self.sagas.values().any(is_open) || self.unfinished(settings).is_some()
     }
 
     fn reads(&self) -> Vec<(Option<&str>, &Value)> {

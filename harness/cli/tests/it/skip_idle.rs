@@ -57,6 +57,17 @@ fn the_last_job_has_the_whole_deadline_too() {
 }
 
 #[test]
+fn the_deadline_does_not_extend_the_bound_of_a_saga() {
+    let _turn = turn();
+    let Some(dir) = example() else { return };
+    shell(dir.path(), "$DANSO new example saga").exits(0);
+    run(dir.path(), "saga/long-retry.toml").exits(0).says("15 min passed in");
+    let bounded = "saga/long-retry.toml --set saga.recovery=5m";
+    run(dir.path(), bounded).exits(1).says("incomplete-saga");
+    run(dir.path(), "saga/long-retry.toml --set expect.deadline=8m").exits(1);
+}
+
+#[test]
 fn the_same_run_can_wait_in_true_time() {
     let _turn = turn();
     let Some(dir) = example() else { return };

@@ -36,12 +36,15 @@ impl Controller {
     }
 
     /// Runs the closing operations of a workload that has only one round of them. Reads come after the
-    /// deadline. If they write, the checks come a whole deadline later, since such a write may start a timer.
+    /// deadline, or at the workload's own bound. If they write, the checks come a whole deadline later, since
+    /// such a write may start a timer.
     pub(super) async fn close_around_deadline(
         &self,
         workers: Vec<Worker>,
     ) -> Result<Vec<Worker>, RunError> {
-        if self.setup.inspection.checks.is_empty() || !self.setup.reads.is_empty() {
+        let is_judged_by_reads =
+            self.setup.inspection.checks.is_empty() || !self.setup.reads.is_empty();
+        if is_judged_by_reads && !self.setup.closing_has_own_wait {
             self.let_deadline_pass().await;
         }
         let calls = FinalReads::new(&self.setup.reads, self.plan.seed);

@@ -106,6 +106,7 @@ impl Run<'_> {
             load: Box::new(move |_| Box::new(Calls(f, count))),
             closing: Box::new(move |_| Box::new(Calls(last, closing))),
             closing_timeout: danso_engine::run::CLOSING_TIMEOUT,
+            closing_has_own_wait: false,
             late: None,
             inspection: Arc::default(),
             reads: ["peek".into()].into(),

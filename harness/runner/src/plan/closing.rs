@@ -9,8 +9,8 @@ use danso_judge::plan::saga;
 use danso_record::notes::late::{CONFIRMING_READS, Wait, max_wait};
 use danso_record::planned::recovery_allowance;
 use danso_vocab::Value;
-use danso_vocab::stored::{Promise, RunPlan, RunRule};
-use danso_workloads::{late, queue};
+use danso_vocab::stored::{IdleTime, Promise, RunPlan, RunRule};
+use danso_workloads::{late, queue, saga_orders};
 
 use super::inspection;
 
@@ -44,8 +44,16 @@ pub fn params(plan: &RunPlan) -> BTreeMap<String, Value> {
 pub(super) fn watch_time(plan: &RunPlan) -> Duration {
     let rules = plan
         .rules_with(RunRule::WatchDuplicates)
-        .filter(|it| it.promise == Promise::Test && can_watch(plan));
+        .filter(|it| it.promise == Promise::Test || it.idle_time != IdleTime::Avoided)
+        .filter(|_| can_watch(plan));
     rules.map_or(Duration::ZERO, |rules| rules.deadline)
+}
+
+/// Whether the closing operations of a plan wait for effects themselves, up to a bound that begins when they do.
+pub(crate) fn has_own_wait(plan: &RunPlan) -> bool {
+    let (name, params) = (&*plan.workload.name, &plan.workload.params);
+    [danso_workloads::saga::NAME, saga_orders::WORKLOAD.name].contains(&name)
+        || late::given_bound(name, params).is_some()
 }
 
 /// The time that a run of this plan may take after healing, beyond one usual round of closing

@@ -233,6 +233,7 @@ impl Launch<'_> {
             pairs: pairs.map(|run| self.pair_load(run)),
             closing,
             closing_timeout: danso_judge::plan::closing::timeout(&RunPlan::new(self.plan)),
+            closing_has_own_wait: crate::plan::closing::has_own_wait(&RunPlan::new(self.plan)),
             late: late::effects(self.parts, again, run_dir, self.budget),
             inspection: self.parts.inspection.clone(),
             reads: workload.reads().cloned().collect_set(),
