@@ -133,7 +133,10 @@ impl Timer {
             return Ok(false);
         }
         self.deadline = self.deadline.repeated(interval, page);
-        self.expiry = self.now() + Format::Timer.decode(rest).unwrap_or(0);
+        // The kernel adds whole intervals. The sum of time and rest is not exact, since this thread may be
+        // delayed between the two readings, and the timer would then no longer be recognized.
+        let advance = self.now() + Format::Timer.decode(rest).unwrap_or(0) - self.expiry;
+        self.expiry += advance.saturating_add(interval / 2) / interval * interval;
         self.at = self.deadline.reached_at(page);
         Ok(true)
     }
