@@ -21,7 +21,8 @@ use danso_record::notes::recovery::{ErrorClass, QuietPeriod};
 use danso_sandbox::task::lock;
 use danso_vocab::stored::{RunPlan, RunRule};
 use danso_vocab::{Call, Event, FaultId, NodeId, Outcome, Time};
-use tokio::time::sleep;
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep};
 
 use self::answers::Answers;
 pub(crate) use self::peers::Peers;
@@ -144,6 +145,8 @@ pub(crate) struct RecoveryWatch {
     /// `None` if the plan has no faults, or older rules.
     state: Option<Mutex<State>>,
     recorder: Arc<Recorder>,
+    /// Since when the schedule has waited for operations to work.
+    awaited_since: watch::Sender<Option<Instant>>,
 }
 
 /// Counts a fault as in force until it is dropped.
@@ -168,13 +171,14 @@ impl Drop for FaultInForce<'_> {
 
 impl RecoveryWatch {
     pub(crate) fn new(plan: &RunPlan, cluster: &Cluster, recorder: Arc<Recorder>) -> RecoveryWatch {
+        let awaited_since = watch::Sender::new(None);
         if plan.schedule.injections.is_empty() {
-            return RecoveryWatch { state: None, recorder };
+            return RecoveryWatch { state: None, recorder, awaited_since };
         }
         let rules = plan.rules_with(RunRule::JudgeQuietPeriods);
         let state =
             rules.map(|rules| State::new(rules.deadline, Peers::new(cluster, &plan.schedule)));
-        RecoveryWatch { state: state.map(Mutex::new), recorder }
+        RecoveryWatch { state: state.map(Mutex::new), recorder, awaited_since }
     }
 
     fn with_state<T>(&self, work: impl FnOnce(&mut State) -> T) -> Option<T> {
@@ -209,6 +213,15 @@ impl RecoveryWatch {
     /// An operation that worked before the first fault, but has not been seen to since the last one.
     pub(crate) fn awaited(&self, waiting_since: Time) -> Option<String> {
         self.with_state(|state| state.awaited(waiting_since)).flatten()
+    }
+
+    /// Notes that the schedule begins or ceases to wait for such an operation.
+    pub(crate) fn set_awaited_since(&self, since: Option<Instant>) {
+        self.awaited_since.send_replace(since);
+    }
+
+    pub(crate) fn awaited_since(&self) -> watch::Receiver<Option<Instant>> {
+        self.awaited_since.subscribe()
     }
 
     /// Whether an operation has failed beyond the deadline since the last fault.

@@ -109,6 +109,22 @@ fn long_faults_of_each_kind_pass_with_a_thin_load() {
 }
 
 #[test]
+fn a_system_that_never_recovers_gets_few_calls_in_an_hour() {
+    let _turn = turn();
+    let Some(dir) = example() else { return };
+    // After its first restart, it fails every order.
+    let script = r#"sed -i -e 's/^server = /BROKEN = os.path.exists("started")\nopen("started", "w").close()\n&/' \
+        -e 's/send_response(202)/send_response(503 if BROKEN else 202)/' mailer.py"#;
+    shell(dir.path(), script).exits(0);
+    let ran = run(dir.path(), "mailer.toml --faults kill --time 10s --seed 1");
+    ran.exits(1).says("no-recovery");
+    let history = std::fs::read_to_string(latest(dir.path()).join("history.jsonl")).unwrap();
+    assert!(history.lines().count() < 10_000, "the load kept its rate");
+    let log = std::fs::read_to_string(latest(dir.path()).join("nodes/n1/stderr.log")).unwrap();
+    assert!(log.matches("POST").count() < 5_000, "the recovery phase kept its rate");
+}
+
+#[test]
 fn an_ordinary_user_can_skip_time() {
     let _turn = turn();
     require!(nix::unistd::geteuid().is_root(), "root: run the tests with sudo");

@@ -93,7 +93,7 @@ impl Controller {
                     recorder: self.recorder.clone(),
                     deadline,
                 };
-                worker.resume_load(pace.clone(), shared, self.setup.with_key.clone())
+                worker.resume_load(pace.clone(), shared, self.setup.with_key.clone(), deadline)
             }));
             let timer = async {
                 tokio::select! {

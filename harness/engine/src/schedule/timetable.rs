@@ -190,6 +190,7 @@ impl Timetable {
         let mut result = Ok(());
         let (watch, since) = (&context.recovery_watch, context.recorder.now());
         let poll = Poll::every(POLL_INTERVAL);
+        watch.set_awaited_since(Some(Instant::now()));
         while let Some(operation) = watch.awaited(since)
             && !has_crashed(&context.cluster).await
         {
@@ -204,6 +205,7 @@ impl Timetable {
             poll.pause().await;
             *lock(&self.waited).entry(operation).or_default() += began.elapsed();
         }
+        watch.set_awaited_since(None);
         context.monitor.set_detail(None);
         result
     }

@@ -8,7 +8,7 @@ use danso_vocab::stored::ErrorCode;
 use danso_vocab::{Call, NodeId, Outcome};
 use tokio::time::Instant;
 
-use super::{Calls, Pace, RECOVERY_BACKOFF, Worker, sleep_until_due};
+use super::{Calls, Pace, Worker, sleep_until_due};
 
 /// After the deadline, a worker gives up when this many calls in a row have met an outage.
 pub(super) const MAX_LATE_OUTAGES: u32 = 3;
@@ -31,6 +31,8 @@ impl Worker {
     ) -> Worker {
         self.has_closed = false;
         let (mut failed, mut late_outages) = (BTreeMap::new(), 0);
+        // The call that the generator may be repeating, and since when it has had no answer.
+        let mut unanswered = None;
         while let Some(call) = self.next_call(&mut calls, &mut None, &mut pace).await {
             let is_late = Instant::now() >= deadline;
             let (outcome, class) =
@@ -46,6 +48,14 @@ impl Worker {
                 return self;
             }
             let id = (self.node, call.f.clone(), call.key.clone(), call.arg.clone());
+            let earlier = unanswered.take().filter(|(earlier, _)| *earlier == id);
+            if !is_answered(&outcome, class) {
+                let since = earlier.map_or_else(Instant::now, |(_, since)| since);
+                unanswered = Some((id.clone(), since));
+                if let Some(due) = self.context.thinned_retry(since, deadline) {
+                    sleep_until_due(&mut pace.over, due).await;
+                }
+            }
             if let Some(earlier) = failed.get_mut(&id) {
                 // The generator decides how often it makes this call.
                 *earlier = None;
@@ -55,6 +65,7 @@ impl Worker {
         }
         self.has_closed = !*pace.over.borrow();
         let mut failed: VecDeque<(NodeId, Call)> = failed.into_values().flatten().collect();
+        let since = Instant::now();
         while let Some((node, call)) = failed.pop_front()
             && Instant::now() < deadline
             && !*pace.over.borrow()
@@ -63,7 +74,7 @@ impl Worker {
             let (outcome, class) = self.invoke(&call, &mut calls, &pace).await;
             if self.is_worth_repeating(&call, &outcome, class) {
                 failed.push_back((node, call));
-                sleep_until_due(&mut pace.over, Instant::now() + RECOVERY_BACKOFF).await;
+                sleep_until_due(&mut pace.over, self.context.next_retry(since, deadline)).await;
             }
         }
         self

@@ -13,7 +13,7 @@ use danso_vocab::{Call, Event, Outcome, Process};
 use tokio::time::Instant;
 
 use super::closing::{MAX_LATE_OUTAGES, is_answered};
-use super::{Calls, Pace, RECOVERY_BACKOFF, Worker, WorkerContext, sleep_until_due};
+use super::{Calls, Pace, Worker, WorkerContext, sleep_until_due};
 
 impl WorkerContext {
     pub(crate) fn may_have_broken_clients(&self) -> bool {
@@ -60,13 +60,13 @@ impl Worker {
         pace: &mut Pace,
         deadline: Instant,
     ) -> (Performed, Option<ErrorClass>) {
-        let mut late_attempts = 0;
+        let (mut late_attempts, since) = (0, Instant::now());
         loop {
             late_attempts += u32::from(Instant::now() >= deadline);
             let (performed, class) = self.record(call, &mut calls.retries, None, pace).await;
             if late_attempts >= MAX_LATE_OUTAGES
                 || !self.may_repeat(call, &performed.outcome, class)
-                || !sleep_until_due(&mut pace.over, Instant::now() + RECOVERY_BACKOFF).await
+                || !sleep_until_due(&mut pace.over, self.context.next_retry(since, deadline)).await
             {
                 return (performed, class);
             }

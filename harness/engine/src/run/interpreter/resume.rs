@@ -5,7 +5,7 @@ use danso_vocab::{Call, NodeId, Outcome, Value};
 use tokio::time::Instant;
 
 use super::slots::Slots;
-use super::{Calls, MAX_UNPAUSED_ERRORS, Pace, RECOVERY_BACKOFF, Worker, sleep_until_due};
+use super::{Calls, MAX_UNPAUSED_ERRORS, Pace, Worker, sleep_until_due};
 use crate::run::WithKey;
 
 /// An operation that is not recorded.
@@ -36,9 +36,10 @@ impl Worker {
         mut pace: Pace,
         retries: impl Retries,
         with_key: Option<WithKey>,
+        deadline: Instant,
     ) -> Worker {
         let Some(mut calls) = self.load.take() else { return self };
-        let mut errors = 0;
+        let (mut errors, since) = (0, Instant::now());
         let mut slots = pace.rate.map(|rate| Slots::new(rate, self.context.workers, self.index));
         while let Some(call) = self.next_call(&mut calls, &mut slots, &mut pace).await {
             let mut is_answered = self.attempt(&call, true, &mut calls, &pace, &retries).await;
@@ -58,7 +59,7 @@ impl Worker {
             }
             errors += u32::from(!is_answered);
             if !is_answered && errors > MAX_UNPAUSED_ERRORS {
-                sleep_until_due(&mut pace.over, Instant::now() + RECOVERY_BACKOFF).await;
+                sleep_until_due(&mut pace.over, self.context.next_retry(since, deadline)).await;
             }
             // A client may answer without waiting for anything.
             tokio::task::yield_now().await;
