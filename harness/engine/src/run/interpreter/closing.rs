@@ -31,8 +31,8 @@ impl Worker {
     ) -> Worker {
         self.has_closed = false;
         let (mut failed, mut late_outages) = (BTreeMap::new(), 0);
-        // The call that the generator may be repeating, and since when it has had no answer.
-        let mut unanswered = None;
+        // Since when each call has had no answer. The generator may repeat it until the deadline.
+        let mut unanswered = BTreeMap::new();
         while let Some(call) = self.next_call(&mut calls, &mut None, &mut pace).await {
             let is_late = Instant::now() >= deadline;
             let (outcome, class) =
@@ -48,10 +48,10 @@ impl Worker {
                 return self;
             }
             let id = (self.node, call.f.clone(), call.key.clone(), call.arg.clone());
-            let earlier = unanswered.take().filter(|(earlier, _)| *earlier == id);
-            if !is_answered(&outcome, class) {
-                let since = earlier.map_or_else(Instant::now, |(_, since)| since);
-                unanswered = Some((id.clone(), since));
+            if is_answered(&outcome, class) {
+                unanswered.remove(&id);
+            } else {
+                let since = *unanswered.entry(id.clone()).or_insert_with(Instant::now);
                 if let Some(due) = self.context.thinned_retry(since, deadline) {
                     sleep_until_due(&mut pace.over, due).await;
                 }
