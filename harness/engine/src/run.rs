@@ -277,6 +277,7 @@ pub fn run(plan: &RunPlan, mut setup: Setup) -> Result<RunStats, RunError> {
         recovery_watch,
         healed: OnceLock::new(),
         uncounted: Mutex::default(),
+        time_for_first_calls: Mutex::default(),
         first_operations: Arc::default(),
         failed_keys: Arc::default(),
         silent_nodes: Mutex::default(),
@@ -328,6 +329,9 @@ struct Controller {
     healed: OnceLock<tokio::time::Instant>,
     /// The time since then that does not count toward the deadline, such as that of checking final reads.
     uncounted: Mutex<Duration>,
+    /// For how long calls may fail beyond the deadline, because it has passed without any. A system may begin
+    /// to recover only when it is called.
+    time_for_first_calls: Mutex<Duration>,
     /// The first operations of the load, while they are watched.
     first_operations: Arc<Mutex<Option<FirstOperations>>>,
     failed_keys: Arc<Mutex<FailedKeys>>,

@@ -114,7 +114,7 @@ fn a_system_that_never_recovers_gets_few_calls_in_an_hour() {
     let Some(dir) = example() else { return };
     // After its first restart, it fails every order.
     let script = r#"sed -i -e 's/^server = /BROKEN = os.path.exists("started")\nopen("started", "w").close()\n&/' \
-        -e 's/send_response(202)/send_response(503 if BROKEN else 202)/' mailer.py"#;
+        -e 's/send_response(202)/send_response(503 if BROKEN else 202)/' -e '/Timer/d' mailer.py"#;
     shell(dir.path(), script).exits(0);
     let ran = run(dir.path(), "mailer.toml --faults kill --time 10s --seed 1");
     ran.exits(1).says("no-recovery");
@@ -122,6 +122,13 @@ fn a_system_that_never_recovers_gets_few_calls_in_an_hour() {
     assert!(history.lines().count() < 10_000, "the load kept its rate");
     let log = std::fs::read_to_string(latest(dir.path()).join("nodes/n1/stderr.log")).unwrap();
     assert!(log.matches("POST").count() < 5_000, "the recovery phase kept its rate");
+}
+
+#[test]
+fn the_first_calls_after_the_deadline_may_find_broken_connections() {
+    let _turn = turn();
+    let Some(dir) = example() else { return };
+    run(dir.path(), "pool.toml").exits(0).says("10 min passed in");
 }
 
 #[test]

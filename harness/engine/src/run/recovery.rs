@@ -149,7 +149,8 @@ impl Controller {
         let last = tallies.values().map(|it| it.last_outage).max();
         let last = self.recorder.base() + (last.unwrap_or(Time::ZERO) - Time::ZERO);
         let spent = last.saturating_duration_since(self.healed().into_std());
-        rules.deadline.saturating_sub(spent).max(MIN_TIME.min(rules.deadline))
+        let allowed = rules.deadline + *lock(&self.time_for_first_calls);
+        allowed.saturating_sub(spent).max(MIN_TIME.min(rules.deadline))
     }
 
     /// Waits until no kind is awaited, and displays those that are.

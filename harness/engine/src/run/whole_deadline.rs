@@ -7,7 +7,7 @@ use tokio::time::{Instant, sleep_until};
 
 use super::confirmation::FinalReads;
 use super::interpreter::Worker;
-use super::{Controller, RunError};
+use super::{CLOSING_TIMEOUT, Controller, RunError};
 
 impl Controller {
     /// Whether the run has yet to let its deadline pass.
@@ -45,7 +45,9 @@ impl Controller {
         let is_judged_by_reads =
             self.setup.inspection.checks.is_empty() || !self.setup.reads.is_empty();
         if is_judged_by_reads && !self.setup.closing_has_own_wait {
+            let began = Instant::now();
             self.let_deadline_pass().await;
+            *lock(&self.time_for_first_calls) = began.elapsed().min(CLOSING_TIMEOUT);
         }
         let calls = FinalReads::new(&self.setup.reads, self.plan.seed);
         let generators = |info| calls.record(info, (self.setup.closing)(info));

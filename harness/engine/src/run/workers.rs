@@ -314,9 +314,10 @@ impl Controller {
             let Some(deadline) = deadline else {
                 return self.run_workers(workers, generators, "closing", pace).await;
             };
+            let end = self.healed() + deadline + *lock(&self.time_for_first_calls);
             let work = workers.into_iter().map(|worker| {
                 let calls = self.calls(&worker, generators, "closing");
-                worker.close(calls, pace.clone(), self.healed() + deadline)
+                worker.close(calls, pace.clone(), end)
             });
             self.join_workers(work).await
         };

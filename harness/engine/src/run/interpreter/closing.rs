@@ -31,7 +31,8 @@ impl Worker {
     ) -> Worker {
         self.has_closed = false;
         let (mut failed, mut late_outages) = (BTreeMap::new(), 0);
-        // Since when each call has had no answer. The generator may repeat it until the deadline.
+        // Since when each kind of call has had no answer on a key. The generator may repeat it until the
+        // deadline, a write with new values.
         let mut unanswered = BTreeMap::new();
         while let Some(call) = self.next_call(&mut calls, &mut None, &mut pace).await {
             let is_late = Instant::now() >= deadline;
@@ -48,11 +49,15 @@ impl Worker {
                 return self;
             }
             let id = (self.node, call.f.clone(), call.key.clone(), call.arg.clone());
+            let kind = (self.node, call.f.clone(), call.key.clone());
             if is_answered(&outcome, class) {
-                unanswered.remove(&id);
+                unanswered.remove(&kind);
             } else {
-                let since = *unanswered.entry(id.clone()).or_insert_with(Instant::now);
-                if let Some(due) = self.context.thinned_retry(since, deadline) {
+                let since = *unanswered.entry(kind).or_insert_with(Instant::now);
+                // Errors that are not outages are repeated until the round itself has had that time.
+                let length = self.context.cluster.rules.unwrap_or_default().deadline;
+                let end = if is_late { since + length } else { deadline };
+                if let Some(due) = self.context.thinned_retry(since, end) {
                     sleep_until_due(&mut pace.over, due).await;
                 }
             }
