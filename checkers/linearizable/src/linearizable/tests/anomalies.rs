@@ -112,11 +112,12 @@ fn stale_read() {
 #[test]
 fn a_later_stale_read_does_not_name_an_unmarked_write() {
     let first = [(10, call(4, "read", ())), (11, ok(4, 2))];
+    let fresh = [(20, call(4, "read", ())), (21, ok(4, 3))];
     let write = [(1100, call(5, "write", 9)), (1101, ok(5, ()))];
     let later = [(1207, call(4, "read", ())), (1208, ok(4, 2))];
-    let marks = only(&stale([first, write, later].concat())).explain.join("\n");
+    let marks = only(&stale([first, fresh, write, later].concat())).explain.join("\n");
     assert!(marks.contains("mark: wrong | op: 4 | label: 3 had replaced 2\n"), "{marks}");
-    assert!(marks.ends_with("mark: wrong | op: 8 | label: 3 had replaced 2"), "{marks}");
+    assert!(marks.ends_with("mark: wrong | op: 10 | label: 3 had replaced 2"), "{marks}");
 }
 
 #[test]
