@@ -1,5 +1,6 @@
 //! `skip-idle`: long timers expire, and nothing times out that would not in true time.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::SystemTime;
 
@@ -109,19 +110,32 @@ fn long_faults_of_each_kind_pass_with_a_thin_load() {
 }
 
 #[test]
-fn a_system_that_never_recovers_gets_few_calls_in_an_hour() {
+fn all_nodes_get_few_calls_while_one_never_recovers() {
     let _turn = turn();
     let Some(dir) = example() else { return };
-    // After its first restart, it fails every order.
+    // After its first restart, a node fails every order.
     let script = r#"sed -i -e 's/^server = /BROKEN = os.path.exists("started")\nopen("started", "w").close()\n&/' \
         -e 's/send_response(202)/send_response(503 if BROKEN else 202)/' -e '/Timer/d' mailer.py"#;
     shell(dir.path(), script).exits(0);
-    let ran = run(dir.path(), "mailer.toml --faults kill --time 10s --seed 1");
-    ran.exits(1).says("no-recovery");
-    let history = std::fs::read_to_string(latest(dir.path()).join("history.jsonl")).unwrap();
-    assert!(history.lines().count() < 10_000, "the load kept its rate");
-    let log = std::fs::read_to_string(latest(dir.path()).join("nodes/n1/stderr.log")).unwrap();
-    assert!(log.matches("POST").count() < 5_000, "the recovery phase kept its rate");
+    let options = r#"--set target.nodes=2 --set 'schedule.nodes=["n2"]' --faults kill --time 10s"#;
+    run(dir.path(), &format!("mailer.toml {options} --seed 1")).exits(1).says("no-recovery");
+    // The number of calls at the full rate depends on the speed of the machine, but their times do not.
+    for node in ["n1", "n2"] {
+        let log = latest(dir.path()).join(format!("nodes/{node}/stderr.log"));
+        let orders = orders_per_minute(&std::fs::read_to_string(log).unwrap());
+        let busy_minutes = orders.values().filter(|count| **count > 60).count();
+        assert!((1..=10).contains(&busy_minutes), "orders at {node}: {orders:?}");
+    }
+}
+
+/// Counts the lines of a log that are like `… [06/Jan/2027 08:06:52] "POST /orders/…`.
+fn orders_per_minute(log: &str) -> BTreeMap<String, usize> {
+    let mut orders = BTreeMap::new();
+    for (time, _) in log.lines().filter_map(|line| line.split_once("] \"POST")) {
+        let (minute, _) = time.rsplit_once(':').unwrap();
+        *orders.entry(minute.to_owned()).or_default() += 1;
+    }
+    orders
 }
 
 #[test]

@@ -10,8 +10,8 @@
 
 mod progress;
 
-use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use danso_record::notes::recovery::{Attempts, IN_A_ROW, Kind};
@@ -42,6 +42,7 @@ const MIN_TIME: Duration = Duration::from_secs(2);
 /// The progress as workers share it.
 struct SharedProgress {
     progress: Arc<watch::Sender<Progress>>,
+    failing_workers: Arc<Mutex<BTreeSet<u32>>>,
     recorder: Arc<Recorder>,
     deadline: Instant,
 }
@@ -50,6 +51,15 @@ impl Retries for SharedProgress {
     fn report(&self, attempt: &Attempt<'_>) {
         let is_late = attempt.began >= self.deadline;
         self.progress.send_modify(|progress| progress.add(attempt, is_late, self.recorder.now()));
+        if attempt.is_answered() {
+            lock(&self.failing_workers).remove(&attempt.worker);
+        } else {
+            lock(&self.failing_workers).insert(attempt.worker);
+        }
+    }
+
+    fn is_any_worker_failing(&self) -> bool {
+        !lock(&self.failing_workers).is_empty()
     }
 
     fn next_key(&self, f: &str, node: Option<NodeId>) -> Option<Value> {
@@ -87,9 +97,11 @@ impl Controller {
             let keeps_rate = self.doubts_unclear() && tallies.values().any(has_had_unclear_errors);
             let rate = if keeps_rate { self.rate() } else { None };
             let pace = Pace::new(rate, over, Some(abandoned));
+            let failing_workers = Arc::new(Mutex::new(BTreeSet::new()));
             let working = self.join_workers(workers.into_iter().map(|worker| {
                 let shared = SharedProgress {
                     progress: progress.clone(),
+                    failing_workers: failing_workers.clone(),
                     recorder: self.recorder.clone(),
                     deadline,
                 };

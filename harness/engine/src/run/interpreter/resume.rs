@@ -21,9 +21,19 @@ pub(crate) struct Attempt<'a> {
     pub(crate) class: Option<ErrorClass>,
 }
 
+impl Attempt<'_> {
+    /// Whether the call succeeded or was refused.
+    pub(crate) fn is_answered(&self) -> bool {
+        self.class.is_none_or(|class| class == ErrorClass::Refusal)
+    }
+}
+
 /// What the recovery phase and its workers tell each other.
 pub(crate) trait Retries: Send + Sync {
     fn report(&self, attempt: &Attempt<'_>);
+
+    /// Whether the latest attempt of any worker was not answered.
+    fn is_any_worker_failing(&self) -> bool;
 
     /// A key on which this kind of operation is still to be tried at this node.
     fn next_key(&self, f: &str, node: Option<NodeId>) -> Option<Value>;
@@ -60,6 +70,11 @@ impl Worker {
             errors += u32::from(!is_answered);
             if !is_answered && errors > MAX_UNPAUSED_ERRORS {
                 sleep_until_due(&mut pace.over, self.context.next_retry(since, deadline)).await;
+            } else if retries.is_any_worker_failing()
+                && let Some(due) = self.context.thinned_retry(since, deadline)
+            {
+                // Otherwise the nodes that work would leave no idle time until the deadline.
+                sleep_until_due(&mut pace.over, due).await;
             }
             // A client may answer without waiting for anything.
             tokio::task::yield_now().await;
@@ -79,19 +94,14 @@ impl Worker {
         let node = self.fixed_node(call);
         let began = Instant::now();
         let (outcome, class) = self.perform(call, &mut calls.retries, pace).await;
-        retries.report(&Attempt {
-            worker: self.index,
-            call,
-            is_drawn,
-            node,
-            began,
-            outcome: &outcome,
-            class,
-        });
+        let attempt =
+            Attempt { worker: self.index, call, is_drawn, node, began, outcome: &outcome, class };
+        retries.report(&attempt);
+        let is_answered = attempt.is_answered();
         let outcome = self.conclude(call, outcome);
         if is_drawn {
             calls.generator.observe(call, &outcome);
         }
-        class.is_none_or(|class| class == ErrorClass::Refusal)
+        is_answered
     }
 }
