@@ -52,6 +52,8 @@ TRIGGERS = {
 }
 
 PYTHON = [sys.executable, "-S", "-B"]
+# On a busy machine, the optimizing compiler can delay the first requests until a short load is over.
+JAVA = ["java", "-XX:TieredStopAtLevel=1"]
 OPS = {"ops": {"add": {"value": {"unique": True}}, "read": {"reads": True}}}
 EDITS = {"ops": {"add": {"value": {"unique": "v"}, "occurs": "once"}, "read": {"reads": True}}}
 SAGA = {
@@ -86,7 +88,7 @@ FEATURES: dict[str, dict[str, Table]] = {
         "command": {"client": {"kind": "command", "command": [*PYTHON, "{dir}/client.py"]}},
         "go": program("{dir}/adapter/client", "WithKeys", shared=False),
         "typescript": program("node", "{dir}/adapter/dist/client.js", shared=True),
-        "java": program("java", "-cp", "{dir}/adapter:{dir}/adapter/*", "Client", "WithKeys", shared=True),
+        "java": program(*JAVA, "-cp", "{dir}/adapter:{dir}/adapter/*", "Client", "WithKeys", shared=True),
     },
     "refusals": {"listed": {"expect": {"refusals": []}}, "unknown": {}},
     "model": {

@@ -14,8 +14,10 @@ import random
 import shutil
 import sys
 import tempfile
+import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import nullcontext
 from pathlib import Path
 
 import cases
@@ -24,6 +26,8 @@ from commands import BUDGETS, Pipeline, Result
 ROOT = Path(__file__).resolve().parents[2]
 BINARY = Path(os.environ.get("DANSO", ROOT / "target/release/danso")).resolve()
 VALID, INVALID, UNKNOWN = 0, 1, 2
+# A case that skips time does not wait, and so needs a processor of its own.
+PROCESSORS = threading.Semaphore(len(os.sched_getaffinity(0)))
 
 
 def violation(bug: str, result: Result) -> str | None:
@@ -82,8 +86,9 @@ def main() -> int:
     args.out.mkdir(parents=True, exist_ok=True)
 
     def passes(case: cases.Case) -> bool:
-        began, folder = time.monotonic(), Path(tempfile.mkdtemp(prefix="", dir=args.out)).resolve()
-        problem, codes = check(case, args.seed, folder)
+        with PROCESSORS if case["idle"] == "skipped" else nullcontext():
+            began, folder = time.monotonic(), Path(tempfile.mkdtemp(prefix="", dir=args.out)).resolve()
+            problem, codes = check(case, args.seed, folder)
         line = f"{time.monotonic() - began:4.0f} s  exit {codes}  '{cases.describe(case)}'"
         print(f"FAILED {line}\n       {problem}; see {folder}" if problem else f"ok     {line}", flush=True)
         if not problem:

@@ -1,5 +1,6 @@
+import com.sun.net.httpserver.HttpServer;
 import danso.Danso;
-import java.net.http.HttpClient;
+import java.net.InetSocketAddress;
 
 /** The client of the oracle's system on the adapter for Java. Its argument says whether the test has keys. */
 final class Client {
@@ -25,9 +26,20 @@ final class Client {
         }
     }
 
+    /** Loads the classes of a request. Otherwise that would delay the first ones until after a listed fault. */
+    private static void sendRequestToItself() throws Exception {
+        HttpServer server = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
+        server.createContext("/", exchange -> {
+            exchange.sendResponseHeaders(200, -1);
+            exchange.close();
+        });
+        server.start();
+        Danso.request("POST", "http://127.0.0.1:" + server.getAddress().getPort(), null, Object.class);
+        server.stop(0);
+    }
+
     public static void main(String[] args) throws Exception {
-        // Loading these classes would delay the first requests until after a listed fault.
-        HttpClient.newHttpClient();
+        sendRequestToItself();
         Danso.serveClient(args[0].equals("WithKeys") ? WithKeys.class : WithoutKeys.class);
     }
 }
