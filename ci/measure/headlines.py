@@ -13,11 +13,10 @@ import subprocess
 import sys
 import tempfile
 import time
+import tomllib
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
-
-import tomllib
 
 DANSO = os.environ.get("DANSO", "target/release/danso")
 TABLE = tomllib.loads(Path(__file__).with_name("needs.toml").read_text())

@@ -77,7 +77,7 @@ class Case:
     def group(self) -> str:
         return self.case.split("/")[0]
 
-    def corrected(self) -> "Case":
+    def corrected(self) -> Case:
         """Cases without a `text` share a twin that has the same test."""
         if self.bug:
             return Case(f"{self.case}-fixed", self.folder, self.twin, NONE, self.anomalies, self.bug)

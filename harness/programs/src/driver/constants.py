@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+import builtins
 import os
 import sys
 from collections import deque
-from types import CodeType, FunctionType, ModuleType
+from types import CodeType, FunctionType, MappingProxyType, ModuleType
 
 from .errors import Mistake
 from .methods import operations, unwrap
@@ -17,6 +18,8 @@ if TYPE_CHECKING:
 
 SCALARS = frozenset([type(None), bool, int, float, str, bytes])
 CONTAINERS = (dict, list, set, deque)
+# `frozendict` exists since Python 3.15.
+MAPPINGS: tuple[type[Any], ...] = (dict, MappingProxyType, getattr(builtins, "frozendict", dict))
 # The last version of `marshal` whose output depends only on values, not on which objects are identical.
 BY_VALUE = 2
 STANDARD_LIBRARY = os.path.dirname(os.__file__) + os.sep
@@ -58,7 +61,7 @@ def attributes_of(value: object) -> dict[str, Any]:
 
 def referents(value: object) -> list[object]:
     """The objects that code can reach from this one in one step."""
-    if isinstance(value, dict):
+    if isinstance(value, MAPPINGS):
         return [*value, *value.values()]
     if isinstance(value, (list, tuple, set, frozenset, deque)):
         return list(value)

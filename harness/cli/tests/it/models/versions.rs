@@ -3,9 +3,9 @@
 use danso_testing::require;
 
 use super::python::agrees_with_oracle;
-use super::write_history;
+use super::{check_with, write_history};
 use crate::docs::{commands, expected, run};
-use crate::harness::project;
+use crate::harness::{project, shell};
 
 /// The models that `models.md` does not run, each with a valid step.
 const OTHER_MODELS: [(&str, &str); 3] = [
@@ -45,6 +45,26 @@ fn models_work(name: &str) {
     for (kind, count) in [("unusual", 50), ("rest", 50), ("outage", 2)] {
         agrees_with_oracle(&python, kind, count);
     }
+}
+
+#[test]
+fn models_may_use_the_features_of_python_3_15() {
+    let has_features = shell(&project(), "cd / && python3 -c frozendict").code == Some(0);
+    require!(has_features, "Python 3.15");
+    let check = |class: &str, steps: &[&str]| {
+        let file = project().join("harness/cli/tests/it/models/python315.py");
+        check_with(&format!("{}:{class}", file.display()), steps, &["--timeout", "10m"])
+    };
+    let tags =
+        |last| check("Tags", &[r#"create ["a", "b"] -> 1"#, r#"create ["b", "c"] -> ?"#, last]);
+    tags(r#"all -> ["a", "b", "b", "c"]"#).exits(0);
+    tags(r#"all -> ["a", "b", "c"]"#).exits(1);
+    tags("distinct -> 3").exits(0);
+    tags("distinct -> 4").exits(1);
+    tags(r#"marked -> {"a": true, "b": true, "c": true}"#).exits(0);
+    tags(r#"marked -> {"b": true, "c": true}"#).exits(1);
+    check("Door", &["look -> [true, false]", "open", "look -> [false, true]"]).exits(0);
+    check("Door", &["open", "look -> [false, false]"]).exits(1);
 }
 
 #[test]

@@ -93,6 +93,8 @@ class Syntax(ast.NodeTransformer):
         append = ast.dump(ast.Attribute(ast.Name(out, ast.Load()), "append", ast.Load()))
         if not isinstance(call, ast.Call) or ast.dump(call.func) != append or len(call.args) != 1:
             return False
+        if isinstance(call.args[0], ast.Starred):
+            return False
         is_local = all(self.is_local(loop, clause.target) for clause in clauses)
         if names(loop).count(out) > 1 or not is_movable(loop) or not is_local:
             return False
@@ -130,7 +132,7 @@ class Syntax(ast.NodeTransformer):
     def comprehension(self, node: Live, element: ast.expr, form: str) -> ast.expr:
         loop, *more = node.generators
         is_flat = all(isinstance(it.iter, ast.Tuple) and len(it.iter.elts) == 1 for it in more)
-        if not is_flat or loop.is_async or not is_movable(node):
+        if not is_flat or loop.is_async or isinstance(element, ast.Starred) or not is_movable(node):
             unchanged: ast.expr = node
             return unchanged
         return hook("comprehension", ast.Constant(form), loop.iter, per_element(loop.target, loop.ifs, element, *more))
@@ -142,7 +144,11 @@ class Syntax(ast.NodeTransformer):
         return self.comprehension(self.generic_visit(node), node.elt, "set")
 
     def visit_DictComp(self, node: ast.DictComp) -> ast.AST:
-        return self.comprehension(self.generic_visit(node), ast.Tuple([node.key, node.value], ast.Load()), "dict")
+        self.generic_visit(node)
+        if node.value is None:
+            # As in `{**row for row in rows}`.
+            return node
+        return self.comprehension(node, ast.Tuple([node.key, node.value], ast.Load()), "dict")
 
     def visit_Set(self, node: ast.Set) -> ast.AST:
         self.generic_visit(node)
