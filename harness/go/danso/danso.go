@@ -41,7 +41,7 @@ func Run(t testing.TB, file string, args ...string) {
 	if err != nil {
 		t.Fatalf("%s did not pass (%v)\n%s", file, err, output)
 	}
-	for _, line := range strings.Split(string(output), "\n") {
+	for line := range strings.SplitSeq(string(output), "\n") {
 		if strings.HasPrefix(line, "warning") {
 			fmt.Println(line)
 		}
@@ -244,8 +244,8 @@ func canonical(text []byte, v reflect.Value, path []reflect.Value) []byte {
 		}
 		text = canonical(text, v.Elem(), path)
 	case reflect.Struct:
-		for i := range v.NumField() {
-			text = canonical(text, v.Field(i), path)
+		for _, field := range v.Fields() {
+			text = canonical(text, field, path)
 		}
 	case reflect.Slice, reflect.Array:
 		text = fmt.Append(text, v.IsZero())

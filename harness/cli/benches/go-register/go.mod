@@ -1,6 +1,6 @@
 module register
 
-go 1.22
+go 1.27
 
 require app v0.0.0
 

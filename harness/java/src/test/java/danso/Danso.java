@@ -2,17 +2,6 @@ package danso;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.DeserializationFeature;
-import com.fasterxml.jackson.databind.JavaType;
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.cfg.CoercionAction;
-import com.fasterxml.jackson.databind.cfg.CoercionInputShape;
-import com.fasterxml.jackson.databind.node.ArrayNode;
-import com.fasterxml.jackson.databind.node.NullNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
-import com.fasterxml.jackson.databind.type.LogicalType;
 import java.io.BufferedReader;
 import java.io.EOFException;
 import java.io.FileDescriptor;
@@ -48,11 +37,23 @@ import java.util.Random;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeoutException;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.DeserializationFeature;
+import tools.jackson.databind.JavaType;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.SerializationFeature;
+import tools.jackson.databind.cfg.CoercionAction;
+import tools.jackson.databind.cfg.CoercionInputShape;
+import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.NullNode;
+import tools.jackson.databind.node.ObjectNode;
+import tools.jackson.databind.type.LogicalType;
 
 /** Connects a model and a client to danso. See `danso help languages`. */
 public final class Danso {
-    /** Converts values and results. Register the modules of your own types here, before you serve. */
-    public static final ObjectMapper JSON = mapper();
+    /** Converts values and results. For your own types, set it to `JSON.rebuild().addModule(module).build()` before you serve. */
+    public static JsonMapper JSON = mapper();
 
     private static final String CHOOSE = "danso:next";
 
@@ -187,7 +188,7 @@ public final class Danso {
 
         JsonNode next(JsonNode step) {
             State<S> state = stateOf(step);
-            String f = step.get("f").asText();
+            String f = step.get("f").asString();
             ArrayNode all = JSON.createArrayNode();
             try {
                 Result<JsonNode> result = new Result<>(!step.has("result"), step.get("result"));
@@ -262,8 +263,7 @@ public final class Danso {
      * Sends an HTTP request with a body of JSON, unless that is null, and decodes the JSON of its response, unless the
      * type is Text. It throws Failed if nothing was sent. After any other exception, the outcome is unknown.
      */
-    public static <T> T request(String method, String url, Object body, Class<T> type)
-            throws JsonProcessingException, InterruptedException {
+    public static <T> T request(String method, String url, Object body, Class<T> type) throws InterruptedException {
         HttpRequest.Builder request = HttpRequest.newBuilder(URI.create(url));
         if (body == null) {
             request.method(method, HttpRequest.BodyPublishers.noBody());
@@ -313,9 +313,9 @@ public final class Danso {
         BufferedReader input = new BufferedReader(new InputStreamReader(System.in, UTF_8));
         for (String line = input.readLine(); line != null; line = input.readLine()) {
             JsonNode request = JSON.readTree(line);
-            long number = request.path("client").asLong();
-            Worker worker = workers.computeIfAbsent(number, unused -> new Worker(constructor));
-            if (request.path("type").asText().equals("close")) {
+            long number = request.path("client").asLong(0);
+            Worker worker = workers.computeIfAbsent(number, _ -> new Worker(constructor));
+            if (request.path("type").asString("").equals("close")) {
                 workers.remove(number);
                 worker.thread.execute(worker::close);
                 worker.thread.shutdown();
@@ -347,13 +347,13 @@ public final class Danso {
             }
             try {
                 return response.put("type", "ok").set("value", encode(result));
-            } catch (IllegalArgumentException error) {
+            } catch (JacksonException error) {
                 return response.put("type", "info").put("error", "unrecordable: " + error.getMessage());
             }
         }
 
         private Object perform(JsonNode request) throws ReflectiveOperationException {
-            String f = request.get("f").asText();
+            String f = request.get("f").asString();
             try {
                 client = client == null ? constructor.newInstance(JSON.convertValue(request, Connection.class)) : client;
             } catch (InvocationTargetException error) {
@@ -373,7 +373,7 @@ public final class Danso {
             Object[] args = new Object[types.length];
             for (int i = 0; i < types.length; i++) {
                 boolean isRandom = f.equals(CHOOSE) && i == types.length - 1;
-                args[i] = isRandom ? new Random(value.get("seed").asLong()) : decode(given.get(i), JSON.constructType(types[i]));
+                args[i] = isRandom ? new Random(value.get("seed").numberValue().longValue()) : decode(given.get(i), JSON.constructType(types[i]));
             }
             return method.invoke(client, args);
         }
@@ -399,20 +399,28 @@ public final class Danso {
         if (error instanceof Failed) {
             return response.put("type", "fail").put("error", describe(error));
         }
-        boolean isUnreadable = causes.stream().anyMatch(it -> it instanceof Unreadable || it instanceof JsonProcessingException);
+        boolean isUnreadable = causes.stream().anyMatch(Danso::isUnreadable);
         return response.put("type", "info").put("error", (isUnreadable ? "bad-response: " : "") + describe(error));
     }
 
     private static boolean isOutage(Throwable error) {
-        if (error instanceof Status status) {
-            return status.code >= 500;
-        }
-        if (error instanceof SQLException failure) {
+        return switch (error) {
+            case Status status -> status.code >= 500;
             // The class of connection exceptions in the SQL standard.
-            return String.valueOf(failure.getSQLState()).startsWith("08");
+            case SQLException failure -> String.valueOf(failure.getSQLState()).startsWith("08");
+            case Outage _, SocketException _, EOFException _, SocketTimeoutException _, TimeoutException _ -> true;
+            default -> false;
+        };
+    }
+
+    /** The name also matches the errors of Jackson 2, which the library of a client may use. */
+    private static boolean isUnreadable(Throwable error) {
+        for (Class<?> type = error.getClass(); type != null; type = type.getSuperclass()) {
+            if (type == Unreadable.class || type.getSimpleName().equals("JacksonException")) {
+                return true;
+            }
         }
-        return error instanceof Outage || error instanceof SocketException || error instanceof EOFException
-                || error instanceof SocketTimeoutException || error instanceof TimeoutException;
+        return false;
     }
 
     private static String describe(Throwable error) {
@@ -457,22 +465,21 @@ public final class Danso {
         return name.replace("-", "").replace("_", "").toLowerCase(Locale.ROOT);
     }
 
-    /** By default, Jackson would round fractions, and take null for 0 and 1 for "1". */
-    private static ObjectMapper mapper() {
-        ObjectMapper mapper = new ObjectMapper()
+    /** By default, Jackson would round fractions, take 1 for "1", and write {} for an object that it cannot read. */
+    private static JsonMapper mapper() {
+        return JsonMapper.builder()
                 .enable(DeserializationFeature.USE_BIG_DECIMAL_FOR_FLOATS)
-                .enable(DeserializationFeature.FAIL_ON_NULL_FOR_PRIMITIVES)
-                .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
                 .disable(DeserializationFeature.ACCEPT_FLOAT_AS_INT)
-                .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES);
-        mapper.coercionConfigFor(LogicalType.Integer).setCoercion(CoercionInputShape.String, CoercionAction.Fail);
-        mapper.coercionConfigFor(LogicalType.Boolean)
-                .setCoercion(CoercionInputShape.String, CoercionAction.Fail)
-                .setCoercion(CoercionInputShape.Integer, CoercionAction.Fail);
-        mapper.coercionConfigFor(LogicalType.Textual)
-                .setCoercion(CoercionInputShape.Integer, CoercionAction.Fail)
-                .setCoercion(CoercionInputShape.Boolean, CoercionAction.Fail);
-        return mapper;
+                .enable(SerializationFeature.FAIL_ON_EMPTY_BEANS)
+                .withCoercionConfig(LogicalType.Integer, config -> config
+                        .setCoercion(CoercionInputShape.String, CoercionAction.Fail))
+                .withCoercionConfig(LogicalType.Boolean, config -> config
+                        .setCoercion(CoercionInputShape.String, CoercionAction.Fail)
+                        .setCoercion(CoercionInputShape.Integer, CoercionAction.Fail))
+                .withCoercionConfig(LogicalType.Textual, config -> config
+                        .setCoercion(CoercionInputShape.Integer, CoercionAction.Fail)
+                        .setCoercion(CoercionInputShape.Boolean, CoercionAction.Fail))
+                .build();
     }
 
     private static JsonNode encode(Object value) {
@@ -485,7 +492,7 @@ public final class Danso {
     private static Object decode(JsonNode value, JavaType type) {
         try {
             return JSON.treeToValue(value, type);
-        } catch (JsonProcessingException error) {
+        } catch (JacksonException error) {
             // It has no cause, which would pass for an unreadable response.
             throw new IllegalArgumentException(
                     String.format("%.200s does not fit the type %s: %s", value, type.toCanonical(), error.getOriginalMessage()));
