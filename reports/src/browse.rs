@@ -19,7 +19,7 @@ use danso_record::{AnomalyCount, Judgement, inert};
 use danso_vocab::Verdict;
 use danso_vocab::history::Counts;
 use danso_vocab::words::{number, stopwatch};
-use maud::{DOCTYPE, Markup, html};
+use maud::{DOCTYPE, Html, html};
 use strum::IntoStaticStr;
 
 use crate::label::percent;
@@ -96,7 +96,7 @@ impl State {
         }
     }
 
-    fn badge(self) -> Markup {
+    fn badge(self) -> Html {
         html! { span .badge.(self.word()) { span aria-hidden="true" { (self.sign()) " " } (self.word()) } }
     }
 }
@@ -165,7 +165,7 @@ pub fn refusal(status: u16, words: &str) -> String {
 
 /// A complete page; `again` reloads it after this many seconds, by the script or, without one, by
 /// the browser.
-fn page(title: &str, again: Option<u32>, body: Markup) -> String {
+fn page(title: &str, again: Option<u32>, body: Html) -> String {
     let page = html! {
         (DOCTYPE)
         html lang="en" {
@@ -227,13 +227,13 @@ fn size(bytes: u64) -> String {
 }
 
 /// The share of operations that succeeded, and the total.
-fn share(counts: Counts) -> Markup {
+fn share(counts: Counts) -> Html {
     let total = counts.total();
     html! { (number(total)) @if total > 0 { " " small { (percent(counts.ok, total)) " ok" } } }
 }
 
 /// Facts about a run, as in a report's banner.
-fn facts(run: &Run) -> Markup {
+fn facts(run: &Run) -> Html {
     let faults = if run.faults.is_empty() { "none".to_owned() } else { run.faults.join(", ") };
     let facts = [
         ("Target", run.target.clone()),

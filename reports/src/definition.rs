@@ -1,10 +1,10 @@
 //! The definition of an anomaly on a page.
 
 use danso_record::catalog::meanings;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// The paragraph of a card that defines its anomaly.
-pub(crate) fn definition(name: &str, checker: Option<&str>) -> Markup {
+pub(crate) fn definition(name: &str, checker: Option<&str>) -> Html {
     let meanings = meanings(name, checker);
     html! {
         @if !meanings.is_empty() {

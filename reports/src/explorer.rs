@@ -12,13 +12,13 @@ pub(crate) mod lanes;
 mod table;
 
 use danso_record::Record;
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 
 /// The maximum number of operations in a page.
 pub(crate) const MAX_OPS: usize = 200_000;
 
 /// The content for readers without scripts, and the element in which the script draws.
-pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
+pub(crate) fn render(record: &Record<'_>) -> Option<Html> {
     if record.history.is_empty() {
         return None;
     }
@@ -32,10 +32,12 @@ pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
 
 /// The data for the script, in an element that the data cannot terminate; `None` if there is
 /// nothing to draw.
-pub(crate) fn data(record: &Record<'_>) -> Option<Markup> {
+pub(crate) fn data(record: &Record<'_>) -> Option<Html> {
     if record.history.is_empty() {
         return None;
     }
     let json = embed::escape(&data::json(record, MAX_OPS));
-    Some(html! { script #danso-data type="application/json" { (PreEscaped(json)) } })
+    Some(
+        html! { script #danso-data type="application/json" { (Html::from_already_escaped(json)) } },
+    )
 }

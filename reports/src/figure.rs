@@ -13,10 +13,10 @@ mod subgraph;
 
 use danso_record::{Anomaly, Record};
 use danso_vocab::Figure;
-use maud::Markup;
+use maud::Html;
 
 /// The figure of the anomaly with this number; `None` if it has none.
-pub(crate) fn render(record: &Record<'_>, anomaly: &Anomaly, number: usize) -> Option<Markup> {
+pub(crate) fn render(record: &Record<'_>, anomaly: &Anomaly, number: usize) -> Option<Html> {
     match anomaly.figure.as_ref()? {
         Figure::Orders(orders) => orders::render(record, orders, &anomaly.ops),
         Figure::Graph(graph) => graph::render(record, graph, number),

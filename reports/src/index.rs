@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use danso_record::inert;
 use danso_vocab::compact::CompactSort;
 use danso_vocab::words::seconds;
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{DOCTYPE, Html, html};
 
 use crate::suite::{Outcome, State, Suite, Test};
 
@@ -44,7 +44,7 @@ pub fn index(suite: &Suite) -> String {
 }
 
 /// A page without a script; `changes` if it will be written again.
-pub(crate) fn frame(title: &str, body: &Markup, changes: bool) -> String {
+pub(crate) fn frame(title: &str, body: &Html, changes: bool) -> String {
     let page = html! {
         (DOCTYPE)
         html lang="en" {
@@ -57,7 +57,7 @@ pub(crate) fn frame(title: &str, body: &Markup, changes: bool) -> String {
                 meta name="generator" content=(concat!("danso ", env!("CARGO_PKG_VERSION")));
                 @if changes { meta http-equiv="refresh" content="10"; }
                 title { (title) }
-                style { (PreEscaped(STYLE)) (PreEscaped(OWN_STYLE)) }
+                style { (Html::from_already_escaped_const(STYLE)) (Html::from_already_escaped_const(OWN_STYLE)) }
             }
             body {
                 (body)
@@ -86,7 +86,7 @@ fn state(suite: &Suite) -> (&'static str, String) {
     }
 }
 
-fn head(suite: &Suite) -> Markup {
+fn head(suite: &Suite) -> Html {
     let (class, word) = state(suite);
     let note = match &suite.state {
         State::Ended => None,
@@ -129,7 +129,7 @@ fn head(suite: &Suite) -> Markup {
     }
 }
 
-fn failure(test: &Test) -> Markup {
+fn failure(test: &Test) -> Html {
     html! {
         article .card.(class(test.outcome)) {
             h3 { (badge(test.outcome)) " " (name(test)) small { (seconds(test.took())) } }
@@ -144,7 +144,7 @@ fn failure(test: &Test) -> Markup {
 }
 
 /// Rows: target and workload; columns: faults; each cell has its seeds.
-fn matrix(suite: &Suite) -> Markup {
+fn matrix(suite: &Suite) -> Html {
     let mut rows = Vec::<(&str, &str)>::new();
     let mut seen = BTreeSet::new();
     for test in &suite.tests {
@@ -194,7 +194,7 @@ fn matrix(suite: &Suite) -> Markup {
 }
 
 /// A seed in a cell: a symbol that links to its report.
-fn cell(test: &Test) -> Markup {
+fn cell(test: &Test) -> Html {
     let words = format!("{}: {}", inert::clip(&test.name, 200), test.outcome.word());
     html! {
         @if let Some(report) = test.report() {
@@ -209,7 +209,7 @@ fn cell(test: &Test) -> Markup {
     }
 }
 
-fn list(suite: &Suite) -> Markup {
+fn list(suite: &Suite) -> Html {
     let mut tests: Vec<_> = suite.tests.iter().collect();
     tests
         .compact_sort_by_key(|t| std::cmp::Reverse((suite.is_bad(t.outcome), t.outcome.is_over())));
@@ -243,7 +243,7 @@ fn list(suite: &Suite) -> Markup {
 }
 
 /// Its name, which links to its report.
-fn name(test: &Test) -> Markup {
+fn name(test: &Test) -> Html {
     let name = inert::clip(&test.name, 200);
     let name = html! { @for part in name.split_inclusive('/') { span .part { (part) } } };
     html! {
@@ -255,7 +255,7 @@ fn name(test: &Test) -> Markup {
 }
 
 /// All of its runs: numbers that link to their reports.
-fn tries(test: &Test) -> Markup {
+fn tries(test: &Test) -> Html {
     html! {
         span .tries {
             @for (i, tried) in test.tries.iter().enumerate() {
@@ -272,7 +272,7 @@ fn tries(test: &Test) -> Markup {
     }
 }
 
-fn badge(outcome: Outcome) -> Markup {
+fn badge(outcome: Outcome) -> Html {
     html! { span .badge.(class(outcome)) { (sign(outcome)) " " (outcome.word()) } }
 }
 

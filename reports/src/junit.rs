@@ -5,7 +5,7 @@ use std::fmt::{Display, Write as _};
 use std::time::Duration;
 
 use danso_record::inert;
-use maud::Escaper;
+use maud::ToHtml;
 
 use crate::suite::{Outcome, State, Suite, Test};
 
@@ -95,12 +95,16 @@ impl Xml {
         Xml { text, open: Vec::new() }
     }
 
+    fn push_escaped(&mut self, text: impl Display) {
+        self.text.push_str(&maud::display(text).to_html().into_string());
+    }
+
     /// Writes a tag up to its end.
     fn tag(&mut self, name: &str, attributes: &[(&str, &dyn Display)]) {
         let _ = write!(self.text, "{:1$}<{name}", "", self.open.len() * 4);
         for (name, value) in attributes {
             let _ = write!(self.text, " {name}=\"");
-            let _ = write!(Escaper::new(&mut self.text), "{value}");
+            self.push_escaped(value);
             self.text.push('"');
         }
     }
@@ -126,7 +130,7 @@ impl Xml {
     fn leaf(&mut self, name: &str, attributes: &[(&str, &dyn Display)], text: &str) {
         self.tag(name, attributes);
         self.text.push('>');
-        let _ = write!(Escaper::new(&mut self.text), "{text}");
+        self.push_escaped(text);
         let _ = writeln!(self.text, "</{name}>");
     }
 }

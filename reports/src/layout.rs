@@ -1,14 +1,14 @@
 //! Containers that sections, figures and plots share.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// Content wider than a phone: it scrolls separately, by touch and by keyboard.
-pub(crate) fn scroller(label: &str, content: &Markup) -> Markup {
+pub(crate) fn scroller(label: &str, content: &Html) -> Html {
     html! { div .scroller tabindex="0" role="group" aria-label=(label) { (content) } }
 }
 
 /// A table of names and values.
-pub(crate) fn pairs(rows: &[(String, String)]) -> Markup {
+pub(crate) fn pairs(rows: &[(String, String)]) -> Html {
     html! {
         dl .pairs {
             @for (name, value) in rows {
@@ -19,7 +19,7 @@ pub(crate) fn pairs(rows: &[(String, String)]) -> Markup {
 }
 
 /// An inert text whose pairs of backticks mark code.
-pub(crate) fn with_code(text: &str) -> Markup {
+pub(crate) fn with_code(text: &str) -> Html {
     let is_paired = text.matches('`').count().is_multiple_of(2);
     html! {
         @for (at, part) in text.split(|c| c == '`' && is_paired).enumerate() {

@@ -4,7 +4,7 @@
 
 use danso_record::Record;
 use danso_vocab::{OpId, Time};
-use maud::{Markup, Render, html};
+use maud::{Html, ToHtml, html};
 
 /// The anchor of the large timeline.
 pub(crate) const TIMELINE: &str = "#timeline";
@@ -15,7 +15,7 @@ pub(crate) fn has_timeline(record: &Record<'_>) -> bool {
 }
 
 /// An operation, shown as `content`. Only a known one is a link.
-pub(crate) fn op(record: &Record<'_>, id: OpId, content: impl Render) -> Markup {
+pub(crate) fn op(record: &Record<'_>, id: OpId, content: impl ToHtml) -> Html {
     match record.history.op(id) {
         Some(_) => html! { a href=(TIMELINE) data-op=(id.0) { (content) } },
         None => html! { (content) },
@@ -23,7 +23,7 @@ pub(crate) fn op(record: &Record<'_>, id: OpId, content: impl Render) -> Markup 
 }
 
 /// A span of the run, shown as `content`.
-pub(crate) fn span(record: &Record<'_>, from: Time, to: Time, content: impl Render) -> Markup {
+pub(crate) fn span(record: &Record<'_>, from: Time, to: Time, content: impl ToHtml) -> Html {
     if !has_timeline(record) {
         return html! { (content) };
     }
@@ -32,7 +32,7 @@ pub(crate) fn span(record: &Record<'_>, from: Time, to: Time, content: impl Rend
 
 /// A text that refers to operations by their ids, `#812`, and to transactions as `T812`: those become
 /// links. The text must already be inert.
-pub(crate) fn prose(record: &Record<'_>, text: &str) -> Markup {
+pub(crate) fn prose(record: &Record<'_>, text: &str) -> Html {
     html! {
         @for token in tokens(text) {
             @match token {

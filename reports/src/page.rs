@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use danso_record::{Record, inert};
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{DOCTYPE, Html, html};
 use sha2::{Digest as _, Sha256};
 
 use crate::explorer;
@@ -71,7 +71,7 @@ pub fn html(record: &Record<'_>) -> String {
     };
     let state = banner::BannerState::from_record(record);
     let title = format!("{} · {} · danso", state.word(), inert::brief(record.title, 80));
-    let page: Markup = html! {
+    let page: Html = html! {
         (DOCTYPE)
         html lang="en" {
             head {
@@ -83,7 +83,7 @@ pub fn html(record: &Record<'_>) -> String {
                 meta name="generator" content=(concat!("danso ", env!("CARGO_PKG_VERSION")));
                 title { (title) }
                 link rel="icon" href=(state.favicon());
-                style { (PreEscaped(STYLE)) }
+                style { (Html::from_already_escaped_const(STYLE)) }
             }
             body {
                 a .skip href="#main" { "Skip to the findings" }
@@ -116,7 +116,7 @@ pub fn html(record: &Record<'_>) -> String {
                 }
                 @if let Some(data) = explorer::data(record) {
                     (data)
-                    script { (PreEscaped(&*SCRIPT)) }
+                    script { (Html::from_already_escaped_const(&SCRIPT)) }
                 }
             }
         }

@@ -18,7 +18,7 @@ use std::ops::Range;
 use danso_record::notes::Phase;
 use danso_record::{Record, Window};
 use danso_vocab::{Status, Time};
-use maud::Markup;
+use maud::Html;
 use plotters::backend::SVGBackend;
 use plotters::chart::{ChartBuilder, ChartContext};
 use plotters::coord::Shift;
@@ -111,9 +111,9 @@ pub(crate) struct Plot {
     /// Empty if the text suffices.
     pub(crate) svg: String,
     pub(crate) caption: String,
-    pub(crate) legend: Option<Markup>,
+    pub(crate) legend: Option<Html>,
     /// A table of the plotted numbers.
-    pub(crate) more: Option<Markup>,
+    pub(crate) more: Option<Html>,
     /// Whether it is one of many similar plots, which are folded by default.
     pub(crate) folded: bool,
 }

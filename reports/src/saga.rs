@@ -7,7 +7,7 @@ use danso_record::{Anomaly, Record, Window, inert, suspects};
 use danso_vocab::Time;
 use danso_vocab::codec::saga_row::{RowResult, SagaRow};
 use danso_vocab::compact::CompactSort;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// The maximum numbers of faults and of rows.
 const MAX_FAULTS: usize = 6;
@@ -120,7 +120,7 @@ impl SagaView {
     }
 
     /// The table of the anomaly with this number.
-    pub(crate) fn render(&self, record: &Record<'_>, number: usize) -> Markup {
+    pub(crate) fn render(&self, record: &Record<'_>, number: usize) -> Html {
         html! {
             h4 { "Rows of the saga" }
             (table::render(record, self, number))

@@ -20,7 +20,7 @@ pub(crate) mod system;
 mod tested;
 
 use danso_record::Record;
-use maud::Markup;
+use maud::Html;
 
 use crate::explorer;
 
@@ -31,7 +31,7 @@ pub(crate) struct Section {
     /// Its heading.
     pub(crate) title: &'static str,
     /// Its content; `None` if this record has none.
-    pub(crate) render: fn(&Record<'_>) -> Option<Markup>,
+    pub(crate) render: fn(&Record<'_>) -> Option<Html>,
 }
 
 /// The tabs, each with the anchors of its sections. The last one has all others.

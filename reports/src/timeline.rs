@@ -11,7 +11,7 @@ use danso_vocab::Op;
 use danso_vocab::time::human;
 use danso_vocab::words::counted;
 use layout::{Bar, Layout};
-use maud::{Markup, html};
+use maud::{Html, html};
 use select::{OpRole, Selection};
 
 use crate::label::Roles;
@@ -35,7 +35,7 @@ pub(crate) fn render(
     anomaly: &Anomaly,
     number: usize,
     roles: Roles,
-) -> Option<Markup> {
+) -> Option<Html> {
     let selection = select::around(record.history, anomaly, roles.context)?;
     let layout = Layout::new(&selection);
     let bands = bands(record, &layout);
@@ -85,7 +85,7 @@ fn caption(selection: &Selection<'_>) -> String {
     out
 }
 
-fn legend(selection: &Selection<'_>, roles: Roles) -> Markup {
+fn legend(selection: &Selection<'_>, roles: Roles) -> Html {
     let has = |part: OpRole| selection.ops.iter().any(|(_, p)| *p == part);
     html! {
         span .legend {
@@ -100,7 +100,7 @@ fn legend(selection: &Selection<'_>, roles: Roles) -> Markup {
 }
 
 /// The names of the lanes remain in place while the lanes scroll.
-fn lanes(layout: &Layout<'_>, top: i32, height: i32) -> Markup {
+fn lanes(layout: &Layout<'_>, top: i32, height: i32) -> Html {
     html! {
         svg .lanes width="64" height=(height) viewBox={ "0 0 64 " (height) } aria-hidden="true" {
             @for (row, process) in layout.lanes.iter().enumerate() {
@@ -137,7 +137,7 @@ fn bands(record: &Record<'_>, layout: &Layout<'_>) -> Vec<Band> {
     bands
 }
 
-fn background(layout: &Layout<'_>, bands: &[Band], top: i32, height: i32) -> Markup {
+fn background(layout: &Layout<'_>, bands: &[Band], top: i32, height: i32) -> Html {
     let bottom = height - AXIS;
     html! {
         @for band in bands {
@@ -165,7 +165,7 @@ fn background(layout: &Layout<'_>, bands: &[Band], top: i32, height: i32) -> Mar
     }
 }
 
-fn omission(gap: &layout::Gap, top: i32, height: i32) -> Markup {
+fn omission(gap: &layout::Gap, top: i32, height: i32) -> Html {
     html! {
         g .omission {
             title { (counted(gap.ops, "operation")) " omitted here" }
@@ -175,7 +175,7 @@ fn omission(gap: &layout::Gap, top: i32, height: i32) -> Markup {
     }
 }
 
-fn operation(bar: &Bar<'_>, layout: &Layout<'_>, top: i32) -> Markup {
+fn operation(bar: &Bar<'_>, layout: &Layout<'_>, top: i32) -> Html {
     let middle = top + LANE * bar.lane as i32 + LANE / 2;
     let y = middle - BAR / 2;
     let status = bar.op.status().to_string();

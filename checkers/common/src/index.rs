@@ -18,6 +18,7 @@ macro_rules! index_types {
         $crate::index::define_index_type! {
             $(#[$attribute])*
             $visibility struct $name = u32;
+            MAX_INDEX = u32::MAX as usize;
             DEFAULT = $name::from_raw_unchecked(0);
             IMPL_RAW_CONVERSIONS = true;
             DISABLE_MAX_INDEX_CHECK = !cfg!(debug_assertions);

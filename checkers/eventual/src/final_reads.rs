@@ -211,7 +211,7 @@ fn first_difference<'h>(
     [a, b]: [&Read<'h>; 2],
     formatter: &StateFormatter<'_>,
 ) -> Option<Vec<String>> {
-    let elements = Some(formatter.elements).filter(|_| formatter.is_set())?;
+    let elements = formatter.is_set().then_some(formatter.elements)?;
     let has =
         |read: &Read<'_>, element| elements.members(read.state).binary_search(&element).is_ok();
     let mut updated = FxHashSet::default();

@@ -64,7 +64,7 @@ impl FenwickTree {
         let mut at = place as usize + 1;
         while at < self.tree.len() {
             self.tree[at] += 1;
-            at += at & at.wrapping_neg();
+            at += at.isolate_lowest_one();
         }
     }
 

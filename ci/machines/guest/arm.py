@@ -36,7 +36,7 @@ TESTS = {
 def build() -> dict[str, Path]:
     """The programs, by name."""
     os.environ["CARGO_TARGET_AARCH64_UNKNOWN_LINUX_GNU_LINKER"] = "aarch64-linux-gnu-gcc"
-    command = f"cargo test --no-run --locked --ignore-rust-version --target {TARGET} -p danso -p danso-sandbox".split()
+    command = f"cargo test --no-run --locked --target {TARGET} -p danso -p danso-sandbox".split()
     command += [f"--target-dir={FOLDER}", "--message-format=json-render-diagnostics"]
     messages = map(json.loads, guest.call(*command, *(f"--test={test}" for _, test, _ in TESTS.values())).splitlines())
     return {it["target"]["name"]: Path(it["executable"]) for it in messages if it.get("executable")}

@@ -67,7 +67,7 @@ impl Decision<'_> {
         let unknown = history.counts().into_iter().filter(|(_, counts)| counts.info > 0);
         let guesses = Guesses::Unprepared(unknown.map(|(f, _)| f.to_owned()).collect_set());
         let passed = self.both_ways(history, &guesses)?;
-        Ok(Some(passed.finding).filter(|_| !passed.notes.must_restart))
+        Ok((!passed.notes.must_restart).then_some(passed.finding))
     }
 
     fn by_key(

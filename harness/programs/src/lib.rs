@@ -195,7 +195,7 @@ impl ProgramChecker {
         }
         // A session that ran out of memory is ended, so the next check has all of it.
         let is_full = lock(&shared).session.is_full();
-        *running = Some(shared).filter(|_| !is_full);
+        *running = (!is_full).then_some(shared);
         result
     }
 

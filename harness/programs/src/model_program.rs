@@ -242,7 +242,7 @@ pub fn resolve(given: &Value, dir: &str) -> Result<Option<Value>, String> {
 /// The `model` of a test file in `dir` for what a plan stores. Paths stay absolute if `dir` is empty.
 pub fn as_written(stored: &Value, dir: &str) -> Value {
     let Ok(Some(program)) = ModelProgram::from_stored(stored) else { return stored.clone() };
-    let table = program.table(Some(Path::new(dir)).filter(|_| !dir.is_empty()));
+    let table = program.table((!dir.is_empty()).then(|| Path::new(dir)));
     // A name with spaces could be a command.
     let file = table.get("file").filter(|file| file.str().is_some_and(|file| !file.contains(' ')));
     match file.or(table.get("command")) {

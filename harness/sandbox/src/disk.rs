@@ -13,8 +13,8 @@
 //! | `node` | a node's disk as seen by the controller |
 //! | `helper`, `message` | the helper process, and the protocol between it and the controller |
 //! | `enter` | starts a program that sees the disk, on another machine |
-//! | `mount`, `delay_queue` | the kernel's requests; delayed requests |
-//! | `entries`, `tmpfile`, `unsupported` | names in the kernel's cache; `O_TMPFILE`; refused calls |
+//! | `mount`, `attributes`, `delay_queue` | the kernel's requests; the types in them; delayed requests |
+//! | `entries`, `unsupported` | names in the kernel's cache; refused calls |
 //! | `store`, `inode` | files and directories |
 //! | `unsynced`, `names`, `ranges` | the changes of files and directories that are not durable |
 //! | `crash` | which of them survive a power failure |
@@ -25,6 +25,7 @@
 //! | `survey`, `trial` | which of these this machine supports |
 
 mod all;
+mod attributes;
 mod contents;
 mod context;
 mod crash;
@@ -44,7 +45,6 @@ mod ranges;
 mod rules;
 mod store;
 mod survey;
-mod tmpfile;
 mod trial;
 mod unsupported;
 mod unsynced;

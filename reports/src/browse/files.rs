@@ -1,7 +1,7 @@
 //! The content of a folder, and the end of a log.
 
 use danso_record::inert;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{address, page, size};
 
@@ -65,7 +65,7 @@ pub fn tail(about: &Tail<'_>) -> String {
 }
 
 /// Links to all parent folders.
-fn breadcrumbs(path: &str) -> Markup {
+fn breadcrumbs(path: &str) -> Html {
     let parts: Vec<&str> = path.split('/').filter(|part| !part.is_empty()).collect();
     html! {
         h1 .trail {
@@ -80,7 +80,7 @@ fn breadcrumbs(path: &str) -> Markup {
 }
 
 /// A list of the entries below `path`.
-pub(super) fn table(path: &str, files: &[File], prefix: &str) -> Markup {
+pub(super) fn table(path: &str, files: &[File], prefix: &str) -> Html {
     let address = |name: &str| {
         if path.is_empty() {
             address(prefix, name)

@@ -2,7 +2,7 @@
 
 use danso_record::inert;
 use danso_vocab::words::number;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{Run, State, address, encode, page, share};
 
@@ -142,7 +142,7 @@ pub fn list(list: &List<'_>) -> String {
     page("runs", None, body)
 }
 
-fn filters(list: &List<'_>) -> Markup {
+fn filters(list: &List<'_>) -> Html {
     let choice = list.choice;
     let states: Vec<&str> = State::ALL.iter().map(|state| state.word()).collect();
     let select = |name: &str, label: &str, chosen: &str, values: &[&str]| {
@@ -168,7 +168,7 @@ fn filters(list: &List<'_>) -> Markup {
     }
 }
 
-fn table(runs: &[&Run]) -> Markup {
+fn table(runs: &[&Run]) -> Html {
     html! {
         form method="get" action="/compare" {
             div .scroller tabindex="0" role="group" aria-label="Runs, newest first" {
@@ -187,7 +187,7 @@ fn table(runs: &[&Run]) -> Markup {
     }
 }
 
-fn row(run: &Run) -> Markup {
+fn row(run: &Run) -> Html {
     let name = inert::brief(&run.name, 80);
     let faults = match run.faults.len() {
         0 => "none".to_owned(),
@@ -214,7 +214,7 @@ fn row(run: &Run) -> Markup {
     }
 }
 
-fn pages(list: &List<'_>) -> Markup {
+fn pages(list: &List<'_>) -> Html {
     let page = list.choice.page;
     html! {
         @if list.pages > 1 {

@@ -5,7 +5,7 @@ use std::time::Duration;
 use danso_record::inert;
 use danso_vocab::history::Counts;
 use danso_vocab::words::{number, stopwatch};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{Run, address, page, run, share};
 
@@ -104,7 +104,7 @@ pub fn live(about: &Live<'_>) -> String {
 }
 
 /// Operations per second: successful ones below, the others on top.
-fn chart(seconds: &[Counts]) -> Markup {
+fn chart(seconds: &[Counts]) -> Html {
     let each = seconds.len().div_ceil(MAX_COLUMNS).max(1);
     let columns: Vec<Counts> = seconds.chunks(each).map(sum).collect();
     let peak = columns.iter().map(|c| c.total()).max().unwrap_or(0).max(1);

@@ -1,7 +1,7 @@
 //! One run that is over: its results, and links to all its files.
 
 use danso_record::inert;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{File, Run, State, address, facts, files, page};
 
@@ -92,7 +92,7 @@ pub fn run(about: &Overview<'_>) -> String {
 }
 
 /// The head of a run's page.
-pub(super) fn banner(run: &Run, more: Option<Markup>) -> Markup {
+pub(super) fn banner(run: &Run, more: Option<Html>) -> Html {
     html! {
         header .banner.(run.state.word()) {
             div .verdict {

@@ -1,7 +1,7 @@
 //! The sequence diagram as a figure.
 
 use danso_vocab::codec::call_row::{CallRow, RowKind};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::sheet::{End, Line, Shape, Sheet, fit, fit_party, width};
 use crate::layout::scroller;
@@ -37,7 +37,7 @@ fn height(line: &Line<'_>) -> usize {
 
 /// The diagram for a page, which needs no script; nothing without rows. `id` must be unique in
 /// the page.
-pub(crate) fn figure(rows: &[CallRow], id: &str) -> Markup {
+pub(crate) fn figure(rows: &[CallRow], id: &str) -> Html {
     let sheet = Sheet::new(rows);
     if sheet.lines.is_empty() {
         return html! {};
@@ -108,7 +108,7 @@ fn sentence(line: &Line<'_>) -> String {
     format!("{}{route}{}{lost}{}.", line.time, part(": ", text), part("; ", remark))
 }
 
-fn row(line: &Line<'_>, top: usize, hue: Option<usize>, columns: &Columns) -> Markup {
+fn row(line: &Line<'_>, top: usize, hue: Option<usize>, columns: &Columns) -> Html {
     let (row, y) = (line.row, top + ROW / 2);
     let hue = hue.map_or_else(|| "plain".to_owned(), |hue| format!("op{}", hue % HUES));
     html! {
@@ -130,7 +130,7 @@ fn row(line: &Line<'_>, top: usize, hue: Option<usize>, columns: &Columns) -> Ma
     }
 }
 
-fn arrow(from: usize, to: usize, y: usize, end: End) -> Markup {
+fn arrow(from: usize, to: usize, y: usize, end: End) -> Html {
     let gap = if end == End::Arrives { 1 } else { SHORT };
     let (tip, back) = if from < to { (to - gap, -9) } else { (to + gap, 9) };
     html! {

@@ -1,7 +1,7 @@
 //! The table of the fields in which a trial differs from its serial orders.
 
 use danso_vocab::stored::FieldRow;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::layout::scroller;
 
@@ -39,7 +39,7 @@ pub(super) fn lines(rows: &[FieldRow], columns: usize) -> Vec<String> {
 }
 
 /// The table on a page, with this name. The values that differ from the observed one are bold.
-pub(crate) fn table(rows: &[FieldRow], name: &str) -> Markup {
+pub(crate) fn table(rows: &[FieldRow], name: &str) -> Html {
     let table = html! {
         table {
             thead { tr { th { "field" } @for [title, _] in rows.iter().take(1).flat_map(FieldRow::columns) { th { (title) } } } }

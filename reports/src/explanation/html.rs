@@ -6,7 +6,7 @@ use danso_vocab::OpId;
 use danso_vocab::compact::CompactCollect;
 use danso_vocab::stored::FieldRow;
 use danso_vocab::time::human;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{lanes, nodes, text};
 use crate::link;
@@ -23,7 +23,7 @@ pub(crate) fn shown_fields(explanation: &Explanation) -> &[FieldRow] {
 
 /// The steps and notes with their lanes. With its record, selecting a step shows its moment. `name` is
 /// unique on the page.
-pub(crate) fn render(record: Option<&Record<'_>>, explanation: &Explanation, name: &str) -> Markup {
+pub(crate) fn render(record: Option<&Record<'_>>, explanation: &Explanation, name: &str) -> Html {
     with_graph(record, explanation, name, None)
 }
 
@@ -32,8 +32,8 @@ pub(crate) fn with_graph(
     record: Option<&Record<'_>>,
     explanation: &Explanation,
     name: &str,
-    graph: Option<&Markup>,
-) -> Markup {
+    graph: Option<&Html>,
+) -> Html {
     // A race has its table in place of the lanes.
     let has_lanes = explanation.pair.is_none();
     let limit = if has_lanes { SCREEN_STEPS } else { RACE_STEPS };
@@ -89,7 +89,7 @@ pub(crate) fn with_graph(
 }
 
 /// The details of a step, and its calls.
-fn moment(record: &Record<'_>, explanation: &Explanation, step: &ExplanationStep) -> Markup {
+fn moment(record: &Record<'_>, explanation: &Explanation, step: &ExplanationStep) -> Html {
     let names = record.names();
     let fault = record.judgement.faults.iter().find(|fault| Some(fault.id.0) == step.fault);
     let calls = explanation

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use danso_record::explanation::{ExplanationStep, StepKind};
 use danso_vocab::Time;
 use danso_vocab::compact::{CompactCollect, CompactSort};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::nodes::{Nodes, Period};
 
@@ -95,7 +95,7 @@ fn rows(bars: &[&Bar<'_>]) -> Vec<usize> {
 }
 
 /// Nothing if the steps have no real times. With a `name`, a bar selects the input `NAME-NUMBER`.
-pub(super) fn render(steps: &[&ExplanationStep], nodes: &Nodes, name: Option<&str>) -> Markup {
+pub(super) fn render(steps: &[&ExplanationStep], nodes: &Nodes, name: Option<&str>) -> Html {
     let drawn =
         (1..).zip(steps).filter(|(_, step)| ![StepKind::Log, StepKind::Loss].contains(&step.kind));
     let mut bars: Vec<_> = drawn

@@ -3,7 +3,7 @@
 use danso_record::{Record, inert};
 use danso_vocab::compact::CompactSort;
 use danso_vocab::figure::Edge;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::bend::{Curve, Rect, length, px};
 use super::subgraph::{DrawnEdge, Subgraph};
@@ -38,7 +38,7 @@ fn class(kind: &str) -> &'static str {
 }
 
 /// A line with its arrowhead.
-pub(super) fn arrow(edge: &Edge, curve: &Curve) -> Markup {
+pub(super) fn arrow(edge: &Edge, curve: &Curve) -> Html {
     let Curve { from, control, to } = curve;
     let line = format!(
         "M{} {}Q{} {} {} {}",
@@ -77,7 +77,7 @@ pub(super) struct Label {
 }
 
 impl Label {
-    pub(super) fn draw(&self) -> Markup {
+    pub(super) fn draw(&self) -> Html {
         let Rect { x, y, width, height } = self.rect;
         html! {
             g .label.guilty[self.guilty] aria-hidden="true" {
@@ -130,7 +130,7 @@ fn words(edge: &Edge) -> String {
 }
 
 /// The styles that occur.
-pub(super) fn legend(edges: &[DrawnEdge<'_>]) -> Markup {
+pub(super) fn legend(edges: &[DrawnEdge<'_>]) -> Html {
     let mut seen: Vec<(&'static str, String)> = Vec::new();
     for DrawnEdge { edge, .. } in edges {
         let known = KINDS.iter().find(|(name, ..)| *name == edge.kind);
@@ -152,7 +152,7 @@ pub(super) fn legend(edges: &[DrawnEdge<'_>]) -> Markup {
     }
 }
 
-fn sample(class: &str, guilty: bool) -> Markup {
+fn sample(class: &str, guilty: bool) -> Html {
     html! {
         svg .graph.sample width="34" height="12" viewBox="0 0 34 12" aria-hidden="true" {
             g .edge.(class).guilty[guilty] {
@@ -165,7 +165,7 @@ fn sample(class: &str, guilty: bool) -> Markup {
 
 /// Every edge as text, those in the cycle or violated first: an alternative for readers who cannot
 /// see the drawing.
-pub(super) fn list(record: &Record<'_>, subgraph: &Subgraph<'_>) -> Markup {
+pub(super) fn list(record: &Record<'_>, subgraph: &Subgraph<'_>) -> Html {
     let mut edges: Vec<&DrawnEdge<'_>> = subgraph.edges.iter().collect();
     edges.compact_sort_by_key(|e| !e.edge.guilty);
     if edges.is_empty() {
@@ -188,7 +188,7 @@ pub(super) fn list(record: &Record<'_>, subgraph: &Subgraph<'_>) -> Markup {
     }
 }
 
-fn end(record: &Record<'_>, subgraph: &Subgraph<'_>, at: usize) -> Markup {
+fn end(record: &Record<'_>, subgraph: &Subgraph<'_>, at: usize) -> Html {
     let vertex = subgraph.vertices[at];
     let words = inert::clip(&vertex.words, 60);
     match vertex.op {

@@ -3,7 +3,7 @@
 use danso_record::{Record, inert};
 use danso_vocab::compact::{CompactSort, btree_set};
 use danso_vocab::figure::{Graph, Vertex};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::bend::{self, Rect, px};
 use super::subgraph::{DrawnEdge, Subgraph, select_subgraph};
@@ -26,7 +26,7 @@ const MARGIN: f64 = 14.0;
 /// The width to the left of the lanes, for their names.
 const LANE_NAME_WIDTH: f64 = 118.0;
 
-pub(super) fn render(record: &Record<'_>, graph: &Graph, number: usize) -> Option<Markup> {
+pub(super) fn render(record: &Record<'_>, graph: &Graph, number: usize) -> Option<Html> {
     let subgraph = select_subgraph(graph);
     if subgraph.vertices.is_empty() {
         return None;
@@ -193,7 +193,7 @@ fn size(vertex: &Vertex, lanes: bool) -> (f64, f64) {
     (width, HEIGHT + LINE_HEIGHT * (lines.len() - 1) as f64)
 }
 
-fn node(record: &Record<'_>, vertex: &Vertex, own: &Rect, guilty: bool, place: bool) -> Markup {
+fn node(record: &Record<'_>, vertex: &Vertex, own: &Rect, guilty: bool, place: bool) -> Html {
     let (left, top) = (own.x - own.width / 2.0, own.y - own.height / 2.0);
     let below = below(vertex, place);
     let baseline = top + if below.is_empty() { 23.0 } else { 17.0 };
@@ -215,7 +215,7 @@ fn node(record: &Record<'_>, vertex: &Vertex, own: &Rect, guilty: bool, place: b
     }
 }
 
-fn lane(name: &str, top: f64, bottom: f64, bounds: &Bounds) -> Markup {
+fn lane(name: &str, top: f64, bottom: f64, bounds: &Bounds) -> Html {
     html! {
         rect .lane x=(px(bounds.left)) y=(px(top + 2.0)) width=(px(bounds.width())) height=(px(bottom - top - 4.0)) rx="6" {}
         text .lanename x=(px(bounds.left + 10.0)) y=(px((top + bottom) / 2.0 + 4.0)) { (inert::brief(name, 14)) }

@@ -3,7 +3,7 @@
 
 use danso_record::inert;
 use danso_vocab::{IsolationLevels, LevelStatus};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::bend::px;
 use crate::layout::scroller;
@@ -27,7 +27,7 @@ struct Cell {
 }
 
 /// The drawing; `None` if there are no levels.
-pub(crate) fn render(levels: &IsolationLevels) -> Option<Markup> {
+pub(crate) fn render(levels: &IsolationLevels) -> Option<Html> {
     let all = &levels.levels[..levels.levels.len().min(MAX_LEVELS)];
     let edges = edges(levels);
     let names: Vec<String> =

@@ -3,7 +3,7 @@
 use danso_record::{Record, inert};
 use danso_vocab::figure::{Order, OrderStep};
 use danso_vocab::{OpId, Status};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::{label, link};
 
@@ -16,7 +16,7 @@ const TRAILING_STEPS: usize = 9;
 /// The maximum number of states named in the sentence.
 const MAX_STATES: usize = 8;
 
-pub(super) fn render(record: &Record<'_>, orders: &[Order], ops: &[OpId]) -> Option<Markup> {
+pub(super) fn render(record: &Record<'_>, orders: &[Order], ops: &[OpId]) -> Option<Html> {
     if orders.is_empty() {
         return None;
     }
@@ -63,7 +63,7 @@ fn common_prefix(orders: &[Order]) -> usize {
 }
 
 /// The states in which the orders end: all that were still possible before the stuck point.
-fn states(record: &Record<'_>, orders: &[Order], later: bool) -> Markup {
+fn states(record: &Record<'_>, orders: &[Order], later: bool) -> Html {
     let mut states: Vec<&str> = Vec::new();
     for order in orders {
         if !states.contains(&order.state.as_str()) {
@@ -89,7 +89,7 @@ fn states(record: &Record<'_>, orders: &[Order], later: bool) -> Markup {
     }
 }
 
-fn row(record: &Record<'_>, order: &Order, common: usize, later: bool) -> Markup {
+fn row(record: &Record<'_>, order: &Order, common: usize, later: bool) -> Html {
     let shown = choose(order.steps.len(), common);
     html! {
         ol .order {
@@ -129,7 +129,7 @@ fn choose(len: usize, common: usize) -> Vec<(usize, RowItem)> {
     steps(0..LEADING_STEPS).chain([gap]).chain(steps(from..len)).collect()
 }
 
-fn chip(record: &Record<'_>, step: &OrderStep) -> Markup {
+fn chip(record: &Record<'_>, step: &OrderStep) -> Html {
     let status = record.history.op(step.op).map(|op| op.status());
     let class = match status {
         Some(Status::Info) => "info",

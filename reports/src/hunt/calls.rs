@@ -2,12 +2,12 @@
 
 use danso_record::hunt::CrashPoints;
 use danso_record::inert;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::points;
 
 /// The section of the page; nothing if there are no calls, and no reason for that.
-pub(super) fn section(table: &CrashPoints) -> Markup {
+pub(super) fn section(table: &CrashPoints) -> Html {
     let lines = table.pair_summaries();
     html! {
         @if !lines.is_empty() {

@@ -7,7 +7,7 @@ use danso_record::{Symptom, inert};
 use danso_vocab::Verdict;
 use danso_vocab::compact::CompactCollect;
 use danso_vocab::words::seconds_or_minutes;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{calls, points};
 use crate::index::{frame, link};
@@ -93,7 +93,7 @@ pub fn html(hunt: &Hunt) -> String {
 }
 
 /// What was tried, and what was not.
-fn overview(hunt: &Hunt) -> Markup {
+fn overview(hunt: &Hunt) -> Html {
     let share = |tried: usize, all: usize| {
         if all > 0 { format!("{tried} of {all}") } else { String::new() }
     };
@@ -156,7 +156,7 @@ fn state(hunt: &Hunt) -> (&'static str, String) {
     }
 }
 
-fn head(hunt: &Hunt) -> Markup {
+fn head(hunt: &Hunt) -> Html {
     let (class, words) = state(hunt);
     let points = &hunt.crash_points;
     let facts = [
@@ -190,7 +190,7 @@ fn head(hunt: &Hunt) -> Markup {
     }
 }
 
-fn anomaly(hunt: &Hunt, found: &Found) -> Markup {
+fn anomaly(hunt: &Hunt, found: &Found) -> Html {
     let names = Symptom::join(&found.anomalies);
     let lifetimes = if found.times == 1 { "run" } else { "runs" };
     html! {
@@ -251,7 +251,7 @@ fn anomaly(hunt: &Hunt, found: &Found) -> Markup {
 }
 
 /// The number of behaviours over time.
-fn growth(hunt: &Hunt) -> Markup {
+fn growth(hunt: &Hunt) -> Html {
     let last = match hunt.last_new() {
         Some(last) => {
             let since = hunt.took.saturating_sub(last);
@@ -290,7 +290,7 @@ fn growth(hunt: &Hunt) -> Markup {
 }
 
 /// How often each kind of fault affected each part of the cluster.
-fn faults(hunt: &Hunt) -> Markup {
+fn faults(hunt: &Hunt) -> Html {
     let (tried, all) = hunt.combinations();
     let is_possible = |role: &usize| hunt.faults.iter().any(|fault| fault.possible[*role]);
     let columns: Vec<usize> = (0..hunt.roles.len()).filter(is_possible).collect();

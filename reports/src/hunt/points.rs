@@ -3,10 +3,10 @@
 use danso_record::hunt::{CrashPoint, CrashPoints};
 use danso_record::inert;
 use danso_vocab::compact::CompactSort;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// The section of the page.
-pub(super) fn section(table: &CrashPoints) -> Markup {
+pub(super) fn section(table: &CrashPoints) -> Html {
     html! {
         p { strong { (inert::clip(table.summary(), 600)) } }
         @for line in table.service_summaries() { p { (inert::clip(line, 200)) } }
@@ -22,7 +22,7 @@ pub(super) fn section(table: &CrashPoints) -> Markup {
 }
 
 /// The table, which the element with the id `title` names.
-pub(super) fn rows(table: &CrashPoints, title: &str) -> Markup {
+pub(super) fn rows(table: &CrashPoints, title: &str) -> Html {
     let mut points: Vec<&CrashPoint> = table.points.iter().collect();
     points.compact_sort_by_key(|point| (!point.has_anomaly(), !point.is_reachable()));
     html! {

@@ -5,7 +5,7 @@ use danso_vocab::Status;
 use danso_vocab::compact::CompactSort;
 use danso_vocab::time::human;
 use danso_vocab::words::number;
-use maud::{Markup, html};
+use maud::{Html, html};
 use plotters::element::{Circle, PathElement};
 use plotters::style::{Color, RGBColor};
 
@@ -90,7 +90,7 @@ fn lines(tally: &Tally<'_>, latencies: &Latencies<'_>, per_mille: usize) -> Vec<
     lines
 }
 
-fn table(latencies: &[Latencies<'_>]) -> Markup {
+fn table(latencies: &[Latencies<'_>]) -> Html {
     let mut rows: Vec<&Latencies<'_>> = latencies.iter().collect();
     rows.compact_sort_by_key(|w| (w.f, w.status));
     let cell =

@@ -2,13 +2,13 @@
 
 use danso_record::{Record, inert};
 use danso_vocab::codec::saga_row::{RowResult, SagaRow};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{Entry, Event, SagaView, class};
 use crate::layout::scroller;
 use crate::link;
 
-pub(super) fn render(record: &Record<'_>, view: &SagaView, number: usize) -> Markup {
+pub(super) fn render(record: &Record<'_>, view: &SagaView, number: usize) -> Html {
     let has = |text: fn(&SagaRow) -> &str| {
         view.entries.iter().filter_map(Entry::row).any(|row| !text(row).is_empty())
     };

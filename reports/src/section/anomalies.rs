@@ -6,7 +6,7 @@ use danso_record::explanation::Explanation;
 use danso_record::{Anomaly, AnomalyCount, Record, inert};
 use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::{Name, Verdict};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::{explanation, link};
 
@@ -51,7 +51,7 @@ fn numbered<'r>(record: &Record<'r>) -> impl Iterator<Item = NumberedAnomaly<'r>
 }
 
 /// The cards with an explanation, the clearest first. The banner has the headline of that one.
-pub(crate) fn explained(record: &Record<'_>) -> Markup {
+pub(crate) fn explained(record: &Record<'_>) -> Html {
     html! {
         @for (rank, explanation) in record.judgement.explanations.iter().take(MAX_EXPLAINED).enumerate() {
             @let card = match numbered(record).find(|found| found.explanation == Some(explanation)) {
@@ -65,7 +65,7 @@ pub(crate) fn explained(record: &Record<'_>) -> Markup {
 }
 
 /// The index of all anomalies, and the cards without an explanation.
-pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
+pub(crate) fn render(record: &Record<'_>) -> Option<Html> {
     let groups = groups(record);
     if groups.is_empty() {
         return empty_message(record).map(|message| html! { p .none { (message) } });
@@ -129,7 +129,7 @@ fn groups<'r>(record: &Record<'r>) -> Vec<AnomalyGroup<'r>> {
 }
 
 /// The number of anomalies of each name, with links.
-fn index(record: &Record<'_>, groups: &[AnomalyGroup<'_>]) -> Markup {
+fn index(record: &Record<'_>, groups: &[AnomalyGroup<'_>]) -> Html {
     html! {
         ul .index {
             @for group in groups.iter().take(MAX_LINES) {
@@ -158,12 +158,7 @@ fn index(record: &Record<'_>, groups: &[AnomalyGroup<'_>]) -> Markup {
 }
 
 /// A link to the card; without one, to the anomaly's first operation in the timeline.
-fn to_card(
-    record: &Record<'_>,
-    found: &NumberedAnomaly<'_>,
-    has_card: bool,
-    words: &str,
-) -> Markup {
+fn to_card(record: &Record<'_>, found: &NumberedAnomaly<'_>, has_card: bool, words: &str) -> Html {
     match found.anomaly.ops.first() {
         _ if has_card => html! { a href={ "#anomaly-" (found.number) } { (words) } },
         Some(op) => link::op(record, *op, words),
@@ -182,13 +177,13 @@ fn subjects(all: &[NumberedAnomaly<'_>]) -> Vec<String> {
         .unwrap_or_else(|| all.iter().map(|found| format!("anomaly {}", found.number)).collect())
 }
 
-fn on(anomaly: &Anomaly) -> Markup {
+fn on(anomaly: &Anomaly) -> Html {
     html! {
         @if let Some(key) = &anomaly.key { " on key " code { (inert::clip(key, 80)) } }
     }
 }
 
-fn cards(record: &Record<'_>, group: &AnomalyGroup<'_>) -> Markup {
+fn cards(record: &Record<'_>, group: &AnomalyGroup<'_>) -> Html {
     let explained = group.found.partition_point(|found| found.explanation.is_some());
     // Without any explanation, the first card of each name is open.
     let expanded =
@@ -207,7 +202,7 @@ fn cards(record: &Record<'_>, group: &AnomalyGroup<'_>) -> Markup {
 }
 
 /// A line for each anomaly without a card.
-fn others(record: &Record<'_>, groups: &[AnomalyGroup<'_>]) -> Markup {
+fn others(record: &Record<'_>, groups: &[AnomalyGroup<'_>]) -> Html {
     let rest: Vec<&NumberedAnomaly<'_>> = groups.iter().flat_map(|g| &g.found[g.cards..]).collect();
     if rest.is_empty() {
         return html! {};

@@ -2,7 +2,7 @@
 
 use danso_record::{Record, inert};
 use danso_vocab::words::{number, seconds_or_millis};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::availability::{AccessStats, Availability, ClientGroup, FaultAvailability, measure};
 use crate::label::percent;
@@ -12,7 +12,7 @@ use crate::link;
 /// The maximum number of faults that are described one by one.
 const MAX_FAULTS: usize = 100;
 
-pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
+pub(crate) fn render(record: &Record<'_>) -> Option<Html> {
     let measured = measure(record)?;
     let dated = |group: &ClientGroup| group.reads.dated > 0;
     let ages = measured.fault_free.iter().any(dated)
@@ -36,7 +36,7 @@ pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
     })
 }
 
-fn head(first: &Markup) -> Markup {
+fn head(first: &Html) -> Html {
     html! {
         thead { tr {
             (first)
@@ -46,7 +46,7 @@ fn head(first: &Markup) -> Markup {
     }
 }
 
-fn kinds(measured: &Availability) -> Markup {
+fn kinds(measured: &Availability) -> Html {
     html! {
         table {
             (head(&html! { th { "active fault" } th { "clients of" } }))
@@ -67,7 +67,7 @@ fn kinds(measured: &Availability) -> Markup {
     }
 }
 
-fn one(record: &Record<'_>, fault: &FaultAvailability) -> Markup {
+fn one(record: &Record<'_>, fault: &FaultAvailability) -> Html {
     let window = &fault.window;
     let table = html! {
         table {
@@ -88,7 +88,7 @@ fn one(record: &Record<'_>, fault: &FaultAvailability) -> Markup {
     }
 }
 
-fn cells(group: &ClientGroup) -> Markup {
+fn cells(group: &ClientGroup) -> Html {
     let share = |access: &AccessStats| match access.total() {
         0 => html! { "–" },
         total => html! { (percent(access.answered, total)) small { " of " (number(total)) } },

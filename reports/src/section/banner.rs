@@ -7,7 +7,7 @@ use danso_vocab::results::FaultReport;
 use danso_vocab::stored::Expectation;
 use danso_vocab::words::{counted, number};
 use danso_vocab::{Verdict, warning};
-use maud::{Markup, html};
+use maud::{Html, html};
 use strum::IntoStaticStr;
 
 use crate::checklist::{self, Checklist};
@@ -85,7 +85,7 @@ impl BannerState {
         }
     }
 
-    fn sign(self) -> Markup {
+    fn sign(self) -> Html {
         let (outline, sign) = self.shapes();
         html! {
             svg .sign viewBox="0 0 48 48" width="72" height="72" aria-hidden="true" {
@@ -108,7 +108,7 @@ impl BannerState {
 }
 
 /// The head of the page.
-pub(crate) fn render(record: &Record<'_>, explanation: Option<&Explanation>) -> Markup {
+pub(crate) fn render(record: &Record<'_>, explanation: Option<&Explanation>) -> Html {
     let judgement = record.judgement;
     let state = BannerState::from_record(record);
     let checklist = Checklist::from_record(record);
@@ -163,7 +163,7 @@ pub(crate) fn render(record: &Record<'_>, explanation: Option<&Explanation>) -> 
     }
 }
 
-fn properties(record: &Record<'_>, checklist: &Checklist) -> Markup {
+fn properties(record: &Record<'_>, checklist: &Checklist) -> Html {
     html! {
         ul .reason.properties aria-label="What was checked" {
             @for property in &checklist.properties {

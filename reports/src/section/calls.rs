@@ -9,7 +9,7 @@ use danso_record::{Record, inert};
 use danso_vocab::compact::CompactSort;
 use danso_vocab::point::{Point, PointTable};
 use danso_vocab::words::number;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::layout::scroller;
 use crate::link;
@@ -26,7 +26,7 @@ struct Row<'r> {
     faults: Vec<PointFault<'r>>,
 }
 
-pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
+pub(crate) fn render(record: &Record<'_>) -> Option<Html> {
     let rows = rows(record, &PointTable::from_history(record.history)?);
     let mut rows: Vec<_> =
         rows.iter().filter_map(|(it, row)| Some((it.as_request()?, row))).collect();
@@ -91,7 +91,7 @@ fn rows<'r>(record: &Record<'r>, table: &PointTable) -> BTreeMap<Point, Row<'r>>
 }
 
 /// `F2 kill db/n1, at the reply`.
-fn fault(record: &Record<'_>, waited: &PointFault<'_>) -> Markup {
+fn fault(record: &Record<'_>, waited: &PointFault<'_>) -> Html {
     let PointFault { id, time, .. } = *waited;
     let reported = record.judgement.faults.iter().find(|fault| fault.id == id);
     let Some((injected, hit)) = waited.injected else {

@@ -3,11 +3,11 @@
 use danso_record::{Record, inert};
 use danso_vocab::Verdict;
 use danso_vocab::words::number;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::layout::scroller;
 
-pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
+pub(crate) fn render(record: &Record<'_>) -> Option<Html> {
     let findings = &record.judgement.findings;
     if findings.is_empty() {
         return Some(html! { p .none { "No checker ran on this history." } });
@@ -37,7 +37,7 @@ pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
 }
 
 /// A verdict in a line: symbol and word.
-pub(crate) fn badge(verdict: Verdict) -> Markup {
+pub(crate) fn badge(verdict: Verdict) -> Html {
     let sign = crate::checklist::sign(verdict);
     html! { span .badge.(verdict.word()) { span aria-hidden="true" { (sign) " " } (verdict.word()) } }
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use danso_record::{Record, inert};
 use danso_vocab::time::human;
 use danso_vocab::words::number;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::counts::{OpStats, QUANTILES, op_stats, reasons};
 use crate::label::percent;
@@ -18,7 +18,7 @@ const MAX_REASONS: usize = 12;
 const MAX_RESPONSES: usize = 40;
 const MAX_BODY_BYTES: usize = 8192;
 
-pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
+pub(crate) fn render(record: &Record<'_>) -> Option<Html> {
     let (by_f, mut all) = op_stats(record);
     all.add_latencies(by_f.values());
     if all.counts.total() == 0 {
@@ -44,7 +44,7 @@ pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
     })
 }
 
-fn row(name: &str, figures: &OpStats) -> Markup {
+fn row(name: &str, figures: &OpStats) -> Html {
     let counts = figures.counts;
     let total = counts.total();
     let time = |d: Option<Duration>| d.map_or("–".to_owned(), human);
@@ -64,7 +64,7 @@ fn row(name: &str, figures: &OpStats) -> Markup {
 }
 
 /// The outcomes as parts of a bar; every existing part is wide enough to be visible.
-fn bar(figures: &OpStats) -> Markup {
+fn bar(figures: &OpStats) -> Html {
     let counts = figures.counts;
     let total = counts.total().max(1) as f64;
     let parts = [("ok", counts.ok), ("fail", counts.fail), ("info", counts.info)];
@@ -82,7 +82,7 @@ fn bar(figures: &OpStats) -> Markup {
     }
 }
 
-fn unexpected(record: &Record<'_>) -> Markup {
+fn unexpected(record: &Record<'_>) -> Html {
     let responses = responses::unexpected(record.history);
     html! {
         @if !responses.is_empty() {
@@ -99,7 +99,7 @@ fn unexpected(record: &Record<'_>) -> Markup {
     }
 }
 
-fn errors(record: &Record<'_>) -> Markup {
+fn errors(record: &Record<'_>) -> Html {
     let reasons = reasons(record);
     if reasons.is_empty() {
         return html! {};

@@ -1,11 +1,11 @@
 //! The environment of the run.
 
 use danso_record::{Record, inert};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::layout::pairs;
 
-pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
+pub(crate) fn render(record: &Record<'_>) -> Option<Html> {
     let environment = &record.judgement.environment;
     if environment.is_empty() {
         record.plan?;

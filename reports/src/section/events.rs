@@ -1,7 +1,7 @@
 //! All events other than operations, in order.
 
 use danso_record::{Record, inert};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::layout::scroller;
 use crate::windows::nodes;
@@ -11,7 +11,7 @@ const MAX_EVENTS: usize = 500;
 /// The number of rows above which the list is folded.
 const MAX_EXPANDED_EVENTS: usize = 30;
 
-pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
+pub(crate) fn render(record: &Record<'_>) -> Option<Html> {
     let events = &record.timeline.listing;
     let total = events.len();
     if total == 0 {

@@ -6,7 +6,7 @@ use danso_vocab::event::note;
 use danso_vocab::results::FaultReport;
 use danso_vocab::time::human;
 use danso_vocab::{Time, Value};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::fault_count::FaultCount;
 use crate::layout::scroller;
@@ -18,7 +18,7 @@ const MAX_FAULTS: usize = 300;
 /// The maximum number of lines of each of its lists.
 const MAX_CHANGES: usize = 200;
 
-pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
+pub(crate) fn render(record: &Record<'_>) -> Option<Html> {
     let faults = &record.judgement.faults;
     if faults.is_empty() {
         return unreported(record);
@@ -48,7 +48,7 @@ pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
 }
 
 /// The number of injections of each kind, in a line.
-fn summary(faults: &[FaultReport]) -> Markup {
+fn summary(faults: &[FaultReport]) -> Html {
     let kinds = FaultCount::by_kind(faults);
     html! {
         @if faults.len() > 3 {
@@ -61,7 +61,7 @@ fn summary(faults: &[FaultReport]) -> Markup {
     }
 }
 
-fn row(record: &Record<'_>, fault: &FaultReport) -> Markup {
+fn row(record: &Record<'_>, fault: &FaultReport) -> Html {
     let time = |t: Option<Time>, none| t.map_or(none, |t| t.to_string());
     let lasted = fault.start.zip(fault.stop).map(|(start, stop)| human(stop - start));
     let id = fault.id.to_string();
@@ -99,7 +99,7 @@ fn injection<'a>(record: &Record<'a>, fault: &FaultReport) -> Option<Injected<'a
 }
 
 /// The unsynced changes that survived a power failure, and those that did not.
-fn unsynced(injection: Injected<'_>) -> Option<Markup> {
+fn unsynced(injection: Injected<'_>) -> Option<Html> {
     let state = injection.crash_state()?;
     let lists = [("Survived", state.survived), ("Lost", state.lost)];
     lists.iter().any(|(_, lines)| !lines.is_empty()).then(|| {
@@ -161,7 +161,7 @@ fn arguments(args: &Value) -> String {
 }
 
 /// The results contain no faults, but the history may.
-fn unreported(record: &Record<'_>) -> Option<Markup> {
+fn unreported(record: &Record<'_>) -> Option<Html> {
     let windows = &record.windows;
     if windows.is_empty() {
         // Faults in a history from another source are unknown here.

@@ -2,11 +2,11 @@
 
 use danso_record::{Record, inert};
 use danso_vocab::{IsolationLevel, IsolationLevels, LevelStatus};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::figure::lattice;
 
-pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
+pub(crate) fn render(record: &Record<'_>) -> Option<Html> {
     let all = &record.judgement.levels;
     if all.is_empty() {
         return None;

@@ -5,7 +5,7 @@ use danso_record::{Record, inert};
 use danso_vocab::Time;
 use danso_vocab::compact::CompactSort;
 use danso_vocab::words::counted;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// The most faults, and the most events of nodes.
 const MAX_EVENTS: usize = 500;
@@ -60,7 +60,7 @@ fn entries(record: &Record<'_>) -> Vec<Entry> {
     entries
 }
 
-pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
+pub(crate) fn render(record: &Record<'_>) -> Option<Html> {
     let entries = entries(record);
     if entries.is_empty() && record.logs.is_empty() {
         return None;

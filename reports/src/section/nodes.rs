@@ -12,7 +12,7 @@ use danso_vocab::point::ARG;
 use danso_vocab::time::human;
 use danso_vocab::words::number;
 use danso_vocab::{NodeId, Time};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::explorer::lanes::{self, Lane};
 use crate::label::percent;
@@ -22,7 +22,7 @@ use crate::link;
 /// The maximum number of lines about one node; the events have all.
 const MAX_EVENTS: usize = 40;
 
-pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
+pub(crate) fn render(record: &Record<'_>) -> Option<Html> {
     let nodes = nodes(record);
     if nodes.is_empty() {
         return None;
@@ -117,7 +117,7 @@ impl Node<'_> {
     }
 }
 
-fn table(record: &Record<'_>, nodes: &[Node<'_>]) -> Markup {
+fn table(record: &Record<'_>, nodes: &[Node<'_>]) -> Html {
     let led = nodes.iter().any(|node| !node.lane.leads.is_empty());
     let requests = nodes.iter().any(|node| node.requests.total() > 0);
     let versions = nodes.iter().any(|node| !node.versions().is_empty());
@@ -168,7 +168,7 @@ fn duration_cell(time: Duration) -> String {
     if time.is_zero() { "–".to_owned() } else { human(time) }
 }
 
-fn status(state: Option<NodeState>) -> Markup {
+fn status(state: Option<NodeState>) -> Html {
     let (class, sign) = match state {
         Some(NodeState::Up) => ("valid", "▲"),
         Some(NodeState::Down) => ("unknown", "▼"),
@@ -183,7 +183,7 @@ fn status(state: Option<NodeState>) -> Markup {
     }
 }
 
-fn card(record: &Record<'_>, node: &Node<'_>) -> Markup {
+fn card(record: &Record<'_>, node: &Node<'_>) -> Html {
     let id = record.names().name(node.id);
     let listed = &node.listed;
     let crashes = node.crashes();
@@ -202,7 +202,7 @@ fn card(record: &Record<'_>, node: &Node<'_>) -> Markup {
     }
 }
 
-fn line(record: &Record<'_>, event: &ListedEvent<'_>, ever_up: &mut bool) -> Markup {
+fn line(record: &Record<'_>, event: &ListedEvent<'_>, ever_up: &mut bool) -> Html {
     let time = event.time;
     let of_node = if let Some(RunNote::Node(what)) = event.what { Some(what) } else { None };
     let words = match of_node {

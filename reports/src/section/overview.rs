@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 use danso_record::{Record, inert};
 use danso_vocab::words::number;
 use danso_vocab::{Status, Time, Verdict};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::explorer::lanes::lanes;
 use crate::windows;
@@ -39,7 +39,7 @@ impl Span {
     }
 }
 
-pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
+pub(crate) fn render(record: &Record<'_>) -> Option<Html> {
     let first = record.history.ops().next()?.inv_time();
     let start = if record.plan.is_some() { Time::ZERO } else { first };
     let span = Span { start, end: record.history.end() };
@@ -85,7 +85,7 @@ pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
 }
 
 /// The highest number of operations per second, and their outcomes as stacked areas.
-fn throughput(record: &Record<'_>, span: Span) -> (u64, Markup) {
+fn throughput(record: &Record<'_>, span: Span) -> (u64, Html) {
     // Each count includes those that are drawn below it.
     let mut counts = [[0_u64; 3]; SLOTS];
     for op in record.history.ops() {
@@ -119,7 +119,7 @@ fn throughput(record: &Record<'_>, span: Span) -> (u64, Markup) {
     ((most as f64 / seconds).ceil() as u64, picture)
 }
 
-fn faults(record: &Record<'_>, span: Span) -> Markup {
+fn faults(record: &Record<'_>, span: Span) -> Html {
     let faults = &record.windows[..record.windows.len().min(MAX_BARS)];
     let rows = windows::rows(faults, FAULT_ROWS);
     html! {

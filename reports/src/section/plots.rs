@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use danso_record::Record;
 use danso_record::notes::roughly;
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 
 use crate::layout::scroller;
 use crate::plot::{self, Backdrop, Plot};
 
-pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
+pub(crate) fn render(record: &Record<'_>) -> Option<Html> {
     if record.history.is_empty() {
         return None;
     }
@@ -41,14 +41,14 @@ pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
     })
 }
 
-fn figure(plot: &Plot) -> Markup {
+fn figure(plot: &Plot) -> Html {
     html! {
         figure {
             h3 { (plot.title) }
             @if let Some(legend) = &plot.legend { (legend) }
             @if !plot.svg.is_empty() {
                 // The library escapes text; everything else in it comes from danso.
-                (scroller(&plot.title, &PreEscaped(plot.svg.clone())))
+                (scroller(&plot.title, &Html::from_already_escaped(plot.svg.clone())))
             }
             @if !plot.caption.is_empty() { figcaption { (plot.caption) } }
             @if let Some(more) = &plot.more { (more) }

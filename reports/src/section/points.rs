@@ -8,7 +8,7 @@ use danso_vocab::compact::CompactSort;
 use danso_vocab::point::{self, PointTable};
 use danso_vocab::words::number;
 use danso_vocab::{NodeId, Time};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::layout::scroller;
 use crate::link;
@@ -27,7 +27,7 @@ struct Row<'r> {
     faults: Vec<PointFault<'r>>,
 }
 
-pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
+pub(crate) fn render(record: &Record<'_>) -> Option<Html> {
     let mut table = PointTable::from_history(record.history)?;
     let has_requests = table.rows.iter().any(|row| row.point.is_request());
     table.rows.retain(|row| !row.point.is_request());
@@ -95,7 +95,7 @@ fn rows<'r>(record: &Record<'r>, table: &PointTable) -> BTreeMap<String, Row<'r>
 }
 
 /// `F2 kill, at call 3 of n1, after unlink log`.
-fn fault(record: &Record<'_>, waited: &PointFault<'_>) -> Markup {
+fn fault(record: &Record<'_>, waited: &PointFault<'_>) -> Html {
     let PointFault { id, time, .. } = *waited;
     let reported = record.judgement.faults.iter().find(|fault| fault.id == id);
     let nth = waited.nth;

@@ -8,7 +8,7 @@ use danso_vocab::stored::{ChosenSettings, OptionKind, RunOptions};
 use danso_vocab::time::human;
 use danso_vocab::words::counted;
 use danso_vocab::{Fault, Injection, Plan, Start, Value};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::layout::{pairs, scroller};
 
@@ -17,7 +17,7 @@ const MAX_FAULTS: usize = 60;
 /// The number of options above which the list is folded.
 const MAX_EXPANDED_OPTIONS: usize = 3;
 
-pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
+pub(crate) fn render(record: &Record<'_>) -> Option<Html> {
     let judgement = record.judgement;
     let Some(plan) = record.plan else {
         if judgement.reproduce.is_empty() {
@@ -49,7 +49,7 @@ pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
     })
 }
 
-fn command(command: &str) -> Markup {
+fn command(command: &str) -> Html {
     html! { pre .command tabindex="0" { code { (inert::line(command)) } } }
 }
 
@@ -82,7 +82,7 @@ fn plan_summary(plan: &Plan) -> Vec<(String, String)> {
 }
 
 /// The values that were chosen from the test's `[settings]`.
-fn settings(plan: &Plan) -> Markup {
+fn settings(plan: &Plan) -> Html {
     let ChosenSettings { choice, defaults, .. } = RunOptions::from_plan(plan).settings;
     let row = |(name, value): (&String, &Value)| {
         let default = defaults.get(name).filter(|default| *default != value);
@@ -98,7 +98,7 @@ fn settings(plan: &Plan) -> Markup {
 }
 
 /// Names and values that the user can change.
-fn choices(title: &str, chosen: &BTreeMap<String, Value>) -> Markup {
+fn choices(title: &str, chosen: &BTreeMap<String, Value>) -> Html {
     let row = |(name, value): (&String, &Value)| {
         let value = if value.is_nil() { "–".to_owned() } else { inert::clip(value, 200) };
         (inert::clip(name, 60), value)
@@ -126,7 +126,7 @@ fn plain(span: Duration) -> String {
     human(span).replace(".000 s", " s").replace(".0 ms", " ms")
 }
 
-fn schedule(plan: &Plan) -> Markup {
+fn schedule(plan: &Plan) -> Html {
     let injections = &plan.schedule.injections;
     if injections.is_empty() {
         return html! { p .none { "The plan schedules no faults." } };
@@ -151,7 +151,7 @@ fn schedule(plan: &Plan) -> Markup {
     }
 }
 
-fn row(Injection { id, fault, start, lasts }: &Injection, names: &NodeNames) -> Markup {
+fn row(Injection { id, fault, start, lasts }: &Injection, names: &NodeNames) -> Html {
     let Fault { kind, args, .. } = fault;
     html! {
         tr {

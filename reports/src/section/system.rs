@@ -6,7 +6,7 @@ use danso_record::notes::inspection::{AssertionsRead, CheckResult, LogExcerpt};
 use danso_record::{Record, inert};
 use danso_vocab::compact::CompactSort;
 use danso_vocab::{History, NodeId, Time, Verdict};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::layout::scroller;
 use crate::section::checkers::badge;
@@ -19,18 +19,18 @@ const EXPANDED_EXCERPTS: usize = 3;
 /// The maximum number of bytes of an output.
 const MAX_BLOCK_BYTES: usize = 32 << 10;
 
-pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
+pub(crate) fn render(record: &Record<'_>) -> Option<Html> {
     let history = record.history;
     let parts: Vec<_> =
         [checks(history), reports(record), assertions(history)].into_iter().flatten().collect();
     (!parts.is_empty()).then(|| html! { @for part in parts { (part) } })
 }
 
-fn block(lines: &[String]) -> Markup {
+fn block(lines: &[String]) -> Html {
     html! { pre .tail tabindex="0" { (inert::block(&lines.join("\n"), MAX_BLOCK_BYTES)) } }
 }
 
-fn checks(history: &History) -> Option<Markup> {
+fn checks(history: &History) -> Option<Html> {
     let checks = CheckResult::intact(history);
     checks.first()?;
     let verdict = |check: &CheckResult| match check.holds {
@@ -60,7 +60,7 @@ fn checks(history: &History) -> Option<Markup> {
     Some(html! { h3 { "Checks" } (scroller("Checks", &table)) })
 }
 
-fn reports(record: &Record<'_>) -> Option<Markup> {
+fn reports(record: &Record<'_>) -> Option<Html> {
     let mut all = LogExcerpt::intact(record.history);
     all.retain(|(.., excerpt)| excerpt.report.is_some());
     all.compact_sort_by_key(|(.., excerpt)| excerpt.at.unwrap_or(u64::MAX));
@@ -85,7 +85,7 @@ fn reports(record: &Record<'_>) -> Option<Markup> {
     })
 }
 
-fn assertions(history: &History) -> Option<Markup> {
+fn assertions(history: &History) -> Option<Html> {
     let (.., read) = AssertionsRead::intact(history).pop()?;
     let mut lists = vec![
         ("“Sometimes” assertions that never held", read.never_held),

@@ -1,12 +1,12 @@
 //! What was tested: how much the verdict means.
 
 use danso_record::Record;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::layout::scroller;
 use crate::tested;
 
-pub(crate) fn render(record: &Record<'_>) -> Option<Markup> {
+pub(crate) fn render(record: &Record<'_>) -> Option<Html> {
     let missed = tested::not_reached(record);
     let left_out = record.plan.is_some_and(|plan| !plan.left_out.is_empty());
     let stats = record.judgement.findings.iter().flat_map(|finding| finding.stats.keys());

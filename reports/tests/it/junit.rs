@@ -62,7 +62,7 @@ fn parsed(text: &str) -> (BTreeMap<String, usize>, BTreeMap<String, String>) {
                 continue;
             }
             Event::Text(words) => {
-                let words = words.decode().unwrap();
+                let words: &str = words.as_ref();
                 let may = open.last().is_some_and(|last| rule(last).4);
                 assert!(may || words.trim().is_empty(), "{words} in {open:?}");
                 continue;
@@ -75,7 +75,7 @@ fn parsed(text: &str) -> (BTreeMap<String, usize>, BTreeMap<String, String>) {
             Event::Eof => break,
             other => panic!("{other:?}"),
         };
-        let name = String::from_utf8(element.name().as_ref().to_vec()).unwrap();
+        let name = element.name().as_ref().to_owned();
         let rule = rule(&name);
         match open.last() {
             None => assert!(counts.is_empty() && name == "testsuites", "{name}"),
@@ -85,7 +85,7 @@ fn parsed(text: &str) -> (BTreeMap<String, usize>, BTreeMap<String, String>) {
             .attributes()
             .map(|a| {
                 let a = a.unwrap();
-                let key = String::from_utf8(a.key.as_ref().to_vec()).unwrap();
+                let key = a.key.as_ref().to_owned();
                 (key, a.normalized_value(XmlVersion::Implicit1_0).unwrap().into_owned())
             })
             .collect();

@@ -47,7 +47,7 @@ pub(super) async fn start(
         }
         let (tell, name) = (echoes.clone(), format!("udp {peer}"));
         task::spawn(async move {
-            for number in 0_u64.. {
+            for number in 0..u64::MAX {
                 note(&tell, &name, over_udp(at, number).await);
                 tokio::time::sleep(tick).await;
             }

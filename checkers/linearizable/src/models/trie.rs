@@ -31,7 +31,7 @@ impl<V: Clone> Trie<V> {
         let mut depth = 0;
         loop {
             match node {
-                Node::Leaf(other, value) => return Some(value).filter(|_| *other == key),
+                Node::Leaf(other, value) => return (*other == key).then_some(value),
                 Node::Branch(below) => node = below[digit(key, depth)].as_deref()?,
             }
             depth += 1;

@@ -3,3 +3,5 @@
 //! any selection of packages that includes this one.
 //!
 //! Nothing depends on it: `cargo install`, packages and users of the library lack these features.
+
+use danso as _;

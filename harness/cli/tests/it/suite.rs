@@ -57,8 +57,8 @@ fn junit(path: &Path) -> [usize; 4] {
     counts
 }
 
-fn count(counts: &mut [usize; 4], name: &[u8]) {
-    let names: [&[u8]; 4] = [b"testcase", b"failure", b"error", b"skipped"];
+fn count(counts: &mut [usize; 4], name: &str) {
+    let names = ["testcase", "failure", "error", "skipped"];
     if let Some(at) = names.iter().position(|n| *n == name) {
         counts[at] += 1;
     }

@@ -92,7 +92,7 @@ fn generated_kills_wait_until_the_node_has_served() {
     let turns: Vec<_> =
         events.iter().filter(|it| it["f"] == "kill" || it["f"] == "node-ready").collect();
     assert!(turns.len() >= 3, "{turns:?}");
-    for pair in turns[1..].chunks_exact(2) {
+    for pair in turns[1..].as_chunks::<2>().0 {
         assert!(pair[0]["f"] == "node-ready" && pair[1]["f"] == "kill", "{turns:?}");
         let served = pair[1]["time"].as_u64().unwrap() - pair[0]["time"].as_u64().unwrap();
         assert!(served > 400_000_000, "{turns:?}");

@@ -76,7 +76,8 @@ fn run(mut args: impl Iterator<Item = OsString>) -> Result<ExitCode, String> {
         Err(super::PatchError::Gone(_)) => return Ok(reaped(pid)),
         Err(error) => {
             let _ = nix::sys::signal::kill(pid, Signal::SIGKILL);
-            reaped(pid);
+            // Its status is that of this signal.
+            let _ = reaped(pid);
             return Err(error.to_string());
         }
     };

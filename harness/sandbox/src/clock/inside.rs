@@ -141,7 +141,7 @@ fn vdso(dir: &Path) -> Result<(u64, usize), String> {
         word.copy_from_slice(bytes);
         u64::from_ne_bytes(word)
     };
-    let entries = auxv.chunks_exact(16).map(|e| (word(&e[..8]), word(&e[8..])));
+    let entries = auxv.as_chunks::<16>().0.iter().map(|e| (word(&e[..8]), word(&e[8..])));
     let mut found = entries.filter(|(key, _)| *key == libc::AT_SYSINFO_EHDR);
     let (_, at) = found.next().ok_or("it has no vDSO")?;
     let maps = std::fs::read_to_string(dir.join("maps")).map_err(|e| format!("its vDSO: {e}"))?;

@@ -26,7 +26,6 @@ use super::image::Image;
 use super::message::{PARENT_PROCESS, Reply, Request, Response, Stats, receive, send};
 use super::mount::Mounted;
 use super::store::Store;
-use super::tmpfile;
 use crate::helper::tools::{Args, print_error};
 
 /// Threads that answer requests of the kernel.
@@ -158,9 +157,6 @@ fn serve(data: &Path, trash: &Path, controller: i32) -> Result<Server, String> {
     let store = Arc::new(Store::new(root, Path::new(&base), bin.into()));
     let later = DelayQueue::new().context("start a thread")?;
     let device = attach(data).context("mount")?;
-    if let Err(error) = tmpfile::translate(device.as_raw_fd()) {
-        print_error(&format!("disk: O_TMPFILE is not available without seccomp: {error}"));
-    }
     let mut config = Config::default();
     config.n_threads = Some(THREADS);
     config.acl = SessionACL::All;

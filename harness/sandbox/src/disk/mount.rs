@@ -1,26 +1,24 @@
 //! [`Mounted`]: the store as a FUSE file system.
 
-use std::ffi::OsStr;
+use std::ffi::{OsStr, OsString};
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
 use fuser::{
-    BsdFileFlags, Errno, FileAttr, FileHandle, FileType, Filesystem, FopenFlags, Generation,
-    INodeNo, InitFlags, IoctlFlags, KernelConfig, LockOwner, OpenFlags, RenameFlags, ReplyAttr,
-    ReplyCreate, ReplyData, ReplyDirectory, ReplyEmpty, ReplyEntry, ReplyIoctl, ReplyOpen,
-    ReplyStatfs, ReplyWrite, ReplyXattr, Request, TimeOrNow, WriteFlags,
+    Errno, FallocateFlags, FileAttr, FileHandle, FileType, Filesystem, FopenFlags, Generation,
+    INodeNo, InitFlags, IoctlFlags, KernelConfig, LockOwner, Mode, OpenFlags, RenameFlags,
+    ReplyAttr, ReplyCreate, ReplyData, ReplyDirectory, ReplyEmpty, ReplyEntry, ReplyIoctl,
+    ReplyOpen, ReplyStatfs, ReplyWrite, ReplyXattr, Request, SecurityContext, SetAttr, WriteFlags,
+    XattrFlags,
 };
-use nix::sys::stat::{FileStat, SFlag};
-use nix::sys::time::TimeSpec;
 
+use super::attributes::{attr, file_type, spec, type_bits};
 use super::delay_queue::DelayQueue;
 use super::entries::DIRECTORY_TTL;
-use super::inode::{kind, number};
 use super::rules::{Op, OpFault};
 use super::store::{NewEntry, Opened, Owner, Store, WriteMode};
-use super::tmpfile;
 
 /// How long the kernel may cache attributes; a power failure invalidates them.
 const ATTR_TTL: Duration = Duration::from_secs(1);
@@ -68,18 +66,43 @@ impl Mounted {
     /// Creates a directory entry.
     fn make(
         &self,
-        request: &Request,
+        owner: fuser::Owner,
         dir: INodeNo,
         name: &OsStr,
         new: NewEntry,
         reply: ReplyEntry,
     ) {
         let verdict = self.store.fault_for(Op::Create, dir.0, Some(name));
-        let (owner, name) = (owner(request), name.to_owned());
+        let (owner, name) = (Owner::from(owner), name.to_owned());
         self.run(verdict, move |store| {
             give!(reply, verdict.allow());
             let (id, stat) = give!(reply, store.make(dir.0, &name, &new, owner));
             entry(store, dir, &name, &attr(id, &stat), reply);
+        });
+    }
+
+    /// Creates a regular file, and opens it. That of `O_TMPFILE` has no name.
+    fn make_file(
+        &self,
+        owner: fuser::Owner,
+        dir: INodeNo,
+        name: Option<OsString>,
+        mode: Mode,
+        flags: OpenFlags,
+        reply: ReplyCreate,
+    ) {
+        let (direct, owner, mode) = (self.direct(), Owner::from(owner), u32::from(mode.bits()));
+        let verdict = self.store.fault_for(Op::Create, dir.0, name.as_deref());
+        self.run(verdict, move |store| {
+            give!(reply, verdict.allow());
+            let made = match name {
+                Some(name) => store.create(dir.0, &name, mode, flags.0, direct, owner),
+                None => store.create_unnamed(dir.0, mode, direct, owner),
+            };
+            let (id, stat, opened) = give!(reply, made);
+            let (attr, handle) = (attr(id, &stat), FileHandle(opened.handle));
+            // This reply has only one timeout for names and attributes.
+            reply.created(&Duration::ZERO, &attr, Generation(0), handle, how(opened));
         });
     }
 
@@ -131,6 +154,8 @@ impl Filesystem for Mounted {
         let _ = config.add_capabilities(InitFlags::FUSE_PARALLEL_DIROPS);
         // Optional: without it, the kernel asks for `security.capability` before every write.
         let _ = config.add_capabilities(InitFlags::FUSE_HANDLE_KILLPRIV_V2);
+        // With it, the parts of a direct write could be reordered, and a short write would fail with `EIO`.
+        config.remove_capabilities(InitFlags::FUSE_ASYNC_DIO);
         Ok(())
     }
 
@@ -152,23 +177,17 @@ impl Filesystem for Mounted {
         &self,
         request: &Request,
         id: INodeNo,
-        mode: Option<u32>,
-        user: Option<u32>,
-        group: Option<u32>,
-        size: Option<u64>,
-        access: Option<TimeOrNow>,
-        change: Option<TimeOrNow>,
-        _: Option<SystemTime>,
+        changes: SetAttr,
         _: Option<FileHandle>,
-        _: Option<SystemTime>,
-        _: Option<SystemTime>,
-        _: Option<SystemTime>,
-        _: Option<BsdFileFlags>,
+        _: bool,
         reply: ReplyAttr,
     ) {
+        let SetAttr { mode, uid: user, gid: group, size, atime: access, mtime: change, .. } =
+            changes;
+        let mode = mode.map(|mode| u32::from(mode.bits()));
         let op = if size.is_some() { Op::Truncate } else { Op::Change };
         let verdict = self.store.fault_for(op, id.0, None);
-        let is_root = request.uid() == 0;
+        let is_root = request.uid() == Some(0);
         let times = (access.is_some() || change.is_some()).then(|| (spec(access), spec(change)));
         self.run(verdict, move |store| {
             give!(reply, verdict.allow());
@@ -191,38 +210,46 @@ impl Filesystem for Mounted {
 
     fn mknod(
         &self,
-        request: &Request,
+        _: &Request,
         dir: INodeNo,
         name: &OsStr,
-        mode: u32,
+        kind: FileType,
+        mode: Mode,
+        _: Mode,
         _: u32,
-        _: u32,
+        owner: fuser::Owner,
+        _: &[SecurityContext<'_>],
         reply: ReplyEntry,
     ) {
-        self.make(request, dir, name, NewEntry::Node(mode), reply);
+        let mode = type_bits(kind).bits() | u32::from(mode.bits());
+        self.make(owner, dir, name, NewEntry::Node(mode), reply);
     }
 
     fn mkdir(
         &self,
-        request: &Request,
+        _: &Request,
         dir: INodeNo,
         name: &OsStr,
-        mode: u32,
-        _: u32,
+        mode: Mode,
+        _: Mode,
+        owner: fuser::Owner,
+        _: &[SecurityContext<'_>],
         reply: ReplyEntry,
     ) {
-        self.make(request, dir, name, NewEntry::Directory(mode), reply);
+        self.make(owner, dir, name, NewEntry::Directory(mode.bits().into()), reply);
     }
 
     fn symlink(
         &self,
-        request: &Request,
+        _: &Request,
         dir: INodeNo,
         name: &OsStr,
         target: &Path,
+        owner: fuser::Owner,
+        _: &[SecurityContext<'_>],
         reply: ReplyEntry,
     ) {
-        self.make(request, dir, name, NewEntry::Link(target.as_os_str().to_owned()), reply);
+        self.make(owner, dir, name, NewEntry::Link(target.as_os_str().to_owned()), reply);
     }
 
     fn unlink(&self, _: &Request, dir: INodeNo, name: &OsStr, reply: ReplyEmpty) {
@@ -241,6 +268,7 @@ impl Filesystem for Mounted {
         new_dir: INodeNo,
         new_name: &OsStr,
         flags: RenameFlags,
+        _: Option<fuser::Owner>,
         reply: ReplyEmpty,
     ) {
         let verdict = self.store.fault_for(Op::Rename, new_dir.0, Some(new_name));
@@ -263,7 +291,7 @@ impl Filesystem for Mounted {
         });
     }
 
-    fn open(&self, request: &Request, id: INodeNo, flags: OpenFlags, reply: ReplyOpen) {
+    fn open(&self, request: &Request, id: INodeNo, flags: OpenFlags, _: bool, reply: ReplyOpen) {
         let direct = self.direct();
         let writing = flags.0 & libc::O_ACCMODE != libc::O_RDONLY;
         let verdict = self.unless_own(request, || self.store.fault_for_open(id.0, writing));
@@ -276,28 +304,33 @@ impl Filesystem for Mounted {
 
     fn create(
         &self,
-        request: &Request,
+        _: &Request,
         dir: INodeNo,
         name: &OsStr,
-        mode: u32,
-        _: u32,
-        flags: i32,
+        mode: Mode,
+        _: Mode,
+        flags: OpenFlags,
+        _: bool,
+        owner: fuser::Owner,
+        _: &[SecurityContext<'_>],
         reply: ReplyCreate,
     ) {
-        let (direct, owner) = (self.direct(), owner(request));
-        let name = (name != tmpfile::NAME).then(|| name.to_owned());
-        let verdict = self.store.fault_for(Op::Create, dir.0, name.as_deref());
-        self.run(verdict, move |store| {
-            give!(reply, verdict.allow());
-            let made = match name {
-                Some(name) => store.create(dir.0, &name, mode, flags, direct, owner),
-                None => store.create_unnamed(dir.0, mode, direct, owner),
-            };
-            let (id, stat, opened) = give!(reply, made);
-            let (attr, handle) = (attr(id, &stat), FileHandle(opened.handle));
-            // This reply has only one timeout for names and attributes.
-            reply.created(&Duration::ZERO, &attr, Generation(0), handle, how(opened));
-        });
+        self.make_file(owner, dir, Some(name.to_owned()), mode, flags, reply);
+    }
+
+    fn tmpfile(
+        &self,
+        _: &Request,
+        dir: INodeNo,
+        mode: Mode,
+        _: Mode,
+        flags: OpenFlags,
+        _: bool,
+        owner: fuser::Owner,
+        _: &[SecurityContext<'_>],
+        reply: ReplyCreate,
+    ) {
+        self.make_file(owner, dir, None, mode, flags, reply);
     }
 
     fn read(
@@ -452,11 +485,12 @@ impl Filesystem for Mounted {
         id: INodeNo,
         name: &OsStr,
         value: &[u8],
-        flags: i32,
+        flags: XattrFlags,
         _: u32,
+        _: bool,
         reply: ReplyEmpty,
     ) {
-        self.write_xattr(id, name, Some(value), flags, reply);
+        self.write_xattr(id, name, Some(value), flags.bits(), reply);
     }
 
     fn removexattr(&self, _: &Request, id: INodeNo, name: &OsStr, reply: ReplyEmpty) {
@@ -485,12 +519,12 @@ impl Filesystem for Mounted {
         handle: FileHandle,
         offset: u64,
         len: u64,
-        mode: i32,
+        mode: FallocateFlags,
         reply: ReplyEmpty,
     ) {
         let verdict = self.store.fault_for_handle(Op::Write, handle.0, offset + len);
         self.run(verdict, move |store| {
-            give!(reply, store.allocate(handle.0, offset, len, mode, verdict));
+            give!(reply, store.allocate(handle.0, offset, len, mode.bits(), verdict));
             reply.ok();
         });
     }
@@ -507,60 +541,4 @@ fn entry(store: &Store, dir: INodeNo, name: &OsStr, attr: &FileAttr, reply: Repl
 
 fn how(opened: Opened) -> FopenFlags {
     if opened.direct { FopenFlags::FOPEN_DIRECT_IO } else { FopenFlags::empty() }
-}
-
-fn owner(request: &Request) -> Owner {
-    Owner { user: request.uid(), group: request.gid() }
-}
-
-/// Converts a time to set; `None` leaves the time unchanged.
-fn spec(time: Option<TimeOrNow>) -> TimeSpec {
-    match time {
-        None => TimeSpec::UTIME_OMIT,
-        Some(TimeOrNow::Now) => TimeSpec::UTIME_NOW,
-        Some(TimeOrNow::SpecificTime(time)) => match time.duration_since(UNIX_EPOCH) {
-            Ok(since) => TimeSpec::from_duration(since),
-            // Before 1970: whole seconds are precise enough.
-            Err(before) => TimeSpec::new(-(before.duration().as_secs().cast_signed()), 0),
-        },
-    }
-}
-
-fn time(seconds: i64, nanos: i64) -> SystemTime {
-    let nanos = Duration::from_nanos(nanos.unsigned_abs());
-    let whole = Duration::from_secs(seconds.unsigned_abs());
-    if seconds < 0 { UNIX_EPOCH - whole + nanos } else { UNIX_EPOCH + whole + nanos }
-}
-
-fn file_type(kind: SFlag) -> FileType {
-    match kind {
-        SFlag::S_IFDIR => FileType::Directory,
-        SFlag::S_IFLNK => FileType::Symlink,
-        SFlag::S_IFIFO => FileType::NamedPipe,
-        SFlag::S_IFSOCK => FileType::Socket,
-        SFlag::S_IFCHR => FileType::CharDevice,
-        SFlag::S_IFBLK => FileType::BlockDevice,
-        _ => FileType::RegularFile,
-    }
-}
-
-fn attr(id: u64, stat: &FileStat) -> FileAttr {
-    debug_assert!(id == super::inode::ROOT || id == number(stat));
-    FileAttr {
-        ino: INodeNo(id),
-        size: stat.st_size.unsigned_abs(),
-        blocks: stat.st_blocks.unsigned_abs(),
-        atime: time(stat.st_atime, stat.st_atime_nsec),
-        mtime: time(stat.st_mtime, stat.st_mtime_nsec),
-        ctime: time(stat.st_ctime, stat.st_ctime_nsec),
-        crtime: UNIX_EPOCH,
-        kind: file_type(kind(stat)),
-        perm: (stat.st_mode & 0o7777) as u16,
-        nlink: stat.st_nlink as u32,
-        uid: stat.st_uid,
-        gid: stat.st_gid,
-        rdev: 0,
-        blksize: 4096,
-        flags: 0,
-    }
 }

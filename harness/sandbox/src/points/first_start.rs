@@ -202,7 +202,7 @@ impl FirstStartWatch {
 fn identity(thread: Pid) -> Option<Vec<u8>> {
     let mut vector = fs::read(format!("/proc/{thread}/auxv")).ok()?;
     let key = libc::AT_RANDOM.to_ne_bytes();
-    let address = vector.chunks_exact(16).find_map(|entry| entry.strip_prefix(&key))?;
+    let address = vector.as_chunks::<16>().0.iter().find_map(|entry| entry.strip_prefix(&key))?;
     let (address, mut random) = (u64::from_ne_bytes(address.try_into().ok()?), [0; 16]);
     Caller { thread, args: [0; 6] }.read(address, &mut random).ok()?;
     vector.extend(random);

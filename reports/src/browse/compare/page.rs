@@ -2,7 +2,7 @@
 
 use danso_record::inert;
 use danso_vocab::Time;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::rows::{self, ComparisonRow};
 use super::{Comparison, Side, settings};
@@ -14,10 +14,10 @@ const MAX_ROWS: usize = 200;
 const MAX_ANOMALIES: usize = 10;
 
 pub(super) fn page(about: &Comparison<'_>) -> String {
-    let section = |id: &str, title: &str, content: Markup| {
+    let section = |id: &str, title: &str, content: Html| {
         html! { section aria-labelledby=(id) { h2 #(id) { (title) } (content) } }
     };
-    let both = |of: &dyn Fn(&Side<'_>) -> Markup| {
+    let both = |of: &dyn Fn(&Side<'_>) -> Html| {
         html! { div .sides { @for side in &about.sides { div { (of(side)) } } } }
     };
     let differences = match settings::differences(about, settings::Injections::Listed) {
@@ -44,7 +44,7 @@ pub(super) fn page(about: &Comparison<'_>) -> String {
     whole("two runs", None, body)
 }
 
-fn verdict(side: &Side<'_>) -> Markup {
+fn verdict(side: &Side<'_>) -> Html {
     let run = side.run;
     html! {
         h3 { (run.state.badge()) " " a href=(address("/run/", &run.path)) { (inert::clip(&run.name, 80)) } }
@@ -54,7 +54,7 @@ fn verdict(side: &Side<'_>) -> Markup {
 }
 
 /// A table with a column for each side.
-fn table(label: &str, head: &str, rows: &[ComparisonRow]) -> Markup {
+fn table(label: &str, head: &str, rows: &[ComparisonRow]) -> Html {
     html! {
         div .scroller tabindex="0" role="group" aria-label=(label) {
             table {
@@ -80,7 +80,7 @@ fn table(label: &str, head: &str, rows: &[ComparisonRow]) -> Markup {
     }
 }
 
-fn latency_table(about: &Comparison<'_>) -> Markup {
+fn latency_table(about: &Comparison<'_>) -> Html {
     let rows = rows::latencies(about);
     html! {
         @for (which, side) in ["first", "second"].iter().zip(&about.sides) {
@@ -92,7 +92,7 @@ fn latency_table(about: &Comparison<'_>) -> Markup {
     }
 }
 
-fn faults(side: &Side<'_>) -> Markup {
+fn faults(side: &Side<'_>) -> Html {
     let at = |time: Option<Time>| {
         time.map_or_else(|| "never".to_owned(), |t| format!("{:.2} s", t.secs()))
     };
@@ -111,7 +111,7 @@ fn faults(side: &Side<'_>) -> Markup {
     }
 }
 
-fn anomalies(side: &Side<'_>) -> Markup {
+fn anomalies(side: &Side<'_>) -> Html {
     let count = side.run.anomaly_count.showing(MAX_ANOMALIES);
     html! {
         h3 { (inert::clip(&side.run.name, 80)) small { " " (count) @if !count.is_partial() { " found" } } }

@@ -5,7 +5,7 @@ use danso_record::{Anomaly, AnomalyCount, Evidence, Record, inert, serving_node}
 use danso_vocab::codec::mark::MarkKind;
 use danso_vocab::time::human;
 use danso_vocab::{Figure, Op, OpId};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{NumberedAnomaly, on};
 use crate::explanation::{self, fields};
@@ -19,7 +19,7 @@ const MAX_OPS: usize = 40;
 /// The maximum number of lines of reasoning.
 const MAX_LINES: usize = 60;
 
-pub(super) fn render(record: &Record<'_>, found: &NumberedAnomaly<'_>) -> Markup {
+pub(super) fn render(record: &Record<'_>, found: &NumberedAnomaly<'_>) -> Html {
     let NumberedAnomaly { number, checker, anomaly, explanation } = *found;
     let ops: Vec<Op<'_>> = anomaly.ops.iter().filter_map(|id| record.history.op(*id)).collect();
     let missing = anomaly.ops.len() - ops.len();
@@ -93,7 +93,7 @@ pub(super) fn render(record: &Record<'_>, found: &NumberedAnomaly<'_>) -> Markup
 }
 
 /// A link to the anomaly's period in the large timeline, with as much again around it.
-fn in_timeline(wrong: Op<'_>, ops: &[Op<'_>]) -> Option<Markup> {
+fn in_timeline(wrong: Op<'_>, ops: &[Op<'_>]) -> Option<Html> {
     let all = || ops.iter().chain([&wrong]);
     let from = all().map(|op| op.inv_time()).min()?;
     let to = all().map(|op| op.res_time().unwrap_or(op.inv_time())).max()?;
@@ -111,7 +111,7 @@ fn in_timeline(wrong: Op<'_>, ops: &[Op<'_>]) -> Option<Markup> {
     })
 }
 
-fn table(record: &Record<'_>, ops: &[Op<'_>], number: usize, anomaly: &Anomaly) -> Markup {
+fn table(record: &Record<'_>, ops: &[Op<'_>], number: usize, anomaly: &Anomaly) -> Html {
     let keyed = ops.iter().any(|op| op.key().is_some());
     let marks = anomaly.marks().filter(|mark| mark.kind == MarkKind::Wrong);
     let mut wrong: Vec<OpId> = marks.map(|mark| mark.op).collect();
@@ -138,7 +138,7 @@ fn table(record: &Record<'_>, ops: &[Op<'_>], number: usize, anomaly: &Anomaly) 
     )
 }
 
-fn row(record: &Record<'_>, op: Op<'_>, is_wrong: bool, keyed: bool, anomaly: &Anomaly) -> Markup {
+fn row(record: &Record<'_>, op: Op<'_>, is_wrong: bool, keyed: bool, anomaly: &Anomaly) -> Html {
     let never = || "–".to_owned();
     let status = op.status().to_string();
     html! {
@@ -166,7 +166,7 @@ fn raw(op: Op<'_>) -> String {
     }
 }
 
-fn reasoning(record: &Record<'_>, lines: &[&Evidence], drawn: bool) -> Markup {
+fn reasoning(record: &Record<'_>, lines: &[&Evidence], drawn: bool) -> Html {
     html! {
         details open[lines.len() <= 12 && !drawn] {
             summary { "Reasoning" }

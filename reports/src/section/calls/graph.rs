@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use danso_record::inert;
 use danso_vocab::compact::CompactSort;
 use danso_vocab::words::number;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::layout::scroller;
 
@@ -45,7 +45,7 @@ fn order<'a>(edges: &Edges<'a>) -> Vec<&'a str> {
     order
 }
 
-pub(super) fn render(edges: &Edges<'_>) -> Markup {
+pub(super) fn render(edges: &Edges<'_>) -> Html {
     let services = order(edges);
     let column = |name: &str| services.iter().position(|service| *service == name);
     let placed = edges.iter().filter_map(|((from, to), it)| Some((column(from)?, column(to)?, it)));

@@ -106,7 +106,7 @@ pub(super) fn query(
         });
         let place = place.or(Place::new(config.role, settings).map_err(|e| e.at("role"))?);
         // The default of `[client]` is the first port.
-        let kind = Some(kind).filter(|_| usual.is_none());
+        let kind = usual.is_none().then_some(kind);
         Ok(Box::new(SqlCheck { sql, place, source, port: config.port, kind }))
     };
     build().map_err(|error| error.at("client"))

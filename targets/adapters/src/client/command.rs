@@ -384,7 +384,7 @@ async fn log(pipe: ChildStderr, process: Option<Process>, shared: Arc<Shared>) {
         match (&mut pipe).take(MAX_LOG_LINE).read_until(b'\n', &mut line).await {
             Ok(0) | Err(_) => return,
             Ok(count) => {
-                let room = shared.log.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |left| {
+                let room = shared.log.try_update(Ordering::Relaxed, Ordering::Relaxed, |left| {
                     left.checked_sub(count as u64)
                 });
                 let output = String::from_utf8_lossy(&line);

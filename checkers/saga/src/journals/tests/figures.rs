@@ -141,8 +141,8 @@ fn a_cycle_is_marked_all_around() {
     // the decider wrote those two in the reverse order.
     let mut story = Story::default().order("s1", ClientOutcome::Committed);
     story = story.record("s1", "commit").record("s1", "begin");
-    for step in 0..3 {
-        story.journals[step].push(entry(step, "s1", "apply", 0));
+    for (step, journal) in story.journals[..3].iter_mut().enumerate() {
+        journal.push(entry(step, "s1", "apply", 0));
     }
     story = story.record("s1", "committed");
     let finding = story.finding();

@@ -69,7 +69,8 @@ fn history(rng: &mut Rng, is_faulty: bool) -> Vec<Operation> {
                 && ops.iter().filter(|it| it.result.is_none()).count() < 3
                 && rng.chance(1, 4);
             let before = pool.clone();
-            op.result = Some(op.apply(&mut pool, rng.below(IDS))).filter(|_| !is_lost);
+            let result = op.apply(&mut pool, rng.below(IDS));
+            op.result = (!is_lost).then_some(result);
             if (is_lost || is_faulty) && rng.chance(1, 3) {
                 pool = before;
             }

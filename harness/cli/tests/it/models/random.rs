@@ -114,9 +114,8 @@ fn random_ops(object: &Object, rng: &mut Rng) -> Vec<Op> {
         outcomes.retain(|(_, next)| next.iter().all(|entry| !HIDDEN_IDS.contains(&entry.0)));
         let Some((result, next)) = rng.pick(&outcomes).cloned() else { continue };
         let unknown = ops.iter().filter(|op: &&Op| op.result.is_none()).count();
-        let result = Some(result).filter(|_| {
-            at == 0 && !rng.chance(1, 3) || unknown == max_unknown() || rng.chance(3, 4)
-        });
+        let is_known = at == 0 && !rng.chance(1, 3) || unknown == max_unknown() || rng.chance(3, 4);
+        let result = is_known.then_some(result);
         states.extend((result.is_some() || rng.chance(2, 3)).then_some(next));
         // No two events have the same time.
         let now = 100 * (at + 2);
@@ -133,7 +132,7 @@ fn lines(ops: &[Op]) -> String {
     for (process, op) in ops.iter().enumerate() {
         let event =
             |kind, value| json!({ "process": process, "type": kind, "f": op.f, "value": value });
-        let arg = json!(Some(op.arg).filter(|_| !WITHOUT_ARGUMENT.contains(&op.f)));
+        let arg = json!((!WITHOUT_ARGUMENT.contains(&op.f)).then_some(op.arg));
         events.insert(op.invoked, event("invoke", arg.clone()));
         let completion = op.result.clone().map_or(event("info", arg), |result| event("ok", result));
         events.insert(op.completed, completion);

@@ -26,7 +26,7 @@ pub fn read(path: &str) -> anyhow::Result<Places> {
 /// The position where they are not text, and the fix.
 fn decoded(bytes: &[u8]) -> Result<String, String> {
     let wide = |bytes: &[u8], read: fn([u8; 2]) -> u16| {
-        let units = bytes.chunks_exact(2).map(|pair| read([pair[0], pair[1]]));
+        let units = bytes.as_chunks().0.iter().copied().map(read);
         let text: Result<String, _> = char::decode_utf16(units).collect();
         text.map_err(|_| ": this is neither UTF-8 nor UTF-16: save it as UTF-8".to_owned())
     };

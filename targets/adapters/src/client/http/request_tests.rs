@@ -29,7 +29,7 @@ impl Server {
         let (server, port) = (Arc::new(Server::default()), listener.local_addr().unwrap().port());
         let shared = server.clone();
         tokio::spawn(async move {
-            for number in 0.. {
+            for number in 0..usize::MAX {
                 let (stream, _) = listener.accept().await.unwrap();
                 tokio::spawn(shared.clone().serve(number, stream));
             }

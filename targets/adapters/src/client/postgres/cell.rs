@@ -118,7 +118,7 @@ fn uuid(number: u128) -> Value {
 /// words: the number of digits, the exponent of the first one, the sign, the number of decimals,
 /// and the digits in base 10,000.
 fn numeric(raw: &[u8]) -> Option<Value> {
-    let words: Vec<u16> = raw.chunks_exact(2).map(|w| u16::from_be_bytes([w[0], w[1]])).collect();
+    let words: Vec<u16> = raw.as_chunks().0.iter().copied().map(u16::from_be_bytes).collect();
     let [_, exponent, sign, decimals, digits @ ..] = words.as_slice() else { return None };
     let sign = match sign {
         0 => "",

@@ -163,7 +163,7 @@ impl EarliestEnds {
         let mut at = self.ends.len() - 1 - inv.index();
         while let Some(end) = self.ends.get_mut(at) {
             *end = res.min(*end);
-            at += at & at.wrapping_neg();
+            at += at.isolate_lowest_one();
         }
     }
 

@@ -20,7 +20,7 @@ fn behave(state: &mut Vec<i64>, call: &Call) -> Option<Value> {
         ("cas", Some((old, _))) if old.int() != Some(now) => {
             let because =
                 Value::from_entries([("value", "mismatch".into()), ("version", version.into())]);
-            return Some(because).filter(|_| now % 2 == 0);
+            return (now % 2 == 0).then_some(because);
         }
         ("cas", Some((_, new))) => new.int()?,
         _ => call.arg.int()?,

@@ -102,7 +102,7 @@ impl Peeks {
             let mut at = end + 1;
             while let Some(number) = self.inside.get_mut(at) {
                 *number ^= v.raw();
-                at += at & at.wrapping_neg();
+                at += at.isolate_lowest_one();
             }
         }
     }

@@ -163,8 +163,10 @@ impl<'h> Hints<'h> {
         [before, after]: [&State; 2],
         is_pending: &dyn Fn(ItemIdx) -> bool,
     ) -> Option<bool> {
-        let class =
-            Some(self.object.class(&self.items[item])).filter(|_| !self.chains.is_empty())?;
+        if self.chains.is_empty() {
+            return None;
+        }
+        let class = self.object.class(&self.items[item]);
         let (results, mut found) =
             (self.model.allowed_results(before, class.f, &class.arg)?, Vec::new());
         atoms(results.first().filter(|_| !self.links[item].produces)?, &mut found);
