@@ -12,6 +12,8 @@ if TYPE_CHECKING:
     from typing import Any
 
 SEQUENCES = ("list", "tuple", "sequence", "iterable", "collection")
+# The instructions that load a literal. Only those of the first are in `co_consts`.
+LOADS = ("LOAD_CONST", "LOAD_COMMON_CONSTANT", "LOAD_SMALL_INT")
 
 
 def unwrap(function: object) -> object:
@@ -107,7 +109,7 @@ class Method:
                 this.opname in ("YIELD_VALUE", "RETURN_GENERATOR")
                 or this.opname == "RETURN_CONST" and this.argval is not None
                 or this.opname == "RETURN_VALUE"
-                and (this.is_jump_target or code[at - 1].opname != "LOAD_CONST" or code[at - 1].argval is not None)
+                and (this.is_jump_target or code[at - 1].opname not in LOADS or code[at - 1].argval is not None)
                 for at, this in enumerate(code)
             )  # fmt: skip
         return self.is_void

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import contextlib
+import dis
 import time
 from collections.abc import Generator, Iterator
 from types import FunctionType
 
 from ..constants import nested_code
+from ..methods import LOADS
 from ..steps import Steps
 from .history import History, Op
 from .hooks import Hooks
@@ -41,6 +43,7 @@ class Solver:
         constants = list(steps.constants.objects.values())
         codes = [code for it in constants if type(it) is FunctionType for code in nested_code(it.__code__)]
         literals = [constant for code in codes for constant in code.co_consts] + constants
+        literals += [it.argval for code in codes for it in dis.get_instructions(code) if it.opname in LOADS]
         self.machine = Machine(steps, hooks, History(ops, samples, literals))
         self.repair = Repair(self.machine)
         self.cause = ""
