@@ -158,7 +158,10 @@ fn a_program_that_prints_no_stacks_shows_the_states_of_its_threads() {
     let (_turn, dir) = (turn(), tempfile::tempdir().unwrap());
     let ignores_variables = RUN_PYTHON.replace(r#""python3","#, r#""python3", "-E","#);
     let ran = run(dir.path(), ("store.py", PYTHON), "", &ignores_variables);
-    ran.exits(2).says("stopped answering").says(r#"threads of n1, named "python"#).says("sleeping");
+    ran.exits(2).says("stopped answering").says("sleeping");
+    // Python names its threads since version 3.14.
+    let groups = [r#"threads of n1, named "Thread-…""#, r#"threads of n1, named "python"#];
+    assert!(groups.iter().any(|group| ran.out.contains(group)), "{}", ran.out);
 }
 
 #[test]

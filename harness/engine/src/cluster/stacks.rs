@@ -44,7 +44,7 @@ impl Cluster {
             }
             let mut threads = stack::threads(processes.iter().map(|process| &*process.printed));
             if threads.is_empty() {
-                threads = kernel_states(&processes);
+                threads = kernel_states(processes.iter().flat_map(|process| &process.threads));
             }
             threads.truncate(MAX_GROUPS);
             Stacks { operations: Vec::from_iter(operations), threads }.note().nodes([node])
@@ -60,15 +60,26 @@ fn describe(thread: &ThreadState) -> String {
     words
 }
 
-/// The threads by their names and states, the most frequent first.
-fn kernel_states(processes: &[ProcessStacks]) -> Vec<ThreadGroup> {
-    let mut counts = BTreeMap::<String, u64>::new();
-    for thread in processes.iter().flat_map(|process| &process.threads) {
-        *counts.entry(describe(thread)).or_default() += 1;
+/// The threads by their names and states, the most frequent first. The threads of a pool differ in a number, so
+/// names are compared up to their first digit.
+fn kernel_states<'a>(threads: impl Iterator<Item = &'a ThreadState>) -> Vec<ThreadGroup> {
+    let mut alike = BTreeMap::<_, Vec<&ThreadState>>::new();
+    for thread in threads {
+        let stem = thread.name.split(|c: char| c.is_ascii_digit()).next().unwrap_or_default();
+        alike.entry((stem, &thread.state, &thread.function)).or_default().push(thread);
     }
-    let groups =
-        counts.into_iter().map(|(state, count)| ThreadGroup { count, state, frames: vec![] });
-    let mut groups: Vec<_> = groups.collect();
+    let mut groups = Vec::new();
+    for ((stem, ..), threads) in alike {
+        let mut example = threads[0].clone();
+        if threads.iter().any(|thread| thread.name != example.name) {
+            example.name = format!("{stem}…");
+        }
+        groups.push(ThreadGroup {
+            count: threads.len() as u64,
+            state: describe(&example),
+            frames: vec![],
+        });
+    }
     groups.compact_sort_by_key(|group| Reverse(group.count));
     groups
 }
@@ -81,4 +92,26 @@ fn complete_text(processes: &[ProcessStacks]) -> String {
         text += "\n\n";
     }
     text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_threads_of_a_pool_are_one_group() {
+        let names = ["python3", "Thread-9 (proce", "Thread-10 (proc"];
+        let threads = names.map(|name| ThreadState {
+            name: name.to_owned(),
+            state: "sleeping".to_owned(),
+            function: None,
+        });
+        let groups = kernel_states(threads.iter());
+        let groups: Vec<_> =
+            groups.iter().map(|group| (group.count, group.state.as_str())).collect();
+        assert_eq!(
+            groups,
+            [(2, r#"named "Thread-…", sleeping"#), (1, r#"named "python3", sleeping"#)]
+        );
+    }
 }
