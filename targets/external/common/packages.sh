@@ -86,6 +86,7 @@ from_conda_forge() (
 ) >&2
 
 # from_pypi FOLDER PACKAGE==VERSION... Makes FOLDER/driver, a virtual environment of this machine's Python.
+# If a package has no build for that version yet, it uses the Python of the distribution.
 from_pypi() (
     driver=$1/driver
     shift
@@ -93,7 +94,11 @@ from_pypi() (
     [ -x "$driver/bin/pip" ] || python3 -m venv "$driver" || exit
     lock=$(lock_file pypi "$@")
     if is_locked "$lock"; then set -- --require-hashes --requirement "$lock"; fi
-    "$driver/bin/pip" install --quiet "$@"
+    "$driver/bin/pip" install --quiet "$@" && exit
+    [ -x /usr/bin/python3 ] && [ "$(/usr/bin/python3 -V)" != "$("$driver/bin/python3" -V)" ] || exit 1
+    echo "trying again with $(/usr/bin/python3 -V)"
+    /usr/bin/python3 -c 'import ensurepip' 2>/dev/null || from_debian python3-venv || exit
+    /usr/bin/python3 -m venv --clear "$driver" && "$driver/bin/pip" install --quiet "$@"
 ) >&2
 
 # from_maven FOLDER GROUP:ARTIFACT:VERSION... Makes FOLDER, with these jars and those that they depend on,
