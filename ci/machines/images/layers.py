@@ -75,6 +75,8 @@ class Layer:
             if not path.exists():
                 raise SystemExit(f"{path} not found: install its Debian package")
             self.copy(path)
+        # It names the libraries that are outside of the usual folders.
+        self.copy(Path("/etc/ld.so.cache"))
 
     def tree(self, root: Path, without: Sequence[str] = ()) -> None:
         """Adds the files below `root`, except those with a component in `without`."""

@@ -12,12 +12,14 @@ const PAGE: usize = 4096;
 
 /// Writes one page without a sync, and then more than one request of FUSE holds with one.
 const WRITES: &str = "
-import mmap, os, sys
-opened, written = (eval(text, vars(os)) for text in sys.argv[1:3])
+import ctypes, mmap, os, sys
+# Not every build of Python has pwritev2 and its flags.
+opened, written = (eval(text, vars(os), {'RWF_DSYNC': 2}) for text in sys.argv[1:3])
 os.pwrite(os.open('f', os.O_RDWR), b'u', 0)
 file, data = os.open('f', os.O_RDWR | opened), mmap.mmap(-1, 3 << 20)
 data.write(b's' * len(data))
-os.pwritev(file, [data], 8192, written)
+iovec = (ctypes.c_size_t * 2)(ctypes.addressof(ctypes.c_char.from_buffer(data)), len(data))
+assert ctypes.CDLL(None).pwritev2(file, iovec, 1, ctypes.c_int64(8192), written) == len(data)
 if sys.argv[3] == 'true':
     os.fdatasync(file)
 ";

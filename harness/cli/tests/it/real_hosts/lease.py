@@ -1,13 +1,26 @@
 """Waits 0.2 s in each request, as for the end of a lease, and logs if that wait was short."""
+import ctypes
+import errno
 import multiprocessing
 import os
 import sys
-import threading
 import time
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 never = multiprocessing.Semaphore(0)
-WAITS = {"sleep": time.sleep, "event": threading.Event().wait, "semaphore": lambda s: never.acquire(timeout=s)}
+libc = ctypes.CDLL(None, use_errno=True)
+
+
+def wait_for_event(seconds):
+    """Waits until a monotonic deadline. So does `threading.Event`, but only in some builds of Python."""
+    semaphore = (ctypes.c_long * 4)()
+    libc.sem_init(semaphore, 0, 0)
+    deadline = (ctypes.c_long * 2)(*divmod(time.monotonic_ns() + int(seconds * 1e9), 10**9))
+    while libc.sem_clockwait(semaphore, time.CLOCK_MONOTONIC, deadline) != 0 and ctypes.get_errno() == errno.EINTR:
+        pass
+
+
+WAITS = {"sleep": time.sleep, "event": wait_for_event, "semaphore": lambda s: never.acquire(timeout=s)}
 
 
 class Handler(BaseHTTPRequestHandler):

@@ -1,5 +1,6 @@
 """The service of `danso new app`, with the misbehaviour in $CASE. Most begin with its first restart."""
 
+import collections
 import itertools
 import json
 import os
@@ -15,6 +16,8 @@ STARTED = pathlib.Path("started")
 CASE = os.environ["CASE"] if STARTED.exists() != (os.environ["CASE"] == "redirect") else ""
 MUTEX = threading.Lock()
 REQUESTS = itertools.count(1)
+# The broken pool serves every fourth write of each kind to each seat, so that none fails throughout by chance.
+WRITES = collections.defaultdict(lambda: itertools.count(1))
 LOCKED = []
 
 
@@ -36,12 +39,13 @@ class Handler(BaseHTTPRequestHandler):
         is_write = len(path) > 1
         if is_write and not LOCKED:
             LOCKED.append(path[0])
+        is_pool_broken = CASE == "pool" and next(WRITES[tuple(path[:2])]) % 4
         if CASE == "timeout" and is_write:
             time.sleep(10)
         elif CASE == "reset" and is_write:
             self.connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
             os.close(self.connection.detach())
-        elif is_write and (CASE == "error" or CASE == "lock" and path[0] in LOCKED or CASE == "pool" and number % 4):
+        elif is_write and (CASE == "error" or CASE == "lock" and path[0] in LOCKED or is_pool_broken):
             self.respond(503, "")
         else:
             with MUTEX:
