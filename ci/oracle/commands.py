@@ -13,7 +13,8 @@ from cases import Case
 TEST = "services/b/test.toml"
 # A hunt starts no further run in its last 5 s.
 BUDGETS = [6, 20, 45, 90]
-MAX_SECONDS = 900
+# If a system never recovers, each run of a hunt may wait for four deadlines of an hour.
+MAX_SECONDS = 3600
 
 
 class Result(NamedTuple):
