@@ -47,16 +47,25 @@ fn first_suitable(candidates: Vec<PathBuf>) -> anyhow::Result<PathBuf> {
 
 fn beside() -> Option<PathBuf> {
     let program = std::env::current_exe().ok()?;
-    let folders = program.ancestors().skip(1).take(2);
+    let folders = program.ancestors().skip(1).take(2).chain(profile_folder(&program));
     folders.map(|folder| folder.join(NAME)).find(|path| path.is_file())
 }
 
 /// Cargo's build folder, `target` as a rule, if it has built this program.
 pub(super) fn built_in() -> Option<PathBuf> {
     let program = std::env::current_exe().ok()?;
+    profile_folder(&program)?.parent().map(Path::to_owned)
+}
+
+/// The folder such as `target/debug`, if the program is a test or an example that Cargo has built there.
+fn profile_folder(program: &Path) -> Option<&Path> {
     let folder = program.parent()?;
-    let cargos = folder.ends_with("deps") || folder.ends_with("examples");
-    cargos.then(|| folder.ancestors().nth(2).map(Path::to_owned))?
+    if folder.ends_with("deps") || folder.ends_with("examples") {
+        return folder.parent();
+    }
+    // As in `target/debug/build/PACKAGE/HASH/out`.
+    let build = folder.ancestors().nth(3)?;
+    if folder.ends_with("out") && build.ends_with("build") { build.parent() } else { None }
 }
 
 fn in_path() -> Option<PathBuf> {
@@ -104,6 +113,16 @@ mod tests {
         let output = refused("/bin/true");
         assert!(output.contains("/bin/true is not danso"), "{output}");
         assert!(output.contains("cargo install --locked --path"), "{output}");
+    }
+
+    #[test]
+    fn the_folder_of_the_profile_is_found_in_each_layout() {
+        for program in ["deps/it-1", "examples/sums", "build/shop/1/out/it-1"] {
+            let profile = Path::new("/shop/target/debug");
+            assert_eq!(profile_folder(&profile.join(program)), Some(profile));
+        }
+        assert_eq!(profile_folder(Path::new("/home/ann/shop/out/it")), None);
+        assert!(built_in().is_some(), "Cargo has built this test");
     }
 
     #[test]
