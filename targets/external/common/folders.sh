@@ -13,3 +13,13 @@ installed() {
         echo "$prefix/$1"
     fi
 }
+
+# prefer_java_17 puts that version first in $PATH, if it is in $JAVA_HOME or /usr/lib/jvm.
+prefer_java_17() {
+    for jvm in "${JAVA_HOME:-}" /usr/lib/jvm/*; do
+        if grep -qs '^JAVA_VERSION="17' "$jvm/release"; then
+            PATH=$jvm/bin:$PATH
+            return
+        fi
+    done
+}
