@@ -11,7 +11,7 @@
 //! | `config`, [`schema`] | how keys are read, and their JSON Schema |
 //! | `ignored` | warnings about keys that cannot apply |
 //! | `names`, [`placeholder`] | the values of placeholders, such as `{ip}` and those of `[settings]` |
-//! | `pipeline` | `json | at /value | int`: the meaning of a response |
+//! | `pipeline` | `json \| at /value \| int`: the meaning of a response |
 //! | `tls`, `secret` | how connections are secured, `{env:PASSWORD}`: what plans do not contain |
 //! | `transport` | HTTP over either |
 //! | `probe` | `GET …`, `tcp …`, `log …`, `run …`: checks of a node |

@@ -3,7 +3,7 @@
 //!
 //! Each page of clocks has the skipped time, which the shim adds to every reading. Nodes have their pages
 //! and supervisors, as for clock faults. The controller and all other programs that it starts share one more
-//! page, and a [`follower`] process does for them what a supervisor does. So clock faults and points keep the
+//! page, and a `follower` process does for them what a supervisor does. So clock faults and points keep the
 //! only seccomp listener of their node. Each supervisor writes its next deadline into its page.
 //!
 //! | module | what it does |

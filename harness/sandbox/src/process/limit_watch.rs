@@ -53,7 +53,7 @@ pub enum NewProcesses {
     Release,
 }
 
-/// See the [module](self). Dropping it ends the watch.
+/// Watches whether the processes of a node reach a limit. Dropping it ends the watch.
 #[derive(Debug)]
 pub struct LimitWatch {
     findings: Arc<Findings>,

@@ -8,7 +8,7 @@ use crate::notes::DamagedNote;
 /// The name of the note.
 const NOTE: &str = "quiet-period";
 
-/// See the [module](self). Periods in which the system recovered have no note.
+/// A period without faults in which the system did not recover. The others have no note.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct QuietPeriod {
     /// From when all nodes were known to be ready.

@@ -57,7 +57,7 @@ pub enum Obstacle {
     TrueWait,
 }
 
-/// See the [module](self). Dropping it stops the thread.
+/// The thread that advances the clocks while the run is idle. Dropping it stops the thread.
 pub struct Timekeeper {
     stops: Arc<AtomicBool>,
     thread: Option<JoinHandle<io::Result<Obstacles>>>,
