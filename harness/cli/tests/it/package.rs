@@ -9,7 +9,7 @@ use crate::harness::{DANSO, danso, project, shell, turn};
 /// Copies the shared libraries that `$ROOT$1` needs into the root and runs the command there, with
 /// the machine's devices and a PID namespace of its own.
 const IN_ROOT: &str = r#"
-for lib in $(ldd "$ROOT$1" | grep -o '/lib[^ ]*'); do
+for lib in $(ldd "$ROOT$1" | grep -o '/[^ ]*') /etc/ld.so.cache; do
     mkdir -p "$ROOT$(dirname "$lib")" && cp -L "$lib" "$ROOT$lib"
 done
 mkdir -p "$ROOT"/{proc,dev,sys,tmp}
