@@ -30,6 +30,7 @@ jobs:
     steps:
       - uses: actions/checkout@v7
       - run: rustup update stable && rustup default stable
+      - uses: ./.github/actions/languages
       - name: Install micromamba, for systems and versions that Debian does not have
         if: contains(fromJSON('["tests", "systems", "python", "real-bugs"]'), matrix.part)
         uses: mamba-org/setup-micromamba@v2

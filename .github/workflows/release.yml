@@ -17,6 +17,7 @@ jobs:
     steps:
       - uses: actions/checkout@v7
       - run: rustup update stable && rustup default stable
+      - uses: ./.github/actions/languages
       # Many faults need root.
       - run: sudo -E env "PATH=$PATH" ci/test --full
 
