@@ -41,8 +41,11 @@ impl Drop for Lock {
 /// Opens the file of a lock. It is beside Cargo's own in `target/debug`, or else beside a copied test binary.
 fn open(name: &str) -> File {
     let binary = std::env::current_exe().expect("the test binary has a path");
-    let cargos = binary.ancestors().map(|it| it.join(".cargo-lock")).find(|it| it.exists());
-    let path = cargos.unwrap_or(binary).with_file_name(format!("{name}.test-lock"));
+    let file_name = format!("{name}.test-lock");
+    let path = match binary.ancestors().find(|folder| folder.join(".cargo-lock").exists()) {
+        Some(profile_folder) => profile_folder.join(file_name),
+        None => binary.with_file_name(file_name),
+    };
     File::create(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
 }
 
