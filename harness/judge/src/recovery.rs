@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use danso_record::errors::is_refusal;
+use danso_record::notes::Phase;
 use danso_record::notes::recovery::{Attempts, QuietPeriod, Recovery, Reliability};
-use danso_vocab::stored::{Rules, RunPlan, RunRule};
+use danso_vocab::stored::{IdleTime, Rules, RunPlan, RunRule};
 use danso_vocab::{FaultId, Op, Value};
 
 use super::case::Case;
@@ -81,7 +82,14 @@ pub(crate) fn remarks(case: Case<'_>) -> Vec<String> {
     let slow = deadline.zip(duration(case)).filter(|(deadline, took)| took > deadline);
     let slow = slow.map(|(deadline, took)| {
         let seconds = took.as_secs_f64();
-        format!("recovery took {seconds:.1} s; expect.deadline = {deadline:?} {meaning}")
+        if has_waited_without_calls(case) {
+            format!(
+                "no operation was tried while the deadline passed, so recovery may have taken up to \
+                 {seconds:.1} s"
+            )
+        } else {
+            format!("recovery took {seconds:.1} s; expect.deadline = {deadline:?} {meaning}")
+        }
     });
     let recovery = Recovery::from_history(case.history).unwrap_or_default();
     let since = since(recovery.after);
@@ -94,6 +102,17 @@ pub(crate) fn remarks(case: Case<'_>) -> Vec<String> {
         ),
     });
     words.chain(unconfirmed(&recovery)).chain(slow).collect()
+}
+
+/// Whether the closing operations began only at the deadline, as they may with `skip-idle`.
+fn has_waited_without_calls(case: Case<'_>) -> bool {
+    let rules = case.plan.and_then(RunPlan::rules);
+    let Some((rules, closing)) = rules.zip(case.timeline.phase(Phase::Closing)) else {
+        return false;
+    };
+    let wait = closing..closing + rules.deadline;
+    rules.idle_time != IdleTime::Avoided
+        && !case.history.ops().any(|op| wait.contains(&op.inv_time()))
 }
 
 /// What a valid run has not seen to work reliably.
