@@ -68,6 +68,7 @@ use self::restart::Restarts;
 pub(crate) use self::stacks::SilentNodes;
 use self::versions::Versions;
 use self::writes::Writes;
+use crate::poll::Poll;
 use crate::record::run_dir::RunDir;
 use crate::target::action::ActionLog;
 use crate::target::parts::TargetParts;
@@ -380,7 +381,10 @@ impl Cluster {
                 return Err(NotReady::TimedOut { name, timeout: ready_timeout, answer: why });
             }
             let pause = since.elapsed() / READY_POLL_DIVISOR;
-            tokio::time::sleep(pause.clamp(READY_POLL_INTERVAL, MAX_READY_POLL_INTERVAL)).await;
+            let pause = pause.clamp(READY_POLL_INTERVAL, MAX_READY_POLL_INTERVAL);
+            // Callers wait again after a timeout, for a node that may never serve.
+            let started = self.up_since(node).unwrap_or(since);
+            Poll::since(started.into(), pause).pause().await;
         }
     }
 

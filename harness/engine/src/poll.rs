@@ -24,7 +24,12 @@ pub(crate) struct Poll {
 impl Poll {
     /// For a loop that begins now.
     pub(crate) fn every(interval: Duration) -> Poll {
-        Poll { interval, began: Instant::now() }
+        Poll::since(Instant::now(), interval)
+    }
+
+    /// For a change that has been awaited since then.
+    pub(crate) fn since(began: Instant, interval: Duration) -> Poll {
+        Poll { interval, began }
     }
 
     pub(crate) async fn pause(&self) {

@@ -142,7 +142,33 @@ fn orders_per_minute(log: &str) -> BTreeMap<String, usize> {
 fn the_first_calls_after_the_deadline_may_find_broken_connections() {
     let _turn = turn();
     let Some(dir) = example() else { return };
-    run(dir.path(), "pool.toml").exits(0).says("10 min passed in");
+    let ran = run(dir.path(), "pool.toml");
+    ran.exits(0).says("10 min passed in").says("no operation was tried while the deadline passed");
+}
+
+/// The steps of the clocks in the latest run. A busy machine makes fewer, since more true time passes.
+fn steps(dir: &Path) -> u64 {
+    let log = std::fs::read_to_string(latest(dir).join("danso.log")).unwrap();
+    let (_, rest) = log.split_once(" steps=").unwrap();
+    rest.lines().next().unwrap().parse().unwrap()
+}
+
+#[test]
+fn danso_seldom_wakes_up_while_a_service_waits_for_its_dependency() {
+    let _turn = turn();
+    let Some(dir) = example() else { return };
+    run(dir.path(), "dependency.toml").exits(0).says("its start was repeated");
+    assert!(steps(dir.path()) < 10_000, "{} steps", steps(dir.path()));
+    run(dir.path(), "dependency.toml --set target.env.BUG=stuck").exits(1).says("not-recovered");
+    assert!(steps(dir.path()) < 10_000, "{} steps", steps(dir.path()));
+}
+
+#[test]
+fn idle_workers_seldom_wake_up_while_the_effects_of_sagas_cannot_be_read() {
+    let _turn = turn();
+    let Some(dir) = example() else { return };
+    run(dir.path(), "unreadable.toml").exits(2).says("effects");
+    assert!(steps(dir.path()) < 10_000, "{} steps", steps(dir.path()));
 }
 
 #[test]

@@ -17,6 +17,7 @@ use tokio::runtime::Handle;
 use tokio::time::sleep;
 
 use super::{Cluster, Hold, READY_POLL_INTERVAL};
+use crate::poll::Poll;
 
 /// The nodes that have ended at least once. The others have served since their first start.
 pub(super) type Services = BTreeMap<NodeId, Service>;
@@ -111,8 +112,9 @@ impl Cluster {
         let cluster = self.clone();
         runtime.spawn(task::boxed(async move {
             let waiting = async {
+                let poll = Poll::every(READY_POLL_INTERVAL);
                 while cluster.down_since(node, Instant::now()).is_some() {
-                    sleep(READY_POLL_INTERVAL).await;
+                    poll.pause().await;
                 }
             };
             tokio::select! {
@@ -125,8 +127,9 @@ impl Cluster {
     /// Waits until the start with this number has succeeded, or no longer matters.
     async fn await_end_of_start(&self, node: NodeId, start: u32) {
         let is_starting = || matches!(lock(&self.services).get(&node), Some(Service::Starting(_)));
+        let poll = Poll::every(READY_POLL_INTERVAL);
         while self.start_count(node) == start && is_starting() && !lock(&self.restarts).closed {
-            sleep(READY_POLL_INTERVAL).await;
+            poll.pause().await;
         }
     }
 

@@ -112,6 +112,11 @@ impl Cluster {
         self.exits(node, |exits| exits.starts > 1)
     }
 
+    /// When the program of `node` last started, unless it waits for a restart.
+    pub(super) fn up_since(&self, node: NodeId) -> Option<Instant> {
+        self.exits(node, |exits| exits.up_since)
+    }
+
     /// How often the program of `node` has started.
     pub(crate) fn start_count(&self, node: NodeId) -> u32 {
         self.exits(node, |exits| exits.starts)

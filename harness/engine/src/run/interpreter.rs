@@ -8,6 +8,7 @@
 
 mod choice;
 mod closing;
+mod pauses;
 mod rehearsal;
 mod reopen;
 mod resume;
@@ -33,6 +34,7 @@ pub(super) use self::resume::{Attempt, Retries};
 pub(crate) use self::slots::Rate;
 use danso_record::notes::recovery::ErrorClass;
 
+use self::pauses::Pauses;
 use self::slots::Slots;
 use crate::cluster::Cluster;
 use crate::record::progress::{Interrupt, Monitor};
@@ -94,9 +96,19 @@ pub(crate) struct WorkerContext {
     pub(super) first_operations: Arc<Mutex<Option<FirstOperations>>>,
     pub(super) failed_keys: Arc<Mutex<FailedKeys>>,
     pub(super) recovery_watch: Arc<RecoveryWatch>,
+    /// With `skip-idle`, it announces each outcome to the workers that make [`Pauses`].
+    pub(super) outcomes: Option<watch::Sender<()>>,
 }
 
 impl WorkerContext {
+    /// Passes the outcome of a call to its generator, which others may be waiting for.
+    fn observe(&self, calls: &mut Calls, call: &Call, outcome: &Outcome) {
+        calls.generator.observe(call, outcome);
+        if let Some(outcomes) = &self.outcomes {
+            outcomes.send_replace(());
+        }
+    }
+
     /// Records a warning for the first failure of each assertion, so that every verdict shows it.
     fn warn_of_assertion(&self, call: &Call, outcome: &Outcome) {
         let (Outcome::Fail(error) | Outcome::Info(error)) = outcome else { return };
@@ -298,7 +310,7 @@ impl Worker {
         let mut slots = pace.rate.map(|rate| Slots::new(rate, self.context.workers, self.index));
         while let Some(call) = self.next_call(&mut calls, &mut slots, &mut pace).await {
             let (outcome, _) = self.invoke(&call, &mut calls, &pace).await;
-            calls.generator.observe(&call, &outcome);
+            self.context.observe(&mut calls, &call, &outcome);
             self.thin_out(&mut pace).await;
         }
         self.context.recovery_watch.retire(self.index);
@@ -313,6 +325,7 @@ impl Worker {
         slots: &mut Option<Slots>,
         pace: &mut Pace,
     ) -> Option<Call> {
+        let mut pauses = Pauses::new(self.context.outcomes.as_ref());
         while !*pace.over.borrow() {
             let Some(call) = &calls.next else {
                 let slot = slots.as_mut().map(|slots| slots.peek(pace.began.elapsed()));
@@ -323,7 +336,7 @@ impl Worker {
                 match calls.generator.next(&mut calls.rng) {
                     Step::Invoke(call) => calls.next = Some(self.choose(call, calls, pace).await?),
                     Step::Wait(time) => {
-                        if !sleep_until_due(&mut pace.over, Instant::now() + time).await {
+                        if !pauses.make(time, &mut pace.over).await {
                             break;
                         }
                     }

@@ -11,7 +11,7 @@ use danso_record::planned::recovery_allowance;
 use danso_sandbox::network::Party;
 use danso_sandbox::task::{self, lock};
 use danso_vocab::compact::CompactSort;
-use danso_vocab::stored::RunRule;
+use danso_vocab::stored::{IdleTime, RunRule};
 use danso_vocab::{Generator, Rng, WorkerInfo};
 use futures_util::future::{select_all, try_join_all};
 use tokio::sync::watch;
@@ -59,6 +59,7 @@ impl Controller {
             first_operations: self.first_operations.clone(),
             failed_keys: self.failed_keys.clone(),
             recovery_watch: self.recovery_watch.clone(),
+            outcomes: (self.cluster.idle_time() != IdleTime::Avoided).then(watch::Sender::default),
         };
         (0..context.workers).map(|index| Worker::new(index, context.clone())).collect()
     }

@@ -9,10 +9,11 @@ use std::time::Duration;
 use danso_sandbox::points::Hit;
 use danso_vocab::compact::CompactSort;
 use danso_vocab::{Fault, NodeId, Nodes};
-use tokio::time::{Instant, sleep, timeout_at};
+use tokio::time::{Instant, timeout_at};
 
 use crate::cluster::Cluster;
 use crate::nemesis::{self, Relative, Trigger};
+use crate::poll::Poll;
 
 /// How often the leader is queried while none is found.
 const LEADER_POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -111,6 +112,7 @@ async fn by_leaders(fault: &Fault, cluster: &Cluster, end: Instant) -> Result<Ve
     let instead = instead.map(|node| if spared.contains(&node) { first_of_pool } else { node });
     // Most of the window is left for the fault itself.
     let leader_deadline = Instant::now() + end.saturating_duration_since(Instant::now()) / 4;
+    let poll = Poll::every(LEADER_POLL_INTERVAL);
     loop {
         let mut primaries = match instead {
             // A node that is paused or cut off may take long to answer.
@@ -140,6 +142,6 @@ async fn by_leaders(fault: &Fault, cluster: &Cluster, end: Instant) -> Result<Ve
         if Instant::now() >= end {
             return Err("no leader was found during the fault window".to_owned());
         }
-        sleep(LEADER_POLL_INTERVAL).await;
+        poll.pause().await;
     }
 }

@@ -42,7 +42,7 @@ impl Worker {
                 } else {
                     self.invoke(&call, &mut calls, &pace).await
                 };
-            calls.generator.observe(&call, &outcome);
+            self.context.observe(&mut calls, &call, &outcome);
             late_outages =
                 if is_late && class == Some(ErrorClass::Outage) { late_outages + 1 } else { 0 };
             if late_outages >= MAX_LATE_OUTAGES {

@@ -100,7 +100,7 @@ impl Worker {
         let is_answered = attempt.is_answered();
         let outcome = self.conclude(call, outcome);
         if is_drawn {
-            calls.generator.observe(call, &outcome);
+            self.context.observe(calls, call, &outcome);
         }
         is_answered
     }

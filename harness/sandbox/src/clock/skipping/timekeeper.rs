@@ -171,9 +171,11 @@ impl Steps {
     fn take_until(&mut self, stopped: &AtomicBool) -> io::Result<Obstacles> {
         set_timerslack(1)?;
         let (mut obstacles, mut pause) = (Obstacles::new(), SHORTEST_PAUSE);
+        let mut steps = 0_u64;
         while !stopped.load(Ordering::Relaxed) {
             let began = true_now();
             let obstacle = self.try_step()?;
+            steps += u64::from(obstacle.is_none());
             pause = if obstacle.is_some() {
                 (pause * 9 / 8).min(LONGEST_PAUSE)
             } else {
@@ -183,6 +185,7 @@ impl Steps {
             *obstacles.entry(obstacle.unwrap_or(Obstacle::Activity)).or_default() +=
                 true_now() - began;
         }
+        tracing::info!(steps, "the clocks have stopped skipping");
         Ok(obstacles)
     }
 
