@@ -40,6 +40,7 @@ mod label;
 mod layout;
 mod link;
 pub mod log_lines;
+mod long_wait;
 mod page;
 mod plot;
 mod responses;

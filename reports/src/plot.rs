@@ -15,7 +15,6 @@ mod theme;
 
 use std::ops::Range;
 
-use danso_record::notes::Phase;
 use danso_record::{Record, Window};
 use danso_vocab::{Status, Time};
 use maud::Html;
@@ -41,10 +40,6 @@ const RIGHT: u32 = 14;
 /// Rows above the plot: phases, then faults.
 const ROW: i32 = 17;
 const FAULT_ROWS: usize = 4;
-
-/// If a run lasts this many times as long as its load, and this many seconds, the plots end with the load.
-const LONG_WAIT_FACTOR: f64 = 3.0;
-const LONG_RUN_SECS: f64 = 120.0;
 
 const INK: RGBColor = RGBColor(1, 2, 3);
 const GRID: RGBColor = RGBColor(4, 5, 6);
@@ -164,14 +159,7 @@ impl Backdrop {
     /// `None` if the record's history has no operation or no times.
     pub(crate) fn new(record: &Record<'_>) -> Option<Backdrop> {
         let history = record.history;
-        let end = match record.timeline.phase(Phase::Closing).map(Time::secs) {
-            Some(closing)
-                if history.end().secs() > (closing * LONG_WAIT_FACTOR).max(LONG_RUN_SECS) =>
-            {
-                closing * 1.1
-            }
-            _ => history.end().secs(),
-        };
+        let end = crate::long_wait::start(record).unwrap_or(history.end()).secs();
         let ops = history.ops().map(|op| op.inv_time());
         let first = ops.min()?.min(record.timeline.first_note.unwrap_or(Time(u64::MAX)));
         // A history from another source may start at any time.

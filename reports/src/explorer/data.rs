@@ -41,6 +41,9 @@ struct Data<'a> {
     origin: String,
     /// The end, relative to the origin.
     end: u64,
+    /// The same for the load, if a long wait follows it.
+    #[serde(rename = "loadEnd", skip_serializing_if = "Option::is_none")]
+    load_end: Option<u64>,
     fs: Vec<Text>,
     #[serde(flatten)]
     tables: Tables,
@@ -117,6 +120,7 @@ fn json_with_limit(record: &Record<'_>, max: usize) -> String {
         exact: end < MAX_SAFE_INTEGER,
         origin: origin.to_string(),
         end,
+        load_end: crate::long_wait::start(record).filter(|_| timed).map(from),
         fs: history.fs().map(|f| cut(f, MAX_NAME_BYTES)).collect(),
         tables: Tables::new(history, &values, &reasons),
         columns,

@@ -9,7 +9,10 @@ const VIEW_ADDRESS = /^#view-(\d+)-(\d+)$/;
 function startTimeline(root) {
   const least = page.timed ? 2_000 : 4, most = whole.to - whole.from;
   const pad = most * 0.012;
-  let view = { from: whole.from - pad, to: whole.to + pad };
+  // If a long wait follows the load, the first view has only the load.
+  const firstEnd = page.loadEnd ?? whole.to, firstPad = firstEnd * 0.012;
+  const firstView = { from: whole.from - firstPad, to: firstEnd + firstPad };
+  let view = firstView;
   let rows = arrange("process"), stacked, places, matched = null, drawn = null;
   let hide = false, compact = rows.ids.length > MANY_ROWS, selected = -1, hovered = -1, current = -1;
   let colours = readColours();
@@ -127,11 +130,11 @@ function startTimeline(root) {
 
   /** Keeps the zoom in the address, so that it can be shared and survives a reload. */
   function storeView() {
-    const isWhole = view.from <= whole.from && view.to >= whole.to;
+    const isFirst = page.loadEnd ? view === firstView : view.from <= whole.from && view.to >= whole.to;
     if (root.clientWidth === 0) return;
-    if (isWhole && !VIEW_ADDRESS.test(location.hash) || location.hash.startsWith("#op-") && selected >= 0) return;
+    if (isFirst && !VIEW_ADDRESS.test(location.hash) || location.hash.startsWith("#op-") && selected >= 0) return;
     const [from, to] = [view.from, view.to].map((time) => Math.max(0, Math.round(time + origin)));
-    history.replaceState(null, "", isWhole ? "#timeline" : `#view-${from}-${to}`);
+    history.replaceState(null, "", isFirst ? "#timeline" : `#view-${from}-${to}`);
   }
 
   /** The height that all rows need, within reason. */

@@ -9,11 +9,12 @@ use std::time::Duration;
 use cluster::{Cluster, KEYS, KILL, MS, PARTITION, simulate};
 use danso_judge::explanation::explain;
 use danso_record::{Judgement, NodeLog, Record, released};
+use danso_vocab::event::note;
 use danso_vocab::plan::{Expect, LoadPlan, TargetPlan, WorkloadPlan};
 use danso_vocab::results::FaultReport;
 use danso_vocab::{
-    Anomaly, Fault, FaultId, Finding, History, Injection, NodeId, Nodes, Plan, Results, Schedule,
-    Start, Time, Value, Verdict,
+    Anomaly, Fault, FaultId, Finding, History, Injection, NodeId, Nodes, Note, Plan, Results,
+    Schedule, Start, Time, Value, Verdict,
 };
 
 /// Everything a record borrows.
@@ -208,6 +209,14 @@ pub(crate) fn valid() -> Sample {
     .stat("keys", KEYS)
     .stat("states", 17_911);
     sample("register under partitions", cluster, finding)
+}
+
+/// A valid run that waits for an hour after its load.
+pub(crate) fn waiting() -> Sample {
+    let mut cluster = simulate(10, 19, 40 * MS, false);
+    let end = Note::new(note::PHASE, "end");
+    cluster.builder.note(Time(3_600_000 * MS), end).unwrap();
+    sample("a long wait", cluster, Finding::valid("linearizable", "All 4 keys are linearizable."))
 }
 
 pub(crate) fn unknown() -> Sample {
