@@ -21,6 +21,7 @@ mod faults;
 mod late;
 mod limits;
 pub mod no_recovery;
+mod onset;
 mod outcomes;
 mod overlap;
 mod pairs;

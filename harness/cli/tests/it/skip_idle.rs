@@ -41,6 +41,24 @@ fn a_duplicate_after_an_hour_is_found_only_with_the_key() {
 }
 
 #[test]
+fn a_late_violation_has_the_time_of_its_first_round() {
+    let _turn = turn();
+    let Some(dir) = example() else { return };
+    // The check reports pending work until the first duplicate, after an hour.
+    let check = "curl -sSf http://{node:1.addr}/ | sort | uniq -d | grep . || (echo 1; exit 75)";
+    let options = "--set target.env.BUG=unconfirmed --set expect.deadline=3h --json";
+    let ran = run(
+        dir.path(),
+        &format!("mailer.toml {options} --set check.0.repeat=true --set 'check.0.run={check}'"),
+    );
+    let results: serde_json::Value = serde_json::from_str(&ran.exits(1).out).unwrap();
+    let last = results["explanations"][0]["steps"].as_array().unwrap().last().unwrap();
+    assert!(last["text"].as_str().unwrap().contains("it still reported only pending work at"));
+    let minutes = last["time_ns"].as_u64().unwrap() / 60_000_000_000;
+    assert!((60..80).contains(&minutes), "{last}");
+}
+
+#[test]
 fn the_last_job_has_the_whole_deadline_too() {
     let _turn = turn();
     let Some(dir) = example() else { return };

@@ -15,6 +15,7 @@ use danso_vocab::{History, Value};
 use super::listed;
 use crate::examined::Examined;
 use crate::late;
+use crate::onset::Onset;
 
 pub(super) const NAME: &str = "checks";
 
@@ -66,7 +67,7 @@ pub(super) fn judge(
                 evidence.extend(Source::Stderr.lines(errors));
                 let mut because = format!("the check `{name}` is violated{on}: {why}");
                 if waited.is_some() {
-                    because += &format!("; {}", course_of_violation(&wait));
+                    because += &format!("; {}", course_of_violation(history, position, deadline));
                 }
                 anomalies.push(Anomaly {
                     ops,
@@ -89,16 +90,16 @@ pub(super) fn judge(
 
 /// What the rounds of a check show about its violation. More time can only help if the check has never
 /// held, and does not report pending work separately.
-fn course_of_violation(wait: &Wait) -> String {
-    let last_without =
-        wait.rounds.iter().rfind(|round| round.backlog.is_pending || round.is_complete());
-    let Some(round) = last_without else {
-        return format!(
-            "it showed no progress at the end of expect.deadline = {:?} (raise that if this may \
-             only be late)",
-            wait.deadline
-        );
-    };
-    let result = if round.backlog.is_pending { "reported only pending work" } else { "held" };
-    format!("it still {result} {} into the wait", seconds(round.after()))
+fn course_of_violation(history: &History, position: usize, deadline: Duration) -> String {
+    match Onset::of_check(history, position) {
+        Some(onset) => format!(
+            "{}, and was violated from {} on",
+            onset.earlier_result(),
+            seconds(onset.first_violated.since_start())
+        ),
+        None => format!(
+            "it showed no progress at the end of expect.deadline = {deadline:?} (raise that if this \
+             may only be late)"
+        ),
+    }
 }

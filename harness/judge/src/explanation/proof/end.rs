@@ -3,11 +3,14 @@
 use danso_record::anomaly::{CHECK_VIOLATED, NO_RECOVERY};
 use danso_record::explanation::{ExplanationStep, StepKind};
 use danso_record::notes::recovery::Recovery;
+use danso_record::planned::check_name;
 use danso_record::{Anomaly, Record, inert};
 use danso_vocab::compact::CompactCollect;
+use danso_vocab::stored::RunPlan;
 use danso_vocab::{Op, Time};
 
 use super::{Proof, period};
+use crate::onset::Onset;
 
 impl Proof {
     /// The operations are examples, and do not say where the anomaly is.
@@ -17,7 +20,13 @@ impl Proof {
         let failed = ops.first().filter(|op| !op.is_ok() && anomaly.output().is_empty());
         let end = Some(record.history.end());
         let (time, text) = match (&*anomaly.name, failed) {
-            (CHECK_VIOLATED, _) => (end, "the check fails".to_owned()),
+            (CHECK_VIOLATED, _) => match onset(record, anomaly) {
+                Some(onset) => (
+                    Some(onset.first_violated),
+                    format!("the check fails; {}", onset.earlier_result()),
+                ),
+                None => (end, "the check fails".to_owned()),
+            },
             (NO_RECOVERY, Some(failed)) => {
                 self.occurrence.places = failing_nodes(record, anomaly, *failed);
                 (end, format!("still no recovery: clients wait for one {} to succeed", failed.f()))
@@ -37,6 +46,14 @@ impl Proof {
             ..ExplanationStep::default()
         });
     }
+}
+
+/// That of the check which this anomaly is about.
+fn onset(record: &Record<'_>, anomaly: &Anomaly) -> Option<Onset> {
+    let (plan, name) = (RunPlan::new(record.plan?), anomaly.subject.as_ref()?);
+    let mut checks = plan.inspection().checks.iter().enumerate();
+    let position = checks.position(|(position, table)| check_name(table, position) == *name)?;
+    Onset::of_check(record.history, position)
 }
 
 /// The nodes at which operations like this one still failed at the deadline.
