@@ -157,6 +157,9 @@ impl Controller {
             }
             0 if last.whole => format!("{subject}: confirming"),
             0 => format!("{subject}: no answer; waiting up to {left} s more"),
+            pending if last.backlog.is_pending => {
+                format!("{subject}: {pending} pending; waiting up to {left} s more")
+            }
             missing => format!("{subject}: {missing} missing; waiting up to {left} s more"),
         }));
         tokio::select! {

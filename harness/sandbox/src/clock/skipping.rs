@@ -25,7 +25,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 pub use self::follower::enter;
-pub use self::timekeeper::{Obstacle, Surroundings, Timekeeper};
+pub use self::timekeeper::{Delays, Obstacle, Surroundings, Timekeeper};
 use super::probe::{ClockMethod, way};
 use crate::Unavailable;
 pub use crate::seccomp::unfiltered::spawn_unfiltered;

@@ -57,14 +57,20 @@ pub enum Obstacle {
     TrueWait,
 }
 
+/// What has kept a [`Timekeeper`] from skipping more.
+#[derive(Clone, Debug, Default)]
+pub struct Delays {
+    /// The true time for which each obstacle has lasted.
+    pub obstacles: BTreeMap<Obstacle, Duration>,
+    /// How often a wait of each node was due. `None` stands for the controller and its other programs.
+    pub wakeups: BTreeMap<Option<NodeId>, u64>,
+}
+
 /// The thread that advances the clocks while the run is idle. Dropping it stops the thread.
 pub struct Timekeeper {
     stops: Arc<AtomicBool>,
-    thread: Option<JoinHandle<io::Result<Obstacles>>>,
+    thread: Option<JoinHandle<io::Result<Delays>>>,
 }
-
-/// For how long each has lasted.
-type Obstacles = BTreeMap<Obstacle, Duration>;
 
 impl Timekeeper {
     /// Begins to skip time in a process that has [entered](super::enter) such a run. `pages` are those of the
@@ -110,24 +116,25 @@ impl Timekeeper {
                 woken: BTreeMap::new(),
                 announced: BTreeMap::new(),
                 tcp_checked: 0,
+                delays: Delays::default(),
             };
-            steps.take_until(&stopped)
+            steps.take_until(&stopped)?;
+            Ok(steps.delays)
         };
         Ok(Timekeeper { stops, thread: Some(spawn_unfiltered("timekeeper", keep)?) })
     }
 
-    /// Stops it. Returns what kept it from skipping for the longest true time.
+    /// Stops it.
     ///
     /// # Errors
     /// If it has stopped early, so that the rest of the run had the true time.
-    pub fn finish(mut self) -> io::Result<Obstacle> {
-        let longest = self.stop()?.into_iter().max_by_key(|(_, time)| *time);
-        Ok(longest.map_or(Obstacle::Activity, |(obstacle, _)| obstacle))
+    pub fn finish(mut self) -> io::Result<Delays> {
+        self.stop()
     }
 
-    fn stop(&mut self) -> io::Result<Obstacles> {
+    fn stop(&mut self) -> io::Result<Delays> {
         self.stops.store(true, Ordering::Relaxed);
-        let Some(thread) = self.thread.take() else { return Ok(Obstacles::new()) };
+        let Some(thread) = self.thread.take() else { return Ok(Delays::default()) };
         thread.join().unwrap_or_else(|_| Err(io::Error::other("the timekeeper panicked")))
     }
 }
@@ -160,6 +167,7 @@ struct Steps {
     announced: BTreeMap<Pid, u64>,
     /// When TCP last had nothing to deliver.
     tcp_checked: i64,
+    delays: Delays,
 }
 
 /// The monotonic time of the run, which is that of this process.
@@ -168,9 +176,9 @@ fn run_time() -> i64 {
 }
 
 impl Steps {
-    fn take_until(&mut self, stopped: &AtomicBool) -> io::Result<Obstacles> {
+    fn take_until(&mut self, stopped: &AtomicBool) -> io::Result<()> {
         set_timerslack(1)?;
-        let (mut obstacles, mut pause) = (Obstacles::new(), SHORTEST_PAUSE);
+        let mut pause = SHORTEST_PAUSE;
         let mut steps = 0_u64;
         while !stopped.load(Ordering::Relaxed) {
             let began = true_now();
@@ -182,11 +190,11 @@ impl Steps {
                 SHORTEST_PAUSE
             };
             thread::sleep(pause);
-            *obstacles.entry(obstacle.unwrap_or(Obstacle::Activity)).or_default() +=
+            *self.delays.obstacles.entry(obstacle.unwrap_or(Obstacle::Activity)).or_default() +=
                 true_now() - began;
         }
         tracing::info!(steps, "the clocks have stopped skipping");
-        Ok(obstacles)
+        Ok(())
     }
 
     /// Returns why it has not taken a step.
@@ -232,18 +240,21 @@ impl Steps {
     fn end_waits(&mut self) -> io::Result<Due> {
         let time = run_time();
         let mut due = self.socket_waits.attend(time, &self.entered.page);
-        let mut supervisors = vec![(self.entered.follower, &self.entered.page)];
+        let mut supervisors = vec![(None, self.entered.follower, &self.entered.page)];
         for (node, interceptor) in self.surroundings.interceptors() {
             match interceptor.zip(self.nodes.get(&node)) {
-                Some(supervisor) => supervisors.push(supervisor),
+                Some((pid, page)) => supervisors.push((Some(node), pid, page)),
                 None => due = due.and(Due::HELD),
             }
         }
-        for (pid, page) in supervisors {
+        for (node, pid, page) in supervisors {
             let own = page.due();
             // Its own timeout is in true time.
             let is_due =
                 own.earliest <= time && self.woken.insert(pid, own.earliest) != Some(own.earliest);
+            if is_due {
+                *self.delays.wakeups.entry(node).or_default() += 1;
+            }
             let generation = page.generation();
             let has_changed = self.announced.insert(pid, generation).unwrap_or(0) != generation;
             if is_due || has_changed {
