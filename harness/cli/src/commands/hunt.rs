@@ -29,7 +29,7 @@ Exit codes: 0 no anomaly, 1 an anomaly was found, 2 unknown: interrupted, or too
 /// Where to hunt, and for how long.
 #[derive(Args)]
 pub(crate) struct HuntArgs {
-    /// Start no more clusters after this time, not even to shrink an anomaly.
+    /// After this time, start only the runs that the verdict needs, and none to shrink an anomaly.
     #[arg(long, value_name = "TIME", default_value = "10m")]
     budget: String,
     /// Clusters that run at once. Default: as many as processors and memory allow.
