@@ -121,10 +121,11 @@ fn only_a_check_that_asks_for_it_is_repeated() {
     let checks = [
         check("repairs", false, second),
         check("lucky", true, "echo $((n > 1))"),
+        check("grows", true, "echo $n"),
         check("shrinks", true, "echo $((100 - n))"),
     ];
     let said = run(SET, &[OPS, &checks.concat()].concat(), "prompt", &[once, SHORT], 1).said;
     said.says("`repairs` is violated").says("`lucky` is violated").says("catching up");
-    said.says("it still held");
+    said.says("it still held").says("it only became worse");
     assert!(!said.out.contains("`shrinks` is violated"), "{}", said.out);
 }

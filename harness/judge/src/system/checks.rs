@@ -67,7 +67,8 @@ pub(super) fn judge(
                 evidence.extend(Source::Stderr.lines(errors));
                 let mut because = format!("the check `{name}` is violated{on}: {why}");
                 if waited.is_some() {
-                    because += &format!("; {}", course_of_violation(history, position, deadline));
+                    let onset = Onset::of_check(history, position);
+                    because += &format!("; {}", course_of_violation(&wait, onset));
                 }
                 anomalies.push(Anomaly {
                     ops,
@@ -89,17 +90,17 @@ pub(super) fn judge(
 }
 
 /// What the rounds of a check show about its violation. More time can only help if the check has never
-/// held, and does not report pending work separately.
-fn course_of_violation(history: &History, position: usize, deadline: Duration) -> String {
-    match Onset::of_check(history, position) {
-        Some(onset) => format!(
-            "{}, and was violated from {} on",
-            onset.earlier_result(),
-            seconds(onset.first_violated.since_start())
-        ),
-        None => format!(
-            "it showed no progress at the end of expect.deadline = {deadline:?} (raise that if this \
-             may only be late)"
-        ),
+/// held, does not report pending work separately, and has not only become worse.
+fn course_of_violation(wait: &Wait, onset: Option<Onset>) -> String {
+    if let Some(onset) = onset {
+        let first = seconds(onset.first_violated.since_start());
+        return format!("{}, and was violated from {first} on", onset.earlier_result());
     }
+    let setting = format!("expect.deadline = {:?}", wait.deadline);
+    let whole = wait.rounds.iter().filter(|round| round.whole);
+    let distances = Vec::from_iter(whole.map(|round| round.backlog.missing));
+    if distances.is_sorted() && distances.first() < distances.last() {
+        return format!("it only became worse during {setting}");
+    }
+    format!("it showed no progress at the end of {setting} (raise that if this may only be late)")
 }
