@@ -128,6 +128,11 @@ impl Attempts {
         self.doubtful().or(self.reliability)
     }
 
+    /// Whether it is known to have had no errors, not even unclear ones, before any fault.
+    pub fn had_no_errors_before(&self) -> bool {
+        self.with_unclear.is_some_and(|it| it.before.all > 0 && it.before.outages == 0)
+    }
+
     fn has_lasting_outages(&self) -> bool {
         self.reliability.is_some_and(|it| it.after.outages > 0 && !it.is_restored())
     }

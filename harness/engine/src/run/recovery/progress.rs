@@ -94,8 +94,13 @@ impl Progress {
     }
 
     /// Counts an attempt that has ended `now`. It `is_late` if it began after the deadline.
+    ///
+    /// A kind may have a few answers in a row by luck. So if it had no errors before the faults, it is
+    /// observed until the phase ends, and further errors make it undecided again. For a kind that always
+    /// had errors, repeating the comparison would only find differences that are due to chance.
     pub(super) fn add(&mut self, attempt: &Attempt<'_>, is_late: bool, now: Time) {
-        if !is_late && !self.is_done() {
+        let is_running = !self.is_done();
+        if !is_late && is_running {
             self.add_failed_key(attempt);
         }
         if let Some(node) = attempt.node
@@ -113,13 +118,16 @@ impl Progress {
         for node in btree_set([None, attempt.node]) {
             let kind = (attempt.call.f.to_string(), node);
             let mut count = |attempts: &mut Attempts, key: Option<&Value>| {
-                let is_open = !attempts.is_decided() && !is_abandoned(attempt.outcome);
+                let is_open = !attempts.is_decided();
+                let is_observed = is_open || is_running && attempts.had_no_errors_before();
                 attempts.add(attempt.outcome, attempt.class, is_late, now);
-                if is_open && attempts.reliability.is_some() {
+                if is_observed && attempts.reliability.is_some() && !is_abandoned(attempt.outcome) {
                     let id = (attempt.worker, kind.clone(), key.cloned());
                     attempts
                         .add_to_reliability(attempt.class, self.in_a_row.entry(id).or_default());
-                    self.idle_calls = 0;
+                    if is_open {
+                        self.idle_calls = 0;
+                    }
                 }
             };
             if attempt.is_drawn
@@ -175,6 +183,63 @@ mod tests {
     use danso_vocab::Call;
 
     use super::*;
+
+    /// A phase that awaits `add` and `get`, which had this many outages in 50 calls before any fault.
+    fn awaiting_two_kinds(outages: u64) -> Progress {
+        let mut progress = Progress { max_idle_calls: 100, ..Progress::default() };
+        for f in ["add", "get"] {
+            let attempts = Attempts::new(OutageRate { all: 50, outages, unclear: 0 }, true);
+            progress.recovery.kinds.insert((f.to_owned(), None), attempts);
+        }
+        progress
+    }
+
+    /// In these outcomes, `x` is an outage, `?` an unclear error, and `.` a success.
+    fn perform(progress: &mut Progress, f: &'static str, outcomes: &str) {
+        let (call, began) = (&Call::new(f, 1), tokio::time::Instant::now());
+        for letter in outcomes.chars() {
+            let class = match letter {
+                'x' => Some(ErrorClass::Outage),
+                '?' => Some(ErrorClass::Unclear),
+                _ => None,
+            };
+            let outcome = &class.map_or(Outcome::Ok(Value::Nil), |_| Outcome::Info("503".into()));
+            let attempt =
+                Attempt { worker: 0, call, is_drawn: true, node: None, began, outcome, class };
+            progress.add(&attempt, false, Time::ZERO);
+        }
+    }
+
+    #[test]
+    fn new_errors_count_after_a_lucky_start() {
+        for errors in ["x..", "?.."] {
+            let mut progress = awaiting_two_kinds(0);
+            perform(&mut progress, "add", ".....");
+            perform(&mut progress, "add", &errors.repeat(10));
+            perform(&mut progress, "get", ".....");
+            assert_eq!(progress.awaited_names(), BTreeSet::from(["add"]), "{errors}");
+            perform(&mut progress, "add", &".".repeat(80));
+            assert!(progress.is_done(), "{errors}");
+            // The phase could not retry an operation that fails while it ends.
+            perform(&mut progress, "get", "x");
+            assert!(progress.is_done(), "{errors}");
+        }
+    }
+
+    #[test]
+    fn a_kind_that_always_had_errors_is_decided_once() {
+        let mut progress = awaiting_two_kinds(10);
+        perform(&mut progress, "add", ".....x.x.x.");
+        perform(&mut progress, "get", ".....");
+        assert!(progress.is_done());
+    }
+
+    #[test]
+    fn answers_to_a_decided_kind_do_not_prolong_the_wait_for_an_uncalled_one() {
+        let mut progress = awaiting_two_kinds(0);
+        perform(&mut progress, "add", &".".repeat(105));
+        assert!(progress.is_done());
+    }
 
     #[test]
     fn calls_at_a_healthy_node_do_not_end_the_wait_for_a_failing_one() {
