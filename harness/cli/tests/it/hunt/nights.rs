@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use danso_testing::retry;
 use serde_json::Value;
 
 use super::stored;
@@ -64,6 +65,13 @@ fn five_nights_have_the_right_exit_codes() {
             ),
         )
     };
+    // On a busy machine, a short budget may not suffice for a run with each fault.
+    let conclusive_hunt = |seconds: u32| {
+        retry(3, |attempt| match hunt(&format!("{}s", seconds * attempt)) {
+            ran if ran.code == Some(2) => Err(ran.describe()),
+            ran => Ok(ran),
+        })
+    };
     let suite = || shell(dir, "$DANSO suite . --filter check-violated");
     let expect = |verdict: &str| {
         shell(dir, &format!(r#"sed -i 's/^verdict.*/verdict = "{verdict}"/' shop-check-*.toml"#))
@@ -79,7 +87,7 @@ fn five_nights_have_the_right_exit_codes() {
     // It is tolerated.
     expect("invalid");
     suite().exits(0);
-    hunt("25s").exits(0).says("no new anomaly");
+    conclusive_hunt(25).exits(0).says("no new anomaly");
     assert!(stored(dir)["known"][0]["times"].as_u64() > Some(0));
 
     // A second one has the same symptom.
@@ -97,7 +105,7 @@ fn five_nights_have_the_right_exit_codes() {
 
     // Both are fixed.
     change(dir, "charge points", "");
-    hunt("15s").exits(0).says("no longer reproduced");
+    conclusive_hunt(15).exits(0).says("no longer reproduced");
     suite().exits(1).says("if the bug is fixed");
     expect("valid");
     suite().exits(0).says("2 passed");
