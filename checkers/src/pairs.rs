@@ -27,7 +27,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use danso_checkers_common::brief::brief;
 use danso_vocab::codec::remark::RemarkKind;
-use danso_vocab::compact::{CompactCollect, CompactSort, btree_set};
 use danso_vocab::scenario::{Pair, Scenario, invoked_at, pair_name};
 use danso_vocab::stored::FieldRow;
 use danso_vocab::words::{counted, joined};
@@ -149,7 +148,7 @@ impl Serial {
             }
             trials.extend(assessment.trial_results.into_iter().zip(runs));
         }
-        anomalies.compact_sort_by_key(|it| (it.name != IMPOSSIBLE_STATE, it.ops.first().copied()));
+        anomalies.sort_by_key(|it| (it.name != IMPOSSIBLE_STATE, it.ops.first().copied()));
         let undecided = doubts.len() as u64;
         let more = doubts.split_off(doubts.len().min(MAX_DOUBTS)).len();
         doubts.extend((more > 0).then(|| format!("{more} more pairs are undecided")));
@@ -243,7 +242,7 @@ fn listed(ignored: &BTreeSet<String>) -> String {
     let names: BTreeSet<&str> = ignored
         .iter()
         .filter_map(|path| if is_short { Some(&**path) } else { path.rsplit('.').next() })
-        .collect_set();
+        .collect();
     match Vec::from_iter(names).join(", ") {
         names if names.is_empty() => "no field was ignored".to_owned(),
         names if is_short => format!("ignored fields: {names}"),
@@ -330,7 +329,10 @@ fn anomaly(orders: &SerialOrders<'_>, trial: &Recorded, is_state: bool) -> Anoma
             )
         }
         [Some(FieldRow { field, values: [first, second, observed], .. }), _] => {
-            format!(": {field} is {observed}, not {}", joined(btree_set([first, second]), "or"))
+            format!(
+                ": {field} is {observed}, not {}",
+                joined(BTreeSet::from([first, second]), "or")
+            )
         }
         _ => String::new(),
     };

@@ -13,7 +13,6 @@ use danso_invariants::{accounting, delivery, hash_chain, kafka, lease, locks, wa
 use danso_linearizable::linearizable::{Algorithm, Linearizability};
 use danso_linearizable::models;
 use danso_saga as saga;
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{Checker, ParamError, ParamSpec, Params, Value};
 
 /// A checker that can be selected by name.
@@ -155,7 +154,8 @@ impl CheckerSpec {
     pub fn checker(&self, given: &BTreeMap<String, Value>) -> Made {
         let is_default = |name: &str, value: &Value| value.is_nil() && self.has_param(name);
         let given = given.iter().filter(|(name, value)| !is_default(name, value));
-        let given = given.map(|(name, value)| (name.clone(), value.clone())).collect_map();
+        let given: BTreeMap<_, _> =
+            given.map(|(name, value)| (name.clone(), value.clone())).collect();
         if given.keys().any(|name| consistency::selects_levels(name) && !self.has_param(name)) {
             return self.checker_of_levels(&given);
         }
@@ -201,7 +201,7 @@ impl CheckerSpec {
     /// If it is not a value of such an object.
     pub fn starting(&self, initial: Value) -> Made {
         let name = self.initial().map(|param| param.name.to_owned());
-        self.checker(&name.map(|name| (name, initial)).into_iter().collect_map())
+        self.checker(&name.map(|name| (name, initial)).into_iter().collect())
     }
 
     /// The parameter for the object's initial value, which `--initial` sets.

@@ -13,7 +13,7 @@ use danso_linearizable::linearizable::polynomial::{
 use danso_linearizable::linearizable::{CellAccess, Cells, Linearizability, Linearizable};
 use danso_linearizable::models::{MultiRegister, multi_register};
 use danso_vocab::certificate::{TxnCertifier, TxnProof};
-use danso_vocab::compact::CompactSort;
+use danso_vocab::sort::SortByU32;
 use danso_vocab::{Finding, Limits, Model, Op, Ret, Status, Value};
 use rustc_hash::{FxHashMap, FxHashSet};
 

@@ -14,7 +14,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use danso_record::notes::{Injected, Phase};
 use danso_record::timeline::InjectedFault;
 use danso_record::{Record, Window, serving_node};
-use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::{History, NodeId, Op};
 
 use crate::staleness;
@@ -108,11 +107,11 @@ pub(crate) fn measure(record: &Record<'_>) -> Option<Availability> {
         return None;
     }
     let members = members(record);
-    let contacted: BTreeSet<NodeId> = record.history.ops().filter_map(|op| op.node()).collect_set();
+    let contacted: BTreeSet<NodeId> = record.history.ops().filter_map(|op| op.node()).collect();
     let spans = faults.iter().map(|fault| fault.span).chain(fault_free(record, &faults));
     let mut spans: Vec<(usize, Span)> = spans.enumerate().collect();
     // The operations in progress are found in one pass.
-    spans.compact_sort_by_key(|(_, span)| span.start);
+    spans.sort_by_key(|(_, span)| span.start);
     let mut history = Sent::new(record);
     let (mut quiet, mut has_quiet) = (RequestsByAccess::default(), false);
     let mut kinds = BTreeMap::<String, (u64, [RequestsByAccess; 2])>::new();
@@ -146,8 +145,8 @@ pub(crate) fn measure(record: &Record<'_>) -> Option<Availability> {
         for ((sum, side), group) in sums.iter_mut().zip(sides).zip(&groups) {
             sum.add(side, group);
         }
-        let nodes =
-            nodes.into_iter().map(|(node, mut sent)| (node, sent.finish(span))).collect_map();
+        let nodes: BTreeMap<_, _> =
+            nodes.into_iter().map(|(node, mut sent)| (node, sent.finish(span))).collect();
         measured.insert(i, FaultAvailability { window: fault.window.clone(), sentence, nodes });
     }
     let kind = |(kind, (faults, [affected, others])): (String, (u64, [RequestsByAccess; 2]))| {
@@ -155,7 +154,7 @@ pub(crate) fn measure(record: &Record<'_>) -> Option<Availability> {
     };
     Some(Availability {
         fault_free: has_quiet.then(|| quiet.sum()),
-        kinds: kinds.into_iter().map(kind).collect_map(),
+        kinds: kinds.into_iter().map(kind).collect(),
         faults: measured.into_values().collect(),
     })
 }
@@ -203,7 +202,7 @@ fn fault_free(record: &Record<'_>, faults: &[ActiveFault<'_>]) -> Vec<Span> {
     let mut from = phase(Phase::Load).unwrap_or(first);
     let end = phase(Phase::Heal).unwrap_or(record.history.end().0);
     let mut around: Vec<Span> = faults.iter().map(|fault| fault.around).collect();
-    around.compact_sort_by_key(|span| span.start);
+    around.sort_by_key(|span| span.start);
     around.push(Span { start: end, stop: end });
     let mut quiet = Vec::new();
     for span in around {
@@ -218,8 +217,8 @@ fn fault_free(record: &Record<'_>, faults: &[ActiveFault<'_>]) -> Vec<Span> {
 /// All nodes of the cluster, as far as they are known.
 fn members(record: &Record<'_>) -> BTreeSet<NodeId> {
     match record.plan {
-        Some(plan) => NodeId::all(plan.target.nodes()).into_iter().collect_set(),
-        None => record.history.ops().filter_map(Op::node).collect_set(),
+        Some(plan) => NodeId::all(plan.target.nodes()).into_iter().collect(),
+        None => record.history.ops().filter_map(Op::node).collect(),
     }
 }
 

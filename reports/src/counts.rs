@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use danso_record::Record;
-use danso_vocab::compact::CompactSort;
 use danso_vocab::history::Counts;
 use danso_vocab::{Status, Time};
 
@@ -87,7 +86,7 @@ pub(crate) fn reasons<'a>(record: &Record<'a>) -> Vec<(Status, &'a str, u64)> {
         *seen.entry((op.status(), reason)).or_default() += 1;
     }
     let mut reasons: Vec<_> = seen.into_iter().map(|((s, r), n)| (s, r, n)).collect();
-    reasons.compact_sort_by_key(|(status, reason, n)| (std::cmp::Reverse(*n), *status, *reason));
+    reasons.sort_by_key(|(status, reason, n)| (std::cmp::Reverse(*n), *status, *reason));
     reasons
 }
 

@@ -4,13 +4,12 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use danso_record::{fault_kind, inert};
-use danso_vocab::compact::CompactSort;
 use danso_vocab::results::FaultReport;
 
 /// The kinds of these faults, each once: the most important first, and then the most frequent.
 pub(crate) fn kinds<'a>(faults: impl IntoIterator<Item = &'a FaultReport>) -> Vec<String> {
     let mut kinds = Vec::from_iter(FaultCount::by_kind(faults));
-    kinds.compact_sort_by_key(|(kind, count)| (fault_kind::rank(kind), Reverse(count.all)));
+    kinds.sort_by_key(|(kind, count)| (fault_kind::rank(kind), Reverse(count.all)));
     kinds.into_iter().map(|(kind, _)| inert::brief(kind, 24)).collect()
 }
 

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use danso_record::inert;
-use danso_vocab::compact::CompactSort;
 use danso_vocab::words::seconds;
 use maud::{DOCTYPE, Html, html};
 
@@ -211,8 +210,7 @@ fn cell(test: &Test) -> Html {
 
 fn list(suite: &Suite) -> Html {
     let mut tests: Vec<_> = suite.tests.iter().collect();
-    tests
-        .compact_sort_by_key(|t| std::cmp::Reverse((suite.is_bad(t.outcome), t.outcome.is_over())));
+    tests.sort_by_key(|t| std::cmp::Reverse((suite.is_bad(t.outcome), t.outcome.is_over())));
     let chosen = suite.tests.iter().any(|t| t.chosen.is_some());
     html! {
         div .scroller tabindex="0" role="group" aria-labelledby="tests-title" {

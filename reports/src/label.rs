@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
 use danso_record::{Anomaly, inert};
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{Op, Status, Value};
 
 /// The longest label of a bar, in characters.
@@ -132,7 +131,7 @@ pub(crate) fn relevant(whole: &Value, anomaly: &Anomaly) -> String {
     }
     let marks = |c: char| ".,:;()[]{}\"".contains(c);
     let words: BTreeSet<&str> =
-        anomaly.because.split_whitespace().map(|word| word.trim_matches(marks)).collect_set();
+        anomaly.because.split_whitespace().map(|word| word.trim_matches(marks)).collect();
     let is_key = |leaf: &Value| anomaly.key.as_ref() == Some(leaf);
     let is_named = |leaf: &Value| match leaf {
         Value::Str(text) => words.contains(text.as_str()),

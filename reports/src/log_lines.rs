@@ -7,7 +7,6 @@ use std::time::Duration;
 use danso_record::notes::NodeNote;
 use danso_record::timeline::Period;
 use danso_record::{Anomaly, Record, Stamped, fatal};
-use danso_vocab::compact::CompactSort;
 use danso_vocab::{NodeId, Time};
 
 /// The time before and after each event.
@@ -83,7 +82,7 @@ fn periods(record: &Record<'_>, anomaly: &Anomaly) -> Vec<Period> {
         return vec![(failure.time, failure.time)];
     }
     let mut rows = anomaly.saga_rows();
-    rows.compact_sort_by_key(|row| !row.problem.is_empty());
+    rows.sort_by_key(|row| !row.problem.is_empty());
     let times = rows.iter().filter(|row| row.op.is_none()).filter_map(|row| record.time_of(row));
     let periods: Vec<Period> = times.rev().take(MAX_OPS).map(|time| (time, time)).collect();
     if !periods.is_empty() {

@@ -6,7 +6,6 @@ mod table;
 use danso_record::{Anomaly, Record, Window, inert, suspects};
 use danso_vocab::Time;
 use danso_vocab::codec::saga_row::{RowResult, SagaRow};
-use danso_vocab::compact::CompactSort;
 use maud::{Html, html};
 
 /// The maximum numbers of faults and of rows.
@@ -75,7 +74,7 @@ impl SagaView {
                 fault.healed.then_some(Entry { time: Some(fault.stop), event: Event::Heals(at) }),
             );
         }
-        inserted.compact_sort_by_key(|entry| entry.time);
+        inserted.sort_by_key(|entry| entry.time);
         let mut inserted = inserted.into_iter().peekable();
         let mut rows = std::mem::take(&mut view.entries).into_iter();
         while let Some(row) = rows.next() {

@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use danso_record::explanation::Explanation;
 use danso_vocab::Verdict;
-use danso_vocab::compact::CompactSort;
 use strum::{EnumString, IntoStaticStr};
 
 pub use stored::{read, write};
@@ -208,7 +207,7 @@ impl Suite {
     /// The tests that make the suite fail, worst first.
     pub fn bad(&self) -> Vec<&Test> {
         let mut bad: Vec<_> = self.tests.iter().filter(|t| self.is_bad(t.outcome)).collect();
-        bad.compact_sort_by_key(|t| std::cmp::Reverse(t.outcome));
+        bad.sort_by_key(|t| std::cmp::Reverse(t.outcome));
         bad
     }
 

@@ -6,7 +6,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use danso_record::explanation::Explanation;
 use danso_record::{AnomalyCount, Record, inert};
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::scenario::{PairReport, pair_name};
 use danso_vocab::words::counted;
 use danso_vocab::{Verdict, warning};
@@ -53,7 +52,7 @@ fn undecided_pairs(record: &Record<'_>) -> Vec<String> {
     let incomplete = reports.iter().filter(|it| it.problem.is_some()).map(|it| pair_name(&it.pair));
     let stats = record.judgement.findings.iter().flat_map(|it| it.stats.keys());
     let open = stats.filter_map(|name| name.strip_prefix("undecided ")).map(str::to_owned);
-    Vec::from_iter(incomplete.chain(open).collect_set())
+    Vec::from_iter(incomplete.chain(open).collect::<BTreeSet<_>>())
 }
 
 impl Summary {

@@ -1,10 +1,10 @@
 //! The tables that `--verbose` prints before the summary.
 
+use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
 use danso_record::{Record, catalog, inert};
 use danso_vocab::Time;
-use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::time::human;
 use danso_vocab::words::counted;
 
@@ -79,11 +79,11 @@ impl Lines {
 /// The commands that define the anomalies.
 fn definitions(record: &Record<'_>, out: &mut Lines) {
     let findings = record.judgement.findings.iter();
-    let names = findings
+    let names: BTreeSet<_> = findings
         .flat_map(|f| f.anomalies.iter().map(|anomaly| (&anomaly.name, &f.checker)))
         .flat_map(|(name, checker)| catalog::meanings(name, Some(checker)))
         .map(|entry| entry.name)
-        .collect_set();
+        .collect();
     for (i, name) in names.iter().enumerate() {
         out.field(if i == 0 { "definition" } else { "" }, format!("danso help {name}"));
     }
@@ -129,7 +129,7 @@ fn unexpected(record: &Record<'_>, out: &mut Lines) {
 fn faults(record: &Record<'_>, out: &mut Lines) {
     let mut faults = Vec::from_iter(&record.judgement.faults);
     if faults.len() > MAX_FAULTS {
-        faults.compact_sort_by_key(|fault| (fault.start.is_none(), fault.start));
+        faults.sort_by_key(|fault| (fault.start.is_none(), fault.start));
     }
     let time = |t: Option<Time>, none: &str| t.map_or(none.to_owned(), |t| t.to_string());
     for (i, fault) in faults.iter().take(MAX_FAULTS).enumerate() {

@@ -7,7 +7,6 @@
 //! allow overdrafts refuses a transfer that exceeds the balance (`fail`).
 
 use danso_checkers::accounting::Bank;
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{
     Call, Checker, Generator, OpSpec, ParamError, ParamSpec, Params, Rng, Step, Value, WorkerInfo,
     Workload,
@@ -77,7 +76,7 @@ pub fn opening(params: &Params) -> Result<Value, ParamError> {
     let accounts = accounts(params)? as i64;
     let total = params.int("total", 0..=i64::from(u32::MAX))?;
     let balance = |n: i64| total / accounts + i64::from(n < total % accounts);
-    Ok(Value::Map((0..accounts).map(|n| (n.to_string(), balance(n).into())).collect_map()))
+    Ok(Value::Map((0..accounts).map(|n| (n.to_string(), balance(n).into())).collect()))
 }
 
 /// The calls of a worker during the load.

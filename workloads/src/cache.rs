@@ -5,7 +5,8 @@
 //! a list for each of its keys. As in the workload `register`, each written value is unique, and keys
 //! change in rounds.
 
-use danso_vocab::compact::{CompactCollect, btree_map};
+use std::collections::{BTreeMap, BTreeSet};
+
 use danso_vocab::{
     Call, Checker, Generator, OpSpec, ParamError, ParamSpec, Params, Rng, Step, Value, WorkerInfo,
     Workload,
@@ -37,7 +38,7 @@ fn staleness(params: &Params) -> Option<Box<dyn Checker>> {
         ("consistency".to_owned(), "bounded-staleness".into()),
         ("staleness".to_owned(), params.get("staleness").clone()),
     ];
-    let made = danso_checkers::find("register")?.checker(&btree_map(given));
+    let made = danso_checkers::find("register")?.checker(&BTreeMap::from_iter(given));
     Some(Box::new(ListsAsReads(made.ok()?.into_checker())))
 }
 
@@ -113,7 +114,7 @@ impl UniqueWrites {
     fn list_argument(&mut self, key: Value, rng: &mut Rng) -> Value {
         if rng.chance(1, 2) {
             let others = (1..MAX_LISTED_KEYS).map(|_| self.rounds.next(rng));
-            return Value::List(others.chain([key]).collect_set().into_iter().collect());
+            return Value::List(others.chain([key]).collect::<BTreeSet<_>>().into_iter().collect());
         }
         let mut prefix = key.to_string();
         prefix.pop();

@@ -16,7 +16,6 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use danso_checkers::kafka::Kafka;
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{
     Call, Generator, OpSpec, Outcome, ParamError, ParamSpec, Params, Rng, Step, Value, WorkerInfo,
     Workload,
@@ -150,7 +149,7 @@ struct Positions(BTreeMap<String, i64>);
 
 impl Positions {
     fn start(keys: &[String]) -> Positions {
-        Positions(keys.iter().map(|key| (key.clone(), 0)).collect_map())
+        Positions(keys.iter().map(|key| (key.clone(), 0)).collect())
     }
 
     fn poll(&self) -> Call {
@@ -173,7 +172,7 @@ impl Positions {
 }
 
 fn map<'a>(offsets: impl Iterator<Item = (&'a String, i64)>) -> Value {
-    Value::Map(offsets.map(|(key, offset)| (key.clone(), offset.into())).collect_map())
+    Value::Map(offsets.map(|(key, offset)| (key.clone(), offset.into())).collect())
 }
 
 /// The calls of a worker during the load.

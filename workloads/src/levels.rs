@@ -10,8 +10,9 @@
 //! A workload that checks a level in its own way names it as its usual one. All other levels are
 //! decided by the checker of the object, which also rejects those that the object does not have.
 
+use std::collections::BTreeMap;
+
 use danso_checkers::CheckerSpec;
-use danso_vocab::compact::btree_map;
 use danso_vocab::{Call, Checker, Generator, ParamError, ParamSpec, Params, Value, WorkerInfo};
 
 use crate::closing::FinalReads;
@@ -112,7 +113,7 @@ impl Levels {
 
     fn checker(&self, params: &Params) -> Result<Box<dyn Checker>, ParamError> {
         let spec = spec(self.checker)?;
-        let mut given = btree_map([(NAME.to_owned(), params.get(NAME).clone())]);
+        let mut given = BTreeMap::from([(NAME.to_owned(), params.get(NAME).clone())]);
         let staleness = params.get(STALENESS.name);
         if !staleness.is_nil() {
             given.insert(STALENESS.name.to_owned(), staleness.clone());

@@ -17,10 +17,10 @@
 //! **Values.** Worker *w* of *n* writes *w*, *w* + *n*, *w* + 2*n*…, each to the resource with the
 //! same name as its lock.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use danso_checkers::locks::LeaseLock;
-use danso_vocab::compact::btree_map;
 use danso_vocab::{
     Call, Generator, OpSpec, Outcome, ParamError, ParamSpec, Params, Rng, Step, Value, WorkerInfo,
     Workload,
@@ -168,7 +168,7 @@ struct LockGenerator {
 impl LockGenerator {
     fn new(params: &Params, info: WorkerInfo) -> Result<LockGenerator, ParamError> {
         // Plans of earlier releases have no mix.
-        let usual = Params::stored(btree_map([("mix".to_owned(), default_mix())]));
+        let usual = Params::stored(BTreeMap::from([("mix".to_owned(), default_mix())]));
         let weights = mix::weights(if params.get("mix").is_nil() { &usual } else { params }, OPS)?;
         let [acquires, releases, writes, reads] = std::array::from_fn(|op| weights[op]);
         if acquires == 0 {

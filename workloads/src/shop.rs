@@ -6,10 +6,10 @@
 //! **Closing.** One worker places a last order and lists all orders, in rounds (`late.rs`) or
 //! `settle` ms later. Only the last list is complete: every earlier one may lack orders.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use danso_checkers::accounting::SetFull;
-use danso_vocab::compact::btree_map;
 use danso_vocab::{
     Call, Checker, Generator, OpSpec, Outcome, ParamError, ParamSpec, Params, Rng, Step, Value,
     WorkerInfo, Workload,
@@ -39,7 +39,7 @@ const SESSIONS: &str = "read-your-writes,monotonic-reads";
 
 /// The checker of [`SESSIONS`].
 fn sessions() -> Option<Box<dyn Checker>> {
-    let levels = btree_map([("consistency".to_owned(), SESSIONS.into())]);
+    let levels = BTreeMap::from([("consistency".to_owned(), SESSIONS.into())]);
     let made = danso_checkers::find("set")?.checker(&levels);
     Some(made.ok()?.into_checker())
 }

@@ -12,10 +12,10 @@
 //! count. A worker that reads a greater count than its own continues from there. The keys in use
 //! depend on the count only. Values are unique: worker *w* of *n* writes count × *n* + *w* + 1.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use danso_checkers::AnyChecker;
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{
     Call, Checker, Generator, Outcome, ParamError, ParamSpec, Params, Rng, Step, Value, WorkerInfo,
 };
@@ -74,7 +74,7 @@ pub(crate) fn checker(name: &str, params: &Params) -> Result<Box<dyn Checker>, P
     let spec = levels::spec(name)?;
     let known = |name: &str| spec.params.iter().any(|param| param.name == name);
     let given = params.all().iter().filter(|(name, _)| known(name));
-    let given = given.map(|(name, value)| (name.clone(), value.clone())).collect_map();
+    let given: BTreeMap<_, _> = given.map(|(name, value)| (name.clone(), value.clone())).collect();
     spec.checker(&given).map(AnyChecker::into_checker)
 }
 

@@ -17,7 +17,6 @@ mod watcher;
 mod writer;
 
 use danso_checkers::watch::Watch;
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{
     Call, Generator, NodeId, OpSpec, Outcome, ParamError, ParamSpec, Params, Rng, Step, Value,
     Workload,
@@ -92,9 +91,7 @@ const PARAMS: &[ParamSpec] = &[
                 watch and poll, relative to each other",
         default: || {
             let weights = OPS.iter().zip([20, 8, 10, 4, 2, 1, 6]);
-            Value::Map(
-                weights.map(|(op, weight)| (op.f.to_owned(), Value::Int(weight))).collect_map(),
-            )
+            Value::Map(weights.map(|(op, weight)| (op.f.to_owned(), Value::Int(weight))).collect())
         },
     },
     ParamSpec {

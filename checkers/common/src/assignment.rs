@@ -17,7 +17,6 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use danso_vocab::Stop;
-use danso_vocab::compact::{CompactCollect, CompactSort};
 use rustc_hash::FxHashMap;
 
 use crate::limits::{LimitExceeded, check_time};
@@ -78,7 +77,7 @@ pub fn search<E, X: From<LimitExceeded>>(
     // The last one is checked next.
     let mut windows = vec![(0, len)];
     for size in sizes.iter().rev() {
-        let all = variables.iter().map(|it| around(it, *size)).collect_set();
+        let all: BTreeSet<_> = variables.iter().map(|it| around(it, *size)).collect();
         windows.extend(all.into_iter().rev());
     }
     let (mut nogoods, mut evidence) = (Nogoods::new(variables), Vec::new());
@@ -128,7 +127,7 @@ impl<'v> Nogoods<'v> {
 
     /// Excludes the current choices for these variables, and returns the number of the nogood.
     fn add(&mut self, mut variables: Vec<usize>, premises: Vec<usize>) -> usize {
-        variables.compact_sort();
+        variables.sort();
         variables.dedup();
         let choices: Vec<Choice> = variables.into_iter().map(|at| (at, self.choices[at])).collect();
         for choice in &choices {

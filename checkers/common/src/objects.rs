@@ -1,6 +1,5 @@
 //! The objects of a history.
 
-use danso_vocab::compact::CompactSort;
 use danso_vocab::{Anomaly, History, Op, Status, Time, Value};
 use index_vec::IndexVec;
 
@@ -160,7 +159,7 @@ pub fn type_mismatch(op: Op<'_>, value: &Value, retyped: &Value) -> String {
 /// Formats a list of values: integers as ranges, and no more than fit on a line.
 pub fn format_values(values: &mut [&Value]) -> String {
     const MAX_SHOWN: usize = 12;
-    values.compact_sort();
+    values.sort();
     let mut words = Vec::new();
     let mut rest = &values[..];
     while let [first, ..] = rest {

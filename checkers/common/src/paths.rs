@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use danso_vocab::Value;
-use danso_vocab::compact::CompactCollect;
 
 /// Calls `visit` with each number and text of a value, and its path with `[]` for an element.
 pub fn leaves<'v>(value: &'v Value, path: &str, visit: &mut impl FnMut(&str, &'v Value)) {
@@ -26,7 +25,7 @@ pub fn identifying_field(list: &[Value]) -> Option<&str> {
     };
     let is_unique = |(name, _): &(&String, &Value)| {
         let values = list.iter().filter_map(|element| element.get(name)).filter(is_word);
-        values.collect_set().len() == list.len()
+        values.collect::<BTreeSet<_>>().len() == list.len()
     };
     let fields = list.first().filter(|_| list.len() > 1)?.map()?;
     let (name, _) = fields.iter().filter(is_unique).min_by_key(|(_, it)| it.str().is_none())?;

@@ -12,7 +12,6 @@ use danso_checkers_common::late::MISSING;
 use danso_eventual::{self as eventual, eventual};
 use danso_invariants::delivery::{Guarantee, delivery};
 use danso_isolation::explain;
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{Checker, Finding, History, Limits, NodeId, Op, Status, Value, Verdict};
 use rustc_hash::FxHashMap;
 
@@ -169,7 +168,7 @@ fn list(read: Op<'_>) -> Vec<Value> {
 /// The entries of a read that another one has, too. Reads that are marked as final may differ by
 /// entries of unknown outcome.
 fn common(read: Op<'_>, other: Op<'_>) -> Vec<Value> {
-    let other: BTreeSet<Value> = list(other).into_iter().collect_set();
+    let other: BTreeSet<Value> = list(other).into_iter().collect();
     list(read).into_iter().filter(|entry| other.contains(entry)).collect()
 }
 

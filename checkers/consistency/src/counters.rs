@@ -8,7 +8,6 @@ use danso_checkers_common::brief::malformed;
 use danso_checkers_common::limits::CheckError;
 use danso_isolation::explain;
 use danso_linearizable::models::counter::added;
-use danso_vocab::compact::CompactSort;
 use danso_vocab::{Anomaly, History, Op, Status, Value};
 use rustc_hash::FxHashMap;
 
@@ -163,7 +162,7 @@ impl<'h> Counter<'h> {
         })?;
         let (read, shown, _) = own[found];
         let mut reads: Vec<Op<'_>> = last.values().map(|(read, _)| *read).collect();
-        reads.compact_sort_by_key(|read| read.row());
+        reads.sort_by_key(|read| read.row());
         let because = format!(
             "{} read {}{shown}, but the additions before it and before other reads of at most {shown} \
              make the counter at least {sum}",
@@ -172,7 +171,7 @@ impl<'h> Counter<'h> {
         );
         let mut ops: Vec<Op<'_>> =
             reads.iter().flat_map(|read| self.added_before(*read)).chain(reads.clone()).collect();
-        ops.compact_sort_by_key(|op| op.row());
+        ops.sort_by_key(|op| op.row());
         Some(self.anomaly(name, ops, because))
     }
 

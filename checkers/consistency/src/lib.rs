@@ -59,7 +59,6 @@ use danso_checkers_common::known::{Fit, KnownOps};
 use danso_linearizable::linearizable::Linearizability;
 use danso_linearizable::models::counter::added;
 use danso_linearizable::models::lin_set::{LinSet, SetWord};
-use danso_vocab::compact::CompactSort;
 use danso_vocab::{
     Checker, Finding, History, IsolationLevels, Limits, Op, ParamError, ParamSpec, Params,
     UnknownCause, Value, Verdict,
@@ -386,7 +385,7 @@ impl Consistency {
             place.unwrap_or(first.len())
         };
         let mut order: Vec<usize> = levels_of(self.kind.object).collect();
-        order.compact_sort_by_key(place);
+        order.sort_by_key(place);
         order
     }
 

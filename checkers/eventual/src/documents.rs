@@ -24,7 +24,6 @@ use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::late::{MISSING, STATES};
 use danso_checkers_common::limits::{CheckError, check_memory, poll_stop};
 use danso_checkers_common::{objects, paths};
-use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::words::{counted, joined};
 use danso_vocab::{Checker, Finding, History, Limits, NodeId, Op, Status, Value};
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -138,7 +137,7 @@ impl Documents {
 
     fn object<'h>(&self, ops: impl Iterator<Item = Op<'h>>, closing: Quiescence) -> Object<'h> {
         let mut ops = Vec::from_iter(ops);
-        ops.compact_sort_by_key(|op| op.id());
+        ops.sort_by_key(|op| op.id());
         let key = ops.first().and_then(|op| op.key()).map(Cow::into_owned);
         let (mut reads, updates): (Vec<_>, Vec<_>) =
             ops.into_iter().partition(|op| self.reads.contains(op.f()));
@@ -325,7 +324,7 @@ fn sort_lists(value: &mut Value, path: &str, lists: &BTreeSet<String>) {
                 sort_lists(element, &of_element, lists);
             }
             if lists.contains(path) {
-                list.compact_sort();
+                list.sort();
             }
         }
         _ => {}
@@ -334,6 +333,6 @@ fn sort_lists(value: &mut Value, path: &str, lists: &BTreeSet<String>) {
 
 /// The names of these nodes, as in `n1 and n3`.
 fn nodes<'h>(reads: impl IntoIterator<Item = Op<'h>>) -> String {
-    let nodes = reads.into_iter().filter_map(|op| op.node()).collect_set();
+    let nodes: BTreeSet<_> = reads.into_iter().filter_map(|op| op.node()).collect();
     if nodes.is_empty() { "a replica".to_owned() } else { joined(nodes, "and") }
 }

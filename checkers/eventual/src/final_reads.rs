@@ -5,7 +5,6 @@ use std::time::Duration;
 use danso_checkers_common::marks;
 use danso_linearizable::models::lin_set::{LinSet, SetWord};
 use danso_vocab::codec::remark::RemarkKind;
-use danso_vocab::compact::CompactSort;
 use danso_vocab::time::human;
 use danso_vocab::words::joined;
 use danso_vocab::{Process, Time};
@@ -47,7 +46,7 @@ pub(super) fn select<'k, 'h>(
     let mut last: FxHashMap<Replica, &Read<'h>> = others.iter().copied().collect();
     let mut there: Vec<Replica> =
         finals.iter().chain(&others).map(|(replica, _)| *replica).collect();
-    there.compact_sort();
+    there.sort();
     there.dedup();
     let is_marked = !finals.is_empty();
     report.marked += finals.len() as u64;
@@ -69,7 +68,7 @@ pub(super) fn select<'k, 'h>(
         }
     }
     finals.extend(last);
-    finals.compact_sort_by_key(|(replica, read)| (*replica, read.op.row()));
+    finals.sort_by_key(|(replica, read)| (*replica, read.op.row()));
     if !key.updates.iter().any(|op| may_have_happened(*op)) {
         return finals;
     }

@@ -7,7 +7,7 @@ use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::{index_types, marks};
 use danso_linearizable::models::lin_set::{LinSet, SetWord};
 use danso_linearizable::models::{counter, register};
-use danso_vocab::compact::CompactSort;
+use danso_vocab::sort::SortByU32;
 use danso_vocab::{History, Limits, Op, OpId, Status, UnknownCause, Value};
 use index_vec::IndexVec;
 

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use danso_vocab::compact::CompactSort;
+use danso_vocab::sort::SortByU32;
 use danso_vocab::{History, NodeId, Op};
 
 /// The additions of one element that are gone for this reason: their rows, each with a read.

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::words::joined;
 use danso_vocab::{History, NodeId, Op, Process, Status};
 
@@ -45,7 +44,7 @@ impl Replicas {
     /// The replicas of this history; at least `count`, if that is given.
     pub(super) fn new(history: &History, count: Option<u16>) -> Replicas {
         let mut nodes: BTreeSet<u16> =
-            history.ops().filter_map(|op| op.node()).map(|n| n.0).collect_set();
+            history.ops().filter_map(|op| op.node()).map(|n| n.0).collect();
         if nodes.is_empty() {
             let count = count.filter(|count| *count > 0).map(usize::from);
             let agreeing = count.unwrap_or_else(|| if has_one_client(history) { 1 } else { 2 });

@@ -1,7 +1,7 @@
 //! How far reads were behind: a statistic, not an anomaly.
 
 use danso_vocab::Op;
-use danso_vocab::compact::CompactSort;
+use danso_vocab::sort::SortByU32;
 
 use super::key::KeyHistory;
 use super::report::Findings;

@@ -1,7 +1,6 @@
 //! [`CycleCases`]: cycles of dependencies, of which every order of versions has one.
 
 use danso_checkers_common::minimize::minimize;
-use danso_vocab::compact::CompactSort;
 use danso_vocab::{Op, Stop};
 
 use crate::graph::EdgeKinds;
@@ -115,7 +114,7 @@ impl CycleCases {
         let kept = self.0.iter().zip(needs).zip(kept).filter(|(_, kept)| *kept);
         let mut kept: Vec<_> = kept.map(|(case, _)| case).collect();
         // Those with fewer assumptions are easier to follow.
-        kept.compact_sort_by_key(|(_, needs)| needs.len());
+        kept.sort_by_key(|(_, needs)| needs.len());
         CycleCases(kept.into_iter().map(|(cycle, _)| cycle.clone()).collect())
     }
 }
@@ -131,7 +130,7 @@ pub(crate) fn assumed(cycle: &[CycleStep], evidence: &dyn Evidence) -> Vec<Assum
     let mut pairs: Vec<AssumedOrder> = pairs
         .filter(|(key, earlier, later)| !evidence.is_ordered(*key, *earlier, *later))
         .collect();
-    pairs.compact_sort();
+    pairs.sort();
     pairs.dedup();
     pairs
 }

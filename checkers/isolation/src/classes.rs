@@ -31,7 +31,6 @@ mod tests;
 
 use danso_checkers_common::limits::{LimitExceeded, check_time};
 use danso_vocab::Stop;
-use danso_vocab::compact::CompactSort;
 use index_vec::{IndexVec, index_vec};
 
 use crate::cycles::{Path, PathResult, PathSearch, ProductGraph, RwRule, StateId};
@@ -174,7 +173,7 @@ pub(crate) fn classify(graph: &DependencyGraph, stop: &Stop) -> Result<Vec<Cycle
         cycle.steps.retain(|(_, kind)| *kind != EdgeKinds::PASS);
         cycle.steps.iter_mut().for_each(|(node, _)| *node = nodes[*node]);
     }
-    found.compact_sort_by_key(|cycle| cycle.bound);
+    found.sort_by_key(|cycle| cycle.bound);
     Ok(found)
 }
 

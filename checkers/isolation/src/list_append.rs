@@ -3,7 +3,6 @@
 use danso_checkers_common::known::{Fit, KnownOps};
 use danso_checkers_common::limits::{CheckError, check_time};
 use danso_checkers_common::spec::Spec;
-use danso_vocab::compact::CompactSort;
 use danso_vocab::{Checker, History, Limits, Op, Stop};
 
 use crate::assumptions::Assumptions;
@@ -129,7 +128,7 @@ pub(super) fn check_snapshots(
         Ok(more) => {
             let new = more.cycles.into_iter().filter(|cycle| open.contains(&cycle.bound));
             classification.cycles.extend(new);
-            classification.cycles.compact_sort_by_key(|cycle| cycle.bound);
+            classification.cycles.sort_by_key(|cycle| cycle.bound);
             classification.evidence = more.evidence;
             classification.evidence.retain(|(bound, _)| open.contains(bound));
             classification.undecided = more.undecided;

@@ -26,7 +26,6 @@ use std::cell::LazyCell;
 use danso_checkers_common::index::OptionIdx;
 use danso_checkers_common::limits::LimitExceeded;
 use danso_vocab::Limits;
-use danso_vocab::compact::CompactSort;
 use index_vec::{IndexVec, index_vec};
 
 use crate::cases::{CycleCases, CycleStep};
@@ -281,7 +280,7 @@ impl PartialGraph {
         let is_implied =
             |by: CycleBound| bounds.iter().any(|other| by != *other && by.covers(*other));
         cycles.retain(|cycle| !is_implied(cycle.bound));
-        cycles.compact_sort_by_key(|cycle| cycle.bound);
+        cycles.sort_by_key(|cycle| cycle.bound);
         Ok(Classification { cycles, evidence, undecided, graph })
     }
 
@@ -348,7 +347,7 @@ impl PartialGraph {
                 |walks: &[Path]| neighborhood::nodes(index, self, &graph, &by_time, walks, radius);
             // One small violation saves correcting everything else.
             if index.is_reordered && walks.len() > FIRST_WALKS {
-                walks.compact_sort_by_key(Vec::len);
+                walks.sort_by_key(Vec::len);
                 if let Some(nodes) = around(&walks[..FIRST_WALKS])
                     && !self.find_order_among(
                         index,

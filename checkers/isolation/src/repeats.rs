@@ -16,7 +16,6 @@ use danso_checkers_common::marks;
 use danso_checkers_common::minimize::minimize;
 use danso_vocab::codec::mark::Mark;
 use danso_vocab::codec::remark::RemarkKind;
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::words::{counted_as, joined};
 use danso_vocab::{Anomaly, Limits};
 
@@ -240,7 +239,8 @@ impl<'s, 'h> WriterSearch<'s, 'h> {
         writers: Writers<'_>,
         (name, anomaly): (&'static str, Anomaly),
     ) -> WriterCase {
-        let writers = reads.iter().filter_map(|&read| Some((read, writers(read)?))).collect_map();
+        let writers: BTreeMap<_, _> =
+            reads.iter().filter_map(|&read| Some((read, writers(read)?))).collect();
         WriterCase { txns: txns.to_vec(), writers, name, anomaly }
     }
 

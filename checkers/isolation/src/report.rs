@@ -6,7 +6,6 @@ use std::fmt::Display;
 use danso_checkers_common::limits::CheckError;
 use danso_checkers_common::marks;
 use danso_vocab::codec::remark::RemarkKind;
-use danso_vocab::compact::CompactSort;
 use danso_vocab::{Anomaly, Finding, IsolationLevels, LevelStatus, Name};
 
 use crate::levels::{LevelStatuses, Requirement, reported, severity};
@@ -129,7 +128,7 @@ impl<'r> AnomalyCollector<'r> {
         checker: &'static str,
         statuses: Result<LevelStatuses, CheckError>,
     ) -> (Finding, Option<IsolationLevels>) {
-        self.shown.compact_sort_by_key(|anomaly| severity(&anomaly.name));
+        self.shown.sort_by_key(|anomaly| severity(&anomaly.name));
         let counts = self.found.iter().filter(|(name, _)| self.requirement.prohibits(name));
         let counts: Vec<String> =
             counts.map(|(name, count)| format!("{count} {}", reported(name))).collect();
@@ -171,7 +170,7 @@ impl<'r> AnomalyCollector<'r> {
                 weakest.any(|level| level.status == status)
             };
             self.examples.retain(is_reason);
-            self.examples.compact_sort_by_key(|anomaly| severity(&anomaly.name));
+            self.examples.sort_by_key(|anomaly| severity(&anomaly.name));
             Finding { anomalies: self.examples, ..Finding::valid(checker, "no level was required") }
         } else {
             let names: Vec<&str> = self.requirement.levels().collect();

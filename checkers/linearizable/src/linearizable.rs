@@ -64,7 +64,6 @@ use danso_checkers_common::brief::brief;
 use danso_checkers_common::index::Row;
 use danso_checkers_common::objects::objects;
 use danso_vocab::certificate::Certifier;
-use danso_vocab::compact::CompactSort;
 use danso_vocab::words::joined;
 use danso_vocab::{
     Anomaly, Checker, Finding, History, Limits, LiveChecker, Model, Name, Op, OpId, UnknownCause,
@@ -431,7 +430,7 @@ impl Decider {
             }
         }
         // The violation detected first comes first; ranks are unique, so the order is fixed.
-        violated.compact_sort_by_key(|violation| violation.at);
+        violated.sort_by_key(|violation| violation.at);
         let violated = violation::stalest_first(violated, history);
         let (invalid, unknown) = (violated.len(), undecided.len());
         let described = undecided.iter().min_by_key(|(rank, ..)| rank).filter(|_| invalid == 0);

@@ -17,7 +17,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use danso_checkers_common::known::{Fit, KnownOps};
 use danso_checkers_common::late::OVERDUE;
 use danso_vocab::codec::ReadError;
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::history::IllFormed;
 use danso_vocab::{Checker, Finding, History, Limits, Op, Value, Verdict};
 
@@ -52,7 +51,7 @@ impl SagaTable {
             items.for_each(&case, |it| is_unfinished |= it.is_unfinished(outcome));
             is_unfinished
         });
-        unfinished.map(|(_, saga)| saga.id.to_string()).collect_set()
+        unfinished.map(|(_, saga)| saga.id.to_string()).collect()
     }
 
     /// The known ids, and those of all other sagas in these results of `effects`.

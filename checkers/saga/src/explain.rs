@@ -7,7 +7,6 @@ pub(crate) mod picture;
 use danso_checkers_common::brief::brief;
 use danso_vocab::codec::remark::RemarkKind;
 use danso_vocab::codec::saga_row::{RowResult, SagaRow};
-use danso_vocab::compact::CompactSort;
 use danso_vocab::figure::Graph;
 use danso_vocab::words::{counted, joined};
 use danso_vocab::{Anomaly, Figure, OpId};
@@ -65,7 +64,7 @@ impl Case<'_> {
             .then(|| format!("{} omitted", counted((all - rows.len()) as u64, "row")));
         let drawn = picture.graph.node_weights().map(|event| event.read);
         let mut ops: Vec<OpId> = rows.iter().map(|(place, _)| place.op()).chain(drawn).collect();
-        ops.compact_sort_by_key(|op| (Some(*op) != self.saga.start, *op));
+        ops.sort_by_key(|op| (Some(*op) != self.saga.start, *op));
         ops.dedup();
         rows.iter_mut().for_each(|(place, row)| row.place = evidence.show(*place));
         self.insert_missing(&mark, &mut rows);
@@ -113,7 +112,7 @@ impl Case<'_> {
             // A span reports its outcome when it ends.
             rows.push((claim.time.map(|it| Interval { start: it.end, ..it }), claim.place, row));
         }
-        rows.compact_sort_by_key(|(time, ..)| (time.is_none(), *time));
+        rows.sort_by_key(|(time, ..)| (time.is_none(), *time));
         let start = saga.start.map(|op| {
             let mut row = SagaRow::new(CLIENT, "start", RowResult::Requested);
             row.op = Some(op);

@@ -4,7 +4,6 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, UNIX_EPOCH};
 
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{Time, Timestamp};
 
 use super::observation::{Observation, Step};
@@ -145,7 +144,7 @@ impl DateFields {
             };
             Some(((*path).to_owned(), (0..first.len()).map(samples).collect()))
         });
-        DateFields(agreed.collect_map())
+        DateFields(agreed.collect())
     }
 
     /// `None` if it is not one of them.

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::stored::FieldRow;
 
 use super::ids::DISTINCT;
@@ -50,7 +49,7 @@ impl SerialOrders<'_> {
     /// Whether a trial differs from an order only at paths where other elements vary.
     pub(super) fn may_be_chance(&self, trial: &Observation) -> bool {
         let varying: BTreeSet<String> =
-            self.varying_anywhere.iter().map(|path| general(path)).collect_set();
+            self.varying_anywhere.iter().map(|path| general(path)).collect();
         let is_known = |(at, it): &Located| {
             // Ids vary, but chance does not make two of them equal.
             varying.contains(&general(&it.path))
@@ -126,7 +125,7 @@ impl SerialOrders<'_> {
                 ));
             }
         }
-        rows.compact_sort_by_key(|(rank, _)| *rank);
+        rows.sort_by_key(|(rank, _)| *rank);
         rows.into_iter().map(|(_, row)| row).collect()
     }
 }

@@ -1,9 +1,8 @@
 //! Ids vary between runs, but whether two of them in one field are equal usually does not.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use danso_vocab::Value;
-use danso_vocab::compact::{CompactCollect, btree_set};
 
 use super::observation::{Observation, Step};
 use super::pattern::Difference;
@@ -24,7 +23,7 @@ fn fields(run: &Observation, counts: impl Fn(&Step) -> bool) -> BTreeMap<String,
 
 /// The number of values, and of distinct ones.
 fn shape(values: &[&Value]) -> (usize, usize) {
-    (values.len(), btree_set(values).len())
+    (values.len(), BTreeSet::from_iter(values).len())
 }
 
 /// The fields with ids in the runs of one order, each with the [`shape`] that all of them have.
@@ -38,7 +37,7 @@ impl IdFields {
             let mut occurrences = BTreeMap::<&Value, usize>::new();
             for run in &all {
                 let values = run.get(path).filter(|values| shape(values) == shape(first))?;
-                btree_set(values)
+                BTreeSet::from_iter(values)
                     .into_iter()
                     .for_each(|it| *occurrences.entry(it).or_default() += 1);
             }
@@ -48,7 +47,7 @@ impl IdFields {
                 && occurrences.iter().all(|(it, count)| *count == 1 && !is_time(it));
             are_ids.then(|| (path.clone(), shape(first)))
         });
-        IdFields(agreed.collect_map())
+        IdFields(agreed.collect())
     }
 
     /// The fields in which a trial has as many ids, but more or fewer distinct ones.

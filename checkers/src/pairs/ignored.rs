@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use danso_vocab::Value;
-use danso_vocab::compact::{CompactCollect, btree_set};
 
 use super::dates::Treatment;
 use super::observation::Observation;
@@ -39,7 +38,7 @@ fn are_ids(runs: &[&BTreeSet<&Value>]) -> bool {
     let least =
         own.iter().filter_map(|run| run.iter().filter_map(|it| number(it)).reduce(f64::min));
     let all = own.concat();
-    btree_set(&all).len() == all.len() && least.filter(|it| it.abs() < LARGE).is_sorted()
+    BTreeSet::from_iter(&all).len() == all.len() && least.filter(|it| it.abs() < LARGE).is_sorted()
 }
 
 impl SerialOrders<'_> {
@@ -68,7 +67,7 @@ impl SerialOrders<'_> {
         let (mut suspicious, mut seen) = (BTreeSet::new(), BTreeSet::new());
         for Node { runs, dates, .. } in &self.nodes {
             let all: Vec<_> = runs.iter().map(|run| fields(run)).collect();
-            let changing = runs.iter().flat_map(|run| run.changes()).collect_set();
+            let changing: BTreeSet<_> = runs.iter().flat_map(|run| run.changes()).collect();
             for path in ignored.iter().filter(|path| all.iter().any(|run| run.contains_key(*path)))
             {
                 let own: Vec<_> = all.iter().filter_map(|run| run.get(path)).collect();
@@ -95,6 +94,6 @@ impl SerialOrders<'_> {
                 && !path.ends_with(NAMES)
                 && !is_below_id(path)
         };
-        ignored.iter().filter(is_suspicious).cloned().collect_set()
+        ignored.iter().filter(is_suspicious).cloned().collect()
     }
 }

@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use danso_checkers_common::brief::brief;
-use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::scenario::Scenario;
 use danso_vocab::{Call, Outcome, Time, Value};
 use regex::Captures;
@@ -117,8 +116,10 @@ impl Observation {
     /// That of a scenario whose steps ended like this.
     pub fn new(scenario: Scenario, steps: Vec<(Call, Outcome)>, test: &Serial) -> Observation {
         let args: String = steps.iter().map(|(call, _)| format!("{} ", call.arg)).collect();
-        let given_times = TIMES.find_iter(&args).map(|it| whole_seconds(it.as_str())).collect_set();
-        let reads = test.closing_reads.iter().map(|f| (f.clone(), Reads::default())).collect_map();
+        let given_times: BTreeSet<_> =
+            TIMES.find_iter(&args).map(|it| whole_seconds(it.as_str())).collect();
+        let reads: BTreeMap<_, _> =
+            test.closing_reads.iter().map(|f| (f.clone(), Reads::default())).collect();
         let labels = Vec::from_iter(scenario.steps.iter().map(|step| step.label.clone()));
         let mut new = Observation {
             scenario,
@@ -201,7 +202,7 @@ impl Observation {
             fields.entry(path).or_default().push(*date);
         }
         for dates in fields.values_mut() {
-            dates.compact_sort_by(|one, other| one.seconds.total_cmp(&other.seconds));
+            dates.sort_by(|one, other| one.seconds.total_cmp(&other.seconds));
         }
         fields
     }
@@ -311,7 +312,7 @@ impl Observation {
             }),
             Value::List(list) => {
                 let mut sorted = Vec::from_iter(list.iter().map(|it| self.normalize(it)).zip(0..));
-                sorted.compact_sort();
+                sorted.sort();
                 all.entry(path.to_owned()).or_default().extend(sorted.iter().map(|(_, at)| *at));
                 for (_, at) in sorted {
                     self.add_positions(&list[at], &format!("{path}[]"), all);
@@ -331,7 +332,7 @@ impl Observation {
             Value::Str(text) => self.normalize_text(text).into(),
             Value::List(list) => {
                 let mut list: Vec<_> = list.iter().map(|it| self.normalize(it)).collect();
-                list.compact_sort();
+                list.sort();
                 Value::List(list)
             }
             // Of a refusal, only the status is compared.
@@ -339,7 +340,7 @@ impl Observation {
                 Value::from_entries([("status", status(value).unwrap_or_default().into())])
             }
             Value::Map(map) => Value::Map(
-                map.iter().map(|(name, it)| (self.rename(name), self.normalize(it))).collect_map(),
+                map.iter().map(|(name, it)| (self.rename(name), self.normalize(it))).collect(),
             ),
             Value::Nil | Value::Bool(_) => value.clone(),
         }

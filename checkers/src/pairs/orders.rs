@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use danso_vocab::Value;
-use danso_vocab::compact::CompactCollect;
 
 use super::dates::DateFields;
 use super::ids::IdFields;
@@ -59,7 +58,7 @@ impl<'a> SerialOrders<'a> {
             .filter(|run| run.is_answered() && run.unread().is_none())
             .partition(|run| run.error().is_none());
         let labels = |run: &'a Observation| Vec::from_iter(run.steps.iter().map(|it| &it.label));
-        let known = clean.iter().copied().map(labels).collect_set();
+        let known: BTreeSet<_> = clean.iter().copied().map(labels).collect();
         failed.retain(|run| !known.contains(&labels(run)));
         clean.into_iter().chain(failed).for_each(|run| orders.add(run));
         for node in &mut orders.nodes {
@@ -77,8 +76,8 @@ impl<'a> SerialOrders<'a> {
     /// The orders of the operations of these trials alone; `None` if all are to judge them.
     pub fn of_pair(&self, trials: &[&Observation]) -> Option<SerialOrders<'a>> {
         trials.first().filter(|trial| trial.is_dated())?;
-        let labels =
-            trials.iter().flat_map(|trial| &trial.steps).map(|step| &step.label).collect_set();
+        let labels: BTreeSet<_> =
+            trials.iter().flat_map(|trial| &trial.steps).map(|step| &step.label).collect();
         let is_own = |run: &&Observation| run.steps.iter().all(|step| labels.contains(&step.label));
         let mut own = SerialOrders::new(self.runs.iter().copied().filter(is_own));
         own.varying_anywhere.clone_from(&self.varying);

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use danso_checkers_common::brief::brief;
 use danso_vocab::Value;
-use danso_vocab::compact::{CompactCollect, CompactSort};
 
 use danso_checkers_common::paths::identifying_field;
 
@@ -77,7 +76,7 @@ impl Pattern {
     pub(super) fn new(value: &Value) -> Pattern {
         match value {
             Value::Map(map) => Pattern::Map(
-                map.iter().map(|(name, it)| (name.clone(), Pattern::new(it))).collect_map(),
+                map.iter().map(|(name, it)| (name.clone(), Pattern::new(it))).collect(),
                 Bag::default(),
             ),
             Value::List(list) => Pattern::List(Bag {
@@ -214,9 +213,9 @@ impl Pattern {
         match self {
             Pattern::Exact(value) => value.clone(),
             Pattern::Scalar | Pattern::Any => "any".into(),
-            Pattern::Map(fields, _) => Value::Map(
-                fields.iter().map(|(name, it)| (name.clone(), it.example())).collect_map(),
-            ),
+            Pattern::Map(fields, _) => {
+                Value::Map(fields.iter().map(|(name, it)| (name.clone(), it.example())).collect())
+            }
             Pattern::List(bag) => Value::List(bag.elements.iter().map(Pattern::example).collect()),
         }
     }
@@ -270,7 +269,7 @@ impl Bag {
             if candidates.is_empty() {
                 return chosen;
             }
-            candidates.compact_sort();
+            candidates.sort();
             for (.., element, at) in candidates {
                 if chosen[element].is_none() && owners[at].is_none() {
                     (chosen[element], owners[at]) = (Some(at), Some(element));
@@ -310,7 +309,7 @@ impl Bag {
             Some(at) => own.differences(values[at], &path_of(at)),
             None => vec![Difference::new(format!("{path}[]"), brief(own.example()), ABSENT)],
         });
-        let taken = chosen.iter().flatten().collect_set();
+        let taken: BTreeSet<_> = chosen.iter().flatten().collect();
         let extra = (0..values.len()).filter(|at| !self.is_open && !taken.contains(at));
         own.chain(extra.map(|at| Difference::new(path_of(at), ABSENT, brief(values[at])))).collect()
     }

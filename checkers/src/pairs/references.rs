@@ -7,7 +7,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use danso_checkers_common::brief::brief;
 use danso_vocab::Value;
-use danso_vocab::compact::{CompactCollect, CompactSort};
 
 use super::observation::{Observation, Step};
 use super::pattern::Difference;
@@ -109,7 +108,7 @@ fn constants(element: &Value, path: &str, varying: &BTreeSet<String>) -> String 
             all.push(format!("{name}={value}"));
         }
     });
-    all.compact_sort_by_key(String::len);
+    all.sort_by_key(String::len);
     all.join(" ")
 }
 
@@ -135,9 +134,9 @@ impl References {
         let agreed = candidates.filter(|[one, other]| {
             let shared =
                 all.iter().filter_map(|run| run.get(one)?.intersection(run.get(other)?).next());
-            shared.collect_set().len() == all.len()
+            shared.collect::<BTreeSet<_>>().len() == all.len()
         });
-        References(agreed.map(|pair| pair.map(Place::clone)).collect_set())
+        References(agreed.map(|pair| pair.map(Place::clone)).collect())
     }
 
     /// The pairs of which a trial has both places, with different ids.

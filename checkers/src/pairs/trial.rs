@@ -7,7 +7,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use danso_vocab::compact::btree_set;
 use danso_vocab::{
     AnyOf, Call, Event, History, Limits, Nondeterministic, Outcome, Process, Ret, Time, Value,
     Verdict,
@@ -286,7 +285,7 @@ impl SerialOrders<'_> {
     fn transitions(&self, trial: &Observation, is_compared: &dyn Fn(&Step) -> bool) -> Transitions {
         let mut table = BTreeMap::new();
         for order in trial.both_orders() {
-            let mut nodes = btree_set([ROOT]);
+            let mut nodes = BTreeSet::from([ROOT]);
             for at in order {
                 for node in std::mem::take(&mut nodes) {
                     let step = &trial.steps[at];

@@ -12,9 +12,6 @@ mod suite;
 mod terminal;
 mod testing;
 
-// `Cargo.toml` says why this is a dependency.
-use unicode_ident as _;
-
 pub use commands::{main, main_with_manual};
 pub use testing::{Error, Load, Report, Subject, Test};
 

@@ -54,7 +54,6 @@ use danso_sandbox::process::cgroup::Groups;
 use danso_sandbox::process::{LaunchSpec, LoweredLimits, PYTHON_STACKS, ProcessManager, access};
 use danso_sandbox::task::lock;
 use danso_sandbox::tmp::PrivateTmp;
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::stored::{Rules, RunRule};
 use danso_vocab::{FaultId, NodeId};
 use futures_util::future::join_all;
@@ -227,7 +226,7 @@ impl Cluster {
 
     /// The processes of each node.
     pub(crate) fn all_processes(&self) -> Processes {
-        self.members.iter().map(|it| (it.id, self.processes.processes(it.id))).collect_map()
+        self.members.iter().map(|it| (it.id, self.processes.processes(it.id))).collect()
     }
 
     /// The nodes that clients send their requests to; at least one.

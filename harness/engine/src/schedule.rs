@@ -28,7 +28,6 @@ use danso_record::fault_kind;
 use danso_record::notes::{Healed, Injected, LimitUse, NodeAtLimit, Recorded, RunNote};
 use danso_sandbox::points::Hit;
 use danso_sandbox::task::lock;
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::event::note;
 use danso_vocab::stored::RunRule;
 use danso_vocab::{Event, Fault, FaultId, Injection, NodeId, Nodes, Schedule, Start, Time, Value};
@@ -245,7 +244,7 @@ impl InjectionContext {
         let named: Vec<Value> = nodes.iter().map(|n| n.to_string().into()).collect();
         let mut intent = nemesis::undo_entries(fault, &self.cluster);
         intent.extend([("nodes".into(), Value::List(named)), ("args".into(), fault.args.clone())]);
-        let intent = Value::Map(intent.into_iter().collect_map());
+        let intent = Value::Map(intent.into_iter().collect());
         if let Err(error) = self.undo.intend(id, &fault.kind, &intent) {
             return Err(format!("the undo log cannot be written: {error}"));
         }

@@ -55,7 +55,6 @@ use danso_runner::common::shell;
 use danso_runner::plan::options::TestOptions;
 use danso_runner::plan::planner;
 use danso_runner::plan::spec::{definition, is_test_file};
-use danso_vocab::compact::CompactCollect;
 
 use self::choose::search::PlanSearch;
 use self::experiment::conditions;
@@ -143,7 +142,7 @@ impl PreparedHunt {
                 usage(format!("--out {out}: {e}; name a folder that can be written"))
             })?;
         let excluded = (0..system.modes()).flat_map(|mode| system.spec(mode).exclusions());
-        let excluded = conditions::described(&excluded.copied().collect_set());
+        let excluded = conditions::described(&excluded.copied().collect());
         let hunt = Hunt {
             shard: options
                 .shard

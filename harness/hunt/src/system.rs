@@ -15,7 +15,6 @@ use std::time::Duration;
 
 use danso_engine::nemesis::{self, DrawContext};
 use danso_engine::target::capabilities::Capabilities;
-use danso_vocab::compact::{CompactSort, btree_set};
 use danso_vocab::{Injection, NodeId, Plan, Rng, Schedule};
 
 pub(crate) use self::limits::{Clients, FixedSettings};
@@ -332,7 +331,7 @@ impl HuntedSystem {
         let mut style = spec.style()?;
         style.at_once = style.at_once.or(Some(DERIVED_AT_ONCE));
         // Each change needs the nodes that were there before.
-        style.exclusive.push(btree_set(["membership".to_owned()]));
+        style.exclusive.push(BTreeSet::from(["membership".to_owned()]));
         let nodes = NodeId::all(plan.target.nodes());
         let context = DrawContext { nodes: &nodes, capabilities, load: plan.load.time };
         // They may come from the corpus of an earlier hunt, which spared other nodes.
@@ -357,7 +356,7 @@ fn few(kinds: &[String], more_faults: &[String], rng: &mut Rng) -> Vec<String> {
     if few.is_empty() || more > 1 {
         few.extend(rng.pick(kinds));
     }
-    few.compact_sort();
+    few.sort();
     few.dedup();
     few.into_iter().cloned().collect()
 }

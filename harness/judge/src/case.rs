@@ -3,7 +3,6 @@
 use danso_record::excuse::{self, Excuse};
 use danso_record::notes::{LimitUse, Phase, Recorded};
 use danso_record::{Anomaly, Timeline, fault_kind};
-use danso_vocab::compact::CompactSort;
 use danso_vocab::stored::{RunPlan, RunRule};
 use danso_vocab::{History, Injection, NodeId, Time};
 
@@ -83,7 +82,7 @@ impl<'a> Case<'a> {
             })
         });
         let mut begun: Vec<_> = begun.collect();
-        begun.compact_sort_by_key(|fault| fault.period);
+        begun.sort_by_key(|fault| fault.period);
         begun
     }
 }

@@ -1,9 +1,10 @@
 //! Whether a run tested what it was meant to test. Any gap makes the verdict `unknown`, and is
 //! reported with the errors that clients received.
 
+use std::collections::BTreeSet;
+
 use danso_record::notes::{NodeNote, Phase};
 use danso_record::{Finding, Timeline, fault};
-use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::stored::{RunPlan, RunRule};
 use danso_vocab::{History, Op, Time};
 use danso_workloads::saga;
@@ -119,7 +120,7 @@ fn never_succeeded(history: &History, plan: &RunPlan, ops: &[Operation]) -> Vec<
         failed.retain(|op| count(&op.f).total() > 0);
     }
     // Those that were never tried usually depend on the others, whose errors show the cause.
-    failed.compact_sort_by_key(|op| count(&op.f).total() == 0);
+    failed.sort_by_key(|op| count(&op.f).total() == 0);
     let words = failed.into_iter().map(|op| {
         let errors = quoted(history.ops().filter(|o| o.f() == op.f));
         let tried = count(&op.f).total();
@@ -151,7 +152,7 @@ fn too_few(history: &History, plan: &RunPlan) -> Option<String> {
 /// Nodes of unknown state, because the connection to their host was lost.
 pub(crate) fn lost(timeline: &Timeline<'_>) -> Vec<String> {
     let lost = timeline.nodes.events.iter().filter(|event| matches!(event.what, NodeNote::Lost(_)));
-    let nodes = lost.flat_map(|event| event.nodes).collect_set();
+    let nodes: BTreeSet<_> = lost.flat_map(|event| event.nodes).collect();
     nodes.into_iter().map(|node| format!("the connection to the host of {node} was lost")).collect()
 }
 

@@ -10,7 +10,6 @@ use danso_record::notes::{Exit, NodeNote, Phase, Stuck};
 use danso_record::suspects::{self, CRASHES};
 use danso_record::timeline::{NodeEvent, Nodes};
 use danso_record::{Anomaly, Evidence, fault, fault_kind, inert};
-use danso_vocab::compact::CompactSort;
 use danso_vocab::results::FaultReport;
 use danso_vocab::{FaultId, Injection, NodeId, Op, Time};
 
@@ -44,7 +43,7 @@ enum Assessment {
 /// Judges the nodes; `None` if there is nothing to say.
 pub(crate) fn examine(case: Case<'_>) -> Option<Examined> {
     let mut run = Run { case, nodes: &case.timeline.nodes, faults: case.begun() };
-    run.faults.compact_sort_by_key(|fault| fault.report.id);
+    run.faults.sort_by_key(|fault| fault.report.id);
     let fatal_calls = unsupported::fatal_calls(case);
     let mut anomalies = Vec::new();
     let mut gaps = Vec::new();

@@ -7,7 +7,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use danso_record::fault::{RequiredEffect, expects_failover, is_action};
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::results::FaultReport;
 use danso_vocab::stored::FaultStatus;
 use danso_vocab::{Injection, Plan, Start};
@@ -145,7 +144,7 @@ fn required_without_effect<'a>(plan: &'a Plan, faults: &'a [JudgedFault]) -> Vec
         Start::OnLog { text, .. } => Some((&fault.kind, text)),
     };
     let effective = planned(plan, faults).filter(|(_, fault)| fault.took_effect());
-    let triggered = effective.filter_map(trigger).collect_set();
+    let triggered: BTreeSet<_> = effective.filter_map(trigger).collect();
     let without = planned(plan, faults).filter(|&(injection, fault)| {
         let open = fault.status() == FaultStatus::NeverHealed;
         let excused = || {
@@ -170,7 +169,7 @@ pub(crate) fn masked(fault: &FaultReport, faults: &[JudgedFault]) -> bool {
             && other.stop.is_some_and(|ended| ended + RECOVERY >= start)
     };
     let effective = || faults.iter().filter(|other| other.took_effect() && !other.is_action);
-    let kinds = effective().map(|other| &other.kind).collect_set();
+    let kinds: BTreeSet<_> = effective().map(|other| &other.kind).collect();
     (kinds.contains(&fault.kind) || kinds.len() >= MANY_KINDS) && effective().any(|f| masks(&f))
 }
 

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use danso_vocab::Op;
-use danso_vocab::compact::CompactSort;
 use danso_vocab::stored::ErrorCode;
 use danso_vocab::words::brief;
 
@@ -28,7 +27,7 @@ pub(crate) fn quoted_counts<'e>(errors: impl Iterator<Item = (&'e str, u64)>) ->
         counts.entry(class).or_insert((reason, 0)).1 += count;
     }
     let mut errors: Vec<_> = counts.into_values().collect();
-    errors.compact_sort_by_key(|(_, count)| std::cmp::Reverse(*count));
+    errors.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
     if errors.is_empty() {
         return String::new();
     }

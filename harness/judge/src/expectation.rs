@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use danso_record::{Judgement, Symptom};
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::stored::{Expectation, RunOptions};
 use danso_vocab::{Plan, Verdict};
 
@@ -23,7 +22,7 @@ pub fn expectation(plan: &Plan, judgement: &Judgement) -> Result<(), String> {
         return Err(format!("expected {}, got {verdict}{fix}", wanted(plan)));
     }
     let anomalies = judgement.anomalies();
-    let found: BTreeSet<&str> = anomalies.map(|a| &*a.name).collect_set();
+    let found: BTreeSet<&str> = anomalies.map(|a| &*a.name).collect();
     let named = verdict == Verdict::Invalid && !expect.anomalies.is_empty();
     if named && !expect.anomalies.iter().any(|name| found.contains(name.as_str())) {
         let found: Vec<_> = found.into_iter().collect();
@@ -51,7 +50,7 @@ pub fn outcome_of_run(plan: &Plan, judgement: &Judgement) -> Option<Expectation>
         return outcome(plan, judgement);
     }
     let symptoms = judgement.anomalies().map(|anomaly| Symptom::new(anomaly).to_string());
-    let others: BTreeSet<String> = symptoms.filter(|it| !listed.contains(it)).collect_set();
+    let others: BTreeSet<String> = symptoms.filter(|it| !listed.contains(it)).collect();
     let has_points = plan.schedule.injections.iter().any(|it| point_of(it).is_some());
     let why = if !others.is_empty() {
         format!("expect.finding does not list {}", super::system::listed(&Vec::from_iter(others)))
@@ -66,10 +65,7 @@ pub fn outcome_of_run(plan: &Plan, judgement: &Judgement) -> Option<Expectation>
 /// The points of a plan at which one of its faults began.
 pub fn reached_points(plan: &Plan, judgement: &Judgement) -> BTreeSet<String> {
     let faults = plan.schedule.injections.iter().zip(&judgement.faults);
-    faults
-        .filter(|(_, report)| report.start.is_some())
-        .filter_map(|(it, _)| point_of(it))
-        .collect_set()
+    faults.filter(|(_, report)| report.start.is_some()).filter_map(|(it, _)| point_of(it)).collect()
 }
 
 /// The outcome; `None` if only `valid` was expected, since the verdict is sufficient then.

@@ -35,7 +35,6 @@ use danso_record::suspects::Candidates;
 use danso_record::{Anomaly, AnomalyCount, Judgement, Record, Symptom, catalog, inert};
 use danso_vocab::Verdict;
 use danso_vocab::codec::mark::MarkKind;
-use danso_vocab::compact::CompactSort;
 use danso_vocab::scenario::Scenario;
 
 use self::operations::LostAppend;
@@ -61,7 +60,7 @@ pub fn explain(record: &Record<'_>) -> Vec<Explanation> {
     let mut examples: Vec<_> =
         kinds(record.judgement).iter().filter_map(|kind| Example::new(record, kind)).collect();
     // What fails without faults comes first, and what cannot name a fault comes late.
-    examples.compact_sort_by_key(|it| {
+    examples.sort_by_key(|it| {
         (it.ambiguity > 0, it.lost.is_none(), it.has_too_many_candidates, it.just_ended > 0)
     });
     // One loss can have many names. The others keep their own, so that no headline is repeated.
@@ -295,7 +294,7 @@ fn assemble(record: &Record<'_>, what: &str, mut proof: Proof) -> Explanation {
     if proof.title.is_none() && candidates.named.is_empty() == candidates.all.is_empty() {
         others.extend(logs::steps(record, &proof));
     }
-    others.compact_sort_by_key(|step| step.time_ns);
+    others.sort_by_key(|step| step.time_ns);
     let place = if proof.occurrence.places.is_empty() {
         String::new()
     } else {

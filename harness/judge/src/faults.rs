@@ -7,7 +7,6 @@ use std::collections::BTreeSet;
 use danso_record::notes::NodeNote;
 use danso_record::timeline::InjectedFault;
 use danso_record::{Timeline, fault};
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::point::PointTable;
 use danso_vocab::results::FaultReport;
 use danso_vocab::stored::FaultStatus;
@@ -24,7 +23,7 @@ pub(crate) fn reports(history: &History, timeline: &Timeline<'_>, plan: &Plan) -
         history,
         timeline,
         points: PointTable::from_history(history),
-        labels: labels.collect_set(),
+        labels: labels.collect(),
     };
     let mut reports: Vec<_> =
         plan.schedule.injections.iter().map(|injection| run.report(injection)).collect();

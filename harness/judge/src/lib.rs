@@ -50,7 +50,6 @@ mod unsupported;
 use danso_record::evidence::Source;
 use danso_record::notes::Phase;
 use danso_record::{Anomaly, Evidence, Finding, Judgement, Timeline};
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::scenario::Scenario;
 use danso_vocab::stored::RunPlan;
 use danso_vocab::{History, Plan, Verdict};
@@ -97,11 +96,7 @@ pub fn judge(
         doubts,
         is_valid_as_performed,
         faults,
-        counts: history
-            .counts()
-            .into_iter()
-            .map(|(f, counts)| (f.to_owned(), counts))
-            .collect_map(),
+        counts: history.counts().into_iter().map(|(f, counts)| (f.to_owned(), counts)).collect(),
         interrupted,
         seed: plan.map(|plan| plan.seed),
         ..Judgement::default()

@@ -3,9 +3,10 @@
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeSet;
+
 use danso_record::excuse::Excuse;
 use danso_record::notes::recovery::Kind;
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{NodeId, Value};
 
 use crate::case::{Begun, Case};
@@ -16,7 +17,7 @@ pub(crate) fn failing_nodes(case: Case<'_>, (f, node): &Kind, key: Option<&Value
         return Vec::from_iter(*node);
     }
     let nodes = case.history.ops().filter(|op| op.f() == f).filter_map(|op| op.node());
-    Vec::from_iter(nodes.collect_set())
+    Vec::from_iter(nodes.collect::<BTreeSet<_>>())
 }
 
 /// Why a failure at all these nodes proves nothing. Without nodes, it may be that of any node.

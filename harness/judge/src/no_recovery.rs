@@ -24,7 +24,6 @@ use danso_record::notes::late::{AGREEING_ROUNDS, Ending, Wait};
 use danso_record::notes::recovery::{Attempts, Kind, OutageRate, Recovery, Reliability, describe};
 use danso_record::planned::check_name;
 use danso_record::{Anomaly, Evidence, Finding};
-use danso_vocab::compact::CompactSort;
 use danso_vocab::stored::{Promise, Rules, RunPlan, RunRule};
 use danso_vocab::{Op, Value, Verdict};
 
@@ -145,7 +144,7 @@ fn failing<'r>(
         }
     }
     let kinds = failing.partition_point(|(_, key, _)| key.is_none());
-    failing[kinds..].compact_sort_by_key(|(.., it)| (it.is_partial(), !it.fails_at_deadline()));
+    failing[kinds..].sort_by_key(|(.., it)| (it.is_partial(), !it.fails_at_deadline()));
     failing.truncate(kinds + MAX_KEYS);
     failing
 }

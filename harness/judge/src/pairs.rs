@@ -1,7 +1,8 @@
 //! Whether a run has completed its pairs of operations.
 
+use std::collections::BTreeSet;
+
 use danso_vocab::History;
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::scenario::{PairReport, Scenario, pair_name};
 use danso_vocab::stored::RunPlan;
 use danso_vocab::words::counted;
@@ -21,11 +22,11 @@ pub(crate) fn incomplete(case: Case<'_>, plan: &RunPlan) -> Vec<String> {
             Ok(reports) => reports,
             Err(why) => return vec![why],
         };
-    let completed =
-        reports.iter().filter(|it| it.problem.is_none()).map(|it| &it.pair).collect_set();
+    let completed: BTreeSet<_> =
+        reports.iter().filter(|it| it.problem.is_none()).map(|it| &it.pair).collect();
     let missing: Vec<_> =
         list.pairs.iter().filter(|pair| !completed.contains(pair)).map(pair_name).collect();
-    let problems = reports.iter().filter_map(|it| it.problem.clone()).collect_set();
+    let problems: BTreeSet<_> = reports.iter().filter_map(|it| it.problem.clone()).collect();
     let count = (!missing.is_empty()).then(|| {
         format!(
             "not completed: {} of {} ({})",
@@ -44,7 +45,7 @@ pub(crate) fn summary(history: &History, plan: &RunPlan) -> Option<String> {
         Scenario::from_history(history).ok()?.into_iter().filter_map(|it| it.trial?.held).count();
     let reports = PairReport::from_history(history).ok()?;
     let left: u64 = reports.iter().map(|it| it.holds_left).sum();
-    let missed = reports.into_iter().flat_map(|it| it.missed).collect_set();
+    let missed: BTreeSet<_> = reports.into_iter().flat_map(|it| it.missed).collect();
     let mut text =
         if pairs::is_serial(plan) { String::new() } else { format!("completed {count}; ") };
     text += &match held {

@@ -6,7 +6,6 @@ pub mod saga;
 
 use std::collections::BTreeSet;
 
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::stored::trigger::Trigger;
 use danso_vocab::{History, Name, Plan, Value};
 use danso_workloads::custom;
@@ -39,7 +38,7 @@ pub(crate) fn declared(plan: &Plan) -> impl Iterator<Item = Operation> {
 pub(crate) fn reads(plan: &Plan) -> BTreeSet<Name> {
     let bundled = danso_workloads::find(&plan.workload.name).into_iter().flat_map(|it| it.ops);
     let bundled = bundled.filter(|op| op.reads).map(|op| Name::Borrowed(op.f));
-    bundled.chain(declared(plan).filter(|op| op.reads).map(|op| op.f)).collect_set()
+    bundled.chain(declared(plan).filter(|op| op.reads).map(|op| op.f)).collect()
 }
 
 /// These operations, and those of weight 0 that a client has chosen.
@@ -65,7 +64,7 @@ impl Operation {
 /// The operations in the plan's mix; `None` if it has no mix.
 pub fn asked_for(plan: &Plan) -> Option<BTreeSet<&str>> {
     let mix = plan.workload.params.get("mix")?.map()?;
-    Some(mix.iter().filter(|(_, w)| w.int() != Some(0)).map(|(f, _)| f.as_str()).collect_set())
+    Some(mix.iter().filter(|(_, w)| w.int() != Some(0)).map(|(f, _)| f.as_str()).collect())
 }
 
 /// The point that an injection waits for, as its test names it.

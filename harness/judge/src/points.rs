@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use danso_record::notes::{FirstStart, PointMiss};
 use danso_record::timeline::{InjectedFault, MissedFault};
 use danso_record::{Evidence, Finding, fault_kind, suspects};
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::point::{Point, PointTable};
 use danso_vocab::stored::trigger::{Trigger, When};
 use danso_vocab::stored::{FaultStatus, RunPlan};
@@ -157,11 +156,11 @@ pub(crate) fn never_reached(Case { history, faults, .. }: Case<'_>, plan: &RunPl
     }
     let faults = plan.schedule.injections.iter().zip(faults);
     let named: Vec<_> = faults.filter_map(|(it, fault)| Some((point_of(it)?, fault))).collect();
-    let mut seen = named
+    let mut seen: BTreeSet<_> = named
         .iter()
         .filter(|(_, fault)| !super::effects::is_left_out(fault))
         .map(|(name, _)| name)
-        .collect_set();
+        .collect();
     let missed: Vec<_> = named.iter().filter(|(name, _)| seen.insert(name)).collect();
     let Some((name, fault)) = missed.first() else { return Vec::new() };
     let recorded = PointTable::from_history(history).unwrap_or_default();

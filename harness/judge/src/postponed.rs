@@ -1,12 +1,13 @@
 //! Generated faults that were skipped, because they waited for nodes to start or for operations to work
 //! again until the load had no time left for them.
 
+use std::collections::BTreeSet;
+
 use danso_record::fault::{RequiredEffect, is_action};
 use danso_record::inert;
 use danso_record::notes::Recorded;
 use danso_record::notes::recovery::AwaitedOperation;
 use danso_vocab::History;
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::stored::{RunPlan, RunRule};
 
 use super::status::JudgedFault;
@@ -60,7 +61,7 @@ pub(crate) fn missing(
                 RequiredEffect::Optional => false,
             }
         });
-    let kinds = required.map(|(_, fault)| &fault.kind).collect_set();
+    let kinds: BTreeSet<_> = required.map(|(_, fault)| &fault.kind).collect();
     kinds.into_iter().map(|kind| format!("{kind} was skipped because {}", cause(history))).collect()
 }
 
@@ -75,7 +76,8 @@ pub(crate) fn remark(Case { history, timeline, faults, plan, .. }: Case<'_>) -> 
     let mut remark = format!("{count} {verb} skipped because {}", cause(history));
     let was_injected = |kind: &str| faults.iter().any(|it| it.kind == kind && it.start.is_some());
     let kinds = faults.iter().filter(|fault| skipped.contains(&fault.id)).map(|it| &*it.kind);
-    let left_out = Vec::from_iter(kinds.filter(|kind| !was_injected(kind)).collect_set());
+    let left_out =
+        Vec::from_iter(kinds.filter(|kind| !was_injected(kind)).collect::<BTreeSet<_>>());
     if !left_out.is_empty() && plan.is_some_and(|plan| plan.follows(RunRule::AwaitRecovery)) {
         remark += &format!(", so the run had no {}", left_out.join(", "));
     }

@@ -1,9 +1,10 @@
 //! What a run has tested, as statistics of the finding `coverage`, which reports present.
 
+use std::collections::BTreeSet;
+
 use danso_record::notes::Phase;
 use danso_record::notes::recovery::Recovery;
 use danso_record::{Finding, NodeNames, Timeline, stat};
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{History, NodeId, Plan, Verdict};
 
 use super::case::Case;
@@ -64,7 +65,7 @@ pub(crate) fn measure(mut finding: Finding, case: Case<'_>) -> Finding {
 /// Names the nodes that got no request, because their role has more nodes than there are clients.
 fn nodes_without_clients(history: &History, plan: &Plan) -> Option<String> {
     let names = NodeNames::new(Some(plan));
-    let asked = history.ops().filter_map(|op| op.node()).collect_set();
+    let asked: BTreeSet<_> = history.ops().filter_map(|op| op.node()).collect();
     let is_left_out = |node: &NodeId| {
         !asked.contains(node) && asked.iter().any(|other| names.role(*other) == names.role(*node))
     };

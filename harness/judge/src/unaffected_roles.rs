@@ -1,9 +1,10 @@
 //! The roles that never had a kind of fault that the test names. A short run draws few nodes, so it may
 //! never kill the database. That decides no verdict.
 
+use std::collections::BTreeSet;
+
 use danso_record::NodeNames;
 use danso_record::fault::{RequiredEffect, is_action, is_generated};
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::stored::{RunPlan, RunRule};
 use danso_vocab::{NodeId, Value};
 
@@ -26,7 +27,7 @@ pub(crate) fn remark(case: Case<'_>, plan: &RunPlan) -> Option<String> {
             && !is_action(&injection.fault)
             && RequiredEffect::from_fault(&injection.fault) == RequiredEffect::Some
     });
-    let kinds = named.map(|(_, fault)| &*fault.kind).collect_set();
+    let kinds: BTreeSet<_> = named.map(|(_, fault)| &*fault.kind).collect();
     let has_had = |role: &str, kind: &str| {
         let of_kind = case.faults.iter().filter(|fault| fault.kind == kind && fault.took_effect());
         of_kind.flat_map(|fault| affected(case, fault)).any(|node| names.role(node) == Some(role))

@@ -11,7 +11,6 @@ use std::sync::{Arc, Mutex};
 use danso_checkers::linearizable;
 use danso_checkers::linearizable::{Algorithm, Details, Linearizability};
 use danso_checkers::shrink::{Restricted, restrict};
-use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::{Anomaly, Finding, History, Limits, Op, Status, UnknownCause, Value, Verdict};
 
 use crate::session::Failure;
@@ -65,7 +64,7 @@ impl Decision<'_> {
     /// `None` if the check must begin again.
     fn without_guesses(&self, history: &History) -> Result<Option<Finding>, Failure> {
         let unknown = history.counts().into_iter().filter(|(_, counts)| counts.info > 0);
-        let guesses = Guesses::Unprepared(unknown.map(|(f, _)| f.to_owned()).collect_set());
+        let guesses = Guesses::Unprepared(unknown.map(|(f, _)| f.to_owned()).collect());
         let passed = self.both_ways(history, &guesses)?;
         Ok((!passed.notes.must_restart).then_some(passed.finding))
     }
@@ -105,7 +104,7 @@ impl Decision<'_> {
             }
         }
         // The cost grows exponentially with the unknown outcomes.
-        hard.compact_sort_by_key(|(part, _)| {
+        hard.sort_by_key(|(part, _)| {
             part.history.ops().filter(|op| needs_guess(*op, chosen)).count()
         });
         for (part, compared) in hard {
@@ -341,7 +340,7 @@ fn split(history: &History, chosen: &BTreeSet<String>) -> (Vec<u32>, Vec<Vec<u32
     let is_keyed = history.ops().all(|op| op.key_id().is_some());
     let key = |op: Op<'_>| op.key_id().filter(|_| is_keyed);
     let unknown = history.ops().filter(|op| needs_guess(*op, chosen));
-    let mut guessed: BTreeMap<_, Vec<u32>> = unknown.map(|op| (key(op), Vec::new())).collect_map();
+    let mut guessed: BTreeMap<_, Vec<u32>> = unknown.map(|op| (key(op), Vec::new())).collect();
     for op in history.ops() {
         guessed.get_mut(&key(op)).unwrap_or(&mut plain).push(op.row() as u32);
     }

@@ -7,7 +7,6 @@
 use std::collections::BTreeSet;
 use std::mem::discriminant;
 
-use danso_vocab::compact::btree_set;
 use danso_vocab::{History, Op, Value};
 
 /// The values that most likely belong to an unknown outcome of one of the `chosen` operations: they
@@ -33,7 +32,7 @@ pub(super) fn likely(history: &History, chosen: &BTreeSet<String>) -> BTreeSet<V
 /// All values that a result may have to equal.
 pub(super) fn all(history: &History, chosen: &BTreeSet<String>) -> BTreeSet<Value> {
     // `is None` and the like compare without a call that the program could report.
-    let mut values = btree_set([Value::Nil, true.into(), false.into()]);
+    let mut values = BTreeSet::from([Value::Nil, true.into(), false.into()]);
     for op in history.ops() {
         add_parts(&op.arg(), &mut values);
         op.ret().iter().for_each(|ret| add_parts(ret, &mut values));

@@ -19,7 +19,6 @@ use std::time::{Duration, Instant};
 use danso_checkers::linearizable::ANOMALIES;
 use danso_checkers::shrink::{Restricted, restrict, shrink_any};
 use danso_vocab::codec::remark::RemarkKind;
-use danso_vocab::compact::{CompactCollect, btree_set};
 use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, Progress, Status, Verdict};
 
 use crate::decide::{Decision, INSEPARABLE, NAME, needs_guess, original};
@@ -65,7 +64,7 @@ impl Part<'_> {
 /// The operations of a history whose results the server chooses, if the model is a Python class.
 fn chosen(decision: &Decision<'_>, history: &History) -> BTreeSet<String> {
     let session = &lock(decision.shared).session;
-    history.fs().filter(|f| session.chooses(f)).map(str::to_owned).collect_set()
+    history.fs().filter(|f| session.chooses(f)).map(str::to_owned).collect()
 }
 
 /// The rows of each key that gets a solver, and those of all others.
@@ -161,7 +160,7 @@ fn take_turns(
     chosen: &BTreeSet<String>,
 ) -> Result<(), Failure> {
     let (mut turn, mut open) = (FIRST_TURN, parts.len());
-    let keys = |part: &Part<'_>| btree_set(part.ops.history.ops().map(Op::key_id)).len();
+    let keys = |part: &Part<'_>| BTreeSet::from_iter(part.ops.history.ops().map(Op::key_id)).len();
     decision.limits.progress.objects(parts.iter().map(keys).sum::<usize>() as u64);
     while open > 0 {
         for part in parts.iter_mut().filter(|part| part.is_open()) {

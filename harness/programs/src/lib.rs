@@ -53,7 +53,6 @@ use danso_checkers::linearizable::{self, Algorithm, Linearizability, RemovalRule
 use danso_engine::target::script::quote_words;
 use danso_record::stat::COMPARED;
 use danso_vocab::codec::spelling::Spellings;
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{
     Anomaly, Call, Checker, Finding, History, Limits, Model, Name, Op, OpId, Ret, Status, Stop,
     Value, Verdict,
@@ -206,11 +205,8 @@ impl ProgramChecker {
         limits: &Limits,
     ) -> Result<Finding, Failure> {
         let lacking = |session: &Session| {
-            let used: BTreeSet<&str> = history
-                .ops()
-                .filter(|op| op.status() != Status::Fail)
-                .map(|op| op.f())
-                .collect_set();
+            let used: BTreeSet<&str> =
+                history.ops().filter(|op| op.status() != Status::Fail).map(|op| op.f()).collect();
             let lacks = used.into_iter().find_map(|f| session.lacks(f));
             lacks.map_or(Ok(()), |why| Err(Failure::Broken(why)))
         };

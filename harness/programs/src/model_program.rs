@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use danso_adapters::python::split_class;
 use danso_engine::target::script::{self, CommandTemplate, Place, quote_words};
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::suggest::no_such;
 use danso_vocab::time::parse_duration;
 use danso_vocab::{Value, codec};
@@ -153,7 +152,7 @@ impl ModelProgram {
             entries.push(("timeout", format!("{}us", self.timeout.as_micros()).into()));
         }
         let entries = entries.into_iter().filter(|(_, value)| value.str() != Some(""));
-        entries.map(|(key, value)| (key.to_owned(), value)).collect_map()
+        entries.map(|(key, value)| (key.to_owned(), value)).collect()
     }
 
     /// The value of `--model` that selects this program in any folder.

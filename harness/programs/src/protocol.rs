@@ -4,7 +4,6 @@
 
 use std::collections::BTreeMap;
 
-use danso_vocab::compact::{CompactCollect, btree_map};
 use danso_vocab::{Value, codec};
 
 /// The key of the map that stands for a number that is not a 64-bit integer. A [`Value`] has such
@@ -115,7 +114,7 @@ impl Expected {
     fn new(value: Value) -> Expected {
         let all = |items: Vec<Value>| items.into_iter().map(Expected::new).collect();
         let fields = |entries: BTreeMap<String, Value>| {
-            entries.into_iter().map(|(k, v)| (k, Expected::new(v))).collect_map()
+            entries.into_iter().map(|(k, v)| (k, Expected::new(v))).collect()
         };
         let map = |entries| Expected::Map(fields(entries));
         match value {
@@ -129,7 +128,7 @@ impl Expected {
                 (key, Value::List(items)) if key == "$unordered" => Expected::Unordered(all(items)),
                 (key, Value::Map(entries)) if key == "$literal" => map(entries),
                 (key, Value::Map(entries)) if key == PARTIAL => Expected::Partial(fields(entries)),
-                entry => map(btree_map([entry])),
+                entry => map(BTreeMap::from([entry])),
             },
             scalar => Expected::Exactly(scalar),
         }
@@ -180,7 +179,7 @@ impl Expected {
                 let others = any.str().filter(|_| matches!(self, Expected::Partial(_)));
                 let others = others.map(|name| (name.to_owned(), any.clone()));
                 let named = entries.iter().map(|(k, v)| (k.clone(), v.example(any)));
-                Value::Map(others.into_iter().chain(named).collect_map())
+                Value::Map(others.into_iter().chain(named).collect())
             }
         }
     }
@@ -381,7 +380,7 @@ pub(super) fn argument(value: &Value, is_number: &dyn Fn(&str) -> bool) -> Strin
             Value::Str(text) if is_number(text) => Value::from_entries([(NUMBER, value.clone())]),
             Value::List(items) => Value::List(items.iter().map(inner).collect()),
             Value::Map(entries) => {
-                Value::Map(entries.iter().map(|(k, v)| (k.clone(), inner(v))).collect_map())
+                Value::Map(entries.iter().map(|(k, v)| (k.clone(), inner(v))).collect())
             }
             other => other.clone(),
         }

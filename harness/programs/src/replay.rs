@@ -5,7 +5,6 @@
 
 use std::collections::BTreeMap;
 
-use danso_vocab::compact::btree_map;
 use danso_vocab::{Anomaly, History, Op, Status, Value};
 
 use crate::protocol::{Expected, Line};
@@ -50,7 +49,7 @@ pub(super) fn follow(
 ) -> Result<Result<(Vec<Edge>, StateId), Refusal>, Failure> {
     // Each edge that was taken, with the position of the one before it.
     let mut links: Vec<(Edge, Option<usize>)> = Vec::new();
-    let mut reached = btree_map([(0, None)]);
+    let mut reached = BTreeMap::from([(0, None)]);
     for &(op, guesses) in order {
         let seen = op.ret();
         let results: Vec<Option<&Value>> = match seen.as_deref() {

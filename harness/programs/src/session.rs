@@ -15,7 +15,6 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use danso_vocab::codec::spelling::Spellings;
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::suggest::no_such;
 use danso_vocab::{Stop, Value, codec};
 use fnv::FnvHashMap;
@@ -313,7 +312,7 @@ impl Session {
 
     /// The operations that are known to need the server's result.
     pub(super) fn needing_results(&self) -> BTreeSet<String> {
-        self.chosen.keys().map(|f| self.names.text(*f).to_owned()).collect_set()
+        self.chosen.keys().map(|f| self.names.text(*f).to_owned()).collect()
     }
 
     /// The answer to a question, from the memo if possible.

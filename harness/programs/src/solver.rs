@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::mem::discriminant;
 
 use danso_checkers::linearizable::ANY_VALUE;
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{History, Op, Status, Value};
 
 use crate::protocol::{Expected, Line};
@@ -63,7 +62,7 @@ pub(super) fn samples(history: &History, chosen: &BTreeSet<String>) -> Value {
         }
         (f.clone(), Value::List(by_form.into_values().flatten().collect()))
     };
-    Value::Map(chosen.iter().map(of).collect_map())
+    Value::Map(chosen.iter().map(of).collect())
 }
 
 impl<'h> Solver<'h> {
@@ -76,7 +75,7 @@ impl<'h> Solver<'h> {
     fn request(&self, session: &mut Session, more: &[(&str, Value)]) -> Result<Value, Failure> {
         let number = [("solver", Value::Int(self.number as i64))];
         let fields = number.iter().chain(more).map(|(name, it)| ((*name).to_owned(), it.clone()));
-        let line = session.json(&Value::Map(fields.collect_map())) + "\n";
+        let line = session.json(&Value::Map(fields.collect())) + "\n";
         match session.request(&line, "with unknown results")? {
             Line::Solver(answer) => Ok(answer),
             _ => Err(session.misunderstood()),
@@ -187,5 +186,5 @@ fn fields(op: Op<'_>) -> Value {
     if let Some(seen) = op.ret().filter(|_| op.is_ok()) {
         fields.extend([("seen", seen.into_owned()), ("completed", rank(op.res_rank()))]);
     }
-    Value::Map(fields.into_iter().map(|(name, value)| (name.to_owned(), value)).collect_map())
+    Value::Map(fields.into_iter().map(|(name, value)| (name.to_owned(), value)).collect())
 }

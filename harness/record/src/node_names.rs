@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::{Fault, NodeId, Nodes, Plan, Value};
 
 use crate::inert;
@@ -75,8 +74,9 @@ impl NodeNames {
         }
         let side =
             |far: &BTreeSet<NodeId>| cut.keys().copied().filter(|it| !far.contains(it)).collect();
-        let mut sides: Vec<Vec<NodeId>> = Vec::from_iter(cut.values().map(side).collect_set());
-        sides.compact_sort_by_key(Vec::len);
+        let mut sides: Vec<Vec<NodeId>> =
+            Vec::from_iter(cut.values().map(side).collect::<BTreeSet<_>>());
+        sides.sort_by_key(Vec::len);
         let words: Vec<_> = sides.iter().map(|side| self.join(side, " ")).collect();
         (sides.len() > 1 && sides.concat().len() == cut.len()).then(|| words.join(" | "))
     }

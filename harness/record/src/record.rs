@@ -1,7 +1,6 @@
 //! [`Record`]: everything about one run or checked history, for those who explain or draw it.
 
 use danso_vocab::codec::saga_row::{RowResult, SagaRow};
-use danso_vocab::compact::CompactSort;
 use danso_vocab::results::FaultReport;
 use danso_vocab::{History, NodeId, Op, Plan, Time, Timestamp};
 
@@ -65,7 +64,7 @@ impl<'a> Record<'a> {
         if windows.is_empty() && plan.is_none() && timeline.phases.is_empty() {
             windows = crate::window::from_nemesis(&timeline.listing, end);
         }
-        windows.compact_sort_by_key(|window| (window.start, window.id));
+        windows.sort_by_key(|window| (window.start, window.id));
         Record {
             title,
             plan,
@@ -92,7 +91,7 @@ impl<'a> Record<'a> {
             .iter()
             .flat_map(|log| log.around.iter().flatten().map(|line| (log.node, line)))
             .collect();
-        lines.compact_sort_by_key(|(_, line)| line.time);
+        lines.sort_by_key(|(_, line)| line.time);
         lines
     }
 

@@ -8,8 +8,6 @@ mod tests;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use danso_vocab::compact::CompactSort;
-
 use self::frame::Frame;
 use crate::inert;
 use crate::notes::ThreadGroup;
@@ -62,9 +60,7 @@ pub fn threads<'a>(dumps: impl IntoIterator<Item = &'a str>) -> Vec<ThreadGroup>
     }
     let mut groups = Vec::from_iter(counts);
     // The thread that holds a lock has gone further than the many that wait for it.
-    groups.compact_sort_by_key(|((activity, frames), count)| {
-        (*activity, Reverse(frames.len()), *count)
-    });
+    groups.sort_by_key(|((activity, frames), count)| (*activity, Reverse(frames.len()), *count));
     // Further callers of one place say less than another place.
     let mut places = BTreeSet::new();
     let (first, further): (Vec<_>, Vec<_>) = groups

@@ -5,7 +5,6 @@
 
 use std::time::Duration;
 
-use danso_vocab::compact::CompactSort;
 use danso_vocab::results::FaultReport;
 use danso_vocab::{FaultId, History, NodeId, Time};
 
@@ -250,7 +249,7 @@ pub fn near_saga(
     faults.retain(|fault| {
         fault.distance(all) <= SAGA_MARGIN && (fault.start <= last || !is_complete)
     });
-    faults.compact_sort_by_key(|fault| (fault.distance(wrong), fault.start.0.abs_diff(first.0)));
+    faults.sort_by_key(|fault| (fault.distance(wrong), fault.start.0.abs_diff(first.0)));
     faults
 }
 

@@ -50,7 +50,6 @@ use std::sync::{Arc, Mutex, Weak};
 use std::time::Instant;
 
 use danso_vocab::NodeId;
-use danso_vocab::compact::CompactSort;
 use danso_vocab::point::PointTable;
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use nix::sys::socket::{AddressFamily, SockFlag, SockType, socketpair};
@@ -233,9 +232,9 @@ impl Points {
         let mut table = self.state.as_ref().map(|state| lock(state).table()).unwrap_or_default();
         if let Some(requests) = &self.requests {
             let mut rows = requests.rows();
-            rows.compact_sort_by_key(|row| row.first());
+            rows.sort_by_key(|row| row.first());
             table.rows.extend(rows);
-            table.rows.compact_sort_by_key(|row| row.node);
+            table.rows.sort_by_key(|row| row.node);
         }
         table
     }

@@ -3,7 +3,6 @@
 use std::fmt;
 use std::time::Duration;
 
-use crate::compact::CompactSort;
 use crate::{Name, NodeId, Time, Value};
 
 /// Identifies an injection within its run.
@@ -129,7 +128,7 @@ pub struct Schedule {
 impl Schedule {
     /// Puts injections in order of start and numbers them.
     pub fn new(mut injections: Vec<Injection>) -> Schedule {
-        injections.compact_sort_by_key(|i| i.start.earliest());
+        injections.sort_by_key(|i| i.start.earliest());
         for (i, injection) in injections.iter_mut().enumerate() {
             injection.id = FaultId(i as u32);
         }

@@ -50,7 +50,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::time::Duration;
 
-use crate::compact::CompactCollect;
 use crate::{Event, NodeId, Note, Process, Time, Value};
 
 /// Identifies an operation by the history index of its invocation: the number in the file.
@@ -261,7 +260,7 @@ impl History {
     pub fn counts(&self) -> BTreeMap<&str, Counts> {
         let mut by_id = vec![Counts::default(); self.fs.len()];
         self.rows.iter().for_each(|row| by_id[usize::from(row.f)].add(row.status));
-        self.fs().zip(by_id).filter(|(_, counts)| counts.total() > 0).collect_map()
+        self.fs().zip(by_id).filter(|(_, counts)| counts.total() > 0).collect()
     }
 
     /// The timestamp of the last event; zero if there is none.

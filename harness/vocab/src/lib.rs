@@ -22,8 +22,6 @@ pub mod certificate;
 pub mod checker;
 pub mod codec;
 #[doc(hidden)]
-pub mod compact;
-#[doc(hidden)]
 pub mod driver;
 pub mod event;
 pub mod fault;
@@ -44,6 +42,8 @@ pub mod results;
 pub mod rng;
 #[doc(hidden)]
 pub mod scenario;
+#[doc(hidden)]
+pub mod sort;
 #[doc(hidden)]
 pub mod stored;
 #[cfg(test)]

@@ -3,8 +3,6 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use crate::compact::CompactCollect;
-
 /// A datum a client sent or received. No floats, so that it is `Eq` and `Hash`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Value {
@@ -72,7 +70,7 @@ impl Value {
 
     /// A map from entries: `Value::from_entries([("a", 1.into())])`.
     pub fn from_entries<const N: usize>(entries: [(&str, Value); N]) -> Value {
-        Value::Map(entries.into_iter().map(|(k, v)| (k.to_owned(), v)).collect_map())
+        Value::Map(entries.into_iter().map(|(k, v)| (k.to_owned(), v)).collect())
     }
 
     /// The former name of [`Value::from_entries`].

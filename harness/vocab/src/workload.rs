@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::compact::CompactCollect;
 use crate::suggest::no_such;
 use crate::time::parse_duration;
 use crate::{Checker, Generator, Value, WorkerInfo};
@@ -76,7 +75,7 @@ impl Params {
             return Err(ParamError::NoSuch { name: name.clone(), known: known.join(", ") });
         }
         let value = |s: &ParamSpec| given.get(s.name).cloned().unwrap_or_else(s.default);
-        Ok(Params(specs.iter().map(|s| (s.name.to_owned(), value(s))).collect_map()))
+        Ok(Params(specs.iter().map(|s| (s.name.to_owned(), value(s))).collect()))
     }
 
     /// Parameters read back from a plan, without validation.

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use danso_record::notes::Injected;
 use danso_record::{NodeNames, Window, fault_kind, inert};
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::words::joined;
 use danso_vocab::{NodeId, Value};
 
@@ -82,7 +81,7 @@ pub(super) fn list(nodes: &[NodeId], names: &NodeNames) -> String {
 fn cut_off(window: &Window, cut: &Value, members: &BTreeSet<NodeId>) -> Cut {
     let pairs = cut.list().unwrap_or_default().iter().filter_map(Value::pair);
     let links: BTreeSet<(&str, &str)> =
-        pairs.filter_map(|(from, to)| from.str().zip(to.str())).collect_set();
+        pairs.filter_map(|(from, to)| from.str().zip(to.str())).collect();
     let to_client = |(from, to): &(&str, &str)| *from == "clients" || *to == "clients";
     if !links.is_empty() && links.iter().all(to_client) {
         return Cut::Clients;

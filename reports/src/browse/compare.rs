@@ -11,7 +11,6 @@ use std::time::Duration;
 
 use danso_record::{Judgement, Record};
 use danso_vocab::Plan;
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::results::FaultReport;
 
 use super::Run;
@@ -65,7 +64,7 @@ impl Measured {
                 (f.to_owned(), QUANTILES.map(|(_, per_mille)| at(per_mille)))
             },
         );
-        Measured { latencies: latencies.collect_map(), availability: availability::measure(record) }
+        Measured { latencies: latencies.collect(), availability: availability::measure(record) }
     }
 }
 

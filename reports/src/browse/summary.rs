@@ -1,11 +1,10 @@
 //! The summary of a run from its plan and results.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use danso_record::{AnomalyCount, Judgement};
 use danso_vocab::Plan;
-use danso_vocab::compact::CompactCollect;
 
 use super::{Run, State};
 
@@ -37,7 +36,7 @@ impl Run {
         match plan {
             Ok(plan) => {
                 let kinds = plan.schedule.injections.iter().map(|i| i.fault.kind.to_string());
-                run.faults = kinds.collect_set().into_iter().collect();
+                run.faults = kinds.collect::<BTreeSet<_>>().into_iter().collect();
                 (run.name, run.seed) = (plan.name.clone(), Some(plan.seed));
                 run.target.clone_from(&plan.target.name);
                 run.workload.clone_from(&plan.workload.name);

@@ -4,7 +4,6 @@ use danso_record::evidence::{CLIENTS, STATUS};
 use danso_record::inert;
 use danso_vocab::OpId;
 use danso_vocab::codec::call_row::{CallRow, RowKind};
-use danso_vocab::compact::CompactSort;
 
 /// The meaning of the mark of a guess.
 pub(super) const GUESS: &str = "? the operation of this call is a guess from its key and its time";
@@ -53,7 +52,7 @@ impl<'r> Sheet<'r> {
         let rows = &rows[..rows.len().min(MAX_ROWS)];
         let mut parties = distinct(rows.iter().flat_map(|row| [&*row.from, &*row.to]));
         parties.retain(|party| !party.is_empty());
-        parties.compact_sort_by_key(|party| *party != CLIENTS);
+        parties.sort_by_key(|party| *party != CLIENTS);
         parties.truncate(MAX_PARTIES);
         let column = |name: &str| parties.iter().position(|party| *party == name);
         let line = |row: &'r CallRow| {

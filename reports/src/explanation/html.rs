@@ -1,9 +1,10 @@
 //! An explanation on a page: its lanes, and a row for each step. It needs no script.
 
+use std::collections::BTreeSet;
+
 use danso_record::explanation::{Explanation, ExplanationStep, StepKind};
 use danso_record::{Record, inert};
 use danso_vocab::OpId;
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::stored::FieldRow;
 use danso_vocab::time::human;
 use maud::{Html, html};
@@ -42,7 +43,7 @@ pub(crate) fn with_graph(
         order.filter(|(rank, at)| *rank < limit || explanation.steps[*at].kind <= StepKind::Effect);
     let steps: Vec<_> = shown
         .map(|(_, at)| at)
-        .collect_set()
+        .collect::<BTreeSet<_>>()
         .into_iter()
         .map(|at| &explanation.steps[at])
         .collect();

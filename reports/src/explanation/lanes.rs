@@ -4,11 +4,10 @@
 //! Operations take milliseconds and faults seconds, so the axis keeps the order of all moments, but
 //! shortens long distances.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use danso_record::explanation::{ExplanationStep, StepKind};
 use danso_vocab::Time;
-use danso_vocab::compact::{CompactCollect, CompactSort};
 use maud::{Html, html};
 
 use super::nodes::{Nodes, Period};
@@ -25,7 +24,7 @@ struct Axis {
 impl Axis {
     fn new(periods: impl Iterator<Item = (u64, u64)>) -> Axis {
         let mut axis = Axis { positions: BTreeMap::new(), width: 0.0 };
-        for moment in periods.flat_map(<[u64; 2]>::from).collect_set() {
+        for moment in periods.flat_map(<[u64; 2]>::from).collect::<BTreeSet<_>>() {
             let distance = axis.positions.last_key_value().map_or(0, |(last, _)| moment - last);
             axis.width += (distance as f64 / 1e7).ln_1p();
             axis.positions.insert(moment, axis.width);
@@ -103,7 +102,7 @@ pub(super) fn render(steps: &[&ExplanationStep], nodes: &Nodes, name: Option<&st
             Some(Bar { number, step, period: step.period_ns.or(step.time_ns.map(|ns| (ns, ns)))? })
         })
         .collect();
-    bars.compact_sort_by_key(|bar| bar.period);
+    bars.sort_by_key(|bar| bar.period);
     let end = bars.iter().map(|bar| bar.period.1).max().unwrap_or(0);
     if bars.len() < 2 || end < super::text::LEAST_TIME_NS {
         return html! {};
@@ -113,7 +112,7 @@ pub(super) fn render(steps: &[&ExplanationStep], nodes: &Nodes, name: Option<&st
     let states = nodes.lanes.values().flat_map(|lane| &lane.states).map(|(.., state)| state);
     html! {
         div .node-lanes role="img" aria-label="The steps over time, in a lane for each node" {
-            @for lane in names.collect_set() {
+            @for lane in names.collect::<BTreeSet<_>>() {
                 @let own = Vec::from_iter(bars.iter().filter(|bar| bar.lanes().contains(&lane)));
                 @let rows = rows(&own);
                 b { (lane) }
@@ -142,7 +141,7 @@ pub(super) fn render(steps: &[&ExplanationStep], nodes: &Nodes, name: Option<&st
                 span { (Time(bars[0].period.0)) }
                 span .legend {
                     @if let Some(read) = &nodes.read { span .swatch.returned { "latest result of " (read) } }
-                    @for state in states.collect_set() { span class={ "swatch is-" (state) } { @if state == "leader" { "last known " } (state) } }
+                    @for state in states.collect::<BTreeSet<_>>() { span class={ "swatch is-" (state) } { @if state == "leader" { "last known " } (state) } }
                     span { "long times are shortened" }
                 }
                 span { (Time(end)) }

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, VecDeque};
 
 use danso_record::explanation::{ExplanationStep, StepKind};
 use danso_record::{Record, inert, serving_node};
-use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::words::counted;
 use danso_vocab::{NodeId, Op, OpId, Time, Value};
 
@@ -70,7 +69,8 @@ impl Nodes {
         let is_in_steps = |name: &String| steps.iter().any(|step| step.node.as_ref() == Some(name));
         let has_room = by_node.len() <= MAX_NODES;
         let named = by_node.into_iter().map(|(node, lane)| (names.name(node), lane));
-        let lanes = named.filter(|(name, _)| has_room || is_in_steps(name)).collect_map();
+        let lanes: BTreeMap<_, _> =
+            named.filter(|(name, _)| has_room || is_in_steps(name)).collect();
         let has_values = lanes.values().any(|lane| !lane.values.is_empty());
         let name = |read: Op<'_>| match read.key() {
             Some(key) => inert::brief(format_args!("{} {key}", read.f()), 40),
@@ -111,10 +111,10 @@ fn reads<'h>(record: &Record<'h>, like: Op<'h>, until: Time) -> BTreeMap<NodeId,
     }
     let sorted = |(node, own)| {
         let mut own: Vec<Op<'h>> = Vec::from(own);
-        own.compact_sort_by_key(|op| op.res_rank());
+        own.sort_by_key(|op| op.res_rank());
         (node, own)
     };
-    reads.into_iter().map(sorted).collect_map()
+    reads.into_iter().map(sorted).collect()
 }
 
 /// Each result, from its first response to that of the next other result.

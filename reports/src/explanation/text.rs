@@ -2,7 +2,6 @@
 
 use danso_record::explanation::{Explanation, ExplanationStep, StepKind, mentions};
 use danso_vocab::Time;
-use danso_vocab::compact::CompactSort;
 
 /// The width of a terminal.
 pub const COLUMNS: usize = 80;
@@ -152,7 +151,7 @@ pub(super) fn by_importance(explanation: &Explanation) -> Vec<usize> {
     let central: Vec<usize> = (0..steps.len()).filter(|at| is_central(&steps[*at])).collect();
     let wrong = steps.iter().rfind(|step| step.wrong).and_then(|step| step.op);
     let mut order: Vec<usize> = (0..steps.len()).collect();
-    order.compact_sort_by_key(|at| {
+    order.sort_by_key(|at| {
         let step = &steps[*at];
         let kind = match step.kind {
             StepKind::Call if step.op.is_some() && step.op == wrong => StepKind::Effect,
@@ -253,7 +252,7 @@ pub fn lines(explanation: &Explanation, rows: usize) -> Vec<Line> {
             .inspect(|left| room = *left)
             .is_some()
     });
-    shown.compact_sort();
+    shown.sort();
     let blank = || Line { tone: Tone::Plain, text: String::new() };
     all.extend((room > 0).then(|| Line { tone: Tone::Faint, text: legend(explanation) }));
     all.extend(shown.iter().flat_map(|at| steps[*at].clone()));

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use danso_record::{Record, Window};
-use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::words::number;
 use danso_vocab::{Op, Status};
 
@@ -48,7 +47,7 @@ pub(super) fn choose(record: &Record<'_>, max: usize) -> OpSelection {
     if total <= max {
         return OpSelection { rows: (0..total as u32).collect(), rule: None };
     }
-    let named: BTreeSet<usize> = named(record).map(|op| op.row()).take(max).collect_set();
+    let named: BTreeSet<usize> = named(record).map(|op| op.row()).take(max).collect();
     let mut kept = vec![false; total];
     named.iter().for_each(|row| kept[*row] = true);
 
@@ -126,7 +125,7 @@ fn distances(record: &Record<'_>, timed: bool) -> Vec<u64> {
         let edges = |w: &Window| [w.start.0, w.stop.0];
         marks.extend(record.windows.iter().flat_map(edges));
     }
-    marks.compact_sort();
+    marks.sort();
     marks.dedup();
     let distance = |op: Op<'_>| {
         let at = begin(op);

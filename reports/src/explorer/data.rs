@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use danso_record::{Record, inert, serving_node};
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{NodeId, Op, OpId, Status, Time};
 use serde::Serialize;
 
@@ -176,7 +175,7 @@ fn columns<'h>(
     const NAMES: [&str; 11] =
         ["row", "index", "time", "took", "close", "process", "node", "kind", "key", "arg", "ret"];
     let history = record.history;
-    let named: BTreeSet<OpId> = choice::named(record).map(Op::id).collect_set();
+    let named: BTreeSet<OpId> = choice::named(record).map(Op::id).collect();
     let mut columns: [Column; 11] = Default::default();
     let (mut last_row, mut last_index, mut last_time) = (-1, 0, 0);
     for row in rows {
@@ -204,7 +203,7 @@ fn columns<'h>(
         ret_.push(ret);
         (last_row, last_index, last_time) = (i64::from(*row), index, time);
     }
-    NAMES.into_iter().zip(columns.iter().map(Column::text)).collect_map()
+    NAMES.into_iter().zip(columns.iter().map(Column::text)).collect()
 }
 
 /// The duration of an operation, plus one; 0 if it is unknown. A completion before the invocation,

@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 use danso_record::notes::NodeState;
 use danso_record::timeline::NodeEvent;
 use danso_record::{Record, fault_kind};
-use danso_vocab::compact::CompactSort;
 use danso_vocab::{NodeId, Time};
 
 /// Kinds of faults whose windows show that nodes were down, if the history does not record that.
@@ -101,7 +100,7 @@ fn changes(record: &Record<'_>) -> BTreeMap<NodeId, Vec<(Time, NodeState)>> {
             }
         }
     }
-    changes.values_mut().for_each(|changes| changes.compact_sort_by_key(|(time, _)| *time));
+    changes.values_mut().for_each(|changes| changes.sort_by_key(|(time, _)| *time));
     changes
 }
 

@@ -1,7 +1,6 @@
 //! The arrows of a graph: their styles by kind, their labels, and a list of them as text.
 
 use danso_record::{Record, inert};
-use danso_vocab::compact::CompactSort;
 use danso_vocab::figure::Edge;
 use maud::{Html, html};
 
@@ -92,7 +91,7 @@ impl Label {
 pub(super) fn labels(edges: &[DrawnEdge<'_>], curves: &[Curve], boxes: &[Rect]) -> Vec<Label> {
     let mut labels: Vec<Label> = Vec::new();
     let mut order: Vec<usize> = (0..edges.len()).collect();
-    order.compact_sort_by_key(|i| !edges[*i].edge.guilty);
+    order.sort_by_key(|i| !edges[*i].edge.guilty);
     for i in order {
         let edge = edges[i].edge;
         if !edge.guilty && edges.len() > MAX_LABELLED_EDGES {
@@ -167,7 +166,7 @@ fn sample(class: &str, guilty: bool) -> Html {
 /// see the drawing.
 pub(super) fn list(record: &Record<'_>, subgraph: &Subgraph<'_>) -> Html {
     let mut edges: Vec<&DrawnEdge<'_>> = subgraph.edges.iter().collect();
-    edges.compact_sort_by_key(|e| !e.edge.guilty);
+    edges.sort_by_key(|e| !e.edge.guilty);
     if edges.is_empty() {
         return html! {};
     }

@@ -1,7 +1,8 @@
 //! The dependency graph, with the cycle or the violated edge in it.
 
+use std::collections::BTreeSet;
+
 use danso_record::{Record, inert};
-use danso_vocab::compact::{CompactSort, btree_set};
 use danso_vocab::figure::{Graph, Vertex};
 use maud::{Html, html};
 
@@ -101,7 +102,7 @@ fn places(vertices: &[&Vertex]) -> Option<Vec<String>> {
 /// Whether every vertex can reach every other.
 fn is_strongly_connected(n: usize, edges: &[(usize, usize)]) -> bool {
     let all = |step: fn(&(usize, usize)) -> (usize, usize)| {
-        let mut seen = btree_set([0]);
+        let mut seen = BTreeSet::from([0]);
         let mut next = vec![0];
         while let Some(vertex) = next.pop() {
             for (from, to) in edges.iter().map(step) {
@@ -118,7 +119,7 @@ fn is_strongly_connected(n: usize, edges: &[(usize, usize)]) -> bool {
 /// The edges without those that close cycles: edges in the anomaly's cycle are removed first.
 fn acyclic_edges(n: usize, edges: &[DrawnEdge<'_>]) -> Vec<(usize, usize)> {
     let mut order: Vec<&DrawnEdge<'_>> = edges.iter().collect();
-    order.compact_sort_by_key(|edge| edge.edge.guilty);
+    order.sort_by_key(|edge| edge.edge.guilty);
     let mut reach = vec![vec![false; n]; n];
     let mut kept = Vec::new();
     for DrawnEdge { from, to, .. } in order {

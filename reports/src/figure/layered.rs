@@ -1,7 +1,5 @@
 //! The layered layout: earlier vertices are further left; each place, if known, has a lane.
 
-use danso_vocab::compact::CompactSort;
-
 use super::bend::Rect;
 
 /// The distance between columns, with room for arrows and their labels; reduced if the drawing then
@@ -114,7 +112,7 @@ fn stack(boxes: &mut [Rect], ranks: &[usize], edges: &[(usize, usize)], height: 
         };
         let mut column: Vec<(f64, usize)> =
             (0..ranks.len()).filter(|i| ranks[*i] == rank).map(|i| (before(i), i)).collect();
-        column.compact_sort_by(|a, b| a.0.total_cmp(&b.0).then(a.1.cmp(&b.1)));
+        column.sort_by(|a, b| a.0.total_cmp(&b.0).then(a.1.cmp(&b.1)));
         let span = (height + ROW_GAP) * (column.len() - 1) as f64;
         let middle = column.iter().map(|c| c.0).sum::<f64>() / column.len() as f64;
         for (i, (_, vertex)) in column.iter().enumerate() {

@@ -1,11 +1,11 @@
 //! The page about a hunt: its findings, what it tried and what it did not, and then the details.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use danso_record::hunt::{Found, Hunt, PairRuns, SingleOutage};
 use danso_record::{Symptom, inert};
 use danso_vocab::Verdict;
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::words::seconds_or_minutes;
 use maud::{Html, html};
 
@@ -209,7 +209,7 @@ fn anomaly(hunt: &Hunt, found: &Found) -> Html {
             // A cause may follow the name.
             details {
                 summary { "Definitions" }
-                @for name in found.anomalies.iter().map(|symptom| &symptom.name).collect_set() {
+                @for name in found.anomalies.iter().map(|symptom| &symptom.name).collect::<BTreeSet<_>>() {
                     (crate::definition::definition(name, None))
                 }
             }

@@ -2,7 +2,6 @@
 
 use danso_record::hunt::{CrashPoint, CrashPoints};
 use danso_record::inert;
-use danso_vocab::compact::CompactSort;
 use maud::{Html, html};
 
 /// The section of the page.
@@ -24,7 +23,7 @@ pub(super) fn section(table: &CrashPoints) -> Html {
 /// The table, which the element with the id `title` names.
 pub(super) fn rows(table: &CrashPoints, title: &str) -> Html {
     let mut points: Vec<&CrashPoint> = table.points.iter().collect();
-    points.compact_sort_by_key(|point| (!point.has_anomaly(), !point.is_reachable()));
+    points.sort_by_key(|point| (!point.has_anomaly(), !point.is_reachable()));
     html! {
         div .scroller tabindex="0" role="group" aria-labelledby=(title) {
             table {

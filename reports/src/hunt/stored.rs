@@ -8,7 +8,6 @@ use danso_record::hunt::{
     Condition, CrashPoints, Found, Hunt, KnownBug, PairRuns, Undecided, UnsyncedWrites,
 };
 use danso_vocab::codec::FORMAT;
-use danso_vocab::compact::CompactCollect;
 use serde::{Deserialize, Serialize};
 
 #[derive(Serialize)]
@@ -176,7 +175,7 @@ pub fn write(hunt: &Hunt) -> Vec<u8> {
             .strategies
             .iter()
             .map(|(name, time)| (&**name, time.as_millis()))
-            .collect_map(),
+            .collect(),
         tried_faults: &hunt.tried_faults,
         untried_faults: &hunt.untried_faults,
         rest_ms: hunt.rest.as_millis(),

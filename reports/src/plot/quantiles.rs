@@ -2,7 +2,6 @@
 
 use danso_record::inert;
 use danso_vocab::Status;
-use danso_vocab::compact::CompactSort;
 use danso_vocab::time::human;
 use danso_vocab::words::number;
 use maud::{Html, html};
@@ -92,7 +91,7 @@ fn lines(tally: &Tally<'_>, latencies: &Latencies<'_>, per_mille: usize) -> Vec<
 
 fn table(latencies: &[Latencies<'_>]) -> Html {
     let mut rows: Vec<&Latencies<'_>> = latencies.iter().collect();
-    rows.compact_sort_by_key(|w| (w.f, w.status));
+    rows.sort_by_key(|w| (w.f, w.status));
     let cell =
         |latencies: &Latencies<'_>, per_mille| quantile(&latencies.all, per_mille).map(human);
     let table = html! {

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use danso_record::serving_node;
-use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::{History, NodeId, Status, Time};
 
 /// The possible widths of slots, in seconds: the first that needs at most `MAX_SLOTS` slots is used.
@@ -117,14 +116,15 @@ impl<'h> Tally<'h> {
                 latencies[slot].push(Time::from(latency).0);
             }
         }
-        let nodes = (1..).zip(nodes).filter_map(|(id, n)| Some((NodeId(id), n?))).collect_map();
+        let nodes: BTreeMap<_, _> =
+            (1..).zip(nodes).filter_map(|(id, n)| Some((NodeId(id), n?))).collect();
         let mut latencies: Vec<Latencies<'h>> = latencies
             .into_iter()
             .enumerate()
             .filter(|(_, slots)| !slots.is_empty())
             .map(|(i, slots)| sorted(fs[i / 3], STATUSES[i % 3], slots))
             .collect();
-        latencies.compact_sort_by_key(|w| std::cmp::Reverse(w.all.len()));
+        latencies.sort_by_key(|w| std::cmp::Reverse(w.all.len()));
         Some(Tally { slots, outcomes, nodes, latencies })
     }
 }

@@ -2,9 +2,10 @@
 
 mod card;
 
+use std::collections::BTreeSet;
+
 use danso_record::explanation::Explanation;
 use danso_record::{Anomaly, AnomalyCount, Record, inert};
-use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::{Name, Verdict};
 use maud::{Html, html};
 
@@ -116,7 +117,7 @@ fn groups<'r>(record: &Record<'r>) -> Vec<AnomalyGroup<'r>> {
     }
     let mut left = MAX_CARDS;
     for group in &mut groups {
-        group.found.compact_sort_by_key(|found| found.explanation.is_none());
+        group.found.sort_by_key(|found| found.explanation.is_none());
         group.cards = group.found.iter().filter(|found| found.explanation.is_some()).count();
         left -= group.cards;
     }
@@ -170,7 +171,7 @@ fn to_card(record: &Record<'_>, found: &NumberedAnomaly<'_>, has_card: bool, wor
 fn subjects(all: &[NumberedAnomaly<'_>]) -> Vec<String> {
     let distinct = |subject: fn(&Anomaly) -> Option<String>| {
         let subjects: Vec<_> = all.iter().filter_map(|found| subject(found.anomaly)).collect();
-        (subjects.iter().collect_set().len() == all.len()).then_some(subjects)
+        (subjects.iter().collect::<BTreeSet<_>>().len() == all.len()).then_some(subjects)
     };
     distinct(|anomaly| Some(inert::clip(anomaly.key.as_ref()?, 40)))
         .or_else(|| distinct(|anomaly| Some(anomaly.ops.first()?.to_string())))

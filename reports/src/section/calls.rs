@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 
 use danso_record::timeline::PointFault;
 use danso_record::{Record, inert};
-use danso_vocab::compact::CompactSort;
 use danso_vocab::point::{Point, PointTable};
 use danso_vocab::words::number;
 use maud::{Html, html};
@@ -39,7 +38,7 @@ pub(crate) fn render(record: &Record<'_>) -> Option<Html> {
         edge.distinct += 1;
         edge.calls = edge.calls.saturating_add(row.count);
     }
-    rows.compact_sort_by_key(|(_, row)| row.faults.is_empty());
+    rows.sort_by_key(|(_, row)| row.faults.is_empty());
     let seen = rows.iter().filter(|(_, row)| row.count > 0).count();
     let has_begun = |row: &Row<'_>| row.faults.iter().any(|waited| waited.injected.is_some());
     let tried = rows.iter().filter(|(_, row)| has_begun(row)).count();

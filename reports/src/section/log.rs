@@ -3,7 +3,6 @@
 use danso_record::notes::NodeNote;
 use danso_record::{Record, inert};
 use danso_vocab::Time;
-use danso_vocab::compact::CompactSort;
 use danso_vocab::words::counted;
 use maud::{Html, html};
 
@@ -56,7 +55,7 @@ fn entries(record: &Record<'_>) -> Vec<Entry> {
         text: it.without_time().to_owned(),
         is_event: false,
     }));
-    entries.compact_sort_by_key(|entry| entry.time);
+    entries.sort_by_key(|entry| entry.time);
     entries
 }
 

@@ -6,7 +6,6 @@ use std::time::Duration;
 use danso_record::notes::{Exit, NodeNote, NodeState, RunNote};
 use danso_record::timeline::{ListedEvent, NodeEvent};
 use danso_record::{Record, inert, serving_node};
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::history::Counts;
 use danso_vocab::point::ARG;
 use danso_vocab::time::human;
@@ -46,7 +45,7 @@ struct Node<'r> {
 
 fn nodes<'r>(record: &'r Record<'_>) -> Vec<Node<'r>> {
     let planned = record.plan.map_or(0, |plan| plan.target.nodes());
-    let mut ids: BTreeSet<NodeId> = NodeId::all(planned).into_iter().collect_set();
+    let mut ids: BTreeSet<NodeId> = NodeId::all(planned).into_iter().collect();
     ids.extend(record.timeline.named_nodes());
     let mut listed: BTreeMap<NodeId, Vec<_>> = BTreeMap::new();
     for event in &record.timeline.listing {

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use danso_record::timeline::PointFault;
 use danso_record::{Record, inert};
-use danso_vocab::compact::CompactSort;
 use danso_vocab::point::{self, PointTable};
 use danso_vocab::words::number;
 use danso_vocab::{NodeId, Time};
@@ -32,7 +31,7 @@ pub(crate) fn render(record: &Record<'_>) -> Option<Html> {
     let has_requests = table.rows.iter().any(|row| row.point.is_request());
     table.rows.retain(|row| !row.point.is_request());
     let mut rows: Vec<_> = rows(record, &table).into_iter().collect();
-    rows.compact_sort_by_key(|(_, row)| (row.faults.is_empty(), row.count));
+    rows.sort_by_key(|(_, row)| (row.faults.is_empty(), row.count));
     if rows.is_empty() {
         let none = "No node changed a file of its data directory or wrote to a peer.";
         return (!has_requests).then(|| html! { p .none { (none) } });

@@ -4,7 +4,6 @@
 use danso_record::notes::Recorded;
 use danso_record::notes::inspection::{AssertionsRead, CheckResult, LogExcerpt};
 use danso_record::{Record, inert};
-use danso_vocab::compact::CompactSort;
 use danso_vocab::{History, NodeId, Time, Verdict};
 use maud::{Html, html};
 
@@ -63,7 +62,7 @@ fn checks(history: &History) -> Option<Html> {
 fn reports(record: &Record<'_>) -> Option<Html> {
     let mut all = LogExcerpt::intact(record.history);
     all.retain(|(.., excerpt)| excerpt.report.is_some());
-    all.compact_sort_by_key(|(.., excerpt)| excerpt.at.unwrap_or(u64::MAX));
+    all.sort_by_key(|(.., excerpt)| excerpt.at.unwrap_or(u64::MAX));
     let heading = |node: Option<NodeId>, excerpt: &LogExcerpt| {
         let node = record.names().join(node.as_slice(), ", ");
         let what = excerpt.report.as_deref().unwrap_or_default();

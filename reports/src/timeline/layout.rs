@@ -1,6 +1,5 @@
 //! The layout: a longest path through the events, wide enough for every label.
 
-use danso_vocab::compact::CompactSort;
 use danso_vocab::{History, Op, Process, Time};
 
 use super::select::{OpRole, Selection};
@@ -73,7 +72,7 @@ impl<'h> Layout<'h> {
             .iter()
             .map(|(at, ops)| Gap { x: bars[*at].start - 5, ops: *ops })
             .collect();
-        bars.compact_sort_by_key(|bar| bar.part as u8);
+        bars.sort_by_key(|bar| bar.part as u8);
         let ticks = ticks(&knots, width);
         Layout { lanes, bars, gaps, ticks, width, knots }
     }
@@ -111,7 +110,7 @@ fn lanes(selection: &Selection<'_>) -> Vec<Process> {
         let part = selection.anomaly_ops().any(|own| own.process() == process);
         lanes.push((!part, process));
     }
-    lanes.compact_sort();
+    lanes.sort();
     lanes.dedup();
     lanes.into_iter().map(|(_, process)| process).collect()
 }
@@ -127,7 +126,7 @@ fn ends(bars: &[Bar<'_>]) -> Vec<End> {
             ends.push(end(op.res_rank(), true, time));
         }
     }
-    ends.compact_sort_by_key(|end| end.rank);
+    ends.sort_by_key(|end| end.rank);
     ends
 }
 

@@ -4,7 +4,6 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use danso_record::Anomaly;
-use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::{History, Op, Process, Status, Value};
 use strum::IntoStaticStr;
 
@@ -73,7 +72,7 @@ pub(super) fn around<'h>(
         .iter()
         .filter_map(|op| near.binary_search_by_key(&op.row(), |near| near.row()).ok())
         .collect();
-    at.compact_sort();
+    at.sort();
     at.dedup();
 
     let shown = choose(&near, &at, others)?;
@@ -126,7 +125,7 @@ fn choose(near: &[Op<'_>], own: &[usize], others: usize) -> Option<Vec<usize>> {
     };
     let mut rest: Vec<usize> = (from..to).filter(|p| own.binary_search(p).is_err()).collect();
     rest.sort_by_key(|p| (distance(*p), *p));
-    let mut lanes: BTreeSet<Process> = shown.iter().map(|p| near[*p].process()).collect_set();
+    let mut lanes: BTreeSet<Process> = shown.iter().map(|p| near[*p].process()).collect();
     for p in rest {
         let process = near[p].process();
         if shown.len() < max && (lanes.len() < MAX_LANES || lanes.contains(&process)) {
@@ -134,7 +133,7 @@ fn choose(near: &[Op<'_>], own: &[usize], others: usize) -> Option<Vec<usize>> {
             shown.push(p);
         }
     }
-    shown.compact_sort();
+    shown.sort();
     shown.dedup();
     Some(shown)
 }

@@ -17,7 +17,6 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use danso_engine::target::{Client, Destination, ExpectedCall, Fut, Startup};
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::event::note;
 use danso_vocab::{Call, Outcome, Value};
 
@@ -249,7 +248,7 @@ fn keys_of(f: &str, value: Value, change: &dyn Fn(Value) -> Value) -> Value {
                 Value::Str(key) => key,
                 other => other.to_string(),
             };
-            Value::Map(all.into_iter().map(|(key, value)| (name(key), value)).collect_map())
+            Value::Map(all.into_iter().map(|(key, value)| (name(key), value)).collect())
         }
         // [key …]
         ("list-committed-offsets", Value::List(keys)) => {
@@ -293,7 +292,7 @@ fn plain(value: Value, prefix: &str) -> Value {
         Value::Map(all) => Value::Map(
             all.into_iter()
                 .map(|(key, value)| (key.replace(prefix, ""), plain(value, prefix)))
-                .collect_map(),
+                .collect(),
         ),
         value => value,
     }

@@ -8,7 +8,6 @@
 
 use std::collections::BTreeMap;
 
-use danso_vocab::compact::btree_map;
 use danso_vocab::{ParamSpec, Value};
 use serde::{Deserialize, Serialize};
 
@@ -85,7 +84,7 @@ impl Query {
         let (path, query) = match self {
             Query::Key(key) => (vec!["kv".to_owned(), key.clone()], BTreeMap::new()),
             Query::Prefix(prefix) => {
-                (vec!["kv".to_owned()], btree_map([("prefix".to_owned(), prefix.clone())]))
+                (vec!["kv".to_owned()], BTreeMap::from([("prefix".to_owned(), prefix.clone())]))
             }
         };
         Request { method: Method::Get, path, query, body: Value::Nil }
@@ -94,7 +93,9 @@ impl Query {
     /// The keys and values in a response to it; `None` if it is an error.
     pub(super) fn values(&self, response: &Response) -> Option<BTreeMap<String, Value>> {
         match (self, response.status, response.body.get("value")) {
-            (Query::Key(key), 200, Some(value)) => Some(btree_map([(key.clone(), value.clone())])),
+            (Query::Key(key), 200, Some(value)) => {
+                Some(BTreeMap::from([(key.clone(), value.clone())]))
+            }
             (Query::Key(_), 404, _) => Some(BTreeMap::new()),
             (Query::Prefix(_), 200, Some(Value::Map(values))) => Some(values.clone()),
             _ => None,

@@ -13,7 +13,6 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{NodeId, Rng, Value};
 use serde::{Deserialize, Serialize};
 
@@ -91,7 +90,7 @@ impl Node for Replica {
         let peers: Vec<NodeId> = boot.all.into_iter().filter(|n| *n != boot.id).collect();
         let mut replica = Replica {
             id: boot.id,
-            last_heard: peers.iter().map(|peer| (*peer, now.mono)).collect_map(),
+            last_heard: peers.iter().map(|peer| (*peer, now.mono)).collect(),
             peers,
             settings: boot.settings,
             rng: boot.rng,
@@ -106,8 +105,8 @@ impl Node for Replica {
             match record {
                 Record::Join(key, State(state)) => drop(replica.join(now, &key, &state)),
                 Record::Forget(key, tags) => {
-                    let tags =
-                        tags.into_iter().map(|(node, number)| Tag(node, number)).collect_set();
+                    let tags: BTreeSet<_> =
+                        tags.into_iter().map(|(node, number)| Tag(node, number)).collect();
                     replica.forget(&key, &tags);
                 }
                 Record::Tags(given) => replica.tags = replica.tags.max(given),
@@ -282,8 +281,8 @@ impl Replica {
     /// This replica's states of all keys whose digests differ from these.
     fn differing(&self, digests: &[(Key, u64)]) -> Vec<(Key, State)> {
         let theirs: BTreeMap<&Key, u64> =
-            digests.iter().map(|(key, digest)| (key, *digest)).collect_map();
-        let keys: BTreeSet<&Key> = theirs.keys().copied().chain(self.objects.keys()).collect_set();
+            digests.iter().map(|(key, digest)| (key, *digest)).collect();
+        let keys: BTreeSet<&Key> = theirs.keys().copied().chain(self.objects.keys()).collect();
         let state = |key: &Key| {
             let ours = self.objects.get(key).cloned().unwrap_or_else(|| Object::empty(key));
             (theirs.get(key) != Some(&ours.digest())).then(|| (key.clone(), State(ours)))

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use danso_vocab::compact::CompactCollect;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 pub(super) fn serialize<S: Serializer>(
@@ -15,5 +14,5 @@ pub(super) fn serialize<S: Serializer>(
 pub(super) fn deserialize<'de, D: Deserializer<'de>>(
     from: D,
 ) -> Result<BTreeMap<u16, u64>, D::Error> {
-    Vec::deserialize(from).map(|pairs: Vec<(u16, u64)>| pairs.into_iter().collect_map())
+    Vec::deserialize(from).map(|pairs: Vec<(u16, u64)>| pairs.into_iter().collect())
 }

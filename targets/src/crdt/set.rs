@@ -5,7 +5,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use danso_vocab::codec::json;
-use danso_vocab::compact::{btree_map, btree_set};
 use danso_vocab::{NodeId, Value};
 use serde::{Deserialize, Serialize};
 
@@ -33,7 +32,7 @@ pub(super) struct Set {
 impl Set {
     /// A delta state: joining it to this state adds `element` under a new tag.
     pub(super) fn add(element: &Value, tag: Tag) -> Set {
-        let elements = btree_map([(json::to_string(element), btree_set([tag]))]);
+        let elements = BTreeMap::from([(json::to_string(element), BTreeSet::from([tag]))]);
         Set { elements, removed: BTreeSet::new() }
     }
 

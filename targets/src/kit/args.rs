@@ -8,7 +8,6 @@ use std::path::PathBuf;
 use clap::Parser;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use danso_engine::target::NodeError;
-use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::{NodeId, Value};
 
 use super::options;
@@ -46,20 +45,20 @@ pub(crate) struct NodeArgs {
 impl NodeArgs {
     /// The other nodes.
     pub(crate) fn peers(&self) -> Peers {
-        self.peers.iter().filter(|(id, _)| **id != self.id).map(|(id, at)| (*id, *at)).collect_map()
+        self.peers.iter().filter(|(id, _)| **id != self.id).map(|(id, at)| (*id, *at)).collect()
     }
 
     /// All nodes, in order.
     pub(crate) fn all(&self) -> Vec<NodeId> {
         let mut all: Vec<NodeId> = self.peers().into_keys().chain([self.id]).collect();
-        all.compact_sort();
+        all.sort();
         all
     }
 
     /// The options of a node of `target`, including its bug, by their stored names.
     pub(crate) fn options(&self, target: &str) -> Result<BTreeMap<String, Value>, String> {
         let bug = self.bug.iter().map(|bug| ("bug".to_owned(), bug.as_str().into()));
-        crate::aliases::resolve(target, &self.options.iter().cloned().chain(bug).collect_map())
+        crate::aliases::resolve(target, &self.options.iter().cloned().chain(bug).collect())
     }
 }
 
@@ -138,7 +137,7 @@ pub(crate) fn peers(text: &str) -> Result<Peers, String> {
         let (id, address) = part.split_once('=').ok_or_else(invalid)?;
         Ok((node_id(id)?, address.parse().map_err(|_| invalid())?))
     };
-    text.split(',').filter(|part| !part.is_empty()).map(peer).try_collect_map()
+    text.split(',').filter(|part| !part.is_empty()).map(peer).collect()
 }
 
 #[cfg(test)]

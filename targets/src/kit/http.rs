@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use danso_vocab::Value;
-use danso_vocab::compact::CompactCollect;
 use percent_encoding::percent_decode_str;
 
 /// An HTTP method.
@@ -73,7 +72,7 @@ pub(crate) fn parts(path: &str) -> Option<Vec<String>> {
 
 /// The decoded parameters of a query.
 pub(super) fn pairs(query: &str) -> BTreeMap<String, String> {
-    form_urlencoded::parse(query.as_bytes()).into_owned().collect_map()
+    form_urlencoded::parse(query.as_bytes()).into_owned().collect()
 }
 
 /// A value encoded as one segment of a path.

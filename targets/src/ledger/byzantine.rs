@@ -7,7 +7,6 @@
 
 use std::collections::BTreeMap;
 
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{NodeId, Rng, Value};
 use serde::Serialize;
 
@@ -55,7 +54,8 @@ impl Byzantine {
         };
         let names = ["equivocated", "replayed", "withheld"];
         let counts = names.into_iter().zip(self.counts);
-        let counts = counts.map(|(name, count)| (name.to_owned(), count.into())).collect_map();
+        let counts: BTreeMap<_, _> =
+            counts.map(|(name, count)| (name.to_owned(), count.into())).collect();
         *self = Byzantine { act, ..Byzantine::new(self.rng.clone()) };
         Some(Response::ok(Value::Map(counts)))
     }

@@ -10,8 +10,6 @@
 
 use std::collections::BTreeMap;
 
-use danso_vocab::compact::CompactSort;
-
 use super::chain::Chain;
 use super::keys::Keys;
 use super::message::{Block, Certified, Message, Phase, Proposal, Record, Vote};
@@ -58,7 +56,7 @@ impl Rules {
         };
         let mut nodes: Vec<u16> = votes.iter().map(|vote| vote.node).collect();
         if self.bug != Some(Bug::CountTwice) {
-            nodes.compact_sort();
+            nodes.sort();
             nodes.dedup();
         }
         nodes.len() >= self.quorum() && votes.iter().all(fits)
@@ -234,7 +232,7 @@ impl Consensus {
             *last = round.max(*last);
         }
         let mut rounds: Vec<u64> = rounds.into_values().collect();
-        rounds.compact_sort_by(|a, b| b.cmp(a));
+        rounds.sort_by(|a, b| b.cmp(a));
         rounds.get(rules.max_faulty()).copied().filter(|round| *round > self.round)
     }
 

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use danso_vocab::NodeId;
-use danso_vocab::compact::CompactCollect;
 
 use super::log::Position;
 use super::settings::{Bug, Replication, Settings};
@@ -62,7 +61,7 @@ impl Primary {
             echoed: 0,
             heard_at: now,
         };
-        let peers = view.members().map(|n| (n, peer(n))).collect_map();
+        let peers: BTreeMap<_, _> = view.members().map(|n| (n, peer(n))).collect();
         Primary { settings, began, peers, round, repeat_at: now }
     }
 

@@ -6,7 +6,6 @@
 use std::collections::BTreeMap;
 
 use danso_vocab::NodeId;
-use danso_vocab::compact::CompactCollect;
 
 use super::log::Position;
 use super::view::{SERVICE, View};
@@ -37,7 +36,7 @@ impl Service {
     pub(super) fn new(view: View, all: &[NodeId], dead: u64, now: u64) -> Service {
         let heard = LastPing { at: now + 3 * dead, last: Position::default(), in_step: 0 };
         let replicas = all.iter().filter(|n| **n != SERVICE);
-        Service { view, heard: replicas.map(|n| (*n, heard)).collect_map(), dead, due: now }
+        Service { view, heard: replicas.map(|n| (*n, heard)).collect(), dead, due: now }
     }
 
     pub(super) fn view(&self) -> &View {

@@ -4,7 +4,6 @@
 use std::time::Duration;
 
 use danso_vocab::Value;
-use danso_vocab::compact::CompactCollect;
 use nix::time::{ClockId, clock_gettime};
 
 use super::echo::Echoes;
@@ -29,7 +28,7 @@ pub(super) fn take(node: &str, started: u64, store: &Store, echoes: &Echoes) -> 
         ("started", count(started)),
         ("realtime", clock(ClockId::CLOCK_REALTIME)),
         ("monotonic", clock(ClockId::CLOCK_MONOTONIC)),
-        ("echo", Value::Map(echoes.collect_map())),
+        ("echo", Value::Map(echoes.collect())),
         ("written", count(store.written)),
         ("durable", count(store.durable)),
         ("refused", count(store.refused)),

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use danso_vocab::Value;
-use danso_vocab::compact::CompactCollect;
 use serde::{Deserialize, Serialize};
 
 use super::partition::{Message, Partition, Verdict};
@@ -137,8 +136,8 @@ impl Machine for Broker {
             }
             Query::Topic { topic } => {
                 let partitions = self.topics.get(topic).into_iter().flatten();
-                let described =
-                    partitions.map(|(name, p)| (name.clone(), p.describe())).collect_map();
+                let described: BTreeMap<_, _> =
+                    partitions.map(|(name, p)| (name.clone(), p.describe())).collect();
                 let topic = Value::from_entries([("partitions", Value::Map(described))]);
                 Reply::Described { topic }
             }

@@ -8,7 +8,6 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use danso_vocab::Value;
-use danso_vocab::compact::CompactCollect;
 use serde::{Deserialize, Serialize};
 
 use super::settings::{Bug, Rules};
@@ -253,7 +252,8 @@ impl Partition {
                 ("deliveries", int(group.deliveries)),
             ])
         };
-        let groups = self.groups.iter().map(|(name, g)| (name.clone(), group(g))).collect_map();
+        let groups: BTreeMap<_, _> =
+            self.groups.iter().map(|(name, g)| (name.clone(), group(g))).collect();
         Value::from_entries([
             ("first", int(self.first)),
             ("end", int(self.end())),

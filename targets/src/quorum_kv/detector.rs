@@ -7,7 +7,6 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use danso_vocab::NodeId;
-use danso_vocab::compact::CompactCollect;
 
 /// The number of intervals remembered for each peer.
 const WINDOW: usize = 100;
@@ -45,7 +44,7 @@ impl Detector {
     /// A detector that considers all peers up as of `now`.
     pub(crate) fn new(method: Method, peers: impl Iterator<Item = NodeId>, now: u64) -> Detector {
         let peer = || Peer { last: now, intervals: VecDeque::new(), heard: false };
-        Detector { method, peers: peers.map(|id| (id, peer())).collect_map() }
+        Detector { method, peers: peers.map(|id| (id, peer())).collect() }
     }
 
     /// Records a heartbeat.

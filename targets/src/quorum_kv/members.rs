@@ -4,7 +4,6 @@
 use std::collections::BTreeMap;
 
 use danso_vocab::NodeId;
-use danso_vocab::compact::CompactCollect;
 use serde::{Deserialize, Serialize};
 
 use super::ring::{Ring, position};
@@ -25,7 +24,7 @@ pub(crate) struct Members(BTreeMap<u16, Membership>);
 impl Members {
     /// The initial state: all nodes are members.
     pub(crate) fn all(nodes: &[NodeId]) -> Members {
-        Members(nodes.iter().map(|n| (n.0, Membership { version: 0, up: true })).collect_map())
+        Members(nodes.iter().map(|n| (n.0, Membership { version: 0, up: true })).collect())
     }
 
     /// The nodes on the ring.

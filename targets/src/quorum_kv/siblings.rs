@@ -8,7 +8,6 @@
 //! not come with the version.
 
 use danso_vocab::Value;
-use danso_vocab::compact::CompactSort;
 use serde::{Deserialize, Serialize};
 
 use super::origin::Origin;
@@ -79,7 +78,7 @@ impl Context {
     /// Parses the text that a client sends back.
     pub(crate) fn parse(text: &str) -> Option<Context> {
         let mut context: Context = serde_json::from_str(text).ok()?;
-        context.0.compact_sort();
+        context.0.sort();
         Some(context)
     }
 }
@@ -99,7 +98,7 @@ impl Siblings {
         self.seen.merge(context);
         self.seen.raise(actor, dot.count);
         self.versions.push(Version { dot, value });
-        self.versions.compact_sort_by_key(|v| v.dot);
+        self.versions.sort_by_key(|v| v.dot);
     }
 
     /// Merges another replica's siblings; returns true if that changed anything.
@@ -112,7 +111,7 @@ impl Siblings {
         let new: Vec<Version> = new.cloned().collect();
         let came = !new.is_empty();
         self.versions.extend(new);
-        self.versions.compact_sort_by_key(|v| v.dot);
+        self.versions.sort_by_key(|v| v.dot);
         self.seen.merge(&other.seen) | gone | came
     }
 

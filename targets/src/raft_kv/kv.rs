@@ -8,7 +8,6 @@
 
 use std::collections::BTreeMap;
 
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{ParamSpec, Value};
 use serde::{Deserialize, Serialize};
 
@@ -93,7 +92,8 @@ impl Kv {
     pub(crate) fn list(&self, prefix: &str) -> Reply {
         let keys = self.values.range(prefix.to_owned()..);
         let keys = keys.take_while(|(key, _)| key.starts_with(prefix));
-        let values = keys.map(|(key, held)| (key.clone(), held.0.clone())).collect_map();
+        let values: BTreeMap<_, _> =
+            keys.map(|(key, held)| (key.clone(), held.0.clone())).collect();
         Reply::Value { value: Value::Map(values) }
     }
 

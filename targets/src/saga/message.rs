@@ -1,6 +1,5 @@
 //! The data types of the business: orders, steps, records and messages.
 
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{NodeId, Value};
 use serde::{Deserialize, Serialize};
 
@@ -187,7 +186,7 @@ impl Record {
         let of = |kind: &str, more: &[(&str, &str)]| {
             let fields = [("saga", self.saga()), ("kind", kind)];
             let fields = fields.iter().chain(more);
-            Value::Map(fields.map(|(k, v)| ((*k).to_owned(), (*v).into())).collect_map())
+            Value::Map(fields.map(|(k, v)| ((*k).to_owned(), (*v).into())).collect())
         };
         match self {
             Record::Begin(_) => of("begin", &[]),

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{NodeId, Value};
 
 use super::bus::Bus;
@@ -116,7 +115,7 @@ impl Node for SagaNode {
         if let (Role::Coordinator(coordinator), Value::Map(map)) = (&self.role, &mut status) {
             let states = SagaStep::ALL.iter().zip(coordinator.breakers());
             let states = states.map(|(step, state)| (step.service().to_owned(), state.into()));
-            map.insert("breakers".to_owned(), Value::Map(states.collect_map()));
+            map.insert("breakers".to_owned(), Value::Map(states.collect()));
         }
         status
     }

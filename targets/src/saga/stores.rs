@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use danso_vocab::Value;
-use danso_vocab::compact::CompactCollect;
 
 use super::message::{Order, SagaStep, int};
 use super::settings::Settings;
@@ -89,7 +88,7 @@ impl Store {
     /// The accounts as the API shows them, with the number of journal entries they include.
     pub(super) fn value(&self, step: SagaStep, journal: usize) -> Value {
         let map = |m: &BTreeMap<String, i64>| {
-            Value::Map(m.iter().map(|(k, v)| (k.clone(), (*v).into())).collect_map())
+            Value::Map(m.iter().map(|(k, v)| (k.clone(), (*v).into())).collect())
         };
         let journal = int(journal as u64);
         let (initial, free, taken) = (map(&self.initial), map(&self.free), map(&self.taken));

@@ -14,7 +14,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{NodeId, Rng, Value};
 
 use super::group::{Command, Group, Query};
@@ -105,7 +104,7 @@ impl Coordinator {
     pub(super) fn new(settings: Settings, rng: Rng, id: NodeId, start: u32) -> Coordinator {
         let ranges = settings.rules().into_iter().filter_map(|r| Some((r.range?.start, r.group)));
         Coordinator {
-            routes: ranges.collect_map(),
+            routes: ranges.collect(),
             settings,
             rng,
             next: first_id(id, start),
@@ -204,7 +203,7 @@ impl Coordinator {
                 TxnPhase::Finish => return,
             };
             if transaction.step == TxnPhase::Prepare {
-                transaction.shards = calls.iter().map(|call| call.group).collect_set();
+                transaction.shards = calls.iter().map(|call| call.group).collect();
             }
         }
         transaction.waiting = calls.len();

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{NodeId, Value};
 
 use super::coordinator::Coordinator;
@@ -137,7 +136,7 @@ impl kit::Node for ShardKv {
         Value::from_entries([
             ("id", self.id.to_string().into()),
             ("role", role.into()),
-            ("shards", Value::Map(shards.collect_map())),
+            ("shards", Value::Map(shards.collect())),
             ("transactions", Value::Int(self.coordinator.len() as i64)),
         ])
     }

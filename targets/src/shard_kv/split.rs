@@ -10,8 +10,6 @@
 
 use std::collections::BTreeMap;
 
-use danso_vocab::compact::CompactCollect;
-
 use super::group::Command;
 use super::range::Range;
 use super::settings::Rules;
@@ -22,8 +20,8 @@ impl Shard {
     pub(super) fn next_split_step(&self, rules: &Rules) -> Option<(usize, Command)> {
         if let Some(range) = &self.moving {
             let values = self.values.range(range.start.clone()..);
-            let values =
-                values.map(|(key, versions)| (key.clone(), versions.clone())).collect_map();
+            let values: BTreeMap<_, _> =
+                values.map(|(key, versions)| (key.clone(), versions.clone())).collect();
             return Some((rules.sibling, Command::Adopt { range: range.clone(), values }));
         }
         let can = self.range.is_none() && rules.range.is_some() && self.values.len() > 1;

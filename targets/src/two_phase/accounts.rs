@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use danso_vocab::NodeId;
-use danso_vocab::compact::CompactCollect;
 
 use super::settings::Settings;
 
@@ -30,5 +29,5 @@ pub(super) fn opening(
     let (accounts, total) = (settings.accounts, settings.total);
     let balance = |n: u64| (total / accounts + u64::from(n < total % accounts)) as i64;
     let here = (0..accounts).filter(|n| home(*n, participants) == node);
-    here.map(|n| (n, balance(n))).collect_map()
+    here.map(|n| (n, balance(n))).collect()
 }

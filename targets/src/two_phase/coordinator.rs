@@ -3,7 +3,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{NodeId, Rng, Value};
 
 use super::accounts;
@@ -82,7 +81,7 @@ impl Coordinator {
         for record in records {
             match record {
                 Record::Commit { id, participants } => {
-                    let participants = participants.into_iter().map(NodeId).collect_set();
+                    let participants: BTreeSet<_> = participants.into_iter().map(NodeId).collect();
                     decided.insert(id, Decision { participants, repeat_at: now });
                 }
                 Record::End { id } => drop(decided.remove(&id)),
@@ -116,16 +115,14 @@ impl Coordinator {
         let age = *transaction.age.get_or_insert(id);
         let part = |node: NodeId, work: Work| (node, SubTransaction { id, age, work });
         let parts = match transaction.operation {
-            ClientRequest::Read => {
-                self.participants.iter().map(|n| part(*n, Work::Read)).collect_map()
-            }
+            ClientRequest::Read => self.participants.iter().map(|n| part(*n, Work::Read)).collect(),
             ClientRequest::Transfer { from, to, amount } => {
                 let mut moves: BTreeMap<NodeId, Vec<(u64, i64)>> = BTreeMap::new();
                 for (account, amount) in [(from, -amount), (to, amount)] {
                     let node = accounts::home(account, &self.participants);
                     moves.entry(node).or_default().push((account, amount));
                 }
-                moves.into_iter().map(|(node, moves)| part(node, Work::Move(moves))).collect_map()
+                moves.into_iter().map(|(node, moves)| part(node, Work::Move(moves))).collect()
             }
         };
         let attempt = Attempt {
@@ -192,7 +189,7 @@ impl Coordinator {
     /// the decision, and only then sends it.
     fn commit(&mut self, now: u64, id: TxId) {
         let Some(attempt) = self.attempts.remove(&id) else { return };
-        let participants: BTreeSet<NodeId> = attempt.parts.keys().copied().collect_set();
+        let participants: BTreeSet<NodeId> = attempt.parts.keys().copied().collect();
         let answer = match attempt.transaction.operation {
             ClientRequest::Read => {
                 let balances = attempt.balances.iter().map(|(a, b)| (a.to_string(), (*b).into()));
@@ -200,10 +197,10 @@ impl Coordinator {
                 // and abort are equivalent, and the decision need not be remembered (Mohan et al.
                 // §3.1).
                 self.send_decision(&participants, id, true);
-                Response::ok(Value::Map(balances.collect_map()))
+                Response::ok(Value::Map(balances.collect()))
             }
             ClientRequest::Transfer { .. } => {
-                let numbers = participants.iter().map(|n| n.0).collect_set();
+                let numbers: BTreeSet<_> = participants.iter().map(|n| n.0).collect();
                 self.record(Record::Commit { id, participants: numbers });
                 self.ready.notices.push(format!("committed {}.{}", id.0, id.1));
                 self.send_decision(&participants, id, true);
@@ -219,7 +216,7 @@ impl Coordinator {
     /// confirm it.
     fn abort(&mut self, id: TxId) -> Option<Transaction> {
         let attempt = self.attempts.remove(&id)?;
-        let participants = attempt.parts.keys().copied().collect_set();
+        let participants: BTreeSet<_> = attempt.parts.keys().copied().collect();
         self.send_decision(&participants, id, false);
         Some(attempt.transaction)
     }
@@ -295,7 +292,7 @@ impl Coordinator {
         }
         let commit = |(id, decision): (&TxId, &Decision)| Record::Commit {
             id: *id,
-            participants: decision.participants.iter().map(|n| n.0).collect_set(),
+            participants: decision.participants.iter().map(|n| n.0).collect(),
         };
         self.decided.iter().map(commit).collect()
     }

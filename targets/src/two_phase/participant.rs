@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{NodeId, Value};
 
 use super::accounts::COORDINATOR;
@@ -59,7 +58,7 @@ impl Participant {
     fn remember(&mut self, record: Record, now: u64) {
         match record {
             Record::State { balances, low, finished } => {
-                self.balances = balances.into_iter().collect_map();
+                self.balances = balances.into_iter().collect();
                 (self.low, self.finished) = (low, finished);
                 self.prepared.clear();
             }
@@ -209,7 +208,7 @@ impl Participant {
         Value::from_entries([
             ("id", id.to_string().into()),
             ("role", "participant".into()),
-            ("balances", Value::Map(balances.collect_map())),
+            ("balances", Value::Map(balances.collect())),
             ("in-doubt", (self.prepared.len() as i64).into()),
             ("waiting", (self.waiting.len() as i64).into()),
         ])

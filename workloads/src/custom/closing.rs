@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
-use danso_vocab::compact::CompactSort;
 use danso_vocab::{Call, Generator, Outcome, Rng, Step, Value, WorkerInfo};
 
 use super::definition::{Definition, Operation};
@@ -39,7 +38,7 @@ pub(super) fn calls(
         }
     }
     // If time runs out, every key has been read. Reads precede operations that may remove data.
-    calls.compact_sort_by_key(|(age, writes, _)| (*age, *writes));
+    calls.sort_by_key(|(age, writes, _)| (*age, *writes));
     calls.into_iter().map(|(_, _, call)| call).collect()
 }
 

@@ -6,7 +6,6 @@ use std::time::Duration;
 use danso_checkers::eventual::documents::Documents;
 use danso_checkers::pairs::{self, Serial};
 use danso_config::ConfigError;
-use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::scenario::Pair;
 use danso_vocab::{History, Params, Value};
 
@@ -74,10 +73,10 @@ impl Definition {
             return Err(params.bad("settle", "a duration of at most 10s, as in \"2s\"").into());
         }
         let references = ops.iter().flat_map(|op| op.value.references());
-        let sources = references.map(|reference| reference.source.clone()).collect_set();
+        let sources: BTreeSet<_> = references.map(|reference| reference.source.clone()).collect();
         let serial = serial(&config, &ops)?;
         let edits = ops.iter().filter(|op| !op.reads && op.creates.is_none());
-        let values = edits.map(|op| (op.name.as_str(), &op.value)).collect_map();
+        let values: BTreeMap<_, _> = edits.map(|op| (op.name.as_str(), &op.value)).collect();
         let documents = documents::checker(&config, &values)?;
         if serial.is_some() {
             config.keys.get_or_insert(KeysConfig::Count(1));
@@ -237,9 +236,7 @@ fn all_pairs(ops: &[Operation]) -> Vec<Pair> {
         .enumerate()
         .flat_map(|(at, first)| ops[at..].iter().map(move |second| [*first, *second]));
     let mut all: Vec<_> = all.filter(|pair| pair.iter().any(|op| !op.reads)).collect();
-    all.compact_sort_by_key(|[first, second]| {
-        (first.reads || second.reads, first.name != second.name)
-    });
+    all.sort_by_key(|[first, second]| (first.reads || second.reads, first.name != second.name));
     all.into_iter().map(|pair| pair.map(|op| op.name.clone())).collect()
 }
 
@@ -250,7 +247,7 @@ fn serial(config: &WorkloadConfig, ops: &[Operation]) -> Result<Option<Serial>, 
         .iter()
         .filter(|(_, op)| op.allow.is_some())
         .map(|(name, _)| name.clone())
-        .collect_set();
+        .collect();
     let mistake = |at: &[&str], why: &str| Err(ConfigError::new(why).within(at));
     if config.model.0.str() != Some(pairs::NAME) {
         if config.ignore.is_some() && !documents::is_required(config) {
@@ -285,9 +282,9 @@ fn serial(config: &WorkloadConfig, ops: &[Operation]) -> Result<Option<Serial>, 
             "the model serial needs an operation that returns the whole object, as in look = { reads = true }",
         );
     }
-    let names = ops.iter().map(|op| op.name.clone()).collect_set();
+    let names: BTreeSet<_> = ops.iter().map(|op| op.name.clone()).collect();
     let ignored = documents::paths(&config.ignore, &names).map_err(|error| error.at("ignore"))?;
-    let writes = ops.iter().filter(|op| !op.reads).map(|op| op.name.clone()).collect_set();
+    let writes: BTreeSet<_> = ops.iter().filter(|op| !op.reads).map(|op| op.name.clone()).collect();
     Ok(Some(Serial {
         closing_reads: closing().map(|op| op.name.clone()).collect(),
         writes,
@@ -388,7 +385,7 @@ fn validate_arguments(ops: &[Operation]) -> Result<(), ConfigError> {
 /// Fails if an operation can never be called, because the calls that its value needs never happen.
 fn validate_reachable(ops: &[Operation]) -> Result<(), ConfigError> {
     let creating = ops.iter().filter(|op| op.creates.is_some());
-    let mut called: BTreeSet<&str> = creating.map(|op| op.name.as_str()).collect_set();
+    let mut called: BTreeSet<&str> = creating.map(|op| op.name.as_str()).collect();
     loop {
         let is_called = |name: &str| called.contains(name);
         let is_new = |op: &&Operation| {

@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use danso_checkers::eventual::documents::{Documents, Edit};
 use danso_checkers::pairs::general_path;
 use danso_config::ConfigError;
-use danso_vocab::compact::CompactCollect;
 
 use super::config::{Occurs, WorkloadConfig};
 use super::values::ValueSpec;
@@ -40,7 +39,7 @@ pub(super) fn checker(
     }
     let reads = config.ops.iter().filter(|(_, op)| op.reads);
     let closing = reads.clone().filter(|(_, op)| op.closing != Some(false));
-    let compared = closing.map(|(name, _)| name.clone()).collect_set();
+    let compared: BTreeSet<_> = closing.map(|(name, _)| name.clone()).collect();
     if compared.is_empty() {
         let why = "without a model, `eventual` needs an operation that returns the whole state, as in \
                    read = { reads = true }";
@@ -55,7 +54,7 @@ pub(super) fn checker(
     let of_reads = |key: &str, given| paths(given, &compared).map_err(|error| error.at(key));
     let (ignored, unordered) =
         (of_reads("ignore", &config.ignore)?, of_reads("unordered", &config.unordered)?);
-    let reads = reads.map(|(name, _)| name.clone()).collect_set();
+    let reads: BTreeSet<_> = reads.map(|(name, _)| name.clone()).collect();
     Ok(Some(Documents { reads, compared, ignored, unordered, edits }))
 }
 
@@ -80,7 +79,7 @@ pub(super) fn paths(
     given: &Option<Vec<String>>,
     ops: &BTreeSet<String>,
 ) -> Result<BTreeSet<String>, ConfigError> {
-    let paths = given.iter().flatten().map(|path| general_path(path)).collect_set();
+    let paths: BTreeSet<_> = given.iter().flatten().map(|path| general_path(path)).collect();
     let has_operation =
         |path: &&String| path.split(['.', '[']).next().is_some_and(|op| ops.contains(op));
     match paths.iter().find(|path| !has_operation(path)) {

@@ -1,7 +1,8 @@
 //! [`Keys`]: the objects that the operations of a workload address.
 
+use std::collections::BTreeSet;
+
 use danso_config::ConfigError;
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{Params, Rng, Value};
 
 use super::config::{Key, KeyType, KeysConfig, OPS_PER_KEY, WorkloadConfig};
@@ -34,7 +35,7 @@ impl Keys {
                 let keys: Vec<Value> = keys.iter().map(value).collect();
                 // The text "1" and the integer 1 are the same object in a URL.
                 let text = |key: &Value| key.str().map_or_else(|| key.to_string(), str::to_owned);
-                let distinct = keys.iter().map(text).collect_set();
+                let distinct: BTreeSet<_> = keys.iter().map(text).collect();
                 if keys.is_empty() || distinct.len() < keys.len() {
                     let want = "a list of distinct strings or integers, at least one";
                     return Err(params.bad("keys", want).into());

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use danso_config::ConfigError;
 use danso_vocab::Value;
-use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::scenario::Pair;
 use danso_vocab::suggest::no_such;
 
@@ -64,16 +63,16 @@ impl PairList {
             self.time.map(|time| ("time", format!("{}ms", time.as_millis()).into())),
         ];
         let table = entries.into_iter().flatten().map(|(name, value)| (name.to_owned(), value));
-        params.insert(PAIRS.name.to_owned(), Value::Map(table.collect_map()));
+        params.insert(PAIRS.name.to_owned(), Value::Map(table.collect()));
     }
 }
 
 fn pair(names: &[String], all: &[Pair]) -> Result<Pair, String> {
     let mut pair = Pair::try_from(names.to_vec())
         .map_err(|_| "a pair has two names, as in [\"hold\", \"hold\"]")?;
-    pair.compact_sort();
+    pair.sort();
     let mut known: Vec<&str> = all.iter().flatten().map(String::as_str).collect();
-    known.compact_sort();
+    known.sort();
     known.dedup();
     match names.iter().find(|name| !known.contains(&name.as_str())) {
         Some(name) => Err(no_such("racing operation", name, &known)),

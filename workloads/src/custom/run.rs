@@ -7,7 +7,6 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use danso_vocab::compact::btree_map;
 use danso_vocab::suggest::no_such;
 use danso_vocab::{Call, Generator, Outcome, Rng, Step, Value, WorkerInfo};
 
@@ -98,7 +97,7 @@ impl Run {
     /// Lets the closing operations continue after pairs with these objects and unique numbers.
     pub(super) fn continue_after(&self, objects: Objects, unique: Unique) {
         let mut state = self.state();
-        (state.objects, state.unique) = (objects, btree_map([(0, unique)]));
+        (state.objects, state.unique) = (objects, BTreeMap::from([(0, unique)]));
     }
 
     fn state(&self) -> MutexGuard<'_, State> {

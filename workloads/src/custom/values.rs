@@ -11,7 +11,6 @@ mod schema;
 use std::collections::BTreeMap;
 
 use danso_config::ConfigError;
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{Rng, Value, WorkerInfo};
 
 pub(super) use self::schema::Notation;
@@ -129,7 +128,7 @@ impl ValueSpec {
         earlier: &'a EarlierCalls,
         given: Option<(&'a Source, &'a EarlierCall)>,
     ) -> Option<Value> {
-        let mut picked: BTreeMap<&Source, &EarlierCall> = given.into_iter().collect_map();
+        let mut picked: BTreeMap<&Source, &EarlierCall> = given.into_iter().collect();
         self.root.draw(rng, unique, &mut |i, rng| {
             let reference = &self.references[i];
             let source = &reference.source;

@@ -23,7 +23,6 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use danso_checkers::saga::SagaOutcome;
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{Call, Outcome, Step, Value};
 
 use super::{EFFECTS, OUTCOME, Settings, Shared};
@@ -293,7 +292,7 @@ impl Closing {
             Status::Refused => Some((id.clone(), SagaOutcome::Aborted)),
             _ => None,
         });
-        let unfinished = settings.table.unfinished(&self.reads(), &ended.collect_map());
+        let unfinished = settings.table.unfinished(&self.reads(), &ended.collect());
         // A system that danso has not started also has the sagas of others.
         let table = &settings.table;
         let may_all_be_ours =

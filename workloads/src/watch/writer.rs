@@ -8,7 +8,6 @@
 
 use std::collections::BTreeSet;
 
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{Call, Generator, Outcome, Rng, Step, Value, WorkerInfo};
 
 use super::stream::{State, Stream};
@@ -90,7 +89,7 @@ impl Writer {
 
     fn batch(&mut self, rng: &mut Rng) -> Value {
         let count = rng.between(2, MAX_BATCH);
-        let keys: BTreeSet<u64> = (0..count).map(|_| rng.below(self.settings.keys)).collect_set();
+        let keys: BTreeSet<u64> = (0..count).map(|_| rng.below(self.settings.keys)).collect();
         let mut keys: Vec<u64> = keys.into_iter().collect();
         rng.shuffle(&mut keys);
         let entries = keys.into_iter().map(|number| {

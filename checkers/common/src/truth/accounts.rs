@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{Op, Value};
 
 use super::{Claim, Said, elements, lives, precedes};
@@ -12,7 +11,7 @@ fn shows(read: &Op<'_>, value: &str) -> bool {
 }
 
 fn size(read: &Op<'_>) -> i64 {
-    read.ret().map_or(0, |ret| elements(&ret).into_iter().collect_set().len() as i64)
+    read.ret().map_or(0, |ret| elements(&ret).into_iter().collect::<BTreeSet<_>>().len() as i64)
 }
 
 /// The successful reads of the set.
@@ -31,7 +30,7 @@ fn is_lost(said: &Said<'_>) -> bool {
         .ops()
         .filter(|op| op.f() == "add" && op.is_ok())
         .map(|op| op.arg().to_string())
-        .collect_set();
+        .collect();
     let lacking =
         |value: &str| acknowledged.contains(value) && finals.iter().all(|read| !shows(read, value));
     let more = said.text("more");

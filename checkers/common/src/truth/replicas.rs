@@ -1,6 +1,7 @@
 //! Explanations of anomalies in replicas that must converge.
 
-use danso_vocab::compact::{CompactCollect, CompactSort};
+use std::collections::BTreeSet;
+
 use danso_vocab::words::counted_as;
 use danso_vocab::{Op, Value};
 
@@ -91,7 +92,7 @@ pub const REPLICAS: &[Claim] = &[
             };
             let set = |read: Op<'_>| {
                 let mut all = elements(&state(&read));
-                all.compact_sort();
+                all.sort();
                 all.dedup();
                 all
             };
@@ -168,7 +169,7 @@ pub const REPLICAS: &[Claim] = &[
         words: "the read {read} lists an element twice",
         holds: |s| {
             let all = elements(&state(&s.op("read")));
-            all.iter().collect_set().len() < all.len()
+            all.iter().collect::<BTreeSet<_>>().len() < all.len()
         },
     },
     Claim {

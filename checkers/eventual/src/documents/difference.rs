@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use danso_checkers_common::brief::brief;
 use danso_checkers_common::paths;
 use danso_vocab::Value;
-use danso_vocab::compact::CompactCollect;
 
 /// Of longer texts, only the part around the difference is shown.
 const MAX_CHARS: usize = 40;
@@ -59,7 +58,7 @@ fn differ<T: PartialEq>(parts: &[T]) -> bool {
 fn first_field<'v>(
     maps: &[&'v BTreeMap<String, Value>],
 ) -> Option<(&'v str, Vec<Option<&'v Value>>)> {
-    let names = maps.iter().flat_map(|map| map.keys()).collect_set();
+    let names: BTreeSet<_> = maps.iter().flat_map(|map| map.keys()).collect();
     let fields = |name: &'v String| (&**name, Vec::from_iter(maps.iter().map(|map| map.get(name))));
     names.into_iter().map(fields).find(|(_, fields)| differ(fields))
 }

@@ -6,7 +6,6 @@ use danso_checkers_common::brief::brief;
 use danso_checkers_common::finding::anomaly;
 use danso_checkers_common::{marks, objects, paths};
 use danso_vocab::codec::remark::RemarkKind;
-use danso_vocab::compact::CompactSort;
 use danso_vocab::words::joined;
 use danso_vocab::{Anomaly, Op, Status, Value};
 
@@ -34,7 +33,7 @@ pub(super) fn divergence(
             None => groups.push((part, vec![read.op])),
         }
     }
-    groups.compact_sort_by_key(|(_, reads)| reads.len());
+    groups.sort_by_key(|(_, reads)| reads.len());
     // Without a largest group, no replica is more right than another.
     let majority =
         groups.len().checked_sub(2).filter(|at| groups[*at].1.len() < groups[at + 1].1.len());

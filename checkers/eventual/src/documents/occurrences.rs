@@ -6,7 +6,6 @@
 use std::collections::BTreeSet;
 
 use danso_vocab::Value;
-use danso_vocab::compact::CompactCollect;
 use rustc_hash::FxHashMap;
 
 /// The prefixes of some values. There are few, so a state is searched once for each.
@@ -15,7 +14,7 @@ pub(super) struct Prefixes(BTreeSet<String>);
 impl Prefixes {
     /// Those of the texts that are a prefix and a number.
     pub(super) fn of<'t>(texts: impl Iterator<Item = &'t str>) -> Prefixes {
-        Prefixes(texts.filter_map(prefix).map(str::to_owned).collect_set())
+        Prefixes(texts.filter_map(prefix).map(str::to_owned).collect())
     }
 
     /// How often each value with one of these prefixes occurs in a state.

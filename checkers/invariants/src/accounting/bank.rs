@@ -21,7 +21,6 @@ use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::marks;
 use danso_checkers_common::numbering::stored;
 use danso_checkers_common::objects::{Object, judge_each, time_phrase};
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::event::note;
 use danso_vocab::words::counted_as;
 use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, Status, UnknownCause, Value};
@@ -47,7 +46,7 @@ impl Bank {
     pub fn starting(balances: &Value) -> Bank {
         let Some(map) = balances.map() else { return Bank::new() };
         let total = map.values().map(|balance| balance.int().map(i128::from)).sum();
-        Bank { total, accounts: Some(map.keys().cloned().collect_set()), overdrawn: false }
+        Bank { total, accounts: Some(map.keys().cloned().collect()), overdrawn: false }
     }
 
     /// Allows accounts to be overdrawn.
@@ -236,7 +235,7 @@ impl Bank {
         let majority = occurrences.iter().filter(|(_, count)| **count > snapshots / 2);
         let accounts = match &self.accounts {
             Some(accounts) => accounts.clone(),
-            None => majority.map(|(account, _)| account.clone()).collect_set(),
+            None => majority.map(|(account, _)| account.clone()).collect(),
         };
         // A transfer may create an account that it names.
         let known = if self.accounts.is_some() { BTreeSet::new() } else { named };

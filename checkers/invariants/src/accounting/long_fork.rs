@@ -22,7 +22,7 @@ use danso_checkers_common::known::{Fit, KnownOps};
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::numbering::{Numbering, entry, stored};
 use danso_checkers_common::objects::describe;
-use danso_vocab::compact::CompactSort;
+use danso_vocab::sort::SortByU32;
 use danso_vocab::words::counted_as;
 use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, Status, UnknownCause, Value};
 use rustc_hash::{FxHashMap, FxHashSet};

@@ -26,7 +26,7 @@ use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::marks;
 use danso_checkers_common::objects::{Object, describe, time_phrase};
 use danso_vocab::codec::remark::RemarkKind;
-use danso_vocab::compact::CompactSort;
+use danso_vocab::sort::SortByU32;
 use danso_vocab::time::human;
 use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, Time, UnknownCause, Value};
 use index_vec::{IndexVec, index_vec};
@@ -271,7 +271,7 @@ impl<'h> SetAudit<'_, 'h> {
                 }
             }
         }
-        late.compact_sort_by_key(|(age, _)| std::cmp::Reverse(*age));
+        late.sort_by_key(|(age, _)| std::cmp::Reverse(*age));
         for (_, number) in late {
             self.stale(elements, elements.get(number), &timelines[number]);
         }

@@ -6,7 +6,6 @@ use danso_checkers_common::index::Row;
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::marks;
 use danso_checkers_common::objects::{retyped, type_mismatch};
-use danso_vocab::compact::CompactSort;
 use danso_vocab::{Limits, Status, Value};
 
 use super::accounts::{Accounts, MessageIdx, Observation, ObservedAs, paired};
@@ -216,7 +215,7 @@ impl Message<'_, '_> {
             && placed().nth(self.sent().count()).is_some()
         {
             let mut copies: Vec<&Observation> = placed().collect();
-            copies.compact_sort_by_key(|take| take.offset);
+            copies.sort_by_key(|take| take.offset);
             copies.dedup_by_key(|take| take.offset);
             if copies.len() > self.sent().count() {
                 let offsets: Vec<String> = copies.iter().map(|t| t.offset.to_string()).collect();
@@ -234,7 +233,7 @@ impl Message<'_, '_> {
     ) {
         report("duplicate-delivery", self.accounts, builder, || {
             let mut rows: Vec<Row> = takes.map(|take| take.row).collect();
-            rows.compact_sort_by_key(|row| std::cmp::Reverse(self.end(*row)));
+            rows.sort_by_key(|row| std::cmp::Reverse(self.end(*row)));
             let sent: Vec<Row> = self.sent().collect();
             let got: Vec<String> = rows.iter().rev().map(|row| self.at(*row)).collect();
             let because = format!(

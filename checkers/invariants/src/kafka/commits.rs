@@ -2,7 +2,7 @@
 
 use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::limits::CheckError;
-use danso_vocab::compact::CompactSort;
+use danso_vocab::sort::SortByU32;
 use danso_vocab::{History, Status};
 use rustc_hash::FxHashMap;
 

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 
 use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::limits::{CheckError, poll_stop};
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{History, Limits, Op, Process, Status, Value};
 use rustc_hash::{FxHashMap, FxHashSet};
 
@@ -145,5 +144,5 @@ impl<'h> Logs<'h> {
 pub(super) fn asked(op: Op<'_>) -> Result<BTreeMap<String, i64>, CheckError> {
     let arg = op.arg();
     let asked = offsets(&arg).ok_or_else(|| malformed(op))?;
-    Ok(asked.map(|(key, offset)| (key.to_owned(), offset)).collect_map())
+    Ok(asked.map(|(key, offset)| (key.to_owned(), offset)).collect())
 }

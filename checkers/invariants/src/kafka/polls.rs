@@ -3,7 +3,6 @@
 use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::objects::{retyped, type_mismatch};
-use danso_vocab::compact::CompactSort;
 use danso_vocab::words::counted_as;
 use danso_vocab::{History, Limits, Op, Status, Time, Value};
 use rustc_hash::FxHashMap;
@@ -187,7 +186,7 @@ fn unpolled(
         .filter_map(|(_, send)| Some((send.ret()?.int()?, *send)))
         .filter(|(offset, _)| !log.lost.contains(offset))
         .collect();
-    unpolled.compact_sort_by_key(|(offset, send)| (*offset, send.row()));
+    unpolled.sort_by_key(|(offset, send)| (*offset, send.row()));
     let mut open = 0;
     for (offset, send) in unpolled {
         match empty_poll {

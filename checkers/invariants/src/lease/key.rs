@@ -6,7 +6,7 @@ use danso_checkers_common::brief::brief;
 use danso_checkers_common::finding::FindingBuilder;
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::objects::{Object, describe, retyped, type_mismatch};
-use danso_vocab::compact::CompactSort;
+use danso_vocab::sort::SortByU32;
 use danso_vocab::time::human;
 use danso_vocab::{Anomaly, History, Limits, Op, Status, Value};
 use rustc_hash::FxHashMap;
@@ -153,7 +153,7 @@ impl<'b, 'h> Key<'b, 'h> {
         let possible = begun.filter(|it| replaced(it) >= read.inv_rank());
         let mut possible: Vec<_> =
             possible.filter_map(|it| Some((it.span(), &leases.lives[it.lease?]))).collect();
-        possible.compact_sort_by_key(|(_, life)| life.promise().time);
+        possible.sort_by_key(|(_, life)| life.promise().time);
         let others = possible
             .iter()
             .flat_map(|(it, life)| [it.op, it.witness, life.renewal_for(read), life.grant]);

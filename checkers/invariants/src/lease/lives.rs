@@ -1,7 +1,7 @@
 //! [`Leases`]: what grants, renewals and revocations show of the life of each lease.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
 
@@ -11,7 +11,6 @@ use danso_checkers_common::known::Fit;
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::objects::{describe, of_key};
 use danso_vocab::codec::remark::RemarkKind;
-use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::time::human;
 use danso_vocab::{Anomaly, History, Limits, NodeId, Op, Status, Time, Value};
 use rustc_hash::FxHashMap;
@@ -120,7 +119,7 @@ impl<'h> Life<'h> {
             renewed.inv_time(),
         );
         let mut ops: Vec<_> = [renewed, self.grant].into_iter().chain(more).collect();
-        ops.compact_sort_by_key(|op| Reverse(op.row()));
+        ops.sort_by_key(|op| Reverse(op.row()));
         ops.dedup_by_key(|op| op.row());
         let mut explain = vec![
             "no client had asked to revoke the lease".to_owned(),
@@ -165,7 +164,7 @@ impl<'h> Leases<'h> {
             leases.by_id.entry(id.into_owned()).or_default().push(leases.lives.len());
             leases.lives.push(Life::new(op, ttl, tolerance));
         }
-        let nodes = history.ops().filter_map(Op::node).collect_set();
+        let nodes: BTreeSet<_> = history.ops().filter_map(Op::node).collect();
         let (eras, mut refusals) = (leases.eras(), Vec::new());
         for (nth, op) in known().filter(|op| !matches!(op.f(), "grant" | "read")).enumerate() {
             poll_stop(nth, limits)?;

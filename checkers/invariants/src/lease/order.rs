@@ -12,7 +12,6 @@ use danso_checkers_common::finding::anomaly;
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::marks;
 use danso_checkers_common::objects::of_key;
-use danso_vocab::compact::btree_set;
 use danso_vocab::words::joined;
 use danso_vocab::{Anomaly, History, Limits, Op};
 use rustc_hash::FxHashSet;
@@ -322,7 +321,7 @@ impl Problem for Order<'_> {
 
     fn choose(&mut self, (read, constraint): Self::Choice) -> Option<Vec<Goal>> {
         self.trail.push(Edit::Choice);
-        self.affected = btree_set([read]);
+        self.affected = BTreeSet::from([read]);
         let is_possible = match constraint {
             Constraint::Required => self.insert(read),
             Constraint::Precedes(first, second) => self.precede(first, second),

@@ -23,7 +23,7 @@ use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::marks;
 use danso_checkers_common::objects::{Object, describe, judge_each};
 use danso_vocab::codec::remark::RemarkKind;
-use danso_vocab::compact::CompactSort;
+use danso_vocab::sort::SortByU32;
 use danso_vocab::words::counted_as;
 use danso_vocab::{
     Anomaly, Checker, Finding, History, Limits, Op, Process, Status, Time, UnknownCause, Value,

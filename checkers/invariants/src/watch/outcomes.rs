@@ -13,7 +13,6 @@ use danso_checkers_common::limits::{CheckError, check_time};
 use danso_checkers_common::marks;
 use danso_checkers_common::objects::describe;
 use danso_vocab::codec::remark::RemarkKind;
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::words::joined;
 use danso_vocab::{Anomaly, Limits, Op, Value};
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -158,7 +157,7 @@ impl<'a> Outcomes<'a> {
                 None => {}
             }
         }
-        for key in self.log.keys().map(|(key, _)| *key).collect_set() {
+        for key in self.log.keys().map(|(key, _)| *key).collect::<BTreeSet<_>>() {
             check_time(&limits.stop)?;
             goals.extend(self.violated(self.facts.of(key, -1..i64::MAX)));
         }

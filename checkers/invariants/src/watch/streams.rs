@@ -12,7 +12,6 @@ use danso_checkers_common::finding::{FindingBuilder, anomaly};
 use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::objects::describe;
 use danso_vocab::codec::remark::RemarkKind;
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{Anomaly, Limits, Op, Process, Status, Value};
 use rustc_hash::{FxHashMap, FxHashSet};
 
@@ -72,7 +71,8 @@ fn streams<'a>(ops: &'a [(Op<'a>, Parsed)], builder: &mut FindingBuilder) -> Vec
     for (op, parsed) in ops {
         shown.entry(op.node()).or_default().extend(parsed.latest().map(|latest| (*op, latest)));
     }
-    let mut shown = shown.into_iter().map(|(node, all)| (node, RunningMax::new(all))).collect_map();
+    let mut shown: BTreeMap<_, _> =
+        shown.into_iter().map(|(node, all)| (node, RunningMax::new(all))).collect();
     for (op, parsed) in ops {
         match parsed {
             Parsed::Unreadable(_) if op.status() != Status::Fail => {

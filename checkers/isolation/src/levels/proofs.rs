@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use danso_vocab::Value;
-use danso_vocab::compact::btree_map;
 
 use super::{
     ANOMALIES, IMPLIED, Requirement, contains, includes, level_index, level_prohibits, prohibiting,
@@ -39,7 +38,7 @@ impl Requirement {
     pub(crate) fn params(&self) -> BTreeMap<String, Value> {
         let levels: Vec<&str> = self.levels().collect();
         let levels = if levels.is_empty() { "none".to_owned() } else { levels.join(",") };
-        let mut params = btree_map([("consistency".to_owned(), levels.into())]);
+        let mut params = BTreeMap::from([("consistency".to_owned(), levels.into())]);
         if !self.anomalies.is_empty() {
             params.insert("anomalies".to_owned(), self.anomalies.join(",").into());
         }

@@ -3,7 +3,6 @@
 use std::fmt::Display;
 
 use danso_checkers_common::limits::LimitExceeded;
-use danso_vocab::compact::CompactSort;
 use danso_vocab::{IsolationLevel, IsolationLevels, LevelStatus};
 
 use super::lattice::{
@@ -47,7 +46,7 @@ impl LevelStatuses {
         let levels = vec![LevelStatus::Undecided; LEVELS.len()];
         let mut statuses = LevelStatuses { levels, given_up: Vec::new(), implied: &IMPLIED };
         let mut anomalies: Vec<&str> = anomalies.into_iter().collect();
-        anomalies.compact_sort_by_key(|name| severity(name));
+        anomalies.sort_by_key(|name| severity(name));
         anomalies.into_iter().for_each(|anomaly| statuses.rule_out(anomaly));
         statuses
     }

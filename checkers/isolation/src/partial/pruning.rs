@@ -17,7 +17,7 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
 use danso_vocab::Stop;
-use danso_vocab::compact::CompactSort;
+use danso_vocab::sort::SortByU32;
 use index_vec::{IndexVec, index_vec};
 
 use super::PartialGraph;

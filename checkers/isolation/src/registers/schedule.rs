@@ -11,7 +11,7 @@
 //! `state` is the result of running `ran`. It backtracks only so often, so its cost is linear in the
 //! number of transactions.
 
-use danso_vocab::compact::CompactSort;
+use danso_vocab::sort::SortByU32;
 use index_vec::{IndexVec, index_vec};
 use rustc_hash::FxHashSet;
 

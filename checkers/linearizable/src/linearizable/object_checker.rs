@@ -3,7 +3,6 @@
 use danso_checkers_common::index::{Row, indices};
 use danso_checkers_common::limits::LimitExceeded;
 use danso_checkers_common::minimize::minimize;
-use danso_vocab::compact::CompactSort;
 use danso_vocab::{History, Limits, Op, OpId, UnknownCause, Value};
 
 use super::advice::{advice, shorter};
@@ -244,7 +243,7 @@ impl ObjectChecker<'_> {
         let few = [2, 8, 32].iter().map(some).find(|kept| refuted(kept));
         let kept = few.unwrap_or_else(|| vec![true; rules.len()]);
         let mut rows = rules.kept_rows(&minimize(&rules, kept, &options.stop, refuted));
-        rows.compact_sort_by_key(|row| *row != hint[0]);
+        rows.sort_by_key(|row| *row != hint[0]);
         rows
     }
 

@@ -7,7 +7,6 @@
 
 use std::collections::BTreeSet;
 
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{Ret, Value};
 use rustc_hash::FxHashMap;
 
@@ -86,7 +85,7 @@ impl Cell {
         for at in (1..first.len()).rev() {
             first[at - 1] = std::cmp::min_by_key(first[at - 1], first[at], |item| item.res);
         }
-        let lengths: BTreeSet<usize> = self.appends.keys().map(String::len).collect_set();
+        let lengths: BTreeSet<usize> = self.appends.keys().map(String::len).collect();
         let stale = |(read, value): &(Item, Value)| {
             let text = value.str().unwrap_or_default();
             let ends = lengths.range(..=text.len()).filter_map(|len| text.get(text.len() - len..));

@@ -8,7 +8,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
 
 use danso_vocab::Stop;
-use danso_vocab::compact::CompactSort;
 
 /// The work for an object in the first round, and for each of its operations: about 50 ms, and more
 /// than a search without much backtracking needs.
@@ -67,7 +66,7 @@ pub(super) fn in_rounds<T: Attempt>(
     let mut open: Vec<usize> = (0..sizes.len()).collect();
     if threads > 1 {
         // The largest first, so that no thread is left with a large one at the end.
-        open.compact_sort_by_key(|at| std::cmp::Reverse(sizes[*at]));
+        open.sort_by_key(|at| std::cmp::Reverse(sizes[*at]));
     }
     let mut factor = 1_u64;
     while !open.is_empty() {

@@ -42,7 +42,6 @@ use danso_checkers_common::marks;
 use danso_checkers_common::minimize::minimize;
 use danso_vocab::codec::mark::{Mark, MarkKind};
 use danso_vocab::codec::remark::RemarkKind;
-use danso_vocab::compact::CompactSort;
 use danso_vocab::words::joined;
 use danso_vocab::{Anomaly, History, Op, OpId, RegisterAccess, Ret, Status, Value};
 use expected::Expected;
@@ -167,7 +166,7 @@ pub(super) fn stalest_first(violations: Vec<Violation>, history: &History) -> Ve
     let places: Vec<bool> = violations.iter().map(Violation::is_stale_read).collect();
     let (mut stale, others): (Vec<_>, Vec<_>) =
         violations.into_iter().partition(Violation::is_stale_read);
-    stale.compact_sort_by_key(|violation| std::cmp::Reverse(violation.age(history)));
+    stale.sort_by_key(|violation| std::cmp::Reverse(violation.age(history)));
     let (mut stale, mut others) = (stale.into_iter(), others.into_iter());
     let next = |is_stale| if is_stale { stale.next() } else { others.next() };
     places.into_iter().filter_map(next).collect()

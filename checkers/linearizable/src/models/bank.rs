@@ -4,7 +4,6 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use danso_checkers_common::spec::Spec;
-use danso_vocab::compact::{CompactCollect, btree_map};
 use danso_vocab::{DataFlow, Model, ParamError, ParamSpec, Params, Ret, Unit, Value};
 
 use super::multi_register::name as account;
@@ -183,7 +182,8 @@ impl Model for Bank {
                 reads = self.read_flow(&balances(saw)?, true);
             }
             ("read", Ret::Saw(Value::Int(saw)), one) => {
-                reads = self.read_flow(&btree_map([(account(one)?.into_owned(), *saw)]), false);
+                reads =
+                    self.read_flow(&BTreeMap::from([(account(one)?.into_owned(), *saw)]), false);
             }
             ("transfer", ..) => {
                 let Transfer { from, to, .. } = Transfer::parse(arg)?;
@@ -197,7 +197,7 @@ impl Model for Bank {
 
     fn describe(&self, state: &Balances) -> String {
         let entries = state.iter().map(|(name, balance)| (name.clone(), Value::Int(*balance)));
-        Value::Map(entries.collect_map()).to_string()
+        Value::Map(entries.collect()).to_string()
     }
 }
 

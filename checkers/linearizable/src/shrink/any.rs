@@ -11,7 +11,6 @@
 use std::borrow::Cow;
 
 use danso_checkers_common::minimize::minimize;
-use danso_vocab::compact::CompactSort;
 use danso_vocab::{Anomaly, Checker, Finding, History, Limits, Op, Progress, Value, Verdict};
 use rustc_hash::FxHashSet;
 
@@ -122,7 +121,7 @@ fn smallest(
         };
         let in_time = whole.anomalies.iter().take_while(|_| !limits.stop.is_tripped());
         let mut candidates: Vec<_> = in_time.map(|it| (it, rows(it))).collect();
-        candidates.compact_sort_by_key(|(_, rows)| rows.len());
+        candidates.sort_by_key(|(_, rows)| rows.len());
         for (anomaly, rows) in candidates {
             let omitted = match omitted {
                 Omitted::Reads if start != Start::Writes => Omitted::Nothing,

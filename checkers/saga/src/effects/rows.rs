@@ -9,7 +9,6 @@ use std::collections::BTreeMap;
 use danso_import::history::split_row;
 use danso_vocab::Value;
 use danso_vocab::codec::json;
-use danso_vocab::compact::CompactCollect;
 
 use crate::table::EffectFields;
 
@@ -77,9 +76,7 @@ pub(crate) fn enclosed(object: &Value, fields: &EffectFields) -> Option<Vec<Valu
             Some(items @ [Value::Map(_) | Value::List(_), ..]) => {
                 let rows = items.iter().flat_map(|item| match (item.list(), &columns) {
                     (Some(cells), Some(names)) => {
-                        vec![Value::Map(
-                            names.iter().cloned().zip(cells.iter().cloned()).collect_map(),
-                        )]
+                        vec![Value::Map(names.iter().cloned().zip(cells.iter().cloned()).collect())]
                     }
                     _ => with_enclosed(item, fields).unwrap_or_else(|| vec![item.clone()]),
                 });

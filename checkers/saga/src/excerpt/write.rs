@@ -1,7 +1,6 @@
 //! The lines of an excerpt.
 
 use danso_vocab::Value;
-use danso_vocab::compact::{CompactCollect, CompactSort};
 
 use super::{ATTEMPTS, EXCERPT_FIELD, FORMAT, OUTCOMES};
 use crate::effects::clock::{Interval, number};
@@ -13,9 +12,7 @@ use crate::table::{Action, SagaTable, members};
 
 /// The fields that have a value.
 fn object<'a>(fields: impl IntoIterator<Item = (&'a str, Option<Value>)>) -> Value {
-    Value::Map(
-        fields.into_iter().filter_map(|(name, it)| Some((name.to_owned(), it?))).collect_map(),
-    )
+    Value::Map(fields.into_iter().filter_map(|(name, it)| Some((name.to_owned(), it?))).collect())
 }
 
 /// The lines for the saga with this id, if there is one.
@@ -45,7 +42,7 @@ pub(crate) fn write(table: &SagaTable, evidence: &dyn Coverage, id: &str) -> Opt
             row(fields, resolution::OUTCOMES, claim.time, claim.place)
         }));
     }
-    rows.compact_sort_by_key(|(time, _)| (time.is_none(), *time));
+    rows.sort_by_key(|(time, _)| (time.is_none(), *time));
     Some(
         [proven(&case, evidence)].into_iter().chain(rows.into_iter().map(|(_, row)| row)).collect(),
     )
@@ -94,7 +91,7 @@ fn proven(case: &Case<'_>, evidence: &dyn Coverage) -> Value {
     let (table, clock) = (case.table, &case.log.clock);
     let (items, mut lacking) = (Items::new(table, case.log), Vec::new());
     items.for_each(case, |projection| lacking.extend(absent(projection, evidence)));
-    lacking.compact_sort_by_key(|action| (action.is_undo, action.step));
+    lacking.sort_by_key(|action| (action.is_undo, action.step));
     lacking.dedup();
     let absent: Vec<_> = lacking.into_iter().map(|action| table.name(action)).collect();
     let names = |steps: u32| -> Value {

@@ -2,7 +2,6 @@
 
 use danso_import::history::words::plain;
 use danso_vocab::Value;
-use danso_vocab::compact::CompactCollect;
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use crate::effects::attempt::{Attempt, Uncertainty};
@@ -178,7 +177,7 @@ impl Attributes {
         reading.has_times |= time.is_some();
         reading.has_ids |= id.is_some();
         if attempt == Attempt::Done {
-            let row = Value::Map(others.into_iter().collect_map());
+            let row = Value::Map(others.into_iter().collect());
             reading.survey.add(&self.table, &row, reading.rows.len() as u32, false);
             reading.rows.push(Row {
                 saga,

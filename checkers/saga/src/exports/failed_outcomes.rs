@@ -2,7 +2,6 @@
 //!
 //! The status of an abort often says why the saga was aborted, so alone it still counts.
 
-use danso_vocab::compact::CompactSort;
 use danso_vocab::words::counted;
 use rustc_hash::FxHashSet;
 
@@ -29,7 +28,7 @@ pub(super) fn merge(
     let others = outcomes.iter().filter(|_| !failed.is_empty());
     let mut known: FxHashSet<_> = others.filter_map(|it| side(it.0, it.1)).collect();
     let mut refusals = 0;
-    failed.compact_sort_by_key(|(_, attempt)| *attempt == Attempt::Refused);
+    failed.sort_by_key(|(_, attempt)| *attempt == Attempt::Refused);
     for (outcome, attempt) in failed {
         let Some((saga, commits)) = side(outcome.0, outcome.1) else {
             outcomes.push(outcome);

@@ -1,6 +1,5 @@
 //! The rows of files as a history, which reports can draw.
 
-use danso_vocab::compact::CompactSort;
 use danso_vocab::history::{HistoryBuilder, IllFormed};
 use danso_vocab::{History, Outcome, Process, Time, Value};
 
@@ -36,9 +35,7 @@ pub(crate) fn illustrate(
             events.push((time, services.len(), ("outcome", at, Ok(&**word)), place));
         }
     }
-    events.compact_sort_by_key(|(time, _, _, place)| {
-        (time.map(|it| it.start), place.file, place.line)
-    });
+    events.sort_by_key(|(time, _, _, place)| (time.map(|it| it.start), place.file, place.line));
     let mut builder = HistoryBuilder::new();
     let origin = extent.filter(|_| log.clock.has_unit()).map(|all| all.start);
     if origin.is_none() {

@@ -2,7 +2,6 @@
 
 use danso_vocab::Status;
 use danso_vocab::codec::saga_row::{RowResult, SagaRow};
-use danso_vocab::compact::CompactSort;
 
 use super::entries::Entries;
 use crate::effects::clock::Clock;
@@ -16,9 +15,8 @@ impl Entries<'_> {
         let all = self.all;
         let mut effects: Vec<EffectIdx> = self.effects().collect();
         let is_timed = effects.iter().all(|at| all.timestamps.get(*at).is_some());
-        effects.compact_sort_by_key(|at| {
-            (all.timestamps.get(*at).filter(|_| is_timed), all.windows.low[*at])
-        });
+        effects
+            .sort_by_key(|at| (all.timestamps.get(*at).filter(|_| is_timed), all.windows.low[*at]));
         let [request, response] = self.client_rows();
         let mut rows = Vec::from_iter(request);
         let mut records = all.records.of(self.saga).iter().copied().peekable();

@@ -1,7 +1,7 @@
 //! Reassembles a journal from the pages that clients read.
 
 use danso_checkers_common::index::Row;
-use danso_vocab::compact::CompactSort;
+use danso_vocab::sort::SortByU32;
 use danso_vocab::{History, Value};
 
 /// One successful read of a journal: entries from position `from`.

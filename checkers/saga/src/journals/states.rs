@@ -7,7 +7,6 @@ use std::collections::BTreeMap;
 
 use danso_checkers_common::numbering::stored;
 use danso_vocab::Op;
-use danso_vocab::compact::CompactSort;
 
 use super::{Journals, UNIT};
 use crate::effects::clock::number;
@@ -30,7 +29,7 @@ impl Journals<'_> {
                 unchecked.state(&journal.service);
                 continue;
             };
-            states.compact_sort_by_key(|state| includes(state));
+            states.sort_by_key(|state| includes(state));
             let (mut net, mut done) = (Some(BTreeMap::new()), 0);
             for state in states {
                 let op = self.op(state.row);

@@ -10,7 +10,6 @@ use std::fmt;
 use danso_checkers_common::brief::brief;
 use danso_checkers_common::marks;
 use danso_vocab::codec::remark::RemarkKind;
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{Anomaly, OpId, Value};
 
 use crate::effects::clock::number;
@@ -220,7 +219,7 @@ impl<'a> Balance<'a> {
         tally: &mut AnomalyTally,
     ) {
         let objects: BTreeSet<&str> =
-            self.accounts.keys().copied().chain(net.keys().copied()).collect_set();
+            self.accounts.keys().copied().chain(net.keys().copied()).collect();
         for object in objects {
             let account = self.accounts.get(object).copied().unwrap_or_default();
             let net = net.get(object).copied().unwrap_or_default();

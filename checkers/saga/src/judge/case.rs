@@ -1,7 +1,6 @@
 //! [`Case`]: the effects of one saga as sets of steps, and the effects that it still lacks.
 
 use danso_vocab::codec::saga_row::SagaRow;
-use danso_vocab::compact::CompactSort;
 use danso_vocab::{OpId, Value};
 
 use super::verdict::Remarks;
@@ -190,8 +189,7 @@ impl<'a> Case<'a> {
                 None => firsts.push(effect),
             }
         }
-        firsts
-            .compact_sort_by_key(|effect| (effect.time, effect.action.is_undo, effect.action.step));
+        firsts.sort_by_key(|effect| (effect.time, effect.action.is_undo, effect.action.step));
         let [applied, compensations] = proven;
         Case {
             table,

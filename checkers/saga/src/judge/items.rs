@@ -12,7 +12,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use danso_checkers_common::brief::brief;
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::words::joined;
 
 use super::case::Case;
@@ -69,7 +68,7 @@ impl Items {
             |at: &EffectIdx| steps.iter().all(|it| it & effects[*at].action.mask() == 0);
         let common: Vec<EffectIdx> = case.effects.iter().copied().filter(is_common).collect();
         let extremes: BTreeSet<&str> =
-            bounds.iter().filter_map(|at| effects[*at].item.as_deref()).collect_set();
+            bounds.iter().filter_map(|at| effects[*at].item.as_deref()).collect();
         let firsts: Vec<&Vec<EffectIdx>> =
             groups.iter().filter_map(|it| it.values().next()).collect();
         let is_aborting =

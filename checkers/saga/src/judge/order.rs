@@ -6,7 +6,6 @@
 //! T_j may follow that C_i, and then C_j does too. Timestamps and journals prove an order. A legal
 //! total order exists exactly if the two together have no cycle. O(e²) for e events.
 
-use danso_vocab::compact::CompactSort;
 use petgraph::algo::is_cyclic_directed;
 
 use super::case::Case;
@@ -121,7 +120,7 @@ impl<'a> Case<'a> {
         }
         // One pair for each rule explains the mistake.
         let rule = |it: &Reversal<'_>| (it.rule, anomaly(it.rule, it.first.event));
-        order.reversals.compact_sort_by_key(rule);
+        order.reversals.sort_by_key(rule);
         order.reversals.dedup_by_key(|it| rule(it));
         order.is_cyclic = order.reversals.is_empty() && is_cyclic_directed(&graph);
         order

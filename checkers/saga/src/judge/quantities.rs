@@ -6,7 +6,6 @@
 
 use std::collections::BTreeMap;
 
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{OpId, Value};
 
 use super::balance::{Balance, Bounds, NAME, differ, of};
@@ -218,7 +217,8 @@ fn check_states(
     let mut balance = Balance::new(quantity, &states, |value| Some(decimal(value)?.0));
     balance.check_sum(&mut totals.tally);
     if let Ok(net) = &net {
-        let amounts = net.iter().map(|(object, bounds)| (&**object, *bounds)).collect_map();
+        let amounts: BTreeMap<_, _> =
+            net.iter().map(|(object, bounds)| (&**object, *bounds)).collect();
         balance.check_net(&amounts, "the effects took", &mut totals.tally);
         if net.values().any(|bounds| bounds.min != bounds.max) {
             let why = "within the range that failed attempts leave";

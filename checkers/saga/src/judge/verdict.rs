@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use danso_checkers_common::brief::brief;
 use danso_vocab::Finding;
-use danso_vocab::compact::CompactSort;
 use danso_vocab::words::{counted, joined};
 
 use crate::effects::log::Log;
@@ -183,7 +182,7 @@ impl Totals {
         notes.extend(self.remarks.notes.iter().cloned());
         if !log.ignored.is_empty() {
             let mut names: Vec<_> = log.ignored.iter().collect();
-            names.compact_sort_by_key(|(_, count)| std::cmp::Reverse(**count));
+            names.sort_by_key(|(_, count)| std::cmp::Reverse(**count));
             let listed =
                 names.iter().take(MAX_LISTED).map(|(name, _)| format!("`{}`", brief(name)));
             let more = (names.len() > MAX_LISTED).then(|| "others".to_owned());

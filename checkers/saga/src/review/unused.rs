@@ -6,7 +6,6 @@ use danso_import::history::field_kind::{FieldKind, Meaning};
 use danso_import::history::outcomes::{MIN_SETTING_ROWS, Suggestion, UnusedField};
 use danso_import::history::words;
 use danso_vocab::Status;
-use danso_vocab::compact::CompactSort;
 use danso_vocab::words::joined;
 use rustc_hash::{FxHashMap, FxHashSet};
 
@@ -53,7 +52,7 @@ struct Proposal<'c> {
 pub(super) fn review(review: &mut Review<'_>) {
     let (fields, survey) = (&review.table.effect, &review.log.reading.survey);
     let mut columns: Vec<&Column> = survey.columns.values().filter(|it| it.filled > 0).collect();
-    columns.compact_sort_by_key(|column| column.kind);
+    columns.sort_by_key(|column| column.kind);
     let mut sizes = FxHashMap::<SagaIdx, usize>::default();
     review.log.reading.rows.iter().for_each(|row| *sizes.entry(row.saga).or_default() += 1);
     let mut totals = FxHashMap::<Action, u64>::default();

@@ -5,7 +5,6 @@
 use danso_import::history::words;
 use danso_vocab::Value;
 use danso_vocab::codec::json;
-use danso_vocab::compact::CompactSort;
 
 use super::field::{Field, scalar};
 
@@ -65,7 +64,7 @@ pub(crate) fn setting(name: &str, given: &Condition, more: &Condition) -> String
     let entries = more.iter().map(|(field, values)| {
         let before = given.iter().filter(|(it, _)| it.is(field)).flat_map(|(_, values)| values);
         let mut values: Vec<String> = before.chain(values).map(|it| quoted(it)).collect();
-        values.compact_sort();
+        values.sort();
         values.dedup();
         match values.as_slice() {
             [only] => format!("{} = {only}", key(&field.to_string())),

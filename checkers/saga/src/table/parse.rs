@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use danso_config::{ConfigError, OneOrMany};
 use danso_vocab::Value;
-use danso_vocab::compact::btree_map;
 use danso_vocab::suggest::no_such;
 use schemars::{Schema, SchemaGenerator};
 
@@ -51,7 +50,7 @@ impl SagaTable {
             }
         }
         let own_words = [Reported::Committed, Reported::Aborted, Reported::Open];
-        let mut outcomes = btree_map(own_words.map(|it| (it.word().to_owned(), it)));
+        let mut outcomes = BTreeMap::from_iter(own_words.map(|it| (it.word().to_owned(), it)));
         outcomes.extend(saga.outcomes.into_iter().flatten());
         let conserved = saga.conserved.0.into_iter().enumerate().map(|(i, item)| {
             quantity(item, &steps).map_err(|error| error.at(&i.to_string()).at("conserved"))

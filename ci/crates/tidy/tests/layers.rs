@@ -32,7 +32,6 @@ const SANDBOX_VOCABULARY: &[&str] = &[
     "Value",
     "codec::calls",
     "codec::traffic",
-    "compact",
     "fuzz",
     "point::CallKind",
     "point::Effects",

@@ -69,6 +69,17 @@ const IMPORTS: &[(&str, &[&str])] = &[
         &["danso-vocab", "danso-import", "danso-record", "danso-checkers", "danso-workloads"],
     ),
     (
+        "danso-migrate",
+        &[
+            "danso-vocab",
+            "danso-import",
+            "danso-record",
+            "danso-checkers",
+            "danso-workloads",
+            "danso-judge",
+        ],
+    ),
+    (
         "danso-programs",
         &[
             "danso-vocab",
@@ -95,6 +106,7 @@ const IMPORTS: &[(&str, &[&str])] = &[
             "danso-adapters",
             "danso-reports",
             "danso-judge",
+            "danso-migrate",
             "danso-programs",
         ],
     ),
@@ -110,6 +122,7 @@ const IMPORTS: &[(&str, &[&str])] = &[
             "danso-targets",
             "danso-reports",
             "danso-judge",
+            "danso-migrate",
             "danso-runner",
         ],
     ),
@@ -129,6 +142,7 @@ const IMPORTS: &[(&str, &[&str])] = &[
             "danso-adapters",
             "danso-reports",
             "danso-judge",
+            "danso-migrate",
             "danso-runner",
             "danso-hunt",
         ],

@@ -14,7 +14,6 @@ use danso_runner::check::record::machine;
 use danso_runner::common::error::usage;
 use danso_sandbox::Unavailable;
 use danso_sandbox::network::{self, Ability, Backend, Choice};
-use danso_vocab::compact::CompactCollect;
 use serde::Serialize;
 
 use self::images::ImageCache;
@@ -173,7 +172,7 @@ fn diagnose(mut show: impl FnMut(&str)) -> anyhow::Result<Diagnosis> {
     let backend = backend?;
     let (network, faults) = (backend.word(), faults(backend));
     show(&section(&format!("faults, over the network {network}"), &faults));
-    let links = links.collect_map();
+    let links: BTreeMap<_, _> = links.collect();
     Ok(Diagnosis {
         machine,
         networks,

@@ -10,7 +10,6 @@ use console::Term;
 use danso_runner::common::error::usage;
 use danso_runner::common::manual::{Page, page, pages};
 use danso_runner::plan::spec::no_such;
-use danso_vocab::compact::CompactSort;
 use danso_vocab::suggest::similar;
 
 use crate::commands::cli::Cli;
@@ -89,7 +88,7 @@ fn unknown(words: &[String]) -> anyhow::Error {
     let commands = command.get_subcommands().map(clap::Command::get_name);
     let pages = pages();
     let mut known: Vec<&str> = commands.chain(pages.iter().map(|page| &*page.topic)).collect();
-    known.compact_sort();
+    known.sort();
     known.dedup();
     if let Some(name) = anomaly::similar(&word, &known) {
         return usage(format!("there is no command or topic `{word}`; did you mean `{name}`?"));
@@ -116,7 +115,7 @@ fn about(word: &str) -> Vec<String> {
     let found = |headings| {
         let counted = pages().into_iter().map(|page| (count(&page, headings), page.topic));
         let mut found: Vec<_> = counted.filter(|(count, _)| *count > 0).collect();
-        found.compact_sort_by_key(|(count, topic)| (std::cmp::Reverse(*count), topic.clone()));
+        found.sort_by_key(|(count, topic)| (std::cmp::Reverse(*count), topic.clone()));
         found
     };
     let found = Some(found(true)).filter(|found| !found.is_empty()).unwrap_or_else(|| found(false));

@@ -9,7 +9,6 @@ use console::style;
 use danso_reports::explanation::text::{COLUMNS, wrap};
 use danso_runner::common::error::usage;
 use danso_runner::plan::spec::no_such;
-use danso_vocab::compact::CompactSort;
 use danso_vocab::suggest::similar;
 
 use self::entries::{Group, LISTS, List};
@@ -145,7 +144,7 @@ fn select<'a>(lists: &'a [List], names: &[String]) -> anyhow::Result<Vec<(&'a Li
     }
     if !names.is_empty() {
         entries.retain(|(_, entry)| names.contains(&entry.name));
-        entries.compact_sort_by_key(|(_, entry)| names.iter().position(|name| *name == entry.name));
+        entries.sort_by_key(|(_, entry)| names.iter().position(|name| *name == entry.name));
     }
     Ok(entries)
 }

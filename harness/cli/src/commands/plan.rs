@@ -1,6 +1,6 @@
 //! `danso plan`: what a run would do.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
 use std::time::Duration;
 
@@ -10,7 +10,6 @@ use danso_record::trigger;
 use danso_runner::common::toml::as_toml;
 use danso_runner::plan::spec::Spec;
 use danso_runner::plan::{headline, lookup, planner};
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::stored::{InspectionRequest, OptionKind, RunOptions, RunPlan};
 use danso_vocab::{Fault, NodeId, Nodes, Plan, Start, Value, codec};
 
@@ -116,7 +115,7 @@ fn far_ends(fault: &Fault, members: u16) -> Vec<NodeId> {
         return list("with").iter().filter_map(node).collect();
     };
     let ends = list("cut").iter().filter_map(Value::list).flatten().chain(list("with"));
-    let far = ends.filter_map(node).filter(|end| !near.contains(end)).collect_set();
+    let far: BTreeSet<_> = ends.filter_map(node).filter(|end| !near.contains(end)).collect();
     if far.len() + near.len() < usize::from(members) { Vec::from_iter(far) } else { Vec::new() }
 }
 

@@ -8,7 +8,6 @@ use danso_record::Judgement;
 use danso_runner::plan::headline;
 use danso_runner::run::repeat::{Attempt, Frequency, Repeat, anomalies};
 use danso_runner::run::stored;
-use danso_vocab::compact::CompactCollect;
 use serde_json::json;
 
 use crate::commands::exit::Exit;
@@ -139,8 +138,8 @@ fn line(attempt: &Attempt, times: u32) -> String {
 /// How often each anomaly was found; those of the original are included even if never found.
 fn rates(attempts: &[Attempt], wanted: &BTreeSet<String>) -> BTreeMap<String, Frequency> {
     let of = decided(attempts).count() as u32;
-    let mut rates =
-        wanted.iter().map(|name| (name.clone(), Frequency { found: 0, of })).collect_map();
+    let mut rates: BTreeMap<_, _> =
+        wanted.iter().map(|name| (name.clone(), Frequency { found: 0, of })).collect();
     for name in decided(attempts).flat_map(Attempt::anomalies) {
         rates.entry(name).or_insert(Frequency { found: 0, of }).found += 1;
     }
@@ -193,7 +192,7 @@ fn as_json(
             "said": if word.is_none() { Some(&ended.output) } else { None },
         })
     };
-    let rates = rates.iter().map(|(name, r)| (name, rate(*r))).collect_map();
+    let rates: BTreeMap<_, _> = rates.iter().map(|(name, r)| (name, rate(*r))).collect();
     json!({
         "format": 1,
         "plan": out.join("plan.json"),

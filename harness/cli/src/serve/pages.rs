@@ -10,7 +10,6 @@ use danso_reports::browse::{
 };
 use danso_runner::check::{load, record};
 use danso_sandbox::task;
-use danso_vocab::compact::CompactCollect;
 use hyper::header::{self, HeaderMap, HeaderValue};
 use hyper::http::request::Parts;
 use hyper::{Response, StatusCode};
@@ -151,7 +150,7 @@ async fn list(app: Arc<App>, query: Option<&str>) -> PageResult {
         choice.page = choice.page.clamp(1, pages);
         let names = |of: fn(&Run) -> &str| -> Vec<&str> {
             let names: std::collections::BTreeSet<&str> =
-                all.runs.iter().map(|run| of(run)).collect_set();
+                all.runs.iter().map(|run| of(run)).collect();
             names.into_iter().filter(|name| !name.is_empty()).collect()
         };
         let shown = found.chunks(RUNS_PER_PAGE).nth(choice.page - 1).unwrap_or_default();

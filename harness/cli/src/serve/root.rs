@@ -6,7 +6,6 @@ use std::io::{self, Read};
 use std::os::fd::AsRawFd;
 use std::path::{Path, PathBuf};
 
-use danso_vocab::compact::CompactSort;
 use nix::errno::Errno;
 use nix::fcntl::{OFlag, openat};
 use nix::sys::stat::Mode;
@@ -165,7 +164,7 @@ pub(super) fn entries(folder: &File) -> io::Result<Vec<Entry>> {
             entries.push(Entry { name, is_folder: about.is_dir(), bytes: about.len() });
         }
     }
-    entries.compact_sort_by(|a, b| a.name.cmp(&b.name));
+    entries.sort_by(|a, b| a.name.cmp(&b.name));
     Ok(entries)
 }
 

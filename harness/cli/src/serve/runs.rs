@@ -10,7 +10,6 @@ use danso_record::{Judgement, released};
 use danso_reports::browse::{Listed, Run, State};
 use danso_runner::run::run_lock;
 use danso_vocab::codec::{self, json};
-use danso_vocab::compact::CompactSort;
 use danso_vocab::{Plan, Timestamp};
 
 use super::root::{Entry, Found, RelativePath, Root, entries};
@@ -96,9 +95,9 @@ impl Runs {
             }
         }
         found.runs = places.iter().filter_map(|place| self.read(place).ok()).collect();
-        found.runs.compact_sort_by(|a, b| (&b.began, &b.path).cmp(&(&a.began, &a.path)));
-        found.hunts.compact_sort_by(|a, b| b.path.cmp(&a.path));
-        found.suites.compact_sort_by(|a, b| b.path.cmp(&a.path));
+        found.runs.sort_by(|a, b| (&b.began, &b.path).cmp(&(&a.began, &a.path)));
+        found.hunts.sort_by(|a, b| b.path.cmp(&a.path));
+        found.suites.sort_by(|a, b| b.path.cmp(&a.path));
         let mut known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
         let exists: std::collections::HashSet<&RelativePath> = places.iter().collect();
         known.retain(|place, _| exists.contains(place));

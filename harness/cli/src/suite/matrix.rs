@@ -13,7 +13,6 @@ use danso_runner::plan::options::TestOptions;
 use danso_runner::plan::spec::{Spec, is_test_file, no_such};
 use danso_runner::plan::{lookup, planner};
 use danso_vocab::Plan;
-use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::stored::RunPlan;
 
 use super::cases::{TestCase, drawn_seed};
@@ -157,7 +156,7 @@ impl EntryExpander<'_> {
             let mut files = found
                 .collect::<Result<Vec<_>, _>>()
                 .map_err(|e| self.blame("files", &e.to_string()))?;
-            files.compact_sort();
+            files.sort();
             let fixed = fixed(Path::new(&whole));
             let named = |file: &PathBuf| {
                 let below = file.strip_prefix(&fixed).unwrap_or(file).with_extension("");
@@ -391,7 +390,7 @@ impl EntryExpander<'_> {
 fn planned(of: &Combination, case: TestCase, plan: &Plan) -> TestCase {
     let args = &case.args;
     let injections = plan.schedule.injections.iter();
-    let kinds: BTreeSet<String> = injections.map(|i| i.fault.kind.to_string()).collect_set();
+    let kinds: BTreeSet<String> = injections.map(|i| i.fault.kind.to_string()).collect();
     let faults = match &args.faults {
         Some(given) => given.replace(',', "+").replace(' ', ""),
         None if is_test_file(&args.test) && kinds.is_empty() => "none".to_owned(),

@@ -10,7 +10,6 @@ use danso_reports::suite::{self, Suite};
 use danso_runner::common::clock::now;
 use danso_runner::common::error::usage;
 use danso_runner::common::files::{folder_name, write_whole};
-use danso_vocab::compact::CompactSort;
 
 /// The folder of a suite.
 pub(super) struct SuiteStore {
@@ -98,6 +97,6 @@ pub(super) fn write(suite: &Suite, root: &Path, copy: Option<&Path>) -> anyhow::
 pub(super) fn previous(out: &Path, name: &str) -> Option<Suite> {
     let folders = std::fs::read_dir(out.join(folder_name(name, "suite"))).ok()?;
     let mut files: Vec<_> = folders.flatten().map(|f| f.path().join("suite.json")).collect();
-    files.compact_sort();
+    files.sort();
     files.iter().rev().find_map(|file| suite::read(&std::fs::read(file).ok()?).ok())
 }

@@ -1,7 +1,6 @@
 //! The table of the points that a run has recorded.
 
 use danso_reports::inert_line;
-use danso_vocab::compact::CompactSort;
 use danso_vocab::point::{PointRow, PointTable};
 
 use super::say;
@@ -17,7 +16,7 @@ pub(crate) fn print(table: &PointTable) {
         return say!("points      none: no call was seen on a file in {{data}} or to another node");
     }
     let first = |rows: &[&PointRow]| rows.iter().map(|row| row.first()).min().unwrap_or_default();
-    points.compact_sort_by_key(|rows| first(rows));
+    points.sort_by_key(|rows| first(rows));
     say!("points      {}; a fault can begin at each (see `danso help crash-points`)", points.len());
     let nodes = |rows: &[&PointRow]| {
         rows.iter().map(|row| row.node.to_string()).collect::<Vec<_>>().join(",")

@@ -4,7 +4,6 @@ use std::path::{Path, PathBuf};
 
 use danso_record::released;
 use danso_runner::run::launch::FinishedRun;
-use danso_vocab::compact::CompactSort;
 use danso_vocab::{Results, Verdict};
 
 /// The result of a test. The complete data, with the history and a page to read, is in
@@ -62,7 +61,7 @@ impl Report {
     pub fn anomalies(&self) -> Vec<&str> {
         let found = self.results.findings.iter().flat_map(|finding| &finding.anomalies);
         let mut names: Vec<&str> = found.map(|anomaly| &*anomaly.name).collect();
-        names.compact_sort();
+        names.sort();
         names.dedup();
         names
     }

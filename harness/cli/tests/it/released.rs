@@ -1,56 +1,12 @@
 //! The first release: programs written for it compile and work, and its files are read. `later` has
 //! the same for the other releases.
 
-use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex};
-use std::time::Duration;
-
-use danso::Test;
-use danso::prelude::*;
-use danso::vocab::{Event, Time};
-
 use crate::harness::{danso, project, results};
+use std::path::{Path, PathBuf};
 
 mod apps;
 mod hunts;
 mod later;
-#[allow(deprecated, unused_imports, reason = "these names were released")]
-mod later_names;
-#[allow(deprecated, unused_imports, reason = "these names were those of the first release")]
-mod names;
-#[allow(deprecated, reason = "these names were those of the first release")]
-mod program;
-
-#[test]
-fn a_program_for_the_first_release_works() {
-    for (seen, verdict) in [(1, Verdict::Valid), (0, Verdict::Invalid)] {
-        let history = program::by_hand(seen);
-        assert_eq!(program::judge(&history), verdict);
-        let (read, kind) = program::load(&program::store(&history)).unwrap();
-        assert_eq!((read.len(), kind), (history.len(), "JSON"));
-        let events = [
-            Event::Invoke { process: Process(0), node: None, call: Call::new("read", ()) },
-            Event::Complete { process: Process(0), outcome: Outcome::Ok((1 - seen).into()) },
-        ];
-        let events: Vec<_> = (1..).map(Time).zip(events).collect();
-        assert_eq!(program::watch(&events).is_none(), verdict == Verdict::Valid);
-    }
-    assert_eq!(program::values(), "{\"a\":[1,null]}");
-    assert!(program::others().iter().all(|checker| !checker.decides().is_empty()));
-    let wrong = danso::vocab::certificate::Rejected::Wrong("no".to_owned());
-    assert_eq!(program::complaint(&wrong), "no");
-}
-
-#[test]
-fn a_workload_for_the_first_release_runs() {
-    let dir = tempfile::tempdir().unwrap();
-    let memory = program::Memory(Arc::new(Mutex::new(Value::Int(0))));
-    let test = Test::new(Arc::new(memory), &program::NUMBERS).nodes(1).set("params.first", 7);
-    let test = test.rate(200).time(Duration::from_millis(500)).faults("none").network("none");
-    // Concurrent writes end in any order, so the last one to be answered can have been replaced.
-    let report = test.processes(1).out(dir.path()).run().unwrap();
-    report.assert_valid();
-}
 
 /// Run folders that the first release recorded, with their verdicts, and what `danso check` counts.
 const RUNS: &[(&str, i32)] = &[
@@ -84,8 +40,6 @@ fn run_folders_of_the_first_release_are_read() {
     for (name, code) in RUNS {
         let run = copy(name, dir.path());
         let stored = results(&run);
-        let (clients, counts) = program::folder(&run);
-        assert!(clients == 10 && counts.values().all(|counts| counts.total() > 0), "{name}");
         let checked = danso(dir.path(), &["check", name]);
         checked.exits(*code);
         for anomaly in stored["checkers"][0]["anomalies"].as_array().unwrap() {

@@ -1,5 +1,6 @@
 //! [`HalfOpenWatch`]: how long peers keep the connections that a fault has left half-open.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Mutex;
@@ -8,7 +9,6 @@ use std::time::Instant;
 use danso_record::notes::{HalfOpenConnection, Recorded};
 use danso_sandbox::network::{HalfOpen, Network, Party, still_open};
 use danso_sandbox::task::lock;
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::stored::RunRule;
 use danso_vocab::{NodeId, Note};
 
@@ -78,11 +78,11 @@ impl HalfOpenWatch {
     /// One note for each fault and peer. `base` is time 0 of the history.
     pub(crate) fn notes(&self, roles: &Roles, base: Instant) -> Vec<Note> {
         let (open, closed) = (lock(&self.open), lock(&self.closed));
-        let longest = closed
+        let longest: BTreeMap<_, _> = closed
             .iter()
             .chain(&*open)
             .map(|it| ((it.since, it.lost_by, it.end.party), it))
-            .collect_map();
+            .collect();
         let nanos = |time: Instant| time.saturating_duration_since(base).as_nanos() as u64;
         let note = |watched: &Watched| {
             let Watched { end, lost_by, since, seen } = *watched;

@@ -7,7 +7,6 @@ use std::time::Duration;
 use danso_sandbox::task::Fut;
 use danso_sandbox::task::lock;
 use danso_vocab::NodeId;
-use danso_vocab::compact::{CompactCollect, CompactSort};
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use tokio::time::{Instant, timeout_at};
@@ -55,7 +54,7 @@ impl Leaders {
     /// node that may lead has not answered.
     pub(crate) async fn find(&self, probes: Vec<Probe<'_>>) -> Option<Vec<NodeId>> {
         let begun = Instant::now();
-        let mut pending = probes.iter().map(|(node, _)| *node).collect_set();
+        let mut pending: BTreeSet<_> = probes.iter().map(|(node, _)| *node).collect();
         for node in &pending {
             lock(&self.0).answers.entry(*node).or_default();
         }
@@ -83,7 +82,7 @@ impl Leaders {
             }
         }
         lock(&self.0).silent.extend(&pending);
-        leaders.compact_sort();
+        leaders.sort();
         self.remember(&leaders);
         (pending.is_empty() || !leaders.is_empty()).then_some(leaders)
     }

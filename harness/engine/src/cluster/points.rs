@@ -1,5 +1,6 @@
 //! Lets the nodes of a cluster record their points.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
 
@@ -8,7 +9,6 @@ use danso_record::notes::FirstStart;
 use danso_sandbox::disk::{DiskKind, PageCache};
 use danso_sandbox::network::{Ability, Party};
 use danso_sandbox::points::{Equipment, Peers, Points, Requests};
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::point::Point;
 use danso_vocab::stored::trigger::{AtPoint, Trigger};
 use danso_vocab::stored::{RunOptions, RunRule};
@@ -42,7 +42,7 @@ impl Cluster {
         let is_visible = can_decode && self.members.len() > 1;
         if (records_all || has_pairs) && is_visible || has_clients || !at_requests.is_empty() {
             let role = |node| Some((node, self.roles.of(node)?.to_owned()));
-            let roles = self.nodes().into_iter().filter_map(role).collect_map();
+            let roles: BTreeMap<_, _> = self.nodes().into_iter().filter_map(role).collect();
             let requests = Requests::record(
                 &*self.network,
                 roles,

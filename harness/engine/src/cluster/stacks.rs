@@ -7,7 +7,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use danso_record::notes::{Recorded, STACKS_FILE, Stacks, ThreadGroup};
 use danso_record::{inert, stack};
 use danso_sandbox::process::{ProcessStacks, ThreadState};
-use danso_vocab::compact::CompactSort;
 use danso_vocab::stored::RunRule;
 use danso_vocab::{NodeId, Note};
 use futures_util::future::join_all;
@@ -80,7 +79,7 @@ fn kernel_states<'a>(threads: impl Iterator<Item = &'a ThreadState>) -> Vec<Thre
             frames: vec![],
         });
     }
-    groups.compact_sort_by_key(|group| Reverse(group.count));
+    groups.sort_by_key(|group| Reverse(group.count));
     groups
 }
 

@@ -5,7 +5,6 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use danso_record::notes::{NodeNote, Stuck};
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{NodeId, Note};
 
 use super::Cluster;
@@ -60,6 +59,6 @@ impl Cluster {
             let times = text.split_whitespace().take(2).filter_map(|ns| ns.parse::<u64>().ok());
             Some((thread, times.sum())).filter(|(_, ns)| *ns > 0)
         };
-        tasks.flatten().flatten().filter_map(|thread| read(thread.path())).collect_map()
+        tasks.flatten().flatten().filter_map(|thread| read(thread.path())).collect()
     }
 }

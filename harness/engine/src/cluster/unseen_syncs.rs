@@ -4,12 +4,12 @@
 //! With such a sign, the verdict is `unknown` in place of an anomaly. Compiled programs are not
 //! searched, so without a sign each anomaly still mentions these calls.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use danso_record::notes::NodeNote;
 use danso_sandbox::disk::DiskKind;
 use danso_vocab::Note;
-use danso_vocab::compact::CompactCollect;
 
 use super::Cluster;
 use crate::target::Member;
@@ -44,7 +44,8 @@ impl Cluster {
             return Some("its command or configuration".to_owned());
         }
         let words = texts.iter().flat_map(|text| text.split([' ', '\n', '\'', '"', ';']));
-        let paths = words.chain(texts.iter().map(String::as_str)).map(Path::new).collect_set();
+        let paths: BTreeSet<_> =
+            words.chain(texts.iter().map(String::as_str)).map(Path::new).collect();
         let script = paths.into_iter().filter(|path| path.is_absolute()).find(|path| {
             path.metadata()
                 .is_ok_and(|it| it.is_file() && (1..=MAX_SCRIPT_BYTES).contains(&it.len()))

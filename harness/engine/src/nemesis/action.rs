@@ -9,7 +9,6 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use danso_record::fault_kind;
-use danso_vocab::compact::CompactSort;
 use danso_vocab::suggest::no_such;
 use danso_vocab::{NodeId, Rng, Value};
 use futures_util::future::join_all;
@@ -151,9 +150,8 @@ async fn perform(
         let rng = rng.split(&node.to_string());
         rng.split("other").shuffle(&mut others);
         // An administrator would name a node that runs.
-        others.compact_sort_by_key(|n| {
-            cluster.is_held(*n, Hold::Down) || cluster.is_held(*n, Hold::Paused)
-        });
+        others
+            .sort_by_key(|n| cluster.is_held(*n, Hold::Down) || cluster.is_held(*n, Hold::Paused));
         let other = others.first().copied();
         let leader = leaders.iter().copied().find(is_peer).or(leaders.first().copied());
         let results = BTreeMap::new();

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use danso_vocab::Value;
-use danso_vocab::compact::CompactCollect;
 
 /// An argument of a fault, or a setting of the schedule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -197,7 +196,7 @@ pub(super) fn rename(
         let arg = declared.iter().find(|arg| arg.names().any(|known| known == given));
         (arg.map_or(given.as_str(), |arg| name(arg)).to_owned(), value.clone())
     };
-    values.iter().map(renamed).collect_map()
+    values.iter().map(renamed).collect()
 }
 
 /// Rejects an argument that `values` has under two of its names.

@@ -5,7 +5,6 @@ use std::fmt;
 use std::time::Duration;
 
 use danso_record::fault_kind;
-use danso_vocab::compact::CompactSort;
 use danso_vocab::{Fault, Injection, NodeId, Nodes, Schedule, Start, Time};
 
 use super::style::Style;
@@ -46,7 +45,7 @@ pub fn arrange(
     style: &Style,
     context: &DrawContext<'_>,
 ) -> (Schedule, Vec<LeftOut>) {
-    injections.compact_sort_by_key(|i| i.start.earliest());
+    injections.sort_by_key(|i| i.start.earliest());
     let mut placed: Vec<Injection> = Vec::new();
     let mut left_out = Vec::new();
     for mut injection in injections {

@@ -27,7 +27,6 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use danso_record::fault_kind;
-use danso_vocab::compact::{CompactSort, btree_map};
 use danso_vocab::{Fault, FaultId, Injection, NodeId, Nodes, Rng, Schedule, Start, Time, Value};
 
 use self::sequence::Sequence;
@@ -181,7 +180,7 @@ fn await_nodes(placed: &mut [Injection], bounds: &[usize], time: Duration) {
             Some((start, first, steps.iter().map(begin).max()?, is_mild))
         })
         .collect();
-    scenarios.compact_sort();
+    scenarios.sort();
     let mut last_start = None;
     for (start, first, last, is_mild) in scenarios {
         if !is_mild && last_start.is_none_or(|last| last < start) {
@@ -267,7 +266,7 @@ impl Planner<'_> {
 
     /// A fault that affects these nodes; if they lead, another one in case no node leads.
     fn fault(&self, nemesis: &Nemesis, nodes: Value, rng: &mut Rng) -> Result<Fault, String> {
-        self.fault_with(nemesis, &btree_map([("nodes".to_owned(), nodes)]), rng)
+        self.fault_with(nemesis, &BTreeMap::from([("nodes".to_owned(), nodes)]), rng)
     }
 
     /// Draws a fault with these arguments.

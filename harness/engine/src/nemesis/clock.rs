@@ -7,7 +7,6 @@ use danso_record::fault_kind;
 use danso_sandbox::clock::inside::ClockReadings;
 use danso_sandbox::clock::{Layer, Skew};
 use danso_sandbox::task;
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{NodeId, Rng, Schedule, Value};
 use futures_util::future::join_all;
 
@@ -168,7 +167,7 @@ async fn change(
         .iter()
         .zip(&first)
         .map(|(n, observation)| (n.to_string(), observation.words().into()));
-    let detail = Value::from_entries([("seen", Value::Map(seen.collect_map()))]);
+    let detail = Value::from_entries([("seen", Value::Map(seen.collect()))]);
     Ok(Active::new(nodes.clone(), detail, async move {
         let last = observe_all(&cluster, &nodes, skew).await;
         for (node, layer) in &layers {

@@ -1,11 +1,11 @@
 //! `bit-flip` and `truncate`: damage files of nodes while the nodes are down. Needs only the files.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use danso_sandbox::container::bind::Originals;
 use danso_sandbox::disk::offline::{self, Flip};
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{NodeId, Nodes, Rng, Value};
 
 use super::active::{Active, Effect, Inject, inject, on_data};
@@ -208,13 +208,13 @@ fn damage(
         }
         let done = outage.each(&cluster, each).await?;
         let words = done.iter().map(|(node, done)| (node.to_string(), done.words.clone().into()));
-        let detail = Value::from_entries([("damaged", Value::Map(words.collect_map()))]);
+        let detail = Value::from_entries([("damaged", Value::Map(words.collect()))]);
         Ok(Active::new(nodes.clone(), detail, async move {
             let observed = done.iter().all(|(_, done)| !done.words.is_empty());
             let mut words: Vec<_> = done.iter().map(summary).collect();
             words.extend(refused(&cluster, &nodes));
             if repair {
-                let mut done = done.into_iter().collect_map();
+                let mut done: BTreeMap<_, _> = done.into_iter().collect();
                 let back = |node, data: PathBuf| {
                     let Damage { flips, .. } = done.remove(&node).unwrap_or_default();
                     move || offline::flip_back(&data, &flips)

@@ -7,7 +7,6 @@ use std::time::Duration;
 use danso_record::fault_kind;
 use danso_sandbox::network::shaping::ShapeGuard;
 use danso_sandbox::network::{Backend, Block, Http, HttpFault, Link, LinkStats, Party, Policy};
-use danso_vocab::compact::CompactSort;
 use danso_vocab::point::{self, Point};
 use danso_vocab::{NodeId, Value};
 
@@ -113,7 +112,7 @@ impl LinkSelector {
                 }
             }
         }
-        links.compact_sort();
+        links.sort();
         links.dedup();
         links
     }

@@ -9,7 +9,6 @@ use danso_sandbox::network::shaping::ShapeGuard;
 use danso_sandbox::network::{HalfOpen, Policy};
 use danso_sandbox::task;
 use danso_vocab::NodeId;
-use danso_vocab::compact::CompactSort;
 use danso_vocab::words::counted;
 
 use super::active::none_failed;
@@ -40,7 +39,7 @@ impl Outage {
             for node in &nodes {
                 links.extend(LinkSelector::everything().links(&[*node], &cluster.nodes()));
             }
-            links.compact_sort();
+            links.sort();
             links.dedup();
             match cluster.shaper.shape(links.into_iter().map(|l| (l, Policy::CUT)).collect()) {
                 Ok(made) => shape = Some(made),

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use danso_record::fault_kind;
 use danso_sandbox::network::{Ability, Block, Link, Party, Policy};
-use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::{NodeId, Nodes, Value};
 
 use super::active::{Active, Inject, inject};
@@ -86,7 +85,7 @@ const SHAPES: &[&str] = &[
 /// Whether a list of links has the reverse of each.
 fn is_symmetric(links: &Value) -> bool {
     let links = links.list().unwrap_or_default().iter().filter_map(Value::list);
-    let ends = links.map(|link| (link.first(), link.last())).collect_set();
+    let ends: BTreeSet<_> = links.map(|link| (link.first(), link.last())).collect();
     ends.iter().all(|&(from, to)| ends.contains(&(to, from)))
 }
 
@@ -226,7 +225,7 @@ fn draw_shape(shape: &str, args: &mut Choices<'_>) -> Result<(Nodes, Cut), Strin
         "random-halves" => {
             rng.shuffle(&mut order);
             order.truncate(half);
-            order.compact_sort();
+            order.sort();
             around(Nodes::These(order))
         }
         "majority" => around(pool.select(None, "minority", rng)?),
@@ -265,7 +264,7 @@ fn draw_shape(shape: &str, args: &mut Choices<'_>) -> Result<(Nodes, Cut), Strin
                 return Err("links needs at least one link [\"n1\", \"n2\"]".to_owned());
             }
             let ends = links.iter().flat_map(|l| [l.from, l.to]);
-            let touched = ends.filter_map(node_of).collect_set();
+            let touched: BTreeSet<_> = ends.filter_map(node_of).collect();
             (Nodes::These(touched.into_iter().collect()), Cut::Links(links))
         }
         other => {

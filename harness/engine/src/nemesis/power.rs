@@ -14,7 +14,6 @@ use danso_record::notes::CrashState;
 use danso_sandbox::disk::{
     Aftermath, Crash, CrashModel, DiskFault, DiskKind, Keep, Op, Rule, Subset,
 };
-use danso_vocab::compact::btree_map;
 use danso_vocab::stored::RunRule;
 use danso_vocab::{NodeId, Rng, Schedule, Value};
 
@@ -229,7 +228,7 @@ async fn fail(
     };
     let all = not_kept_down(&cluster, &nodes, 1).len();
     let mut words = words(&losses);
-    let mut detail: BTreeMap<_, _> = btree_map([("lost".to_owned(), words.as_str().into())]);
+    let mut detail: BTreeMap<_, _> = BTreeMap::from([("lost".to_owned(), words.as_str().into())]);
     if nodes.iter().filter_map(|node| cluster.disks.get(*node)).all(|it| it.way() == DiskKind::Fuse)
     {
         detail.insert(CrashState::ARG.to_owned(), crash_state(&losses).into_value());

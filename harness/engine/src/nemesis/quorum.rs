@@ -9,7 +9,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{Fault, NodeId, Nodes, Value};
 
 use super::Impairs;
@@ -27,7 +26,7 @@ pub(super) fn left<'a>(
     nodes: &[NodeId],
     faults: impl Iterator<Item = (&'a Fault, Impairs)>,
 ) -> bool {
-    let (mut up, mut unknown) = (nodes.iter().copied().collect_set(), 0);
+    let (mut up, mut unknown) = (nodes.iter().copied().collect::<BTreeSet<_>>(), 0);
     let mut links = BTreeSet::new();
     for (fault, impairs) in faults {
         match (impairs, &fault.nodes) {

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use danso_vocab::compact::CompactSort;
 use danso_vocab::{Fault, Injection, NodeId, Nodes, Rng, Value};
 
 use super::call::STALL;
@@ -116,7 +115,7 @@ pub(crate) fn selecting(
 /// the next start, and `hold` is part of the length of a stall.
 pub(super) fn complete_times(injections: &mut [Injection], args: &BTreeMap<String, Value>) {
     let mut starts: Vec<_> = injections.iter().map(|i| i.start.earliest()).collect();
-    starts.compact_sort();
+    starts.sort();
     for injection in injections {
         let mut trigger = Trigger::from_fault(&injection.fault);
         let Some(at) = &mut trigger.point else { return };

@@ -10,7 +10,6 @@
 //! Spared nodes are never selected. A plan limits a selector that is resolved at injection to a
 //! role by sparing all other nodes.
 
-use danso_vocab::compact::CompactSort;
 use danso_vocab::suggest::similar;
 use danso_vocab::{NodeId, Nodes, Rng, Value};
 
@@ -67,7 +66,7 @@ impl<'a> Pool<'a> {
     /// If no node is left.
     pub(super) fn spare(&mut self, nodes: &[NodeId]) -> Result<(), String> {
         self.spared.extend(nodes);
-        self.spared.compact_sort();
+        self.spared.sort();
         self.spared.dedup();
         match self.nodes().is_empty() {
             true => Err("all nodes are spared: leave at least one to affect".to_owned()),
@@ -126,7 +125,7 @@ impl<'a> Pool<'a> {
         }
         rng.shuffle(&mut nodes);
         nodes.truncate(count as usize);
-        nodes.compact_sort();
+        nodes.sort();
         Ok(Nodes::These(nodes))
     }
 

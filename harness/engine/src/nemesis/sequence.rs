@@ -1,8 +1,7 @@
 //! Sequences: injections that refer to each other by their labels.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::suggest::no_such;
 use danso_vocab::{Injection, Start};
 
@@ -60,7 +59,7 @@ pub fn link(mut requests: Vec<Vec<Injection>>) -> Result<Vec<Injection>, (usize,
         }
         order.push((lineage(i).count(), i));
     }
-    order.compact_sort();
+    order.sort();
     for (_, i) in order {
         let Some(earlier) = follows[i] else { continue };
         let own = requests[i][0].clone();
@@ -113,7 +112,7 @@ pub fn drop_orphans(injections: &mut Vec<Injection>) {
         let before = injections.clone();
         let labelled =
             |i: &Injection| Some((Trigger::from_fault(&i.fault).label?, i.start.earliest()));
-        let starts = injections.iter().filter_map(labelled).collect_map();
+        let starts: BTreeMap<_, _> = injections.iter().filter_map(labelled).collect();
         injections.retain_mut(|injection| {
             let mut trigger = Trigger::from_fault(&injection.fault);
             if trigger.is_timed() {
@@ -142,7 +141,7 @@ pub fn drop_orphans(injections: &mut Vec<Injection>) {
 pub fn drop_unused_labels(injections: &mut [Injection]) {
     let triggers: Vec<_> = injections.iter().map(|i| Trigger::from_fault(&i.fault)).collect();
     let stages = triggers.iter().flat_map(|trigger| [&trigger.after, &trigger.until]).flatten();
-    let used = stages.map(|(label, _)| label).collect_set();
+    let used: BTreeSet<_> = stages.map(|(label, _)| label).collect();
     for (injection, trigger) in injections.iter_mut().zip(&triggers) {
         if trigger.label.as_ref().is_some_and(|label| !used.contains(label)) {
             Trigger { label: None, ..trigger.clone() }.store(&mut injection.fault);

@@ -6,7 +6,6 @@
 //! `groups`, `links` and `with` can still name them. A network fault of all remaining nodes also
 //! affects the links among these.
 
-use danso_vocab::compact::CompactSort;
 use danso_vocab::{Fault, Injection, NodeId, Nodes, Value};
 
 use super::select::{PRIMARY, Pool, SPARE, list, stored};
@@ -52,7 +51,7 @@ pub fn spare(injections: &mut Vec<Injection>, nodes: &[NodeId]) {
     injections.retain_mut(|Injection { fault, .. }| {
         let mut all = spared(fault);
         all.extend(nodes);
-        all.compact_sort();
+        all.sort();
         all.dedup();
         if let (false, Value::Map(args)) = (nodes.is_empty(), &mut fault.args) {
             args.insert(SPARE.to_owned(), list(&all));

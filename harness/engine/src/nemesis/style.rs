@@ -4,7 +4,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{Rng, Value};
 
 use super::arg::{Arg, ArgKind};
@@ -199,7 +198,7 @@ impl Style {
 fn exclusive(args: Args<'_>, kinds: &[&str]) -> Result<Vec<BTreeSet<String>>, String> {
     match args.get("exclusive") {
         None | Some(Value::Bool(false)) => Ok(Vec::new()),
-        Some(Value::Bool(true)) => Ok(vec![kinds.iter().map(|k| (*k).to_owned()).collect_set()]),
+        Some(Value::Bool(true)) => Ok(vec![kinds.iter().map(|k| (*k).to_owned()).collect()]),
         Some(Value::List(sets)) => sets.iter().map(|set| words(set, kinds)).collect(),
         Some(other) => Err(format!("exclusive = {other}: write [[\"kill\", \"pause\"]] or true")),
     }
@@ -242,7 +241,7 @@ fn weights(args: Args<'_>, kinds: &[&str]) -> Result<BTreeMap<String, u64>, Stri
         let number = number.ok_or_else(|| format!("weights.{kind} = {weight}: from 0 to 1000"))?;
         Ok((known(kind, kinds)?, number))
     };
-    map.iter().map(weight).try_collect_map()
+    map.iter().map(weight).collect()
 }
 
 fn range(args: Args<'_>, name: &str) -> Result<Option<(Duration, Duration)>, String> {

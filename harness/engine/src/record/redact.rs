@@ -3,7 +3,6 @@
 use std::borrow::Cow;
 
 use danso_sandbox::redact::{Search, Secrets, with_secrets};
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::event::note;
 use danso_vocab::{Event, Note, Outcome, Value};
 
@@ -24,9 +23,7 @@ fn in_value(secrets: &Secrets, value: &Value, search: Search) -> Value {
                 Search::All => name.clone(),
                 Search::Long => secrets.text(name, search).into_owned(),
             };
-            Value::Map(
-                map.iter().map(|(n, v)| (name(n), in_value(secrets, v, search))).collect_map(),
-            )
+            Value::Map(map.iter().map(|(n, v)| (name(n), in_value(secrets, v, search))).collect())
         }
         other => other.clone(),
     }

@@ -9,7 +9,6 @@ use std::time::{Duration, Instant};
 
 use danso_record::notes::late::{CONFIRMING_READS, Reads};
 use danso_sandbox::task::lock;
-use danso_vocab::compact::CompactSort;
 use danso_vocab::{Call, Generator, Name, NodeId, Outcome, Rng, Step, Value, WorkerInfo};
 
 /// The time in which the confirming rounds should end. It limits the sample of keys.
@@ -133,9 +132,9 @@ impl State {
         let rounds = CONFIRMING_READS.div_ceil(self.fewest_readers(&keys).max(1));
         let round_time = self.latencies.values().copied().max().unwrap_or_default();
         let share = CONFIRMATION_TIME.as_secs_f64() / (round_time.as_secs_f64() * rounds as f64);
-        keys.compact_sort_by_key(|at| self.keys[*at].call.to_string());
+        keys.sort_by_key(|at| self.keys[*at].call.to_string());
         rng.shuffle(&mut keys);
-        keys.compact_sort_by_key(|at| std::cmp::Reverse(self.keys[*at].changed_in));
+        keys.sort_by_key(|at| std::cmp::Reverse(self.keys[*at].changed_in));
         keys.truncate(((keys.len() as f64 * share) as usize).max(MIN_SAMPLE));
         keys
     }

@@ -7,7 +7,6 @@ use danso_record::notes::Phase;
 use danso_sandbox::network::Party;
 use danso_sandbox::points::{Arm, HeldRequest, RequestFilter};
 use danso_sandbox::task;
-use danso_vocab::compact::CompactSort;
 use danso_vocab::driver::{Driver, Overlap, Performed, SecondStart, TracedCall};
 use danso_vocab::point::Message;
 use danso_vocab::scenario::HeldCall;
@@ -132,7 +131,7 @@ impl Driver for WorkerDriver {
             (one, second)
         });
         self.workers = vec![one.0, other.0];
-        self.workers.compact_sort_by_key(Worker::index);
+        self.workers.sort_by_key(Worker::index);
         Overlap { performed: [one.1, other.1], held, calls }
     }
 

@@ -13,7 +13,6 @@ use std::time::Duration;
 use danso_record::errors::is_timeout;
 use danso_record::notes::recovery::ErrorClass;
 use danso_record::notes::{Exchange, FailedRehearsal};
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::stored::ErrorCode;
 use danso_vocab::{Name, Outcome, Time};
 use tokio::time::Instant;
@@ -71,7 +70,7 @@ impl FirstOperations {
     /// For a load of this length with these kinds of operations.
     pub(super) fn new(kinds: &[Name], load: Duration) -> FirstOperations {
         FirstOperations {
-            kinds: kinds.iter().map(|f| (f.clone(), Outcomes::default())).collect_map(),
+            kinds: kinds.iter().map(|f| (f.clone(), Outcomes::default())).collect(),
             exchanges: Vec::new(),
             until: Instant::now() + MAX_FAILING,
             max_outage: load.max(MAX_FAILING),

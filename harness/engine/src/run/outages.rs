@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use danso_record::notes::recovery::{ErrorClass, IN_A_ROW, MAX_KEYS, OutageRate};
-use danso_vocab::compact::CompactSort;
 use danso_vocab::{Call, Name, NodeId, Time, Value};
 
 /// What became of the recorded operations of one kind.
@@ -43,7 +42,7 @@ impl Recent {
 
     fn merge(&mut self, other: Recent) {
         let mut both = [self.0, other.0].concat();
-        both.compact_sort();
+        both.sort();
         self.0.copy_from_slice(&both[both.len() / 2..]);
     }
 }

@@ -16,7 +16,6 @@ use std::time::Duration;
 
 use danso_record::notes::recovery::{Attempts, IN_A_ROW, Kind};
 use danso_sandbox::task::lock;
-use danso_vocab::compact::{CompactCollect, btree_set};
 use danso_vocab::stored::{Rules, RunPlan, RunRule};
 use danso_vocab::{NodeId, Time, Value};
 use tokio::sync::watch;
@@ -248,7 +247,7 @@ impl Controller {
                 failed.0.iter().filter(|(_, of_key)| of_key.get(&**f).is_some_and(has_failed));
             let none = Attempts::new(tally.before_faults, progress.doubts_unclear);
             let keys = keys.map(|(key, _)| (key.clone(), none.clone()));
-            progress.recovery.keys.insert(kind.clone(), keys.collect_map());
+            progress.recovery.keys.insert(kind.clone(), keys.collect());
             if can_choose && node.is_none() && tally.before_faults.outages == 0 {
                 progress.retried.insert(f.clone(), tally.before_faults);
             }
@@ -286,7 +285,7 @@ fn lacks_success(tally: &Tally, since: Time) -> bool {
 fn merged(workers: &[Worker]) -> BTreeMap<Kind, Tally> {
     let mut all = BTreeMap::<Kind, Tally>::new();
     for ((f, node), own) in workers.iter().flat_map(Worker::tallies) {
-        for node in btree_set([None, *node]) {
+        for node in BTreeSet::from([None, *node]) {
             all.entry((f.to_string(), node)).or_default().merge(own);
         }
     }

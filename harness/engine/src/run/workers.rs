@@ -10,7 +10,6 @@ use danso_record::notes::{Phase, RunNote};
 use danso_record::planned::recovery_allowance;
 use danso_sandbox::network::Party;
 use danso_sandbox::task::{self, lock};
-use danso_vocab::compact::CompactSort;
 use danso_vocab::stored::{IdleTime, RunRule};
 use danso_vocab::{Generator, Rng, WorkerInfo};
 use futures_util::future::{select_all, try_join_all};
@@ -273,7 +272,7 @@ impl Controller {
         while let Some(worker) = working.join_next().await {
             done.push(worker.map_err(|e| RunError::Internal(format!("a worker panicked: {e}")))?);
         }
-        done.compact_sort_by_key(Worker::index);
+        done.sort_by_key(Worker::index);
         Ok(done)
     }
 

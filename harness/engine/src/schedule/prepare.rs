@@ -13,7 +13,6 @@ use danso_sandbox::process::cgroup::{Controller, Groups};
 use danso_sandbox::remote::{Remote, RemoteHelper};
 use danso_sandbox::task;
 use danso_sandbox::tmp::{self, PrivateTmp};
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::stored::{IdleTime, RunRule};
 use danso_vocab::{NodeId, Note, Schedule, warning};
 use futures_util::future::join_all;
@@ -175,7 +174,7 @@ impl Cluster {
         let opened = join_all(opening.collect::<Vec<_>>()).await.into_iter();
         opened
             .map(|done| done.unwrap_or_else(|e| Err(format!("its thread panicked: {e}"))))
-            .try_collect_map()
+            .collect()
     }
 }
 

@@ -7,7 +7,6 @@ use std::sync::OnceLock;
 use std::time::Duration;
 
 use danso_sandbox::points::Hit;
-use danso_vocab::compact::CompactSort;
 use danso_vocab::{Fault, NodeId, Nodes};
 use tokio::time::{Instant, timeout_at};
 
@@ -47,7 +46,7 @@ impl Source {
             let mut others = peers(self.node, cluster);
             others.retain(|node| *node != self.node);
             let leader = cluster.last_leader(&others);
-            others.compact_sort_by_key(|node| (Some(*node) == leader, *node < self.node));
+            others.sort_by_key(|node| (Some(*node) == leader, *node < self.node));
             others
         });
         let (quorum, outside) = others.split_at(others.len().div_ceil(2));
@@ -56,7 +55,7 @@ impl Source {
             Relative::OutsideQuorum => outside.to_vec(),
             Relative::Source | Relative::Callee | Relative::Others => others.clone(),
         };
-        nodes.compact_sort();
+        nodes.sort();
         nodes
     }
 }

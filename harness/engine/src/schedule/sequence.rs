@@ -13,7 +13,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{NodeId, Schedule};
 use futures_util::future::join_all;
 use tokio::sync::watch;
@@ -117,7 +116,7 @@ impl Sequences {
         let mut steps: Vec<_> = schedule.injections.iter().map(|i| step(&i.fault)).collect();
         let labelled =
             steps.iter().zip(0..).filter_map(|(s, i)| Some((s.trigger.label.clone()?, i)));
-        let labels: BTreeMap<String, usize> = labelled.collect_map();
+        let labels: BTreeMap<String, usize> = labelled.collect();
         for i in 0..steps.len() {
             let step = &mut steps[i];
             let stages = [&step.trigger.after, &step.trigger.until].map(Option::as_ref);

@@ -25,7 +25,6 @@ use danso_judge::calls::named_operations;
 use danso_judge::plan::point_of;
 use danso_record::anomaly::CHECK_VIOLATED;
 use danso_record::{Anomaly, Judgement, Timeline, suspects};
-use danso_vocab::compact::{CompactCollect, btree_set};
 use danso_vocab::point::{LoggedCall, Point};
 use danso_vocab::results::FaultReport;
 use danso_vocab::{History, Injection, OpId, Plan, Time};
@@ -102,19 +101,15 @@ impl<'a> Exposure<'a> {
     ) -> Exposure<'a> {
         let mut faults: Vec<_> = plan.schedule.injections.iter().zip(&judgement.faults).collect();
         faults.retain(|(_, report)| report.took_effect());
-        let kinds = faults.iter().map(|(it, _)| it.fault.kind.to_string()).collect_set();
+        let kinds: BTreeSet<_> = faults.iter().map(|(it, _)| it.fault.kind.to_string()).collect();
         // The other faults at calls affect only their own.
         faults.retain(|(it, _)| {
             !is_action(&it.fault)
                 && (point_of(it).is_none() || it.fault.kind == PointAction::Kill.kind())
         });
         let timeline = Timeline::new(history);
-        let aimed: BTreeSet<u64> = timeline
-            .faults
-            .injected
-            .iter()
-            .filter_map(|fault| fault.what.hit()?.call)
-            .collect_set();
+        let aimed: BTreeSet<u64> =
+            timeline.faults.injected.iter().filter_map(|fault| fault.what.hit()?.call).collect();
         let ends: BTreeMap<Time, Time> =
             history.ops().filter_map(|op| Some((op.inv_time(), op.res_time()?))).collect();
         let mut calls = Vec::new();
@@ -207,17 +202,17 @@ impl<'a> Exposure<'a> {
     ) -> Option<Attribution> {
         let mut attribution = Attribution::default();
         let known_points = self.points.iter().filter(|point| position_of(point, bugs).is_some());
-        let without_points = Rerun::WithoutPoints(known_points.cloned().collect_set());
+        let without_points = Rerun::WithoutPoints(known_points.cloned().collect());
         if let Some(point) = evidence.map(|experiment| &experiment.site.point) {
-            let bugs = btree_set([position_of(point, bugs)?]);
+            let bugs = BTreeSet::from([position_of(point, bugs)?]);
             if !point.is_request() {
-                return Some(Attribution { bugs, reruns: btree_set([without_points]) });
+                return Some(Attribution { bugs, reruns: BTreeSet::from([without_points]) });
             }
         }
         let mut is_complete = true;
         for ops in self.cases(anomaly) {
-            let times =
-                ops.iter().filter_map(|id| Some(self.history.op(*id)?.inv_time())).collect_set();
+            let times: BTreeSet<_> =
+                ops.iter().filter_map(|id| Some(self.history.op(*id)?.inv_time())).collect();
             // A case without operations may belong to any call.
             let mut calls: Vec<_> = self
                 .calls
@@ -244,9 +239,7 @@ impl<'a> Exposure<'a> {
                 .calls
                 .iter()
                 .filter_map(|it| Some(it.like(bugs[position_of(&it.call.point, bugs)?])));
-            attribution
-                .reruns
-                .extend(self.without(known.flatten().map(str::to_owned).collect_set()));
+            attribution.reruns.extend(self.without(known.flatten().map(str::to_owned).collect()));
         } else if !is_complete {
             attribution.reruns.insert(without_points);
         }
@@ -267,7 +260,7 @@ impl<'a> Exposure<'a> {
 
 fn with_cause(cause: &BugCause, bugs: &[&KnownTest]) -> Option<Attribution> {
     let position = bugs.iter().position(|bug| bug.cause == *cause)?;
-    Some(Attribution { bugs: btree_set([position]), reruns: BTreeSet::new() })
+    Some(Attribution { bugs: BTreeSet::from([position]), reruns: BTreeSet::new() })
 }
 
 /// The position of the bug that has this point.

@@ -13,7 +13,6 @@ use danso_runner::common::shell;
 use danso_runner::plan::settings;
 use danso_runner::plan::spec::is_test_file;
 use danso_vocab::Plan;
-use danso_vocab::compact::{CompactCollect, btree_set};
 use danso_vocab::point::Point;
 use danso_vocab::scenario::{Pair, pair_name};
 
@@ -131,7 +130,7 @@ impl Findings {
             return self.add_run(run, anomalies, actions);
         }
         for group in by_likely_cause(run, anomalies).into_iter().filter(|it| !it.is_empty()) {
-            self.add_new(run, Vec::from_iter(group), &finding.into_iter().collect_set(), actions);
+            self.add_new(run, Vec::from_iter(group), &finding.into_iter().collect(), actions);
         }
         true
     }
@@ -279,9 +278,9 @@ impl Findings {
             accompanies,
             pair: None,
             answers: CheckAnswers::new(judgement, purpose.kind),
-            strategies: btree_set([purpose.kind]),
+            strategies: BTreeSet::from([purpose.kind]),
         };
-        let explained = symptoms::explained(judgement, &anomalies.iter().cloned().collect_set());
+        let explained = symptoms::explained(judgement, &anomalies.iter().cloned().collect());
         let found = Found {
             trigger: origin.cause.as_ref().map(Experiment::to_string),
             suspect: guess.and_then(|guess| Some(guess.experiment?.to_string())),
@@ -447,7 +446,7 @@ impl Findings {
 /// The anomalies by which another run explains a finding: that of its headline if it shows that, or
 /// else any. `None` if it shows none of them.
 fn shown_again(found: &Found, judgement: &Judgement) -> Option<BTreeSet<Symptom>> {
-    let all = found.anomalies.iter().cloned().collect_set();
+    let all: BTreeSet<_> = found.anomalies.iter().cloned().collect();
     let mut of_headline = all.clone();
     of_headline.retain(|it| found.explanation.as_ref().is_some_and(|own| own.name == it.name));
     [of_headline, all].into_iter().find(|anomalies| symptoms::shows(judgement, anomalies))
@@ -458,7 +457,7 @@ fn by_likely_cause(run: &JudgedRun, anomalies: BTreeSet<Symptom>) -> Vec<BTreeSe
     let (crashes, mut others): (BTreeSet<_>, BTreeSet<_>) =
         anomalies.into_iter().partition(|anomaly| anomaly.name == CRASHED);
     // Different crashes are different findings.
-    let mut groups = Vec::from_iter(crashes.into_iter().map(|crash| btree_set([crash])));
+    let mut groups = Vec::from_iter(crashes.into_iter().map(|crash| BTreeSet::from([crash])));
     if !groups.is_empty() {
         let first_crash = groups.remove(0);
         let suspect = |group| run.observed.suspects(&names_of(group)).first().copied();
@@ -475,7 +474,7 @@ fn by_likely_cause(run: &JudgedRun, anomalies: BTreeSet<Symptom>) -> Vec<BTreeSe
 /// The points whose faults may have caused the anomalies with these names.
 fn suspected_points(run: &JudgedRun, names: &BTreeSet<String>) -> BTreeSet<Point> {
     match run.purpose.evidence(&run.observed, names) {
-        Some(cause) => [cause.site.point].into_iter().chain(cause.followed_by).collect_set(),
+        Some(cause) => [cause.site.point].into_iter().chain(cause.followed_by).collect(),
         None => run.purpose.injected(&run.observed),
     }
 }

@@ -14,7 +14,6 @@ use danso_judge::plan::pairs;
 use danso_record::hunt::KnownBug;
 use danso_record::notes::inspection::CheckResult;
 use danso_record::{Anomaly, Judgement, Symptom};
-use danso_vocab::compact::{CompactCollect, btree_set};
 use danso_vocab::{Plan, Verdict};
 
 use super::attribution::{Attribution, Exposure};
@@ -177,7 +176,7 @@ impl KnownBugs {
         let Question::Symptoms { run: original, .. } = question else { return BTreeSet::new() };
         let decided = &listed_symptoms(&original.judgement) | &self.unexpected(question, run);
         let others = run.judgement.anomalies().filter(|it| !decided.contains(&Symptom::new(it)));
-        others.map(Symptom::exact).collect_set()
+        others.map(Symptom::exact).collect()
     }
 
     /// The symptoms with which a run answers a question; `None` if another run may do better. The
@@ -292,7 +291,8 @@ impl KnownBugs {
             let objection = (!objections.is_empty()).then(|| objections.join(", and "));
             return Ok(AnomalyKind::New(objection));
         }
-        let evidence = run.purpose.evidence(&run.observed, &btree_set([anomaly.name.to_string()]));
+        let evidence =
+            run.purpose.evidence(&run.observed, &BTreeSet::from([anomaly.name.to_string()]));
         let Some(attribution) = exposure.attribute(anomaly, evidence.as_ref(), &candidates) else {
             return Ok(AnomalyKind::New(Some(why_unattributed(anomaly))));
         };
@@ -369,7 +369,7 @@ fn has_cause(test: &KnownTest, judgement: &Judgement) -> bool {
 
 /// The symptoms of a run, as `expect.finding` lists them.
 fn listed_symptoms(judgement: &Judgement) -> BTreeSet<Symptom> {
-    judgement.anomalies().map(Symptom::new).collect_set()
+    judgement.anomalies().map(Symptom::new).collect()
 }
 
 fn why_unattributed(anomaly: &Anomaly) -> String {

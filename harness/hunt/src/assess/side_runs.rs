@@ -9,7 +9,6 @@ use std::rc::Rc;
 
 use danso_record::Symptom;
 use danso_runner::shrink::deadline::{Deadline, certain_anomalies};
-use danso_vocab::compact::CompactCollect;
 
 use super::runs::JudgedRun;
 use crate::keep::symptoms;
@@ -32,8 +31,8 @@ impl SideAnomalies {
         run: Rc<JudgedRun>,
         deadline: Deadline,
     ) -> (SideAnomalies, BTreeSet<Symptom>) {
-        let anomalies =
-            certain_anomalies(&run.judgement, deadline).map(Symptom::exact).collect_set();
+        let anomalies: BTreeSet<_> =
+            certain_anomalies(&run.judgement, deadline).map(Symptom::exact).collect();
         let doubtful = &symptoms::identities(&run.judgement) - &anomalies;
         (SideAnomalies { run, anomalies, finding: Some(finding), is_in_results: false }, doubtful)
     }

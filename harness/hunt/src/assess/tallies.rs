@@ -8,7 +8,6 @@ use danso_record::hunt::{Hunt, Lifetimes, Undecided};
 use danso_record::judgement::{Cause, Doubt};
 use danso_record::template::template;
 use danso_runner::common::error::ERROR_LABEL;
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::results::FaultReport;
 use danso_vocab::stored::RunOptions;
 use danso_vocab::{Plan, Value, Verdict};
@@ -183,7 +182,7 @@ struct Tally {
 impl ModeTallies {
     /// The tallies of a hunt that is to test these modes.
     pub(super) fn new(names: Vec<String>) -> ModeTallies {
-        ModeTallies(names.into_iter().map(|name| (name, Tally::default())).collect_map())
+        ModeTallies(names.into_iter().map(|name| (name, Tally::default())).collect())
     }
 
     pub(super) fn count(&mut self, mode: &str, verdict: Verdict, reason: &str) {
@@ -244,7 +243,7 @@ impl ActionTallies {
 
     /// Those that never succeeded, each with its last error.
     pub(super) fn never_succeeded(&self) -> BTreeMap<String, String> {
-        self.0.iter().filter_map(|(name, error)| Some((name.clone(), error.clone()?))).collect_map()
+        self.0.iter().filter_map(|(name, error)| Some((name.clone(), error.clone()?))).collect()
     }
 }
 

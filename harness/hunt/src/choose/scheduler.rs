@@ -4,8 +4,6 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use danso_vocab::compact::{CompactCollect, CompactSort};
-
 use crate::experiment::chain_kind::ChainKind;
 use crate::experiment::run_kind::{CallFaults, RunKind};
 
@@ -110,7 +108,7 @@ impl Scheduler {
             Some(((time + USUAL_RUN * (running + 1)).as_secs_f64() / share, strategy))
         };
         let mut all: Vec<_> = TABLE.into_iter().filter_map(due).collect();
-        all.compact_sort_by(|a, b| a.0.total_cmp(&b.0));
+        all.sort_by(|a, b| a.0.total_cmp(&b.0));
         all.into_iter().map(|(_, strategy)| strategy).collect()
     }
 
@@ -174,7 +172,7 @@ impl Scheduler {
     /// The time of each strategy that has ended a run, by its name.
     pub(crate) fn times(&self) -> BTreeMap<String, Duration> {
         let all = TABLE.into_iter().map(|(it, name, _)| (name.to_owned(), self.account(it).time));
-        all.filter(|(_, time)| !time.is_zero()).collect_map()
+        all.filter(|(_, time)| !time.is_zero()).collect()
     }
 }
 

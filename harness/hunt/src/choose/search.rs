@@ -16,7 +16,6 @@ use std::time::Duration;
 
 use anyhow::Context;
 use danso_record::hunt::Hunt;
-use danso_vocab::compact::CompactSort;
 use danso_vocab::{Plan, Rng, point};
 
 use crate::choose::required::{Required, RequiredRuns};
@@ -314,7 +313,7 @@ impl PlanSearch {
         kinds.retain(|kind| {
             !self.impossible.contains(kind) && self.gain(*kind) == Some(Gain::Required)
         });
-        kinds.compact_sort_by_key(|kind| match kind {
+        kinds.sort_by_key(|kind| match kind {
             RunKind::NoFaults => 0,
             RunKind::Calls(_) if self.topology() == Topology::Replicas => 5,
             RunKind::Outages | RunKind::SlowRestart | RunKind::DependencyFault => 4,

@@ -10,7 +10,6 @@ use danso_record::Timeline;
 use danso_record::notes::{NodeNote, Phase};
 use danso_record::template::{fragment, template};
 use danso_record::timeline::NodeEvent;
-use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::stored::ErrorCode;
 use danso_vocab::{History, Status, Time};
 
@@ -53,8 +52,8 @@ impl Coverage {
         let texts = events.add_log_events(logs);
         let points = events.seen;
         let recovery = recovery(history, &windows);
-        let combinations =
-            windows.into_iter().map(|window| (window.kind, window.role)).collect_set();
+        let combinations: BTreeSet<_> =
+            windows.into_iter().map(|window| (window.kind, window.role)).collect();
         Coverage { points, combinations, texts, recovery }
     }
 }
@@ -114,7 +113,7 @@ impl Events<'_> {
             events.push((*time, event));
         }
         events.retain(|(time, _)| *time >= started);
-        events.compact_sort_by_key(|(time, _)| *time);
+        events.sort_by_key(|(time, _)| *time);
         let mut before = "start of the load";
         for (time, event) in events {
             self.add(event, time);
@@ -135,7 +134,7 @@ impl Events<'_> {
             (*median * SLOW_FACTOR).max(MIN_SLOW_LATENCY)
         };
         let some = latencies.into_iter().filter(|(_, all)| !all.is_empty());
-        let slow: BTreeMap<&str, Duration> = some.map(|(f, all)| (f, slow(all))).collect_map();
+        let slow: BTreeMap<&str, Duration> = some.map(|(f, all)| (f, slow(all))).collect();
         for op in history.ops() {
             let Some(time) = op.res_time() else { continue };
             match (op.status(), op.reason()) {
@@ -190,7 +189,7 @@ impl Events<'_> {
             }
         }
         let lines = counts.keys().filter(|line| rare(line));
-        let texts: BTreeSet<&str> = lines.filter_map(|line| fragment(line)).collect_set();
+        let texts: BTreeSet<&str> = lines.filter_map(|line| fragment(line)).collect();
         texts.into_iter().take(MAX_TEXTS).map(str::to_owned).collect()
     }
 }

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use danso_record::Timeline;
-use danso_vocab::compact::CompactSort;
 use danso_vocab::{History, NodeId, Time};
 
 /// A shorter one can have other causes.
@@ -103,7 +102,7 @@ pub(crate) fn recovery(history: &History, windows: &[FaultWindow]) -> Option<Dur
     };
     let mut times: Vec<Duration> = windows.iter().filter_map(recovered).collect();
     times.retain(|time| *time >= MIN_INTERRUPTION);
-    times.compact_sort();
+    times.sort();
     times.get(times.len() / 2).copied()
 }
 

@@ -15,7 +15,6 @@ use danso_record::notes::{CrashState, FirstStart, NodeNote, Phase};
 use danso_record::timeline::{Faults, InjectedFault, Period};
 use danso_record::{Judgement, Symptom, Timeline};
 use danso_runner::plan::spec::Exclusion;
-use danso_vocab::compact::CompactSort;
 use danso_vocab::point::{CLIENTS, CallKind, Effects, Point, PointRow, PointTable, Sample};
 use danso_vocab::{Fault, FaultId, History, NodeId, Plan, Time};
 
@@ -270,7 +269,7 @@ impl Observation {
         let gaps =
             self.leaders.windows(2).filter(|pair| pair[0].0 > self.load.0 && pair[0].1.is_empty());
         let mut gaps: Vec<Duration> = gaps.map(|pair| pair[1].0 - pair[0].0).collect();
-        gaps.compact_sort();
+        gaps.sort();
         gaps.get(gaps.len().checked_sub(1)? / 2).copied()
     }
 

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use danso_judge::plan::point_of;
 use danso_vocab::Plan;
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::point::Point;
 
 use super::observe::Observation;
@@ -104,7 +103,7 @@ impl Purpose {
             .iter()
             .filter(|(name, _)| is_injected(name))
             .map(|(_, it)| it.site.point.clone())
-            .collect_set()
+            .collect()
     }
 
     /// The experiment with which the history connects the anomalies with these names.

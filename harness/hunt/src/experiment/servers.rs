@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use danso_engine::nemesis::{self, Nemesis};
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{Injection, NodeId, Value};
 
 /// The arguments with which a power failure leaves more than the synced data.
@@ -13,7 +12,7 @@ const PARTIAL_LOSS: [&str; 4] = ["keep", "torn", "model", "subset"];
 pub(crate) fn roles(target: &BTreeMap<String, Value>) -> BTreeSet<String> {
     let roles = target.get("role").and_then(Value::list).unwrap_or_default().iter();
     let servers = roles.filter(|role| role.get("use").is_some());
-    servers.filter_map(|role| Some(role.get("name")?.str()?.to_owned())).collect_set()
+    servers.filter_map(|role| Some(role.get("name")?.str()?.to_owned())).collect()
 }
 
 /// Makes the power failures of a random schedule plain, and keeps the faults that a server need not

@@ -9,7 +9,6 @@ use std::collections::BTreeMap;
 use danso_record::anomaly::CHECK_VIOLATED;
 use danso_record::template::template;
 use danso_record::{Anomaly, Judgement, Symptom};
-use danso_vocab::compact::CompactCollect;
 
 use crate::experiment::run_kind::RunKind;
 
@@ -33,7 +32,7 @@ impl CheckAnswers {
     pub(crate) fn new(judgement: &Judgement, kind: RunKind) -> CheckAnswers {
         let checks = judgement.anomalies().filter(|anomaly| anomaly.name == CHECK_VIOLATED);
         CheckAnswers {
-            words: checks.filter_map(answer).collect_map(),
+            words: checks.filter_map(answer).collect(),
             is_after_single_outage: kind == RunKind::SingleOutage,
         }
     }

@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use danso_engine::nemesis::Trigger;
-use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::{Injection, Plan, Rng};
 
 use crate::experiment::coverage::Coverage;
@@ -80,7 +79,7 @@ impl Corpus {
         merge_counts(&mut self.outages, other.outages);
         self.crash_points.merge(other.crash_points);
         self.runs = self.runs.max(other.runs);
-        let known: BTreeSet<u64> = self.kept.iter().map(|it| it.hash).collect_set();
+        let known: BTreeSet<u64> = self.kept.iter().map(|it| it.hash).collect();
         other.kept.retain(|it| !known.contains(&it.hash));
         self.kept.extend(other.kept);
     }
@@ -95,7 +94,7 @@ impl Corpus {
         }
         if self.points.len() > MAX_COVERAGE {
             let mut points = Vec::from_iter(std::mem::take(&mut self.points));
-            points.compact_sort_by_key(|(_, runs)| Reverse(*runs));
+            points.sort_by_key(|(_, runs)| Reverse(*runs));
             self.points.extend(points.into_iter().take(MAX_COVERAGE));
             self.kept
                 .iter_mut()

@@ -1,12 +1,12 @@
 //! [`DoubtfulRun`]: finds the faults that make a run `unknown`, by running halves of them. A doubt has no
 //! time that would point to one, so it narrows the kind of fault first, and then the place.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use danso_record::Judgement;
 use danso_runner::plan::spec::Exclusion;
 use danso_runner::shrink::sequence::without_faults;
-use danso_vocab::compact::{CompactCollect, btree_set};
 use danso_vocab::{Name, Plan, Schedule, Verdict};
 
 use crate::experiment::purpose::Proposal;
@@ -34,7 +34,7 @@ struct Part {
 /// How a test leaves out all of these parts, if they have one condition.
 fn remedy(parts: &[Part]) -> Option<String> {
     let condition = parts.first()?.condition?;
-    let described = conditions::described(&btree_set([condition])).pop()?;
+    let described = conditions::described(&BTreeSet::from([condition])).pop()?;
     parts.iter().all(|part| part.condition == Some(condition)).then_some(described.remedy)
 }
 
@@ -63,7 +63,7 @@ impl DoubtfulRun {
         (purpose, observed): (&Purpose, &Observation),
         judgement: &Judgement,
     ) -> DoubtfulRun {
-        let suspects = purpose.suspects(observed, &btree_set([rule.to_string()]));
+        let suspects = purpose.suspects(observed, &BTreeSet::from([rule.to_string()]));
         let mut parts = Vec::new();
         for (injection, report) in plan.schedule.injections.iter().zip(&judgement.faults) {
             let sequence = chain::sequence_of(&injection.fault);
@@ -142,7 +142,7 @@ impl DoubtfulRun {
     }
 
     fn distinct(&self, name: fn(&Part) -> &String) -> Vec<String> {
-        Vec::from_iter(self.parts.iter().map(name).cloned().collect_set())
+        Vec::from_iter(self.parts.iter().map(name).cloned().collect::<BTreeSet<_>>())
     }
 
     fn bisect(&mut self, name: fn(&Part) -> &String, effort: &Effort<'_>) -> anyhow::Result<()> {
@@ -162,8 +162,9 @@ impl DoubtfulRun {
     }
 
     fn plan_of(&self, parts: &[Part]) -> Plan {
-        let sequences =
-            Vec::from_iter(parts.iter().filter_map(|it| it.sequence.as_deref()).collect_set());
+        let sequences = Vec::from_iter(
+            parts.iter().filter_map(|it| it.sequence.as_deref()).collect::<BTreeSet<_>>(),
+        );
         if sequences.is_empty() {
             return without_faults(self.plan.clone(), |it| {
                 parts.iter().all(|part| part.kind != it.fault.kind)

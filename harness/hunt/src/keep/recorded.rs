@@ -12,7 +12,6 @@ use danso_runner::common::files::children;
 use danso_runner::plan::folder::FolderContents;
 use danso_runner::plan::planner;
 use danso_runner::plan::spec::{Faults, Spec, is_test_file};
-use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::point::Point;
 use danso_vocab::scenario::{Pair, pair_name};
 use danso_vocab::stored::RunOptions;
@@ -49,14 +48,14 @@ impl BugCause {
                 .label
                 .is_some_and(|label| label.split(['-', '.']).nth(1) == Some(POINT))
         };
-        let mut points: BTreeSet<String> = all().filter(is_main).filter_map(point_of).collect_set();
+        let mut points: BTreeSet<String> = all().filter(is_main).filter_map(point_of).collect();
         if points.is_empty() {
             points.extend(all().filter_map(point_of));
         }
         let has_only_actions = all().all(|it| is_action(&it.fault));
         let faults = all().filter(|it| has_only_actions || !is_action(&it.fault));
         match points.pop_first().map(|name| name.parse()) {
-            None => BugCause::Faults(faults.map(|it| it.fault.kind.to_string()).collect_set()),
+            None => BugCause::Faults(faults.map(|it| it.fault.kind.to_string()).collect()),
             Some(Ok(point)) if points.is_empty() => BugCause::Point(point),
             Some(_) => BugCause::Undetermined,
         }
@@ -139,7 +138,7 @@ impl RecordedBug {
         Ok(RecordedBug {
             file,
             spec: spec.clone(),
-            symptoms: spec.finding().iter().cloned().map(Symptom::from).collect_set(),
+            symptoms: spec.finding().iter().cloned().map(Symptom::from).collect(),
             cause: BugCause::of(&plan),
             plan,
         })
@@ -203,7 +202,7 @@ impl RecordedBug {
             }
         }
         // The other tests show a bug that needs no fault too, so it must be reproduced first.
-        bugs.compact_sort_by_key(|bug| !bug.plan.schedule.injections.is_empty());
+        bugs.sort_by_key(|bug| !bug.plan.schedule.injections.is_empty());
         Ok((bugs, left_out))
     }
 

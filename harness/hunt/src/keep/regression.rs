@@ -39,7 +39,6 @@ use danso_runner::shrink::schedule::{
 use danso_runner::shrink::settings::{Relevance, to_defaults};
 use danso_runner::shrink::sought::Sought;
 use danso_runner::shrink::summary::ShrinkRequest;
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::stored::RunOptions;
 use danso_vocab::{Plan, codec};
 
@@ -367,7 +366,7 @@ impl Regression {
     /// What a run says about the sought anomaly.
     fn reason(&self, judgement: &Judgement) -> String {
         let sought = judgement.anomalies().filter(|anomaly| self.sought.includes(anomaly));
-        symptoms::explained(judgement, &sought.map(Symptom::exact).collect_set()).reason
+        symptoms::explained(judgement, &sought.map(Symptom::exact).collect()).reason
     }
 
     fn write(

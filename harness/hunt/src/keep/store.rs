@@ -13,7 +13,6 @@ use anyhow::Context;
 use danso_runner::common::error::usage;
 use danso_runner::common::files::{children, write_whole};
 use danso_vocab::codec::{self, FORMAT};
-use danso_vocab::compact::CompactCollect;
 use serde::{Deserialize, Serialize};
 
 use crate::experiment::faults::FaultRole;
@@ -114,8 +113,8 @@ impl CorpusStore {
         corpus.prune();
         store.write_locked(&corpus)?;
         // A hunt that is still running writes its files again.
-        let needed =
-            corpus.kept.iter().map(|it| store.plan(it.hash)).chain(store.own.clone()).collect_set();
+        let needed: BTreeSet<_> =
+            corpus.kept.iter().map(|it| store.plan(it.hash)).chain(store.own.clone()).collect();
         let schedules = others
             .iter()
             .filter(|it| is_named(it, SCHEDULE, (16, 16)) || is_named(it, "", (6, 10)));
@@ -182,7 +181,7 @@ impl CorpusStore {
         let combinations = faults.map(|f| anyhow::Ok(((f.kind, role(&f.role)?), f.runs)));
         Ok(Corpus {
             points: stored.points,
-            combinations: combinations.try_collect_map()?,
+            combinations: combinations.collect::<Result<BTreeMap<_, _>, _>>()?,
             crash_points: stored.crash_points,
             outages: stored.outages,
             kept,

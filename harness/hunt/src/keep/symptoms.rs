@@ -5,16 +5,15 @@ use std::collections::BTreeSet;
 use danso_record::hunt::Found;
 use danso_record::{Anomaly, Judgement, Symptom};
 use danso_runner::shrink::sought::{Sought, identity, is_of_checker};
-use danso_vocab::compact::CompactCollect;
 
 /// The [exact](Symptom::exact) symptoms of a run, which identify its anomalies within a hunt.
 pub(crate) fn identities(judgement: &Judgement) -> BTreeSet<Symptom> {
-    judgement.anomalies().map(Symptom::exact).collect_set()
+    judgement.anomalies().map(Symptom::exact).collect()
 }
 
 /// The names of these anomalies.
 pub(crate) fn names_of<'a>(identities: impl IntoIterator<Item = &'a Symptom>) -> BTreeSet<String> {
-    identities.into_iter().map(|identity| identity.name.clone()).collect_set()
+    identities.into_iter().map(|identity| identity.name.clone()).collect()
 }
 
 /// Whether an anomaly may be one with these identities, from another run.

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use danso_record::hunt::{CrashPoint, PointExperiments};
 use danso_vocab::Plan;
-use danso_vocab::compact::CompactSort;
 use danso_vocab::point::Point;
 use serde::{Deserialize, Serialize};
 
@@ -344,7 +343,7 @@ fn experiments(service: &str, point: &str, cells: &[Cell]) -> Vec<PointExperimen
         sum.injected += cell.injected;
         sum.missed += cell.missed;
         sum.anomalies.extend(cell.anomalies.iter().cloned());
-        sum.anomalies.compact_sort();
+        sum.anomalies.sort();
         sum.anomalies.dedup();
         sum.suspected.extend(cell.suspected.iter().cloned());
     }

@@ -7,7 +7,6 @@ use danso_judge::system::listed;
 use danso_record::notes::Recorded;
 use danso_record::notes::inspection::AssertionsRead;
 use danso_vocab::History;
-use danso_vocab::compact::CompactCollect;
 
 /// For each message, whether the assertion has held.
 #[derive(Debug, Default)]
@@ -23,7 +22,7 @@ impl Sometimes {
             let never = read.never_held.into_iter().map(|message| (message, false));
             never.chain(read.held.into_iter().map(|message| (message, true)))
         });
-        Ok(Sometimes(all.collect_map()))
+        Ok(Sometimes(all.collect()))
     }
 
     /// Adds those of another run.

@@ -1,6 +1,7 @@
 //! Submits events to the assessor, and performs the actions that it returns.
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -14,7 +15,6 @@ use danso_runner::common::files::folder_name;
 use danso_runner::shrink::deadline::{self, Deadline};
 use danso_runner::shrink::sought::{Sought, identity};
 use danso_vocab::Name;
-use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::scenario::Pair;
 
 use super::{HuntState, REFRESH_INTERVAL};
@@ -167,7 +167,7 @@ impl HuntState<'_> {
             |anomaly: &Symptom| anomaly.detail.is_none() && anomaly.name != NO_RECOVERY;
         let mode = system.mode_of(&run.plan);
         let judgement = &run.judgement;
-        let identities = anomalies.iter().cloned().collect_set();
+        let identities: BTreeSet<_> = anomalies.iter().cloned().collect();
         let own = judgement.anomalies().filter(|it| identities.contains(&Symptom::exact(it)));
         let sought = symptoms::sought(judgement, &identities);
         let mut immediate = deadline::certain_anomalies(judgement, Deadline::Shortened);
@@ -185,12 +185,12 @@ impl HuntState<'_> {
             anomalies: Sought::new(own),
             sought,
             answers: CheckAnswers::new(judgement, run.purpose.kind),
-            of_run: judgement.anomalies().map(identity).collect_set(),
+            of_run: judgement.anomalies().map(identity).collect(),
             live: run.is_live && anomalies.iter().all(shows_live),
             suspects: suspects(run, anomalies),
             at_calls: Vec::new(),
             names,
-            symptoms: anomalies.iter().map(Symptom::without_message).collect_set(),
+            symptoms: anomalies.iter().map(Symptom::without_message).collect(),
             base: mode.and_then(|mode| system.spec(mode).files().into_iter().next()),
             test: self.tests.file(finding).to_owned(),
         }
@@ -238,7 +238,7 @@ fn suspects(run: &JudgedRun, anomalies: &[Symptom]) -> Vec<Suspect> {
     let names = names_of(anomalies);
     let mut suspects = run.purpose.suspects(&observed, &names);
     if !observed.is_dated(&names) {
-        suspects.compact_sort_by_key(|suspect| {
+        suspects.sort_by_key(|suspect| {
             let faults = run.plan.schedule.injections.iter();
             let own =
                 faults.filter(|it| chain::sequence_of(&it.fault).as_ref() == Some(&suspect.name));

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use danso_record::hunt::FaultCoverage;
 use danso_vocab::NodeId;
-use danso_vocab::compact::CompactCollect;
 
 use crate::experiment::faults::{Combination, FaultRole};
 use crate::system::HuntedSystem;
@@ -16,13 +15,13 @@ pub(crate) fn table(
     has_leader: bool,
 ) -> Vec<FaultCoverage> {
     let kinds: BTreeSet<&String> =
-        system.kinds.iter().chain(tried.keys().map(|it| &it.0)).collect_set();
+        system.kinds.iter().chain(tried.keys().map(|it| &it.0)).collect();
     let row = |kind: &String| {
         let sizes = system.sizes().filter(|size| size.kinds.contains(kind));
         let roles = sizes.flat_map(|size| {
             possible(kind, size.nodes, size.nodes - size.spared.len() as u16, has_leader)
         });
-        let roles: BTreeSet<FaultRole> = roles.collect_set();
+        let roles: BTreeSet<FaultRole> = roles.collect();
         let runs = |role| tried.get(&(kind.clone(), role)).copied().unwrap_or_default();
         FaultCoverage {
             kind: kind.clone(),
@@ -43,7 +42,7 @@ fn possible(kind: &str, nodes: u16, free: u16, has_leader: bool) -> BTreeSet<Fau
     };
     let leaders = [Vec::new(), Vec::from_iter(has_leader.then_some(NodeId(1)))];
     let role = |count, leaders: &Vec<_>| FaultRole::new(&NodeId::all(count), leaders, nodes.into());
-    counts.flat_map(|count| leaders.each_ref().map(|leaders| role(count, leaders))).collect_set()
+    counts.flat_map(|count| leaders.each_ref().map(|leaders| role(count, leaders))).collect()
 }
 
 #[cfg(test)]

@@ -8,7 +8,6 @@ use danso_reports::hunt::{FoundResult, HuntResult};
 use danso_reports::suite::{Outcome, Test, Try, without_seed};
 use danso_runner::common::shell;
 use danso_vocab::Verdict;
-use danso_vocab::compact::CompactSort;
 
 /// The stored results of a hunt.
 pub struct ShardHunt {
@@ -113,7 +112,7 @@ impl MergedBugs {
 
     /// Adds a test for each bug. Returns the new test files.
     pub(super) fn conclude(mut self, tests: &mut Vec<Test>) -> Vec<NewTest> {
-        self.new.compact_sort_by_key(|NewBug { found, .. }| {
+        self.new.sort_by_key(|NewBug { found, .. }| {
             (found.cause.is_none(), found.test.is_none(), found.recurs.is_empty())
         });
         let mut distinct = Vec::<NewBug>::new();

@@ -10,7 +10,6 @@ use danso_runner::plan::planner;
 use danso_runner::plan::settings::fill::NODES;
 use danso_runner::plan::spec::{Faults, Spec};
 use danso_sandbox::network::Ability;
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{Injection, NodeId, Plan, Rng, Schedule, Value};
 
 use super::{DEFAULT_RATE, HuntedSystem};
@@ -197,7 +196,7 @@ impl HuntedSystem {
         all.flat_map(|(name, it)| {
             it.values.iter().skip(1).map(|value| (name.clone(), value.clone()))
         })
-        .collect_set()
+        .collect()
     }
 
     /// Draws a plan without faults, and with random settings unless they are selected.

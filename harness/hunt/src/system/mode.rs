@@ -17,7 +17,6 @@ use danso_runner::plan::settings::listed;
 use danso_runner::plan::spec::{Faults, Spec};
 use danso_runner::run::live_check::LiveCheck;
 use danso_sandbox::network::{self, Choice as Network};
-use danso_vocab::compact::{CompactCollect, btree_map};
 use danso_vocab::stored::RunOptions;
 use danso_vocab::{NodeId, Plan, Rng, Value};
 
@@ -68,7 +67,7 @@ impl Mode {
     pub(crate) fn add_settings(&mut self, test: &HuntedTest) -> anyhow::Result<()> {
         for (name, setting) in &test.spec.settings {
             for value in setting.values.iter().skip(1) {
-                let choice = btree_map([(name.clone(), value.clone())]);
+                let choice = BTreeMap::from([(name.clone(), value.clone())]);
                 let tried = self.try_settings(&choice, test);
                 tried.map_err(|why| usage(format!("{why} (with {})", listed(&choice))))?;
             }
@@ -174,7 +173,7 @@ impl Mode {
             .iter()
             .filter(|kind| self.sizes[0].kinds.contains(kind) && weights.get(*kind) != Some(&0))
             .cloned()
-            .collect_set())
+            .collect())
     }
 
     /// What is possible with this number of nodes; with the default, if the mode has no such number.
@@ -209,7 +208,7 @@ impl Mode {
     pub(crate) fn draw_settings(&self, rng: &Rng) -> Choice {
         let draw = |name: &String, values: &[Value]| rng.split(name).pick(values).cloned();
         let all = self.spec.settings.iter();
-        all.filter_map(|(name, it)| Some((name.clone(), draw(name, &it.values)?))).collect_map()
+        all.filter_map(|(name, it)| Some((name.clone(), draw(name, &it.values)?))).collect()
     }
 
     /// The settings of a plan, as far as this mode still lists their values.

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use danso_engine::nemesis::Trigger;
 use danso_record::Judgement;
 use danso_record::suspects::CRASHES;
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{Fault, NodeId, Plan};
 
 use crate::system::HuntedSystem;
@@ -44,7 +43,7 @@ pub(crate) fn at_all_roles(system: &HuntedSystem) -> BTreeSet<String> {
     nodes
         .filter_map(|node| size.capabilities.roles.of(node))
         .flat_map(|role| kinds().map(move |kind| at_role(kind, role)))
-        .collect_set()
+        .collect()
 }
 
 /// The same for the faults that took effect in a run.
@@ -60,7 +59,7 @@ pub(crate) fn at_roles(
         .flat_map(|fault| {
             fault.nodes.iter().filter_map(|node| Some(at_role(&fault.kind, roles.of(*node)?)))
         })
-        .collect_set()
+        .collect()
 }
 
 /// The name of each fault of a run that took effect.

@@ -1,5 +1,6 @@
 //! [`Outage`]: the only fault of a run, and the plan of that run.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use danso_engine::nemesis::{self, DrawContext, Request};
@@ -7,7 +8,6 @@ use danso_record::hunt::OutageTarget;
 use danso_record::planned::{idle_time, required_availability};
 use danso_runner::common::error::usage;
 use danso_runner::shrink::deadline::{SAGA_RECOVERY, saga_recovery};
-use danso_vocab::compact::btree_map;
 use danso_vocab::stored::{IdleTime, Rules, RunOptions};
 use danso_vocab::{Injection, NodeId, Plan, Rng, Schedule, Value};
 use danso_workloads::late;
@@ -172,7 +172,7 @@ impl HuntedSystem {
         // Nodes may be ready before they have a leader, and only what has worked is tried again later.
         let start = LOAD_BEFORE + (self.stated_failover()? * 2).min(MAX_ELECTION);
         let mut args =
-            btree_map([("at".to_owned(), time(start)), ("for".to_owned(), time(length))]);
+            BTreeMap::from([("at".to_owned(), time(start)), ("for".to_owned(), time(length))]);
         let mut spared = size.spared.clone();
         if target.all_nodes || own.len() == 1 {
             let names = own.iter().map(|node| node.to_string().into());

@@ -1,12 +1,12 @@
 //! The power failures that a hunt adds to random schedules.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use danso_engine::nemesis::{self, DrawContext, Request};
 use danso_engine::target::capabilities::Need;
 use danso_runner::common::error::usage;
 use danso_runner::plan::spec::Exclusion;
-use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::{NodeId, Plan, Rng, Value};
 
 use super::HuntedSystem;
@@ -48,12 +48,13 @@ impl HuntedSystem {
         {
             args.extend([("keep", "50%".into()), ("torn", true.into())]);
         }
-        let args = args.into_iter().map(|(name, value)| (name.to_owned(), value)).collect_map();
+        let args: BTreeMap<_, _> =
+            args.into_iter().map(|(name, value)| (name.to_owned(), value)).collect();
         let request = Request { kind: KIND.to_owned(), args }.sparing(&size.spared);
         let context = DrawContext { nodes: &NodeId::all(size.nodes), capabilities, load: time };
         let mut faults = plan.schedule.injections.clone();
         faults.extend(nemesis::draw(&request, &context, rng).map_err(usage)?);
-        faults.compact_sort_by_key(|injection| injection.start.earliest());
+        faults.sort_by_key(|injection| injection.start.earliest());
         self.with_faults(mode, plan, faults)
     }
 }

@@ -26,7 +26,6 @@ pub(super) use role::{Mark, Role, option};
 pub(super) use survey::{Facts, Place, Summary, digest};
 
 use danso_vocab::codec::ReadError;
-use danso_vocab::compact::CompactSort;
 use danso_vocab::suggest::no_such;
 use danso_vocab::{History, Status, Value};
 
@@ -340,7 +339,7 @@ fn close<'a>(
         doubt::find(&survey).map_or(Ok(()), Err)?;
     }
     let mut names = survey.names();
-    names.compact_sort();
+    names.sort();
     let more = match names.len().saturating_sub(MAX_SHOWN) {
         0 => String::new(),
         more => format!(" and {more} more"),

@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 use danso_record::errors::is_refusal;
 use danso_record::fault::resets_clients;
 use danso_record::{Record, inert};
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::point::LoggedCall;
 use danso_vocab::{FaultId, Op, OpId, Status};
 
@@ -25,7 +24,7 @@ pub(super) fn mistakes(record: &Record<'_>, index: &Index<'_>) -> Mistakes {
         let sentence = writes.iter().find_map(|call| describe(op, call, &writes, &causes))?;
         Some((op.id(), sentence))
     };
-    index.ops().filter(is_write).filter_map(mistake).collect_map()
+    index.ops().filter(is_write).filter_map(mistake).collect()
 }
 
 /// What to add to the sentence about an operation, if its calls may be those of an equal one.
@@ -61,9 +60,9 @@ impl<'a> Causes<'a> {
         let calls = index.calls.iter().map(|it| (it.logged.connection, it.logged.number));
         Causes {
             record,
-            at_calls: faults().map(|(call, it)| (call.number, (it.id, it.what.kind))).collect_map(),
-            on_connections: faults().map(|(call, it)| (call.connection, it.id)).collect_map(),
-            last_calls: calls.collect_map(),
+            at_calls: faults().map(|(call, it)| (call.number, (it.id, it.what.kind))).collect(),
+            on_connections: faults().map(|(call, it)| (call.connection, it.id)).collect(),
+            last_calls: calls.collect(),
         }
     }
 

@@ -6,7 +6,6 @@ use danso_record::fault::resets_clients;
 use danso_record::notes::{Injected, PointHit};
 use danso_record::timeline::InjectedFault;
 use danso_record::{Record, Timeline, fault_kind};
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::point::{LoggedCall, Message};
 use danso_vocab::{FaultId, History, NodeId, Op, OpId, Time};
 
@@ -123,7 +122,7 @@ fn attribute<'a>(history: &History, log: &'a [LoggedCall]) -> Vec<Call<'a>> {
 
 fn faults<'a>(timeline: &Timeline<'a>, calls: &[Call<'_>]) -> Vec<CallFault<'a>> {
     let by_number: BTreeMap<u64, usize> =
-        calls.iter().map(|call| call.logged.number).zip(0..).collect_map();
+        calls.iter().map(|call| call.logged.number).zip(0..).collect();
     let at_call = |fault: &InjectedFault<'a>| {
         let call = *by_number.get(&fault.what.hit()?.call?)?;
         let InjectedFault { id, time, nodes, what, .. } = *fault;

@@ -1,6 +1,5 @@
 //! From the output of a check to the operations whose values it has.
 
-use danso_vocab::compact::CompactSort;
 use danso_vocab::{History, OpId, Value};
 use rustc_hash::FxHashMap;
 
@@ -49,7 +48,7 @@ pub fn named_operations(
     }
     let unique = tokens.values().filter(|token| token.is_argument && !token.is_shared);
     let mut named: Vec<_> = unique.filter_map(|it| Some((it.position, it.first?))).collect();
-    named.compact_sort();
+    named.sort();
     let mut ops = Vec::new();
     for (_, op) in named {
         if ops.len() < MAX_OPS && !ops.contains(&op) {

@@ -6,7 +6,6 @@ use std::time::Duration;
 use danso_record::evidence::{CLIENTS, STATUS};
 use danso_record::{Record, fault_kind, inert, serving_node, suspects};
 use danso_vocab::codec::call_row::{CallRow, RowKind};
-use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::point::LoggedCall;
 use danso_vocab::{NodeId, Op, Status, Time};
 
@@ -92,7 +91,7 @@ pub(super) fn build(record: &Record<'_>, index: &Index<'_>, shown: &Selection<'_
         let events = other_faults(record, &rows, &parties);
         rows.extend(events.into_iter().map(|row| (Rank::Fault, row)));
     }
-    rows.compact_sort_by_key(|(_, row)| row.time);
+    rows.sort_by_key(|(_, row)| row.time);
     shorten(rows)
 }
 
@@ -103,7 +102,7 @@ pub(super) fn parties<'a>(
 ) -> Parties {
     let names = record.names();
     let mut roles: BTreeMap<NodeId, String> =
-        nodes.filter_map(|node| Some((*node, names.role(*node)?.to_owned()))).collect_map();
+        nodes.filter_map(|node| Some((*node, names.role(*node)?.to_owned()))).collect();
     for call in calls {
         let Some((caller, callee, _)) = call.point.as_request() else { continue };
         let ends = [(call.caller, caller), (call.callee, callee)].into_iter();
@@ -313,9 +312,9 @@ pub(super) fn shorten(rows: Vec<(Rank, CallRow)>) -> Vec<CallRow> {
     let suspects: Vec<usize> = (0..rows.len()).filter(|at| rows[*at].0 == Rank::Suspect).collect();
     let distance = |at: usize| suspects.iter().map(|it| it.abs_diff(at)).min().unwrap_or(at);
     let mut kept: Vec<usize> = (0..rows.len()).collect();
-    kept.compact_sort_by_key(|at| (rows[*at].0, distance(*at)));
+    kept.sort_by_key(|at| (rows[*at].0, distance(*at)));
     kept.truncate(MAX_ROWS - 1);
-    kept.compact_sort();
+    kept.sort();
     let text = format!("… {} more rows of these operations are left out", rows.len() - kept.len());
     let mut kept: Vec<CallRow> = kept.iter().map(|at| rows[*at].1.clone()).collect();
     kept.push(CallRow::new(RowKind::Event, kept.last().map_or(Time::ZERO, |it| it.time), &text));

@@ -1,12 +1,12 @@
 //! The calls of the wrong step of a saga, and the fault that met them.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use danso_record::notes::Phase;
 use danso_record::{Anomaly, Record};
 use danso_vocab::Time;
 use danso_vocab::codec::saga_row::RowResult;
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::point::LoggedCall;
 
 use super::index::Index;
@@ -35,7 +35,7 @@ pub(super) fn select<'i>(
         let mut parts = call.point.name().split(['/', ' ', '.', '?']);
         parts.any(|part| wrong.clone().any(|row| row.step.eq_ignore_ascii_case(part)))
     };
-    let mut calls = own.iter().copied().filter(|at| is_named(logged(at))).collect_set();
+    let mut calls: BTreeSet<_> = own.iter().copied().filter(|at| is_named(logged(at))).collect();
     if calls.is_empty() {
         let is_during = |at: &usize| times.iter().flatten().any(|time| spans(logged(at), *time));
         calls.extend(own.iter().copied().filter(is_during));

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 
 use danso_record::Anomaly;
 use danso_record::anomaly::CHECK_VIOLATED;
-use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::{Op, OpId, Time, Value};
 
 use super::clients::Mistakes;
@@ -50,7 +49,7 @@ pub(super) fn select<'i>(
         let key = index.history.op(op).and_then(Op::key);
         let others = key.map(|key| ops_of_key(index, &key)).unwrap_or_default();
         let mut rivals = rivals(index, fault, op, &others);
-        rivals.compact_sort_by_key(|rival| (!anomaly.ops.contains(&rival.op), !rival.has_changed));
+        rivals.sort_by_key(|rival| (!anomaly.ops.contains(&rival.op), !rival.has_changed));
         ops.push(op);
         let rivals = rivals.iter().map(|rival| rival.op).filter(|op| Some(op) != ops.first());
         ops.extend(Vec::from_iter(rivals.take(MAX_RIVALS)));
@@ -69,7 +68,7 @@ pub(super) fn select<'i>(
             ops.push(seed.id());
         }
     }
-    let calls = ops.iter().flat_map(|op| index.positions(*op)).copied().collect_set();
+    let calls: BTreeSet<_> = ops.iter().flat_map(|op| index.positions(*op)).copied().collect();
     Selection { ops, fault: suspect.map(|(fault, _)| fault), calls }
 }
 

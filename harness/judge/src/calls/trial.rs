@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use danso_record::Record;
 use danso_vocab::codec::call_row::{CallRow, RowKind};
-use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::point::LoggedCall;
 use danso_vocab::point::sql::{tables_read, tables_written};
 use danso_vocab::scenario::HeldCall;
@@ -93,10 +92,10 @@ pub(super) fn rows(
         held.is_none_or(|it| (it.connection, it.transaction) == (call.connection, call.transaction))
     };
     let mut written: BTreeSet<&str> =
-        calls.iter().filter(is_central).flat_map(|call| tables_written(&call.point)).collect_set();
+        calls.iter().filter(is_central).flat_map(|call| tables_written(&call.point)).collect();
     written.extend(held.iter().flat_map(|call| tables_read(&call.point)));
-    let databases =
-        calls.iter().filter(|call| is_query(name(call))).map(|call| call.callee).collect_set();
+    let databases: BTreeSet<_> =
+        calls.iter().filter(|call| is_query(name(call))).map(|call| call.callee).collect();
     let mut all = Vec::new();
     for (op, node) in ops.into_iter().zip(nodes) {
         let own = [rows::invocation(op, node, &parties)]
@@ -140,6 +139,6 @@ pub(super) fn rows(
             (reply_resumed.or(call.delivered).unwrap_or(call.sent), "resumed".to_owned());
         all.extend([(Rank::Suspect, row), (Rank::Suspect, rows::answered(resumed, call))]);
     }
-    all.compact_sort_by_key(|(_, row)| row.time);
+    all.sort_by_key(|(_, row)| row.time);
     rows::shorten(all)
 }

@@ -1,10 +1,10 @@
 //! Who still waits for what at the end of a run.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use danso_record::notes::{HalfOpenConnection, Phase, Recorded};
 use danso_record::{Record, inert};
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::point::LoggedCall;
 
 /// A shorter wait may be a slow answer.
@@ -18,11 +18,13 @@ pub fn waiting(record: &Record<'_>, log: &[LoggedCall]) -> Vec<String> {
     let (timeline, names) = (&record.timeline, record.names());
     let end = timeline.phase(Phase::End).unwrap_or(record.history.end());
     let half_open = HalfOpenConnection::intact(record.history);
-    let disturbed =
-        timeline.faults.injected.iter().filter_map(|fault| fault.what.hit()?.call).collect_set();
-    let last_calls = log.iter().map(|call| (call.connection, call)).collect_map();
-    let opened = log.iter().rev().map(|call| (call.connection, call.sent)).collect_map();
-    let latest = log.iter().map(|call| ((call.caller, &call.point), call.number)).collect_map();
+    let disturbed: BTreeSet<_> =
+        timeline.faults.injected.iter().filter_map(|fault| fault.what.hit()?.call).collect();
+    let last_calls: BTreeMap<_, _> = log.iter().map(|call| (call.connection, call)).collect();
+    let opened: BTreeMap<_, _> =
+        log.iter().rev().map(|call| (call.connection, call.sent)).collect();
+    let latest: BTreeMap<_, _> =
+        log.iter().map(|call| ((call.caller, &call.point), call.number)).collect();
     let sentence = |call: &LoggedCall| {
         let [caller, callee] = [call.caller, call.callee].map(|node| names.name(node));
         let has_ended =

@@ -1,5 +1,7 @@
 //! How a proof lies in time among the faults. Times show no cause, so the words are "during" and "after".
 
+use std::collections::BTreeSet;
+
 use danso_record::explanation::{ExplanationStep, StepKind};
 use danso_record::fault_kind::{
     ACTION, CLOCK, CRASH_LOOP, DELAY, KILL, MEMBERSHIP, PARTITION, PAUSE, POWER_FAILURE, STALL,
@@ -10,7 +12,6 @@ use danso_record::suspects::{Candidates, Occurrence};
 use danso_record::timeline::Period;
 use danso_record::{Record, Window, inert};
 use danso_vocab::Value;
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::words::{counted, joined};
 
 use super::proof::Proof;
@@ -45,8 +46,13 @@ fn is_bridge(record: &Record<'_>, fault: &Window) -> bool {
 fn title(record: &Record<'_>, fault: &Window) -> String {
     let is_all = fault.nodes.len() > 2
         && record.plan.is_some_and(|it| usize::from(it.target.nodes()) == fault.nodes.len());
-    let names: Vec<_> =
-        fault.nodes.iter().collect_set().into_iter().map(|node| fault.names.name(*node)).collect();
+    let names: Vec<_> = fault
+        .nodes
+        .iter()
+        .collect::<BTreeSet<_>>()
+        .into_iter()
+        .map(|node| fault.names.name(*node))
+        .collect();
     let (kind, nodes) = (
         inert::brief(&fault.kind, 24),
         if is_all { "all nodes".to_owned() } else { listed(&names) },
@@ -224,7 +230,7 @@ fn loss(record: &Record<'_>, fault: &Window) -> Option<String> {
             }
             _ => inert::brief(name, 60),
         };
-        let mut names = Vec::from_iter(names.clone().map(with_count).collect_set());
+        let mut names = Vec::from_iter(names.clone().map(with_count).collect::<BTreeSet<_>>());
         names.extend(omitted.map(str::to_owned));
         listed(&names)
     };

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use danso_record::{Anomaly, Evidence, inert};
 use danso_vocab::codec::mark::{Mark, MarkKind};
-use danso_vocab::compact::{CompactCollect, btree_set};
 use danso_vocab::{History, Op, OpId, Status, Value};
 
 /// The characters of a value, and the elements of a long list that are shown.
@@ -104,7 +103,7 @@ fn shared_keys(ops: &[Op<'_>]) -> BTreeSet<Value> {
             .into_iter()
             .for_each(|(_, key, _)| _ = users.entry(key).or_default().insert(op.id()));
     }
-    users.into_iter().filter(|(_, ops)| ops.len() > 1).map(|(key, _)| key).collect_set()
+    users.into_iter().filter(|(_, ops)| ops.len() > 1).map(|(key, _)| key).collect()
 }
 
 /// The first elements in which two transactions read the same list differently.
@@ -147,8 +146,8 @@ pub(super) struct Focus {
 impl Focus {
     pub(super) fn new(anomaly: &Anomaly, ops: &[Op<'_>], has_labels: bool) -> Focus {
         let key = anomaly.key.as_ref();
-        let keys = key.map_or_else(|| shared_keys(ops), |key| btree_set([key.clone()]));
-        let mut elements = ops.iter().map(|op| op.arg().into_owned()).collect_set();
+        let keys = key.map_or_else(|| shared_keys(ops), |key| BTreeSet::from([key.clone()]));
+        let mut elements: BTreeSet<_> = ops.iter().map(|op| op.arg().into_owned()).collect();
         let parts = ops.iter().flat_map(|op| micro_ops(*op));
         elements.extend(
             parts
@@ -188,10 +187,10 @@ impl Focus {
         let Some(all) = value.list().filter(|all| all.len() > 2 * MAX_ELEMENTS) else {
             return inert::brief(value, MAX_VALUE);
         };
-        let mut kept = (0..all.len())
+        let mut kept: BTreeSet<_> = (0..all.len())
             .filter(|at| self.elements.contains(&all[*at]))
             .take(2 * MAX_ELEMENTS)
-            .collect_set();
+            .collect();
         kept.extend(all.len() - MAX_ELEMENTS.saturating_sub(kept.len()).max(1)..all.len());
         let words = kept.iter().map(|at| {
             let gap = if *at == 0 || kept.contains(&(at - 1)) { "" } else { "… " };

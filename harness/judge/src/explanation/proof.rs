@@ -6,12 +6,13 @@ mod failure;
 mod observations;
 mod saga;
 
+use std::collections::BTreeSet;
+
 use danso_record::anomaly::{CHECK_VIOLATED, OPEN_SAGA};
 use danso_record::evidence::MAX_SAGA_REMARKS;
 use danso_record::explanation::ExplanationStep;
 use danso_record::suspects::{self, Occurrence};
 use danso_record::{Anomaly, Evidence, Record, inert};
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{Op, Time};
 
 pub use self::failure::fatal_line;
@@ -47,7 +48,7 @@ impl Proof {
         let mut ids = anomaly.ops.clone();
         if is_check {
             // Each operation that a check names is an example of its own.
-            let drawn = calls.iter().filter_map(|row| row.op).collect_set();
+            let drawn: BTreeSet<_> = calls.iter().filter_map(|row| row.op).collect();
             ids.retain(|id| drawn.is_empty() || drawn.contains(id));
             ids.truncate(MAX_EXAMPLES);
         }

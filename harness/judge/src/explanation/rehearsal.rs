@@ -5,7 +5,6 @@ use std::time::Duration;
 use danso_record::explanation::{ExplanationStep, StepKind};
 use danso_record::notes::FailedRehearsal;
 use danso_record::{Anomaly, Record, inert, serving_node, stack};
-use danso_vocab::compact::CompactSort;
 use danso_vocab::{Op, OpId};
 
 use super::proof::Proof;
@@ -65,7 +64,7 @@ pub(super) fn add(record: &Record<'_>, rehearsal: &FailedRehearsal, proof: &mut 
     lines.retain(|(_, it)| {
         it.time <= end && it.line.contains(char::is_alphabetic) && !is_access_log(&it.line)
     });
-    lines.compact_sort_by_key(|(_, it)| it.time);
+    lines.sort_by_key(|(_, it)| it.time);
     let Some((node, _)) = lines.first() else {
         proof.notes = notes;
         return;

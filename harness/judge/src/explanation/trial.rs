@@ -3,7 +3,6 @@
 use danso_record::explanation::{Explanation, ExplanationStep, StepKind};
 use danso_record::{Anomaly, Record, inert};
 use danso_vocab::codec::call_row::RowKind;
-use danso_vocab::compact::CompactSort;
 use danso_vocab::scenario::Scenario;
 use danso_vocab::{Op, Time, Value};
 
@@ -76,7 +75,7 @@ pub(super) fn rewrite(
             inert::brief(start + &row.text, 240),
         ))
     }));
-    explanation.steps.compact_sort_by_key(|it| it.time_ns.unwrap_or(u64::MAX));
+    explanation.steps.sort_by_key(|it| it.time_ns.unwrap_or(u64::MAX));
     // The ids that arguments take from results say nothing.
     let [a, b] = ops.map(|op| {
         let text = danso_vocab::Call::new(op.f().to_owned(), op.arg().into_owned()).to_string();

@@ -1,9 +1,9 @@
 //! [`Errors`]: the recorded operations behind a failure to recover.
 
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 
 use danso_record::notes::recovery::{Attempts, Kind, describe};
-use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::{History, Op, Time, Value};
 
 use crate::case::Begun;
@@ -55,9 +55,9 @@ impl<'h> Errors<'h, '_> {
 
     /// The last one at each node, the latest first.
     pub(super) fn last_at_each_node(self) -> Vec<Op<'h>> {
-        let last = self.failed().map(|op| (op.node(), op)).collect_map();
+        let last: BTreeMap<_, _> = self.failed().map(|op| (op.node(), op)).collect();
         let mut last: Vec<_> = last.into_values().collect();
-        last.compact_sort_by_key(|op| Reverse(op.inv_time()));
+        last.sort_by_key(|op| Reverse(op.inv_time()));
         last
     }
 

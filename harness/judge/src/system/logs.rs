@@ -4,7 +4,6 @@ use danso_record::anomaly::LOG_MATCHED;
 use danso_record::notes::inspection::{LogExcerpt, LogsSearched};
 use danso_record::notes::{DamagedNote, Recorded};
 use danso_record::{Anomaly, Evidence};
-use danso_vocab::compact::CompactSort;
 use danso_vocab::words::counted;
 use danso_vocab::{History, Time};
 
@@ -16,7 +15,7 @@ pub(super) const NAME: &str = "logs";
 pub(super) fn judge(history: &History, patterns: &[String]) -> Result<Examined, DamagedNote> {
     let searched = LogsSearched::all(history)?.pop().map(|(.., searched)| searched);
     let mut excerpts = LogExcerpt::all(history)?;
-    excerpts.compact_sort_by_key(|(.., excerpt)| excerpt.at.unwrap_or(u64::MAX));
+    excerpts.sort_by_key(|(.., excerpt)| excerpt.at.unwrap_or(u64::MAX));
     let anomaly = |(_, node, excerpt): &(Time, Option<_>, LogExcerpt)| {
         let LogExcerpt { pattern, log, at, before, line, after, .. } = excerpt;
         let position = (*pattern)?;

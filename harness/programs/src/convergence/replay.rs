@@ -4,7 +4,6 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::{Op, OpId, Value};
 
 use super::object::Object;
@@ -95,7 +94,7 @@ impl<'a, 'h> Replay<'a, 'h> {
         }
         let result = |op: &Op<'_>| sorted(op.ret().unwrap_or_default().into_owned());
         let mut reads = self.object.reads.clone();
-        reads.compact_sort_by_key(|op| (op.f_id(), op.arg_id()));
+        reads.sort_by_key(|op| (op.f_id(), op.arg_id()));
         for same in reads.chunk_by(|a, b| a.f_id() == b.f_id() && a.arg_id() == b.arg_id()) {
             let Some(other) = same.iter().find(|op| result(op) != result(&same[0])) else {
                 continue;
@@ -126,11 +125,11 @@ fn sorted(value: Value) -> Value {
     match value {
         Value::List(items) => {
             let mut items: Vec<_> = items.into_iter().map(sorted).collect();
-            items.compact_sort();
+            items.sort();
             Value::List(items)
         }
         Value::Map(entries) => {
-            Value::Map(entries.into_iter().map(|(key, it)| (key, sorted(it))).collect_map())
+            Value::Map(entries.into_iter().map(|(key, it)| (key, sorted(it))).collect())
         }
         scalar => scalar,
     }

@@ -5,7 +5,6 @@ use std::fmt::Display;
 
 use danso_checkers::linearizable::{ANY_VALUE, difference};
 use danso_vocab::codec::remark::RemarkKind;
-use danso_vocab::compact::{CompactCollect, btree_set};
 use danso_vocab::{Anomaly, Finding, History, Op, Status, Value, Verdict};
 
 use crate::decide::NAME;
@@ -34,9 +33,9 @@ fn named(op: Op<'_>) -> String {
 /// The integers and texts in a value.
 fn atoms(value: &Value) -> BTreeSet<&Value> {
     match value {
-        Value::List(items) => items.iter().flat_map(atoms).collect_set(),
-        Value::Map(entries) => entries.values().flat_map(atoms).collect_set(),
-        Value::Int(_) | Value::Str(_) => btree_set([value]),
+        Value::List(items) => items.iter().flat_map(atoms).collect(),
+        Value::Map(entries) => entries.values().flat_map(atoms).collect(),
+        Value::Int(_) | Value::Str(_) => BTreeSet::from([value]),
         Value::Nil | Value::Bool(_) => BTreeSet::new(),
     }
 }
@@ -55,7 +54,7 @@ pub(super) fn anomaly(op: Op<'_>, closest: Option<&Closest<'_>>) -> Anomaly {
         figure: None,
     };
     let Some(Closest { before, assumed, expected, state }) = closest else { return anomaly };
-    let mut invented: BTreeSet<&Value> = assumed.iter().flat_map(atoms).collect_set();
+    let mut invented: BTreeSet<&Value> = assumed.iter().flat_map(atoms).collect();
     for value in before.iter().chain([&op]).flat_map(|it| it.ret().into_iter().chain([it.arg()])) {
         let recorded = atoms(&value);
         invented.retain(|it| !recorded.contains(it));
@@ -71,7 +70,7 @@ pub(super) fn anomaly(op: Op<'_>, closest: Option<&Closest<'_>>) -> Anomaly {
         anomaly.because = format!("{did}, but the model expects {expected}");
     }
     // For each value that only one side has, the last operation that sent or received it.
-    let mut differing = &expected.iter().flat_map(atoms).collect_set() ^ &atoms(&seen);
+    let mut differing = &expected.iter().flat_map(atoms).collect() ^ &atoms(&seen);
     for earlier in before.iter().rev().filter(|it| it.is_ok()) {
         let (arg, result, count) =
             (earlier.arg(), earlier.ret().unwrap_or_default(), differing.len());
@@ -102,7 +101,7 @@ fn without(value: &Value, parts: &BTreeSet<&Value>) -> Value {
     match value {
         Value::List(items) => Value::List(items.iter().map(|it| without(it, parts)).collect()),
         Value::Map(entries) => Value::Map(
-            entries.iter().map(|(name, it)| (name.clone(), without(it, parts))).collect_map(),
+            entries.iter().map(|(name, it)| (name.clone(), without(it, parts))).collect(),
         ),
         _ if parts.contains(value) => ANY_VALUE.into(),
         _ => value.clone(),
@@ -165,7 +164,8 @@ pub(super) struct Undecided<'h> {
 /// One finding for all of them, with the cause for the first.
 pub(super) fn undecided(all: &[Undecided<'_>]) -> Option<Finding> {
     let Undecided { unknown, cause, limit, .. } = all.first()?;
-    let keys = |it: &Undecided<'_>| btree_set(it.history.ops().filter_map(Op::key).map(brief));
+    let keys =
+        |it: &Undecided<'_>| BTreeSet::from_iter(it.history.ops().filter_map(Op::key).map(brief));
     let keys: Vec<String> = all.iter().flat_map(keys).collect();
     let mut clauses = Vec::new();
     if *unknown > 0 {

@@ -3,8 +3,6 @@
 use std::fmt;
 use std::time::Duration;
 
-use danso_vocab::compact::CompactSort;
-
 /// A kind of fault, and the nodes that it affects.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OutageTarget {
@@ -53,7 +51,7 @@ impl SingleOutages {
     pub fn tried(&self) -> String {
         let mut longest: Vec<&SingleOutage> =
             self.by_target().filter_map(|all| all.iter().rfind(|it| it.is_tried)).collect();
-        longest.compact_sort_by_key(|outage| std::cmp::Reverse(outage.length));
+        longest.sort_by_key(|outage| std::cmp::Reverse(outage.length));
         let count = self.0.iter().filter(|outage| outage.is_tried).count();
         let mut parts = vec![format!("{count} of {}", self.0.len())];
         for group in longest.chunk_by(|a, b| a.length == b.length) {

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::point::{CallKind, Point};
 use serde::Serialize;
 
@@ -98,13 +97,13 @@ impl CrashPoint {
     /// What happened, in a few words. `actions` are the allowed ones.
     pub fn result(&self, actions: &[String]) -> String {
         let suspected: BTreeSet<&str> =
-            self.trials.iter().flat_map(|t| &t.suspected).map(String::as_str).collect_set();
+            self.trials.iter().flat_map(|t| &t.suspected).map(String::as_str).collect();
         let lacks_power_failure = actions.iter().any(|action| POWER_FAILURES.contains(&&**action))
             && !self.point.parse::<Point>().is_ok_and(|point| point.call() == CallKind::Send)
             && POWER_FAILURES.iter().all(|action| self.injected(action) == 0);
         let failed = self.trials.iter().filter(|trials| !trials.anomalies.is_empty());
         let failed: BTreeSet<String> =
-            failed.map(|t| format!("{} after {}", t.anomalies.join(", "), t.action)).collect_set();
+            failed.map(|t| format!("{} after {}", t.anomalies.join(", "), t.action)).collect();
         match () {
             () if !failed.is_empty() => Vec::from_iter(failed).join("; "),
             () if !suspected.is_empty() => {
@@ -128,7 +127,7 @@ impl CrashPoint {
                 "any" => trials.situation.clone(),
                 role => format!("{} ({role})", trials.situation),
             })
-            .collect_set();
+            .collect();
         Vec::from_iter(each).join("; ")
     }
 }
@@ -171,14 +170,12 @@ impl CrashPoints {
         let mut ranked = Vec::new();
         for points in self.by_service() {
             let mut own: Vec<_> = (ranked.len()..).zip(points).collect();
-            own.compact_sort_by_key(|(_, it)| {
-                (!it.has_anomaly(), !it.is_tried(), !it.is_reachable())
-            });
+            own.sort_by_key(|(_, it)| (!it.has_anomaly(), !it.is_tried(), !it.is_reachable()));
             ranked.extend(own.into_iter().enumerate());
         }
-        ranked.compact_sort_by_key(|(rank, _)| *rank);
+        ranked.sort_by_key(|(rank, _)| *rank);
         ranked.truncate(count);
-        ranked.compact_sort_by_key(|(_, (position, _))| *position);
+        ranked.sort_by_key(|(_, (position, _))| *position);
         ranked.into_iter().map(|(_, (_, point))| point).collect()
     }
 

@@ -1,7 +1,6 @@
 //! [`Recorded`]: a result that is stored as a note, with the fields of its type.
 
 use danso_vocab::codec::json;
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{History, NodeId, Note, Time, Value};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -64,6 +63,6 @@ fn value(json: serde_json::Value) -> Value {
         Json::Number(number) => Value::Int(number.as_i64().unwrap_or(i64::MAX)),
         Json::String(text) => Value::Str(text),
         Json::Array(list) => Value::List(list.into_iter().map(value).collect()),
-        Json::Object(map) => Value::Map(map.into_iter().map(|(k, v)| (k, value(v))).collect_map()),
+        Json::Object(map) => Value::Map(map.into_iter().map(|(k, v)| (k, value(v))).collect()),
     }
 }

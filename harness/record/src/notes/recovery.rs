@@ -11,7 +11,6 @@ mod waiting;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use danso_vocab::compact::CompactSort;
 use danso_vocab::stored::ErrorCode;
 use danso_vocab::{FaultId, History, Name, NodeId, Note, Outcome, Time, Value};
 
@@ -279,7 +278,7 @@ impl Recovery {
     fn to_value(&self) -> Value {
         let mut all: Vec<_> = self.all().collect();
         // The keys with the strongest evidence are kept.
-        all[self.kinds.len()..].compact_sort_by_key(|(.., it)| Reverse((it.late, it.count())));
+        all[self.kinds.len()..].sort_by_key(|(.., it)| Reverse((it.late, it.count())));
         all.truncate(self.kinds.len() + MAX_NOTED_KEYS);
         let kinds =
             all.into_iter().map(|(kind, key, attempts)| attempts.to_value(kind, key)).collect();

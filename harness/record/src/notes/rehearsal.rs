@@ -1,6 +1,5 @@
 //! [`FailedRehearsal`]: the note of a run that its first operations have ended.
 
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{History, Note, Time, Value};
 
 const NOTE: &str = "rehearsal-failed";
@@ -41,7 +40,7 @@ impl FailedRehearsal {
         let fields = [
             ("failing", self.failing.as_deref().map_or(Value::Nil, Value::from)),
             ("exchanges", Value::List(self.exchanges.iter().map(exchange).collect())),
-            ("places", Value::Map(places.collect_map())),
+            ("places", Value::Map(places.collect())),
         ];
         Note::new(NOTE, Value::from_entries(fields))
     }

@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use danso_vocab::compact::CompactSort;
 use danso_vocab::{FaultId, NodeId, Time};
 
 use crate::notes::{Healed, Injected, PointHit, PointMiss, RunNote};
@@ -114,7 +113,7 @@ impl<'h> Faults<'h> {
         for (&id, &MissedFault { time, what, .. }) in &self.missed {
             all.push(PointFault { id, time, point: what.point, nth: what.nth, injected: None });
         }
-        all.compact_sort_by_key(|fault| fault.time);
+        all.sort_by_key(|fault| fault.time);
         all
     }
 

@@ -4,7 +4,6 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
-use danso_vocab::compact::CompactSort;
 
 /// The folders in which commands store their results by default.
 pub const OUTPUT_FOLDERS: [&str; 3] = ["danso-runs", "danso-hunts", "danso-suites"];
@@ -37,7 +36,7 @@ pub fn folder_name(name: &str, fallback: &str) -> String {
 pub fn children(folder: &Path) -> io::Result<Vec<PathBuf>> {
     let paths = std::fs::read_dir(folder)?.map(|entry| entry.map(|entry| entry.path()));
     let mut paths = paths.collect::<io::Result<Vec<_>>>()?;
-    paths.compact_sort();
+    paths.sort();
     Ok(paths)
 }
 

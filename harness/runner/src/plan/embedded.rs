@@ -8,7 +8,6 @@ use std::os::unix::fs::{DirBuilderExt, MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
-use danso_vocab::compact::CompactSort;
 use fnv::FnvHasher;
 use include_dir::{Dir, DirEntry, File, include_dir};
 
@@ -62,7 +61,7 @@ pub fn tests() -> Vec<EmbeddedTest> {
         text: file.contents_utf8().unwrap_or_default(),
     };
     let mut tests: Vec<_> = files.map(test).collect();
-    tests.compact_sort_by(|a, b| a.name.cmp(&b.name));
+    tests.sort_by(|a, b| a.name.cmp(&b.name));
     tests
 }
 

@@ -9,7 +9,6 @@ use crate::common::files::children;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use danso_vocab::compact::CompactSort;
 use serde::Serialize;
 
 use crate::common::error::usage;
@@ -55,7 +54,7 @@ impl FolderContents {
                 found.tests.push(test);
             }
         }
-        found.skipped.compact_sort_by(|a, b| a.path.cmp(&b.path));
+        found.skipped.sort_by(|a, b| a.path.cmp(&b.path));
         if found.tests.is_empty() {
             let skipped = found.skipped.iter().take(5);
             let skipped = skipped.map(|it| format!("; skipped {}: {}", it.path, it.reason));

@@ -1,10 +1,11 @@
 //! A run as a suite of one test: for its junit.xml, and for GitHub.
 
+use std::collections::BTreeSet;
+
 use danso_judge::expectation::wanted;
 use danso_record::Judgement;
 use danso_reports::suite::{State, Suite, Test, Try};
 use danso_vocab::Plan;
-use danso_vocab::compact::CompactCollect;
 
 use super::outcome::{anomalies, judged};
 use crate::check::load::Loaded;
@@ -14,7 +15,7 @@ pub fn from_run(plan: &Plan, loaded: &Loaded, judgement: &Judgement) -> Suite {
     let (outcome, reason) = judged(plan, judgement, None);
     let took = std::time::Duration::from_nanos(loaded.history.end().0);
     let injections = plan.schedule.injections.iter();
-    let kinds = injections.map(|i| &*i.fault.kind).collect_set();
+    let kinds: BTreeSet<_> = injections.map(|i| &*i.fault.kind).collect();
     let test = Test {
         name: format!("{}/seed-{}", plan.name, plan.seed),
         target: plan.target.name.clone(),

@@ -20,7 +20,6 @@ use danso_sandbox::clock::skipping;
 use danso_sandbox::network::{
     Ability, Backend, Ip, Network, Prepared, Shortfall, Spec as NetworkSpec,
 };
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::stored::{IdleTime, RunFacts, RunPlan, RunRule};
 use danso_vocab::{History, NodeId, Plan, Value, codec, warning};
 use danso_workloads::custom;
@@ -236,7 +235,7 @@ impl Launch<'_> {
             closing_has_own_wait: crate::plan::closing::has_own_wait(&RunPlan::new(self.plan)),
             late: late::effects(self.parts, again, run_dir, self.budget),
             inspection: self.parts.inspection.clone(),
-            reads: workload.reads().cloned().collect_set(),
+            reads: workload.reads().cloned().collect(),
             interrupt: self.interrupt.clone(),
             observer: None,
             stop_load: self.live_check.as_ref().map(LiveCheck::stop_load).unwrap_or_default(),

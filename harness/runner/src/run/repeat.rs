@@ -10,7 +10,6 @@ use std::time::Duration;
 use danso_engine::record::progress::Interrupt;
 use danso_record::Judgement;
 use danso_vocab::Plan;
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::stored::RunPlan;
 use danso_vocab::words::counted;
 
@@ -39,7 +38,7 @@ impl Attempt {
 /// The names of all anomalies.
 pub fn anomalies(judgement: &Judgement) -> BTreeSet<String> {
     let found = judgement.anomalies();
-    found.map(|anomaly| anomaly.name.to_string()).collect_set()
+    found.map(|anomaly| anomaly.name.to_string()).collect()
 }
 
 /// How to repeat.

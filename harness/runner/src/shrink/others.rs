@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use danso_record::{Judgement, Symptom};
-use danso_vocab::compact::CompactCollect;
 use serde::{Deserialize, Serialize};
 
 use super::deadline::{self, Deadline};
@@ -37,9 +36,10 @@ impl OtherRuns {
         sought: &Sought,
     ) -> bool {
         let certain = deadline::certain_anomalies(judgement, deadline);
-        let mut certain = certain.filter(|it| !sought.includes(it)).map(identity).collect_set();
+        let mut certain: BTreeSet<_> =
+            certain.filter(|it| !sought.includes(it)).map(identity).collect();
         let all = judgement.anomalies().filter(|it| !sought.includes(it));
-        let mut doubtful = &all.map(identity).collect_set() - &certain;
+        let mut doubtful = &all.map(identity).collect() - &certain;
         for earlier in &self.0 {
             certain = &certain - &earlier.certain;
             doubtful = &(&doubtful - &earlier.certain) - &earlier.doubtful;

@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 
 use danso_record::anomaly::NO_RECOVERY;
 use danso_record::{Judgement, Symptom};
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::stored::{Promise, RunOptions};
 use danso_vocab::{Plan, Value, Verdict};
 
@@ -27,7 +26,7 @@ pub struct Shown {
 impl Shown {
     /// That of one run.
     pub fn new(plan: &Plan, judgement: &Judgement) -> Shown {
-        let symptoms = judgement.anomalies().map(Symptom::new).collect_set();
+        let symptoms: BTreeSet<_> = judgement.anomalies().map(Symptom::new).collect();
         Shown { symptoms, reached: danso_judge::expectation::reached_points(plan, judgement) }
     }
 

@@ -10,7 +10,6 @@ use std::time::Duration;
 
 use danso_engine::nemesis::{self, Trigger, after_ready, set_after_ready};
 use danso_record::explanation::Explanation;
-use danso_vocab::compact::CompactSort;
 use danso_vocab::words::counted;
 use danso_vocab::{Injection, Plan, Schedule, Start, Time};
 
@@ -164,7 +163,7 @@ pub fn single_faults(plan: &Plan, explanation: &Explanation) -> Vec<Plan> {
         candidates => candidates.contains(&injection.id.0),
     };
     let mut faults = Vec::from_iter(plan.schedule.injections.iter().filter(is_candidate));
-    faults.compact_sort_by_key(|it| (!explanation.faults.contains(&it.id.0), Reverse(it.lasts)));
+    faults.sort_by_key(|it| (!explanation.faults.contains(&it.id.0), Reverse(it.lasts)));
     let mut singles = Vec::new();
     for single in faults.into_iter().map(|fault| only(plan, &[fault.id.0], shown)) {
         let has_fault = !single.schedule.injections.is_empty();

@@ -10,7 +10,6 @@
 use std::collections::BTreeMap;
 
 use danso_engine::nemesis;
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::stored::RunOptions;
 use danso_vocab::{Injection, NodeId, Nodes, Plan, Rng, Schedule, Value};
 
@@ -118,7 +117,7 @@ fn with_defaults(plan: &Plan, names: &[String]) -> Plan {
 /// fault names, or else left out.
 fn within(schedule: &Schedule, count: u16) -> Schedule {
     let named: Vec<NodeId> = schedule.injections.iter().flat_map(named_nodes).collect();
-    let mut new_names = NodeId::all(count).into_iter().map(|n| (n, n)).collect_map();
+    let mut new_names: BTreeMap<_, _> = NodeId::all(count).into_iter().map(|n| (n, n)).collect();
     let mut unnamed = NodeId::all(count).into_iter().filter(|node| !named.contains(node));
     for node in &named {
         if !new_names.contains_key(node)

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use danso_record::anomaly::CRASHED;
 use danso_record::{Anomaly, Judgement, Symptom};
-use danso_vocab::compact::CompactCollect;
 use serde::{Deserialize, Serialize};
 
 /// An outdated value of a register gets its name from the operations that happen to see it.
@@ -32,7 +31,7 @@ pub struct Sought(BTreeSet<Symptom>);
 impl Sought {
     /// Exactly these anomalies.
     pub fn new<'a>(anomalies: impl IntoIterator<Item = &'a Anomaly>) -> Sought {
-        Sought(anomalies.into_iter().map(identity).collect_set())
+        Sought(anomalies.into_iter().map(identity).collect())
     }
 
     /// The anomaly of the headline of a run.
@@ -89,7 +88,7 @@ impl Sought {
 
     /// Their names.
     pub fn names(&self) -> BTreeSet<String> {
-        self.0.iter().map(|symptom| symptom.name.clone()).collect_set()
+        self.0.iter().map(|symptom| symptom.name.clone()).collect()
     }
 
     /// As in `stale-read or lost-write`.

@@ -15,7 +15,6 @@ use danso_judge::plan::table_of;
 use danso_programs::model_program;
 use danso_record::fault_kind;
 use danso_record::planned::idle_time;
-use danso_vocab::compact::{CompactCollect, CompactSort, btree_map};
 use danso_vocab::plan::{Expect, Resilience};
 use danso_vocab::stored::{
     ChosenSettings, IdleTime, InspectionRequest, Promise, Rules, RunOptions,
@@ -253,12 +252,12 @@ fn without_faults(plan: &Plan) -> TestFile {
     }
     let given = |map: &BTreeMap<String, Value>| -> BTreeMap<String, Value> {
         let some = map.iter().filter(|(_, value)| !value.is_nil());
-        some.map(|(name, value)| (name.clone(), value.clone())).collect_map()
+        some.map(|(name, value)| (name.clone(), value.clone())).collect()
     };
     let standard =
         |name: &str| danso_workloads::standard_name(&plan.workload.name, name).to_owned();
     let params = given(&plan.workload.params).into_iter();
-    file.params = params.map(|(name, value)| (standard(&name), value)).collect_map();
+    file.params = params.map(|(name, value)| (standard(&name), value)).collect();
     let load = &plan.load;
     let mut put = |name: &str, value: Value| file.load.insert(name.to_owned(), value);
     put("processes", Value::Int(i64::from(load.workers())));
@@ -341,7 +340,7 @@ fn resilience(client: &Resilience) -> Value {
 
 /// Arguments that may draw this injection, the simplest first.
 fn candidate_args(injection: &Injection) -> Vec<BTreeMap<String, Value>> {
-    let mut timing: BTreeMap<_, _> = btree_map([("for".to_owned(), time(injection.lasts))]);
+    let mut timing: BTreeMap<_, _> = BTreeMap::from([("for".to_owned(), time(injection.lasts))]);
     let at = match &injection.start {
         Start::At(at) => at,
         Start::OnLog { from, text, delay } => {
@@ -430,7 +429,7 @@ fn same(one: &Injection, other: &Injection) -> bool {
         (Some(Value::List(cut)), Some(Value::List(same))) => {
             let sorted = |links: &[Value]| {
                 let mut links = links.to_vec();
-                links.compact_sort();
+                links.sort();
                 links
             };
             let others = |fault| {

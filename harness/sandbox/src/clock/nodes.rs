@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
 use danso_vocab::NodeId;
-use danso_vocab::compact::CompactCollect;
 use nix::unistd::Pid;
 
 use super::inside::{self, ClockReadings, Reading};
@@ -46,7 +45,7 @@ impl Clocks {
             let named = |e| io::Error::other(format!("{}: {e}", path.display()));
             clock.map(|c| (node, c)).map_err(named)
         };
-        let clocks = nodes.into_iter().map(clock).try_collect_map()?;
+        let clocks = nodes.into_iter().map(clock).collect::<Result<BTreeMap<_, _>, _>>()?;
         let library = matches!(way, ClockMethod::Preloaded).then(|| Library::write(shared));
         Ok(Clocks { clocks, library: library.transpose()?, remote: OnceLock::new() })
     }

@@ -8,7 +8,6 @@ use std::io;
 use std::os::unix::fs::{DirBuilderExt, chown, fchown};
 use std::path::{Path, PathBuf};
 
-use danso_vocab::compact::CompactSort;
 use nix::errno::Errno;
 use nix::mount::{MntFlags, MsFlags, mount, umount2};
 use nix::sched::{CloneFlags, unshare};
@@ -103,7 +102,7 @@ fn sources(spec: &RootSpec, writable: &Path) -> io::Result<Vec<(PathBuf, Source)
         sources.push((inside.clone(), Source::Bind(Detached::new(&own, FILES)?)));
     }
     sources.extend(spec.container.tmpfs.iter().map(|path| (path.clone(), Source::Tmpfs)));
-    sources.compact_sort_by_key(|(path, _)| path.components().count());
+    sources.sort_by_key(|(path, _)| path.components().count());
     Ok(sources)
 }
 

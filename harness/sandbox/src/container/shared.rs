@@ -8,8 +8,6 @@ use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use danso_vocab::compact::CompactCollect;
-
 use super::bind::{self, Originals};
 use super::{Container, root};
 use crate::written::{is_of_runtime, walk};
@@ -75,7 +73,7 @@ impl ContainerFiles<'_> {
         // The machine's own files may have changed since they were copied.
         let originals = Originals::read(self.folder)?;
         let copied = volume.into_iter().flat_map(|name| originals.below(name, inside));
-        let copied = copied.collect_map();
+        let copied: BTreeMap<_, _> = copied.collect();
         let is_original = |path: &Path, file: &Metadata| match (copied.get(path), &source) {
             (Some(time), _) => file.modified().is_ok_and(|modified| modified == *time),
             (None, Some(source)) => has(source, inside, path, file),
@@ -100,7 +98,7 @@ impl ContainerFiles<'_> {
         let is_recent = |time: io::Result<SystemTime>| time.is_ok_and(|time| time > load);
         let recent = files.iter().filter(|(_, file)| is_recent(file.modified()));
         let others = recent.clone().filter(|(path, _)| !is_data(path));
-        let explained = others.filter_map(|(path, _)| path.parent()).collect_set();
+        let explained: BTreeSet<_> = others.filter_map(|(path, _)| path.parent()).collect();
         // A node that has lost its disk gets new folders from danso.
         let used = recent.filter(|(_, file)| file.is_dir() && !is_recent(file.created()));
         used.map(|(path, _)| path).filter(|path| !explained.contains(path.as_path())).collect()

@@ -7,7 +7,6 @@ use std::os::unix::fs::{FileExt, MetadataExt, PermissionsExt, lchown, symlink};
 use std::path::{Path, PathBuf};
 
 use danso_vocab::Rng;
-use danso_vocab::compact::CompactSort;
 use glob::Pattern;
 
 use super::rules::matches;
@@ -69,7 +68,7 @@ pub fn files(data: &Path, patterns: &[String]) -> io::Result<Vec<PathBuf>> {
             }
         }
     }
-    found.compact_sort();
+    found.sort();
     Ok(found)
 }
 
@@ -228,7 +227,7 @@ pub fn put_back(copy: &Path, data: &Path) -> io::Result<()> {
 pub fn differences(one: &Path, other: &Path) -> io::Result<Vec<PathBuf>> {
     let mut all = files(one, &[])?;
     all.extend(files(other, &[])?);
-    all.compact_sort();
+    all.sort();
     all.dedup();
     let mut different = Vec::new();
     for file in all {

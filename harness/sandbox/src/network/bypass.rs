@@ -18,7 +18,6 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr, UdpSocket};
 use std::ops::RangeInclusive;
 
 use danso_vocab::NodeId;
-use danso_vocab::compact::CompactCollect;
 use nix::unistd::Pid;
 use serde::{Deserialize, Serialize};
 
@@ -92,9 +91,9 @@ impl BypassWatch {
             destinations: BTreeSet::new(),
             datagram_destinations: BTreeSet::new(),
             ephemeral_ports: sockets::ephemeral_ports()?,
-            earlier: earlier.iter().map(|it| it.inode).collect_set(),
+            earlier: earlier.iter().map(|it| it.inode).collect(),
             datagrams: BTreeSet::new(),
-            explained: ends.collect_set(),
+            explained: ends.collect(),
             unexplained: BTreeMap::new(),
         })
     }
@@ -182,7 +181,8 @@ impl BypassWatch {
                 found.insert(Bypass::Unattributed(*node, to));
             }
         }
-        let bound = self.datagrams.iter().map(|(node, (local, _))| (*local, *node)).collect_map();
+        let bound: BTreeMap<_, _> =
+            self.datagrams.iter().map(|(node, (local, _))| (*local, *node)).collect();
         for &(node, (local, remote)) in &self.datagrams {
             let is_reached = if remote.port() == 0 {
                 local.ip() == network.listen(node, 0).ip()

@@ -1,11 +1,11 @@
 //! [`HalfOpen`]: the end of a connection whose other end has vanished.
 
+use std::collections::BTreeSet;
 use std::collections::btree_map::{BTreeMap, Entry};
 use std::io;
 use std::net::SocketAddr;
 use std::os::fd::BorrowedFd;
 
-use danso_vocab::compact::CompactCollect;
 use nix::sched::{CloneFlags, setns};
 
 use super::{Network, Party};
@@ -27,12 +27,12 @@ pub struct HalfOpen {
 /// # Errors
 /// If the sockets cannot be listed.
 pub fn still_open(network: &dyn Network, ends: &[HalfOpen]) -> io::Result<Vec<bool>> {
-    let mut open = BTreeMap::new();
+    let mut open: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
     for end in ends {
         if let Entry::Vacant(entry) = open.entry(end.party) {
             let sockets = tcp_sockets(network.namespace_of(end.party))?.into_iter();
             let sockets = sockets.filter(|socket| socket.state == State::Open);
-            entry.insert(sockets.map(|socket| (socket.local, socket.remote)).collect_set());
+            entry.insert(sockets.map(|socket| (socket.local, socket.remote)).collect());
         }
     }
     Ok(ends.iter().map(|end| open[&end.party].contains(&(end.local, end.remote))).collect())

@@ -16,7 +16,6 @@ use std::os::fd::RawFd;
 use std::{fmt, io};
 
 use danso_vocab::NodeId;
-use danso_vocab::compact::CompactCollect;
 use nix::errno::Errno;
 use nix::sys::socket::{setsockopt, sockopt};
 use tokio::runtime::Handle;
@@ -253,7 +252,8 @@ impl Network for Nft {
             owners.extend(open.map(|(inode, descriptor)| (inode, (*owner, descriptor))));
         }
         let table = sockets::table(sockets::OWN, "tcp")?;
-        let inodes = table.iter().map(|it| ((it.local, it.remote), it.inode)).collect_map();
+        let inodes: BTreeMap<_, _> =
+            table.iter().map(|it| ((it.local, it.remote), it.inode)).collect();
         let mut ends = Vec::new();
         for socket in &table {
             let Some((_, (pid, fd))) = owners.get(&socket.inode).filter(|it| it.0 == node) else {

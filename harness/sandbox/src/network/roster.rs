@@ -3,8 +3,6 @@
 
 use std::collections::BTreeMap;
 
-use danso_vocab::compact::CompactCollect;
-
 use super::{Backend, Link, NetworkError, Party, Policy, Spec};
 
 /// The maximum number of nodes in one network: one byte of the address identifies the party.
@@ -35,7 +33,7 @@ impl Roster {
             parties.push(Party::Node(*node));
         }
         parties.extend([Party::Clients, Party::Control]);
-        let index = parties.iter().copied().zip(0..).collect_map();
+        let index: BTreeMap<_, _> = parties.iter().copied().zip(0..).collect();
         if index.len() != parties.len() {
             return Err(NetworkError("a node is listed twice".to_owned()));
         }

@@ -5,7 +5,6 @@ use std::io;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
-use danso_vocab::compact::CompactSort;
 use danso_vocab::point::{CallKind, Point, normalize};
 
 use super::caller::Caller;
@@ -68,7 +67,7 @@ impl Namer {
     pub(super) fn new(data: Vec<PathBuf>, volumes: Vec<(PathBuf, String)>, peers: Peers) -> Namer {
         let data = data.into_iter().map(|path| (path, String::new()));
         let mut data: Vec<_> = data.chain(volumes).collect();
-        data.compact_sort_by_key(|(path, _)| std::cmp::Reverse(path.as_os_str().len()));
+        data.sort_by_key(|(path, _)| std::cmp::Reverse(path.as_os_str().len()));
         let (sockets, temporary) = (Sockets::new(peers), TemporaryNames::default());
         Namer {
             data,

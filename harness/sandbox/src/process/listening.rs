@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
-use danso_vocab::compact::CompactCollect;
 use nix::unistd::Pid;
 
 use crate::procfs;
@@ -14,5 +13,5 @@ pub fn listening(root: Pid) -> Option<BTreeSet<SocketAddr>> {
     let open = sockets::descriptors(&[procfs::below(root), vec![root]].concat()).ok()?;
     let mut own = sockets::table(&root.to_string(), "tcp").ok()?;
     own.retain(|socket| socket.state == State::Listening && open.contains_key(&socket.inode));
-    Some(own.iter().map(|socket| socket.local).collect_set())
+    Some(own.iter().map(|socket| socket.local).collect())
 }

@@ -9,7 +9,6 @@ use std::os::unix::ffi::OsStringExt;
 use std::os::unix::fs::{FileTypeExt, MetadataExt, symlink};
 use std::path::{Path, PathBuf};
 
-use danso_vocab::compact::{CompactCollect, CompactSort};
 use nix::unistd::{AccessFlags, access};
 
 use super::files::{self, at, below, unless_removed};
@@ -29,7 +28,7 @@ pub(super) fn roots() -> Vec<PathBuf> {
 /// These paths without those that are below another one.
 fn outermost(paths: impl Iterator<Item = PathBuf>) -> Vec<PathBuf> {
     let mut paths: Vec<_> = paths.collect();
-    paths.compact_sort();
+    paths.sort();
     paths.dedup_by(|later, earlier| later.starts_with(earlier));
     paths
 }
@@ -78,7 +77,7 @@ impl Layout {
         let table = String::from_utf8_lossy(&table);
         let paths = table.lines().filter_map(|line| line.get(line.find(" /")? + 1..));
         let mut sockets: Vec<_> = paths.collect();
-        sockets.compact_sort();
+        sockets.sort();
         sockets.dedup();
         let sockets = sockets.into_iter().filter_map(|path| fs::canonicalize(path).ok()).collect();
         let (mounts, copies) = (Vec::new(), Vec::new());
@@ -233,7 +232,7 @@ fn mount_points(table: &[u8]) -> BTreeMap<PathBuf, bool> {
         let kind = fields.skip_while(|field| *field != b"-").nth(1)?;
         Some((path, kind == b"tmpfs"))
     };
-    table.split(|byte| *byte == b'\n').filter_map(entry).collect_map()
+    table.split(|byte| *byte == b'\n').filter_map(entry).collect()
 }
 
 /// A path in which the kernel has written spaces and the like as `\040`.

@@ -9,7 +9,6 @@ use std::collections::BTreeMap;
 use strum::IntoStaticStr;
 
 use super::{Claim, Fingerprint, Rejected};
-use crate::compact::CompactSort;
 use crate::{Finding, History, Limits, OpId, Value, Verdict};
 
 /// A verdict about the transactions of one history, with its proof.
@@ -65,7 +64,7 @@ impl TxnProof {
             TxnProof::Cycles(cycles) => cycles.iter().flatten().map(|step| step.op).collect(),
             TxnProof::Anomaly { ops, .. } => ops.clone(),
         };
-        ops.compact_sort();
+        ops.sort();
         ops.dedup();
         ops
     }

@@ -10,7 +10,6 @@
 use serde::{Deserialize, Serialize};
 
 use super::{FORMAT, ReadError, check_format};
-use crate::compact::CompactSort;
 use crate::point::LoggedCall;
 use crate::{NodeId, Time};
 
@@ -105,7 +104,7 @@ pub fn read(bytes: &[u8]) -> Result<Vec<LoggedCall>, ReadError> {
             is_guess: stored.guess,
         });
     }
-    calls.compact_sort_by_key(|call| call.number);
+    calls.sort_by_key(|call| call.number);
     Ok(calls)
 }
 

@@ -14,7 +14,6 @@ use serde::ser::{Serialize, SerializeMap, SerializeSeq, Serializer};
 
 use super::number;
 use crate::Value;
-use crate::compact::CompactCollect;
 use parse::Parser;
 
 // The former names, for programs written for the first release.
@@ -120,12 +119,12 @@ impl<'de> Visitor<'de> for InVisitor {
 
 /// Writes a map of values.
 pub(super) fn out_map(map: &BTreeMap<String, Value>) -> BTreeMap<&str, AsJson<'_>> {
-    map.iter().map(|(k, v)| (k.as_str(), AsJson(v))).collect_map()
+    map.iter().map(|(k, v)| (k.as_str(), AsJson(v))).collect()
 }
 
 /// Reads a map of values.
 pub(super) fn in_map(map: BTreeMap<String, FromJson>) -> BTreeMap<String, Value> {
-    map.into_iter().map(|(k, v)| (k, v.0)).collect_map()
+    map.into_iter().map(|(k, v)| (k, v.0)).collect()
 }
 
 /// A value as JSON text.

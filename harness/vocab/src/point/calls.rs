@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use super::{CLIENTS, POINTS, Point};
-use crate::compact::CompactCollect;
 use crate::{History, NodeId, Time, Value};
 
 /// One of the two messages of a call.
@@ -113,7 +112,7 @@ impl Effects {
         let note = history.notes().filter(|(_, _, note)| &*note.f == POINTS).last();
         let [writes, answered] = Effects::KEYS.map(|key| {
             let points = note.and_then(|(_, _, note)| note.value.get(key)?.list());
-            points.into_iter().flatten().filter_map(|point| point.str()?.parse().ok()).collect_set()
+            points.into_iter().flatten().filter_map(|point| point.str()?.parse().ok()).collect()
         });
         Effects { writes, answered }
     }

@@ -1,7 +1,6 @@
 //! [`PointTable`]: the points that the nodes of a run have reached, and its note in the history.
 
 use super::{POINTS, Point};
-use crate::compact::CompactSort;
 use crate::{History, NodeId, Time, Value};
 
 /// The points that nodes have reached.
@@ -49,7 +48,7 @@ impl PointTable {
     /// The different points of all nodes, sorted.
     pub fn points(&self) -> Vec<Point> {
         let mut points: Vec<_> = self.rows.iter().map(|row| row.point.clone()).collect();
-        points.compact_sort();
+        points.sort();
         points.dedup();
         points
     }

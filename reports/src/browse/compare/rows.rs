@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::history::Counts;
 use danso_vocab::words::{number, seconds_or_millis};
 
@@ -27,7 +26,7 @@ impl ComparisonRow {
 
 /// The keys that one of two maps has, in order.
 fn both<V>(maps: [&BTreeMap<String, V>; 2]) -> BTreeSet<&String> {
-    maps.into_iter().flat_map(BTreeMap::keys).collect_set()
+    maps.into_iter().flat_map(BTreeMap::keys).collect()
 }
 
 /// The outcomes of operations, by name and together.
@@ -62,7 +61,7 @@ fn outcomes(counts: Counts) -> String {
 pub(super) fn latencies(about: &Comparison<'_>) -> Vec<ComparisonRow> {
     let latencies = measured(about, |measured| &measured.latencies);
     let names: BTreeSet<&String> =
-        latencies.iter().flatten().flat_map(|latencies| latencies.keys()).collect_set();
+        latencies.iter().flatten().flat_map(|latencies| latencies.keys()).collect();
     let rows = names.into_iter().flat_map(|f| {
         QUANTILES.iter().enumerate().map(move |(i, (quantile, _))| {
             let of = |latencies: Option<&BTreeMap<String, [Duration; 4]>>| {
@@ -97,7 +96,7 @@ pub(super) fn availability(about: &Comparison<'_>) -> [Vec<ComparisonRow>; 2] {
     };
     let mut rows = Vec::new();
     let kinds = measured.into_iter().flatten().flat_map(|measured| measured.kinds.keys());
-    for kind in kinds.collect_set() {
+    for kind in kinds.collect::<BTreeSet<_>>() {
         let of = |measured: &Availability| measured.kinds.get(kind).map(|k| k.affected.clone());
         rows.extend(group(&format!("{kind}, affected"), &of));
         let of = |measured: &Availability| measured.kinds.get(kind).map(|k| k.others.clone());

@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::stored::OptionKind;
 use danso_vocab::words::stopwatch;
 use danso_vocab::{Plan, Start};
@@ -28,7 +27,7 @@ pub(super) fn differences(
     let [one, other] = &about.sides;
     let [one, other] = [one.plan.as_ref(), other.plan.as_ref()];
     let [one, other] = [one?, other?].map(|plan| settings(plan, injections));
-    let names: BTreeSet<&String> = one.keys().chain(other.keys()).collect_set();
+    let names: BTreeSet<&String> = one.keys().chain(other.keys()).collect();
     let differ = names.into_iter().filter(|name| one.get(*name) != other.get(*name));
     let row = |name: &String| ComparisonRow {
         name: name.clone(),

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use danso_record::inert;
-use danso_vocab::compact::CompactSort;
 use danso_vocab::words::number;
 use maud::{Html, html};
 
@@ -31,7 +30,7 @@ pub(super) type Edges<'a> = BTreeMap<(&'a str, &'a str), Edge>;
 /// Callers before their callees, as far as cycles allow.
 fn order<'a>(edges: &Edges<'a>) -> Vec<&'a str> {
     let mut rest: Vec<&str> = edges.keys().flat_map(|(from, to)| [*from, *to]).collect();
-    rest.compact_sort();
+    rest.sort();
     rest.dedup();
     let mut order = Vec::new();
     while order.len() < MAX_SERVICES && !rest.is_empty() {
@@ -54,7 +53,7 @@ pub(super) fn render(edges: &Edges<'_>) -> Html {
         return html! {};
     }
     let omitted = edges.len() - arcs.len();
-    arcs.compact_sort_by_key(|(from, to, _)| from.abs_diff(*to));
+    arcs.sort_by_key(|(from, to, _)| from.abs_diff(*to));
     // An edge to the next service is straight. Each other one has its own level above the boxes.
     let (straight, raised): (Vec<_>, Vec<_>) =
         arcs.iter().partition(|(from, to, _)| from + 1 == *to);

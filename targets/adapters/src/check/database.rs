@@ -1,9 +1,10 @@
 //! The query of a check: its database, and the node that receives it.
 
+use std::collections::BTreeMap;
+
 use danso_engine::cluster::inspect::Query;
 use danso_engine::target::parts::TargetParts;
 use danso_engine::target::{Fut, Member};
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{NodeId, Value};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -81,7 +82,7 @@ pub(super) fn query(
         _ => usual,
     };
     let inherited = |name: &str| Some((name.to_owned(), usual?.get(name)?.clone()));
-    let mut table = INHERITED.into_iter().filter_map(inherited).collect_map();
+    let mut table: BTreeMap<_, _> = INHERITED.into_iter().filter_map(inherited).collect();
     match client {
         Some(Value::Map(own)) => table.extend(own.clone()),
         Some(_) => return Err(ConfigError::new("expected a table").at("client")),

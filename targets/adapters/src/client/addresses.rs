@@ -9,7 +9,6 @@ use std::sync::{Arc, OnceLock};
 use danso_engine::target::Client;
 use danso_engine::target::script::CommandTemplate;
 use danso_vocab::Value;
-use danso_vocab::compact::CompactCollect;
 
 use super::router::Unsent;
 use super::steps::Saved;
@@ -63,7 +62,7 @@ fn fill(
             names::placeholder(name, &known, value)
         })),
         Value::List(list) => Value::List(list.iter().map(each).collect()),
-        Value::Map(map) => Value::Map(map.iter().map(|(k, v)| (k.clone(), each(v))).collect_map()),
+        Value::Map(map) => Value::Map(map.iter().map(|(k, v)| (k.clone(), each(v))).collect()),
         other => other.clone(),
     }
 }

@@ -39,7 +39,6 @@ use std::time::Duration;
 use danso_config::TimeSpan;
 use danso_engine::target::{Client, Fut};
 use danso_vocab::codec::json;
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{Call, Outcome, Value};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -160,7 +159,7 @@ impl Amqp {
                 vhost: table.vhost.unwrap_or_else(|| "/".to_owned()),
             },
             tls: table.tls.connector(&split_settings(settings).0)?,
-            queues: Queues::new(arguments.collect_map())?,
+            queues: Queues::new(arguments.collect())?,
             taken: DrainedMessages::default(),
             response_timeout: table.response_timeout.map_or(RESPONSE_TIMEOUT, |timeout| timeout.0),
             idle_timeout: table.drain_idle_timeout.map_or(DRAIN_IDLE_TIMEOUT, |timeout| timeout.0),

@@ -32,7 +32,6 @@ use danso_engine::target::worker::WorkerHandle;
 use danso_engine::target::{Client, Fut, Startup};
 use danso_sandbox::shell::Command;
 use danso_sandbox::task;
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{Call, Outcome, Process, Value, warning};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -191,7 +190,7 @@ impl Shared {
         });
         Ok(Shared {
             command,
-            env: env.try_collect_map()?,
+            env: env.collect::<Result<BTreeMap<_, _>, _>>()?,
             literal_env: Vec::new(),
             max_response: MAX_RESPONSE,
             dir,

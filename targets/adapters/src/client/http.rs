@@ -29,11 +29,10 @@ mod tests;
 mod txn;
 mod unexpected;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use danso_engine::target::{Client, Fut, Startup};
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::stored::ErrorCode;
 use danso_vocab::{Call, Outcome, Process, Value};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
@@ -148,7 +147,7 @@ impl Http {
         let table: HttpConfig = config::parse(&client)?;
         let login = client.get(LOGIN).map(StepTables::parse).transpose();
         let login = login.map_err(|error| error.at(LOGIN))?;
-        let mut of_session = login.iter().flat_map(Login::names).collect_set();
+        let mut of_session: BTreeSet<_> = login.iter().flat_map(Login::names).collect();
         of_session.extend(table.cookies.then(|| COOKIE.to_owned()));
         let mut names = of_session.clone();
         // An error in the headers of all steps does not belong to a step.

@@ -30,9 +30,10 @@
 //!
 //! Accounts can use `caching_sha2_password`, with or without TLS, or `mysql_native_password`.
 
+use std::collections::BTreeMap;
+
 use danso_protocols::sql::keyword;
 use danso_vocab::Value;
-use danso_vocab::compact::{CompactCollect, CompactSort};
 use schemars::JsonSchema;
 
 use self::connection::{Connection, Error};
@@ -173,9 +174,7 @@ impl Session for MySqlSession {
 
     async fn settings(&mut self) -> Result<Vec<(String, String)>, SqlError> {
         let mut settings = self.show(SETTINGS).await?;
-        settings.compact_sort_by_key(|(name, _)| {
-            !name.ends_with("_isolation") || name.starts_with("inno")
-        });
+        settings.sort_by_key(|(name, _)| !name.ends_with("_isolation") || name.starts_with("inno"));
         Ok(settings)
     }
 
@@ -263,7 +262,7 @@ impl MySqlSession {
     async fn galera(&mut self) -> Result<Option<(String, u64)>, SqlError> {
         let sql = "SHOW GLOBAL STATUS WHERE Variable_name IN (\
             'wsrep_ready', 'wsrep_cluster_state_uuid', 'wsrep_last_committed')";
-        let status = self.show(sql).await?.into_iter().collect_map();
+        let status: BTreeMap<_, _> = self.show(sql).await?.into_iter().collect();
         let get = |name: &str| status.get(name).map(String::as_str).unwrap_or_default();
         let number = get("wsrep_last_committed").parse().ok();
         let number = number.filter(|_| get("wsrep_ready") == "ON");

@@ -10,7 +10,6 @@ use std::time::Duration;
 
 use danso_engine::target::script::CommandTemplate;
 use danso_engine::target::{Client, Destination, ExpectedCall, Fut, Startup};
-use danso_vocab::compact::CompactSort;
 use danso_vocab::{Call, NodeId, Outcome, Process, Value};
 
 use super::steps::Saved;
@@ -61,7 +60,7 @@ impl ClientProtocol for Router {
         let mut ops = self.protocols[0].supported_ops()?;
         ops.extend(self.protocols[1..].iter().filter_map(|other| other.supported_ops()).flatten());
         ops.extend(self.routes.keys().cloned());
-        ops.compact_sort();
+        ops.sort();
         ops.dedup();
         Some(ops)
     }

@@ -15,7 +15,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use danso_engine::target::worker::WorkerHandle;
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{Call, Outcome, Process, Value};
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::Deserialize;
@@ -99,7 +98,7 @@ pub(super) fn ops<T: StepConfig, S>(
         tables.insert(f, StepTables::<T>::parse(op).map_err(|error| error.at(f).at("ops"))?);
     }
     let steps = tables.values().flat_map(|tables| &tables.steps);
-    let saved = steps.flat_map(|step| step.saves().keys().cloned()).collect_set();
+    let saved: BTreeSet<_> = steps.flat_map(|step| step.saves().keys().cloned()).collect();
     let mut ops = BTreeMap::new();
     for (f, tables) in tables {
         let steps = tables.build(|table| make(table, &saved));

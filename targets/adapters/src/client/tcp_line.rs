@@ -18,7 +18,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use danso_engine::target::{Client, Fut};
-use danso_vocab::compact::{CompactSort, btree_map};
 use danso_vocab::stored::ErrorCode;
 use danso_vocab::{Call, Outcome, Value};
 use schemars::JsonSchema;
@@ -142,7 +141,7 @@ impl Op {
             }
             responses.push((prefix.clone(), None));
         }
-        responses.compact_sort_by_key(|(prefix, _)| std::cmp::Reverse(prefix.len()));
+        responses.sort_by_key(|(prefix, _)| std::cmp::Reverse(prefix.len()));
         Ok(Op { send, responses })
     }
 
@@ -264,7 +263,7 @@ pub(crate) fn replay(line: &str) -> Outcome {
     let ok = [("VALUE ".to_owned(), "json".to_owned()), ("NONE".to_owned(), "nil".to_owned())];
     let op = TcpLineOpConfig {
         send: "GET".to_owned(),
-        ok: btree_map(ok),
+        ok: BTreeMap::from_iter(ok),
         fail: vec!["BUSY".to_owned()],
     };
     Op::new(&op).expect("a valid operation").outcome(line, &|_| Ok(Value::Nil))

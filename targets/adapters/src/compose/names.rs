@@ -4,8 +4,6 @@
 
 use std::collections::BTreeMap;
 
-use danso_vocab::compact::CompactSort;
-
 use super::project::{Project, Service};
 use super::table::{Table, in_service};
 use crate::ConfigError;
@@ -28,7 +26,7 @@ pub(super) fn aliases(
     all.extend(service.container_name.clone().or(default.filter(|it| it.len() <= MAX_NAME)));
     // The name of a role is a host name only if it begins with a letter.
     all.extend(name.starts_with(|c: char| c.is_ascii_digit()).then(|| name.to_owned()));
-    all.compact_sort();
+    all.sort();
     all.dedup();
     all
 }

@@ -1,9 +1,8 @@
 //! The output of `docker compose config --format json`, in which every key has a single form.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use danso_vocab::compact::CompactCollect;
 use serde::Deserialize;
 use serde_json::Value as Json;
 
@@ -257,7 +256,7 @@ impl Service {
             let first: u16 = port.published.as_ref()?.split('-').next()?.parse().ok()?;
             (first != 0).then(|| vec![first, port.target])
         };
-        let pairs = self.tcp_mappings().filter_map(pair).collect_set();
+        let pairs: BTreeSet<_> = self.tcp_mappings().filter_map(pair).collect();
         pairs.into_iter().collect()
     }
 

@@ -2,12 +2,10 @@
 //!
 //! A hunt builds its target for every plan, so both are kept for the lifetime of the process.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::{Mutex, PoisonError};
-
-use danso_vocab::compact::CompactCollect;
 
 use super::project::Project;
 use crate::ConfigError;
@@ -79,7 +77,7 @@ fn normalized(files: &[(PathBuf, Vec<u8>)], profiles: &[String]) -> Result<Outpu
         let errors = errors.split_whitespace().collect::<Vec<_>>().join(" ");
         return Err(format!("{shown} failed: {errors}"));
     }
-    let warnings = errors.lines().filter(|it| !it.is_empty()).map(warning).collect_set();
+    let warnings: BTreeSet<_> = errors.lines().filter(|it| !it.is_empty()).map(warning).collect();
     let text = String::from_utf8(output.stdout).map_err(|error| format!("{shown}: {error}"))?;
     Ok(known.entry(input).or_insert((text, Vec::from_iter(warnings))).clone())
 }

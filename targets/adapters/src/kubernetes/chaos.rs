@@ -10,7 +10,6 @@ use danso_engine::target::platform::PlatformFault;
 use danso_record::fault_kind;
 use danso_sandbox::Unavailable;
 use danso_sandbox::network::{Block, Link, Party, Policy};
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::time::parse_duration;
 use danso_vocab::{NodeId, Value};
 use nix::libc;
@@ -268,7 +267,7 @@ fn io(kind: &str, args: &Args, place: &PodContext) -> Result<Json, String> {
     // Files of a read-only disk can be opened, but an error would prevent that.
     let known = METHODS.iter().filter(|(op, _)| asked.contains(op));
     let known = known.filter(|(op, _)| kind != "read-only" || *op != "open");
-    let methods: BTreeSet<&&str> = known.flat_map(|(_, methods)| *methods).collect_set();
+    let methods: BTreeSet<&&str> = known.flat_map(|(_, methods)| *methods).collect();
     let files = match args.get("files") {
         Some(Value::List(files)) => files.first().and_then(Value::str),
         file => file.and_then(Value::str),

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::{NodeId, Value};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::Value as Json;
@@ -191,7 +190,7 @@ impl Selection {
         let list = access.request(Verb::Get, &path, None).await?;
         let mut pods: Vec<Json> = items(&list, "/items").to_vec();
         pods.retain(|pod| self.has(pod));
-        pods.compact_sort_by_key(|pod| order(text(pod, "/metadata/name")));
+        pods.sort_by_key(|pod| order(text(pod, "/metadata/name")));
         Ok((pods, text(&list, "/metadata/resourceVersion").to_owned()))
     }
 }
@@ -256,14 +255,15 @@ pub(super) struct Nodes {
 impl Nodes {
     /// The nodes that these pods are, in this order.
     pub(super) fn new(pods: Vec<Pod>) -> Nodes {
-        let known = pods.iter().map(|pod| (pod.name.clone(), pod.clone())).collect_map();
+        let known: BTreeMap<_, _> =
+            pods.iter().map(|pod| (pod.name.clone(), pod.clone())).collect();
         let node = |pod: Pod| Node { up: pod.runs, pod, ..Node::default() };
         Nodes { known, all: pods.into_iter().map(node).collect() }
     }
 
     /// Replaces all that is known of the pods.
     pub(super) fn list(&mut self, pods: Vec<Pod>) -> Vec<(NodeId, Transition)> {
-        self.known = pods.into_iter().map(|pod| (pod.name.clone(), pod)).collect_map();
+        self.known = pods.into_iter().map(|pod| (pod.name.clone(), pod)).collect();
         self.update()
     }
 

@@ -10,7 +10,6 @@ use danso_engine::target::platform::{ActiveFault, PlatformFault};
 use danso_record::fault_kind;
 use danso_sandbox::network::{Link, Party};
 use danso_vocab::NodeId;
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::stored::FaultStatus;
 use serde_json::Value as Json;
 
@@ -28,8 +27,8 @@ pub(super) async fn inject(
 ) -> Result<ActiveFault, String> {
     let is_network = *resource == NETWORK;
     let involved: BTreeSet<NodeId> = match is_network {
-        true => fault.links.iter().flat_map(ends).collect_set(),
-        false => fault.nodes.iter().copied().collect_set(),
+        true => fault.links.iter().flat_map(ends).collect(),
+        false => fault.nodes.iter().copied().collect(),
     };
     let state = |id: &NodeId| observed.with(*id, |node| (*id, node.clone()));
     let before: Vec<_> = involved.iter().filter_map(state).collect();

@@ -4,7 +4,6 @@
 
 use std::collections::BTreeMap;
 
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::stored::ErrorCode;
 use danso_vocab::{Call, Value};
 
@@ -79,10 +78,8 @@ impl MessageFormat {
         let arg = || call.arg.clone();
         let key = || call.key.clone().unwrap_or_default();
         let say = |kind: &str, fields: &[(&str, Value)]| {
-            let mut body: Body = fields
-                .iter()
-                .map(|(name, value)| ((*name).to_owned(), value.clone()))
-                .collect_map();
+            let mut body: Body =
+                fields.iter().map(|(name, value)| ((*name).to_owned(), value.clone())).collect();
             body.insert("type".to_owned(), kind.into());
             Ok(body)
         };

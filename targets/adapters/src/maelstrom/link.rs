@@ -19,7 +19,6 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use danso_sandbox::task;
-use danso_vocab::compact::CompactCollect;
 use nix::sys::socket::{getsockopt, setsockopt, sockopt};
 use tokio::io::AsyncWriteExt;
 use tokio::net::{TcpStream, UdpSocket};
@@ -103,7 +102,7 @@ impl Links {
             }
             (name.clone(), Link { messages, at: *at, flow })
         };
-        Links { links: peers.iter().map(link).collect_map() }
+        Links { links: peers.iter().map(link).collect() }
     }
 
     /// Whether there is a node of this name.

@@ -1,8 +1,9 @@
 //! Names of logs in the workload `kafka`. In danso they are `log-0`, `log-1` …; in messages they
 //! are `"0"`, `"1"` …, as in Maelstrom, since programs expect numbers written as text.
 
+use std::collections::BTreeMap;
+
 use danso_vocab::Value;
-use danso_vocab::compact::CompactCollect;
 
 /// The prefix of a log's name in histories.
 const PREFIX: &str = "log-";
@@ -16,7 +17,7 @@ pub(super) fn to_message(names: Value) -> Value {
     match names {
         Value::Str(one) => Value::Str(name(one)),
         Value::List(all) => Value::List(all.into_iter().map(to_message).collect()),
-        Value::Map(all) => Value::Map(all.into_iter().map(|(key, v)| (name(key), v)).collect_map()),
+        Value::Map(all) => Value::Map(all.into_iter().map(|(key, v)| (name(key), v)).collect()),
         other => other,
     }
 }
@@ -34,7 +35,7 @@ pub(super) fn from_message(answer: Value) -> Result<Value, String> {
         false => Ok(name),
     };
     let named = all.into_iter().map(|(key, value)| Ok((name(key)?, value)));
-    named.try_collect_map().map(Value::Map)
+    named.collect::<Result<BTreeMap<_, _>, _>>().map(Value::Map)
 }
 
 /// Whether this is the canonical notation of a number.

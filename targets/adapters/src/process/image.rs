@@ -17,7 +17,6 @@ use danso_sandbox::container::Container;
 use danso_sandbox::network::Party;
 use danso_sandbox::shell::Command;
 use danso_vocab::NodeId;
-use danso_vocab::compact::CompactCollect;
 use nix::sys::signal::Signal;
 use tokio::net::TcpStream;
 
@@ -96,14 +95,14 @@ impl ImageSpec {
             let why = format!("invalid path `{path}`: write one of the image, such as /var/lib/db");
             absolute(path).ok_or_else(|| ConfigError::new(why).at(key))
         };
-        for (path, name) in common.volumes.iter().chain(&role.volumes).collect_map() {
+        for (path, name) in common.volumes.iter().chain(&role.volumes).collect::<BTreeMap<_, _>>() {
             if !is_name(name) {
                 let why = format!("invalid name `{name}` of a folder of {{data}}: write one word");
                 return Err(ConfigError::new(why).at(path).at("volumes"));
             }
             container.volumes.push((inside(path, "volumes")?, name.clone()));
         }
-        for (path, ours) in common.mounts.iter().chain(&role.mounts).collect_map() {
+        for (path, ours) in common.mounts.iter().chain(&role.mounts).collect::<BTreeMap<_, _>>() {
             container.mounts.push((inside(path, "mounts")?, dir.join(ours)));
         }
         for path in common.tmpfs.iter().chain(&role.tmpfs) {

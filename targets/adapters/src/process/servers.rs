@@ -5,7 +5,6 @@ use std::sync::LazyLock;
 
 use danso_config::TimeSpan;
 use danso_vocab::Value;
-use danso_vocab::compact::CompactCollect;
 use serde::Deserialize;
 
 use super::config::{ProcessConfig, RequirementConfig, RoleConfig, StartOrder, StopConfig};
@@ -117,9 +116,7 @@ pub(crate) fn logins(settings: &Settings) -> Vec<Value> {
     let login = |role: &Value| {
         let login = SERVERS.get(role.get("use")?.str()?)?.login.as_ref()?;
         let entries = login.iter().map(|(key, text)| (key.clone(), Value::Str(text.clone())));
-        Some(Value::Map(
-            entries.chain([("role".to_owned(), role.get("name")?.clone())]).collect_map(),
-        ))
+        Some(Value::Map(entries.chain([("role".to_owned(), role.get("name")?.clone())]).collect()))
     };
     roles(settings).iter().filter_map(login).collect()
 }

@@ -1,7 +1,7 @@
 //! [`HostNetwork`]: the real network between the hosts, with faults injected by the hosts' own
 //! packet filters.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
 use std::os::fd::RawFd;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -12,7 +12,6 @@ use danso_sandbox::network::{
 };
 use danso_sandbox::remote::Remote;
 use danso_vocab::NodeId;
-use danso_vocab::compact::CompactCollect;
 use tokio::runtime::Handle;
 
 use super::machines::Machines;
@@ -196,7 +195,7 @@ impl Network for HostNetwork {
             Party::Node(node) => Some(node),
             _ => None,
         });
-        let nodes = nodes.collect_set();
+        let nodes: BTreeSet<_> = nodes.collect();
         // A host without rules has no counters.
         let state = lock(&self.state);
         let nodes = nodes.into_iter().filter(|node| state.changed.contains_key(node));

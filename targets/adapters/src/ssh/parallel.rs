@@ -4,8 +4,6 @@
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use danso_vocab::compact::CompactSort;
-
 /// The number of hosts at the same time.
 const MAX_PARALLEL_HOSTS: usize = 16;
 
@@ -28,7 +26,7 @@ pub(super) fn each<T: Sync, R: Send>(
         }
     });
     let mut done = done.into_inner().unwrap_or_else(|poisoned| poisoned.into_inner());
-    done.compact_sort_by_key(|(at, _)| *at);
+    done.sort_by_key(|(at, _)| *at);
     let (mut results, mut failed) = (Vec::new(), Vec::new());
     for (_, result) in done {
         match result {

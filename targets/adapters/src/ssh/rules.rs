@@ -20,7 +20,6 @@ use std::net::IpAddr;
 
 use danso_sandbox::network::{Block, Link, LinkStats, Party, Policy};
 use danso_vocab::NodeId;
-use danso_vocab::compact::CompactCollect;
 
 use super::netem::{self, Queue, Queues};
 
@@ -63,7 +62,7 @@ impl HostContext {
     /// The queues that these policies need here.
     pub(super) fn queues<'a>(&self, policies: &'a Policies) -> BTreeMap<Queue, &'a Policy> {
         let queue = |(link, policy)| Some((self.queue(link, policy)?, policy));
-        policies.iter().filter_map(queue).collect_map()
+        policies.iter().filter_map(queue).collect()
     }
 
     /// The queue through which the packets of a link pass here.

@@ -10,7 +10,6 @@
 use std::collections::BTreeMap;
 
 use danso_vocab::NodeId;
-use danso_vocab::compact::CompactCollect;
 
 use super::QuorumKv;
 use crate::quorum_kv::merkle::{self, is_leaf};
@@ -74,7 +73,7 @@ impl QuorumKv {
         theirs: Vec<(String, u64)>,
     ) {
         let mine = self.leaf(range, leaf);
-        let theirs: BTreeMap<String, u64> = theirs.into_iter().collect_map();
+        let theirs: BTreeMap<String, u64> = theirs.into_iter().collect();
         let wanted = theirs.iter().filter(|(key, digest)| mine.get(*key) != Some(*digest));
         let keys: Vec<String> = wanted.map(|(key, _)| key.clone()).collect();
         if !keys.is_empty() {
@@ -89,6 +88,6 @@ impl QuorumKv {
 
     fn leaf(&self, range: Range, leaf: u32) -> BTreeMap<String, u64> {
         let keys = self.store.within(range).filter(|(key, _)| merkle::leaf(key) == leaf);
-        keys.map(|(key, entry)| (key.to_owned(), entry.digest)).collect_map()
+        keys.map(|(key, entry)| (key.to_owned(), entry.digest)).collect()
     }
 }

@@ -20,7 +20,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{NodeId, Value};
 
 use super::{MS, QuorumKv};
@@ -248,7 +247,7 @@ impl QuorumKv {
             }
             (RequestKind::Get, Some(state)) => {
                 let same = found.iter().filter(|(_, s)| s.as_ref() == Some(&state));
-                let done = same.map(|(node, _)| *node).collect_set();
+                let done: BTreeSet<_> = same.map(|(node, _)| *node).collect();
                 if self.settings.bug == Some(Bug::NoReadRepair) {
                     self.answer(op, state.shown());
                     op.deadline = 0;

@@ -1,7 +1,8 @@
 //! Terms, votes and pre-votes (paper 5.2 and 5.4.1; thesis 9.6).
 
+use std::collections::BTreeSet;
+
 use danso_vocab::NodeId;
-use danso_vocab::compact::btree_set;
 
 use super::message::{Message, PreVoteResponse, VoteRequest, VoteResponse};
 use super::{Data, Event, Raft, Role};
@@ -11,7 +12,7 @@ impl<C: Data, S: Data> Raft<C, S> {
     pub(super) fn campaign(&mut self, now: u64) {
         self.reset_election_timer(now);
         self.leader = None;
-        self.votes = btree_set([self.config.id]);
+        self.votes = BTreeSet::from([self.config.id]);
         if self.config.pre_vote {
             self.role = Role::PreCandidate;
             self.request_votes(now);
@@ -35,7 +36,7 @@ impl<C: Data, S: Data> Raft<C, S> {
         self.term += 1;
         self.vote = Some(self.config.id);
         self.role = Role::Candidate;
-        self.votes = btree_set([self.config.id]);
+        self.votes = BTreeSet::from([self.config.id]);
         self.reset_election_timer(now);
         self.events.push(Event::Became(Role::Candidate, self.term));
         self.request_votes(now);

@@ -19,7 +19,6 @@
 use std::collections::BTreeSet;
 
 use danso_vocab::NodeId;
-use danso_vocab::compact::{CompactCollect, CompactSort};
 
 use super::{Bug, Content, Data, Position, Raft, Role};
 
@@ -86,7 +85,7 @@ impl<C: Data, S: Data> Raft<C, S> {
         if nodes.is_empty() {
             return Err(ChangeError::LastMember);
         }
-        let content = Content::Members(nodes.iter().map(|n| n.0).collect_set());
+        let content = Content::Members(nodes.iter().map(|n| n.0).collect());
         let index = self.log.append(self.term, content);
         self.members = Members { nodes, at: index };
         self.sync_progress(now);
@@ -113,7 +112,7 @@ impl<C: Data, S: Data> Raft<C, S> {
     /// The highest value of `of` that a majority of the members has reached.
     pub(super) fn quorum_value(&self, of: impl Fn(NodeId) -> u64) -> u64 {
         let mut numbers: Vec<u64> = self.members.nodes.iter().map(|n| of(*n)).collect();
-        numbers.compact_sort_by(|a, b| b.cmp(a));
+        numbers.sort_by(|a, b| b.cmp(a));
         numbers.get(self.majority() - 1).copied().unwrap_or(0)
     }
 
@@ -124,13 +123,14 @@ impl<C: Data, S: Data> Raft<C, S> {
             Content::Members(nodes) => Some((e.index, nodes)),
             _ => None,
         });
-        let named = |nodes: &BTreeSet<u16>| nodes.iter().map(|n| NodeId(*n)).collect_set();
+        let named =
+            |nodes: &BTreeSet<u16>| nodes.iter().map(|n| NodeId(*n)).collect::<BTreeSet<_>>();
         match (entry, &self.snapshot) {
             (Some((at, nodes)), _) => Members { nodes: named(nodes), at },
             (None, Some(snapshot)) => Members { nodes: named(&snapshot.members), at: 0 },
             (None, None) => {
                 let peers = self.config.peers.iter().copied();
-                Members { nodes: peers.chain([self.config.id]).collect_set(), at: 0 }
+                Members { nodes: peers.chain([self.config.id]).collect(), at: 0 }
             }
         }
     }

@@ -13,9 +13,7 @@
 //! clock may run. This does not need correct clocks, but clocks that run at about the same speed
 //! and do not jump: monotonic ones.
 
-use std::collections::VecDeque;
-
-use danso_vocab::compact::btree_set;
+use std::collections::{BTreeSet, VecDeque};
 
 use super::replication::LeaderState;
 use super::{Bug, Data, Raft, Role};
@@ -63,7 +61,8 @@ impl<C: Data, S: Data> Raft<C, S> {
         if self.role != Role::Leader {
             return false;
         }
-        let alone = self.has_committed_in_term() && self.is_majority(&btree_set([self.config.id]));
+        let alone =
+            self.has_committed_in_term() && self.is_majority(&BTreeSet::from([self.config.id]));
         if self.config.bug == Some(Bug::StaleRead) || alone {
             self.reads.confirmed.push((id, self.commit));
         } else {

@@ -4,10 +4,9 @@
 //! answer it still sends empty ones as heartbeats and for reads. An answer to a later message than
 //! the one with entries shows that the latter, or its answer, was lost.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use danso_vocab::NodeId;
-use danso_vocab::compact::CompactCollect;
 
 use super::members::Members;
 use super::message::{AppendEntries, AppendResponse, AppendResult, InstallSnapshot, Message};
@@ -203,7 +202,7 @@ impl<C: Data, S: Data> Raft<C, S> {
                 _ => continue,
             }
             if let Content::Members(nodes) = &entry.content {
-                let nodes = nodes.iter().map(|n| NodeId(*n)).collect_set();
+                let nodes: BTreeSet<_> = nodes.iter().map(|n| NodeId(*n)).collect();
                 self.members = Members { nodes, at: entry.index };
             }
             self.log.push(entry.clone());

@@ -1,9 +1,9 @@
 //! Log compaction and InstallSnapshot (paper 7).
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use danso_vocab::NodeId;
-use danso_vocab::compact::CompactCollect;
 
 use super::message::{InstallSnapshot, Installed, Message, Snapshot};
 use super::{Data, Event, Position, Raft, Role};
@@ -13,7 +13,7 @@ impl<C: Data, S: Data> Raft<C, S> {
     /// `keep`: a peer that is only slightly behind should receive entries and not the whole state.
     pub(crate) fn compact(&mut self, last: Position, state: S, keep: u64) {
         let index = last.index;
-        let members = self.members_at(index).nodes.iter().map(|n| n.0).collect_set();
+        let members: BTreeSet<_> = self.members_at(index).nodes.iter().map(|n| n.0).collect();
         self.snapshot = Some(Arc::new(Snapshot { last, members, state }));
         self.new_snapshot = true;
         self.log.compact(index.saturating_sub(keep).max(self.log.base().index));

@@ -1,6 +1,5 @@
 //! [`Case`]: the two operations of a pair with one choice of arguments.
 
-use danso_vocab::compact::CompactSort;
 use danso_vocab::scenario::Pair;
 
 use crate::custom::definition::{Definition, Operation};
@@ -88,7 +87,7 @@ pub(super) fn cases(definition: &Definition, pair: &Pair, choices: &[Vec<ValueSp
             }));
         }
     }
-    cases.compact_sort_by_key(|case| case.actions[0].argument == case.actions[1].argument);
+    cases.sort_by_key(|case| case.actions[0].argument == case.actions[1].argument);
     cases
 }
 

@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::driver::TracedCall;
 use danso_vocab::point::sql::{tables_read, tables_written};
 use danso_vocab::point::{Message, Point};
@@ -93,7 +92,7 @@ impl Holds {
                     tables if call.has_effect => subjects(&call.point, tables),
                     tables => tables,
                 });
-            let contended = written.collect_set();
+            let contended: BTreeSet<_> = written.collect();
             // The last read before a write leaves the least time for a check.
             for (position, call) in calls[client].iter().rev().enumerate() {
                 all.extend(messages(call, &contended).into_iter().map(|(message, rank)| {
@@ -102,7 +101,7 @@ impl Holds {
             }
         }
         let key = |it: &Hold| (case.actions[it.client].op, it.call.clone(), it.rank);
-        all.compact_sort_by_key(|(position, it)| {
+        all.sort_by_key(|(position, it)| {
             (
                 it.rank > Rank::Write,
                 it.rank > Rank::WriteInTransaction,

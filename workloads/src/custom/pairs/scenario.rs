@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use danso_vocab::compact::CompactSort;
 use danso_vocab::driver::{Driver, Overlap, Performed, SecondStart, TracedCall};
 use danso_vocab::point::Point;
 use danso_vocab::scenario::{Scenario, ScenarioClock, ScenarioStep, Trial};
@@ -118,7 +117,7 @@ impl<'a> Scenarios<'a> {
             // The arguments of a pair do not depend on the order of its operations.
             let mut drawn =
                 if action.argument == Argument::Setup { vec![*action] } else { rest.to_vec() };
-            drawn.compact_sort();
+            drawn.sort();
             for Action { op, argument, .. } in drawn {
                 if let std::collections::btree_map::Entry::Vacant(entry) =
                     calls.entry((op, argument))
@@ -133,7 +132,7 @@ impl<'a> Scenarios<'a> {
                     self.driver.overlap(first.client, both, start);
                 traced = calls;
                 let mut pair = both.map(|call| call.f.to_string());
-                pair.compact_sort();
+                pair.sort();
                 trial = Some(Trial { pair, held, is_repetition });
                 performed.extend(both.into_iter().cloned().zip(ended));
             } else {
@@ -165,7 +164,7 @@ impl<'a> Scenarios<'a> {
             label: format!("{} {} by client {}", call.f, action.argument.number(), action.client),
             invoked: ended.invoked.0,
         });
-        object.names.compact_sort_by_key(|(text, _)| std::cmp::Reverse(text.len()));
+        object.names.sort_by_key(|(text, _)| std::cmp::Reverse(text.len()));
         let scenario = Scenario {
             steps: steps.collect(),
             read: reads.first().map(|(it, _)| it.invoked.0),

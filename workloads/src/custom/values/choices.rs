@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use danso_vocab::Rng;
-use danso_vocab::compact::{CompactCollect, CompactSort};
 
 use super::{Node, ValueSpec};
 
@@ -31,7 +30,7 @@ impl ValueSpec {
             used.extend(next.parts().into_iter().enumerate());
             chosen.push(next);
         }
-        chosen.compact_sort();
+        chosen.sort();
         let random = self.root.choose(&mut rng.split("argument"), false);
         chosen.extend((!chosen.contains(&random)).then_some(random));
         chosen
@@ -64,10 +63,7 @@ impl Node {
                 Node::List(items.iter().map(|it| it.choose(rng, at_ends)).collect())
             }
             Node::Table(fields) => Node::Table(
-                fields
-                    .iter()
-                    .map(|(name, it)| (name.clone(), it.choose(rng, at_ends)))
-                    .collect_map(),
+                fields.iter().map(|(name, it)| (name.clone(), it.choose(rng, at_ends))).collect(),
             ),
             Node::Const(_) | Node::Unique(_) | Node::Earlier(_) => self.clone(),
         }

@@ -1,7 +1,6 @@
 //! A value of the form that an operation will have, before there are earlier calls.
 
 use danso_vocab::Value;
-use danso_vocab::compact::CompactCollect;
 
 use super::{Node, ValueSpec};
 
@@ -24,7 +23,7 @@ fn example(node: &Node) -> Option<Value> {
         Node::Repeat { fresh, .. } => example(fresh)?,
         Node::List(nodes) => Value::List(nodes.iter().map(part).collect()),
         Node::Table(nodes) => {
-            Value::Map(nodes.iter().map(|(name, node)| (name.clone(), part(node))).collect_map())
+            Value::Map(nodes.iter().map(|(name, node)| (name.clone(), part(node))).collect())
         }
     })
 }

@@ -9,7 +9,6 @@ use std::collections::BTreeMap;
 use danso_config::ConfigError;
 use danso_vocab::Value;
 use danso_vocab::codec::json;
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::suggest::{no_such, similar};
 
 use super::{MILLION, Node, ValueSpec};
@@ -71,7 +70,7 @@ impl Parser<'_> {
             }
             Value::Map(table) => {
                 let table = table.iter().map(|(name, value)| (name.as_str(), value));
-                self.table(table.collect_map(), is_choice)
+                self.table(table.collect(), is_choice)
             }
             constant => Ok(Node::Const(constant.clone())),
         }
@@ -127,7 +126,7 @@ impl Parser<'_> {
             let fields = table
                 .iter()
                 .map(|(name, value)| self.part(name, value).map(|node| ((*name).to_owned(), node)));
-            return fields.try_collect_map().map(Node::Table);
+            return fields.collect::<Result<BTreeMap<_, _>, _>>().map(Node::Table);
         };
         let is_extra = |name: &&&str| **name != word && (word, **name) != ("from", "except");
         if let Some(other) = table.keys().find(is_extra) {

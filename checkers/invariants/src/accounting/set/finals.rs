@@ -8,7 +8,6 @@ use danso_checkers_common::limits::{CheckError, poll_stop};
 use danso_checkers_common::marks;
 use danso_checkers_common::objects::{Object, time_phrase};
 use danso_vocab::codec::remark::RemarkKind;
-use danso_vocab::compact::CompactSort;
 use danso_vocab::words::{counted_as, joined};
 use danso_vocab::{Anomaly, History, Limits, NodeId, Op, OpId};
 
@@ -94,7 +93,7 @@ impl<'h> FinalReads<'h> {
         };
         let mut finals: Vec<Op<'h>> =
             answered.filter(|read| read.is_final() || is_last(read)).collect();
-        finals.compact_sort_by_key(|read| read.row());
+        finals.sort_by_key(|read| read.row());
         // Each marked read is a group of its own.
         let mut groups = BTreeMap::<(Option<NodeId>, Option<usize>), Vec<usize>>::new();
         for (place, read) in finals.iter().enumerate() {

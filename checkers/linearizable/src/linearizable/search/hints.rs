@@ -14,10 +14,9 @@ mod chains;
 mod effects;
 
 use std::cell::RefCell;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use danso_vocab::Value;
-use danso_vocab::compact::{CompactCollect, btree_map};
 use index_vec::{IndexSlice, IndexVec, index_vec};
 use rustc_hash::{FxHashMap, FxHashSet};
 
@@ -160,7 +159,7 @@ impl<'h> Hints<'h> {
         producers.retain(|_, all| all.len() <= MAX_PRODUCERS);
         producers.values().flatten().for_each(|at| self.links[*at].produces = true);
         let length = |atom: &Atom<'_>| if let Atom::Text(text) = atom { text.len() } else { 0 };
-        let lengths: BTreeSet<usize> = producers.keys().map(length).collect_set();
+        let lengths: BTreeSet<usize> = producers.keys().map(length).collect();
         let dependent = self.dependent_names();
         let (mut commute, init) = (FxHashMap::default(), self.model.init());
         let mut updates = items.indices().filter(|at| self.links[*at].produces);
@@ -331,7 +330,7 @@ impl<'h> Hints<'h> {
         if let Some(samples) = self.samples.get(&kind).filter(|it| it.count == SAMPLES) {
             return samples.is_possible == [true, false];
         }
-        let ops = Vec::from_iter(btree_map(ops.into_iter().flatten()));
+        let ops = Vec::from_iter(BTreeMap::from_iter(ops.into_iter().flatten()));
         let setup = one.setup.iter().chain(&two.setup).copied();
         let Some(start) = self.after(setup) else { return false };
         let found = [(a, b), (b, a)].map(|pair| self.has_order(&start, &ops, pair));

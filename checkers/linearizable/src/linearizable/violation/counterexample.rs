@@ -31,7 +31,7 @@ mod text;
 pub(in crate::linearizable) mod tests;
 
 use danso_checkers_common::index::Row;
-use danso_vocab::compact::CompactSort;
+use danso_vocab::sort::SortByU32;
 use danso_vocab::{Anomaly, Value};
 use rustc_hash::FxHashSet;
 

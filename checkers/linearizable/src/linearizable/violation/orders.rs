@@ -3,7 +3,6 @@
 use danso_checkers_common::brief::brief;
 use danso_checkers_common::index::Row;
 use danso_vocab::OpId;
-use danso_vocab::compact::CompactSort;
 use danso_vocab::figure::{Figure, Order, OrderStep};
 use danso_vocab::words::joined;
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -82,7 +81,7 @@ impl Orders {
         walk.extend(0, start, &mut Vec::new());
         let mut found = walk.found;
         found.retain(|stuck| only.is_none_or(|row| stuck.row == row));
-        found.compact_sort_by_key(|stuck| std::cmp::Reverse(stuck.steps.len()));
+        found.sort_by_key(|stuck| std::cmp::Reverse(stuck.steps.len()));
         let op = |item| object.op(item);
         let ops = items.iter().map(|i| (op(i).id(), brief(op(i)))).collect();
         let steps = found.iter().take(MAX_SHOWN_ORDERS).flat_map(|stuck| &stuck.steps);

@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 use danso_engine::record::undo::{HOSTS, Leftover, ON_PLATFORM, leftovers};
 use danso_runner::common::error::usage;
 use danso_runner::common::files::OUTPUT_FOLDERS;
-use danso_vocab::compact::CompactSort;
 use serde::Serialize;
 
 use crate::commands::exit::Exit;
@@ -108,7 +107,7 @@ fn logs(mut folders: Vec<PathBuf>) -> Vec<PathBuf> {
                 .extend(entries.map(|it| it.path()).filter(|it| it.is_dir() && !it.is_symlink()));
         }
     }
-    logs.compact_sort();
+    logs.sort();
     logs
 }
 

@@ -7,7 +7,6 @@ use danso_adapters::{Settings, client};
 use danso_runner::common::error::usage;
 use danso_runner::common::toml::as_toml;
 use danso_vocab::Value;
-use danso_vocab::compact::CompactCollect;
 
 use super::{NewFile, write_all};
 use crate::terminal::{say, say_on_stderr};
@@ -87,7 +86,7 @@ fn settings(files: &[String], services: &[ServiceOutline]) -> Settings {
     });
     Settings::from([
         ("file".to_owned(), file_value(files)),
-        ("services".to_owned(), Value::Map(guesses.collect_map())),
+        ("services".to_owned(), Value::Map(guesses.collect())),
         ("client".to_owned(), Value::from_entries([("kind", client::RUST.into())])),
     ])
 }

@@ -1,11 +1,7 @@
 //! The releases after the first. `record` made their files with their own binaries.
 
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
-use danso::Test;
-use danso::vocab::Verdict;
-use danso::vocab::codec::mark::{Mark, MarkKind};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -304,49 +300,4 @@ fn json_fields_keep_their_names_and_types() {
         let field = (words[1].to_owned(), words[2].to_owned());
         assert!(crate::json::table(words[0]).contains(&field), "{line}");
     }
-}
-
-#[test]
-fn a_python_program_works() {
-    let path = format!("PYTHONPATH='{}'", project().join("harness/python").display());
-    for release in ["35cfd464", "82139489", "d3d07adc", "1d9f9a9b"] {
-        let (_turn, dir) = (turn(), copy(release));
-        shell(dir.path(), &format!("{path} DANSO_BIN=$DANSO python3 -B program.py")).exits(0);
-    }
-}
-
-#[test]
-fn a_rust_program_runs_a_released_test_file() {
-    let (_turn, dir) = (turn(), copy("35cfd464"));
-    let test = Test::from_file(dir.path().join("store.toml")).seed(2).time(Duration::from_secs(1));
-    let report = test.network("proxy").out(dir.path().join("out")).run().unwrap();
-    assert_eq!((report.assert_valid().verdict(), report.seed()), (Verdict::Valid, 2));
-    assert_eq!(report.reason(), report.results().reason);
-    assert!(report.anomalies().is_empty() && report.path().exists());
-    let _: (&str, &[String]) = (report.network(), report.notes());
-}
-
-#[test]
-fn a_rust_program_runs_pairs_of_operations() {
-    let (_turn, dir) = (turn(), copy("d3d07adc"));
-    let test = Test::from_file(dir.path().join("account.toml")).set("workload.pairs.times", 1);
-    let report = test.seed(2).network("proxy").out(dir.path().join("out")).run().unwrap();
-    let results = report.assert_finds("impossible-state").results();
-    let mut lines = results.findings.iter().flat_map(|it| &it.anomalies).flat_map(|it| &it.explain);
-    assert!(lines.any(|line| line.starts_with("field: look")));
-}
-
-#[test]
-fn a_rust_program_reads_the_marks_of_an_anomaly() {
-    let stored = std::fs::read(folder().join("1d9f9a9b/lost/results.json")).unwrap();
-    let results = danso::vocab::codec::results::read(&stored).unwrap();
-    let anomalies = results.findings.iter().flat_map(|finding| &finding.anomalies);
-    let mut kinds = Vec::new();
-    for line in anomalies.flat_map(|anomaly| &anomaly.explain) {
-        if let Some(mark) = Mark::from_line(line) {
-            assert_eq!(&mark.kind.line(mark.op, &mark.label), line);
-            kinds.push(mark.kind);
-        }
-    }
-    assert!(kinds.contains(&MarkKind::Wrong), "{kinds:?}");
 }

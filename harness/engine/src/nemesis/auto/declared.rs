@@ -1,9 +1,9 @@
 //! Draws what a test declares: its upgrades, which happen once, and its administrative actions,
 //! which do not take turns with faults but coincide with them.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use danso_vocab::compact::{CompactSort, btree_map};
 use danso_vocab::{Injection, NodeId, Rng, Value};
 
 use super::super::action::{ACTION, fits};
@@ -22,7 +22,7 @@ impl Planner<'_> {
         for action in self.context.capabilities.actions.iter().filter(|action| fits(action, &pool))
         {
             let mut rng = rng.split(&action.name);
-            let args = btree_map([("name".to_owned(), Value::from(action.name.as_str()))]);
+            let args = BTreeMap::from([("name".to_owned(), Value::from(action.name.as_str()))]);
             let lasts = action.lasts.min(load / 2);
             let mut at = between(&mut rng, (Duration::ZERO, action.every.min(load - lasts)));
             while let Some(start) = in_storm(at, lasts, self.style, load) {
@@ -70,8 +70,8 @@ impl Planner<'_> {
         let mut at = self.context.load / 8;
         let share = self.context.load * 5 / 8 / batches.len().max(1) as u32;
         for (mut nodes, rollback) in batches {
-            nodes.compact_sort();
-            let args = btree_map([
+            nodes.sort();
+            let args = BTreeMap::from_iter([
                 ("nodes".to_owned(), list(&nodes)),
                 ("mode".to_owned(), ALL_AT_ONCE.into()),
                 ("kill".to_owned(), Value::Bool(rng.chance(1, 4))),

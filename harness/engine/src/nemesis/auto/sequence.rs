@@ -7,7 +7,6 @@ use std::time::Duration;
 use danso_record::fault_kind::{
     CRASH_LOOP, DELAY, KILL, MEMBERSHIP, PARTITION, PAUSE, POWER_FAILURE,
 };
-use danso_vocab::compact::btree_map;
 use danso_vocab::{Fault, Injection, NodeId, Rng, Value};
 
 use super::super::args::Args;
@@ -150,7 +149,7 @@ impl Planner<'_> {
 
     fn slow_links(&self, delay: &Nemesis, rng: &mut Rng) -> Result<Fault, String> {
         let by = format!("{}ms", rng.between(20, 60)).into();
-        let args = btree_map([("nodes".to_owned(), "all".into()), ("by".to_owned(), by)]);
+        let args = BTreeMap::from([("nodes".to_owned(), "all".into()), ("by".to_owned(), by)]);
         self.draw(delay, &args, rng)
     }
 
@@ -251,9 +250,9 @@ impl Planner<'_> {
             false => list(&self.shuffled(rng)[..1]),
         };
         let of = |name: &str, value: Value| (name.to_owned(), value);
-        let divide = btree_map([of("shape", "bridge".into()), of("nodes", bridge.clone())]);
+        let divide = BTreeMap::from([of("shape", "bridge".into()), of("nodes", bridge.clone())]);
         let period = format!("{}ms", between(rng, self.times.up).as_millis()).into();
-        let restart = btree_map([of("nodes", bridge), of("period", period)]);
+        let restart = BTreeMap::from([of("nodes", bridge), of("period", period)]);
         let lasts = between(rng, self.times.long) + between(rng, self.times.long);
         // Both faults affect the same leader.
         let soon = Duration::from_millis(50).min(lasts / 4);
@@ -275,8 +274,10 @@ impl Planner<'_> {
             )]);
         };
         let nodes = if rng.chance(3, 4) { "followers" } else { "one" };
-        let args =
-            btree_map([("nodes".to_owned(), nodes.into()), ("mode".to_owned(), "leave".into())]);
+        let args = BTreeMap::from([
+            ("nodes".to_owned(), nodes.into()),
+            ("mode".to_owned(), "leave".into()),
+        ]);
         let leave = self.fault_with(membership, &args, rng)?;
         // A change takes time, and is requested before the others replace the leader.
         let lasts = (lasts * 2).min(self.context.load / 4);

@@ -6,7 +6,6 @@ use danso_record::errors::is_timeout;
 use danso_record::notes::recovery::{
     AnswersInARow, Attempts, ErrorClass, Kind, MAX_KEYS, OutageRate, Recovery,
 };
-use danso_vocab::compact::{CompactCollect, btree_set};
 use danso_vocab::stored::ErrorCode;
 use danso_vocab::{NodeId, Outcome, Time, Value};
 
@@ -49,7 +48,7 @@ impl Progress {
 
     /// The names of some of those operations.
     pub(super) fn awaited_names(&self) -> BTreeSet<&str> {
-        self.awaited().take(self.recovery.kinds.len() + 1).map(|(f, _)| f).collect_set()
+        self.awaited().take(self.recovery.kinds.len() + 1).map(|(f, _)| f).collect()
     }
 
     /// Whether further attempts after the deadline would not change the verdict.
@@ -115,7 +114,7 @@ impl Progress {
             };
         }
         self.idle_calls += u64::from(attempt.is_drawn && !self.is_elsewhere(attempt.node));
-        for node in btree_set([None, attempt.node]) {
+        for node in BTreeSet::from([None, attempt.node]) {
             let kind = (attempt.call.f.to_string(), node);
             let mut count = |attempts: &mut Attempts, key: Option<&Value>| {
                 let is_open = !attempts.is_decided();

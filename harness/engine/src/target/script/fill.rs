@@ -2,7 +2,6 @@
 
 use danso_sandbox::redact;
 use danso_vocab::Value;
-use danso_vocab::compact::CompactSort;
 
 use super::lexer::{self, Token, Word};
 use super::quoting::{Context, Quoting, is_inert};
@@ -87,7 +86,7 @@ impl Draft {
             forms.extend(inside_quotes(&json).map(|it| (it.to_owned(), Some(folder.clone()))));
         }
         // The run folder is often below the folder of the test.
-        forms.compact_sort_by_key(|(text, _)| std::cmp::Reverse(text.len()));
+        forms.sort_by_key(|(text, _)| std::cmp::Reverse(text.len()));
         while let Some((at, (text, decoded))) =
             forms.iter().filter_map(|it| Some((code.find(&it.0)?, it))).min_by_key(|it| it.0)
         {

@@ -27,7 +27,6 @@ pub(super) enum Token {
 }
 
 use Token::Char;
-use danso_vocab::compact::CompactSort;
 
 pub(super) type Word = Vec<Token>;
 
@@ -109,7 +108,7 @@ fn copied(word: &[Token]) -> Word {
 fn copies(word: &[Token]) -> Word {
     let mut copies = copied(word);
     copies.retain(|token| matches!(token, Token::Copy(_)));
-    copies.compact_sort();
+    copies.sort();
     copies.dedup();
     copies
 }

@@ -6,7 +6,6 @@ use danso_record::Symptom;
 use danso_record::anomaly::CRASHED;
 use danso_record::hunt::Found;
 use danso_vocab::Plan;
-use danso_vocab::compact::CompactSort;
 use danso_vocab::point::Point;
 use danso_vocab::scenario::Pair;
 
@@ -105,7 +104,7 @@ impl DistinctAnomalies {
     /// The anomalies, of which those with the same cause are one entry. `goal` keeps its own.
     pub(crate) fn grouped(&self, all: &[Found], goal: Option<usize>) -> Vec<Found> {
         let mut order: Vec<usize> = (0..all.len()).collect();
-        order.compact_sort_by_key(|i| (Some(*i) != goal, self.origins[*i].conditions.len()));
+        order.sort_by_key(|i| (Some(*i) != goal, self.origins[*i].conditions.len()));
         let mut groups = BTreeMap::<usize, Found>::new();
         for i in order {
             match groups.iter_mut().find(|(first, _)| self.has_cause_of(i, **first)) {

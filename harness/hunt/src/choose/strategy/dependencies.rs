@@ -8,7 +8,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use danso_vocab::compact::CompactSort;
 use danso_vocab::point::Point;
 use danso_vocab::{Plan, Schedule};
 
@@ -75,7 +74,7 @@ impl DependencyFaults {
     fn cases(&self) -> Vec<Case> {
         let Some(sequencer) = &self.sequencer else { return Vec::new() };
         let mut calls = Vec::from_iter(&self.recovery_calls);
-        calls.compact_sort_by_key(|(call, delay)| (!self.writes.contains(call), **delay));
+        calls.sort_by_key(|(call, delay)| (!self.writes.contains(call), **delay));
         let at_calls = calls
             .into_iter()
             .filter_map(|(call, _)| Some((roles(call)?, RecoveryMoment::Call(call.clone()))));
@@ -101,7 +100,7 @@ impl DependencyFaults {
         calls.retain(|(call, _)| {
             roles(call).is_some_and(|(own, _)| own == caller) && self.writes.contains(call)
         });
-        calls.compact_sort_by_key(|(call, count)| {
+        calls.sort_by_key(|(call, count)| {
             (roles(call).is_some_and(|(_, own)| own == callee), std::cmp::Reverse(**count))
         });
         calls.get(turn.checked_rem(calls.len())?).map(|(call, _)| *call)

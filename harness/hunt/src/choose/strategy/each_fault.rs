@@ -4,7 +4,6 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use danso_vocab::compact::CompactSort;
 use danso_vocab::{Plan, Rng, Schedule};
 
 use super::{EndedRun, Request, Strategy, plain};
@@ -46,7 +45,7 @@ impl EachFault {
         let mut kinds = system.usual_faults();
         rng.shuffle(&mut services);
         rng.shuffle(&mut kinds);
-        kinds.compact_sort_by_key(|kind| !system.named.contains(kind));
+        kinds.sort_by_key(|kind| !system.named.contains(kind));
         let mut turns = Vec::new();
         for round in 0..services.len() {
             let places = kinds.iter().zip(services.iter().cycle().skip(round));

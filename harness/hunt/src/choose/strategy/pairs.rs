@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use danso_record::hunt::{Hunt, PairRuns};
 use danso_record::shard::Shard;
-use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::scenario::Pair;
 use danso_vocab::{Plan, Rng};
 use danso_workloads::custom::PairList;
@@ -78,7 +77,7 @@ impl PairSearch {
     /// The pairs without an anomaly, in the order in which they are due.
     fn open(&self) -> Vec<&Entry> {
         let mut open: Vec<_> = self.entries.iter().filter(|it| it.runs.anomaly.is_none()).collect();
-        open.compact_sort_by_key(|it| (it.attempts, !it.is_own));
+        open.sort_by_key(|it| (it.attempts, !it.is_own));
         open
     }
 
@@ -113,7 +112,7 @@ impl PairSearch {
     /// All pairs, each with the name of its test.
     pub(crate) fn all(&self) -> BTreeSet<(String, Pair)> {
         let runs = self.entries.iter().map(|entry| &entry.runs);
-        runs.map(|runs| (runs.test.clone(), runs.pair.clone())).collect_set()
+        runs.map(|runs| (runs.test.clone(), runs.pair.clone())).collect()
     }
 
     /// Records the anomaly of a pair.
@@ -171,7 +170,8 @@ impl Strategy for PairSearch {
         hunt.pairs = self.entries.iter().map(|it| it.runs.clone()).collect();
         let definitions =
             (0..system.modes()).filter_map(|mode| system.spec(mode).filled().0.definition());
-        hunt.unpaired =
-            Vec::from_iter(definitions.flat_map(|it| it.uncalled().to_vec()).collect_set());
+        hunt.unpaired = Vec::from_iter(
+            definitions.flat_map(|it| it.uncalled().to_vec()).collect::<BTreeSet<_>>(),
+        );
     }
 }

@@ -28,7 +28,6 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 use danso_record::hunt::{CrashPoint, CrashPoints, Hunt};
-use danso_vocab::compact::{CompactCollect, btree_set};
 use danso_vocab::point::{CallKind, Point};
 use danso_vocab::{Plan, Rng, Schedule};
 
@@ -84,7 +83,7 @@ impl Enumeration {
         let sizes = sizes.filter(|(_, single)| !single || !system.is_single());
         Enumeration {
             unavailable: system.points_unavailable(),
-            actions: modes().flat_map(allowed).collect_set(),
+            actions: modes().flat_map(allowed).collect(),
             spared: system.spared_services(),
             setups: Vec::new(),
             missing: sizes.collect(),
@@ -116,7 +115,8 @@ impl Enumeration {
         points.retain(|row| !self.spared.contains(&row.service));
         let sites = || self.setups.iter().flat_map(|setup| setup.sites.keys());
         let first = sites().filter(|site| matches!(site.situation, Situation::FirstStart(_)));
-        let first = first.map(|it| (it.service.clone(), it.point.to_string())).collect_set();
+        let first: BTreeSet<_> =
+            first.map(|it| (it.service.clone(), it.point.to_string())).collect();
         for row in &mut points {
             row.first_start = first.contains(&(row.service.clone(), row.point.clone()));
         }
@@ -246,7 +246,7 @@ impl Enumeration {
             self.surveying -= 1;
         }
         for anomaly in anomalies {
-            let names = btree_set([anomaly.clone()]);
+            let names = BTreeSet::from([anomaly.clone()]);
             let suspects = purpose.suspects(observed, &names);
             let first = suspects.first().cloned();
             let has_evidence = suspects.iter().any(|it| it.has_evidence);

@@ -7,7 +7,6 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use danso_vocab::compact::CompactSort;
 use danso_vocab::{Plan, Rng, Schedule};
 
 use super::{EndedRun, Request, Strategy, plain};
@@ -43,7 +42,7 @@ impl SlowRestarts {
     fn all(&self) -> Vec<&Restart> {
         let each = self.restarts.values().flat_map(|restarts| restarts.iter().enumerate());
         let mut all: Vec<_> = each.collect();
-        all.compact_sort_by_key(|(turn, _)| *turn);
+        all.sort_by_key(|(turn, _)| *turn);
         all.into_iter().map(|(_, restart)| restart).collect()
     }
 }

@@ -12,7 +12,6 @@ use danso_record::anomaly::{CHECK_VIOLATED, NO_RECOVERY};
 use danso_record::hunt::UnsyncedWrites;
 use danso_record::{Anomaly, Symptom, suspects};
 use danso_vocab::codec::mark::MarkKind;
-use danso_vocab::compact::{CompactCollect, CompactSort, btree_set};
 use danso_vocab::{History, NodeId, Plan, Time};
 
 use super::{Observation, SequenceRun};
@@ -120,7 +119,7 @@ impl Observation {
     fn earlier(&self, names: &BTreeSet<String>) -> Vec<(&str, &SequenceRun)> {
         let mut all: Vec<_> = self.sequences.iter().map(|(name, run)| (&**name, run)).collect();
         all.retain(|(_, run)| self.may_cause(run.period.0, names));
-        all.compact_sort_by_key(|(_, run)| run.period.0);
+        all.sort_by_key(|(_, run)| run.period.0);
         all
     }
 
@@ -131,7 +130,7 @@ impl Observation {
             if let Some((name, is_certain)) = self.drawn.get(anomaly) {
                 return is_certain.then_some(name.as_str());
             }
-            let mut earlier = self.earlier(&btree_set([anomaly.clone()]));
+            let mut earlier = self.earlier(&BTreeSet::from([anomaly.clone()]));
             let (name, run) = earlier.pop()?;
             let (dating, (injected, node)) = (self.anomalies.get(anomaly)?, run.injection?);
             let is_connected = match dating {
@@ -186,7 +185,7 @@ impl Observation {
             }
         }
         let time = datings().flat_map(Dating::times).next().copied().unwrap_or(self.load.1);
-        begun.compact_sort_by_key(|(_, run)| (run.is_injected != Some(true), distance(run, time)));
+        begun.sort_by_key(|(_, run)| (run.is_injected != Some(true), distance(run, time)));
         suspects.extend(begun.iter().map(|(name, _)| *name));
         let mut known = BTreeSet::new();
         suspects.retain(|name| known.insert(*name));
@@ -196,7 +195,7 @@ impl Observation {
     /// The conditions that preceded these anomalies.
     pub(crate) fn conditions(&self, names: &BTreeSet<String>) -> Conditions {
         let earlier = self.conditions.iter().filter(|(time, _)| self.may_cause(*time, names));
-        earlier.map(|(_, condition)| *condition).collect_set()
+        earlier.map(|(_, condition)| *condition).collect()
     }
 
     /// What became of the unsynced writes in the power failure that is closest to these anomalies.

@@ -5,7 +5,6 @@
 
 use std::time::Duration;
 
-use danso_vocab::compact::CompactSort;
 use danso_vocab::point::{Point, PointRow};
 
 use super::Observation;
@@ -35,7 +34,7 @@ impl Observation {
 fn period(row: &PointRow) -> Option<Duration> {
     let mut gaps = Vec::from_iter(row.samples.windows(2).map(|pair| pair[1].time - pair[0].time));
     gaps.retain(|gap| *gap >= BURST);
-    gaps.compact_sort();
+    gaps.sort();
     let median = *gaps.get(gaps.len() / 2)?;
     let is_regular = |gap: &&Duration| gap.abs_diff(median) <= median.mul_f64(TOLERANCE);
     let regular = gaps.iter().filter(is_regular).count();

@@ -1,11 +1,11 @@
 //! The injections of outages: one that outlasts the declared failover, an even split, and
 //! restarts without peers.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use danso_engine::target::capabilities::Need;
 use danso_sandbox::network::Ability;
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{Injection, Rng, Value};
 
 use super::request::FaultRequest;
@@ -31,7 +31,7 @@ impl Sequencer {
         let is_replicated =
             |service: &&str| self.nodes_of(service).len() >= if self.overlaps { 2 } else { 3 };
         let services = self.nodes.iter().map(|node| self.service_of(*node)).filter(is_replicated);
-        let Some(&service) = services.collect_set().iter().cycle().nth(number) else {
+        let Some(&service) = services.collect::<BTreeSet<_>>().iter().cycle().nth(number) else {
             return Ok(Vec::new());
         };
         let mut sequences = Vec::new();

@@ -4,11 +4,11 @@
 //! the nodes that have stayed longest leave. Only one node is in both majorities, so that one has to
 //! lead, without a restart that would repair its memory. This needs neither a probe nor a failover time.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use danso_engine::target::capabilities::Need;
 use danso_sandbox::network::Ability;
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{Injection, NodeId, Rng, Value};
 
 use super::request::FaultRequest;
@@ -40,7 +40,8 @@ impl Sequencer {
         rng: &mut Rng,
     ) -> Result<Vec<Injection>, String> {
         let services = self.nodes.iter().map(|node| self.service_of(*node));
-        let services = Vec::from_iter(services.filter(|it| self.has_quorums(it)).collect_set());
+        let services =
+            Vec::from_iter(services.filter(|it| self.has_quorums(it)).collect::<BTreeSet<_>>());
         let mut kinds: Vec<&str> =
             ["partition", "hold", "pause"].into_iter().filter(|it| self.allows(it)).collect();
         kinds.extend(self.outage.filter(|_| style == 2 || kinds.is_empty()));

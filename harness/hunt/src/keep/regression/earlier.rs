@@ -1,9 +1,10 @@
 //! Keeps the test that an earlier hunt has written of the same bug, if it still shows it.
 
+use std::collections::BTreeSet;
+
 use danso_record::Symptom;
 use danso_runner::run::stored;
 use danso_runner::shrink::schedule::Recurrence;
-use danso_vocab::compact::CompactCollect;
 
 use super::{Effort, Regression, read};
 use crate::keep::recorded::{BugCause, RecordedBug};
@@ -40,7 +41,7 @@ impl Regression {
         };
         let (_, judgement) = stored::judged(run)?;
         let own = judgement.anomalies().filter(|anomaly| self.anomalies.includes(anomaly));
-        let symptoms = own.map(Symptom::new).collect_set();
+        let symptoms: BTreeSet<_> = own.map(Symptom::new).collect();
         let is_vague = |it: &BugCause| matches!(it, BugCause::Faults(_) | BugCause::Undetermined);
         let is_same = |bug: &&RecordedBug| {
             // The test of a known bug that failed to explain the anomaly is that of another bug.

@@ -14,7 +14,6 @@ use danso_runner::shrink::others::OtherRuns;
 use danso_runner::shrink::regression::Shown;
 use danso_runner::shrink::schedule::Recurrence;
 use danso_vocab::Plan;
-use danso_vocab::compact::CompactCollect;
 
 use super::{Effort, Regression, unrecorded};
 use crate::experiment::Observation;
@@ -211,7 +210,7 @@ impl Regression {
         let is_other_bug = self.answers.differ(&CheckAnswers::new(judgement, self.purpose.kind));
         let rerun = Rerun {
             has_recurred: self.sought.is_shown_by(judgement) && !is_other_bug,
-            names: own.map(|anomaly| anomaly.name.to_string()).collect_set(),
+            names: own.map(|anomaly| anomaly.name.to_string()).collect(),
             observed: run::observation(&load::load_run(&folder)?.history, plan, judgement)?,
         };
         let mut is_kept = reruns.others.add(&folder, judgement, deadline, &self.sought);

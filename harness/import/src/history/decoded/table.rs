@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use danso_vocab::codec::{ReadError, json};
-use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::reading::digits;
 use danso_vocab::reading::number::is_digits;
 use danso_vocab::{Timestamp, Value};
@@ -48,9 +47,7 @@ pub(super) fn read(source: &mut Source<'_>, sink: &mut dyn RowSink) -> Result<Ro
             Some(_) if cells.iter().skip(columns).any(|cell| !cell.trim().is_empty()) => {
                 return Err(table::wrong_length(line, cells.len(), columns));
             }
-            Some(names) => {
-                Value::Map(names.iter().cloned().zip(cells.iter().map(value)).collect_map())
-            }
+            Some(names) => Value::Map(names.iter().cloned().zip(cells.iter().map(value)).collect()),
             None => {
                 columns = cells.len();
                 Value::List(unframed(&cells, layout.delimiter).iter().map(value).collect())
@@ -72,7 +69,7 @@ fn layout(bytes: &[u8], sink: &dyn RowSink) -> (Layout, bool) {
         }
     });
     rows.retain(|(_, cells)| cells.len() > 1);
-    rows.compact_sort_by_key(|(it, cells)| {
+    rows.sort_by_key(|(it, cells)| {
         (it.delimiter == NO_DELIMITER, it.above, usize::MAX - cells.len())
     });
     let is_header = |cells: &[String]| cells.iter().any(|cell| sink.is_heading(cell));

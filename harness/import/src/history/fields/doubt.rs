@@ -12,7 +12,6 @@
 //! Ids of requests and traces, constants, latencies, counts of retries and log levels only get a
 //! note.
 
-use danso_vocab::compact::CompactSort;
 use rustc_hash::FxHashSet;
 
 use super::groups::Groups;
@@ -133,7 +132,7 @@ fn best(mut fields: Vec<&Unused>, matches: impl Fn(&Unused) -> bool) -> Vec<&Unu
     let top = fields.iter().map(|field| rank(field)).max();
     fields.retain(|field| Some(rank(field)) == top);
     // The fields of an object come before the object as a whole.
-    fields.compact_sort_by_key(|field| field.is_object);
+    fields.sort_by_key(|field| field.is_object);
     fields
 }
 
@@ -162,7 +161,7 @@ fn value<'s>(survey: &'s Survey, f: usize, total: &Total) -> Gap<'s> {
     if name != "cas" {
         return Some((Role::Value, best(fields, read)));
     }
-    fields.compact_sort_by_key(|field| {
+    fields.sort_by_key(|field| {
         (field.topic.is_metadata() || field.is_flag() && field.has_text, field.is_object)
     });
     fields.truncate(2);

@@ -4,7 +4,6 @@ use std::borrow::Cow;
 use std::hash::Hasher;
 
 use danso_vocab::codec::json;
-use danso_vocab::compact::CompactSort;
 use danso_vocab::{Status, Value};
 use rustc_hash::{FxHashMap, FxHashSet, FxHasher};
 
@@ -352,7 +351,7 @@ fn candidates<'a>(fields: impl Iterator<Item = &'a Unused>, role: Role) -> Vec<&
         }
     };
     let mut fields: Vec<&Unused> = fields.filter(fits).collect();
-    fields.compact_sort_by_key(|field| std::cmp::Reverse(likely(field)));
+    fields.sort_by_key(|field| std::cmp::Reverse(likely(field)));
     if fields.first().is_some_and(|field| likely(field) == 2) {
         fields.retain(|field| likely(field) == 2);
     }

@@ -4,7 +4,6 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use danso_vocab::codec::ReadError;
-use danso_vocab::compact::CompactSort;
 use danso_vocab::reading::Datum;
 use danso_vocab::{History, IllFormed, Marks, Status, Value};
 use rustc_hash::FxHashMap;
@@ -277,7 +276,7 @@ impl<'o> Collector<'o> {
     /// The key: a list if the user named several fields.
     fn key(&mut self, record: &mut Record<'_>) -> Result<u32, RecordError> {
         record.keys.retain(|(_, cell)| !cell.is_nil());
-        record.keys.compact_sort_by_key(|(option, _)| *option);
+        record.keys.sort_by_key(|(option, _)| *option);
         // One name may be that of a field in the input and in the output.
         record.keys.dedup_by_key(|(option, _)| *option);
         match record.keys.as_slice() {

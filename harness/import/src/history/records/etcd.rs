@@ -10,7 +10,6 @@ mod request;
 use std::collections::BTreeMap;
 
 use danso_vocab::codec::ReadError;
-use danso_vocab::compact::btree_map;
 use danso_vocab::reading::Datum;
 use danso_vocab::{Status, Value};
 use rustc_hash::FxHashMap;
@@ -241,7 +240,7 @@ impl Etcd {
             let found = Found::Revision(condition.expected_revision);
             let touch = KeyAccess { found, new: Some(new.clone()) };
             let at = bodies.len();
-            self.bodies(store, btree_map([((*key).clone(), touch)]), bodies);
+            self.bodies(store, BTreeMap::from([((*key).clone(), touch)]), bodies);
             bodies[at..].iter_mut().for_each(|body| (body.status, body.ret) = (Status::Info, NONE));
             return;
         }

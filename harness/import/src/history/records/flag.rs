@@ -9,7 +9,6 @@
 //! a write succeeded. If it is either true or absent, absent means false in updates.
 
 use danso_vocab::Status;
-use danso_vocab::compact::CompactSort;
 use rustc_hash::FxHashMap;
 
 use super::row::{LateError, NONE, Row};
@@ -76,7 +75,7 @@ impl Flags {
     ) -> Result<Vec<String>, LateError> {
         let mut flags = std::mem::take(&mut self.0);
         // A timeout leaves the flag for refusals unset, too.
-        flags.compact_sort_by_key(|flag| flag.given == Some(Status::Fail));
+        flags.sort_by_key(|flag| flag.given == Some(Status::Fail));
         let mut notices = Vec::new();
         for flag in flags {
             flag.settle(store, fields.path(flag.id), &mut notices)?;

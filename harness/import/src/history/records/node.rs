@@ -1,7 +1,6 @@
 //! [`Nodes`]: the nodes that records name.
 
 use danso_vocab::NodeId;
-use danso_vocab::compact::CompactSort;
 use danso_vocab::history::Interner;
 
 use super::cell::brief;
@@ -38,7 +37,7 @@ impl Nodes {
             return Ok(None);
         }
         let mut sorted: Vec<&String> = self.names.iter().collect();
-        sorted.compact_sort();
+        sorted.sort();
         if parse(&sorted.len().to_string()).is_none() {
             return Err(format!("{} different nodes are too many: check --field", sorted.len()));
         }

@@ -1,6 +1,5 @@
 //! From rows to a history: events in order of time, and a process for every client.
 
-use danso_vocab::compact::CompactSort;
 use danso_vocab::reading::{Begin, End};
 use danso_vocab::{History, HistoryBuilder, IllFormed, Process, Status, Stop, Time};
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -32,7 +31,7 @@ pub(super) fn arrange(
     stop: &Stop,
 ) -> Result<History, LateError> {
     let mut notes = std::mem::take(&mut store.notes);
-    notes.compact_sort_by_key(|(time, _)| *time);
+    notes.sort_by_key(|(time, _)| *time);
     let mut notes = notes.into_iter().peekable();
     let store = &*store;
     let rows = &store.rows;

@@ -5,7 +5,6 @@
 
 use std::collections::BTreeSet;
 
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{Status, Value};
 
 use super::column::Column;
@@ -91,9 +90,5 @@ const VERSIONS: [&str; 6] = ["version", "revision", "offset", "token", "zxid", "
 
 /// The names of the fields of those values that are objects.
 fn names(values: &[Value]) -> BTreeSet<&str> {
-    values
-        .iter()
-        .filter_map(Value::map)
-        .flat_map(|map| map.keys().map(String::as_str))
-        .collect_set()
+    values.iter().filter_map(Value::map).flat_map(|map| map.keys().map(String::as_str)).collect()
 }

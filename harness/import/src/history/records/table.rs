@@ -4,8 +4,9 @@
 //! columns are ignored. A column without a name is `column1`, `column2`, … by its position. Words
 //! such as `NULL`, `None` and `N/A` are nil, with a note.
 
+use std::collections::BTreeSet;
+
 use danso_vocab::codec::ReadError;
-use danso_vocab::compact::CompactCollect;
 
 use super::cell::{Cell, brief};
 use super::collect::Collector;
@@ -28,7 +29,7 @@ pub(super) fn layout(bytes: &[u8], options: &ReadOptions) -> Option<Layout> {
     let mut names: Option<(Layout, usize)> = None;
     table::candidates(bytes, &mut |layout, cells| {
         let known = cells.iter().filter_map(|cell| column(cell, options));
-        let known = known.map(|column| column as usize).collect_set().len();
+        let known = known.map(|column| column as usize).collect::<BTreeSet<_>>().len();
         if known > best.map_or(2, |(count, _)| count) {
             best = Some((known, layout));
         }

@@ -1,11 +1,12 @@
 //! The last step of an anomaly that no single operation shows: a check that fails, or a hang.
 
+use std::collections::BTreeSet;
+
 use danso_record::anomaly::{CHECK_VIOLATED, NO_RECOVERY};
 use danso_record::explanation::{ExplanationStep, StepKind};
 use danso_record::notes::recovery::Recovery;
 use danso_record::planned::check_name;
 use danso_record::{Anomaly, Record, inert};
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::stored::RunPlan;
 use danso_vocab::{Op, Time};
 
@@ -62,6 +63,6 @@ fn failing_nodes(record: &Record<'_>, anomaly: &Anomaly, failed: Op<'_>) -> Vec<
     let failing = recovery.all().filter(|((f, _), key, attempts)| {
         f == failed.f() && *key == anomaly.key.as_ref() && attempts.has_only_errors()
     });
-    let nodes = failing.filter_map(|((_, node), ..)| *node).collect_set();
+    let nodes: BTreeSet<_> = failing.filter_map(|((_, node), ..)| *node).collect();
     nodes.into_iter().map(|node| record.names().name(node)).collect()
 }

@@ -1,5 +1,6 @@
 //! The steps of operations, from the last right observation to the first wrong one.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use danso_record::anomaly::NO_RECOVERY;
@@ -7,7 +8,6 @@ use danso_record::explanation::{ExplanationStep, mentions};
 use danso_record::notes::Phase;
 use danso_record::{Anomaly, Record, inert, serving_node};
 use danso_vocab::codec::mark::MarkKind;
-use danso_vocab::compact::{CompactCollect, CompactSort};
 use danso_vocab::stored::{RunPlan, RunRule};
 use danso_vocab::{Op, OpId, Status, Time};
 
@@ -62,7 +62,7 @@ impl Proof {
                     || mentions(&anomaly.because, &op.id().to_string())
             });
         }
-        shown.compact_sort_by_key(|op| op.inv_rank());
+        shown.sort_by_key(|op| op.inv_rank());
         shown.dedup_by_key(|op| op.id());
 
         let focus = Focus::new(anomaly, &shown, right.is_some());
@@ -88,7 +88,7 @@ impl Proof {
             };
             self.steps.push(step);
         }
-        self.steps.compact_sort_by_key(|step| step.time_ns);
+        self.steps.sort_by_key(|step| step.time_ns);
 
         let overlaps = |op: &&Op<'_>| {
             !is_wrong(op.id())
@@ -115,7 +115,11 @@ impl Proof {
         self.occurrence.wrong = Some(period(wrong));
         let at_node = |step: &&ExplanationStep| step.wrong && step.process.is_some();
         self.occurrence.places = Vec::from_iter(
-            self.steps.iter().filter(at_node).filter_map(|step| step.node.clone()).collect_set(),
+            self.steps
+                .iter()
+                .filter(at_node)
+                .filter_map(|step| step.node.clone())
+                .collect::<BTreeSet<_>>(),
         );
         self.locate_final_state(record, anomaly, wrong);
     }

@@ -4,7 +4,6 @@ use danso_record::explanation::{ExplanationStep, StepKind};
 use danso_record::suspects::{CRASHES, SAGA_MARGIN};
 use danso_record::{Record, inert};
 use danso_vocab::codec::saga_row::{RowResult, SagaRow};
-use danso_vocab::compact::CompactSort;
 use danso_vocab::{Op, Time};
 
 use super::{MAX_STEPS, Proof, period};
@@ -65,7 +64,7 @@ impl Proof {
         });
         let mut ranked: Vec<_> = ranked.collect();
         ranked.reverse();
-        ranked.compact_sort_by_key(|(time, _)| *time);
+        ranked.sort_by_key(|(time, _)| *time);
         self.steps = ranked.into_iter().map(|(_, step)| step).collect();
         // The rows have times of another clock, which cannot be compared with those of the faults.
         if rows.iter().all(|row| !row.time.is_empty() && time(row).is_none()) {

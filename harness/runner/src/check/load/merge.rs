@@ -8,7 +8,6 @@ use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
 use danso_import::history::{self, MergeError, ReadOptions, read_merged};
-use danso_vocab::compact::CompactSort;
 
 use super::place;
 use crate::common::error::usage;
@@ -91,7 +90,7 @@ fn folder(root: &Path) -> anyhow::Result<Found> {
             root.display()
         )
     });
-    files.compact_sort();
+    files.sort();
     if files.is_empty() {
         let endings = HISTORIES.join(", .");
         return Err(usage(format!(

@@ -10,7 +10,6 @@ use danso_engine::target::capabilities::{Capabilities, Need};
 use danso_engine::target::parts::TargetParts;
 use danso_record::fault_kind;
 use danso_sandbox::network::{self, Ability, Choice, NetworkError};
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::stored::{IdleTime, RequestedFaults};
 use danso_vocab::{Injection, NodeId, Rng, Schedule};
 
@@ -235,7 +234,7 @@ fn unmet(injections: &[Injection], left_out: &[LeftOut]) -> Option<String> {
 /// What the target's platform leaves out of the scheduled faults, and why.
 fn left_out_by_platform(schedule: &Schedule, target: &TargetParts) -> Vec<String> {
     let Some(platform) = target.platform() else { return Vec::new() };
-    let kinds: BTreeSet<&str> = schedule.injections.iter().map(|i| &*i.fault.kind).collect_set();
+    let kinds: BTreeSet<&str> = schedule.injections.iter().map(|i| &*i.fault.kind).collect();
     kinds.into_iter().filter_map(|kind| platform.left_out(kind)).collect()
 }
 

@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 use danso_adapters::placeholder;
 use danso_engine::target::template;
 use danso_vocab::Value;
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::stored::SettingTemplate;
 use danso_vocab::suggest::no_such;
 
@@ -147,7 +146,7 @@ pub fn fill(value: &Value, choice: &Choice, is_text: bool) -> Value {
             let entry = |(key, value): (&String, &Value)| {
                 (text(key), fill(value, choice, is_text || TEXT_TABLES.contains(&key.as_str())))
             };
-            Value::Map(map.iter().map(entry).collect_map())
+            Value::Map(map.iter().map(entry).collect())
         }
         (other, _) => other.clone(),
     }

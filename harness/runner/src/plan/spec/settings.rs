@@ -9,7 +9,6 @@ use std::path::Path;
 use danso_adapters::placeholder;
 use danso_config::ConfigError;
 use danso_vocab::Value;
-use danso_vocab::compact::{CompactCollect, btree_map};
 use danso_vocab::stored::{ChosenSettings, OptionKind, RunOptions};
 use danso_vocab::suggest::similar;
 use serde_json::Value as Json;
@@ -115,7 +114,7 @@ impl Spec {
             choice.insert(NODES.to_owned(), Value::Int(nodes.into()));
         }
         match (self.nodes, choice.remove_entry(NODES)) {
-            (Some(_), Some(nodes)) => self.pin(&btree_map([nodes])),
+            (Some(_), Some(nodes)) => self.pin(&BTreeMap::from([nodes])),
             (None, Some((_, nodes))) => self.nodes = node_count(&nodes),
             (_, None) => {}
         }
@@ -128,7 +127,7 @@ impl Spec {
                 let name = setting_of(&placeholder);
                 let Setting { values, of_hunts, .. } = &self.settings[name];
                 for value in values.iter().chain(of_hunts.iter().flatten()) {
-                    let one = btree_map([(name.to_owned(), value.clone())]);
+                    let one = BTreeMap::from([(name.to_owned(), value.clone())]);
                     fill::text_of(&placeholder, &one).map_err(|why| blame(&why))?;
                 }
             }
@@ -138,7 +137,7 @@ impl Spec {
 
     /// The value of each setting in a single run.
     fn choice(&self) -> Choice {
-        self.settings.iter().map(|(name, it)| (name.clone(), it.values[0].clone())).collect_map()
+        self.settings.iter().map(|(name, it)| (name.clone(), it.values[0].clone())).collect()
     }
 
     /// Makes these the only values of their settings.
@@ -160,11 +159,7 @@ impl Spec {
         }
         let choice = self.choice();
         let chosen = ChosenSettings {
-            defaults: self
-                .settings
-                .iter()
-                .map(|(n, it)| (n.clone(), it.default.clone()))
-                .collect_map(),
+            defaults: self.settings.iter().map(|(n, it)| (n.clone(), it.default.clone())).collect(),
             templates: fill::templates(&self.root(), &choice),
             fixed: self.used_in(&self.fault_args()),
             choice,

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use danso_config::ConfigError;
 use danso_vocab::Value;
-use danso_vocab::compact::CompactCollect;
 use serde_json::Value as Json;
 
 use super::tables::AnyTable;
@@ -22,7 +21,7 @@ pub(super) fn values(table: &AnyTable) -> Result<BTreeMap<String, Value>, Config
         };
         Ok((name.clone(), value))
     };
-    table.iter().map(entry).try_collect_map()
+    table.iter().map(entry).collect()
 }
 
 fn value(written: &Json) -> Result<Value, ConfigError> {
@@ -51,8 +50,8 @@ pub(super) fn with_fractions(written: &Json) -> Value {
             _ => number.to_string().into(),
         },
         Json::Array(list) => Value::List(list.iter().map(with_fractions).collect()),
-        Json::Object(table) => Value::Map(
-            table.iter().map(|(key, it)| (key.clone(), with_fractions(it))).collect_map(),
-        ),
+        Json::Object(table) => {
+            Value::Map(table.iter().map(|(key, it)| (key.clone(), with_fractions(it))).collect())
+        }
     }
 }

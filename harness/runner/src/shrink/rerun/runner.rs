@@ -2,6 +2,7 @@
 
 mod confirm;
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
@@ -9,7 +10,6 @@ use std::time::{Duration, Instant};
 use danso_engine::record::progress::Interrupt;
 use danso_record::Anomaly;
 use danso_record::explanation::Explanation;
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{History, Plan};
 
 pub(super) use self::confirm::{Confirmed, Shrunk};
@@ -387,7 +387,7 @@ impl<'a> Runner<'a> {
         let judgements = attempts.iter().filter_map(|attempt| attempt.ended.judgement.as_ref());
         let recurring =
             judgements.flat_map(|it| it.anomalies()).filter(|it| self.sought.includes(it));
-        let names = Vec::from_iter(recurring.map(|anomaly| &*anomaly.name).collect_set());
+        let names = Vec::from_iter(BTreeSet::from_iter(recurring.map(|anomaly| &*anomaly.name)));
         // A plan that cannot be run does not show the anomaly either; but if none can be run, the
         // user must be notified.
         let lost = attempts.iter().find(|attempt| attempt.ended.judgement.is_none());

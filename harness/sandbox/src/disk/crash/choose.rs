@@ -9,7 +9,6 @@
 use std::ops::Range;
 
 use danso_vocab::Rng;
-use danso_vocab::compact::CompactSort;
 
 use super::{Crash, CrashModel, Keep, MILLION, Subset};
 use crate::disk::names::NameLog;
@@ -150,7 +149,7 @@ fn in_order<'a>(files: &'a mut [Unsynced], names: &'a mut NameLog) -> Vec<Change
     }
     // What the journal has committed is not a choice.
     all.retain(|(_, change)| !matches!(change, Change::Name(true) | Change::Truncation(true)));
-    all.compact_sort_by_key(|(order, _)| *order);
+    all.sort_by_key(|(order, _)| *order);
     all.into_iter().map(|(_, change)| change).collect()
 }
 
@@ -250,7 +249,7 @@ pub(in crate::disk) fn keep_in_order(files: &mut [Unsynced], names: &mut NameLog
     let mut until = kept.fold(names.committed, u64::max);
     let edits = files.iter_mut().flat_map(|file| &mut file.edits);
     let mut truncations: Vec<_> = edits.filter(|edit| !edit.is_write()).collect();
-    truncations.compact_sort_by_key(|edit| edit.first_order());
+    truncations.sort_by_key(|edit| edit.first_order());
     for edit in truncations {
         if edit.first_order() <= until {
             edit.keeps_size = true;

@@ -3,8 +3,6 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use danso_vocab::compact::CompactSort;
-
 use super::{Aftermath, ChangeList, Loss};
 use crate::disk::names::NameLog;
 use crate::disk::ranges::{PAGE, Ranges};
@@ -80,7 +78,7 @@ fn count(file: &Unsynced, loss: &mut Loss) {
 
 /// The latest lines of each file and the latest names, so that a busy file hides no other change.
 fn latest(mut lines: Vec<(u64, Line<'_>)>) -> ChangeList {
-    lines.compact_sort_by_key(|(order, _)| *order);
+    lines.sort_by_key(|(order, _)| *order);
     let omitted = lines.len().saturating_sub(MAX_LINES);
     let mut counts = BTreeMap::<&str, usize>::new();
     let mut ranked = Vec::new();
@@ -91,9 +89,9 @@ fn latest(mut lines: Vec<(u64, Line<'_>)>) -> ChangeList {
         });
         ranked.push((*count.and_modify(|count| *count += 1).or_default(), position));
     }
-    ranked.compact_sort_by_key(|(rank, _)| *rank);
+    ranked.sort_by_key(|(rank, _)| *rank);
     ranked.truncate(MAX_LINES);
-    ranked.compact_sort_by_key(|(_, position)| *position);
+    ranked.sort_by_key(|(_, position)| *position);
     let lines = ranked.into_iter().map(|(_, position)| text(&lines[position].1)).collect();
     ChangeList { lines, omitted: omitted as u64 }
 }

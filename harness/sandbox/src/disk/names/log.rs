@@ -7,8 +7,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 
-use danso_vocab::compact::CompactCollect;
-
 /// A name in the directory with this inode number.
 pub(super) type Name = (u64, OsString);
 
@@ -156,8 +154,8 @@ impl NameLog {
                 *target = if change.is_kept { *after } else { *target };
             }
         }
-        let mut differing =
-            first.keys().copied().filter(|name| first[name] != wanted[name]).collect_set();
+        let mut differing: BTreeSet<_> =
+            first.keys().copied().filter(|name| first[name] != wanted[name]).collect();
         for (order, change) in self.changes.range(..end) {
             if differing.is_empty() && *order > least.max(self.committed) {
                 break;

@@ -7,7 +7,6 @@
 use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
 
-use danso_vocab::compact::CompactCollect;
 use nix::Result;
 
 use super::Store;
@@ -20,7 +19,7 @@ impl Store {
     /// The open files. Only these can have changes that are still in a memory map.
     pub(in crate::disk) fn open_files(&self) -> BTreeSet<u64> {
         let handles = self.handles.read().unwrap_or_else(|poisoned| poisoned.into_inner());
-        handles.values().filter(|it| it.file.is_some()).map(|it| it.inode.id).collect_set()
+        handles.values().filter(|it| it.file.is_some()).map(|it| it.inode.id).collect()
     }
 
     /// Syncs each changed file and then all directories, under the rules for syncs.

@@ -7,10 +7,10 @@
 //! apply where packets *arrive*: if a packet is dropped where it is sent, the sender gets an error
 //! or immediately tries again.
 
+use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 use std::sync::{Mutex, PoisonError};
 
-use danso_vocab::compact::CompactCollect;
 use nix::errno::Errno;
 
 use super::message::{ELEMENT, MessageType, Messages, find};
@@ -160,7 +160,7 @@ impl Ruleset {
             m.number(4, TWICE_TYPE);
             m.number(5, 8);
         });
-        let groups = ways.iter().flat_map(|w| [w.from.group, w.to.group]).collect_set();
+        let groups: BTreeSet<_> = ways.iter().flat_map(|w| [w.from.group, w.to.group]).collect();
         for group in groups {
             self.element(batch, SAME, [group.to_ne_bytes(); 2], |_| {});
         }

@@ -8,8 +8,6 @@ use std::collections::BTreeSet;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use danso_vocab::compact::CompactSort;
-
 use super::meta::{Exit, Marks, PacketMeta};
 use super::packet::Layout;
 use super::segment;
@@ -64,7 +62,7 @@ impl ConnectionHolds {
 
     /// Begins a hold, and returns its id.
     pub(super) fn add(&self, mut filter: ConnectionFilter) -> u64 {
-        filter.links.compact_sort();
+        filter.links.sort();
         let (next, holds) = &mut *lock(&self.holds);
         *next += 1;
         holds.push(Hold {

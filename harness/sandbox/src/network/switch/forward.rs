@@ -7,7 +7,6 @@ use std::sync::{Arc, mpsc};
 use std::time::Duration;
 
 use danso_vocab::Rng;
-use danso_vocab::compact::CompactSort;
 use nix::errno::Errno;
 use nix::sys::epoll::{Epoll, EpollCreateFlags, EpollEvent, EpollFlags, EpollTimeout};
 use nix::sys::eventfd::{EfdFlags, EventFd};
@@ -412,7 +411,7 @@ impl Worker {
             .into_iter()
             .filter_map(|(link, policy)| self.view.apply(link, policy).then_some(link))
             .collect();
-        changed.compact_sort();
+        changed.sort();
         changed.dedup();
         let now = now();
         for link in changed {

@@ -4,8 +4,6 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use danso_vocab::compact::CompactSort;
-
 use super::Controller;
 
 /// The file with the controllers that the groups below a group have.
@@ -123,7 +121,7 @@ fn candidates(controller: &str, mounts: &str, ours: &str) -> Vec<CgroupParent> {
             }
         }
     }
-    homes.compact_sort_by_key(|h| h.version == Version::V2);
+    homes.sort_by_key(|h| h.version == Version::V2);
     homes
 }
 

@@ -7,7 +7,6 @@ use std::process::ExitStatus;
 use std::time::{Duration, Instant};
 
 use danso_vocab::NodeId;
-use danso_vocab::compact::CompactSort;
 use nix::sys::signal::Signal;
 use nix::unistd::Pid;
 
@@ -166,7 +165,7 @@ impl ProcessManager {
                 if again.iter().all(|p| signalled.contains(p) && !runs(*p)) {
                     let mut still: Vec<_> =
                         again.into_iter().filter(|p| procfs::is_alive(*p)).collect();
-                    still.compact_sort_by_key(|p| (*p != main, p.as_raw()));
+                    still.sort_by_key(|p| (*p != main, p.as_raw()));
                     if still.is_empty() {
                         return Ok(None);
                     }

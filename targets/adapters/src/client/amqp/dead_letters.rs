@@ -17,7 +17,6 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
 use danso_vocab::Value;
-use danso_vocab::compact::CompactCollect;
 
 use super::session::QueueDeclaration;
 use crate::ConfigError;
@@ -75,8 +74,8 @@ impl Queues {
             add("x-overflow", "reject-publish");
         }
         let kind = self.arguments.get_key_value("x-queue-type");
-        let arguments =
-            kind.map(|(name, kind)| (name.clone(), kind.clone())).into_iter().collect_map();
+        let arguments: BTreeMap<_, _> =
+            kind.map(|(name, kind)| (name.clone(), kind.clone())).into_iter().collect();
         (queue, Some(QueueDeclaration { name: dead, arguments }))
     }
 

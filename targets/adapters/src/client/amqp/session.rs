@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
-use danso_vocab::compact::btree_map;
 use danso_vocab::{Name, Value};
 
 use super::super::socket::{Socket, protocol_error};
@@ -125,7 +124,7 @@ impl Session {
         self.socket.send(b"AMQP\x00\x00\x09\x01").await?;
         self.wait_for(&[START]).await?;
         let secret = format!("\0{}\0{}", login.user.reveal(), login.password.reveal());
-        let me = btree_map([("product".to_owned(), Value::from("danso"))]);
+        let me = BTreeMap::from([("product".to_owned(), Value::from("danso"))]);
         let start = Writer::default().method(0, START_OK).table(&me);
         let start = start.name("PLAIN").text(&secret).name("en_US").end();
         start.send(&mut self.socket).await?;

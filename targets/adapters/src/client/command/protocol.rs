@@ -5,7 +5,6 @@
 use std::ops::RangeInclusive;
 
 use danso_vocab::codec::json;
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{Call, Outcome, Value};
 
 use crate::cluster_view::ClusterView;
@@ -28,13 +27,13 @@ pub(super) fn encode_request(
         ("process", i64::from(cluster.process.0).into()),
         ("node", home.map_or(Value::Nil, |h| h.id.to_string().into())),
         ("address", home.map_or(Value::Nil, |h| h.address(port).into())),
-        ("addresses", Value::Map(addresses.collect_map())),
+        ("addresses", Value::Map(addresses.collect())),
         ("f", call.f.to_string().into()),
         ("key", call.key.clone().unwrap_or_default()),
         ("value", call.arg.clone()),
     ];
     let entries = entries.into_iter().chain(client.map(|client| ("client", client.into())));
-    json::to_string(&Value::Map(entries.map(|(k, v)| (k.to_owned(), v)).collect_map())) + "\n"
+    json::to_string(&Value::Map(entries.map(|(k, v)| (k.to_owned(), v)).collect())) + "\n"
 }
 
 /// The line that tells a shared program that a client has no further operation.

@@ -11,7 +11,6 @@ mod date;
 use std::collections::BTreeSet;
 
 use cookie_store::{CookieStore, RawCookie};
-use danso_vocab::compact::CompactSort;
 use percent_encoding::percent_decode_str;
 use reqwest::Url;
 use reqwest::header::{HeaderMap, SET_COOKIE};
@@ -63,7 +62,7 @@ impl Jar {
     /// `name=value` of each cookie for `path`, those with longer paths first.
     pub(super) fn pairs(&self, path: &str) -> Vec<String> {
         let mut cookies = self.store.matches(&url(path));
-        cookies.compact_sort_by(|a, b| (b.path.len(), a.name()).cmp(&(a.path.len(), b.name())));
+        cookies.sort_by(|a, b| (b.path.len(), a.name()).cmp(&(a.path.len(), b.name())));
         cookies.iter().map(|it| format!("{}={}", it.name(), it.value())).collect()
     }
 

@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use danso_vocab::compact::btree_map;
 use danso_vocab::{Outcome, Value};
 use reqwest::header::{CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue};
 use reqwest::{Method, Request};
@@ -176,7 +175,7 @@ impl HttpStep {
             Some(ok) => statuses(ok, saved).map_err(|m| m.at("ok"))?,
             // Only the saved values of the response are used.
             None if !table.save.is_empty() => {
-                statuses(&btree_map([("200".into(), "nil".into())]), saved)?
+                statuses(&BTreeMap::from([("200".into(), "nil".into())]), saved)?
             }
             None => return Err(ConfigError::new("missing field `ok`: add ok = { 200 = \"nil\" }")),
         };

@@ -24,7 +24,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::stored::ErrorCode;
 use danso_vocab::{Call, Outcome, Process, Value};
 use schemars::JsonSchema;
@@ -123,11 +122,11 @@ impl HttpTxn {
         let table: HttpTxnConfig = config::parse(table)?;
         let step = |step: &HttpStepConfig, names: &[&str], at: &str| {
             let names = names.iter().map(|name| (*name).to_owned());
-            let names = names.chain(of_session.iter().cloned()).collect_set();
+            let names: BTreeSet<_> = names.chain(of_session.iter().cloned()).collect();
             HttpStep::new(step, common.clone(), &names).map_err(|error| error.at(at))
         };
         let none = BTreeSet::new();
-        let saved: BTreeSet<String> = table.each.save.keys().cloned().collect_set();
+        let saved: BTreeSet<String> = table.each.save.keys().cloned().collect();
         let each = |text: &str, names: &BTreeSet<String>, at: &str| {
             let template = op::template(text, &|name| names.contains(name));
             template.map_err(|why| ConfigError::new(why).at(at).at("each"))
@@ -149,7 +148,7 @@ impl HttpTxn {
         let (txn, process) = (exchange.call, exchange.process);
         let fail = |why: String| Outcome::Fail(why.into());
         let mops = txn::calls(txn).map_err(fail)?;
-        let keys: BTreeSet<&Value> = mops.iter().filter_map(|mop| mop.key.as_ref()).collect_set();
+        let keys: BTreeSet<&Value> = mops.iter().filter_map(|mop| mop.key.as_ref()).collect();
         let copy = |key: &Value| LocalCopy {
             call: Call::new(txn::TXN, ()).on(key.clone()),
             saved: Saved::default(),

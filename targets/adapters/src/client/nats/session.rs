@@ -1,11 +1,11 @@
 //! [`Session`]: the part of NATS' protocol that requests and responses need.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::time::Duration;
 
 use danso_vocab::Value;
 use danso_vocab::codec::json;
-use danso_vocab::compact::CompactCollect;
 use tokio::time::timeout;
 
 use super::super::socket::{Socket, protocol_error};
@@ -48,8 +48,8 @@ fn connect_command(login: &Login, secure: bool, info: &Value) -> String {
                 .extend([("nkey", text(key.public())), ("sig", Value::Str(key.sign(nonce)))]);
         }
     }
-    let connect_command =
-        connect_command.into_iter().map(|(name, value)| (name.to_owned(), value)).collect_map();
+    let connect_command: BTreeMap<_, _> =
+        connect_command.into_iter().map(|(name, value)| (name.to_owned(), value)).collect();
     format!("CONNECT {}\r\nPING\r\n", json::to_string(&Value::Map(connect_command)))
 }
 

@@ -14,7 +14,6 @@ use std::time::Duration;
 
 use danso_engine::target::{Client, ExpectedCall, Fut, Startup};
 use danso_sandbox::{redact, task};
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{Call, Outcome, Process, Value};
 use tokio::sync::{oneshot, watch};
 use tokio::time::timeout;
@@ -54,7 +53,7 @@ impl Connector {
             (role, Value::List(nodes.iter().map(|node| node.to_string().into()).collect()))
         });
         let value =
-            Value::from_entries([("roles", Value::Map(roles.collect_map())), ("checks", checks)]);
+            Value::from_entries([("roles", Value::Map(roles.collect())), ("checks", checks)]);
         let call = Call::new(CONNECT, value);
         loop {
             let kept = running.take().and_then(ClientProcess::usable);
@@ -173,7 +172,7 @@ impl Client for InstanceClient {
                     [("has_key", (*has_key).into()), ("value", value.clone())]
                 });
                 let entries = arguments.chain([("f", call.f.to_string().into())]);
-                Value::Map(entries.map(|(name, value)| (name.to_owned(), value)).collect_map())
+                Value::Map(entries.map(|(name, value)| (name.to_owned(), value)).collect())
             });
             let checks = Value::from_entries([
                 ("calls", Value::List(calls.collect())),

@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use danso_protocols::sql::{Writes, keyword};
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::{Call, Process, Value};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -205,9 +204,8 @@ fn records(answer: &SqlResponse) -> Result<Value, ReadError> {
         let why = format!("two columns are called {name}: rename one with AS");
         return Err(ReadError::BadResponse(why));
     }
-    let record = |row: &Vec<Value>| {
-        Value::Map(answer.columns.iter().cloned().zip(row.clone()).collect_map())
-    };
+    let record =
+        |row: &Vec<Value>| Value::Map(answer.columns.iter().cloned().zip(row.clone()).collect());
     Ok(Value::List(answer.rows.iter().map(record).collect()))
 }
 
@@ -215,7 +213,8 @@ impl SqlOp {
     /// Parses the request for an operation of a database.
     pub(super) fn new<D: Database>(table: &SqlOpConfig) -> Result<SqlOp, ConfigError> {
         let parameter = D::parameter;
-        let saved = table.steps.iter().flat_map(|step| step.save.keys().cloned()).collect_set();
+        let saved: BTreeSet<_> =
+            table.steps.iter().flat_map(|step| step.save.keys().cloned()).collect();
         let ok = ResultReader::new(&table.ok, &saved).map_err(|e| ConfigError::new(e).at("ok"))?;
         let known = BTreeSet::new();
         let plain = |sql: &str| Statement::new(sql, parameter, &known).map_err(|m| m.at("send"));

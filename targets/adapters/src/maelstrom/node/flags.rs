@@ -5,7 +5,6 @@ use std::net::SocketAddr;
 
 use clap::Parser;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
-use danso_vocab::compact::CompactCollect;
 use serde_json::Value as Json;
 
 use super::super::link::Transport;
@@ -52,7 +51,7 @@ fn peers(text: &str) -> Result<Peers, String> {
             peer.split_once('=').and_then(|(name, at)| Some((name.to_owned(), at.parse().ok()?)));
         parsed.ok_or_else(|| format!("`{peer}` is not a peer: write n2=IP:PORT"))
     };
-    text.split(',').filter(|peer| !peer.is_empty()).map(peer).try_collect_map()
+    text.split(',').filter(|peer| !peer.is_empty()).map(peer).collect()
 }
 
 /// clap's message in one line, as the log of a node needs it.

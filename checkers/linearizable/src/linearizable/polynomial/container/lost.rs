@@ -1,7 +1,7 @@
 //! Which elements removals of unknown result may have taken.
 
 use danso_checkers_common::index::{OptionIdx, Row};
-use danso_vocab::compact::CompactSort;
+use danso_vocab::sort::SortByU32;
 use index_vec::{IndexSlice, index_vec};
 use rustc_hash::FxHashSet;
 

@@ -1,7 +1,7 @@
 //! One pass over the events: where no element is certainly inside, and which elements leave too
 //! early.
 
-use danso_vocab::compact::CompactSort;
+use danso_vocab::sort::SortByU32;
 use index_vec::{IndexVec, index_vec};
 
 use super::ranks::Rank;

@@ -1,7 +1,7 @@
 //! A linearization of a queue.
 
 use danso_checkers_common::index::Row;
-use danso_vocab::compact::CompactSort;
+use danso_vocab::sort::SortByU32;
 
 use super::super::container::ranks::Rank;
 use super::super::container::{Container, ElementIdx, Observation};

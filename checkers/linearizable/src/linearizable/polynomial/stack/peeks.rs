@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use danso_checkers_common::index::{OptionIdx, indices};
 use danso_checkers_common::index_types;
-use danso_vocab::compact::CompactSort;
+use danso_vocab::sort::SortByU32;
 use index_vec::{IndexSlice, IndexVec, index_vec};
 
 use super::super::container::{Container, ElementIdx};

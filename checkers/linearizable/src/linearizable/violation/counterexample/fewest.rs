@@ -2,7 +2,6 @@
 
 use danso_checkers_common::minimize::minimize;
 use danso_vocab::Stop;
-use danso_vocab::compact::CompactSort;
 
 use super::super::super::search::effort::Exhausted;
 
@@ -34,7 +33,7 @@ pub(super) fn fewest(
 /// The numbers of both, in ascending order.
 pub(super) fn union(some: &[usize], more: impl IntoIterator<Item = usize>) -> Vec<usize> {
     let mut all: Vec<usize> = some.iter().copied().chain(more).collect();
-    all.compact_sort();
+    all.sort();
     all.dedup();
     all
 }

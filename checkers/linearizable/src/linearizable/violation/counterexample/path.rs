@@ -3,8 +3,8 @@
 //! Operations are named by their positions in it.
 
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 
-use danso_vocab::compact::{CompactSort, btree_map};
 use rustc_hash::FxHashMap;
 
 use super::super::super::object::stepper::StateIdx;
@@ -143,7 +143,7 @@ impl Path {
     ) -> Result<Vec<usize>, Exhausted> {
         let before =
             Path { items: self.items[..end].to_vec(), states: self.states[..=end].to_vec() };
-        let mut shortest = btree_map([(StateIdx::INITIAL, Vec::<usize>::new())]);
+        let mut shortest = BTreeMap::from([(StateIdx::INITIAL, Vec::<usize>::new())]);
         for at in before.without_loops(0, &[], effort.machine) {
             let mut reached = Vec::new();
             for (state, some) in &shortest {
@@ -156,7 +156,7 @@ impl Path {
                 }
             }
             // Of several ways to one state, the shortest is inserted last.
-            reached.compact_sort_by_key(|(_, some)| Reverse(some.len()));
+            reached.sort_by_key(|(_, some)| Reverse(some.len()));
             shortest.extend(reached);
         }
         shortest.remove(&self.states[end]).ok_or(Exhausted)

@@ -3,7 +3,6 @@
 use danso_checkers_common::brief::brief;
 use danso_checkers_common::marks;
 use danso_vocab::codec::remark::RemarkKind;
-use danso_vocab::compact::CompactSort;
 use danso_vocab::words::joined;
 use danso_vocab::{Anomaly, Value};
 use rustc_hash::FxHashSet;
@@ -144,7 +143,7 @@ impl Finder<'_, '_> {
         let named = states.take(MAX_OTHER_STATES);
         let mut results: Vec<Value> = named.map(expected).flat_map(|it| it.results).collect();
         results.retain(|result| !self.expected.results.contains(result));
-        results.compact_sort();
+        results.sort();
         results.dedup();
         // The search has not kept the states of all orders.
         match results.is_empty() {

@@ -13,7 +13,6 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use danso_vocab::Rng;
-use danso_vocab::compact::CompactSort;
 use danso_vocab::point::Point;
 
 use crate::experiment::run_kind::CallFaults;
@@ -165,7 +164,7 @@ pub(super) fn calls(
             _ if is_rare && it.is_crash() => faults == CallFaults::RareKills,
             _ => faults == group(*it),
         });
-        actions.compact_sort_by_key(|action| !row.has_failed_before(*action));
+        actions.sort_by_key(|action| !row.has_failed_before(*action));
         let actions = actions.into_iter().map(|action| (action, row.attempts(action))).collect();
         let (situation, role) = match row.during_load {
             true => (Situation::Load, Role::Any),
@@ -233,8 +232,7 @@ pub(super) fn choose(
 /// One experiment with each action at a call. Those whose effects last longest come last.
 fn each_action(call: Call) -> Chain {
     let mut actions = call.actions.clone();
-    actions
-        .compact_sort_by_key(|(action, _)| (*action == PointAction::HalfOpen, action.is_crash()));
+    actions.sort_by_key(|(action, _)| (*action == PointAction::HalfOpen, action.is_crash()));
     let take = |action| Call { actions: vec![action], site: call.site.clone(), ..call }.take();
     actions.into_iter().filter_map(take).collect()
 }
@@ -245,7 +243,7 @@ fn one_of_each(mut all: Vec<Call>, rng: &mut Rng) -> Chain {
     use CallFaults::{CalleeKills, CallerKills, HalfOpen, Polls, Retries, Timeouts};
     all.retain(|call| call.site.role != Role::Starting);
     rng.shuffle(&mut all);
-    all.compact_sort_by_key(|call| (call.per_minute < FREQUENT, !call.is_own, !call.has_effect));
+    all.sort_by_key(|call| (call.per_minute < FREQUENT, !call.is_own, !call.has_effect));
     let mut chain = Vec::new();
     for faults in [Polls, CallerKills, CalleeKills, Retries, Timeouts, HalfOpen] {
         let mut roles = BTreeSet::new();
@@ -266,7 +264,7 @@ fn one_of_each(mut all: Vec<Call>, rng: &mut Rng) -> Chain {
 
 fn chains(mut all: Vec<Call>, faults: CallFaults, scale: usize, rng: &mut Rng) -> Vec<Chain> {
     rng.shuffle(&mut all);
-    all.compact_sort_by_key(|call| !call.has_effect);
+    all.sort_by_key(|call| !call.has_effect);
     let (starts, in_load): (Vec<_>, Vec<_>) =
         all.into_iter().partition(|it| it.site.role == Role::Starting);
     let (mut frequent, mut rare): (Vec<_>, Vec<_>) =
@@ -275,8 +273,8 @@ fn chains(mut all: Vec<Call>, faults: CallFaults, scale: usize, rng: &mut Rng) -
         let [a, b] = [a, b].map(|call| call.next().map_or(f64::MAX, |(behind, _)| behind));
         a.total_cmp(&b)
     };
-    rare.compact_sort_by_key(|call| (!call.has_effect, call.per_minute));
-    rare.compact_sort_by(by_turn);
+    rare.sort_by_key(|call| (!call.has_effect, call.per_minute));
+    rare.sort_by(by_turn);
     let own_chain = |mut call: Call| {
         let repetitions = match faults {
             CallFaults::HalfOpen => 0,

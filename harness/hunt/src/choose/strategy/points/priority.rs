@@ -6,7 +6,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use danso_sandbox::points::can_fail;
-use danso_vocab::compact::CompactCollect;
 use danso_vocab::point::{CallKind, Point};
 use danso_vocab::{Plan, Rng};
 
@@ -77,14 +76,14 @@ impl<'a> Priorities<'a> {
         service: &str,
     ) -> Priorities<'a> {
         let own = sites.iter().filter(|(site, _)| site.service == service);
-        let sites = own.map(|(site, reach)| (site, *reach)).collect_map();
+        let sites: BTreeMap<_, _> = own.map(|(site, reach)| (site, *reach)).collect();
         let rows = || tally.rows().filter(|(own, ..)| *own == service);
         let usual = sites.keys().filter(|site| !matches!(site.situation, Situation::FirstStart(_)));
-        let reached = usual.map(|s| (&s.point, &s.situation)).collect_set();
+        let reached: BTreeSet<_> = usual.map(|s| (&s.point, &s.situation)).collect();
         let mut spread = BTreeMap::new();
         reached.iter().for_each(|(point, _)| *spread.entry(*point).or_default() += 1);
         let special = reached.iter().filter(|(point, _)| spread[point] == 1).map(|(_, s)| *s);
-        let special = special.collect_set();
+        let special: BTreeSet<_> = special.collect();
         let mut in_test = BTreeMap::new();
         let load = Situation::Load.to_string();
         let mut attempted = (BTreeSet::new(), BTreeSet::new());
@@ -100,7 +99,7 @@ impl<'a> Priorities<'a> {
         }
         let files = |calls: &[CallKind]| -> BTreeSet<&str> {
             let points = sites.keys().map(|site| &site.point);
-            points.filter(|point| calls.contains(&point.call())).map(Point::name).collect_set()
+            points.filter(|point| calls.contains(&point.call())).map(Point::name).collect()
         };
         let kept = files(&[CallKind::Fsync, CallKind::Rename, CallKind::Link]);
         let scratch = &(&files(&[CallKind::Create]) & &files(&[CallKind::Unlink])) - &kept;

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use danso_vocab::compact::CompactSort;
 use danso_vocab::point::Point;
 use danso_vocab::{Fault, Plan, Rng, Schedule};
 
@@ -57,7 +56,7 @@ impl Enumeration {
             let site = Site { service, point, situation, role: Role::Any, opened_by: None };
             candidates.extend(entry.map(|entry| ((tries, row.runs, rng.bits()), entry, site)));
         }
-        candidates.compact_sort();
+        candidates.sort();
         let Some((_, entry, _)) = candidates.first().cloned() else { return Ok(None) };
         let (number, parent) = (corpus.kept[entry].number, &corpus.kept[entry].plan);
         let Some(mode) = system.mode_of(parent) else { return Ok(None) };

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use danso_vocab::compact::{CompactCollect, btree_map};
 use danso_vocab::point::{CallKind, Point};
 use danso_vocab::stored::RunOptions;
 use danso_vocab::{Plan, Rng, Schedule};
@@ -202,7 +201,7 @@ impl Setup {
         self.sites.retain(|site, _| {
             is_possible(site) && !self.sequencer.nodes_of(&site.service).is_empty()
         });
-        self.sequencer.stateless = sites.keys().map(|site| site.service.clone()).collect_set();
+        self.sequencer.stateless = sites.keys().map(|site| site.service.clone()).collect();
         for site in sites.keys().filter(|site| site.point.call() != CallKind::Send) {
             self.sequencer.stateless.remove(&site.service);
         }
@@ -221,7 +220,7 @@ impl Setup {
             true => observed.mean_sequence() / 5,
             false => observed.mean_sequence() + FOLLOW_UP_TIME,
         };
-        self.paces = btree_map([(ChainKind::Crashes, pace), (ChainKind::NewPoints, pace / 4)]);
+        self.paces = BTreeMap::from([(ChainKind::Crashes, pace), (ChainKind::NewPoints, pace / 4)]);
     }
 
     /// Adds the points that a start reached only because of this crash.

@@ -6,7 +6,6 @@
 use std::time::Duration;
 
 use danso_engine::nemesis;
-use danso_vocab::compact::CompactSort;
 use danso_vocab::{FaultId, Injection, NodeId, Nodes, Rng, Start, Time};
 
 /// The maximum number of faults of a schedule.
@@ -65,7 +64,7 @@ pub(super) fn mutate(input: &MutationInput<'_>, rng: &mut Rng) -> Vec<Injection>
             nemesis::aim(&mut injection.fault, &Nodes::Primaries, node(input, rng));
         }
     }
-    schedule.compact_sort_by_key(|injection| injection.start.earliest());
+    schedule.sort_by_key(|injection| injection.start.earliest());
     schedule.truncate(MAX_FAULTS);
     schedule
 }

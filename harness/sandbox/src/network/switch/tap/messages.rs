@@ -7,7 +7,6 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use danso_vocab::codec::traffic::Writer;
-use danso_vocab::compact::CompactSort;
 use danso_vocab::traffic::{Fate, Message};
 
 use super::{Event, Missing};
@@ -105,7 +104,7 @@ impl Messages {
 
     fn write_all(&mut self, messages: impl IntoIterator<Item = Open>) {
         let mut messages: Vec<Event> = messages.into_iter().map(|open| open.first).collect();
-        messages.compact_sort_by_key(|event| event.sent);
+        messages.sort_by_key(|event| event.sent);
         for event in messages {
             let message = self.message(&event);
             let written = match &mut self.out {
