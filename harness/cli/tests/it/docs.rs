@@ -99,7 +99,10 @@ fn every_planted_bug_is_listed_with_the_anomalies_of_its_canary() {
 fn every_link_leads_to_a_file_and_a_heading() {
     let mut broken = Vec::new();
     let mut checked = 0;
-    let others = ["*.md", "ci/*.md", "ci/*/*.md", "ci/*/*/*.md"].into_iter().flat_map(matching);
+    let tools = ["*.md", "ci/*.md", "ci/*/*.md", "ci/*/*/*.md"];
+    let crates =
+        ["checkers/*.md", "harness/*/*.md", "targets/*.md", "targets/*/*.md", "workloads/*.md"];
+    let others = tools.into_iter().chain(crates).flat_map(matching);
     let all: BTreeSet<PathBuf> = documents().chain(others).collect();
     for page in all {
         let text = std::fs::read_to_string(&page).unwrap();
