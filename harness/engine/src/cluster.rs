@@ -54,7 +54,7 @@ use danso_sandbox::process::cgroup::Groups;
 use danso_sandbox::process::{LaunchSpec, LoweredLimits, PYTHON_STACKS, ProcessManager, access};
 use danso_sandbox::task::lock;
 use danso_sandbox::tmp::PrivateTmp;
-use danso_vocab::stored::{Rules, RunRule};
+use danso_vocab::stored::Rules;
 use danso_vocab::{FaultId, NodeId};
 use futures_util::future::join_all;
 use tokio::sync::RwLock;
@@ -92,8 +92,8 @@ pub struct Cluster {
     pub members: Vec<Member>,
     /// Their roles.
     pub roles: Roles,
-    /// The rules of the plan, if it records any.
-    pub rules: Option<Rules>,
+    /// The deadline of the plan, and what it does with idle time and half-open connections.
+    pub rules: Rules,
     /// When the injection of the first fault began.
     pub(crate) first_fault: std::sync::OnceLock<danso_vocab::Time>,
     /// Whether a fault has begun that may break the connections of clients.
@@ -159,11 +159,6 @@ pub enum Hold {
 }
 
 impl Cluster {
-    /// Whether its run follows this rule.
-    pub(crate) fn follows(&self, rule: RunRule) -> bool {
-        self.rules.is_some_and(|rules| rules.include(rule))
-    }
-
     /// A cluster whose processes are not started yet.
     ///
     /// # Errors
@@ -180,7 +175,7 @@ impl Cluster {
         let shaper = Shaper::new(Box::new(move |policies| shaped.set(policies)));
         Ok(Cluster {
             roles: Roles::new(target.roles.clone()),
-            rules: None,
+            rules: Rules::default(),
             first_fault: std::sync::OnceLock::new(),
             has_disturbed_clients: false.into(),
             acknowledged: Acknowledged::default(),

@@ -19,7 +19,7 @@ use std::time::Duration;
 
 use danso_record::notes::recovery::{ErrorClass, QuietPeriod};
 use danso_sandbox::task::lock;
-use danso_vocab::stored::{RunPlan, RunRule};
+use danso_vocab::stored::RunPlan;
 use danso_vocab::{Call, Event, FaultId, NodeId, Outcome, Time};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
@@ -142,7 +142,7 @@ impl State {
 
 /// See the [module](self).
 pub(crate) struct RecoveryWatch {
-    /// `None` if the plan has no faults, or older rules.
+    /// `None` if the plan has no faults.
     state: Option<Mutex<State>>,
     recorder: Arc<Recorder>,
     /// Since when the schedule has waited for operations to work.
@@ -171,14 +171,13 @@ impl Drop for FaultInForce<'_> {
 
 impl RecoveryWatch {
     pub(crate) fn new(plan: &RunPlan, cluster: &Cluster, recorder: Arc<Recorder>) -> RecoveryWatch {
-        let awaited_since = watch::Sender::new(None);
-        if plan.schedule.injections.is_empty() {
-            return RecoveryWatch { state: None, recorder, awaited_since };
+        let state = (!plan.schedule.injections.is_empty())
+            .then(|| State::new(cluster.rules.deadline, Peers::new(cluster, &plan.schedule)));
+        RecoveryWatch {
+            state: state.map(Mutex::new),
+            recorder,
+            awaited_since: watch::Sender::new(None),
         }
-        let rules = plan.rules_with(RunRule::JudgeQuietPeriods);
-        let state =
-            rules.map(|rules| State::new(rules.deadline, Peers::new(cluster, &plan.schedule)));
-        RecoveryWatch { state: state.map(Mutex::new), recorder, awaited_since }
     }
 
     fn with_state<T>(&self, work: impl FnOnce(&mut State) -> T) -> Option<T> {

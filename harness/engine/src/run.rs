@@ -243,7 +243,7 @@ pub fn run(plan: &RunPlan, mut setup: Setup) -> Result<RunStats, RunError> {
     let internal = |error: std::io::Error| RunError::Internal(error.to_string());
     let (target, network) = (setup.target.clone(), setup.network.clone());
     let mut cluster = Cluster::new(target, members, network, run_dir).map_err(internal)?;
-    cluster.rules = plan.rules();
+    cluster.rules = plan.rules().unwrap_or_default();
     let mut warnings = commands::review(&cluster, &plan.schedule, &setup.inspection.checks)
         .map_err(RunError::Command)?;
     let runtimes = [Party::Control, Party::Clients].map(|party| setup.network.runtime(party).id());

@@ -29,7 +29,6 @@ use danso_record::notes::{Healed, Injected, LimitUse, NodeAtLimit, Recorded, Run
 use danso_sandbox::points::Hit;
 use danso_sandbox::task::lock;
 use danso_vocab::event::note;
-use danso_vocab::stored::RunRule;
 use danso_vocab::{Event, Fault, FaultId, Injection, NodeId, Nodes, Schedule, Start, Time, Value};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -270,7 +269,7 @@ impl InjectionContext {
                 detail.extend(active.detail.map().cloned().unwrap_or_default());
                 let at_point = at_point.into_iter().flatten();
                 detail.extend(at_point.map(|(name, value)| (name.to_owned(), value)));
-                if self.needs_evidence(injection) {
+                if fault_kind::is_limit(&injection.fault.kind) {
                     self.cluster.limit_began(id);
                 } else if nemesis.may_crash_nodes() {
                     active.nodes.iter().for_each(|node| self.cluster.may_crash(*node));
@@ -319,12 +318,6 @@ impl InjectionContext {
         self.monitor.fault(injection.id, None);
     }
 
-    /// Whether this is a limit that excuses only the nodes that reach it, and their callers.
-    fn needs_evidence(&self, injection: &Injection) -> bool {
-        fault_kind::is_limit(&injection.fault.kind)
-            && self.cluster.follows(RunRule::RequireReachedLimit)
-    }
-
     /// A platform does not report which nodes have reached a limit.
     fn record_limit(
         &self,
@@ -332,7 +325,7 @@ impl InjectionContext {
         nodes: &[NodeId],
         limited: Option<Vec<NodeAtLimit>>,
     ) {
-        if self.needs_evidence(injection) {
+        if fault_kind::is_limit(&injection.fault.kind) {
             let limit = match limited {
                 Some(nodes) => LimitUse { fault: injection.id.0, nodes },
                 None => LimitUse::unobserved(injection.id, nodes),

@@ -5,7 +5,6 @@ use danso_sandbox::network::{Backend, Bypass, BypassWatch};
 use danso_sandbox::process::can_report_connections;
 use danso_sandbox::task::lock;
 use danso_vocab::Note;
-use danso_vocab::stored::RunRule;
 
 use super::Cluster;
 
@@ -17,10 +16,7 @@ impl Cluster {
     pub(crate) fn watch_proxies(&mut self, watches_udp: bool) {
         self.watches_udp = watches_udp;
         let backend = self.network.backend();
-        if backend == Backend::Proxy
-            && self.members.len() > 1
-            && self.follows(RunRule::DetectBypass)
-        {
+        if backend == Backend::Proxy && self.members.len() > 1 {
             self.reports_connections = self.target.starts() && can_report_connections();
             *lock(&self.bypasses) = Some(BypassWatch::new(self.nodes(), self.reports_connections));
         }

@@ -12,7 +12,6 @@ use danso_sandbox::network::Party;
 use danso_sandbox::process::{Isolation, LaunchSpec};
 use danso_sandbox::task::lock;
 use danso_vocab::NodeId;
-use danso_vocab::stored::RunRule;
 
 use super::Cluster;
 
@@ -109,8 +108,7 @@ impl Cluster {
 
     /// The files of a mount, if it is to be copied.
     fn list_mount(&self, source: &Path) -> Option<Listing> {
-        if !self.follows(RunRule::CopyMounts) || lock(&self.writes).not_copied.contains_key(source)
-        {
+        if lock(&self.writes).not_copied.contains_key(source) {
             return None;
         }
         let listing = Listing::read(source, self.run_dir.root());

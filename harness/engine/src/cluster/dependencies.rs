@@ -12,7 +12,6 @@ use std::time::{Duration, Instant};
 
 use danso_sandbox::task::{self, lock};
 use danso_vocab::NodeId;
-use danso_vocab::stored::RunRule;
 use tokio::runtime::Handle;
 use tokio::time::sleep;
 
@@ -33,10 +32,7 @@ pub(super) enum Service {
 
 impl Cluster {
     fn dependencies(&self, node: NodeId) -> Vec<NodeId> {
-        if !self.follows(RunRule::RepeatStart)
-            || !self.target.starts()
-            || self.target.nodes.restart_delay(node).is_some()
-        {
+        if !self.target.starts() || self.target.nodes.restart_delay(node).is_some() {
             return Vec::new();
         }
         let stages = self.target.nodes.stages(&self.nodes());

@@ -9,7 +9,6 @@ use std::time::Instant;
 use danso_record::notes::{HalfOpenConnection, Recorded};
 use danso_sandbox::network::{HalfOpen, Network, Party, still_open};
 use danso_sandbox::task::lock;
-use danso_vocab::stored::RunRule;
 use danso_vocab::{NodeId, Note};
 
 use super::Cluster;
@@ -18,7 +17,7 @@ use crate::target::roles::Roles;
 impl Cluster {
     /// Whether power failures leave connections half-open in this run.
     pub(crate) fn loses_connections(&self) -> bool {
-        self.rules.is_some_and(|it| it.include(RunRule::LoseConnections) && !it.excludes_half_open)
+        !self.rules.excludes_half_open
     }
 
     /// Whether connections are half-open, or may bypass the proxies.

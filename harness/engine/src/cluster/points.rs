@@ -10,8 +10,8 @@ use danso_sandbox::disk::{DiskKind, PageCache};
 use danso_sandbox::network::{Ability, Party};
 use danso_sandbox::points::{Equipment, Peers, Points, Requests};
 use danso_vocab::point::Point;
+use danso_vocab::stored::RunOptions;
 use danso_vocab::stored::trigger::{AtPoint, Trigger};
-use danso_vocab::stored::{RunOptions, RunRule};
 use danso_vocab::{Event, NodeId, Note, Plan, point, warning};
 
 use super::Cluster;
@@ -67,16 +67,13 @@ impl Cluster {
             .injections
             .iter()
             .any(|it| resets_clients(&it.fault.kind, &it.fault.args));
-        self.follows(RunRule::ReachClients)
-            && !self.target.has_role_clients()
+        !self.target.has_role_clients()
             && (is_named || self.target.clients.are_programs() && (records_all || has_reset))
     }
 
-    /// Gives the disks the rules of the plan, once it is known whether calls are intercepted.
+    /// Tells the disks how to imitate the page cache, once it is known whether calls are intercepted.
     pub(crate) fn set_page_cache(&self) -> Result<(), String> {
-        let cache = if !self.follows(RunRule::PageCache) {
-            PageCache::WholeFiles
-        } else if self.points.intercept_syncs() {
+        let cache = if self.points.intercept_syncs() {
             PageCache::Linux
         } else {
             PageCache::UnseenEvictions

@@ -9,7 +9,6 @@ use std::time::{Duration, Instant};
 
 use danso_sandbox::task::{self, lock};
 use danso_vocab::NodeId;
-use danso_vocab::stored::RunRule;
 use tokio::runtime::Handle;
 use tokio::time::sleep;
 
@@ -169,8 +168,7 @@ impl Cluster {
 
     /// Notes that `node` still runs at the end of a fault after which it may exit.
     pub(crate) fn outlived_fault(&self, node: NodeId) {
-        let now = self.follows(RunRule::RestartAfterLateExit).then(Instant::now);
-        self.exits(node, |exits| exits.outlived_fault = now);
+        self.exits(node, |exits| exits.outlived_fault = Some(Instant::now()));
     }
 
     /// Whether `node` has exited and would be restarted if no fault kept it down.

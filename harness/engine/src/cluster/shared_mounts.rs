@@ -7,7 +7,6 @@ use danso_sandbox::container::Container;
 use danso_sandbox::container::shared::{ContainerFiles, SharedMount};
 use danso_sandbox::task::lock;
 use danso_vocab::Note;
-use danso_vocab::stored::RunRule;
 
 use super::Cluster;
 
@@ -58,7 +57,6 @@ impl Cluster {
     }
 
     fn shared_mounts(&self, service: &str) -> impl Iterator<Item = &SharedMount> {
-        let all = self.target.shared_mounts.iter();
-        all.filter(move |mount| self.follows(RunRule::CopyMounts) && mount.service == service)
+        self.target.shared_mounts.iter().filter(move |mount| mount.service == service)
     }
 }

@@ -24,7 +24,7 @@ const FILE_TIME_LAG: Duration = Duration::from_secs(300);
 impl Cluster {
     /// What its run does with idle time.
     pub(crate) fn idle_time(&self) -> IdleTime {
-        self.rules.unwrap_or_default().idle_time
+        self.rules.idle_time
     }
 
     /// Notes that all faults have healed, and that no further one comes.
@@ -123,7 +123,7 @@ impl Surroundings for Cluster {
     }
 
     fn needs_keepalive(&self, local: SocketAddr, remote: SocketAddr, after: Duration) -> bool {
-        after <= self.rules.unwrap_or_default().deadline && self.half_open.has(local, remote)
+        after <= self.rules.deadline && self.half_open.has(local, remote)
     }
 }
 

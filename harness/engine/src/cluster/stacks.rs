@@ -7,7 +7,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use danso_record::notes::{Recorded, STACKS_FILE, Stacks, ThreadGroup};
 use danso_record::{inert, stack};
 use danso_sandbox::process::{ProcessStacks, ThreadState};
-use danso_vocab::stored::RunRule;
 use danso_vocab::{NodeId, Note};
 use futures_util::future::join_all;
 
@@ -20,9 +19,9 @@ const MAX_GROUPS: usize = 12;
 pub(crate) type SilentNodes = BTreeMap<NodeId, BTreeSet<String>>;
 
 impl Cluster {
-    /// Whether its nodes are processes on this machine, in a run that takes stacks.
+    /// Whether its nodes are processes on this machine.
     pub(super) fn takes_stacks(&self) -> bool {
-        self.follows(RunRule::TakeStacks) && self.network.remote().is_none()
+        self.network.remote().is_none()
     }
 
     /// Stores the stacks of those nodes that still run, and returns their notes. The cluster can only be

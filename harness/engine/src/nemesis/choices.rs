@@ -4,7 +4,7 @@
 //! One function reads the arguments of a kind of fault, and runs twice. When a run is planned, it
 //! reads what the user wrote and draws what is missing; all it reads is kept in the plan. When the
 //! fault is injected, it reads the plan, where nothing is missing. An argument that is added later
-//! must have a fixed default, so that earlier plans run unchanged.
+//! must have a fixed default, since stored plans lack it.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;

@@ -9,7 +9,6 @@ use std::time::Duration;
 
 use danso_sandbox::process::{self, Reach};
 use danso_sandbox::task;
-use danso_vocab::stored::RunRule;
 use danso_vocab::{NodeId, Value};
 use futures_util::future::join_all;
 use nix::sys::signal::Signal;
@@ -58,11 +57,7 @@ pub(super) async fn end(
         Termination::Kill => cluster.processes.kill(node).await,
         Termination::Stop(grace) => {
             let signal = cluster.target.nodes.stop_policy(node).signal;
-            let own = if cluster.follows(RunRule::DeclaredGracePeriod) {
-                cluster.target.nodes.grace_period(node)
-            } else {
-                None
-            };
+            let own = cluster.target.nodes.grace_period(node);
             let grace = grace.or(own).unwrap_or(GRACE);
             killed_after = (signal != Signal::SIGKILL).then_some(grace);
             cluster.processes.stop(node, signal, grace).await
@@ -151,10 +146,6 @@ pub(super) async fn end_limit(
     effect: Effect,
     reaches: &[(NodeId, Reach)],
 ) -> Result<Healing, String> {
-    if !cluster.follows(RunRule::RequireReachedLimit) {
-        let nodes: Vec<_> = reaches.iter().map(|(node, _)| *node).collect();
-        return Ok((effect.and(restart_crashed(cluster, &nodes).await?), None));
-    }
     let limited: Vec<_> = reaches
         .iter()
         .filter(|(_, reach)| *reach != Reach::NotReached)

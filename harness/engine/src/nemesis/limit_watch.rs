@@ -12,7 +12,7 @@ use danso_sandbox::process::{LimitWatch, LimitedResource, NewProcesses, Reach, o
 use danso_sandbox::task;
 use danso_sandbox::written::open_for_writing;
 use danso_vocab::NodeId;
-use danso_vocab::stored::{IdleTime, RunRule};
+use danso_vocab::stored::IdleTime;
 use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
@@ -96,9 +96,7 @@ impl NodeLimit {
     /// `None` if the node must not be traced.
     async fn trace(&self) -> Result<Option<LimitWatch>, String> {
         // Only its supervisor may trace a node whose waits must end early.
-        if !self.cluster.follows(RunRule::RequireReachedLimit)
-            || self.cluster.idle_time() == IdleTime::Skipped
-        {
+        if self.cluster.idle_time() == IdleTime::Skipped {
             return Ok(None);
         }
         let new_processes =

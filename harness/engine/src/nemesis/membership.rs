@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use danso_record::fault_kind;
-use danso_vocab::stored::RunRule;
 use danso_vocab::{NodeId, Value};
 
 use super::active::{Active, Effect, inject, none_failed, on_data};
@@ -42,10 +41,8 @@ async fn leave(cluster: Arc<Cluster>, nodes: Vec<NodeId>, empty: bool) -> Result
     // Another change could add a node again before its disk is emptied, or remove a node with which
     // the empty one has a quorum of the former members. Correct systems lose data then.
     let lock = cluster.membership.clone();
-    let guard: Box<dyn Send> = match empty && cluster.follows(RunRule::ReplaceMembersAlone) {
-        true => Box::new(lock.write_owned().await),
-        false => Box::new(lock.read_owned().await),
-    };
+    let guard: Box<dyn Send> =
+        if empty { Box::new(lock.write_owned().await) } else { Box::new(lock.read_owned().await) };
     let (mut left, mut answers) = (Vec::new(), Vec::new());
     for node in nodes {
         match cluster.hook("leave", node).await {

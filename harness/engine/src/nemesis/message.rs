@@ -8,7 +8,6 @@ use std::time::Duration;
 use danso_sandbox::network::{Ability, Close, HalfOpen, Party, Sent};
 use danso_sandbox::points::{HeldRequest, Requests};
 use danso_vocab::point::Message;
-use danso_vocab::stored::RunRule;
 use danso_vocab::time::human;
 use danso_vocab::{NodeId, Value};
 use tokio::time::{Instant, sleep};
@@ -113,12 +112,8 @@ pub(super) static CLOSE_AFTER_REPLY: Nemesis = nemesis(
     "delivers the reply to a call between services, and then ends the connection",
     &[CALLERS],
     |args| {
-        at_request(args, |cluster, _, held| {
-            if cluster.follows(RunRule::CloseAfterLastByte) {
-                held.segments.close_after_reply();
-            } else {
-                held.segments.resume_and_close();
-            }
+        at_request(args, |_, _, held| {
+            held.segments.close_after_reply();
             |_, held| closed_after_reply(held)
         })
     },

@@ -14,7 +14,6 @@ use danso_record::notes::CrashState;
 use danso_sandbox::disk::{
     Aftermath, Crash, CrashModel, DiskFault, DiskKind, Keep, Op, Rule, Subset,
 };
-use danso_vocab::stored::RunRule;
 use danso_vocab::{NodeId, Rng, Schedule, Value};
 
 use super::active::{Active, Effect, inject, on_data};
@@ -258,7 +257,6 @@ async fn crash(
     rng: &Rng,
 ) -> Result<Vec<(NodeId, Aftermath)>, String> {
     all_down(cluster, nodes)?;
-    let how = Crash { reorders_truncations: !cluster.follows(RunRule::JournalTruncations), ..how };
     let mut losses = Vec::new();
     for node in nodes {
         let (disk, seed) = (cluster.disks.for_node(*node)?, rng.split(&node.to_string()).bits());

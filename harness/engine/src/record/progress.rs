@@ -35,8 +35,8 @@ impl Monitor {
         }
     }
 
-    /// The current phase: `starting`, `first operations`, `rehearsal`, `load`, `pairs`, `heal`, `closing`, `end`, `checks`, `recovery` or
-    /// `stopping`.
+    /// The current phase: `starting`, `first operations`, `load`, `pairs`, `heal`, `closing`,
+    /// `end`, `checks`, `recovery` or `stopping`.
     pub fn phase(&self) -> String {
         lock(&self.phase).clone()
     }

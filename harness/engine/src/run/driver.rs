@@ -10,7 +10,6 @@ use danso_sandbox::task;
 use danso_vocab::driver::{Driver, Overlap, Performed, SecondStart, TracedCall};
 use danso_vocab::point::Message;
 use danso_vocab::scenario::HeldCall;
-use danso_vocab::stored::RunRule;
 use danso_vocab::{Call, Event, Note, Rng, Time, Timestamp};
 use futures_util::FutureExt;
 use tokio::runtime::Handle;
@@ -150,7 +149,7 @@ impl Driver for WorkerDriver {
     #[expect(clippy::disallowed_methods, reason = "it is recorded, so the verdict can be repeated")]
     fn origin(&self) -> Option<Duration> {
         let origin = Timestamp::from(SystemTime::now()) - self.now().since_start();
-        self.context.cluster.follows(RunRule::DateScenarios).then(|| origin.since_1970())
+        Some(origin.since_1970())
     }
 
     fn wait_until(&mut self, time: Time) {

@@ -23,7 +23,7 @@ use crate::target::answer::Answer;
 const ANSWERS: u32 = 2;
 const USUAL_TIME: Duration = Duration::from_secs(1);
 /// How long an operation that has never succeeded may get only undeclared errors.
-pub(super) const MAX_FAILING: Duration = Duration::from_secs(10);
+const MAX_FAILING: Duration = Duration::from_secs(10);
 /// The most requests of answered operations that are kept.
 const MAX_EXCHANGES: usize = 200;
 

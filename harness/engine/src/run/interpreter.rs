@@ -9,7 +9,6 @@
 mod choice;
 mod closing;
 mod pauses;
-mod rehearsal;
 mod reopen;
 mod resume;
 mod slots;
@@ -44,12 +43,10 @@ use crate::run::Identify;
 use crate::run::first_operations::FirstOperations;
 use crate::run::outages::{FailedKeys, Tally};
 use crate::run::resilience::RetryPolicy;
-use crate::target::answer::{self, Answer};
 use crate::target::startup::{ExpectedCall, Startup, expiry};
 use crate::target::worker::WorkerHandle;
-use crate::target::{Client, Connect, Destination, deadline, refusal};
+use crate::target::{Client, Connect, Destination, answer, deadline, refusal};
 use danso_record::errors::is_timeout;
-use danso_vocab::stored::RunRule;
 
 /// After this many quick failures in a row, a worker slows down: a terminated node must not flood
 /// the history with refusals.
@@ -84,8 +81,6 @@ pub(crate) struct WorkerContext {
     pub(crate) identify: Option<Identify>,
     /// It has the refusals that the test declares.
     pub(crate) inspection: Arc<InspectionRequest>,
-    /// Whether the recovery phase retries what has had an unclear error after a fault.
-    pub(crate) doubts_unclear: bool,
     /// Whether a client that a fault has left broken is replaced for the closing operations.
     pub(crate) reopens_clients: bool,
     /// Those of all operations so far, if the model needs them.
@@ -146,12 +141,7 @@ impl WorkerContext {
         let record = Arc::new(move |note| {
             recorder.record(&Event::Note(note));
         });
-        WorkerHandle {
-            index,
-            ready_timeout: self.cluster.target.timeouts.ready_timeout(),
-            labels_json: self.cluster.follows(RunRule::LabelJsonBodies),
-            record,
-        }
+        WorkerHandle { index, ready_timeout: self.cluster.target.timeouts.ready_timeout(), record }
     }
 }
 
@@ -231,8 +221,6 @@ pub(crate) struct Worker {
     tested_nodes: BTreeSet<NodeId>,
     /// The remaining calls of its load, once that has ended.
     load: Option<Calls>,
-    /// During a rehearsal: the invocation of its last operation, and what the client reported.
-    rehearsed: Option<(Time, Answer)>,
 }
 
 impl Worker {
@@ -251,7 +239,6 @@ impl Worker {
             has_closed: false,
             tested_nodes: BTreeSet::new(),
             load: None,
-            rehearsed: None,
         }
     }
 
@@ -329,9 +316,7 @@ impl Worker {
         while !*pace.over.borrow() {
             let Some(call) = &calls.next else {
                 let slot = slots.as_mut().map(|slots| slots.peek(pace.began.elapsed()));
-                let same_key = self.rehearsed.as_ref().map(|_| 0);
-                calls.key_seed =
-                    self.key_seed(slot.and_then(|slot| slot.burst).or(same_key), &mut calls.keys);
+                calls.key_seed = self.key_seed(slot.and_then(|slot| slot.burst), &mut calls.keys);
                 calls.rng.set_burst(calls.key_seed);
                 match calls.generator.next(&mut calls.rng) {
                     Step::Invoke(call) => calls.next = Some(self.choose(call, calls, pace).await?),
@@ -428,7 +413,7 @@ impl Worker {
         self.context.recovery_watch.invoke(invocation);
         let is_watched = lock(&self.context.first_operations).is_some();
         let ((outcome, class), mut answer) = answer::scope(
-            is_watched || self.rehearsed.is_some(),
+            is_watched,
             self.context.spellings.is_some(),
             self.perform(call, retries, pace),
         )
@@ -448,14 +433,11 @@ impl Worker {
         self.context
             .recovery_watch
             .complete(invocation, Completion { outcome: &outcome, class, time: end });
-        if let Some(last) = &mut self.rehearsed {
-            *last = (start, answer);
-        } else if is_watched && let Some(first) = &mut *lock(&self.context.first_operations) {
+        if is_watched && let Some(first) = &mut *lock(&self.context.first_operations) {
             first.add(&call.f, start, &outcome, class, answer);
         }
-        let is_doubtful = class == Some(ErrorClass::Unclear)
-            && self.context.doubts_unclear
-            && self.context.cluster.first_fault.get().is_some();
+        let is_doubtful =
+            class == Some(ErrorClass::Unclear) && self.context.cluster.first_fault.get().is_some();
         let class_of_key = if is_doubtful { Some(ErrorClass::Outage) } else { class };
         lock(&self.context.failed_keys).add(call, kind.1, class_of_key);
         let tally = self.tallies.entry(kind).or_default();

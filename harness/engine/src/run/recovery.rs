@@ -16,7 +16,7 @@ use std::time::Duration;
 
 use danso_record::notes::recovery::{Attempts, IN_A_ROW, Kind};
 use danso_sandbox::task::lock;
-use danso_vocab::stored::{Rules, RunPlan, RunRule};
+use danso_vocab::stored::RunPlan;
 use danso_vocab::{NodeId, Time, Value};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
@@ -37,6 +37,8 @@ const MIN_CALLS: u64 = 20;
 /// The phase has this time even if the closing operations have used up the deadline: a pool may need
 /// some calls to discard its broken connections.
 const MIN_TIME: Duration = Duration::from_secs(2);
+/// How many operations in a row may time out after the deadline.
+const OVERTIME_OPERATIONS: u32 = 24;
 
 /// The progress as workers share it.
 struct SharedProgress {
@@ -72,11 +74,9 @@ impl Controller {
     /// Performs the phase and records its result, if the run had a fault, a restart or an outage.
     pub(super) async fn test_recovery(&self, workers: Vec<Worker>) -> Result<(), RunError> {
         // Pairs have no faults, and no load that could be resumed.
-        let Some(rules) =
-            self.plan.rules_with(RunRule::RetryAfterHealing).filter(|_| self.setup.pairs.is_none())
-        else {
+        if self.setup.pairs.is_some() {
             return Ok(());
-        };
+        }
         let fault = *lock(&self.last_fault);
         let restart = self.cluster.last_restart().map(|at| Time::from(at - self.recorder.base()));
         let since = fault.map(|(_, healed)| healed).max(restart);
@@ -90,7 +90,7 @@ impl Controller {
         let progress = Arc::new(watch::Sender::new(progress));
         if !progress.borrow().is_done() && !self.cluster.is_broken() {
             self.setup.monitor.enter("recovery");
-            let deadline = Instant::now() + self.time_left(rules, &tallies);
+            let deadline = Instant::now() + self.time_left(&tallies);
             let ((end, over), (abandon, abandoned)) =
                 (watch::channel(false), watch::channel(false));
             let keeps_rate = self.doubts_unclear() && tallies.values().any(has_had_unclear_errors);
@@ -148,20 +148,18 @@ impl Controller {
 
     /// Whether unclear errors count. Without a fault, there is no earlier rate to compare with.
     fn doubts_unclear(&self) -> bool {
-        self.plan.follows(RunRule::DoubtUnclearErrors) && self.cluster.first_fault.get().is_some()
+        self.cluster.first_fault.get().is_some()
     }
 
     /// The deadline without the time for which closing operations met an outage. Other time does not
     /// count, since a system may begin to recover only when it is called.
-    fn time_left(&self, rules: Rules, tallies: &BTreeMap<Kind, Tally>) -> Duration {
-        if !rules.include(RunRule::SharedDeadline) {
-            return rules.deadline;
-        }
+    fn time_left(&self, tallies: &BTreeMap<Kind, Tally>) -> Duration {
+        let deadline = self.cluster.rules.deadline;
         let last = tallies.values().map(|it| it.last_outage).max();
         let last = self.recorder.base() + (last.unwrap_or(Time::ZERO) - Time::ZERO);
         let spent = last.saturating_duration_since(self.healed().into_std());
-        let allowed = rules.deadline + *lock(&self.time_for_first_calls);
-        allowed.saturating_sub(spent).max(MIN_TIME.min(rules.deadline))
+        let allowed = deadline + *lock(&self.time_for_first_calls);
+        allowed.saturating_sub(spent).max(MIN_TIME.min(deadline))
     }
 
     /// Waits until no kind is awaited, and displays those that are.
@@ -179,32 +177,26 @@ impl Controller {
     /// Waits for the deadline, and for the outcomes of some operations that began after it.
     async fn await_deadline(&self, deadline: Instant, mut progress: watch::Receiver<Progress>) {
         sleep_until(deadline).await;
-        if self.plan.follows(RunRule::JudgeRecovery) {
-            // The judge reports it if the time does not suffice.
-            let limit = max_overtime(&self.plan);
-            drop(timeout(limit, progress.wait_for(Progress::is_conclusive)).await);
-        }
+        // The judge reports it if the time does not suffice.
+        let limit = max_overtime(&self.plan);
+        drop(timeout(limit, progress.wait_for(Progress::is_conclusive)).await);
     }
 
     /// What succeeded in the load, but not often enough after `since` and after its last outage.
     fn unconfirmed(&self, tallies: &BTreeMap<Kind, Tally>, since: Time) -> Progress {
-        let is_judged = self.plan.follows(RunRule::JudgeRecovery);
-        let is_full = self.plan.follows(RunRule::RecoverFully);
         let is_doubtful = |tally: &Tally| {
             let last_error = tally.last_outage.max(tally.last_unclear);
-            if is_full && last_error > Time::ZERO {
+            if last_error > Time::ZERO {
                 tally.recent_ok.count_after(since.max(last_error)) < IN_A_ROW
                     || tally.relapses.count_after(since) > 1
-            } else if is_judged {
-                lacks_success(tally, since)
             } else {
-                tally.recent_ok.count_after(since) == 0
+                lacks_success(tally, since)
             }
         };
         let is_open = |((f, node), tally): &(&Kind, &Tally)| {
             tally.in_load > 0
                 && is_doubtful(tally)
-                && node.is_none_or(|node| is_judged && self.must_serve(f, node, tallies))
+                && node.is_none_or(|node| self.must_serve(f, node, tallies))
         };
         let open = || tallies.iter().filter(is_open);
         let overall = tallies.iter().filter(|((_, node), _)| node.is_none());
@@ -212,18 +204,13 @@ impl Controller {
         let mut progress =
             Progress { doubts_unclear: self.doubts_unclear(), ..Progress::default() };
         for (kind, tally) in open() {
-            let mut none = Attempts::default();
-            if is_full {
-                none = Attempts::new(tally.before_faults, progress.doubts_unclear);
-            }
+            let mut none = Attempts::new(tally.before_faults, progress.doubts_unclear);
             if let Some(reliability) = &mut none.reliability {
                 reliability.relapses = tally.relapses.count_after(since);
             }
             progress.recovery.kinds.insert(kind.clone(), none);
         }
-        if is_full {
-            self.add_failed_keys(tallies, &mut progress);
-        }
+        self.add_failed_keys(tallies, &mut progress);
         let rarest = progress.recovery.all().map(|(kind, ..)| tallies[kind].in_load).min();
         let least = MIN_CALLS * u64::from(self.plan.load.workers());
         progress.max_idle_calls = (EXPECTED_CALLS * total / rarest.unwrap_or(1)).max(least);
@@ -269,8 +256,7 @@ impl Controller {
 /// How long the phase may continue after its deadline. If all operations time out, a single worker
 /// needs that time for its pending operation, and until it has drawn one kind three times.
 pub fn max_overtime(plan: &RunPlan) -> Duration {
-    let operations = if plan.follows(RunRule::RecoverFully) { 24 } else { 4 };
-    plan.load.timeout.saturating_mul(operations).saturating_add(DRAIN_TIMEOUT)
+    plan.load.timeout.saturating_mul(OVERTIME_OPERATIONS).saturating_add(DRAIN_TIMEOUT)
 }
 
 fn has_had_unclear_errors(tally: &Tally) -> bool {

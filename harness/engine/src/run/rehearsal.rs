@@ -1,17 +1,11 @@
 //! Ends a run whose first operations fail or violate the model, with what reveals a mistake in its test.
-//! Under version 3 of the rules, one client performs these alone.
 
 use std::time::Duration;
 
 use danso_record::notes::FailedRehearsal;
-use danso_sandbox::network::Party;
 use danso_sandbox::task::{self, lock};
-use danso_vocab::stored::RunRule;
-use tokio::sync::watch;
-use tokio::task::JoinError;
 
-use super::first_operations::{FirstOperations, MAX_FAILING, Progress};
-use super::interpreter::{Calls, Pace, Worker};
+use super::first_operations::{FirstOperations, Progress};
 use super::{Controller, Rehearsal, RunError};
 
 /// How often the first operations are looked at.
@@ -24,10 +18,8 @@ impl Controller {
         rehearsal: &Rehearsal,
     ) -> Result<(), RunError> {
         self.setup.monitor.enter("first operations");
-        let has_exception = || {
-            self.plan.follows(RunRule::StopAtException)
-                && self.cluster.members.iter().any(|node| node.printed.last_exception().is_some())
-        };
+        let has_exception =
+            || self.cluster.members.iter().any(|node| node.printed.last_exception().is_some());
         let failing = loop {
             if rehearsal.stops_at_crash && self.setup.monitor.crash().is_some() {
                 self.setup.interrupt.raise("a node crashed during the first operations");
@@ -57,37 +49,12 @@ impl Controller {
         Ok(())
     }
 
-    /// Lets a worker begin its calls. Interrupts the run if they fail, or violate the model.
-    pub(super) async fn rehearse(
-        &self,
-        rehearsal: &Rehearsal,
-        mut worker: Worker,
-        mut calls: Calls,
-    ) -> Result<(Worker, Calls), RunError> {
-        self.setup.monitor.enter("rehearsal");
-        let (end, over) = watch::channel(false);
-        let mut working = self.setup.network.runtime(Party::Clients).spawn(async move {
-            let report =
-                worker.rehearse(&mut calls, Pace::new(None, over.clone(), Some(over))).await;
-            (worker, calls, report)
-        });
-        let done = tokio::select! {
-            done = &mut working => done,
-            () = self.setup.interrupt.wait() => {
-                end.send_replace(true);
-                working.await
-            }
-        };
-        let (worker, calls, mut report) = done.map_err(panicked)?;
-        let failing = report.failing.take().map(|f| (f, MAX_FAILING));
-        self.end_early(rehearsal, report, self.is_violated(rehearsal).await?, failing);
-        Ok((worker, calls))
-    }
-
     async fn is_violated(&self, rehearsal: &Rehearsal) -> Result<bool, RunError> {
         self.recorder.flush();
         let is_violated = rehearsal.is_violated.clone();
-        task::spawn_blocking(move || is_violated()).await.map_err(panicked)
+        task::spawn_blocking(move || is_violated())
+            .await
+            .map_err(|error| RunError::Internal(format!("the first operations panicked: {error}")))
     }
 
     /// Interrupts the run after a violation, or if an operation has been `failing` for some time.
@@ -110,8 +77,4 @@ impl Controller {
         self.note(report.to_note());
         self.setup.interrupt.raise(&reason);
     }
-}
-
-fn panicked(error: JoinError) -> RunError {
-    RunError::Internal(format!("the first operations panicked: {error}"))
 }

@@ -7,7 +7,6 @@ use danso_record::notes::Recorded;
 use danso_record::notes::inspection::CheckResult;
 use danso_record::notes::late::{AGREEING_ROUNDS, Backlog, Ending, Wait};
 use danso_sandbox::task::{self, lock};
-use danso_vocab::stored::RunRule;
 use danso_vocab::{NodeId, warning};
 use tokio::time::Instant;
 
@@ -47,14 +46,11 @@ impl Controller {
             let is_unchanged = wait.is_confirming() && !reads.has_new_result();
             let backlog =
                 if is_unchanged { Some(Backlog::default()) } else { self.measure(late).await };
-            let mut pause = late.pause;
-            if self.plan.follows(RunRule::ExcludeCheckingTime) {
-                let checking = since.elapsed().saturating_sub(ended);
-                since += checking;
-                *lock(&self.uncounted) += checking;
-                // Slow checks get fewer rounds, since they lengthen the run.
-                pause = pause.max(checking);
-            }
+            let checking = since.elapsed().saturating_sub(ended);
+            since += checking;
+            *lock(&self.uncounted) += checking;
+            // Slow checks get fewer rounds, since they lengthen the run.
+            let pause = late.pause.max(checking);
             let whole = finished && backlog.is_some();
             let round = wait.push(
                 began,
@@ -102,22 +98,19 @@ impl Controller {
         check: &Check,
         shell: &Shell<'_>,
     ) -> (CheckResult, Option<NodeId>) {
-        let deadline = self.cluster.rules.unwrap_or_default().deadline;
+        let deadline = self.cluster.rules.deadline;
         let mut wait = Wait::new(Some(position), deadline, AGREEING_ROUNDS);
-        let is_shared = self.plan.follows(RunRule::SharedDeadline);
         if !check.repeat {
             self.let_deadline_pass().await;
         }
         // The deadline is that of the run, but only its last third can show whether there is progress.
-        let spent =
-            if is_shared { self.healed().elapsed().min(wait.last_third()) } else { Duration::ZERO };
+        let spent = self.healed().elapsed().min(wait.last_third());
         let since = Instant::now() - spent;
         let mut backlogs = BTreeSet::new();
         loop {
             let began = if wait.rounds.is_empty() { spent } else { since.elapsed() };
             let run = check.run(position, shell, &self.setup.target, &self.cluster.members);
-            let (mut result, node) = self.cluster.for_nodes(&[], Box::pin(run)).await;
-            result.is_pending &= is_shared;
+            let (result, node) = self.cluster.for_nodes(&[], Box::pin(run)).await;
             if !check.repeat {
                 return (result, node);
             }
@@ -130,7 +123,7 @@ impl Controller {
                 states: backlogs.len() as u64,
                 example: result.why.clone(),
                 is_invalid: false,
-                is_pending: result.is_pending && self.plan.follows(RunRule::SeparatePendingWork),
+                is_pending: result.is_pending,
             };
             self.note(wait.push(began, lacks || result.holds.is_some(), backlog, None).note());
             let watches = self.awaits_deadline() && wait.ending() == Ending::Complete;

@@ -18,7 +18,7 @@ impl Controller {
     }
 
     fn end_of_deadline(&self) -> Instant {
-        self.healed() + self.cluster.rules.unwrap_or_default().deadline
+        self.healed() + self.cluster.rules.deadline
     }
 
     /// Waits for that, if it has.

@@ -10,7 +10,7 @@ use danso_record::notes::{Phase, RunNote};
 use danso_record::planned::recovery_allowance;
 use danso_sandbox::network::Party;
 use danso_sandbox::task::{self, lock};
-use danso_vocab::stored::{IdleTime, RunRule};
+use danso_vocab::stored::IdleTime;
 use danso_vocab::{Generator, Rng, WorkerInfo};
 use futures_util::future::{select_all, try_join_all};
 use tokio::sync::watch;
@@ -50,9 +50,8 @@ impl Controller {
             reads: Arc::new(self.setup.reads.clone()),
             identify: self.setup.identify.clone(),
             inspection: Arc::new(self.plan.inspection().clone()),
-            doubts_unclear: self.plan.follows(RunRule::DoubtUnclearErrors),
-            reopens_clients: self.plan.follows(RunRule::ReachClients)
-                && (self.setup.target.clients.are_programs() || self.setup.connect.is_some()),
+            reopens_clients: self.setup.target.clients.are_programs()
+                || self.setup.connect.is_some(),
             spellings: self.setup.records_spellings.then(Arc::default),
             assertions: Arc::default(),
             first_operations: self.first_operations.clone(),
@@ -65,8 +64,7 @@ impl Controller {
 
     /// That of the load, unless it runs at full speed.
     pub(super) fn rate(&self) -> Option<Rate> {
-        let has_bursts = self.plan.follows(RunRule::Bursts);
-        let seed = has_bursts.then(|| Rng::new(self.plan.seed).split("starts").seed());
+        let seed = Rng::new(self.plan.seed).split("starts").seed();
         self.plan.load.rate.map(|per_second| Rate { per_second, seed })
     }
 
@@ -80,19 +78,11 @@ impl Controller {
             let calls = self.calls(&worker, &self.setup.load, "load");
             (worker, calls)
         };
-        let mut workers: Vec<_> = workers.into_iter().map(with_calls).collect();
+        let workers: Vec<_> = workers.into_iter().map(with_calls).collect();
         let may_wait = self.plan.schedule.injections.iter().all(is_generated);
-        let mut rehearsal = if may_wait { self.setup.rehearsal.as_ref() } else { None };
-        if self.plan.follows(RunRule::WatchFirstOperations) {
-            *lock(&self.first_operations) =
-                rehearsal.map(|it| FirstOperations::new(&it.kinds, self.plan.load.time));
-        } else if let Some(rehearsal) = rehearsal.take() {
-            let (worker, calls) = workers.remove(0);
-            workers.insert(0, self.rehearse(rehearsal, worker, calls).await?);
-            if self.setup.interrupt.raised().is_some() {
-                return Ok(Vec::new());
-            }
-        }
+        let rehearsal = self.setup.rehearsal.as_ref().filter(|_| may_wait);
+        *lock(&self.first_operations) =
+            rehearsal.map(|it| FirstOperations::new(&it.kinds, self.plan.load.time));
         let (end, over) = watch::channel(false);
         let (abandon, abandoned) = watch::channel(false);
         let pace = Pace::new(self.rate(), over.clone(), Some(abandoned));
@@ -157,12 +147,10 @@ impl Controller {
         // The caller owns the sender, so this cannot fail.
         drop(over.wait_for(|over| *over).await);
         tokio::time::sleep(DRAIN_TIMEOUT).await;
-        if let Some(rules) =
-            self.plan.rules_with(RunRule::AwaitPending).filter(|_| !self.cluster.is_broken())
-        {
+        if !self.cluster.is_broken() {
             self.setup.monitor.set_detail(Some("waiting for pending operations".to_owned()));
             tokio::select! {
-                () = tokio::time::sleep(rules.deadline.saturating_sub(DRAIN_TIMEOUT)) => {}
+                () = tokio::time::sleep(self.cluster.rules.deadline.saturating_sub(DRAIN_TIMEOUT)) => {}
                 () = self.setup.interrupt.wait() => {}
                 () = self.setup.stop_load.wait() => {}
             }
@@ -243,21 +231,6 @@ impl Controller {
         Calls::new(generator, Rng::new(seed).split(label))
     }
 
-    /// Runs all workers, each with its own generator and random stream.
-    async fn run_workers(
-        &self,
-        workers: Vec<Worker>,
-        generators: GeneratorsRef<'_>,
-        label: &str,
-        pace: Pace,
-    ) -> Result<Vec<Worker>, RunError> {
-        let work = workers.into_iter().map(|worker| {
-            let calls = self.calls(&worker, generators, label);
-            worker.work(calls, pace.clone())
-        });
-        self.join_workers(work).await
-    }
-
     /// Runs the work of all workers on the clients' runtime.
     pub(super) async fn join_workers(
         &self,
@@ -296,11 +269,10 @@ impl Controller {
     ) -> Result<(Vec<Worker>, bool), RunError> {
         let (end, over) = watch::channel(false);
         let pace = Pace::new(None, over, None);
-        let rules = self.plan.rules_with(RunRule::CloseUntilDeadline);
         // What the workload itself needs beyond the usual time, such as a long pause.
-        let usual = rules.map_or(CLOSING_TIMEOUT, |rules| rules.deadline.max(CLOSING_TIMEOUT));
+        let usual = self.cluster.rules.deadline.max(CLOSING_TIMEOUT);
         let extra = self.setup.closing_timeout.saturating_sub(usual);
-        let deadline = rules.map(|rules| rules.deadline + extra);
+        let deadline = self.cluster.rules.deadline + extra;
         let timeout = match self.cluster.is_broken() {
             true if self.cluster.points.are_recorded() => FUTILE_CLOSING,
             true => self.setup.closing_timeout.min(CLOSING_TIMEOUT + extra),
@@ -310,17 +282,11 @@ impl Controller {
             }
             false => self.setup.closing_timeout,
         };
-        let working = async {
-            let Some(deadline) = deadline else {
-                return self.run_workers(workers, generators, "closing", pace).await;
-            };
-            let end = self.healed() + deadline + *lock(&self.time_for_first_calls);
-            let work = workers.into_iter().map(|worker| {
-                let calls = self.calls(&worker, generators, "closing");
-                worker.close(calls, pace.clone(), end)
-            });
-            self.join_workers(work).await
-        };
+        let due = self.healed() + deadline + *lock(&self.time_for_first_calls);
+        let working = self.join_workers(workers.into_iter().map(|worker| {
+            let calls = self.calls(&worker, generators, "closing");
+            worker.close(calls, pace.clone(), due)
+        }));
         tokio::pin!(working);
         let in_time = tokio::select! {
             done = &mut working => Some(done?),
@@ -332,7 +298,6 @@ impl Controller {
             Some(workers) => (workers, true),
             None => (working.await?, false),
         };
-        let Some(deadline) = deadline else { return Ok((workers, is_in_time)) };
         let finished = workers.iter().all(Worker::has_closed);
         if !finished {
             let limit = if is_in_time { deadline } else { timeout };

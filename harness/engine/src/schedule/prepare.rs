@@ -13,7 +13,7 @@ use danso_sandbox::process::cgroup::{Controller, Groups};
 use danso_sandbox::remote::{Remote, RemoteHelper};
 use danso_sandbox::task;
 use danso_sandbox::tmp::{self, PrivateTmp};
-use danso_vocab::stored::{IdleTime, RunRule};
+use danso_vocab::stored::IdleTime;
 use danso_vocab::{NodeId, Note, Schedule, warning};
 use futures_util::future::join_all;
 
@@ -76,9 +76,6 @@ impl Cluster {
     }
 
     fn translate_waits(&self, schedule: &Schedule) -> Result<(), String> {
-        if !self.follows(RunRule::TranslateWaits) {
-            return Ok(());
-        }
         self.clocks.translate(if self.idle_time() == IdleTime::Skipped {
             Waits::Skipping
         } else if nemesis::changes_monotonic_clocks(schedule) {

@@ -37,7 +37,7 @@ pub fn declare_error() {
     update(|answer| answer.is_declared = true);
 }
 
-/// Whether requests and responses are wanted, as they are in a rehearsal.
+/// Whether requests and responses are wanted, as they are for the first operations.
 pub fn wants_exchanges() -> bool {
     CURRENT.try_with(|answer| answer.borrow().exchanges.is_some()).unwrap_or(false)
 }

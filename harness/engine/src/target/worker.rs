@@ -12,8 +12,6 @@ pub struct WorkerHandle {
     pub index: u32,
     /// How long a client may take to start.
     pub ready_timeout: Duration,
-    /// Whether a body that is a JSON object or list gets its content type.
-    pub labels_json: bool,
     /// Adds a note to the history.
     pub record: Arc<dyn Fn(Note) + Send + Sync>,
 }

@@ -14,8 +14,11 @@ use danso_engine::target::{NodeCommand, Target};
 use danso_import::jsonl;
 use danso_sandbox::network::{self, Backend, Choice, Spec};
 use danso_vocab::plan::{Expect, LoadPlan, TargetPlan, WorkloadPlan};
-use danso_vocab::stored::RunPlan;
+use danso_vocab::stored::{Rules, RunOptions, RunPlan};
 use danso_vocab::{Call, Generator, History, NodeId, Plan, Rng, Schedule, Step, Value};
+
+/// How long runs wait for pending operations and for recovery.
+const DEADLINE: Duration = Duration::from_secs(3);
 
 /// The command of a node that runs a script.
 pub(crate) fn shell(script: &str, env: Vec<(String, String)>) -> NodeCommand {
@@ -65,12 +68,13 @@ impl Run<'_> {
             let request = Request { kind: (*kind).to_owned(), args };
             injections.extend(draw(&request, &context, &mut Rng::new(self.seed)).unwrap());
         }
+        let rules = Rules { deadline: DEADLINE, ..Rules::default() };
         RunPlan::new(&Plan {
             name: self.name.to_owned(),
             seed: 1,
             target: TargetPlan {
                 name: self.name.to_owned(),
-                options: Default::default(),
+                options: RunOptions { rules: Some(rules), ..RunOptions::default() }.into_stored(),
                 seeds: vec![1, 2, 3],
             },
             workload: WorkloadPlan { name: "none".to_owned(), params: Default::default() },

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 /// The waits that follow the clocks of a node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Waits {
-    /// None, as in the plans of earlier versions.
+    /// None, until others are chosen.
     #[default]
     None,
     /// Those until a time of the wall clock.

@@ -73,16 +73,9 @@ pub struct Crash {
     pub subset: Option<Subset>,
     /// The probabilities of a random choice.
     pub keep: Keep,
-    /// Whether a journal can lose a truncation and keep later names, as in the plans of earlier versions.
-    pub reorders_truncations: bool,
 }
 
 impl Crash {
-    /// Whether names and truncations survive in one order.
-    pub(super) fn orders_truncations(&self) -> bool {
-        self.model == CrashModel::Journal && !self.reorders_truncations
-    }
-
     /// Whether it loses exactly what a journal has not committed, as every kind of disk can.
     pub fn is_plain(&self) -> bool {
         self.model == CrashModel::Journal

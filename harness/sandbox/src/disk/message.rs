@@ -19,9 +19,6 @@ pub enum PageCache {
     Linux,
     /// The same where evictions cannot be intercepted: any read that reaches the disk may follow one.
     UnseenEvictions,
-    /// For plans before version 3 of the rules: a synchronous write syncs its whole file, and dropped
-    /// pages stay readable until the power fails.
-    WholeFiles,
 }
 
 /// In place of the controller's process ID: the process that started the helper, whichever it is.

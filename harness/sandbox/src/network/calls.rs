@@ -64,9 +64,8 @@ pub enum Close {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Order {
     Resume,
-    /// It continues, directly followed by a FIN, and its sender is reset.
-    ResumeAndClose,
-    /// The same after the last byte of the reply that it begins. `Resume` withdraws this order.
+    /// It continues. A FIN follows the last byte of the reply that it begins, and its sender is
+    /// reset. `Resume` withdraws this order.
     CloseAfterReply,
     /// It is dropped, and its sender is reset.
     Cut(Close),
@@ -135,11 +134,6 @@ impl HeldMessage {
     /// Lets it continue, unless it was dropped.
     pub fn resume(&self) {
         (self.orders)(self.ticket, Order::Resume);
-    }
-
-    /// Lets it continue, and ends the connection before its receiver can send anything.
-    pub fn resume_and_close(&self) {
-        (self.orders)(self.ticket, Order::ResumeAndClose);
     }
 
     /// Lets a reply continue, and ends the connection after its last byte. If the protocol is opaque,

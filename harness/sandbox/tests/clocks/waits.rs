@@ -133,8 +133,8 @@ fn waits_notice_a_later_change_of_their_clock() {
 }
 
 #[test]
-fn the_waits_of_earlier_plans_stay_on_the_true_clock() {
-    let Some(program) = probe("cc", "probe-earlier", "2000") else { return };
+fn untranslated_waits_stay_on_the_true_clock() {
+    let Some(program) = probe("cc", "probe-untranslated", "2000") else { return };
     let (_dir, clock) = translating(Waits::None);
     clock.apply(Skew::Bump(-HOUR)).unwrap();
     assert!(!too_short(&clock, &program).is_empty());

@@ -34,23 +34,14 @@ fn a_synchronous_write_makes_only_its_range_durable() {
         ["0", "RWF_DSYNC"],
         ["O_DIRECT", "RWF_DSYNC"],
     ] {
-        for (cache, syncs, first) in [
-            (PageCache::Linux, "false", b'-'),
-            (PageCache::Linux, "true", b'u'),
-            (PageCache::WholeFiles, "false", b'u'),
-        ] {
-            bench.disk.set_cache(cache).unwrap();
+        for (syncs, first) in [("false", b'-'), ("true", b'u')] {
             bench.reset(|root| fs::write(root.join("f"), "-").unwrap());
             let status = bench.command("python3", &["-c", WRITES, opened, written, syncs]).status();
             assert!(status.unwrap().success());
             bench.disk.crash(Keep::default(), 1).unwrap();
             let bytes = fs::read(bench.data.join("f")).unwrap();
             let synced = bytes.iter().filter(|byte| **byte == b's').count();
-            assert_eq!(
-                (bytes[0], synced),
-                (first, 3 << 20),
-                "{opened} {written} {cache:?} {syncs}"
-            );
+            assert_eq!((bytes[0], synced), (first, 3 << 20), "{opened} {written} {syncs}");
         }
     }
 }
@@ -67,11 +58,9 @@ fn only_the_cache_has_dropped_pages() {
             [bytes[0], bytes[PAGE]]
         })
     };
-    for (cache, expected) in [
-        (PageCache::Linux, [[1, 1], [2, 2], [2, 1]]),
-        (PageCache::UnseenEvictions, [[1, 1]; 3]),
-        (PageCache::WholeFiles, [[2, 2]; 3]),
-    ] {
+    for (cache, expected) in
+        [(PageCache::Linux, [[1, 1], [2, 2], [2, 1]]), (PageCache::UnseenEvictions, [[1, 1]; 3])]
+    {
         bench.disk.set_cache(cache).unwrap();
         bench.reset(|_| fs::write(&path, [1; 2 * PAGE]).unwrap());
         let failure = bench.disk.add(rule(DiskFault::DropPages(libc::EIO), &[Op::Sync], &[]));

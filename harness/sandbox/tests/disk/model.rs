@@ -22,6 +22,28 @@ pub(crate) enum Thing {
 pub(crate) struct Contents {
     pub(crate) now: Vec<u8>,
     pub(crate) durable: Vec<u8>,
+    /// What is durable once the journal commits the truncations of the file.
+    pub(crate) truncated: Vec<u8>,
+}
+
+impl Contents {
+    /// A file without unsynced changes.
+    pub(crate) fn synced(bytes: Vec<u8>) -> Contents {
+        Contents { durable: bytes.clone(), truncated: bytes.clone(), now: bytes }
+    }
+
+    pub(crate) fn sync(&mut self) {
+        *self = Contents::synced(std::mem::take(&mut self.now));
+    }
+
+    pub(crate) fn resize(&mut self, size: usize) {
+        if size > self.now.len() {
+            self.truncated.resize(size, 0);
+        } else {
+            self.truncated.truncate(size);
+        }
+        self.now.resize(size, 0);
+    }
 }
 
 /// The expected state.
@@ -38,17 +60,21 @@ impl Model {
         Model { past: vec![Tree::new()], ..Model::default() }
     }
 
-    fn durable_names(&mut self) {
+    /// Any sync makes all names and truncations durable.
+    fn commit_journal(&mut self) {
         self.past = vec![self.tree.clone()];
+        for file in &mut self.files {
+            file.durable.clone_from(&file.truncated);
+        }
     }
 
     /// What a power failure leaves if nothing survives by chance.
     pub(crate) fn crash(&mut self) {
         self.tree = self.past.swap_remove(0);
         for file in &mut self.files {
-            file.now.clone_from(&file.durable);
+            *file = Contents::synced(std::mem::take(&mut file.durable));
         }
-        self.durable_names();
+        self.commit_journal();
     }
 
     /// A random path, which may exist or not.
@@ -105,9 +131,9 @@ impl Model {
         let Some((path, id)) = self.file(rng) else { return };
         let size = [1, 37, 511, 512, 4096, 9000][rng.below(6) as usize];
         let bytes: Vec<u8> = (0..size).map(|_| rng.below(256) as u8).collect();
-        let now = &mut self.files[id].now;
+        let contents = &mut self.files[id];
         let kind = rng.below(5);
-        let offset = if kind == 0 { now.len() } else { rng.below(20_000) as usize };
+        let offset = if kind == 0 { contents.now.len() } else { rng.below(20_000) as usize };
         if kind == 1 {
             let cut = rng.below(25_000) as usize;
             OpenOptions::new()
@@ -116,7 +142,7 @@ impl Model {
                 .unwrap()
                 .set_len(cut as u64)
                 .unwrap();
-            return now.resize(cut, 0);
+            return contents.resize(cut);
         }
         let synced = kind == 2;
         let flags = if synced { libc::O_DSYNC } else { 0 };
@@ -126,15 +152,19 @@ impl Model {
             _ => options.write(true).custom_flags(flags).open(root.join(path)),
         };
         let file = file.unwrap();
+        if synced {
+            // `states.rs` covers a synchronous write to a file that has unsynced pages.
+            file.sync_data().unwrap();
+        }
         if kind == 0 {
             std::io::Write::write_all(&mut &file, &bytes).unwrap();
         } else {
             file.write_all_at(&bytes, offset as u64).unwrap();
         }
-        overwrite(now, offset, &bytes);
+        overwrite(&mut contents.now, offset, &bytes);
         if synced {
-            self.files[id].durable = self.files[id].now.clone();
-            self.durable_names();
+            self.files[id].sync();
+            self.commit_journal();
         }
     }
 
@@ -241,8 +271,8 @@ impl Model {
         let Some((path, id)) = self.file(rng) else { return };
         let file = OpenOptions::new().write(true).open(root.join(path)).unwrap();
         if rng.chance(1, 2) { file.sync_all() } else { file.sync_data() }.unwrap();
-        self.files[id].durable = self.files[id].now.clone();
-        self.durable_names();
+        self.files[id].sync();
+        self.commit_journal();
     }
 
     fn sync_dir(&mut self, root: &Path, rng: &mut Rng) {
@@ -250,7 +280,7 @@ impl Model {
         let directories: Vec<_> = directories.map(|(p, _)| p.clone()).collect();
         let path = rng.pick(&directories).cloned().unwrap_or_default();
         File::open(root.join(path)).unwrap().sync_all().unwrap();
-        self.durable_names();
+        self.commit_journal();
     }
 
     /// Compares everything that exists.

@@ -3,24 +3,17 @@
 use std::fs::{self, File, OpenOptions};
 use std::os::unix::fs::FileExt;
 
-use danso_sandbox::disk::{Crash, Keep};
+use danso_sandbox::disk::Keep;
 use danso_testing::assert_coverage;
 use danso_testing::random::reduced;
 use danso_vocab::Rng;
 
 use crate::inside::Bench;
-use crate::model::{Model, look, overwrite, shape};
-
-/// A power failure by the rules of stored plans, in which files are independent of each other.
-fn former(keep: Keep) -> Crash {
-    Crash { keep, reorders_truncations: true, ..Crash::default() }
-}
+use crate::model::{Contents, Model, look, overwrite, shape};
 
 #[test]
 fn after_a_power_failure_exactly_what_was_synced_is_there() {
     let Some(bench) = Bench::new() else { return };
-    // The model has the rules of stored plans; `states.rs` covers the syncs of ranges.
-    bench.disk.set_cache(danso_sandbox::disk::PageCache::WholeFiles).unwrap();
     let mut rng = Rng::new(7);
     let mut model = Model::new();
     let (mut steps, mut lost, mut undone) = (0, 0, 0);
@@ -33,7 +26,7 @@ fn after_a_power_failure_exactly_what_was_synced_is_there() {
             }
             model.compare(root, &format!("before crash {crash}"));
         });
-        let loss = bench.disk.crash_as(former(Keep::default()), rng.bits()).unwrap().loss;
+        let loss = bench.disk.crash(Keep::default(), rng.bits()).unwrap();
         assert_eq!((loss.kept, loss.torn, loss.names), (0, 0, loss.changes));
         lost += loss.lost;
         undone += loss.names;
@@ -82,8 +75,7 @@ fn the_journal_survives_from_its_beginning() {
 /// The file of one thread.
 struct Own {
     file: File,
-    now: Vec<u8>,
-    durable: Vec<u8>,
+    contents: Contents,
     /// The least size since the last sync.
     cut: usize,
 }
@@ -94,41 +86,41 @@ impl Own {
             0 => {
                 let size = rng.below(30_000);
                 self.file.set_len(size).unwrap();
-                self.now.resize(size as usize, 0);
-                self.cut = self.cut.min(self.now.len());
+                self.contents.resize(size as usize);
+                self.cut = self.cut.min(self.contents.now.len());
             }
             1 | 2 => {
                 self.file.sync_data().unwrap();
-                self.durable.clone_from(&self.now);
-                self.cut = self.now.len();
+                self.contents.sync();
+                self.cut = self.contents.now.len();
             }
             _ => {
                 let size = [1, 300, 512, 4096, 10_000][rng.below(5) as usize];
                 let bytes: Vec<u8> = (0..size).map(|_| rng.below(255) as u8 + 1).collect();
                 let offset = rng.below(30_000) as usize;
                 self.file.write_all_at(&bytes, offset as u64).unwrap();
-                overwrite(&mut self.now, offset, &bytes);
+                overwrite(&mut self.contents.now, offset, &bytes);
             }
         }
     }
 
     /// Whether the truncations have all happened, or have left no trace.
     fn allows(&self, there: &[u8], unit: usize) -> bool {
-        self.mixes(&self.durable[..self.cut], there, unit)
-            || there.get(self.cut..) == self.durable.get(self.cut..)
-                && self.mixes(&self.durable, there, unit)
+        self.mixes(&self.contents.durable[..self.cut], there, unit)
+            || there.get(self.cut..) == self.contents.durable.get(self.cut..)
+                && self.mixes(&self.contents.durable, there, unit)
     }
 
     /// Whether every unit has either the old or the new contents.
     fn mixes(&self, old: &[u8], there: &[u8], unit: usize) -> bool {
-        let sizes = [self.now.len(), old.len()];
+        let sizes = [self.contents.now.len(), old.len()];
         let (least, most) = (sizes.iter().min().unwrap(), sizes.iter().max().unwrap());
         let padded = |bytes: &[u8]| {
             let mut bytes = bytes.to_vec();
             bytes.resize(most.next_multiple_of(4096), 0);
             bytes
         };
-        let (old, new, got) = (padded(old), padded(&self.now), padded(there));
+        let (old, new, got) = (padded(old), padded(&self.contents.now), padded(there));
         let end = there.len();
         (*least..=*most).contains(&end)
             && (0..old.len()).step_by(unit).all(|at| {
@@ -165,7 +157,7 @@ fn several_threads_at_once_and_pages_that_survive_by_chance() {
                     bench.enter();
                     let file = OpenOptions::new().write(true).open(name(thread)).unwrap();
                     let now = fs::read(name(thread)).unwrap();
-                    let mut own = Own { file, durable: now.clone(), cut: now.len(), now };
+                    let mut own = Own { file, cut: now.len(), contents: Contents::synced(now) };
                     for _ in 0..40 {
                         own.step(&mut rng);
                     }
@@ -177,7 +169,11 @@ fn several_threads_at_once_and_pages_that_survive_by_chance() {
         });
         let chance = [0, 500_000, 500_000, 1_000_000][round % 4];
         let keep = Keep { chance, torn: round % 3 != 0 };
-        let loss = bench.disk.crash_as(former(keep), rng.bits()).unwrap().loss;
+        if chance == 0 {
+            // Otherwise the syncs of other threads decide which truncations are durable.
+            bench.inside(|root| File::open(root).unwrap().sync_all().unwrap());
+        }
+        let loss = bench.disk.crash(keep, rng.bits()).unwrap();
         kept += loss.kept;
         torn += loss.torn;
         lost += loss.lost;
@@ -187,10 +183,10 @@ fn several_threads_at_once_and_pages_that_survive_by_chance() {
                 let unit = if keep.torn { 512 } else { 4096 };
                 assert!(own.allows(&there, unit), "round {round}, {keep:?}, thread {thread}");
                 if chance == 0 {
-                    assert_eq!(there, own.durable, "round {round}");
+                    assert_eq!(there, own.contents.truncated, "round {round}");
                 }
                 if chance == 1_000_000 {
-                    assert_eq!(there, own.now, "round {round}");
+                    assert_eq!(there, own.contents.now, "round {round}");
                 }
                 // A file opened before the failure cannot change the current contents.
                 own.file.write_all_at(b"ghost", 0).unwrap();

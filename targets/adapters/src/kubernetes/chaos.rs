@@ -75,7 +75,7 @@ pub(super) fn mechanism(kind: &str, args: &Args) -> Result<Mechanism, Unavailabl
             not("wipe", "danso deletes no volumes")
         }
         fault_kind::KILL => Ok(Mechanism::Kill),
-        fault_kind::STOP if word("grace").is_some_and(|g| parse_duration(g) != Ok(GRACE)) => {
+        fault_kind::STOP if word("grace").is_some() => {
             not("grace", "the pod's own terminationGracePeriodSeconds applies")
         }
         fault_kind::STOP => Ok(Mechanism::Mesh(&POD)),
@@ -136,9 +136,6 @@ pub(super) fn mechanism(kind: &str, args: &Args) -> Result<Mechanism, Unavailabl
 fn is_zero(share: &Value) -> bool {
     crate::template::plain(share).trim_end_matches('%').trim().parse() == Ok(0.0)
 }
-
-/// The `grace` that plans of earlier versions contain if the test has none.
-const GRACE: Duration = Duration::from_secs(5);
 
 /// What descriptions contain besides the fault.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -427,8 +424,8 @@ mod tests {
         assert!(refused("partition", "links", links).contains("not pods"));
         assert!(refused("clock", "mode", "drift".into()).contains("fixed offset"));
         assert!(refused("power-failure", "x", 1.into()).contains("neither Kubernetes nor"));
-        assert_eq!(mechanism("stop", &args(&[("grace", "5s".into())])), Ok(Mechanism::Mesh(&POD)));
-        assert!(mechanism("stop", &args(&[("grace", "1s".into())])).is_err());
+        assert_eq!(mechanism("stop", &args(&[])), Ok(Mechanism::Mesh(&POD)));
+        assert!(mechanism("stop", &args(&[("grace", "5s".into())])).is_err());
         for resource in RESOURCES {
             assert_eq!(mechanism(resource.example, &Args::new()), Ok(Mechanism::Mesh(resource)));
         }

@@ -1,5 +1,5 @@
-//! The closing operations of a worker, since version 3 of the rules: they continue until the
-//! deadline, whether or not their generator repeats them.
+//! The closing operations of a worker. They continue until the deadline, whether or not their
+//! generator repeats them.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -55,7 +55,7 @@ impl Worker {
             } else {
                 let since = *unanswered.entry(kind).or_insert_with(Instant::now);
                 // Errors that are not outages are repeated until the round itself has had that time.
-                let length = self.context.cluster.rules.unwrap_or_default().deadline;
+                let length = self.context.cluster.rules.deadline;
                 let end = if is_late { since + length } else { deadline };
                 if let Some(due) = self.context.thinned_retry(since, end) {
                     sleep_until_due(&mut pace.over, due).await;

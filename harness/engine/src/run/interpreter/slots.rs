@@ -22,8 +22,8 @@ const NS_PER_SECOND: u128 = 1_000_000_000;
 pub(crate) struct Rate {
     /// Operations per second, all workers together.
     pub(crate) per_second: u32,
-    /// The seed of the start times. Without one, workers take turns at equal intervals.
-    pub(crate) seed: Option<u64>,
+    /// The seed of the start times.
+    pub(crate) seed: u64,
 }
 
 /// The start of one operation.
@@ -53,10 +53,7 @@ impl Slots {
         let elapsed = now.saturating_sub(MAX_BACKLOG).as_nanos();
         let due = (elapsed * u128::from(self.rate.per_second) / NS_PER_SECOND) as u64;
         self.round = self.round.max(due.saturating_sub(self.worker) / self.workers);
-        match self.rate.seed {
-            Some(seed) => self.drawn(seed),
-            None => Slot { at: Duration::from_nanos(self.time(self.worker)), burst: None },
-        }
+        self.drawn()
     }
 
     /// Like [`Slots::peek`], and moves on to the next round.
@@ -72,8 +69,8 @@ impl Slots {
         u64::try_from(number * NS_PER_SECOND / u128::from(self.rate.per_second)).unwrap_or(u64::MAX)
     }
 
-    fn drawn(&self, seed: u64) -> Slot {
-        let mut round = Rng::new(seed.wrapping_add(self.round));
+    fn drawn(&self) -> Slot {
+        let mut round = Rng::new(self.rate.seed.wrapping_add(self.round));
         let position = self.position(&mut round);
         let first = position - position % GROUP;
         let size = GROUP.min(self.workers - first);
@@ -106,16 +103,16 @@ mod tests {
     #[test]
     fn operations_that_were_due_during_an_outage_are_skipped() {
         // The second of two workers, each with a slot every 100 ms.
-        let mut slots = Slots::new(Rate { per_second: 20, seed: None }, 2, 1);
-        let mut take = |now| slots.take(Duration::from_millis(now)).at.as_millis();
-        assert_eq!([0, 50, 290, 300].map(&mut take), [50, 150, 250, 350]);
-        assert_eq!([10_000; 3].map(&mut take), [9850, 9950, 10_050]);
+        let mut slots = Slots::new(Rate { per_second: 20, seed: 1 }, 2, 1);
+        let mut round = |now| slots.take(Duration::from_millis(now)).at.as_millis() / 100;
+        assert_eq!([0, 50, 290, 300].map(&mut round), [0, 1, 2, 3]);
+        assert_eq!([10_000; 3].map(&mut round), [98, 99, 100]);
     }
 
     /// The slots of all workers in 100 s at 60 operations per second, each of which takes 10 ms.
     fn load(workers: u32, seed: u64) -> Vec<(u32, Duration, Option<u64>)> {
         let of_worker = |worker| {
-            let mut slots = Slots::new(Rate { per_second: 60, seed: Some(seed) }, workers, worker);
+            let mut slots = Slots::new(Rate { per_second: 60, seed }, workers, worker);
             let mut now = Duration::ZERO;
             std::iter::from_fn(move || {
                 let Slot { at, burst } = slots.take(now);

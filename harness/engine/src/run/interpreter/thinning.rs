@@ -51,7 +51,7 @@ impl Worker {
                 Some(Instant::now() + since.elapsed() / LASTED_DIVISOR)
             }
             (None, Some(since)) => {
-                let deadline = context.cluster.rules.unwrap_or_default().deadline;
+                let deadline = context.cluster.rules.deadline;
                 context.thinned_retry(since, since + deadline)
             }
             _ => None,

@@ -54,12 +54,10 @@ impl Progress {
     /// Whether further attempts after the deadline would not change the verdict.
     pub(super) fn is_conclusive(&self) -> bool {
         // The first attempt may be waiting for its timeout.
-        let is_pending = |it: &Attempts| it.reliability.is_some() && it.count() == 0;
         let failing =
-            || self.awaited().map(|(_, it)| it).filter(|it| it.is_failing() || is_pending(it));
-        let is_uncalled =
-            |it: &Attempts| it.reliability.is_some() && self.idle_calls >= self.max_idle_calls;
-        failing().all(|it| it.fails_at_deadline() || is_uncalled(it))
+            || self.awaited().map(|(_, it)| it).filter(|it| it.is_failing() || it.count() == 0);
+        self.idle_calls >= self.max_idle_calls
+            || failing().all(Attempts::fails_at_deadline)
             || failing().any(|it| it.has_only_errors() && it.fails_at_deadline() && it.unclear == 0)
     }
 
@@ -120,7 +118,7 @@ impl Progress {
                 let is_open = !attempts.is_decided();
                 let is_observed = is_open || is_running && attempts.had_no_errors_before();
                 attempts.add(attempt.outcome, attempt.class, is_late, now);
-                if is_observed && attempts.reliability.is_some() && !is_abandoned(attempt.outcome) {
+                if is_observed && !is_abandoned(attempt.outcome) {
                     let id = (attempt.worker, kind.clone(), key.cloned());
                     attempts
                         .add_to_reliability(attempt.class, self.in_a_row.entry(id).or_default());

@@ -71,9 +71,9 @@ pub(in crate::disk) fn choose(
     names: &mut NameLog,
     rng: &mut Rng,
 ) {
-    let Crash { model, subset, keep, .. } = crash;
+    let Crash { model, subset, keep } = crash;
     let subset = subset.unwrap_or(if keep.chance > 0 { Subset::Random } else { Subset::None });
-    if crash.orders_truncations() {
+    if model == CrashModel::Journal {
         keep_in_order(files, names);
     }
     let mut changes = in_order(files, names);
@@ -88,7 +88,7 @@ pub(in crate::disk) fn choose(
         Subset::Data => data(&mut changes, model),
     }
     match subset {
-        Subset::OneLost | Subset::Data => lose_dependents(crash, files, names),
+        Subset::OneLost | Subset::Data => lose_dependents(model, files, names),
         Subset::Random => {
             if model == CrashModel::Journal {
                 keep_first(names, names.those(true).len());
@@ -260,13 +260,13 @@ pub(in crate::disk) fn keep_in_order(files: &mut [Unsynced], names: &mut NameLog
 }
 
 /// Completes a choice to a state of the model by losing more.
-fn lose_dependents(crash: Crash, files: &mut [Unsynced], names: &mut NameLog) {
+fn lose_dependents(model: CrashModel, files: &mut [Unsynced], names: &mut NameLog) {
     let mut until = u64::MAX;
-    match crash.model {
+    match model {
         CrashModel::Posix => names.propagate(false),
         CrashModel::Journal => {
             let truncations = files.iter().filter_map(Unsynced::first_lost_truncation);
-            let lost = truncations.filter(|_| crash.orders_truncations()).chain(names.those(false));
+            let lost = truncations.chain(names.those(false));
             until = lost.min().map_or(until, |lost| lost - 1);
             names.keep_until(until);
         }

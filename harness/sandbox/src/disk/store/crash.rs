@@ -45,7 +45,7 @@ impl Store {
         } else {
             choose(crash, &mut files, &mut names.log, rng);
         }
-        if crash.orders_truncations() {
+        if is_journal {
             keep_in_order(&mut files, &mut names.log);
         }
         let mut aftermath = describe(&files, &names.log);
@@ -55,8 +55,7 @@ impl Store {
             file.restore(&inode.reopen(OFlag::O_RDWR)?).map_err(errno)?;
             aftermath.needs_posix |= file.has_size_without_data();
             last_truncation = last_truncation.max(file.last_kept_truncation());
-            let lost = file.first_lost_truncation().filter(|_| !crash.reorders_truncations);
-            first_lost = first_lost.min(lost.unwrap_or(u64::MAX));
+            first_lost = first_lost.min(file.first_lost_truncation().unwrap_or(u64::MAX));
         }
         aftermath.needs_posix |= !is_journal && !log.fits_journal(last_truncation, first_lost);
         drop(names);

@@ -101,7 +101,7 @@ impl Store {
         let mut bytes = vec![0; size as usize];
         let done = read_some(handle.file()?, &mut bytes, offset).map_err(errno)?;
         bytes.truncate(done);
-        if flags & libc::O_DIRECT != 0 && *lock(&self.cache) != PageCache::WholeFiles {
+        if flags & libc::O_DIRECT != 0 {
             lock(&handle.inode.unsynced).iter().for_each(|it| it.read_disk(offset, &mut bytes));
         }
         self.flip(&handle, offset, &mut bytes, verdict);
@@ -174,8 +174,7 @@ impl Store {
         if mode.flags & (libc::O_DSYNC | libc::O_SYNC) == 0 {
             return Ok(());
         }
-        let is_whole = mode.thread == 0 || *lock(&self.cache) == PageCache::WholeFiles;
-        let pages = if is_whole { WHOLE } else { align(&span, PAGE) };
+        let pages = if mode.thread == 0 { WHOLE } else { align(&span, PAGE) };
         if handle.direct {
             return self.commit(&handle.inode, &pages);
         }
@@ -310,9 +309,6 @@ impl Store {
 
     /// Removes the dropped pages in this range of a file from the cache. Returns whether there were any.
     pub(in crate::disk) fn evict(&self, inode: &Arc<Inode>, range: &Range<u64>) -> Result<bool> {
-        if *lock(&self.cache) == PageCache::WholeFiles {
-            return Ok(false);
-        }
         self.update(inode, |slot| match slot.as_mut().filter(|it| !it.dropped().is_empty()) {
             Some(it) => it.evict(&inode.reopen(OFlag::O_RDWR)?, range).map_err(errno),
             None => Ok(false),

@@ -295,12 +295,6 @@ impl Flow {
                 self.resume(ticket, context);
                 self.close_if_replied(context);
             }
-            Order::ResumeAndClose => {
-                // No later message may be held, since it would be dropped.
-                self.decoder = None;
-                self.apply(ticket, Order::Resume, context);
-                self.apply(ticket, Order::Cut(Close::Fin), context);
-            }
             Order::ResetSender => self.close(side, Close::Reset, context),
             Order::Cut(close) => {
                 self.close(side, Close::Reset, context);

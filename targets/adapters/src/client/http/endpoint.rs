@@ -169,11 +169,7 @@ impl Exchange<'_> {
             session.end();
         }
         let mut request = step.request(http, &|name| self.value(name), |name| self.omits(name))?;
-        let labels_json = self.endpoint.worker.as_ref().is_some_and(|worker| worker.labels_json);
-        if labels_json
-            && !request.headers().contains_key(header::CONTENT_TYPE)
-            && has_json_body(&request)
-        {
+        if !request.headers().contains_key(header::CONTENT_TYPE) && has_json_body(&request) {
             let json = HeaderValue::from_static("application/json");
             request.headers_mut().insert(header::CONTENT_TYPE, json);
         }

@@ -83,8 +83,7 @@ impl Site {
         let record = Arc::new(move |note| notes.lock().unwrap().push(note));
         let hosts = vec![Host::external(NodeId(1), "127.0.0.1", self.port)];
         let cluster = ClusterView { hosts, home: 0, process: Process(index + 10) };
-        let worker =
-            WorkerHandle { index, ready_timeout: self.ready_timeout, labels_json: true, record };
+        let worker = WorkerHandle { index, ready_timeout: self.ready_timeout, record };
         worker.scope(|| self.http.client(cluster))
     }
 

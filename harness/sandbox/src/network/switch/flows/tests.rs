@@ -228,8 +228,7 @@ proptest! {
                 10 if may_cut => world.order(|held| held.cut(Close::Reset)),
                 11 if may_cut => world.order(|held| held.cut(Close::Fin)),
                 12 if may_cut => world.order(HeldMessage::reset_sender),
-                13 if may_cut => world.order(HeldMessage::resume_and_close),
-                14 if may_cut => world.order(HeldMessage::close_after_reply),
+                13 | 14 if may_cut => world.order(HeldMessage::close_after_reply),
                 10.. => world.order(HeldMessage::resume),
                 _ => world.send(step % 2, again, length),
             }
