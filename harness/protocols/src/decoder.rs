@@ -6,7 +6,6 @@
 
 use crate::bursts::Bursts;
 use crate::event::{Event, Side};
-use crate::former::FormerBursts;
 use crate::kafka::TopicNames;
 use crate::multiplexed::Multiplexed;
 use crate::protocol::{Ids, Match, Protocol, Stop};
@@ -24,7 +23,7 @@ struct Detector {
 }
 
 /// One row for each protocol. No bytes may match two of them.
-const DETECTORS: [Detector; 9] = [
+const DETECTORS: [Detector; 11] = [
     Detector { side: Side::Client, detect: http::calls::detect, start: start::<http::calls::Http> },
     Detector { side: Side::Client, detect: kafka::detect, start: kafka::start },
     Detector { side: Side::Server, detect: mysql::detect, start: start::<mysql::Mysql> },
@@ -42,10 +41,6 @@ const DETECTORS: [Detector; 9] = [
         detect: http2::detect_settings,
         start: start::<Multiplexed<http2::Http2>>,
     },
-];
-
-/// Further rows, for the protocols whose calls were bursts in earlier versions.
-const LATER_DETECTORS: [Detector; 2] = [
     Detector { side: Side::Server, detect: nats::detect, start: start::<nats::Nats> },
     Detector {
         side: Side::Client,
@@ -65,7 +60,6 @@ pub struct Decoder {
     protocol: Option<Box<dyn Protocol>>,
     /// The first bytes and their sender, while they are too few for the detection.
     undecided: Option<(Side, Vec<u8>)>,
-    former: Option<FormerBursts>,
     ids: Ids,
     topics: TopicNames,
 }
@@ -78,7 +72,7 @@ impl Decoder {
 
     /// Consumes bytes that `side` has sent, up to the end of the first event, or all of them if they
     /// complete none. Returns their number. A byte that completes several events is consumed with the
-    /// last of them, so the number can be zero for the others. It is also zero for a former reply.
+    /// last of them, so the number can be zero for the others.
     pub fn feed(&mut self, side: Side, bytes: &[u8]) -> (usize, Option<Event>) {
         if bytes.is_empty() {
             return (0, None);
@@ -88,46 +82,34 @@ impl Decoder {
         }
         let mut used = 0;
         while used < bytes.len() {
-            if let Some(former) = &mut self.former
-                && let Some(reply) = former.observe(side, &bytes[used..])
-            {
-                return (used, Some(reply));
-            }
             let Some(protocol) = &mut self.protocol else { break };
             match protocol.step(side, &bytes[used..], &mut self.ids) {
                 Ok((length, None)) => used += length,
-                Ok((length, Some(mut event))) => {
-                    if let Some(former) = &mut self.former {
-                        former.label(&mut event, protocol.is_opaque());
-                    }
-                    return (used + length, Some(event));
-                }
-                Err(Stop::Lost) => {
-                    self.protocol = Some(Box::<Bursts>::default());
-                    self.former.get_or_insert_with(FormerBursts::named_by_size);
-                }
+                Ok((length, event @ Some(_))) => return (used + length, event),
+                Err(Stop::Lost) => self.protocol = Some(Box::<Bursts>::default()),
                 Err(Stop::Tls(length)) => {
                     self.protocol = Some(Box::<tls::Tls>::default());
                     used += length;
                 }
             }
         }
-        // An incomplete message may still become a call, which a point must not count twice.
-        let is_incomplete = self.protocol.as_ref().is_some_and(|it| it.is_client_in_message());
-        let former = self.former.as_mut().filter(|_| !is_incomplete);
-        (bytes.len(), former.and_then(FormerBursts::take_request))
+        (bytes.len(), None)
     }
 
     /// Continues with bursts, because some bytes are missing. Earlier requests get no replies.
     pub fn give_up(&mut self) {
         self.undecided = None;
         self.protocol = Some(Box::<Bursts>::default());
-        self.former = Some(FormerBursts::named_by_size());
     }
 
     /// Whether its calls are bursts: the protocol is encrypted or unknown, or could not be followed.
     pub fn is_opaque(&self) -> bool {
         self.protocol.as_ref().is_some_and(|protocol| protocol.is_opaque())
+    }
+
+    /// Whether the nodes of one cluster may use this protocol for their replication.
+    pub fn may_replicate(&self) -> bool {
+        self.protocol.as_ref().is_some_and(|protocol| protocol.may_replicate())
     }
 
     /// Whether more bytes belong to the reply with this id, which has been reported. Of a burst, it is
@@ -140,30 +122,18 @@ impl Decoder {
     fn detect(&mut self, side: Side, bytes: &[u8]) {
         let (sender, earlier) = self.undecided.take().unwrap_or((side, Vec::new()));
         let seen = [&earlier, first(bytes, DETECTION_BYTES)].concat();
-        let rows = DETECTORS.iter().chain(&LATER_DETECTORS).enumerate();
-        let rows = rows.filter(|(_, row)| row.side == side && side == sender);
-        let find = |answer| rows.clone().find(|(_, row)| (row.detect)(&seen) == answer);
-        if let Some((at, row)) = find(Match::Yes) {
-            // The earlier bytes must not start a former burst now.
-            let former = self.former.take();
+        let rows = DETECTORS.iter().filter(|row| row.side == side && side == sender);
+        let find = |answer| rows.clone().find(|row| (row.detect)(&seen) == answer);
+        if let Some(row) = find(Match::Yes) {
             self.protocol = Some((row.start)(&self.topics));
             if self.feed(side, &earlier).1.is_some() {
                 // The decoder has failed already, and this unreported burst must get no reply.
                 self.give_up();
-            } else if at >= DETECTORS.len() {
-                self.former = Some(former.unwrap_or_default());
             }
-        } else if seen.len() < DETECTION_BYTES
-            && let Some((at, _)) = find(Match::Undecided)
-        {
-            if at >= DETECTORS.len() {
-                // Earlier versions had decided on bursts by now.
-                self.former.get_or_insert_default();
-            }
+        } else if seen.len() < DETECTION_BYTES && find(Match::Undecided).is_some() {
             self.undecided = Some((side, seen));
         } else {
             self.protocol = Some(Box::<Bursts>::default());
-            self.former.get_or_insert_default();
         }
     }
 }

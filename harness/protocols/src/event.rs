@@ -18,8 +18,6 @@ pub enum Event {
     Request(Request),
     /// The other side has answered.
     Reply(Reply),
-    /// Only the points of earlier versions match it.
-    Former(FormerEvent),
 }
 
 /// A complete request.
@@ -29,8 +27,8 @@ pub struct Request {
     pub id: u64,
     /// The same for all requests that differ only in their values: one line, never empty.
     pub name: String,
-    /// Its name in the points of earlier versions.
-    pub former: FormerName,
+    /// Whether it is a handshake or a pushed message. Only a point with its first word matches it.
+    pub is_incidental: bool,
     /// Whether it may change anything durably on its own, unlike a read or a statement in a
     /// transaction.
     pub has_effect: bool,
@@ -44,13 +42,13 @@ pub struct Request {
 impl Request {
     /// One that prepares a connection or a transaction. It has no values, since they may be secret.
     pub(crate) fn handshake(name: String) -> Request {
-        Request { name, former: FormerName::NoCall, ..Request::default() }
+        Request { name, is_incidental: true, ..Request::default() }
     }
 
     /// A notification from a server, which has no reply.
     pub(crate) fn push(id: u64, name: String, values: Vec<u8>) -> Request {
-        let (name, former) = (bounded(name), FormerName::NoCall);
-        Request { id, name, former, has_effect: true, transaction: None, values }
+        let name = bounded(name);
+        Request { id, name, is_incidental: true, has_effect: true, transaction: None, values }
     }
 }
 
@@ -63,39 +61,6 @@ pub struct Reply {
     pub status: String,
     /// Whether a request that can have an effect had none, such as a pop from an empty list.
     pub is_idle: bool,
-    /// Its name if earlier versions took it for a request, as they did with all that a client of
-    /// NATS sends. It must not be stored or shown.
-    pub former_request: Option<String>,
     /// As [`Request::values`].
     pub values: Vec<u8>,
-}
-
-/// How earlier versions named a request. It may contain secrets, and must not be stored or shown.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub enum FormerName {
-    /// As it is named now.
-    #[default]
-    Same,
-    /// By this name.
-    Other(String),
-    /// It was not a call.
-    NoCall,
-    /// Its connection was not decoded. It has a name if it is the first request of a burst that was
-    /// a call.
-    Burst(Option<String>),
-}
-
-/// A burst that earlier versions took for a message of a call.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum FormerEvent {
-    /// One of the client that has no call now, such as a ping. This former name must not be stored
-    /// or shown.
-    Request(String),
-    /// The server's next one after a former request. It precedes the events of its data.
-    Reply {
-        /// That of the request that has the former name; `None` if the burst has no request now.
-        id: Option<u64>,
-        /// As [`Request::values`].
-        values: Vec<u8>,
-    },
 }

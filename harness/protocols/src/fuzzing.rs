@@ -1,7 +1,7 @@
 //! Passes any bytes through a decoder.
 
 use crate::decoder::Decoder;
-use crate::event::{Event, FormerEvent, FormerName, Side};
+use crate::event::{Event, Side};
 use crate::name::MAX_NAME;
 use crate::values::MAX_VALUES;
 
@@ -50,7 +50,7 @@ fn events(data: &[u8], size: usize) -> Vec<Event> {
                 let (used, event) = decoder.feed(side, piece);
                 assert!(event.is_some() || used == piece.len());
                 piece = &piece[used..];
-                let event = event.and_then(|event| checked(event, &mut open));
+                let event = event.map(|event| checked(event, &mut open));
                 events.extend(event.filter(|_| !decoder.is_opaque()));
             }
         }
@@ -58,31 +58,21 @@ fn events(data: &[u8], size: usize) -> Vec<Event> {
     events
 }
 
-/// `event` without the values of a reply, which depend on what has arrived with an HTTP head,
-/// and without the name of a burst, which depends on its first piece, as former events do.
-fn checked(mut event: Event, open: &mut Vec<u64>) -> Option<Event> {
+/// `event` without the values of a reply, which depend on what has arrived with an HTTP head.
+fn checked(mut event: Event, open: &mut Vec<u64>) -> Event {
     let (text, values) = match &mut event {
         Event::Request(request) => {
             assert!(open.last() < Some(&request.id));
             open.push(request.id);
-            if let FormerName::Burst(name) = &mut request.former {
-                *name = None;
-            }
             (&request.name, request.values.len())
         }
         Event::Reply(reply) => {
             assert!(open.contains(&reply.id));
-            reply.former_request = None;
             open.retain(|id| *id != reply.id);
             (&reply.status, std::mem::take(&mut reply.values).len())
         }
-        Event::Former(FormerEvent::Reply { id, values }) => {
-            assert!(id.is_none_or(|id| open.contains(&id)) && values.len() <= MAX_VALUES);
-            return None;
-        }
-        Event::Former(FormerEvent::Request(_)) => return None,
     };
     assert!((1..=MAX_NAME).contains(&text.len()) && !text.contains(char::is_control), "{text:?}");
     assert!(values <= MAX_VALUES);
-    Some(event)
+    event
 }

@@ -180,5 +180,5 @@ fn reply(Exchange { api, version, id, .. }: Exchange, summary: Summary) -> Optio
         0 => ("empty".to_owned(), true),
         code => (format!("error {code}"), api.class == Class::Poll && !summary.has_records),
     };
-    Some(Reply { id: id?, status, is_idle, values: summary.values, ..Reply::default() })
+    Some(Reply { id: id?, status, is_idle, values: summary.values })
 }

@@ -1,13 +1,12 @@
 //! Finds and names the calls in the bytes of a TCP connection.
 //!
 //! A [`Decoder`] does no I/O, and its memory is bounded. To add a protocol, implement the trait in
-//! `protocol.rs`, and add a row to `LATER_DETECTORS` in `decoder.rs`.
+//! `protocol.rs`, and add a row to `DETECTORS` in `decoder.rs`.
 
 mod amqp;
 mod bursts;
 mod decoder;
 mod event;
-mod former;
 mod fuzzing;
 pub mod http;
 mod http2;
@@ -25,7 +24,7 @@ mod tls;
 mod values;
 
 pub use decoder::Decoder;
-pub use event::{Event, FormerEvent, FormerName, Reply, Request, Side};
+pub use event::{Event, Reply, Request, Side};
 #[doc(hidden)]
 pub use fuzzing::{fuzz, turns};
 pub use kafka::TopicNames;

@@ -95,6 +95,7 @@ impl Message {
 impl FrameDecoder for Mongodb {
     const PREFACE: &'static [u8] = b"";
     const HEADER_BYTES: usize = 16;
+    const MAY_REPLICATE: bool = true;
 
     fn begin(&mut self, side: Side, header: &[u8]) -> Result<usize, Stop> {
         let &[size, id, answered, operation] = header.as_chunks().0 else { return Err(Stop::Lost) };
@@ -142,10 +143,11 @@ impl Mongodb {
         });
         match kind {
             Kind::Data => commands::push_values(&mut values, body),
-            Kind::Heartbeat | Kind::Other => values.clear(),
+            Kind::Heartbeat | Kind::Login | Kind::Other => values.clear(),
         }
+        let is_incidental = matches!(kind, Kind::Heartbeat | Kind::Login);
         let id =
-            events.request(Request { name, has_effect, transaction, values, ..Request::default() });
+            events.request(Request { id: 0, name, is_incidental, has_effect, transaction, values });
         let flags = message.start.first().filter(|_| message.operation == OP_MSG);
         if flags.is_none_or(|flags| flags & MORE_TO_COME == 0) {
             self.awaited.insert(message.request, (id, kind, has_effect));

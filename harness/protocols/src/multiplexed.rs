@@ -12,6 +12,8 @@ pub(crate) trait FrameDecoder: Debug + Send + Sync {
     /// What the client sends before its first frame.
     const PREFACE: &'static [u8];
     const HEADER_BYTES: usize;
+    /// As [`Protocol::may_replicate`].
+    const MAY_REPLICATE: bool = false;
 
     /// Starts a frame, and returns the number of its bytes after `header`.
     fn begin(&mut self, side: Side, header: &[u8]) -> Result<usize, Stop>;
@@ -102,8 +104,8 @@ impl<D: FrameDecoder> Protocol for Multiplexed<D> {
         self.decoder.is_in_reply(id)
     }
 
-    fn is_client_in_message(&self) -> bool {
-        !self.directions[Side::Client as usize].header.is_empty()
+    fn may_replicate(&self) -> bool {
+        D::MAY_REPLICATE
     }
 }
 

@@ -54,8 +54,8 @@ impl Protocol for Nats {
         Ok((used, event))
     }
 
-    fn is_client_in_message(&self) -> bool {
-        self.readers[Side::Client as usize].is_in_operation()
+    fn may_replicate(&self) -> bool {
+        true
     }
 }
 
@@ -71,13 +71,7 @@ impl Nats {
         {
             let status = code.map_or_else(|| "reply".to_owned(), |code| code.to_string());
             let values = operation.payload.clone();
-            return Some(Event::Reply(Reply {
-                id,
-                status,
-                is_idle: code.is_some(),
-                values,
-                ..Reply::default()
-            }));
+            return Some(Event::Reply(Reply { id, status, is_idle: code.is_some(), values }));
         }
         let id = ids.next();
         if let Some(subject) = &operation.reply_to {
@@ -89,7 +83,15 @@ impl Nats {
         let (name, mut values) = (name(operation), Vec::new());
         values::push(&mut values, &operation.subject);
         values::push(&mut values, &operation.payload);
-        Some(Event::Request(Request { id, name, has_effect: true, values, ..Request::default() }))
+        let is_incidental = side == Side::Server;
+        Some(Event::Request(Request {
+            id,
+            name,
+            is_incidental,
+            has_effect: true,
+            transaction: None,
+            values,
+        }))
     }
 }
 

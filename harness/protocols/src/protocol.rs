@@ -45,12 +45,6 @@ pub(crate) trait Protocol: Debug + Send + Sync {
     /// the end of an event.
     fn step(&mut self, side: Side, bytes: &[u8], ids: &mut Ids) -> Result<Progress, Stop>;
 
-    /// Whether the client has sent only a part of its latest message. Only the protocols that were
-    /// bursts in earlier versions need to tell.
-    fn is_client_in_message(&self) -> bool {
-        false
-    }
-
     /// Whether more bytes belong to the reply with this id, which has been reported.
     fn is_in_reply(&self, _id: u64) -> bool {
         false
@@ -59,6 +53,11 @@ pub(crate) trait Protocol: Debug + Send + Sync {
     /// Whether its calls are bursts.
     fn is_opaque(&self) -> bool {
         false
+    }
+
+    /// Whether the nodes of one cluster may use it for their replication.
+    fn may_replicate(&self) -> bool {
+        self.is_opaque()
     }
 }
 

@@ -142,7 +142,7 @@ impl Session {
                 let is_idle = may_be_idle && message.is_empty;
                 let mut values = Vec::new();
                 push_parts(&mut values, message, 0);
-                Some(Reply { id, status: status(message), is_idle, values, ..Reply::default() })
+                Some(Reply { id, status: status(message), is_idle, values })
             }
             Awaited::Handshake(id) => {
                 Some(Reply { id, status: status(message), ..Reply::default() })

@@ -22,7 +22,7 @@
 mod arm;
 mod attribution;
 mod call_log;
-mod call_names;
+mod call_name;
 mod caller;
 mod calls;
 mod catalog;

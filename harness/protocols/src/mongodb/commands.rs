@@ -10,6 +10,7 @@ const MAX_VERB: usize = 48;
 pub(super) enum Kind {
     /// The handshake if it is the first command of a connection, and otherwise a heartbeat.
     Heartbeat,
+    Login,
     /// It reads or writes documents. Only these have values, since others may contain passwords.
     Data,
     Other,
@@ -30,8 +31,10 @@ impl Command {
             "find" | "getmore" | "count" | "distinct" => (Kind::Data, false),
             "aggregate" => (Kind::Data, has_output_stage(body)),
             "insert" | "update" | "delete" | "findandmodify" | "bulkwrite" => (Kind::Data, true),
-            "saslstart" | "saslcontinue" | "authenticate" | "buildinfo" | "endsessions"
-            | "killcursors" | "aborttransaction" | "explain" => (Kind::Other, false),
+            "saslstart" | "saslcontinue" | "authenticate" => (Kind::Login, false),
+            "buildinfo" | "endsessions" | "killcursors" | "aborttransaction" | "explain" => {
+                (Kind::Other, false)
+            }
             // An unknown command counts as a write, so that it gets every fault.
             other => (Kind::Other, !other.starts_with("list")),
         };
@@ -95,5 +98,5 @@ pub(super) fn reply(id: u64, kind: Kind, has_effect: bool, body: Document<'_>) -
     if kind == Kind::Data {
         push_values(&mut values, body);
     }
-    Reply { id, status, is_idle, values, ..Reply::default() }
+    Reply { id, status, is_idle, values }
 }

@@ -43,12 +43,8 @@ impl Reader {
             Some(part) => self.content(part, first(bytes, self.left[part])),
             None => self.control_line(bytes)?,
         };
-        let is_complete = !self.is_in_operation();
+        let is_complete = self.line.is_empty() && self.left == [0; 3];
         Ok((used, is_complete.then(|| std::mem::take(&mut self.operation))))
-    }
-
-    pub(super) fn is_in_operation(&self) -> bool {
-        !self.line.is_empty() || self.left != [0; 3]
     }
 
     fn content(&mut self, part: usize, bytes: &[u8]) -> usize {

@@ -5,15 +5,13 @@ use super::mysql;
 use super::steps::{Step, steps};
 use super::text::text;
 use super::tokens::{Dialect, Token, tokens};
-use crate::event::{FormerName, Request};
+use crate::event::Request;
 use crate::name::{Members, bounded};
 
 /// The text of a query, which may consist of several statements, without its values.
 #[derive(Debug)]
 pub(crate) struct Statement {
     name: String,
-    /// Its name in earlier versions, if that differs.
-    former: Option<Box<str>>,
     steps: Vec<Step>,
 }
 
@@ -23,28 +21,25 @@ impl Statement {
         let sql = String::from_utf8_lossy(sql);
         let tokens = tokens(&sql, dialect);
         let tokens = if is_complete { &tokens } else { without_incomplete_end(&tokens) };
-        let (mut texts, mut formers, mut all) = (Vec::new(), Vec::new(), Vec::new());
+        let (mut texts, mut all) = (Vec::new(), Vec::new());
         let steps = if dialect.is_mysql { mysql::steps } else { steps };
         let is_compound = dialect.is_mysql && mysql::is_compound(tokens);
         let parts = tokens.split(|token| token.is(";") && !is_compound);
         for part in parts.filter(|part| !part.is_empty()) {
-            let former = text(part);
-            texts.push(if is_ddl(&former) { DDL.to_owned() } else { text(&generalize(part)) });
-            formers.push(former);
+            texts.push(if is_ddl(&text(part)) { DDL.to_owned() } else { text(&generalize(part)) });
             all.extend(steps(part));
         }
         all.dedup();
         if all.is_empty() && !is_complete {
             return Statement::unknown();
         }
-        let (name, former) = (join(texts, is_complete), join(formers, is_complete));
-        Statement { former: (former != name).then(|| former.into()), name, steps: all }
+        Statement { name: join(texts, is_complete), steps: all }
     }
 
     /// A statement whose text is unavailable, and which may therefore be a write.
     pub(crate) fn unknown() -> Statement {
         let name = "unknown statement";
-        Statement { name: name.to_owned(), former: None, steps: vec![Step::Write(name.to_owned())] }
+        Statement { name: name.to_owned(), steps: vec![Step::Write(name.to_owned())] }
     }
 
     pub(crate) fn name(&self) -> &str {
@@ -59,12 +54,11 @@ impl Statement {
         self.steps.iter().all(|step| matches!(step, Step::Write(label) if changes_rows(label)))
     }
 
-    /// The approximate number of bytes that it occupies. Its former name is short and does not
-    /// count, so that it displaces no prepared statement.
+    /// The approximate number of bytes that it occupies.
     pub(crate) fn size(&self) -> usize {
         let label = |step: &Step| if let Step::Write(label) = step { label.capacity() } else { 0 };
         let labels: usize = self.steps.iter().map(label).sum();
-        size_of::<Self>() - size_of_val(&self.former)
+        size_of::<Self>()
             + self.name.capacity()
             + self.steps.capacity() * size_of::<Step>()
             + labels
@@ -97,8 +91,8 @@ fn without_incomplete_end<'a, 'b>(tokens: &'a [Token<'b>]) -> &'a [Token<'b>] {
 #[derive(Debug, Default)]
 pub(crate) struct Transactions {
     count: u64,
-    /// The writes of the current transaction, by their labels and by their former labels.
-    open: Option<(Members, Members)>,
+    /// The writes of the current transaction, by their labels.
+    open: Option<Members>,
     /// Whether autocommit is off, so that any read or write starts a transaction.
     begins_implicitly: bool,
 }
@@ -139,33 +133,29 @@ impl Transactions {
                 (Step::Begin, _) => self.set_open(true),
                 (Step::Rollback, _) => self.set_open(false),
                 (Step::Read, _) => {}
-                (Step::Write(label), Some((writes, former))) => {
+                (Step::Write(label), Some(writes)) => {
                     writes.add(if is_ddl(label) { DDL } else { label });
-                    former.add(label);
                 }
                 (Step::Write(_), None) => request.has_effect = true,
                 (Step::CommittedWrite, open) => (*open, request.has_effect) = (None, true),
                 (Step::Commit | Step::ImplicitCommit | Step::Autocommit(_), open) => {
-                    let (writes, former) = open.take().unwrap_or_default();
+                    let writes = open.take().unwrap_or_default();
                     request.has_effect |= !writes.is_empty();
                     if *step == Step::Commit || !writes.is_empty() {
-                        commit = Some((writes.name("COMMIT"), former.name("COMMIT")));
+                        commit = Some(writes.name("COMMIT"));
                     }
                 }
             }
         }
-        let (name, former) = match commit {
-            _ if uses_data => {
-                (statement.name.clone(), statement.former.as_deref().map(String::from))
-            }
-            Some((name, former)) => (name, Some(former)),
+        let name = match commit {
+            _ if uses_data => statement.name.clone(),
+            Some(name) => name,
             None if self.open.is_some() && statement.steps.contains(&Step::Begin) => {
                 let transaction = Some(self.count);
                 return Some(Request { transaction, ..Request::handshake("BEGIN".to_owned()) });
             }
             None => return None,
         };
-        let former = former.filter(|it| *it != name).map_or(FormerName::Same, FormerName::Other);
-        Some(Request { name, former, ..request })
+        Some(Request { name, ..request })
     }
 }

@@ -1,7 +1,5 @@
 //! Unknown protocols, and TLS.
 
-use danso_protocols::FormerName;
-
 use crate::talk::{NONE, Talk};
 
 #[test]
@@ -9,38 +7,20 @@ fn turns_are_calls() {
     let mut talk = Talk::default();
     assert_eq!(talk.server("hello\r\n"), NONE);
     assert_eq!(talk.client("put a job17 into the\0queue now"), ["0! up to 32 bytes"]);
-    assert_eq!(talk.former, FormerName::Burst(Some("put into the queue".to_owned())));
     assert_eq!(talk.client("more"), NONE);
     assert_eq!(talk.server("ok"), ["0 reply"]);
     assert_eq!(talk.server("more"), NONE);
     assert_eq!(talk.client([1; 5]), ["1! up to 8 bytes"]);
-    assert_eq!(talk.former, FormerName::Burst(Some("8 bytes".to_owned())));
     assert!(talk.decoder.is_opaque());
-    assert_eq!(talk.former_events, NONE);
+    assert!(talk.decoder.may_replicate() && !talk.is_incidental);
 }
 
 #[test]
-fn a_first_burst_that_could_start_mongodb_is_a_former_request() {
-    for (start, name) in [("?", "1 bytes"), ("x\x01\0\0ping", "ping")] {
-        for rest in ["", "and the rest"] {
-            let mut talk = Talk::default();
-            talk.client(start);
-            assert_eq!(talk.former_events, [name]);
-            talk.client(rest);
-            assert!(!matches!(talk.former, FormerName::Burst(Some(_))));
-            talk.server("ok");
-            assert_eq!(talk.former_events, [name, "reply None"]);
-        }
-    }
-}
-
-#[test]
-fn logins_are_calls_without_former_names() {
-    for login in ["AUTH hunter\r\n", "CONNECT {}\r\n", "x saslStart", "{\"accessToken\":\"abc\"}"] {
+fn a_first_burst_that_could_start_mongodb_is_no_call() {
+    for start in ["?", "x\x01\0\0ping"] {
         let mut talk = Talk::default();
-        let name = format!("0! up to {} bytes", login.len().next_power_of_two());
-        assert_eq!([talk.client(login), talk.server("ok")].concat(), [&name, "0 reply"]);
-        assert_eq!(talk.former, FormerName::Burst(None));
+        assert_eq!([talk.client(start), talk.server("ok")], [NONE; 2]);
+        assert_eq!(talk.client("next"), ["0! up to 4 bytes"]);
     }
 }
 
@@ -51,7 +31,6 @@ fn after_giving_up_ids_are_new_and_names_have_no_words() {
     talk.decoder.give_up();
     assert_eq!(talk.server("HTTP/1.1 204 -\r\n\r\n"), NONE);
     assert_eq!(talk.client("Cookie: hunter"), ["1! up to 16 bytes"]);
-    assert_eq!(talk.former, FormerName::Burst(Some("16 bytes".to_owned())));
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! The events do not depend on how a stream is divided, and are well-formed for any stream.
 
-use danso_protocols::{Decoder, Event, FormerName, Reply, Request};
+use danso_protocols::{Decoder, Event};
 use proptest::prelude::*;
 
 /// Connections of the drivers in `tests/real`.
@@ -36,15 +36,6 @@ fn events(seed: &[u8], sizes: &[usize]) -> Vec<Event> {
             // The values of an HTTP reply are those that have arrived with its head.
             if let (Some(Event::Reply(reply)), b'P') = (&mut event, seed[0]) {
                 reply.values.clear();
-            }
-            // The name of a burst depends on its first piece, and so does whether it was a call.
-            match &mut event {
-                Some(
-                    Event::Request(Request { former: FormerName::Burst(name), .. })
-                    | Event::Reply(Reply { former_request: name, .. }),
-                ) => *name = None,
-                Some(Event::Former(_)) => continue,
-                Some(Event::Request(_)) | None => {}
             }
             events.extend(event.filter(|_| !decoder.is_opaque()));
         }

@@ -1,6 +1,6 @@
 //! HTTP/1.
 
-use danso_protocols::{Decoder, FormerName, Side};
+use danso_protocols::{Decoder, Side};
 
 use crate::talk::{NONE, Talk};
 
@@ -74,7 +74,7 @@ fn events_with_data_are_calls_of_the_server() {
         {
             let mut talk = subscribed(headers);
             assert_eq!(talk.server(sent), ["1! event /news/#", "2! event /news/#"]);
-            assert_eq!((&*talk.values, talk.former), ("op-7 c", FormerName::NoCall));
+            assert_eq!((&*talk.values, talk.is_incidental), ("op-7 c", true));
         }
     }
     assert_eq!(subscribed("Content-Encoding: gzip\r\n").server("data\n\n"), NONE);

@@ -1,7 +1,5 @@
 //! HTTP/2 and gRPC.
 
-use danso_protocols::FormerName;
-
 use crate::talk::{NONE, Talk};
 
 const PREFACE: &str = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
@@ -177,7 +175,7 @@ fn further_messages_of_a_grpc_server_are_its_calls() {
     talk.client([1, 3].map(|n| [rpc(n, "/A/B"), data(END, n, &one)].concat()).concat());
     assert_eq!(talk.server(data(0, 1, &one)), NONE);
     assert_eq!(talk.server(data(0, 1, &one)), ["2! stream /A/B"]);
-    assert_eq!((&*talk.values, &talk.former), ("op-7", &FormerName::NoCall));
+    assert_eq!((&*talk.values, talk.is_incidental), ("op-7", true));
     assert_eq!(talk.server(data(0, 3, &one.repeat(3))), ["3! stream /A/B"]);
     assert_eq!(talk.server(headers(END, 1, "grpc-status 0")), ["0 OK"]);
 }

@@ -1,7 +1,5 @@
 //! MongoDB.
 
-use danso_protocols::FormerName;
-
 use crate::talk::{NONE, Talk};
 
 fn sized(bytes: &[u8]) -> Vec<u8> {
@@ -45,7 +43,6 @@ fn only_commands_on_documents_have_values() {
     let (mut talk, query) = (connected(), nested("query", &text("id", "op-7")));
     assert_eq!(talk.client(message(&[&text("delete", "jobs"), &query])), ["1! delete jobs"]);
     assert_eq!(talk.values, "op-7");
-    assert_eq!(talk.former, FormerName::Burst(Some("delete jobs query".to_owned())));
     assert_eq!(talk.server(message(&[b"\x10n\0\0\0\0\0"])), ["1 ok idle"]);
     assert_eq!(talk.client(message(&[&text("createUser", "me"), &query])), ["2! createUser"]);
     assert_eq!(talk.values, "");
@@ -60,14 +57,11 @@ fn compression_leads_to_bursts() {
 }
 
 #[test]
-fn a_heartbeat_is_a_former_request_unlike_the_start_of_a_call() {
+fn only_the_handshake_and_logins_are_incidental() {
     let mut talk = connected();
-    for verb in ["ping", "find"] {
-        for piece in message(&[&text(verb, "")]).chunks(30) {
-            talk.client(piece);
-        }
-        talk.server(message(&[]));
+    assert!(talk.is_incidental && talk.decoder.may_replicate());
+    for (verb, is_incidental) in [("saslStart", true), ("find", false), ("createUser", false)] {
+        talk.client(message(&[&text(verb, "")]));
+        assert_eq!(talk.is_incidental, is_incidental, "{verb}");
     }
-    assert_eq!(talk.former, FormerName::Burst(Some("find".to_owned())));
-    assert_eq!(talk.former_events, ["reply Some(0)", "ping", "reply None", "reply Some(1)"]);
 }

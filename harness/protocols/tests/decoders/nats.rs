@@ -1,7 +1,5 @@
 //! NATS.
 
-use danso_protocols::FormerName;
-
 use crate::talk::{NONE, Talk};
 
 pub(crate) fn greeted() -> Talk {
@@ -14,7 +12,7 @@ pub(crate) fn greeted() -> Talk {
 fn a_login_has_no_values_and_pings_are_not_calls() {
     let mut talk = greeted();
     assert_eq!(talk.client("CONNECT {\"pass\":\"hunter\"}\r\nPING\r\n"), ["0 CONNECT"]);
-    assert_eq!((&*talk.values, &talk.former), ("", &FormerName::Burst(None)));
+    assert_eq!((&*talk.values, talk.is_incidental), ("", true));
     assert_eq!(talk.server("PONG\r\nPING\r\nPONG\r\n"), ["0 ok"]);
 }
 
@@ -32,12 +30,14 @@ fn a_message_to_the_reply_subject_is_the_reply() {
 }
 
 #[test]
-fn the_first_call_of_a_turn_has_the_former_name() {
+fn subscriptions_and_deliveries_are_incidental() {
     let mut talk = greeted();
-    for former in [Some("PUB events new".to_owned()), None] {
-        talk.client("PUB events 3\r\nnew\r\n");
-        assert_eq!(talk.former, FormerName::Burst(former));
-    }
+    talk.client("SUB events 1\r\n");
+    assert!(talk.is_incidental && talk.decoder.may_replicate());
+    talk.client("PUB events 3\r\nnew\r\n");
+    assert!(!talk.is_incidental);
+    talk.server("MSG events 1 3\r\nnew\r\n");
+    assert!(talk.is_incidental);
 }
 
 #[test]

@@ -1,7 +1,5 @@
 //! Redis.
 
-use danso_protocols::FormerName;
-
 use crate::talk::{NONE, Talk};
 
 /// Commands that are separated by `; `, with arguments that are separated by spaces.
@@ -63,7 +61,7 @@ fn published_messages_are_not_replies() {
     assert_eq!(talk.server(commands("message x")), ["0 array"]);
     let pushes = "subscribe a 1; subscribe b 2; message a x; unsubscribe a 1; unsubscribe b 0";
     assert_eq!(talk.server(commands(pushes)), ["2! message a"]);
-    assert_eq!((&*talk.values, &talk.former), ("a x", &FormerName::NoCall));
+    assert_eq!((&*talk.values, talk.is_incidental), ("a x", true));
     assert_eq!(talk.server(commands("message x")), ["1 array"]);
 }
 
@@ -72,7 +70,7 @@ fn handshakes_have_no_arguments_or_values() {
     for name in ["HELLO", "AUTH", "SELECT", "CLIENT SETINFO"] {
         let mut talk = Talk::default();
         assert_eq!(talk.client(commands(&format!("{name} hunter"))), [format!("0 {name}")]);
-        assert_eq!((&*talk.values, &talk.former), ("", &FormerName::NoCall));
+        assert_eq!((&*talk.values, talk.is_incidental), ("", true));
         assert_eq!(talk.server("-ERR unknown command with hunter\r\n"), ["0 error ERR"]);
         assert_eq!(talk.values, "");
     }

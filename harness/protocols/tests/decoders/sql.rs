@@ -1,7 +1,5 @@
 //! The names and the effects of statements.
 
-use danso_protocols::FormerName;
-
 use crate::postgres::{logged_in, message, query};
 
 /// The name, after `! ` for an effect; empty if the statement makes no call.
@@ -99,17 +97,18 @@ fn constants_and_sizes_of_batches_do_not_change_names() {
 }
 
 #[test]
-fn statements_keep_their_former_names() {
-    let (mut talk, other) = (logged_in(), |name: &str| FormerName::Other(name.to_owned()));
-    for (text, name, former) in [
-        ("START TRANSACTION READ WRITE", "0 BEGIN [1]", FormerName::NoCall),
-        ("create table a (n int)", "1 DDL [1]", other("create table a (n int)")),
-        ("ALTER USER me PASSWORD 'x", "2 DDL [1]", other("ALTER USER me PASSWORD ?")),
-        ("CALL f(NULL, true)", "3 CALL f(?, ?) [1]", other("CALL f(?, true)")),
-        ("CALL f(1)", "4 CALL f(?) [1]", FormerName::Same),
-        ("END", "5! COMMIT (DDL, CALL f) [1]", other("COMMIT (CREATE a, ALTER USER, CALL f)")),
+fn changes_of_the_schema_have_one_name_and_only_begin_is_incidental() {
+    let mut talk = logged_in();
+    for (text, name, is_incidental) in [
+        ("START TRANSACTION READ WRITE", "0 BEGIN [1]", true),
+        ("create table a (n int)", "1 DDL [1]", false),
+        ("ALTER USER me PASSWORD 'x", "2 DDL [1]", false),
+        ("CALL f(NULL, true)", "3 CALL f(?, ?) [1]", false),
+        ("CALL f(1)", "4 CALL f(?) [1]", false),
+        ("END", "5! COMMIT (DDL, CALL f) [1]", false),
     ] {
         assert_eq!(talk.client(query(text)), [name]);
-        assert_eq!(talk.former, former);
+        assert_eq!(talk.is_incidental, is_incidental);
     }
+    assert!(!talk.decoder.may_replicate());
 }

@@ -1,6 +1,6 @@
 //! [`Talk`]: feeds a decoder, and describes its events.
 
-use danso_protocols::{Decoder, Event, FormerEvent, FormerName, Side};
+use danso_protocols::{Decoder, Event, Side};
 
 #[derive(Default)]
 pub(crate) struct Talk {
@@ -8,9 +8,7 @@ pub(crate) struct Talk {
     /// Those of the latest event.
     pub(crate) values: String,
     /// That of the latest request.
-    pub(crate) former: FormerName,
-    /// The former events so far: the name of each request, and `reply` with its id for each reply.
-    pub(crate) former_events: Vec<String>,
+    pub(crate) is_incidental: bool,
     /// The id that is shown as 0.
     pub(crate) first_id: u64,
 }
@@ -18,7 +16,7 @@ pub(crate) struct Talk {
 impl Talk {
     /// Checks that the only call was a login, and numbers further calls from 0.
     pub(crate) fn after_login(self) -> Talk {
-        assert_eq!((&self.former, &*self.values), (&FormerName::NoCall, ""));
+        assert_eq!((self.is_incidental, &*self.values), (true, ""));
         Talk { first_id: 1, ..self }
     }
 
@@ -39,15 +37,8 @@ impl Talk {
             bytes = &bytes[used..];
             let (line, values) = match event {
                 None => continue,
-                Some(Event::Former(it)) => {
-                    self.former_events.push(match it {
-                        FormerEvent::Request(name) => name,
-                        FormerEvent::Reply { id, .. } => format!("reply {id:?}"),
-                    });
-                    continue;
-                }
                 Some(Event::Request(it)) => {
-                    self.former = it.former;
+                    self.is_incidental = it.is_incidental;
                     let effect = if it.has_effect { "!" } else { "" };
                     let transaction = it.transaction.map(|n| format!(" [{n}]")).unwrap_or_default();
                     (

@@ -108,7 +108,7 @@ fn relay(client: &TcpStream, port: u16, calls: &Mutex<Vec<String>>) {
                     calls.push(format!("{}{}", if it.has_effect { "!" } else { "" }, it.name));
                 }
                 Some(Event::Reply(it)) => calls[positions[&it.id]] += &format!(" -> {}", it.status),
-                Some(Event::Former(_)) | None => {}
+                None => {}
             }
         }
     };

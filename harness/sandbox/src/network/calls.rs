@@ -17,8 +17,8 @@ pub struct Route {
     pub from: Party,
     /// Its receiver.
     pub to: Party,
-    /// Whether the protocol is encrypted or unknown.
-    pub is_opaque: bool,
+    /// Whether the nodes of one cluster may use the protocol for their replication.
+    pub may_replicate: bool,
 }
 
 /// What an observer decides about a message.

@@ -19,14 +19,14 @@ use std::path::Path;
 use std::sync::{Arc, Mutex};
 use std::time::Instant;
 
-use danso_protocols::{Event, FormerEvent, FormerName, Reply, Request};
+use danso_protocols::{Event, Reply, Request};
 use danso_vocab::point::{CLIENTS, Effects, LoggedCall, Message, PEER, Point, PointRow};
 use danso_vocab::{NodeId, Time};
 
 use super::arm::{ArmState, Held, HeldRequest, Hit};
 use super::attribution::{Attribution, Operation, Operations};
 use super::call_log::CallLog;
-use super::call_names::CallNames;
+use super::call_name::CallName;
 use super::request_table::RequestTable;
 use crate::network::{CallObserver, Decision, HeldMessage, Network, Party, Route};
 use crate::redact::{Search, with_secrets};
@@ -37,8 +37,6 @@ use crate::task::lock;
 const MAX_PENDING: usize = 65_536;
 /// A call is logged without a reply after this many later ones on its connection. Some never get one.
 const MAX_OVERTAKEN: u64 = 4_096;
-/// The id of a burst that was a request only in earlier versions. A connection has at most one open.
-const FORMER_ID: u64 = u64::MAX;
 
 /// The calls between nodes as points.
 #[derive(Clone)]
@@ -60,7 +58,7 @@ struct State {
     /// The number of calls so far.
     calls: u64,
     /// The calls without a reply, by connection and id, each with whether it is held.
-    pending: BTreeMap<(u64, u64), (Box<LoggedCall>, CallNames, bool)>,
+    pending: BTreeMap<(u64, u64), (Box<LoggedCall>, CallName, bool)>,
     /// For each open operation, the key in `pending` of the last call of each party.
     last_calls: BTreeMap<Time, BTreeMap<Party, (u64, u64)>>,
     /// The last transaction of each connection, and its operations.
@@ -224,31 +222,13 @@ impl CallObserver for Requests {
 
     fn message(&mut self, route: Route, event: Event, hold: &dyn Fn() -> HeldMessage) -> Decision {
         let mut state = lock(&self.0);
-        // The bursts of a replication protocol have no useful names, and `send` points cover them.
-        // They also cover replication in the protocols that were bursts in earlier versions.
-        let was_burst = matches!(
-            event,
-            Event::Request(Request { former: FormerName::Burst(_), .. }) | Event::Former(_)
-        );
-        if (route.is_opaque || was_burst) && state.role(route.from) == state.role(route.to) {
+        // The calls of replication have no useful names, and `send` points cover them.
+        if route.may_replicate && state.role(route.from) == state.role(route.to) {
             return Decision::Ignore;
         }
         let is_held = match event {
             Event::Request(request) => state.request(route, request, hold),
-            Event::Reply(mut reply) => {
-                let former = reply.former_request.take();
-                let former =
-                    former.and_then(|name| state.former_request(route, name, &reply.values));
-                state.reply(route, reply, hold)
-                    || former.is_some_and(|request| state.request(route, request, hold))
-            }
-            Event::Former(FormerEvent::Request(name)) => {
-                let former = state.former_request(route, name, &[]);
-                former.is_some_and(|request| state.request(route, request, hold))
-            }
-            Event::Former(FormerEvent::Reply { id, values }) => {
-                state.former_reply((route.connection, id.unwrap_or(FORMER_ID)), &values, hold)
-            }
+            Event::Reply(reply) => state.reply(route, reply, hold),
         };
         if is_held { Decision::Hold } else { Decision::Pass }
     }
@@ -304,78 +284,26 @@ impl State {
         Point::request(self.role(route.from), self.role(route.to), &name)
     }
 
-    /// The request that earlier versions took a burst for, if an arm waits for that.
-    fn former_request(&self, route: Route, former: String, values: &[u8]) -> Option<Request> {
-        let point = self.point(route, former.clone());
-        self.arms.iter().any(|armed| armed.arm.point.matches(&point)).then(|| Request {
-            id: FORMER_ID,
-            name: "burst".to_owned(),
-            former: FormerName::Other(former),
-            has_effect: true,
-            transaction: None,
-            values: values.to_vec(),
-        })
-    }
-
-    /// Offers the server's next burst after a call to the arms that match its former name. Returns
-    /// whether it is held.
-    fn former_reply(
-        &mut self,
-        key: (u64, u64),
-        values: &[u8],
-        hold: &dyn Fn() -> HeldMessage,
-    ) -> bool {
-        let Some((mut call, mut names, was_held)) = self.pending.remove(&key) else { return false };
-        let matches = |armed: &Point| names.formerly_count_for(armed);
-        let is_awaited = |armed: &Arc<ArmState>| {
-            armed.filter.message == Message::Reply && matches(&armed.arm.point)
-        };
-        if call.ops.is_empty() && self.arms.iter().any(is_awaited) {
-            Attribution { ops: call.ops, is_guess: call.is_guess } =
-                self.operations.of_reply(values);
-        }
-        let is_held = self.offer(&call, matches, Message::Reply, hold);
-        let is_complete = key.1 == FORMER_ID;
-        if is_held || is_complete {
-            (call.replied, call.status) = (Some(self.base.elapsed().into()), "reply".to_owned());
-        }
-        if is_complete {
-            self.write(call);
-        } else {
-            // Its real reply may follow.
-            names.has_former_reply = true;
-            self.pending.insert(key, (call, names, was_held));
-        }
-        is_held
-    }
-
     /// Returns whether it is held.
     fn request(&mut self, route: Route, request: Request, hold: &dyn Fn() -> HeldMessage) -> bool {
-        let Request { id, name, former, has_effect, transaction, values } = request;
-        let names = CallNames::new(name, former, |name| self.point(route, name));
+        let Request { id, name, is_incidental, has_effect, transaction, values } = request;
+        let name = CallName { point: self.point(route, name), is_incidental };
         let (caller, callee) = nodes(route);
         let during_start = !self.serving.contains(&caller);
-        let is_listed = id != FORMER_ID;
-        let point = if is_listed {
-            self.table.point(&names.current, during_start)
-        } else {
-            names.current.clone()
-        };
+        let point = self.table.point(&name.point, during_start);
         let mut call = Box::new(LoggedCall::new(point, caller, callee, self.base.elapsed().into()));
-        if is_listed {
-            self.table.count(call.caller, &call.point, call.sent, during_start);
-        }
-        if is_listed && has_effect && !self.table.effects.writes.contains(&call.point) {
+        self.table.count(call.caller, &call.point, call.sent, during_start);
+        if has_effect && !self.table.effects.writes.contains(&call.point) {
             self.table.effects.writes.insert(call.point.clone());
         }
-        if let Some(trace) = self.trace.as_mut().filter(|it| is_listed && it.len() < MAX_PENDING) {
-            trace.push((names.current.clone(), has_effect));
+        if let Some(trace) = self.trace.as_mut().filter(|it| it.len() < MAX_PENDING) {
+            trace.push((name.point.clone(), has_effect));
         }
         self.calls += 1;
         (call.number, call.connection) = (self.calls, route.connection);
         (call.transaction, call.has_effect) = (transaction, has_effect);
         Attribution { ops: call.ops, is_guess: call.is_guess } = self.attribute(&call, &values);
-        let is_held = self.offer(&call, |armed| names.count_for(armed), Message::Request, hold);
+        let is_held = self.offer(&call, &name, Message::Request, hold);
         for op in call.ops.iter().filter(|op| self.operations.open(**op).is_some()) {
             self.last_calls.entry(*op).or_default().insert(route.from, (route.connection, id));
         }
@@ -391,11 +319,7 @@ impl State {
                 self.write(unanswered);
             }
         }
-        if let Some((earlier, ..)) =
-            self.pending.insert((route.connection, id), (call, names, is_held))
-        {
-            self.write(earlier);
-        }
+        self.pending.insert((route.connection, id), (call, name, is_held));
         is_held
     }
 
@@ -429,7 +353,7 @@ impl State {
 
     /// Returns whether it is held.
     fn reply(&mut self, route: Route, reply: Reply, hold: &dyn Fn() -> HeldMessage) -> bool {
-        let Some((mut call, names, _)) = self.pending.remove(&(route.connection, reply.id)) else {
+        let Some((mut call, name, _)) = self.pending.remove(&(route.connection, reply.id)) else {
             return false;
         };
         (call.replied, call.status) =
@@ -441,8 +365,7 @@ impl State {
         if !reply.is_idle && !self.table.effects.answered.contains(&call.point) {
             self.table.effects.answered.insert(call.point.clone());
         }
-        let is_held = !reply.is_idle
-            && self.offer(&call, |armed| names.count_for(armed), Message::Reply, hold);
+        let is_held = !reply.is_idle && self.offer(&call, &name, Message::Reply, hold);
         self.write(call);
         is_held
     }
@@ -451,7 +374,7 @@ impl State {
     fn offer(
         &mut self,
         call: &LoggedCall,
-        matches: impl Fn(&Point) -> bool,
+        name: &CallName,
         message: Message,
         hold: &dyn Fn() -> HeldMessage,
     ) -> bool {
@@ -462,8 +385,8 @@ impl State {
             let counts = filter.message == message
                 && !(filter.skips_starts && during_start)
                 && armed.arm.nodes.contains(&call.caller)
-                && matches(&armed.arm.point)
-                // A `*` in an existing test stands for the same roles as before.
+                && name.counts_for(&armed.arm.point)
+                // A `*` does not stand for the clients.
                 && (!call.has_client() || armed.arm.point.names_clients())
                 && !(filter.once_per_op && is_disturbed());
             counts.then(|| armed.count_call(call.caller)).flatten().map(|nth| (armed, nth))

@@ -258,14 +258,15 @@ impl Flow {
             if let Event::Reply(reply) = &event {
                 end.reply = reply.id;
             }
-            let route = Route { connection, from: end.party, to, is_opaque: decoder.is_opaque() };
+            let route =
+                Route { connection, from: end.party, to, may_replicate: decoder.may_replicate() };
             let ticket = Ticket { key: self.key, connection, side, hold: self.holds + 1 };
             let hold = || HeldMessage {
                 ticket,
                 orders: context.orders.clone(),
                 sent: self.sent.clone(),
                 ports,
-                is_opaque: route.is_opaque,
+                is_opaque: decoder.is_opaque(),
             };
             match context.observer.message(route, event, &hold) {
                 Decision::Pass => {}

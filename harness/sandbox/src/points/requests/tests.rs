@@ -32,7 +32,7 @@ fn talk(requests: &mut Requests, connection: u64, turns: &[&str]) -> Vec<u64> {
                     connection,
                     from: Party::Node(from),
                     to: Party::Node(to),
-                    is_opaque: false,
+                    may_replicate: decoder.may_replicate(),
                 };
                 requests.message(route, event, &|| unreachable!());
             }
@@ -54,37 +54,44 @@ fn unanswered_calls_leave_room_for_the_replies_of_other_connections() {
 }
 
 #[test]
-fn pings_count_for_former_points_and_are_not_listed() {
+fn pings_count_for_no_point_and_are_not_listed() {
     for message in [Message::Request, Message::Reply] {
         let mut requests = counting(&["*", "PING", "PUB*"], message);
         let turns = ["PING\r\n|PING\r\n", "PONG\r\n|PING\r\n", "PONG\r\n", "PONG\r\n"];
-        assert_eq!(talk(&mut requests, 0, &turns), [2, 1, 0]);
+        assert_eq!(talk(&mut requests, 0, &turns), [0; 3]);
         assert!(requests.rows().is_empty() && requests.effects().writes.is_empty());
         assert!(lock(&requests.0).pending.is_empty());
     }
 }
 
 #[test]
-fn the_next_burst_is_the_reply_only_for_former_points() {
-    let names = ["*", "PUB*", "PUB pay INBOX", "PUB pay"];
+fn only_the_answer_to_a_call_is_its_reply() {
     let (sent, reply) = ("PUB pay _INBOX.a 1\r\n|x\r\n", "MSG _INBOX.a 1 0\r\n\r\n");
-    for (message, turns, counts) in [
-        (Message::Request, &[sent, reply][..], [1, 1, 1, 1]),
-        (Message::Reply, &[sent, reply], [1, 1, 1, 1]),
-        (Message::Reply, &[sent, "PING\r\n"], [1, 1, 1, 0]),
-        (Message::Reply, &[sent, "PING\r\n", "PONG\r\n", reply], [2, 1, 1, 1]),
-        (Message::Reply, &["", "MSG a 1 b 0\r\n\r\n", "PUB b 0\r\n\r\n", reply], [1, 1, 0, 0]),
+    for (message, turns, count) in [
+        (Message::Request, &[sent, reply][..], 1),
+        (Message::Reply, &[sent, reply], 1),
+        (Message::Reply, &[sent, "PING\r\n"], 0),
+        (Message::Reply, &[sent, "PING\r\n", "PONG\r\n", reply], 1),
     ] {
-        assert_eq!(talk(&mut counting(&names, message), 0, turns), counts, "{turns:?}");
+        let mut requests = counting(&["*", "PUB*", "PUB pay"], message);
+        assert_eq!(talk(&mut requests, 0, turns), [count; 3], "{turns:?}");
     }
 }
 
 #[test]
-fn arms_count_calls_by_former_names_and_beyond_the_limit_of_names() {
+fn replication_within_a_role_is_ignored() {
+    let mut requests = counting(&[], Message::Request);
+    lock(&requests.0).roles.insert(APP, "bus".to_owned());
+    talk(&mut requests, 0, &["PUB pay 0\r\n\r\n"]);
+    assert!(requests.rows().is_empty());
+}
+
+#[test]
+fn arms_count_calls_beyond_the_limit_of_names() {
     let [app, bus] = [1, 2].map(NodeId);
     let roles = BTreeMap::from([(app, "app".to_owned()), (bus, "bus".to_owned())]);
     let mut requests = Requests::new(roles, Instant::now(), None);
-    let arms = ["app -> bus PUB done ACK", "app -> bus PUB last", "bus -> app MSG*", "* -> * *"];
+    let arms = ["app -> bus PUB last", "bus -> app MSG*", "* -> * *"];
     let arms = arms.map(|point| {
         let (point, nodes) = (point.parse().unwrap(), vec![app, bus]);
         let arm = Arm { point, nodes, nth: u64::MAX, preceded_by: None, first_start: None };
@@ -106,14 +113,14 @@ fn arms_count_calls_by_former_names_and_beyond_the_limit_of_names() {
                 connection: 0,
                 from: Party::Node(from),
                 to: Party::Node(to),
-                is_opaque: false,
+                may_replicate: decoder.may_replicate(),
             };
             requests.message(route, event, &|| unreachable!());
         }
     }
-    assert_eq!(arms.map(|armed| armed.count()), [1; 4]);
+    assert_eq!(arms.map(|armed| armed.count()), [1, 1, 401]);
     let shown = format!("{:?}", requests.rows());
-    assert!(!shown.contains("ACK") && !shown.contains("last"));
+    assert!(!shown.contains("last"));
 }
 
 #[test]
@@ -132,7 +139,7 @@ fn only_a_point_that_names_the_clients_counts_their_calls() {
     let (_, event) =
         Decoder::default().feed(Side::Client, b"POST /a HTTP/1.1\r\nContent-Length: 0\r\n\r\n");
     let route =
-        Route { connection: 0, from: Party::Clients, to: Party::Node(BUS), is_opaque: false };
+        Route { connection: 0, from: Party::Clients, to: Party::Node(BUS), may_replicate: false };
     requests.message(route, event.unwrap(), &|| unreachable!());
     assert_eq!(arms.map(|armed| armed.count()), [1, 1, 0, 0]);
     let state = lock(&requests.0);
