@@ -18,12 +18,10 @@ pub use testing::{Error, Load, Report, Subject, Test};
 /// [`Target`](target::Target): the definition of one kind of system; [`Client`](target::Client): one
 /// connection to it.
 pub mod target {
-    #[allow(deprecated, reason = "programs written for the first release name it")]
-    pub use danso_engine::target::Farewell;
     pub use danso_engine::target::refusal::rule_out as report_outage;
     pub use danso_engine::target::{
         Client, Connect, Destination, Fut, Member, NodeCommand, NodeError, Printed, RunNode,
-        Startup, StopPolicy, Target, Version, probed_primaries,
+        Startup, StopPolicy, Target,
     };
 }
 

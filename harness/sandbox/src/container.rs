@@ -37,8 +37,6 @@ use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 
-use crate::command::NodeCommand;
-
 /// The link in the folder of a node through which `danso internal exec` finds it.
 pub const EXEC_LINK: &str = "exec";
 /// The folder of the writable layers, in the folder of a node.
@@ -62,17 +60,6 @@ pub struct Container {
     pub tmpfs: Vec<PathBuf>,
     /// Paths inside, and the files of danso itself that are mounted there without a copy.
     pub read_only: Vec<(PathBuf, PathBuf)>,
-}
-
-/// A program of an image that runs once, before some nodes start.
-#[derive(Clone, Debug)]
-pub struct Job {
-    /// Its name, which is also that of its folder.
-    pub name: String,
-    /// Its process.
-    pub command: NodeCommand,
-    /// Its files.
-    pub container: Container,
 }
 
 /// What a supervisor needs to create the root directory of a node.

@@ -16,7 +16,6 @@ use super::lifecycle::{HealSignal, Termination, all_down, bring_up, take_down, w
 use super::select::NODES;
 use super::{Arg, ArgDefault, ArgKind, Impairs, Nemesis};
 use crate::cluster::{Cluster, Hold};
-use crate::target::Version;
 use crate::target::need::Need;
 use crate::target::parts::ProgramVersion;
 
@@ -77,7 +76,7 @@ struct Change {
 
 fn read(args: &mut Choices<'_>) -> Result<Inject, String> {
     let to = match args.args.get("to") {
-        None => Version::NEXT,
+        None => ProgramVersion::NEXT,
         Some(to) => to.str().ok_or_else(|| format!("to = {to}: write the version in quotes"))?,
     };
     if let Some(context) = args.planning {
@@ -105,10 +104,10 @@ fn read(args: &mut Choices<'_>) -> Result<Inject, String> {
 fn position(versions: &[ProgramVersion], to: &str) -> Result<Option<usize>, String> {
     let mut names: Vec<_> = versions.iter().map(|version| version.name.as_str()).collect();
     match names.iter().position(|name| *name == to) {
-        None if to == Version::NEXT => Ok(None),
-        None if to == Version::FIRST => Ok(Some(0)),
+        None if to == ProgramVersion::NEXT => Ok(None),
+        None if to == ProgramVersion::FIRST => Ok(Some(0)),
         None => {
-            names.push(Version::NEXT);
+            names.push(ProgramVersion::NEXT);
             Err(format!("to: {}", no_such("version", to, &names)))
         }
         found => Ok(found),

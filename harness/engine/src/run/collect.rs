@@ -12,9 +12,8 @@ use crate::cluster::Cluster;
 use crate::record::run_dir::RunDir;
 use crate::target::Member;
 
-/// Copies the files that match [`Target::logs`](crate::target::Target::logs) into each node's
-/// folder, up to [`LOG_CAP`] bytes of each. Files that cannot be copied are reported in danso's own
-/// log.
+/// Copies the log files that the target names into each node's folder, up to [`LOG_CAP`] bytes of
+/// each. Files that cannot be copied are reported in danso's own log.
 pub(crate) async fn collect(cluster: &Cluster, run_dir: &RunDir) {
     if let Some(remote) = cluster.network.remote() {
         let members = cluster.members.iter();

@@ -2,8 +2,8 @@
 //!
 //! No field and no method has a default, so a kind of target that lacks one does not compile. A kind
 //! that builds on another replaces some fields with [`TargetParts::wrap`], and keeps all others.
-//! `adapter` derives the parts from the public trait [`Target`](super::Target), whose methods of the
-//! same names say when each is called.
+//! `adapter` derives the parts from the public trait [`Target`](super::Target). Probes and
+//! commands are called from `Party::Control`.
 
 mod adapter;
 
@@ -33,7 +33,8 @@ pub struct TargetParts {
     pub ports: Vec<u16>,
     /// The role of each node; empty if all nodes are alike.
     pub roles: Vec<String>,
-    /// Whether a network fault between nodes that affected no packet is suspicious.
+    /// Whether a network fault between nodes that affected no packet is suspicious. `false` is a
+    /// promise: they know no other node, or contact it only at the address [`Member::peer`] returns.
     pub expects_peer_traffic: bool,
     /// After how long without messages other nodes continue without a node, if that is known.
     pub failure_timeout: Option<Duration>,
@@ -171,6 +172,13 @@ pub struct ProgramVersion {
     pub target: Arc<TargetParts>,
 }
 
+impl ProgramVersion {
+    /// The name of the version with which nodes begin, besides its own.
+    pub const FIRST: &str = "first";
+    /// The name of the version after a node's current one.
+    pub const NEXT: &str = "next";
+}
+
 impl fmt::Debug for ProgramVersion {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         out.write_str(&self.name)
@@ -275,7 +283,7 @@ pub trait Commands: Send + Sync {
     /// Prepares the system once all nodes are ready.
     fn setup<'a>(&'a self, nodes: &'a [Member]) -> Fut<'a, Result<(), String>>;
 
-    /// Cleans up before the nodes are stopped.
+    /// Cleans up before the nodes are stopped, if the setup was started.
     fn teardown<'a>(&'a self, nodes: &'a [Member]) -> Fut<'a, Result<(), String>>;
 
     /// The names of its hooks.
@@ -301,7 +309,8 @@ pub trait Clients: Send + Sync {
     /// Checks that this machine has what clients need, such as their program.
     fn fits(&self) -> Result<(), String>;
 
-    /// Prepares clients for a system that may have data of earlier runs. The result is recorded.
+    /// Prepares clients for a system that may have data of earlier runs. `probe` reads the object
+    /// of the workload, if that has a single object without a key. The result is recorded.
     fn opening<'a>(
         &'a self,
         probe: Option<&'a Call>,

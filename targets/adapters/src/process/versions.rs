@@ -1,7 +1,6 @@
 //! `[[target.upgrade]]`: later versions of the program. Each is a copy of the target in which some
 //! roles have other settings.
 
-use danso_engine::target::Version;
 use danso_engine::target::parts::ProgramVersion;
 use danso_vocab::NodeId;
 
@@ -32,13 +31,13 @@ pub(super) fn build(
     if name.is_none() && upgrades.is_empty() {
         return Ok(Vec::new());
     }
-    let name = name.unwrap_or(Version::FIRST);
-    check_name(name, &[Version::NEXT])?;
+    let name = name.unwrap_or(ProgramVersion::FIRST);
+    check_name(name, &[ProgramVersion::NEXT])?;
     let roster = &first.names.roster;
     let mut versions = vec![(name, first.clone(), NodeId::all(roster.count()), true)];
     for (i, upgrade) in upgrades.iter().enumerate() {
         let mut add = || {
-            check_name(&upgrade.version, &[Version::NEXT, Version::FIRST, name])?;
+            check_name(&upgrade.version, &[ProgramVersion::NEXT, ProgramVersion::FIRST, name])?;
             let known = versions.iter().position(|(name, ..)| *name == upgrade.version);
             let at = known.unwrap_or_else(|| {
                 versions.push((upgrade.version.as_str(), first.clone(), Vec::new(), true));

@@ -5,47 +5,40 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use danso_sandbox::container::{Container, Job};
+use danso_sandbox::container::Container;
+use danso_sandbox::network::Party;
 use danso_vocab::{Call, NodeId, Process, Value};
 
 use super::{
-    Clients, Commands, ConfigFiles, Images, Jobs, LeaderProbe, NodeSettings, Placement, Program,
-    ProgramVersion, ReadyProbe, ReadyTimeouts, StartJob, TargetParts,
+    Clients, Commands, ConfigFiles, LeaderProbe, NodeSettings, Placement, Program, ReadyProbe,
+    ReadyTimeouts, TargetParts,
 };
 use crate::target::script::CommandTemplate;
-use crate::target::{Client, Fut, Member, NodeCommand, StopPolicy, Target, Version};
+use crate::target::{Client, Fut, Member, NodeCommand, StopPolicy, Target, names};
+
+/// How long a node may take to become ready.
+const READY_TIMEOUT: Duration = Duration::from_secs(15);
 
 struct Adapter(Arc<dyn Target>);
 
 impl TargetParts {
     /// The parts of a target that is written in Rust.
     pub fn from_target(target: Arc<dyn Target>) -> Arc<TargetParts> {
-        let placement = match (target.platform(), target.hosts()) {
-            (Some(platform), _) => Placement::Platform(platform),
-            (None, Some(hosts)) => Placement::Hosts(hosts),
-            (None, None) if target.starts() => Placement::Local,
-            (None, None) => Placement::External,
-        };
-        let version = |Version { name, nodes, reversible, target }| ProgramVersion {
-            name,
-            nodes,
-            reversible,
-            target: TargetParts::from_target(target),
-        };
-        let adapter = Arc::new(Adapter(target.clone()));
+        let adapter = Arc::new(Adapter(target));
+        let target = &adapter.0;
         Arc::new(TargetParts {
-            placement,
+            placement: if target.starts() { Placement::Local } else { Placement::External },
             ports: target.ports().to_vec(),
-            roles: target.roles(),
-            expects_peer_traffic: target.expects_peer_traffic(),
+            roles: Vec::new(),
+            expects_peer_traffic: true,
             failure_timeout: target.failure_timeout(),
-            private_tmp: target.private_tmp(),
-            actions: target.actions().to_vec(),
-            versions: target.versions().into_iter().map(version).collect(),
-            warnings: target.warnings().to_vec(),
-            images: target.has_images().then(|| adapter.clone() as _),
-            jobs: Some(adapter.clone()),
-            requirements: vec![Arc::new(move || target.fits())],
+            private_tmp: None,
+            actions: Vec::new(),
+            versions: Vec::new(),
+            warnings: Vec::new(),
+            images: None,
+            jobs: None,
+            requirements: Vec::new(),
             shared_mounts: Vec::new(),
             program: adapter.clone(),
             config: adapter.clone(),
@@ -64,65 +57,44 @@ impl Program for Adapter {
         self.0.command(node)
     }
 
-    fn container(&self, node: &Member) -> Result<Option<Container>, String> {
-        self.0.container(node)
+    fn container(&self, _: &Member) -> Result<Option<Container>, String> {
+        Ok(None)
     }
 }
 
 impl ConfigFiles for Adapter {
-    fn files(&self, node: &Member) -> Result<Vec<(PathBuf, String)>, String> {
-        self.0.files(node)
-    }
-}
-
-impl Images for Adapter {
-    fn load(&self, progress: &dyn Fn(&str)) -> Result<(), String> {
-        self.0.load_images(progress)
-    }
-
-    fn published(&self, node: NodeId) -> Vec<(u16, u16)> {
-        self.0.published(node)
-    }
-}
-
-impl Jobs for Adapter {
-    fn before(&self, stage: usize, first: &Member) -> Result<Vec<StartJob>, String> {
-        let convert = |Job { name, command, container }| StartJob {
-            name,
-            command,
-            container: Some(container),
-        };
-        Ok(self.0.jobs(stage, first)?.into_iter().map(convert).collect())
+    fn files(&self, _: &Member) -> Result<Vec<(PathBuf, String)>, String> {
+        Ok(Vec::new())
     }
 }
 
 impl NodeSettings for Adapter {
     fn stages(&self, nodes: &[NodeId]) -> Vec<Vec<NodeId>> {
-        self.0.stages(nodes)
+        vec![nodes.to_vec()]
     }
 
-    fn restart_delay(&self, node: NodeId) -> Option<Duration> {
-        self.0.restart_delay(node)
+    fn restart_delay(&self, _: NodeId) -> Option<Duration> {
+        None
     }
 
-    fn stop_policy(&self, node: NodeId) -> StopPolicy {
-        self.0.stop_policy(node)
+    fn stop_policy(&self, _: NodeId) -> StopPolicy {
+        StopPolicy::default()
     }
 
-    fn grace_period(&self, node: NodeId) -> Option<Duration> {
-        self.0.grace_period(node)
+    fn grace_period(&self, _: NodeId) -> Option<Duration> {
+        None
     }
 
     fn ports(&self, _: NodeId) -> Option<Vec<u16>> {
         None
     }
 
-    fn host_names(&self, node: NodeId) -> Vec<String> {
-        self.0.host_names(node)
+    fn host_names(&self, _: NodeId) -> Vec<String> {
+        Vec::new()
     }
 
-    fn logs(&self, node: &Member) -> Vec<String> {
-        self.0.logs(node)
+    fn logs(&self, _: &Member) -> Vec<String> {
+        Vec::new()
     }
 }
 
@@ -134,17 +106,17 @@ impl ReadyProbe for Adapter {
 
 impl ReadyTimeouts for Adapter {
     fn ready_timeout(&self) -> Duration {
-        self.0.ready_timeout()
+        READY_TIMEOUT
     }
 
-    fn node_ready_timeout(&self, node: NodeId) -> Duration {
-        self.0.node_ready_timeout(node)
+    fn node_ready_timeout(&self, _: NodeId) -> Duration {
+        READY_TIMEOUT
     }
 }
 
 impl LeaderProbe for Adapter {
-    fn is_primary<'a>(&'a self, node: &'a Member) -> Option<Fut<'a, Result<(), String>>> {
-        self.0.is_primary(node)
+    fn is_primary<'a>(&'a self, _: &'a Member) -> Option<Fut<'a, Result<(), String>>> {
+        None
     }
 
     fn primaries<'a>(&'a self, nodes: &'a [Member]) -> Fut<'a, Vec<NodeId>> {
@@ -154,15 +126,19 @@ impl LeaderProbe for Adapter {
 
 impl Commands for Adapter {
     fn placeholder(&self, name: &str, node: &Member) -> Option<String> {
-        self.0.placeholder(name, node)
+        let port = *self.0.ports().first()?;
+        Some(match names::value(name, node, Party::Control, &|_| port)? {
+            Value::Str(text) => text,
+            value => value.to_string(),
+        })
     }
 
-    fn setup<'a>(&'a self, nodes: &'a [Member]) -> Fut<'a, Result<(), String>> {
-        self.0.setup(nodes)
+    fn setup<'a>(&'a self, _: &'a [Member]) -> Fut<'a, Result<(), String>> {
+        Box::pin(async { Ok(()) })
     }
 
-    fn teardown<'a>(&'a self, nodes: &'a [Member]) -> Fut<'a, Result<(), String>> {
-        self.0.teardown(nodes)
+    fn teardown<'a>(&'a self, _: &'a [Member]) -> Fut<'a, Result<(), String>> {
+        Box::pin(async { Ok(()) })
     }
 
     fn hooks(&self) -> Vec<&'static str> {
@@ -189,19 +165,18 @@ impl Clients for Adapter {
     }
 
     fn fits(&self) -> Result<(), String> {
-        // `Target::fits` covers them, and is among the requirements.
         Ok(())
     }
 
     fn opening<'a>(
         &'a self,
-        probe: Option<&'a Call>,
+        _: Option<&'a Call>,
     ) -> Fut<'a, Result<BTreeMap<String, Value>, String>> {
-        self.0.opening(probe)
+        Box::pin(async { Ok(BTreeMap::new()) })
     }
 
-    fn has_clients(&self, node: NodeId) -> bool {
-        self.0.has_clients(node)
+    fn has_clients(&self, _: NodeId) -> bool {
+        true
     }
 
     fn connect(&self, nodes: &[Member], node: NodeId, process: Process) -> Box<dyn Client> {
